@@ -180,6 +180,23 @@ enum fs_op_kind {
 	 * revision is already compacted; -ERANGE: the revision is in the future. */
 	FS_OP_ETCD_COMPACT = 45,
 
+	/* The next two operations execute txn.steps (file_step.h) up to the first one that fails. They return
+	 * the number of executed steps, and the attributes of the last file. */
+
+	/* Create files and the directories above them, or overwrite files in place. A file gets exactly the
+	 * attributes of its step, and no extended ones. A step fails for an existing file that has another
+	 * type or link target, several names, an owning session or a time to live. */
+	FS_OP_IMPORT = 46,
+	/* Create regular files without names, with consecutive inode numbers. Each key is the path that DEPLOY
+	 * will give the file; otherwise it ends like one from MKNOD with the flag TMPFILE. If the first step
+	 * fails, its error is returned. */
+	FS_OP_STAGE = 47,
+	/* Execute a plan (deploy.h) atomically. The plan is deploy.steps or, if `ino` is set, in that staged
+	 * file. On error, returns the number of the failed step, counted from 1, or 0. RFS_EPRECONDITION:
+	 * deploy.path has another fingerprint, or a step does not fit the tree; -EBUSY: a directory with
+	 * rules would be removed; -EEXIST: etcd's API has the key in another place; -E2BIG; -EDQUOT. */
+	FS_OP_DEPLOY = 48,
+
 	/* ---- reads ---- */
 
 	FS_OP_LOOKUP = 64, /* find a name in a directory; "..": the parent directory */
@@ -253,6 +270,8 @@ enum fs_op_kind {
 	/* past.points are pairs of inode numbers: one at the point past.from, and a present one or 0.
 	 * Returns a struct restore_verdict for each of the first pairs, at least for one. -ESTALE. */
 	FS_OP_PAST_COMPARE = 92,
+
+	FS_OP_CHECKSUM = 95, /* like READ, but returns deploy_checksum() of the data */
 };
 
 #define FS_OP_KINDS_END 128u /* above every kind, so that a kind is encoded as one byte */
@@ -445,7 +464,7 @@ struct fs_op {
 		const void *data;
 		uint32_t data_len;
 	} write;
-	struct { /* for READ FALLOCATE COPY SEEK */
+	struct { /* for READ CHECKSUM FALLOCATE COPY SEEK */
 		uint64_t offset, size;
 		enum fs_falloc how;             /* FALLOCATE */
 		uint64_t from_ino, from_offset; /* COPY: where the data is read */
@@ -546,6 +565,12 @@ struct fs_op {
 		const void *inos; /* inode numbers, 8 bytes each */
 		uint32_t inos_len;
 	} linger;
+	struct { /* for DEPLOY */
+		struct fs_str path, excluded;
+		uint64_t fingerprint;
+		const void *steps;
+		uint32_t steps_len;
+	} deploy;
 };
 
 /* The kinds of changes that nodes report to watching clients. Their numbers are in the protocol. */

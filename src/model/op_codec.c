@@ -55,6 +55,8 @@ static const struct field fields[] = {
 	[108] = FIELD_STR(forget.name), FIELD(forget.upto), FIELD(forget.cursor.point),
 	[111] = FIELD(forget.cursor.first), FIELD(forget.cursor.second),
 	[113] = FIELD(etcd.mode), FIELD(etcd.is_large), FIELD(etcd.revision),
+	[116] = FIELD_STR(deploy.path), FIELD_STR(deploy.excluded), FIELD(deploy.fingerprint),
+	[119] = FIELD_DATA(deploy.steps, deploy.steps_len),
 };
 #undef STRUCT
 /* clang-format on */
@@ -67,9 +69,10 @@ static const struct {
         {1, (FS_F_OWNED << 1) - 1, 68},
         {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER | FS_F_ANY_KEY,
          116},
-        {FS_VERSION_TEST, FS_F_TEST, 116},
+        {FS_VERSION_0_3, 0, 120},
+        {FS_VERSION_TEST, FS_F_TEST, 120},
 };
-_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 116,
+_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 120,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

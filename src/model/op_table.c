@@ -219,6 +219,26 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   ARGS(txn, BYTES(TXN_STEPS, txn.steps), NUMBER(txn.mode), NUMBER(txn.uid),
 	        NUMBER(txn.gid), MODES(txn.modes)))
 
+	/* ---- many files at once ---- */
+
+	OP(FS_OP_IMPORT, "import", FS_VERSION_0_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS,
+	   0,
+	   ARGS(txn, BYTES(TXN_STEPS, txn.steps)))
+	OP(FS_OP_STAGE, "stage", FS_VERSION_0_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS | FS_TIDIES,
+	   0,
+	   ARGS(txn, BYTES(TXN_STEPS, txn.steps)))
+	OP(FS_OP_DEPLOY, "deploy", FS_VERSION_0_3, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS | FS_REMOVES_NAME,
+	   0,
+	   ARGS(deploy, PATH(WRITE, deploy.path), STRING(DATA, deploy.excluded),
+	        NUMBER(deploy.fingerprint), BYTES(DATA, deploy.steps), INODE(NONE, ino)))
+	OP(FS_OP_CHECKSUM, "checksum", FS_VERSION_0_3, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   ARGS(range, INODE(READ, ino), NUMBER(range.offset), NUMBER(range.size)))
+
 	/* ---- locks ---- */
 
 	OP(FS_OP_LOCK, "lock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,

@@ -35,7 +35,7 @@ enum fs_op_trait {
 	FS_RETURNS_TIME_LEFT = 1u << 12,
 	FS_READS_PAST = 1u << 13, /* obeys fs_op.at */
 	FS_REMOVES_NAME = 1u << 14,
-	FS_TIDIES = 1u << 15, /* frees what was removed before, which users do not see */
+	FS_TIDIES = 1u << 15, /* changes only what users do not see, such as removed files */
 };
 bool fs_op_has(enum fs_op_kind kind, enum fs_op_trait trait); /* false for an unknown operation */
 

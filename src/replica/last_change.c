@@ -24,7 +24,7 @@ static struct fs_str find_changed_key(const struct fs_op *op)
 		if (etcd.kind == ETCD_PUT || etcd.kind == ETCD_DELETE)
 			return etcd.range.key;
 	while (!is_etcd && fs_txn_next(&r, &step))
-		if (step.kind == FS_TXN_SET || step.kind == FS_TXN_DELETE)
+		if (step.kind >= FS_TXN_SET)
 			return step.key;
 	return (struct fs_str){0};
 }
@@ -55,9 +55,9 @@ static bool find_changed_file(struct store *s, const struct fs_op *op, struct bu
 		(void)store_find_path(s, op->ino, path);
 		return true;
 	}
-	if (op->kind == FS_OP_PUT || op->kind == FS_OP_DELETE)
+	if (op->kind == FS_OP_PUT || op->kind == FS_OP_DELETE || op->kind == FS_OP_DEPLOY)
 		key = fs_op_path(op);
-	else if (op->kind == FS_OP_TXN || op->kind == FS_OP_ETCD_CHANGE)
+	else if (op->kind == FS_OP_TXN || op->kind == FS_OP_IMPORT || op->kind == FS_OP_ETCD_CHANGE)
 		key = find_changed_key(op);
 	if (key.len > 0)
 		buf_put(path, key.p, key.len);

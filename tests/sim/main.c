@@ -22,6 +22,7 @@
 #define SIM_HANDOVER_SEEDS  150 /* these run once more, with handovers */
 #define SIM_HANDOVER_US     150000
 #define SIM_TENTATIVE_SEEDS 200 /* these run once more, with tentative entries */
+#define SIM_DEPLOY_SEEDS    150 /* these with deployments */
 #define SIM_SPOIL_SEEDS     150 /* and these with damaged stores */
 
 /* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
@@ -103,8 +104,18 @@ static const char *const total_names[] = {"steps",
                                           "moves of nodes",
                                           "decisions applied",
                                           "void entries applied",
-                                          "spoiled stores", "repaired stores",
-"nodes rolled back","with their memory","rollbacks noticed","forged states","diverged nodes","clusters without an agreeing majority","states lost without a report", "clones", "connections accepted from clones"};
+                                          "spoiled stores",
+                                          "repaired stores",
+                                          "nodes rolled back",
+                                          "with their memory",
+                                          "rollbacks noticed",
+                                          "forged states",
+                                          "diverged nodes",
+                                          "clusters without an agreeing majority",
+                                          "states lost without a report",
+                                          "clones",
+                                          "connections accepted from clones",
+                                          "deployments"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -247,6 +258,8 @@ static void run_quick(bool stop)
 		if (plan.nodes >= 3 && plan.fault_every_us > 0)
 			(void)run(seed, &plan);
 	}
+	for (uint64_t seed = 1; seed <= SIM_DEPLOY_SEEDS; seed++)
+		run_with(seed, "deploys=1");
 	run_range(1, SIM_QUICK_SEEDS, stop);
 	run_range(SIM_MOVES_SEED, SIM_MOVES_SEED + SIM_QUICK_MOVES, stop);
 	run_range(SIM_ANY_KEY_SEED, SIM_ANY_KEY_SEED + SIM_QUICK_ANY_KEY, stop);

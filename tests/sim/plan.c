@@ -260,9 +260,21 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_rollbacks(p, seed);
 }
 
+static void settle_deploys(struct sim_plan *p)
+{
+	if (p->errand_every_us + p->rollback + p->fork + p->forge + p->clone != 0)
+		p->deploys = 0;
+	if (p->deploys == 0)
+		return;
+	p->clients = p->mounts = p->workstations = p->walkers = p->editors = 0;
+	p->rights_every_us = p->first_version = 0;
+	p->weights[FAULT_EXPIRE] = p->weights[FAULT_BREAK] = p->weights[FAULT_QUOTA] = 0;
+}
+
 void plan_settle(struct sim_plan *p)
 {
 	settle_rollbacks(p);
+	settle_deploys(p);
 	if (p->tentative > 1 && p->mounts > 0) {
 		p->mounts = 4;
 		p->clients = 3;
@@ -309,6 +321,7 @@ static const char *const names[] = {"nodes",
                                     "mounts",
                                     "workstations",
                                     "walkers",
+                                    "deploys",
                                     "scripts",
                                     "run_us",
                                     "client_timeout_ms",
@@ -369,8 +382,10 @@ static const char *const names[] = {"nodes",
                                     "sorting",
                                     "raise",
                                     "first_version",
-"rollback","fork","forge",
-"clone",
+                                    "rollback",
+                                    "fork",
+                                    "forge",
+                                    "clone",
                                     "move_every_us",
                                     "fault_every_us",
                                     "without"};

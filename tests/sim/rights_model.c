@@ -373,9 +373,7 @@ static void need_txn(struct trial *t, struct reader steps)
 	struct fs_txn_step step;
 
 	while (fs_txn_next(&steps, &step))
-		need_path(t, step.key,
-		          step.kind == FS_TXN_SET || step.kind == FS_TXN_DELETE ? ACCESS_WRITE
-		                                                                : ACCESS_READ);
+		need_path(t, step.key, step.kind >= FS_TXN_SET ? ACCESS_WRITE : ACCESS_READ);
 }
 
 static void need_etcd(struct trial *t, struct reader steps)
@@ -415,6 +413,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_LISTXATTR: need_file(t, op->ino, ACCESS_STAT); break;
 	case FS_OP_READDIR: need_file(t, op->ino, ACCESS_PASS); break;
 	case FS_OP_READ:
+	case FS_OP_CHECKSUM:
 	case FS_OP_READLINK:
 	case FS_OP_SEEK:
 	case FS_OP_LOCK_TEST: need_file(t, op->ino, ACCESS_READ); break;
@@ -446,6 +445,9 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_GET: need_path(t, op->path, ACCESS_READ); break;
 	case FS_OP_DELETE: need_path(t, op->path, ACCESS_WRITE); break;
 	case FS_OP_PUT: need_path(t, op->put.path, ACCESS_WRITE); break;
+	case FS_OP_DEPLOY: return MODEL_EITHER; /* no user sends it; see test_store_deploy.c */
+	case FS_OP_IMPORT:
+	case FS_OP_STAGE:
 	case FS_OP_TXN: need_txn(t, reader_of(op->txn.steps, op->txn.steps_len)); break;
 	case FS_OP_ETCD_READ:
 	case FS_OP_ETCD_CHANGE: need_etcd(t, reader_of(op->etcd.steps, op->etcd.steps_len)); break;

@@ -16,6 +16,7 @@
  *   workstation.h  processes that use files through the real core of a mount
  *   walkers.h   threads that use the names and attributes in the kernel's cache
  *   users.h     clients with limited rights, and an admin who changes these
+ *   deployer.h  a client that deploys a tree again and again, and one that reads it
  *   editors.h   clients that change a tree with a history, and an admin who limits it
  *   jobs.h      the jobs and commands of changes
  *   watch_past.h  compares the history with copies of the tree
@@ -99,6 +100,7 @@ struct sim_plan {
 	uint64_t nodes, founders; /* all nodes, and those with which the cluster starts */
 	uint64_t clients, mounts;
 	uint64_t workstations, walkers;
+	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
 	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */
 	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
@@ -287,6 +289,7 @@ struct sim_totals {
 	uint64_t decisions, voided, spoiled, repairs;
 	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
 	uint64_t clones, clones_accepted;
+	uint64_t deployments;
 };
 
 struct sim {
@@ -320,6 +323,7 @@ struct sim {
 	} jobs;
 	struct workstations *workstations;
 	struct sim_walker *walkers;
+	struct sim_deployer *deployer;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];

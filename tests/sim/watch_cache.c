@@ -5,6 +5,7 @@
 #include "../../src/base/check.h"
 #include "../../src/model/object.h"
 #include "../../src/store/store.h"
+#include "deployer.h"
 #include "editors.h"
 #include "mount.h"
 #include "users.h"
@@ -85,6 +86,7 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 	secret_applied(s, cmd);
 	watch_rights_applied(s, cmd, &res);
 	walkers_check(s);
+	deployer_check(s);
 	if (cmd != NULL && res.index == e->pos.index && s->users == NULL && s->plan.editors == 0 &&
 	    (!s->calm || s->plan.workstations > 0))
 		watch_files_applied(s, cmd, &res);

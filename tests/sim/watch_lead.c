@@ -68,7 +68,9 @@ static void check_election(struct sim_node *v, const struct raft_status *st)
 /* The maximum size of a log entry, which is that of a large write. The unacknowledged bytes sent to
  * a follower may exceed their limit (inflight_max) only if they are a single entry. */
 #define ENTRY_BYTES_MAX(plan)                                                                      \
-	((plan).editors > 0 ? 4 * SIM_SECRET_BYTES_MAX + 500u : SIM_NUMBERS * 8 + 100u)
+	((plan).deploys > 0   ? 4 * STORE_INLINE_BYTES + 500u                                      \
+	 : (plan).editors > 0 ? 4 * SIM_SECRET_BYTES_MAX + 500u                                    \
+	                      : SIM_NUMBERS * 8 + 100u)
 #define CONF_BYTES_MAX 2048u
 
 /* Whether any node is in a newer term than `term`. */

@@ -8,6 +8,7 @@
 #include "../../src/base/mem.h"
 #include "certs.h"
 #include "clones.h"
+#include "deployer.h"
 #include "editors.h"
 #include "mount.h"
 #include "node.h"
@@ -129,6 +130,7 @@ void sim_free(struct sim *s)
 	walkers_free(s);
 	users_free(s);
 	editors_free(s);
+	deployer_free(s);
 	watch_past_free(s);
 	mounts_free(s);
 	hosts_free(s);
@@ -198,6 +200,8 @@ static const char *find_work(const struct sim_node *v, raft_index last)
 		return "does not know all nodes as voters";
 	if (moves_find_work(v) != NULL)
 		return moves_find_work(v);
+	if (deployer_find_work(v) != NULL)
+		return deployer_find_work(v);
 	if (v->lost)
 		return "lost its disk and is not a member again";
 	return secret_find_work(v) != NULL ? secret_find_work(v) : watch_rollbacks_find_work(v);
@@ -249,6 +253,7 @@ static void begin(struct sim *s)
 	walkers_start(s);
 	users_start(s);
 	editors_start(s);
+	deployer_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
 }
@@ -270,6 +275,7 @@ static void run(struct sim *s)
 			walkers_end(s);
 			users_end(s);
 			editors_end(s);
+			deployer_end(s);
 			faults_end(s);
 			continue;
 		}

@@ -7,6 +7,7 @@
 #include "../../src/model/acl.h"
 #include "../../src/base/err.h"
 #include "../../src/model/etcd.h"
+#include "../../src/model/file_step.h"
 #include "../../src/model/op_table.h"
 #include "../../src/model/restore.h"
 #include "../../src/store/records/state.h"
@@ -219,6 +220,28 @@ static void put_restore_steps(const struct any_known *st, struct buf *b, struct 
 			t.from = path_of(any_byte(in));
 		restore_step_put(b, &t);
 	} while (any_byte(in) >= 128);
+}
+
+static void put_file_steps(const struct any_known *st, struct buf *b, struct any_input in,
+                           bool is_plan)
+{
+	static const uint32_t types[] = {S_IFDIR, S_IFREG, S_IFDIR, S_IFLNK};
+	uint32_t how, depth = 0;
+
+	do {
+		const uint32_t file = any_byte(&in);
+		const struct engine_bytes data = data_of(file >> 4);
+		struct file_step t = {FILE_STEP_PUT, .mode = types[file % 4] | file,
+		                      .ino = st->files[(st->next_file + 15 - file / 4 % 4) % 16],
+		                      .data = {(const char *)data.p, (uint32_t)data.len}};
+
+		how = any_byte(&in);
+		t.kind += how % 8 >= 5 ? how % 4 : 0;
+		t.key = is_plan ? take_component(&in) : path_of(any_byte(&in));
+		t.depth = depth - ((how & 8) != 0 && depth > 0);
+		depth = (uint32_t)t.depth + S_ISDIR(t.mode);
+		file_step_put(b, &t);
+	} while (how >= 128);
 }
 
 /* Append a step of etcd's API. A transaction is followed by its steps. */
@@ -459,6 +482,16 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 		buf_clear(&st->data);
 		put_etcd_step(&st->data, in, fs_op_is_write(kind), false, dialect);
 		any_set_data(&op, st->data.data, (uint32_t)st->data.len);
+		return op;
+	}
+	if (kind == FS_OP_IMPORT || kind == FS_OP_STAGE || kind == FS_OP_DEPLOY) {
+		how = any_byte(in);
+		buf_clear(&st->data);
+		put_file_steps(st, &st->data, *in, kind == FS_OP_DEPLOY);
+		any_set_data(&op, st->data.data, (uint32_t)st->data.len);
+		/* Only a missing directory has the fingerprint 0. */
+		any_set_name(&op, how < 64 ? path_of(how) : FS_STR("missing"));
+		op.deploy.excluded = kind == FS_OP_DEPLOY ? path_of(how >> 1) : op.deploy.excluded;
 		return op;
 	}
 	op.flags = take_flags(kind, in);

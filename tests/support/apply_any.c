@@ -150,7 +150,7 @@ static bool may_list_trees(enum fs_op_kind kind)
 {
 	return kind == FS_OP_ETCD_CHANGE || kind == FS_OP_ETCD_READ || kind == FS_OP_ETCD_LEASE ||
 	       kind == FS_OP_ETCD_KEEP_ALIVE || kind == FS_OP_QUOTA_SET || kind == FS_OP_READDIR ||
-	       kind == FS_OP_ACCESS_SET || kind == FS_OP_GROUPS_SET;
+	       kind == FS_OP_ACCESS_SET || kind == FS_OP_GROUPS_SET || kind == FS_OP_DEPLOY;
 }
 
 /* Abort if an operation has taken more work than its size justifies. Its size is that of its request

@@ -3,6 +3,7 @@
  *
  * The directories `own` and `other` have the same contents. The caller may write in `own`. One argument
  * at a time points into `other`. */
+#include "../../src/model/file_step.h"
 #include "../../src/model/restore.h"
 #include "../support/any_op.h"
 #include "rights_kit.h"
@@ -100,6 +101,12 @@ static const struct need needs[] = {
         {FS_OP_RESTORE, "txn.steps", "missing", ACCESS_WRITE, RESTORE_RENAME},
         {FS_OP_RESTORE, "txn.steps", "missing", ACCESS_WRITE, RESTORE_LINK},
         {FS_OP_RESTORE, "txn.steps", "dir", ACCESS_WRITE, RESTORE_MTIME},
+        {FS_OP_IMPORT, "txn.steps", "file", ACCESS_WRITE, FILE_STEP_PUT},
+        {FS_OP_STAGE, "txn.steps", "file", ACCESS_WRITE, FILE_STEP_PUT},
+        /* test_store_deploy.c tests the steps of a plan */
+        {FS_OP_DEPLOY, "deploy.path", "dir", .level = ACCESS_WRITE},
+        {FS_OP_DEPLOY, "ino", "file", .level = ACCESS_NONE},
+        {FS_OP_CHECKSUM, "ino", "file", .level = ACCESS_READ},
         {FS_OP_ETCD_READ, "etcd.steps", "file", ACCESS_READ, ETCD_RANGE},
         {FS_OP_ETCD_READ, "etcd.steps", "file", ACCESS_READ, ETCD_COMPARE},
         {FS_OP_ETCD_CHANGE, "etcd.steps", "file", ACCESS_READ, ETCD_RANGE},

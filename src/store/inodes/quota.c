@@ -59,7 +59,7 @@ static int check_cluster(const struct store *s, uint64_t inodes, uint64_t bytes)
 	               : 0;
 }
 
-static int check_tree(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes)
+int store_quota_check_tree(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes)
 {
 	const struct record_quota *q = &s->quotas->at[id];
 
@@ -73,7 +73,7 @@ int store_quota_check(const struct store *s, uint32_t id, uint64_t inodes, uint6
 {
 	int rc = check_cluster(s, inodes, bytes);
 
-	return rc == 0 ? check_tree(s, id, inodes, bytes) : rc;
+	return rc == 0 ? store_quota_check_tree(s, id, inodes, bytes) : rc;
 }
 
 int store_quota_check_move(const struct store *s, const struct store_inode *n,

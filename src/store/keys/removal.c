@@ -65,6 +65,14 @@ static uint64_t let_file_depart(struct store *s, struct store_removal *r, struct
 	return n->attr.ino;
 }
 
+uint64_t store_removal_drop(struct store *s, struct store_removal *r, struct store_inode *n,
+                            const struct store_name *name)
+{
+	r->removed++;
+	return may_depart(s, r, n) ? let_file_depart(s, r, n, name)
+	                           : store_drop_name(s, n, name, 0);
+}
+
 static void remove_empty_dirs(struct store *s, struct store_inode *dir)
 {
 	struct store_inode other, *above = &other, *removed;
@@ -95,9 +103,7 @@ uint64_t store_removal_add(struct store *s, struct store_removal *r, struct stor
 		return 0;
 	store_keys_report(s, HISTORY_DELETE, n, name);
 	store_dir_remove(s, &r->dir, &slot);
-	r->removed++;
-	lost = may_depart(s, r, n) ? let_file_depart(s, r, n, name)
-	                           : store_drop_name(s, n, name, 0);
+	lost = store_removal_drop(s, r, n, name);
 	if (r->dir.entries == 0) {
 		save_dir(s, r);
 		remove_empty_dirs(s, &r->dir);

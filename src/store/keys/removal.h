@@ -18,6 +18,9 @@ void store_removal_begin(struct store_removal *r, uint64_t ending);
  * what store_drop_name() returns. */
 uint64_t store_removal_add(struct store *s, struct store_removal *r, struct store_inode *n,
                            const struct store_name *name);
+/* Like store_drop_name(), for a caller that changes the directories itself. */
+uint64_t store_removal_drop(struct store *s, struct store_removal *r, struct store_inode *n,
+                            const struct store_name *name);
 void store_removal_end(struct store *s, struct store_removal *r);
 /* Whether a directory vanishes with its last key. One with a quota does not. */
 bool store_dir_vanishes(const struct store *s, const struct store_inode *dir);

@@ -16,6 +16,7 @@
 #include "../../base/mem.h"
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
+#include "../records/notes.h"
 #include "linger.h"
 
 /* The files of one P record, sorted by inode number. */
@@ -115,6 +116,7 @@ void store_departing_finish_some(struct store *s)
 
 	if (d == NULL)
 		return;
+	s->notes->departed_at = d->index;
 	/* A file that was finished earlier may be freed by now. */
 	for (size_t i = 0; i < d->n; i++)
 		if (store_inode_read(s, d->inos[i], -1, &n) == 0)

@@ -9,7 +9,7 @@ void store_orphan_add(struct store *s, struct store_inode *n)
 {
 	struct record_key k = record_key(RECORD_ORPHAN, s->session, n->attr.ino);
 
-	store_state_put(s, &k, NULL, 0);
+	(void)store_state_add(s, &k, NULL, 0);
 	store_inode_save(s, n);
 }
 

@@ -6,7 +6,9 @@
 #include "etcd_range.h"
 #include "op_access.h"
 #include "op_create.h"
+#include "op_deploy.h"
 #include "op_etcd.h"
+#include "op_files.h"
 #include "op_forget.h"
 #include "op_lock.h"
 #include "op_owner.h"
@@ -45,6 +47,9 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_PUT: return store_op_put(s, op, res);
 	case FS_OP_DELETE: return store_op_delete_with_rules(s, op, res);
 	case FS_OP_TXN: return store_op_txn(s, op, res);
+	case FS_OP_IMPORT: return store_op_import(s, op, res);
+	case FS_OP_STAGE: return store_op_stage(s, op, res);
+	case FS_OP_DEPLOY: return store_op_deploy(s, op, res);
 	case FS_OP_LOCK: return store_op_lock(s, op, res);
 	case FS_OP_UNLOCK: return store_op_unlock(s, op, res);
 	case FS_OP_LOCK_CANCEL: return store_op_lock_cancel(s, op, res);
@@ -79,6 +84,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_LOOKUP: return store_op_lookup(s, op, res);
 	case FS_OP_GETATTR: return store_op_getattr(s, op, res);
 	case FS_OP_READ: return store_op_read(s, op, res);
+	case FS_OP_CHECKSUM: return store_op_checksum(s, op, res);
 	case FS_OP_READLINK: return store_op_readlink(s, op, res);
 	case FS_OP_READDIR: return store_op_readdir(s, op, res);
 	case FS_OP_STATFS: return store_op_statfs(s, op, res);

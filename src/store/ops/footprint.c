@@ -14,6 +14,7 @@
 #include "../names/names.h"
 #include "../names/table_lookup.h"
 #include "../sessions/session.h"
+#include "deploy_check.h"
 #include "op_owner.h"
 
 /* A change with a larger footprint touches OBJECT_ALL instead. */
@@ -230,7 +231,7 @@ static void touch_txn(struct store *s, struct footprint *f, const struct fs_op *
 	struct fs_txn_step t;
 
 	while (f->n <= ITEMS_MAX && fs_txn_next(&r, &t)) {
-		if (t.kind == FS_TXN_SET)
+		if (t.kind == FS_TXN_SET || op->kind == FS_OP_IMPORT)
 			touch_put(s, f, t.key);
 		else if (t.kind == FS_TXN_DELETE)
 			touch_delete(s, f, t.key, false);
@@ -267,6 +268,37 @@ static void touch_restore(struct store *s, struct footprint *f, const struct fs_
 		else if (t.from.len > 0 && touch_path_entry(s, f, t.from) && reader_left(&r) > 0)
 			footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
 	}
+}
+
+/* The steps in an existing directory. No mount has cached the names in a new one. */
+static void touch_plan(struct store *s, struct footprint *f, struct reader *plan, uint64_t dir,
+                       uint64_t depth)
+{
+	struct store_slot slot;
+	struct file_step t;
+
+	while (f->n <= ITEMS_MAX && depth < DEPLOY_DEPTH_MAX && store_plan_next(plan, depth, &t)) {
+		const bool found = dir != 0 && resolve_name(s, f, dir, t.key, &slot),
+		           is_dir = found && S_ISDIR(slot.type),
+		           only_enters = is_dir && t.kind == FILE_STEP_PUT;
+
+		if (dir != 0 && !only_enters)
+			touch_name(f, dir, t.key);
+		if (found && !only_enters)
+			touch_inode(f, slot.ino);
+		touch_plan(s, f, plan, is_dir ? slot.ino : 0, depth + 1);
+	}
+}
+
+/* A pending log entry may still change a plan that is in a file. */
+static void touch_deploy(struct store *s, struct footprint *f, const struct fs_op *op)
+{
+	struct reader plan = reader_of(op->deploy.steps, op->deploy.steps_len);
+
+	if (op->ino != 0)
+		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+	else
+		touch_plan(s, f, &plan, FS_ROOT_INO, 0);
 }
 
 /* A key may be added to the table of keys, which may have to be created first. */
@@ -422,6 +454,8 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_COPY: touch_inode(f, op->ino); break;
 	case FS_OP_PUT: touch_put(s, f, op->put.path); break;
 	case FS_OP_DELETE: touch_delete_with_rules(s, f, op); break;
+	case FS_OP_DEPLOY: touch_deploy(s, f, op); break;
+	case FS_OP_IMPORT:
 	case FS_OP_TXN: touch_txn(s, f, op); break;
 	case FS_OP_RESTORE: touch_restore(s, f, op); break;
 	case FS_OP_LOCK:
@@ -445,6 +479,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_ETCD_GRANT:
 	case FS_OP_ETCD_COMPACT:
 	case FS_OP_RELEASE:
+	case FS_OP_STAGE:
 	case FS_OP_LOCK_CANCEL:
 	case FS_OP_LOCK_RESERVE:
 	case FS_OP_TRIM:
@@ -462,6 +497,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_LOOKUP:
 	case FS_OP_GETATTR:
 	case FS_OP_READ:
+	case FS_OP_CHECKSUM:
 	case FS_OP_READLINK:
 	case FS_OP_READDIR:
 	case FS_OP_STATFS:

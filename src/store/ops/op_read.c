@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include "../../base/mem.h"
+#include "../../model/deploy.h"
 #include "../inodes/file.h"
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
@@ -234,6 +235,17 @@ int store_op_read(struct store *s, const struct fs_op *op, struct fs_result *res
 	                                             : -EINVAL;
 
 	return rc != 0 ? rc : read_range(s, &n, op->range.offset, op->range.size, res);
+}
+
+int store_op_checksum(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const int rc = store_op_read(s, op, res);
+	uint8_t sum[DEPLOY_CHECKSUM_BYTES];
+
+	deploy_checksum(s->out.data, s->out.len, sum);
+	buf_clear(&s->out);
+	buf_put(&s->out, sum, sizeof(sum));
+	return rc;
 }
 
 int store_op_get(struct store *s, const struct fs_op *op, struct fs_result *res)

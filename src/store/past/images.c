@@ -45,6 +45,13 @@ int store_image_get(struct store *s, struct past_subject of, uint64_t point,
 	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
 }
 
+bool store_image_is_in_memory(const struct store *s, struct past_subject of, uint64_t point)
+{
+	const struct record_key k = key_of_image(of, point);
+
+	return record_table_find(&s->e->table, record_key_bytes(&k)) != NULL;
+}
+
 int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
                      struct record_image *image, uint64_t *found, struct buf *copy)
 {

@@ -173,9 +173,10 @@ static bool had_name_before_entry(struct store *s, const struct store_note *note
 	       record_get_dentry(old, &d) == NULL && d.ino != 0;
 }
 
-/* Returns whether the images of `point` have changed. */
+/* Returns whether the images of `point` have changed. `was_empty`: it had none before this entry, so the
+ * database need not be searched. */
 static bool save_image(struct store *s, const struct store_note *note, enum past_mode mode,
-                       struct record_point *point)
+                       struct record_point *point, bool was_empty)
 {
 	const struct engine_record *now = s->e->batch[note->change].record;
 	const struct past_subject of = {note->kind, note->first, note->second};
@@ -183,7 +184,9 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	const bool is_stamped = removes_name(note, now) && s->notes->pace != PACE_NONE;
 	struct record_image image;
 	struct record_load *load;
-	int rc = store_image_get(s, of, point->stamp.index, &image);
+	int rc = was_empty && !store_image_is_in_memory(s, of, point->stamp.index)
+	                 ? 0
+	                 : store_image_get(s, of, point->stamp.index, &image);
 
 	s->past.has_removal |= is_stamped && s->source.job != 0;
 	if (rc > 0 && !now->exists && image.state == IMAGE_ABSENT && mode != PAST_OFF) {
@@ -234,6 +237,8 @@ static bool has_changed_since(const struct store *s, const struct store_note *no
 /* A zone whose history is off saves its records only for the last point that has it, and without contents. */
 static void save_images(struct store *s, struct record_point *newest, bool must_save_newest)
 {
+	const bool was_empty = newest->bytes == 0;
+
 	for (size_t i = 0; i < s->notes->n && s->fail.code == 0; i++) {
 		const struct store_note *note = &s->notes->at[i];
 		uint64_t last_point = 0;
@@ -244,7 +249,7 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 		if (point != NULL && has_changed_since(s, note, point))
 			continue; /* that change has saved the image, so a busy file needs no search */
 		if (point == NULL || note->first >= point->next_ino ||
-		    !save_image(s, note, mode, point))
+		    !save_image(s, note, mode, point, point == newest && was_empty))
 			continue;
 		if (point == newest)
 			must_save_newest = true;

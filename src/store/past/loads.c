@@ -62,7 +62,8 @@ static struct record_load *open_own_load(struct store *s)
 
 void store_loads_note_change(struct store *s, const struct fs_op *op)
 {
-	const bool removes_tree = op->kind == FS_OP_DELETE && (op->flags & FS_F_RECURSIVE) != 0;
+	const bool removes_tree = op->kind == FS_OP_DEPLOY ||
+	                          (op->kind == FS_OP_DELETE && (op->flags & FS_F_RECURSIVE) != 0);
 	const bool removes = fs_op_has(op->kind, FS_REMOVES_NAME);
 	struct record_load *l;
 
@@ -129,10 +130,22 @@ static bool is_file_with_name(const struct engine_record *now, uint64_t ino)
 	return now->exists && has_name(engine_record_value(now), ino);
 }
 
+/* The point after a deployment names its job. */
+static struct record_load *find_load_of_departing(struct store *s)
+{
+	const struct record_point *p = store_point_at(s, s->notes->departed_at);
+
+	return p != NULL && p->stamp.index == s->notes->departed_at
+	               ? find_tree_remover(s, p->stamp.source.job)
+	               : NULL;
+}
+
 /* Cleanup removes the names of a large tree, and frees the contents of files. The number of a content is
  * usually that of its inode. Other contents get no load: a wrong guess could lose the past of another job. */
 static struct record_load *find_load_of_cleanup(struct store *s, const struct store_note *note)
 {
+	if (note->tree_job == 0 && note->kind == RECORD_INODE && s->notes->departed_at != 0)
+		return find_load_of_departing(s);
 	if (note->tree_job == 0)
 		return note->kind == RECORD_CHUNK || note->kind == RECORD_XATTRS
 		               ? find_load_of_inode(s, note->first)

@@ -1,0 +1,46 @@
+/* A deployment changes many files in one log entry. The client sends the new contents as files without
+ * names (FS_OP_STAGE), and then a plan (FS_OP_DEPLOY).
+ *
+ * The plan walks the tree from the root. The steps (file_step.h) for the names in a directory follow the
+ * step for that directory, and are sorted by name. A name has one step, or a REMOVE and then a PUT.
+ *
+ *   PUT     Create a directory unless it exists. Create a symbolic link. Give the name to the staged file
+ *           `ino`, which may replace a regular file; these numbers must ascend.
+ *   RIGHTS  Change an existing file or directory in place.
+ *   REMOVE  Remove a file, or a directory whose names all have such a step.
+ *
+ * So no step depends on the result of another, and a node can check them all before it changes anything.
+ * All limits and functions here belong to the protocol version. */
+#ifndef RFS_MODEL_DEPLOY_H
+#define RFS_MODEL_DEPLOY_H
+
+#include "file_step.h"
+
+#define DEPLOY_CHANGES_MAX        25000u /* names that are created, changed or removed */
+#define DEPLOY_NAMES_MAX          50000u /* in the directory and below it */
+#define DEPLOY_DEPTH_MAX          64u    /* names in a path */
+#define DEPLOY_PLAN_BYTES_MAX     (16u << 20)
+#define DEPLOY_EXCLUDED_BYTES_MAX FS_PATH_BYTES_MAX
+#define DEPLOY_MATCH_WORK_MAX     (64u << 20) /* see deploy_excludes() */
+#define DEPLOY_CHECKSUM_BYTES     16u
+
+/* Whether a pattern matches `path`, which is relative to the deployed directory. Each pattern in
+ * `excluded` ends with a NUL. One that begins with a slash must match the whole path, and any other its
+ * last names. One that ends with a slash matches only directories. *, ? and [a-z] are as in a shell, but
+ * for bytes; fnmatch(3) could differ between nodes. Adds its steps to *work. */
+bool deploy_excludes(struct fs_str excluded, struct fs_str path, bool is_dir, uint64_t *work);
+
+/* Files that vanish by themselves belong to running programs, so a deployment leaves them alone. */
+static inline bool deploy_spares(const struct fs_attr *attr)
+{
+	return attr->owner != 0 || attr->ttl_s != 0;
+}
+
+/* The fingerprint of a directory is its inode number, plus this hash of each name below it that is neither
+ * excluded nor spared. That of a missing directory is 0. */
+uint64_t deploy_hash_name(uint64_t dir, struct fs_str name, const struct fs_attr *attr);
+
+/* The result of FS_OP_CHECKSUM: XXH3 with 128 bits. */
+void deploy_checksum(const void *p, size_t len, uint8_t sum[DEPLOY_CHECKSUM_BYTES]);
+
+#endif

@@ -1,0 +1,15 @@
+/* The checks before a deployment (model/deploy.h). */
+#ifndef RFS_STORE_OPS_DEPLOY_CHECK_H
+#define RFS_STORE_OPS_DEPLOY_CHECK_H
+
+#include "../../model/deploy.h"
+#include "op_fn.h"
+
+/* Read the next step of a plan if it has this depth. */
+bool store_plan_next(struct reader *plan, uint64_t depth, struct file_step *t);
+/* Returns 0 if the directory of `op` has the expected fingerprint, and every step of `plan` will succeed.
+ * Otherwise the outcome of the operation. */
+int store_deploy_check(struct store *s, const struct fs_op *op, struct reader plan,
+                       struct fs_result *res);
+
+#endif

@@ -1,0 +1,18 @@
+/* Write many files with one operation. */
+#ifndef RFS_STORE_OPS_OP_FILES_H
+#define RFS_STORE_OPS_OP_FILES_H
+
+#include "../../model/file_step.h"
+#include "op_fn.h"
+
+store_op_fn store_op_import, store_op_stage;
+
+/* Make `n` a new inode for the directory `dir`, with the contents and rights of a PUT. With `inherits`, it
+ * gets the default access control list of `dir`. The caller saves `n`. */
+void store_step_init_inode(struct store *s, const struct file_step *t,
+                           const struct store_inode *dir, bool inherits, struct store_inode *n);
+void store_step_set_rights(struct store *s, const struct file_step *t, struct store_inode *n);
+/* Read a staged file of the command's session. RFS_EPRECONDITION: `ino` is none. */
+int store_load_staged(struct store *s, uint64_t ino, struct store_inode *n);
+
+#endif

@@ -1,0 +1,16 @@
+/* The load of the runs with `deploys`. One host deploys two versions of a tree in turn, and is killed at any
+ * moment. Another one reads the files through its cache. Each file has the number of its deployment. */
+#ifndef RFS_SIM_DEPLOYER_H
+#define RFS_SIM_DEPLOYER_H
+
+#include "host.h"
+
+void deployer_start(struct sim *s);
+void deployer_end(struct sim *s); /* when the faults end */
+void deployer_free(struct sim *s);
+/* Check that sim.newest has exactly the tree of one deployment. */
+void deployer_check(struct sim *s);
+/* Why node `v` is not ready for the end of the run, or NULL if it is. */
+const char *deployer_find_work(const struct sim_node *v);
+
+#endif
