@@ -7,6 +7,7 @@
  *   admin/     members, the leader, tokens, certificates and cluster files
  *   rights/    who may read and write where: rules and groups
  *   data/      copies of the data: backups, tar files, the directory of a stopped node
+ *   deploy/    makes a directory equal to a source
  *   local/     runs a whole cluster on this machine, for tests
  *   host/      sets up this host
  *   doctor/    checks this host
@@ -33,6 +34,8 @@ extern const struct ctl_command cmd_access, cmd_group, cmd_whoami;
 /* data/ */
 extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover,
         cmd_export, cmd_import;
+/* deploy/ */
+extern const struct ctl_command cmd_deploy;
 /* host/ */
 extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move, cmd_rebuild,
         cmd_upgrade;
@@ -54,8 +57,9 @@ const struct ctl_group ctl_groups[] = {
         {"See how the cluster is doing",
          COMMANDS(&cmd_status, &cmd_doctor, &cmd_monitor, &cmd_leader)},
 
-        {"Read and change keys", COMMANDS(&cmd_get, &cmd_set, &cmd_delete, &cmd_ls, &cmd_show,
-                                          &cmd_watch, &cmd_txn, &cmd_hold, &cmd_lock, &cmd_quota)},
+        {"Read and change keys",
+         COMMANDS(&cmd_get, &cmd_set, &cmd_delete, &cmd_ls, &cmd_show, &cmd_watch, &cmd_txn,
+                  &cmd_deploy, &cmd_hold, &cmd_lock, &cmd_quota)},
 
         {"See and undo changes", COMMANDS(&cmd_log, &cmd_diff, &cmd_undo, &cmd_revert,
                                           &cmd_snapshot, &cmd_history, &cmd_destroy)},
@@ -63,8 +67,8 @@ const struct ctl_group ctl_groups[] = {
         {"Back up and copy files", COMMANDS(&cmd_backups, &cmd_backup, &cmd_extract, &cmd_restore,
                                             &cmd_check, &cmd_export, &cmd_import)},
 
-        {"Manage and repair nodes",
-         COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild, &cmd_reconfigure, &cmd_recover, &cmd_config)},
+        {"Manage and repair nodes", COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild,
+                                             &cmd_reconfigure, &cmd_recover, &cmd_config)},
 
         {"Control access", COMMANDS(&cmd_cert, &cmd_access, &cmd_group, &cmd_whoami)},
 
@@ -98,6 +102,7 @@ const struct ctl_foreign_word ctl_foreign_words[] = {
         {"user users hosts certs", .command = "cert list"},
         {"tail follow", .command = "watch"},
         {"rollback", .advice = "Did you mean 'raftctl undo' or 'raftctl revert'?"},
+        {"sync rsync apply push", .command = "deploy"},
         {"save", .command = "backup"},
         {"fsck verify", .command = "check"},
         {"df du", .command = "quota list"},

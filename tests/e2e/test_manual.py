@@ -162,6 +162,11 @@ def check_uses(manual, a, b):
     equal(service.wait(10), 0, "exit code of hold")
     a.type("test -e /mnt/raft/svc/web/host1", code=1)
 
+    dry_run, deploy = manual.block(README, "raftctl deploy")
+    a.type(f"mkdir /run/conf && echo 5432 > /run/conf/port && cd /run && {dry_run}", "+5432", code=5)
+    a.type(f"cd /run && {deploy}", "undo with")
+    b.type("cat /mnt/raft/app/port && rm -r /mnt/raft/app", "5432")
+
 
 def check_web_host(web):
     web.type("cat /mnt/raft/web/index", "hello")

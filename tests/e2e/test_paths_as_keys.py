@@ -33,6 +33,7 @@ TAKE_KEYS = [
     ("delete {file}", "", [("ls {key}", r"\A\Z")]),
     ("hold {file} held -- {raftctl} --cluster {toml} get {key}/file", "^held$", []),
     ("import {tmp}/in.tar {dir}", "", [("get {key}/file", "^imported$")]),
+    ("deploy {tmp}/in.tar {dir}", "^nothing to change", []),
     ("lock list {dir}", "^{key}/file ", []),
     ("lock break {file}", "", [("lock list {key}", r"\A\Z")]),
     ("quota set {dir} --bytes 1M", "", [("quota list", "^/{key} ")]),

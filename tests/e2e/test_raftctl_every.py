@@ -68,6 +68,7 @@ WORKS = [
     ("export {dir}/tree", r".*/tree" + COUNTS, "path files directories links others bytes skipped"),
     ("export -", r"(.|\n)*color(.|\n)*", None),
     ("import {dir}/tree again", r".*/tree" + COUNTS, "path files directories links others bytes skipped"),
+    ("deploy {dir}/tree again", r"nothing to change\n", "differs done changed created removed changes"),
     ("delete color", "", "key index"),
     ("delete --recursive again", "", "key index"),
     ("suspend 1 0.05", "node 1 is suspended for 50 ms\n", "done text"),
@@ -223,6 +224,8 @@ check | too few
 check {dir}/none | none
 export | too few
 export a b c | too many
+deploy a | too few
+deploy a ../b | '../b'
 import | too few
 import a ../b | '../b'
 token frob | create, list or revoke

@@ -2,6 +2,7 @@
 #include "archive.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -82,6 +83,50 @@ const char *archive_key(struct copying *x)
 {
 	*buf_reserve(&x->key, 1) = '\0';
 	return (const char *)x->key.data;
+}
+
+const char *archive_set_key(struct copying *x, const char *path)
+{
+	x->key.len = x->root_len;
+	if (path == NULL)
+		return "it is missing";
+	while (*path != '\0') {
+		size_t n = strcspn(path, "/");
+
+		if (n == 2 && path[0] == '.' && path[1] == '.')
+			return "it contains '..', which could lead out of the target";
+		if (n > FS_NAME_BYTES_MAX)
+			return "a name in it is too long";
+		if (n > 0 && !(n == 1 && path[0] == '.'))
+			buf_printf(&x->key, "%s%.*s", x->key.len > 0 ? "/" : "", (int)n, path);
+		path += n + (path[n] == '/');
+	}
+	return NULL;
+}
+
+int archive_open_source(const struct copying *x, int *fd)
+{
+	*fd = strcmp(x->path, "-") == 0 ? dup(STDIN_FILENO) : open(x->path, O_RDONLY | O_CLOEXEC);
+	return *fd >= 0 ? CTL_DONE
+	                : ctl_error(x->ctl, CTL_NO, "%s: %s: %s", x->ctl->args.command->name,
+	                            x->path, rfs_strerror(-errno));
+}
+
+/* One more byte is requested, to notice a file that has grown. */
+int archive_read_file(struct archive_entry *e, int fd, struct buf *data, struct rfs_err *err)
+{
+	const size_t size = (size_t)archive_entry_size(e);
+	ssize_t n;
+
+	buf_free(data);
+	*data = (struct buf){mem_alloc(size + 1), .cap = size + 1};
+	do {
+		n = pread(fd, data->data + data->len, size + 1 - data->len, (off_t)data->len);
+		data->len += n > 0 ? (size_t)n : 0;
+	} while (n > 0 && data->len < size);
+	if (n < 0)
+		return rfs_err_set(err, -EIO, "it cannot be read: %s", rfs_strerror(-errno));
+	return data->len == size ? 0 : rfs_err_set(err, -EIO, "its size has changed meanwhile");
 }
 
 void archive_count(struct copying *x, struct archive_entry *e)

@@ -11,6 +11,7 @@
  *   archive_import.c      stores in the cluster each file that one of these reads:
  *   archive_from_dir.c      a directory
  *   archive_from_tar.c      a tar file
+ *   archive_preview.c     finds the files that an import will replace
  *   archive_acl.c         converts access control lists to and from those of tar files
  *   archive_keys.c        keeps the keys of etcd's API and their spellings */
 #ifndef RFS_RAFTCTL_DATA_ARCHIVE_H
@@ -32,6 +33,7 @@ struct copying {
 	const char *only;
 	struct archive *archive;          /* the open tar file */
 	struct archive_name *first_names; /* see archive_link() */
+	struct read_ahead *ahead;         /* export */
 	struct buf key;                   /* of the file that is being copied */
 	size_t root_len;  /* length of the key of the copied directory; 0: the top directory */
 	bool is_in_table; /* export: `key` is in the table of keys, and not below that directory */
@@ -84,12 +86,30 @@ struct archive_importer {
 	/* Unless `preview` is NULL, it gets all files first, and then `confirm` is called. */
 	int (*preview)(void *ctx, struct archive_entry *e);
 	int (*confirm)(void *ctx);
+	/* Whether to leave out a file or directory without reading it. May be NULL. */
+	bool (*skips)(void *ctx, struct archive_entry *e);
 	void *ctx;
 };
 /* Call im->add() for each file of the open directory or tar file `fd`. A tar file is checked
  * completely before the first call. */
 int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd);
 int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd);
+
+/* Pass the files of an import to archive_preview_add(), and then ask the user. `lookup` finds the
+ * cluster's file for `e`, whose key is x->key. */
+struct archive_preview *archive_preview_new(struct copying *x);
+int archive_preview_add(struct archive_preview *p, struct archive_entry *e,
+                        const struct fs_op *lookup);
+int archive_preview_confirm(struct archive_preview *p);
+void archive_preview_free(struct archive_preview *p);
+
+/* Open x->path. The caller closes *fd. */
+int archive_open_source(const struct copying *x, int *fd);
+
+static inline int archive_read_source(struct copying *x, const struct archive_importer *im, int fd)
+{
+	return x->is_tar ? archive_from_tar(x, im, fd) : archive_from_dir(x, im, fd);
+}
 
 /* ---- archive_acl.c ---- */
 
@@ -133,6 +153,11 @@ bool archive_is_fine(const struct copying *x, int rc);
 /* Print that the copy of the file `name` lacks something. The command continues, but fails. */
 void archive_missing(struct copying *x, const char *name, const char *what, const char *why);
 const char *archive_key(struct copying *x); /* the key of the current file as a string */
+/* Convert the path of a file in the archive to its key x->key: "./a//b/" becomes "a/b" below the
+ * key that the user gave. Returns NULL, or what is wrong with the path. */
+const char *archive_set_key(struct copying *x, const char *path);
+/* Replace `data` by the contents of the regular file `e`. Returns 0, or the error in `err`. */
+int archive_read_file(struct archive_entry *e, int fd, struct buf *data, struct rfs_err *err);
 void archive_count(struct copying *x, struct archive_entry *e); /* count a copied file */
 /* If an earlier entry was the same file as `e`, make `e` a hard link to it. */
 void archive_link(struct copying *x, struct archive_entry *e);

@@ -16,6 +16,7 @@
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"
 #include "../keys/xattrs.h"
+#include "read_ahead.h"
 
 #define REPLACED_TRIES 10u
 
@@ -23,6 +24,7 @@
 struct exported {
 	struct archive_entry *entry;
 	struct ctl_value value;
+	bool is_plain; /* it is known to have no extended attributes and no spelling */
 	bool with_privileges;
 	bool stripped; /* it has lost set-ID bits or file capabilities */
 };
@@ -86,6 +88,8 @@ static int describe_file(struct copying *x, struct exported *f)
 	f->entry = archive_entry_new();
 	archive_entry_copy_stat(f->entry, &st);
 	set_path(x, f->entry);
+	if (f->is_plain)
+		return 0;
 	rc = S_ISLNK(a->mode)   ? add_target(x, f)
 	     : S_ISREG(a->mode) ? archive_describe_key(x, f->entry, a->ino)
 	                        : 0;
@@ -113,13 +117,17 @@ static void free_exported(struct exported *f)
 }
 
 /* Read the contents and all attributes of a file. If a client replaces it, read the new one. */
-static int read_file(struct copying *x, uint64_t parent, const struct ctl_entry *listed,
+static int read_file(struct copying *x, const struct tree_walk *w, const struct ctl_entry *listed,
                      struct exported *f, struct rfs_err *err)
 {
 	bool is_regular = S_ISREG(listed->attr.mode);
+	const uint64_t parent = tree_walk_parent(w);
 	unsigned tries = 0;
-	int rc;
+	int rc = read_ahead_take(x->ahead, x->ctl, w, &f->value);
 
+	f->is_plain = rc == 1;
+	if (rc != 0)
+		return f->is_plain ? describe_file(x, f) : rc;
 	do {
 		free_exported(f);
 		f->value.attr = listed->attr;
@@ -170,7 +178,7 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 		x->devices++;
 		return CTL_DONE;
 	}
-	rc = read_file(x, tree_walk_parent(w), listed, &f, &err);
+	rc = read_file(x, w, listed, &f, &err);
 	if (rc != 0 && err.code != 0)
 		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
 	else if (rc != 0)
@@ -289,8 +297,10 @@ int archive_export(struct copying *x)
 	struct own_rights rights;
 	int status = own_rights_get_for_prefix(x->ctl, &rights, prefix);
 
+	x->ahead = read_ahead_new();
 	if (status == CTL_DONE)
 		status = export_readable(x, rights.view);
+	read_ahead_free(x->ahead);
 	if (status == CTL_DONE)
 		x->closed = own_rights_report_gaps(x->ctl, &rights, prefix);
 	own_rights_free(&rights);

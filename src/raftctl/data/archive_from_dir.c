@@ -90,7 +90,7 @@ static int return_to_parent(struct dir_source *d)
 	if (chdir("..") != 0 || stat(".", &st) != 0)
 		return cannot_read(d);
 	if (st.st_ino != tree_walk_parent(&d->walk))
-		return ctl_error(d->x->ctl, CTL_NO, "%s/%s was moved during the import", d->x->path,
+		return ctl_error(d->x->ctl, CTL_NO, "%s/%s was moved while it was read", d->x->path,
 		                 (const char *)d->path.data);
 	return CTL_DONE;
 }
@@ -125,6 +125,10 @@ static int import_file(struct dir_source *d, const char *name)
 	e = archive_entry_new();
 	archive_entry_copy_stat(e, &st);
 	archive_entry_set_pathname(e, d->path.len > 0 ? (const char *)d->path.data : ".");
+	if (d->im->skips != NULL && d->im->skips(d->im->ctx, e)) {
+		archive_entry_free(e);
+		return CTL_DONE;
+	}
 	if ((S_ISLNK(st.st_mode) && !read_target(name, e)) || !read_xattrs(name, e))
 		status = cannot_read(d);
 	else
@@ -139,7 +143,7 @@ static int walk_tree(struct copying *x, const struct archive_importer *im, int f
 	int status;
 
 	if (fchdir(fd) != 0)
-		return ctl_error(x->ctl, CTL_NO, "import: %s: %s", x->path,
+		return ctl_error(x->ctl, CTL_NO, "%s: %s: %s", x->ctl->args.command->name, x->path,
 		                 errno == ENOTDIR ? "not a directory, and its name does not end "
 		                                    "with .tar, .tar.gz, .tar.xz or .tar.zst"
 		                                  : rfs_strerror(-errno));

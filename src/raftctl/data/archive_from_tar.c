@@ -8,6 +8,7 @@
 #include <isa-l/igzip_lib.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/mem.h"
@@ -36,8 +37,10 @@ static int save_pipe(struct tar_source *t, int fd, FILE *to)
 		if (fwrite(t->block, 1, (size_t)n, to) != (size_t)n)
 			return cannot_use_tmp(t->x);
 	if (n < 0)
-		return ctl_error(t->x->ctl, CTL_NO, "import: %s: %s", t->x->path,
-		                 rfs_strerror((int)n));
+		return ctl_error(t->x->ctl, CTL_NO, "%s: %s: %s", t->x->ctl->args.command->name,
+		                 t->x->path, rfs_strerror((int)n));
+	if (ftello(to) == 0)
+		return ctl_error(t->x->ctl, CTL_NO, "%s: the input is empty", t->x->path);
 	return fflush(to) == 0 ? CTL_DONE : cannot_use_tmp(t->x);
 }
 
@@ -217,11 +220,14 @@ static void drop_twin_xattrs(struct archive_entry *e)
 	archive_entry_free(searched);
 }
 
-/* The contents of a file are first copied to a temporary file, which can have holes. */
+/* The contents of a file are first copied to a temporary file, which can have holes. A small one is
+ * in memory. */
 static int import_regular(struct copying *x, const struct archive_importer *im,
                           struct archive_entry *e)
 {
-	FILE *f = tmpfile();
+	FILE *f = archive_entry_size(e) <= FS_WRITE_BYTES_MAX
+	                  ? fdopen(memfd_create("import", MFD_CLOEXEC), "w+")
+	                  : tmpfile();
 	int status;
 
 	if (f == NULL)
@@ -242,6 +248,8 @@ static int import_next(struct copying *x, const struct archive_importer *im,
 {
 	const char *bad;
 
+	if (im->skips != NULL && im->skips(im->ctx, e))
+		return CTL_DONE;
 	if (archive_entry_xattr_count(e) > 1)
 		drop_twin_xattrs(e);
 	bad = archive_acl_from_tar(e);
@@ -283,6 +291,9 @@ int archive_from_tar(struct copying *x, const struct archive_importer *im, int f
 	t->fd = fd;
 	if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
 		t->start = lseek(fd, 0, SEEK_CUR);
+	} else if (isatty(fd)) {
+		status = ctl_error(x->ctl, CTL_USAGE, "%s: a tar file cannot come from a terminal",
+		                   x->path);
 	} else if ((saved = tmpfile()) != NULL) {
 		t->fd = fileno(saved);
 		status = save_pipe(t, fd, saved);

@@ -1,9 +1,8 @@
 /* Store the files of an import in the cluster. Directories are found by their inodes, so that a
- * path may have any length. */
+ * path may have any length. Plain files are sent by their paths instead, many in one operation. */
 #include "archive.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,9 +12,9 @@
 #include <utlist.h>
 #include "../../model/acl.h"
 #include "../../model/etcd.h"
+#include "../../model/file_step.h"
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../core/confirm.h"
 #include "../keys/condition.h"
 #include "../keys/failure.h"
 #include "../keys/list_dir.h"
@@ -23,7 +22,6 @@
 #include "../keys/xattrs.h"
 
 #define TEMPORARY_BYTES 32u /* enough for the name of a temporary file */
-#define KEYS_SHOWN      3u
 
 /* A directory whose times are set at the end, because adding files to it changes them. */
 struct later {
@@ -36,12 +34,6 @@ struct postponed {
 	struct archive_entry *entry;
 	struct buf value;
 	struct postponed *prev, *next;
-};
-
-/* Existing files that the import will change. */
-struct affected {
-	uint64_t n;
-	struct buf keys; /* of the first KEYS_SHOWN */
 };
 
 struct importing {
@@ -58,7 +50,10 @@ struct importing {
 	uint64_t *known_inos;
 	size_t known_cap;
 	bool is_preview; /* missing directories are not created */
-	struct affected replaced, changed_dirs;
+	struct archive_preview *preview;
+	struct buf batch; /* the steps of the next IMPORT */
+	size_t n_batch;
+	struct buf dirs; /* the steps of all directories, which are repeated for their times */
 };
 
 /* A name in a directory of the cluster. */
@@ -73,25 +68,6 @@ static int change(struct importing *im, const struct fs_op *op)
 }
 
 /* ---- keys ---- */
-
-/* Convert the path of a file in the archive to its key x->key: "./a//b/" becomes "a/b" below the
- * key that the user gave. Returns NULL, or what is wrong with the path. */
-static const char *set_key(struct copying *x, const char *path)
-{
-	x->key.len = x->root_len;
-	while (*path != '\0') {
-		size_t n = strcspn(path, "/");
-
-		if (n == 2 && path[0] == '.' && path[1] == '.')
-			return "it contains '..', which could lead out of the target";
-		if (n > FS_NAME_BYTES_MAX)
-			return "a name in it is too long";
-		if (n > 0 && !(n == 1 && path[0] == '.'))
-			buf_printf(&x->key, "%s%.*s", x->key.len > 0 ? "/" : "", (int)n, path);
-		path += n + (path[n] == '/');
-	}
-	return NULL;
-}
 
 /* Find the directory at `p`, or create it with `mode`. Sets *made if it was created. */
 static int make_directory(struct importing *im, struct place p, uint32_t mode, uint64_t *ino,
@@ -400,7 +376,8 @@ static int find_linked(struct importing *im, const char *path, uint64_t *ino)
 {
 	struct fs_attr attr = {0};
 	struct place p;
-	int rc = set_key(im->x, path) == NULL && im->x->key.len > 0 ? find_place(im, &p) : -ENOENT;
+	int rc = archive_set_key(im->x, path) == NULL && im->x->key.len > 0 ? find_place(im, &p)
+	                                                                    : -ENOENT;
 
 	if (rc == 0)
 		rc = ctl_lookup(im->ctl, p.parent, p.name, &attr);
@@ -417,17 +394,6 @@ static int report_outcome(struct importing *im, int rc)
 
 /* ---- the keys of etcd's API ---- */
 
-static int read_value(struct importing *im, int fd, size_t size, struct buf *value)
-{
-	const ssize_t n = size > 0 ? pread(fd, buf_reserve(value, size), size, 0) : 0;
-
-	if (n != (ssize_t)size)
-		return rfs_err_set(&im->err, -EIO, "cannot read the file: %s",
-		                   n < 0 ? rfs_strerror(-errno) : "it has become shorter");
-	value->len = size;
-	return 0;
-}
-
 static int store_key(struct importing *im, struct archive_entry *e, const struct buf *value)
 {
 	uint64_t ino;
@@ -436,7 +402,7 @@ static int store_key(struct importing *im, struct archive_entry *e, const struct
 	return rc == 0 && ino != 0 ? set_attributes(im, e, ino, false) : rc;
 }
 
-static int store_no_key(struct importing *im, struct archive_entry *e, const struct buf *value)
+static int store_from_memory(struct importing *im, struct archive_entry *e, const struct buf *value)
 {
 	const int fd = memfd_create("import", MFD_CLOEXEC);
 	int rc;
@@ -462,7 +428,7 @@ static int import_key(struct importing *im, struct archive_entry *e, int fd)
 		                "the file has more than 1.5 MiB");
 		return kind == ARCHIVE_TABLE_KEY ? 0 : import_file(im, e, 0, fd);
 	}
-	rc = read_value(im, fd, (size_t)archive_entry_size(e), &p.value);
+	rc = archive_read_file(e, fd, &p.value, &im->err);
 	if (rc != 0 || kind == ARCHIVE_TREE_KEY) {
 		rc = rc != 0 ? rc : store_key(im, e, &p.value);
 		buf_free(&p.value);
@@ -485,7 +451,7 @@ static int store_postponed(struct importing *im, struct postponed *list, int sta
 	struct postponed *p, *next;
 
 	DL_FOREACH_SAFE (list, p, next) {
-		(void)set_key(im->x, archive_entry_pathname(p->entry));
+		(void)archive_set_key(im->x, archive_entry_pathname(p->entry));
 		if (status == CTL_DONE)
 			status = ctl_interrupted()
 			                 ? ctl_error(im->ctl, CTL_NO, "interrupted")
@@ -497,74 +463,147 @@ static int store_postponed(struct importing *im, struct postponed *list, int sta
 	return status;
 }
 
+/* ---- batches of plain files ---- */
+
+/* Store the file of a step with single operations. They can replace any file, and explain errors. */
+static int import_step_alone(struct importing *im, const struct file_step *t)
+{
+	const struct stat st = fs_stat_of(&(struct fs_attr){.mode = t->mode,
+	                                                    .uid = t->uid,
+	                                                    .gid = t->gid,
+	                                                    .atime_ns = t->atime_ns,
+	                                                    .mtime_ns = t->mtime_ns});
+	struct archive_entry *e = archive_entry_new();
+	struct buf data = {0};
+	int rc;
+
+	buf_clear(&im->x->key);
+	buf_put(&im->x->key, t->key.p, t->key.len);
+	buf_put(&data, t->data.p, t->data.len);
+	*buf_reserve(&data, 1) = '\0';
+	archive_entry_copy_stat(e, &st);
+	if (S_ISLNK(t->mode))
+		archive_entry_set_symlink(e, (const char *)data.data);
+	rc = store_from_memory(im, e, &data);
+	archive_entry_free(e);
+	buf_free(&data);
+	return rc;
+}
+
+/* x->key stays, except that it names the file after an error. */
+static int send_batch(struct importing *im)
+{
+	const struct fs_op op = {FS_OP_IMPORT, .txn = {im->batch.data, (uint32_t)im->batch.len}};
+	struct reader r = reader_of(im->batch.data, im->batch.len);
+	int rc = im->n_batch > 0 ? change(im, &op) : 0;
+	const uint64_t n_done = rc == 0 ? im->result.value : 0;
+	char *key = mem_strdup(archive_key(im->x));
+	struct file_step t;
+
+	if (rc == -EACCES)
+		rc = 0;
+	for (uint64_t i = 0; rc == 0 && file_step_next(&r, &t); i++)
+		rc = i >= n_done ? import_step_alone(im, &t) : 0;
+	if (rc == 0)
+		(void)archive_set_key(im->x, key + im->x->root_len);
+	free(key);
+	buf_clear(&im->batch);
+	im->n_batch = 0;
+	return rc;
+}
+
+static int add_to_batch(struct importing *im, const struct file_step *t)
+{
+	const int rc = file_step_fits(&im->batch, im->n_batch, t) ? 0 : send_batch(im);
+
+	if (rc == 0) {
+		file_step_put(&im->batch, t);
+		im->n_batch++;
+	}
+	return rc;
+}
+
+/* Whether one step can describe `e`. Then `data` has its contents. */
+static bool read_plain(struct importing *im, struct archive_entry *e, int fd, struct buf *data)
+{
+	const char *target = archive_entry_symlink(e);
+	const mode_t type = archive_entry_filetype(e);
+
+	if (client_protocol_version(im->ctl->client) < FS_VERSION_0_3 ||
+	    im->x->key.len > FS_PATH_BYTES_MAX || archive_key_kind(e) != ARCHIVE_ORDINARY ||
+	    archive_entry_xattr_count(e) > 0 || archive_entry_hardlink(e) != NULL)
+		return false;
+	if (type == AE_IFLNK) {
+		buf_printf(data, "%s", target != NULL ? target : "");
+		return data->len > 0 && data->len <= FS_PATH_BYTES_MAX;
+	}
+	return type == AE_IFDIR ||
+	       (type == AE_IFREG && archive_entry_size(e) <= FS_WRITE_BYTES_MAX / 2 &&
+	        archive_read_file(e, fd, data, &(struct rfs_err){0}) == 0);
+}
+
+static int import_plain(struct importing *im, struct archive_entry *e, const struct buf *data)
+{
+	const struct fs_op op = setattr_of(im, e, 0);
+	char *key = mem_strdup(archive_key(im->x));
+	const struct file_step t = {FILE_STEP_PUT,
+	                            fs_str_of(key),
+	                            .mode = op.attr.mode & (S_IFMT | 07777),
+	                            .uid = op.attr.uid,
+	                            .gid = op.attr.gid,
+	                            .atime_ns = op.attr.atime_ns,
+	                            .mtime_ns = op.attr.mtime_ns,
+	                            .data = {(const char *)data->data, (uint32_t)data->len}};
+	const int rc = add_to_batch(im, &t);
+
+	if (S_ISDIR(t.mode))
+		file_step_put(&im->dirs, &t);
+	free(key);
+	return rc;
+}
+
+static int repeat_dirs(struct importing *im)
+{
+	struct reader r = reader_of(im->dirs.data, im->dirs.len);
+	struct file_step t;
+	int rc = 0;
+
+	while (rc == 0 && file_step_next(&r, &t))
+		rc = add_to_batch(im, &t);
+	return rc != 0 ? rc : send_batch(im);
+}
+
 /* ---- what the import will replace ---- */
-
-static void note_affected(struct affected *a, const char *key)
-{
-	if (a->n < KEYS_SHOWN)
-		buf_printf(&a->keys, "%s%s", a->n > 0 ? ", " : "", key);
-	else if (a->n == KEYS_SHOWN)
-		buf_printf(&a->keys, ", ...");
-	a->n++;
-}
-
-/* Whether an earlier import has stored this very file. Different files can share a whole second. */
-static bool is_same_file(const struct fs_attr *old, const struct stat *st)
-{
-	return st->st_mtim.tv_nsec != 0 && old->mtime_ns == fs_time_ns(st->st_mtim) &&
-	       old->size == (uint64_t)st->st_size;
-}
 
 /* The import itself reports bad paths and refusals. */
 static int preview_entry(void *importing, struct archive_entry *e)
 {
 	struct importing *im = importing;
-	const char *path = archive_entry_pathname(e);
-	const struct stat *st = archive_entry_stat(e);
-	struct fs_attr old;
 	struct place p;
-	bool differs;
 	int rc;
 
 	if (ctl_interrupted())
 		return ctl_error(im->ctl, CTL_NO, "interrupted");
-	if (path == NULL || set_key(im->x, path) != NULL || im->x->key.len == im->x->root_len ||
-	    S_ISSOCK(st->st_mode))
+	if (archive_set_key(im->x, archive_entry_pathname(e)) != NULL ||
+	    im->x->key.len == im->x->root_len || archive_entry_filetype(e) == AE_IFSOCK)
 		return CTL_DONE;
-	rc = find_place(im, &p);
-	if (rc == 0)
-		rc = ctl_lookup(im->ctl, p.parent, p.name, &old);
-	if (rc != 0)
+	if (im->x->key.len <= FS_PATH_BYTES_MAX)
+		return archive_preview_add(
+		        im->preview, e,
+		        &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(archive_key(im->x))});
+	if ((rc = find_place(im, &p)) != 0)
 		return ctl_exit_of(rc) == CTL_NO_ANSWER ? report_outcome(im, rc) : CTL_DONE;
-	differs = old.mode != st->st_mode || old.uid != st->st_uid || old.gid != st->st_gid;
-	if (!S_ISDIR(old.mode) && !S_ISDIR(st->st_mode) && (differs || !is_same_file(&old, st)))
-		note_affected(&im->replaced, archive_key(im->x));
-	else if (S_ISDIR(old.mode) && S_ISDIR(st->st_mode) && differs)
-		note_affected(&im->changed_dirs, archive_key(im->x));
-	return CTL_DONE;
+	return archive_preview_add(im->preview, e,
+	                           &(struct fs_op){FS_OP_LOOKUP, .entry = {p.parent, p.name}});
 }
 
 static int confirm_import(void *importing)
 {
 	struct importing *im = importing;
-	const struct affected *files = &im->replaced, *dirs = &im->changed_dirs;
-	struct buf text = {0};
-	int status = CTL_DONE;
 
 	im->is_preview = false;
 	buf_clear(&im->known_key); /* the answer may take long */
-	if (files->n > 0)
-		buf_printf(&text, "replaces %" PRIu64 " existing %s (%s)", files->n,
-		           files->n == 1 ? "file" : "files", (const char *)files->keys.data);
-	if (dirs->n > 0)
-		buf_printf(&text, "%schanges the mode or owner of %" PRIu64 " existing %s (%s)",
-		           files->n > 0 ? ", and " : "", dirs->n,
-		           dirs->n == 1 ? "directory" : "directories",
-		           (const char *)dirs->keys.data);
-	if (text.len > 0)
-		status = ctl_confirm(im->ctl, "the import %s", (const char *)text.data);
-	buf_free(&text);
-	return status;
+	return archive_preview_confirm(im->preview);
 }
 
 /* ---- the whole import ---- */
@@ -576,16 +615,17 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 	mode_t type = archive_entry_filetype(e);
 	struct copying *x = im->x;
 	enum archive_key_kind kind;
+	struct buf data = {0};
 	uint64_t linked = 0;
 	int rc = ctl_interrupted() ? -EINTR : make_top(im);
 
 	if (rc == -EINTR)
 		return ctl_error(im->ctl, CTL_NO, "interrupted");
-	if (rc == 0 && hardlink != NULL)
+	if (rc == 0 && hardlink != NULL && (rc = send_batch(im)) == 0)
 		rc = find_linked(im, hardlink, &linked);
 	if (rc != 0)
 		return report_outcome(im, rc);
-	bad = path != NULL ? set_key(x, path) : "it is missing";
+	bad = archive_set_key(x, path);
 	if (bad != NULL)
 		return ctl_error(im->ctl, CTL_NO, "%s: cannot import the path %s, because %s",
 		                 x->path, path != NULL ? path : "(no name)", bad);
@@ -601,8 +641,13 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 	kind = archive_key_kind(e);
 	if (kind == ARCHIVE_TABLE)
 		return CTL_DONE;
-	return report_outcome(im, kind == ARCHIVE_ORDINARY ? import_file(im, e, linked, fd)
-	                                                   : import_key(im, e, fd));
+	if (read_plain(im, e, fd, &data))
+		rc = import_plain(im, e, &data);
+	else if ((rc = send_batch(im)) == 0)
+		rc = kind == ARCHIVE_ORDINARY ? import_file(im, e, linked, fd)
+		                              : import_key(im, e, fd);
+	buf_free(&data);
+	return report_outcome(im, rc);
 }
 
 int archive_import(struct copying *x)
@@ -611,12 +656,10 @@ int archive_import(struct copying *x)
 	struct archive_importer importer = {
 	        .add = import_entry, .confirm = confirm_import, .ctx = &im};
 	struct fs_attr top;
-	int fd =
-	        strcmp(x->path, "-") == 0 ? dup(STDIN_FILENO) : open(x->path, O_RDONLY | O_CLOEXEC);
-	int status, rc = 0;
+	int fd, rc = 0, status = archive_open_source(x, &fd);
 
-	if (fd < 0)
-		return ctl_error(x->ctl, CTL_NO, "import: %s: %s", x->path, rfs_strerror(-errno));
+	if (status != CTL_DONE)
+		return status;
 	im.is_preview = x->root_len == 0 ||
 	                (rc = ctl_resolve(x->ctl, archive_key(x), x->root_len, &top)) == 0;
 	if (!im.is_preview && ctl_exit_of(rc) == CTL_NO_ANSWER) {
@@ -624,17 +667,21 @@ int archive_import(struct copying *x)
 		return report_outcome(&im, rc);
 	}
 	importer.preview = im.is_preview ? preview_entry : NULL;
-	status =
-	        x->is_tar ? archive_from_tar(x, &importer, fd) : archive_from_dir(x, &importer, fd);
+	im.preview = archive_preview_new(x);
+	status = archive_read_source(x, &importer, fd);
+	archive_preview_free(im.preview);
 	(void)close(fd);
-	if (status == CTL_DONE)
-		status = report_outcome(&im, make_top(&im)); /* a tar file may be empty */
+	rc = ctl_interrupted() ? -EINTR : send_batch(&im);
+	if (status == CTL_DONE) /* a tar file may be empty */
+		status = report_outcome(&im, rc != 0 ? rc : make_top(&im));
 	status = store_postponed(&im, im.table_keys, status, store_key);
-	status = store_postponed(&im, im.no_keys, status, store_no_key);
+	status = store_postponed(&im, im.no_keys, status, store_from_memory);
+	if (status == CTL_DONE)
+		status = report_outcome(&im, repeat_dirs(&im));
 	rc = set_later(&im);
 	buf_free(&im.known_key);
-	buf_free(&im.replaced.keys);
-	buf_free(&im.changed_dirs.keys);
+	buf_free(&im.batch);
+	buf_free(&im.dirs);
 	free(im.known_inos);
 	return status == CTL_DONE ? report_outcome(&im, rc) : status;
 }

@@ -33,15 +33,14 @@ static int refuse_copy_into_itself(const struct copying *x, const char *key, boo
 	                 : CTL_DONE;
 }
 
-/* Run an export or import. Both may change the working directory, so change it back afterwards. */
-static int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *))
+int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *))
 {
 	struct ctl *ctl = x->ctl;
 	int status = archive_choose_kind(x), here;
 	char *locale;
 
 	if (status != CTL_DONE ||
-	    (status = refuse_copy_into_itself(x, key, copy == archive_import)) != CTL_DONE)
+	    (status = refuse_copy_into_itself(x, key, copy != archive_export)) != CTL_DONE)
 		return status;
 	x->top_fd = -1;
 	buf_printf(&x->key, "%s", key);

@@ -119,6 +119,8 @@ int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir)
 				ctl_dir_add(dir, e.name, &e.attr);
 			op.list.after = e.cookie;
 		}
+		if (call.result.value == 1) /* that was the last entry */
+			op.list.after = 0;
 		rc = r.bad ? RFS_EPROTO : rc;
 		ctl_call_end(&call);
 	} while (rc == 0 && op.list.after != 0);

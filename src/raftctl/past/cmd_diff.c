@@ -203,7 +203,7 @@ static void warn_of_obstacle(struct diff *d, const struct past_line *line, const
 static int print_line(struct diff *d, struct past_line *line)
 {
 	struct past_patch p;
-	int rc = past_patch_make(d->ctl, line, !d->names_only, &p, &d->err);
+	int rc = past_patch_make(d->ctl, line, !d->names_only, NULL, &p, &d->err);
 
 	if (rc == 0 && p.text.len > 0) {
 		if (line->verb == PAST_CHANGED && !p.has_other_contents)

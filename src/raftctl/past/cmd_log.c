@@ -130,7 +130,7 @@ static int print_json(const struct log *l, const struct past_line *line, const s
 static int print_line(struct log *l, const struct past_line *line, const char *note)
 {
 	struct past_patch p = {0};
-	int rc = l->with_patches ? past_patch_make(l->ctl, line, true, &p, &l->err) : 0;
+	int rc = l->with_patches ? past_patch_make(l->ctl, line, true, NULL, &p, &l->err) : 0;
 
 	if (rc == 0)
 		rc = l->ctl->args.json ? print_json(l, line, &p.text)

@@ -17,6 +17,7 @@ struct version {
 	const struct fs_attr *attr;
 	const char *path;
 	uint64_t point;
+	const struct buf *given; /* the contents of a file that is not in the cluster; or NULL */
 	struct buf data;   /* the contents, or the target of a link */
 	const char *lacks; /* why there are no contents; NULL: there are */
 	struct buf xattrs; /* for each one: the name, a NUL, the length of the value, the value */
@@ -52,6 +53,10 @@ static int read_data(struct ctl *ctl, struct version *v)
 		return 0;
 	if (ctl_is_too_large_to_keep(ctl, v->attr->size)) {
 		v->lacks = ctl->keeps_large ? "not kept above 1.5 MiB" : "not kept above 1 MiB";
+		return 0;
+	}
+	if (v->given != NULL) {
+		buf_put(&v->data, v->given->data, v->given->len);
 		return 0;
 	}
 	if (S_ISREG(v->attr->mode)) {
@@ -205,6 +210,12 @@ static bool has_same_data(const struct version *a, const struct version *b)
 	       (a->data.len == 0 || memcmp(a->data.data, b->data.data, a->data.len) == 0);
 }
 
+/* In git, a symbolic link has no permissions. */
+static uint32_t git_mode(const struct fs_attr *attr)
+{
+	return S_ISLNK(attr->mode) ? S_IFLNK : attr->mode;
+}
+
 static void put_header(struct buf *out, const struct version *a, const struct version *b)
 {
 	const struct fs_attr *x = a->attr, *y = b->attr;
@@ -215,10 +226,10 @@ static void put_header(struct buf *out, const struct version *a, const struct ve
 	put_name(out, "b/", b->path);
 	buf_put_u8(out, '\n');
 	if (x->ino == 0)
-		buf_printf(out, "new file mode %06o\n%s", y->mode,
+		buf_printf(out, "new file mode %06o\n%s", git_mode(y),
 		           y->size == 0 ? "index 0000000.." EMPTY_HASH "\n" : "");
 	else if (y->ino == 0)
-		buf_printf(out, "deleted file mode %06o\n%s", x->mode,
+		buf_printf(out, "deleted file mode %06o\n%s", git_mode(x),
 		           x->size == 0 ? "index " EMPTY_HASH "..0000000\n" : "");
 	else if (x->mode != y->mode)
 		buf_printf(out, "old mode %06o\nnew mode %06o\n", x->mode, y->mode);
@@ -323,17 +334,17 @@ static int read_versions(struct ctl *ctl, struct version *a, struct version *b,
 	        !has_same_shape(x, y) || (a->lacks != NULL || b->lacks != NULL
 	                                          ? x->ino != y->ino || x->mtime_ns != y->mtime_ns
 	                                          : !has_same_data(a, b));
-	if (x->ino == 0 || y->ino == 0)
+	if (x->ino == 0 || y->ino == 0 || b->given != NULL)
 		return 0;
 	return (rc = read_xattrs(ctl, a)) != 0 ? rc : read_xattrs(ctl, b);
 }
 
 int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_contents,
-                    struct past_patch *p, struct rfs_err *err)
+                    const struct buf *after, struct past_patch *p, struct rfs_err *err)
 {
 	struct version a = {&line->before, line->verb == PAST_RENAMED ? line->other : line->path,
 	                    .point = line->from},
-	               b = {&line->after, line->path, .point = line->to};
+	               b = {&line->after, line->path, .point = line->to, .given = after};
 	int rc = 0;
 
 	*p = (struct past_patch){0};

@@ -19,9 +19,10 @@ struct past_patch {
 /* Compare line->before at line->from with line->after at line->to. For PAST_RENAMED, `before` is the file
  * under its old name. Without `with_contents`, p->text is only good for its length, and the contents are
  * read only if the attributes cannot tell whether they differ. The caller frees p->text in any case.
+ * `after`: the new contents if they are not in the cluster; or NULL.
  * Errors: those of ctl_wait(); `err` is only set for errors of this machine. */
 int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_contents,
-                    struct past_patch *p, struct rfs_err *err);
+                    const struct buf *after, struct past_patch *p, struct rfs_err *err);
 
 /* Write lines to standard output. With `escapes`, control characters except tabs become \xNN. Error:
  * -EPIPE, if the output has failed; main() reports why. */

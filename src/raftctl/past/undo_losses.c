@@ -1,9 +1,9 @@
 /* Finds the present contents that a plan removes or overwrites, and that the history will not keep. */
 #include <stdlib.h>
 #include <string.h>
-#include "../../model/key_table.h"
 #include "../core/survey.h"
 #include "../keys/point.h"
+#include "modes.h"
 #include "undo.h"
 
 #define SURVEY_MS 2000u
@@ -21,29 +21,6 @@ static bool ends_contents(const struct undo_step *step)
 		return old->attr.size != f->attr.size || (old->attr.mtime_ns != f->attr.mtime_ns &&
 		                                          old->verdict.bytes >= old->attr.size);
 	return step->kind == RESTORE_REMOVE && f->twin == NULL && f->n_names >= f->attr.nlink;
-}
-
-static enum past_mode find_mode(const struct undo *u, const struct undo_name *name)
-{
-	const struct access_table *t = u->rights.table;
-	char *text = undo_path(name);
-	const struct fs_str path = fs_str_of(text);
-	struct fs_str in_table;
-	const bool is_in_table = key_table_has_path(path, &in_table);
-	enum past_mode mode = u->history.mode;
-	uint32_t len = 0;
-
-	for (const struct access_dir *d = t->dirs; d < t->dirs + t->n_dirs && mode != PAST_OFF;
-	     d++) {
-		if (d->history == PAST_INHERIT || (d->path.len < len && d->history != PAST_OFF) ||
-		    !(is_in_table ? key_table_is_within(in_table, d->path)
-		                  : key_path_is_within(path, d->path)))
-			continue;
-		mode = d->history;
-		len = d->path.len;
-	}
-	free(text);
-	return mode;
 }
 
 /* Why the history keeps no file at all, if the plan ends so many bytes. */
@@ -74,15 +51,13 @@ static const char *find_shortage(const struct undo *u, uint64_t bytes)
 static const char *find_reason(const struct undo *u, const struct undo_step *step)
 {
 	const struct undo_file *f = step->name->file;
-	const enum past_mode mode = find_mode(u, step->name);
+	char *key = undo_path(step->name);
+	const char *why =
+	        past_find_loss(u->ctl, u->rights.table, u->history.mode, key, f->attr.size);
 
-	if (ctl_is_too_large_to_keep(u->ctl, f->attr.size))
-		return u->ctl->keeps_large ? "the history does not keep files above 1.5 MiB"
-		                           : "the history does not keep files above 1 MiB";
-	if (mode == PAST_OFF)
-		return "the history is off in this directory";
-	if (mode == PAST_METADATA && f->attr.size > 0)
-		return "the history keeps only metadata in this directory";
+	free(key);
+	if (why != NULL)
+		return why;
 	return undo_vanishes(f) ? "files that are owned or have a time to live are not brought back"
 	                        : NULL;
 }

@@ -1,0 +1,121 @@
+/* Finds the existing files that an import will change, and asks the user. */
+#include "archive.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../core/confirm.h"
+#include "../keys/failure.h"
+#include "../keys/pipeline.h"
+
+#define KEYS_SHOWN 3u
+#define N_ASKED    (PIPELINE_CALLS_MAX + 1)
+
+/* Existing files that the import will change. */
+struct affected {
+	uint64_t n;
+	struct buf keys; /* of the first KEYS_SHOWN */
+};
+
+struct archive_preview {
+	struct copying *x;
+	struct affected replaced, changed_dirs;
+	struct pipeline lookups;
+	struct asked_file {
+		struct archive_preview *preview;
+		char *key;
+		struct stat st;
+	} asked[N_ASKED]; /* a ring */
+};
+
+static void note_affected(struct affected *a, const char *key)
+{
+	if (a->n < KEYS_SHOWN)
+		buf_printf(&a->keys, "%s%s", a->n > 0 ? ", " : "", key);
+	else if (a->n == KEYS_SHOWN)
+		buf_printf(&a->keys, ", ...");
+	a->n++;
+}
+
+/* Whether an earlier import has stored this very file. Different files can share a whole second. */
+static bool is_same_file(const struct fs_attr *old, const struct stat *st)
+{
+	return st->st_mtim.tv_nsec != 0 && old->mtime_ns == fs_time_ns(st->st_mtim) &&
+	       old->size == (uint64_t)st->st_size;
+}
+
+/* The import itself reports refusals. */
+static int compare_with_old(void *asked_file, struct ctl_call *call)
+{
+	const struct asked_file *f = asked_file;
+	const struct fs_attr *old = &call->result.attr;
+	const struct stat *st = &f->st;
+	const bool differs =
+	        old->mode != st->st_mode || old->uid != st->st_uid || old->gid != st->st_gid;
+	const int rc = call->result.err;
+
+	if (rc != 0)
+		return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
+	if (!S_ISDIR(old->mode) && !S_ISDIR(st->st_mode) && (differs || !is_same_file(old, st)))
+		note_affected(&f->preview->replaced, f->key);
+	else if (S_ISDIR(old->mode) && S_ISDIR(st->st_mode) && differs)
+		note_affected(&f->preview->changed_dirs, f->key);
+	return 0;
+}
+
+static int check_lookups(struct archive_preview *p, int rc)
+{
+	return rc == 0 ? CTL_DONE : ctl_failed(p->x->ctl, archive_key(p->x), rc, true);
+}
+
+int archive_preview_add(struct archive_preview *p, struct archive_entry *e,
+                        const struct fs_op *lookup)
+{
+	struct asked_file *f = &p->asked[p->lookups.n_sent % N_ASKED];
+
+	free(f->key);
+	*f = (struct asked_file){p, mem_strdup(archive_key(p->x)), *archive_entry_stat(e)};
+	return check_lookups(p, pipeline_send(&p->lookups, lookup, compare_with_old, f));
+}
+
+int archive_preview_confirm(struct archive_preview *p)
+{
+	const struct affected *files = &p->replaced, *dirs = &p->changed_dirs;
+	int status = check_lookups(p, pipeline_drain(&p->lookups));
+	struct buf text = {0};
+
+	if (status != CTL_DONE)
+		return status;
+	if (files->n > 0)
+		buf_printf(&text, "replaces %" PRIu64 " existing %s (%s)", files->n,
+		           files->n == 1 ? "file" : "files", (const char *)files->keys.data);
+	if (dirs->n > 0)
+		buf_printf(&text, "%schanges the mode or owner of %" PRIu64 " existing %s (%s)",
+		           files->n > 0 ? ", and " : "", dirs->n,
+		           dirs->n == 1 ? "directory" : "directories",
+		           (const char *)dirs->keys.data);
+	if (text.len > 0)
+		status = ctl_confirm(p->x->ctl, "the import %s", (const char *)text.data);
+	buf_free(&text);
+	return status;
+}
+
+struct archive_preview *archive_preview_new(struct copying *x)
+{
+	struct archive_preview *p = mem_zalloc(sizeof(*p));
+
+	p->x = x;
+	p->lookups.ctl = x->ctl;
+	return p;
+}
+
+void archive_preview_free(struct archive_preview *p)
+{
+	pipeline_cancel(&p->lookups);
+	for (size_t i = 0; i < N_ASKED; i++)
+		free(p->asked[i].key);
+	buf_free(&p->replaced.keys);
+	buf_free(&p->changed_dirs.keys);
+	free(p);
+}

@@ -1,0 +1,43 @@
+/* The command 'raftctl deploy'. delegated/run_deploy.c runs it. */
+#include "../core/confirm.h"
+
+static const struct ctl_option options[] = {
+        {"dry-run", NULL, "only show the differences, as 'raftctl diff' does"},
+        {"exclude", "PATTERN", "neither copy nor remove these names; can be repeated"},
+        {"owner", "USER[:GROUP]", "give all files this user and group"},
+        CTL_OPTION_YES,
+        {0},
+};
+
+static const char details[] =
+        "  raftctl deploy ./conf app --dry-run\n"
+        "  raftctl deploy ./conf app --exclude '*.pid' --exclude /cache\n"
+        "  git archive HEAD | raftctl deploy - app\n"
+        "\n"
+        "Makes the directory KEY equal to a directory or a tar file (also compressed, or - for\n"
+        "standard input), in one step on all hosts. Names, contents, permissions and symbolic\n"
+        "links are compared. Equal files stay untouched, and what the source lacks is removed.\n"
+        "New and replaced files belong to you. If another client changes the directory\n"
+        "meanwhile, the command fails and changes nothing.\n"
+        "\n"
+        "A PATTERN matches the last names of a path, with *, ? and [a-z]. With a slash in front,\n"
+        "it matches from the top of the deployed directory; with one at the end, only\n"
+        "directories. The name .git, owned files and files with a time to live are always left\n"
+        "alone. On a terminal, the command asks before it removes most of the files.\n"
+        "\n"
+        "A deployment can change 25,000 names and send 512 MiB. With --json: an object with\n"
+        "differs, done, changed, created, removed, index, and the list changes.\n"
+        "\n"
+        "Exit codes: 0 done, or nothing differs; 1 nothing was changed, because of an error; 2\n"
+        "wrong usage; 3 no answer from a majority in time; 4 permission denied; 5 --dry-run has\n"
+        "found differences.\n";
+
+const struct ctl_command cmd_deploy = {
+        .name = "deploy",
+        .operands = "DIR|TAR KEY",
+        .summary = "make a directory equal to a source, in one step",
+        .details = details,
+        .options = options,
+        .operands_min = 2,
+        .operands_max = 2,
+};

@@ -1,0 +1,113 @@
+/* Prints what a deployment would change, or has changed. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+#include "../keys/point.h"
+#include "../past/listing.h"
+#include "../past/modes.h"
+#include "../past/patch.h"
+#include "deploy.h"
+
+static struct past_line line_of(const struct deploy_name *name)
+{
+	static const enum past_verb verbs[DEPLOY_ACTIONS] = {[DEPLOY_CREATE] = PAST_CREATED,
+	                                                     [DEPLOY_REPLACE] = PAST_CHANGED,
+	                                                     [DEPLOY_RIGHTS] = PAST_ATTRIBUTES,
+	                                                     [DEPLOY_REMOVE] = PAST_REMOVED};
+	struct past_line line = {verbs[name->action], name->key,           .from = PAST_NOW,
+	                         .to = PAST_NOW,      .before = name->old, .after = name->wanted};
+
+	if (name->wanted.mode != 0)
+		line.after.ino = name->keeps_inode ? name->old.ino : UINT64_MAX;
+	line.after.version = name->old.version;
+	return line;
+}
+
+/* Print the difference of one name, or add it to `list`. */
+static int report_name(struct deploy *d, const struct deploy_name *name, bool is_dry, json_t *list)
+{
+	const struct past_line line = line_of(name);
+	struct past_patch patch = {0};
+	struct rfs_err err = {0};
+	int rc = is_dry ? past_patch_make(d->ctl, &line, true, &name->data, &patch, &err) : 0;
+
+	if (rc == 0 && list != NULL) {
+		json_t *o = past_line_json(&line);
+
+		if (is_dry)
+			ctl_json_set_bytes(o, "diff", patch.text.data, patch.text.len);
+		(void)json_array_append_new(list, o);
+	} else if (rc == 0) {
+		rc = past_print(d->ctl, &patch.text, isatty(STDOUT_FILENO));
+	}
+	buf_free(&patch.text);
+	if (err.code != 0)
+		return ctl_error(d->ctl, CTL_NO, "%s", err.msg);
+	return rc == 0 ? CTL_DONE : rc == -EPIPE ? DEPLOY_DIFFERS : deploy_failed(d, name, rc);
+}
+
+/* Whether the history keeps all that an undo needs. Otherwise this says why not. */
+static bool check_undo(const struct deploy *d)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < d->n_steps && d->history.mode != PAST_OFF; i++) {
+		const struct deploy_name *name = d->steps[i];
+		const uint64_t size =
+		        name->keeps_inode || S_ISDIR(name->old.mode) ? 0 : name->old.size;
+		const char *why =
+		        past_find_loss(d->ctl, d->rights.table, d->history.mode, name->key, size);
+
+		bytes += size;
+		if (why == NULL && (d->history.is_full || bytes > d->history.bytes_max / 4 * 3))
+			why = "the old files are more than the history can hold";
+		if (why != NULL && name->action != DEPLOY_NOTHING) {
+			(void)ctl_error(d->ctl, CTL_DONE, "%s, so undo cannot bring back %s", why,
+			                name->key);
+			return false;
+		}
+	}
+	return d->n_steps > 0 && d->history.mode != PAST_OFF;
+}
+
+static void print_result(const struct deploy *d, bool is_dry, json_t *list)
+{
+	const uint64_t changed = d->counts[DEPLOY_REPLACE] + d->counts[DEPLOY_RIGHTS],
+	               created = d->counts[DEPLOY_CREATE], removed = d->counts[DEPLOY_REMOVE];
+	const bool can_undo = check_undo(d);
+	FILE *out = is_dry ? stderr : stdout; /* the output of a dry run is a patch */
+
+	if (list != NULL) {
+		json_t *o = json_pack("{s:b, s:b, s:I, s:I, s:I, s:O}", "differs", d->n_steps > 0,
+		                      "done", !is_dry, "changed", (json_int_t)changed, "created",
+		                      (json_int_t)created, "removed", (json_int_t)removed,
+		                      "changes", list);
+
+		ctl_json_set_nonzero(o, "index", d->index);
+		ctl_json_print(o);
+	} else if (d->n_steps == 0) {
+		(void)fputs("nothing to change\n", out);
+	} else {
+		(void)fprintf(out,
+		              "%s%" PRIu64 " changed, %" PRIu64 " created, %" PRIu64 " removed",
+		              is_dry ? "dry run: " : "", changed, created, removed);
+		if (can_undo && !is_dry)
+			(void)fprintf(out, "; undo with: raftctl undo %" PRIu64, d->index);
+		(void)fputc('\n', out);
+	}
+}
+
+int deploy_report(struct deploy *d, bool is_dry)
+{
+	json_t *list = d->ctl->args.json ? json_array() : NULL;
+	int status = CTL_DONE;
+
+	for (size_t i = 0; status == CTL_DONE && i < d->n_steps; i++)
+		if (d->steps[i]->action != DEPLOY_NOTHING)
+			status = report_name(d, d->steps[i], is_dry, list);
+	if (status == CTL_DONE)
+		print_result(d, is_dry, list);
+	json_decref(list);
+	return status == CTL_DONE && is_dry && d->n_steps > 0 ? DEPLOY_DIFFERS : status;
+}

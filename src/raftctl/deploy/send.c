@@ -1,0 +1,217 @@
+/* Sends the new contents of a deployment, and then its plan. Only one operation is unanswered at a time, so
+ * the inode numbers ascend, and other clients never wait for more than one. */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include "../../base/mem.h"
+#include "../keys/failure.h"
+#include "../keys/pipeline.h"
+#include "deploy.h"
+
+/* Of a file in one step. A multiple of the store's chunks, so that none is written twice. */
+#define PIECE_BYTES (FS_WRITE_BYTES_MAX - (16u << 10))
+
+struct sending {
+	struct deploy *d;
+	struct buf steps;
+	struct deploy_name **names; /* one for each of these steps */
+	size_t n, cap;
+	struct deploy_name plan_file; /* for a plan that is too large for one operation */
+};
+
+static void add_step(struct sending *s, struct deploy_name *name, struct file_step t)
+{
+	const struct fs_attr *a = name->wanted.mode != 0 ? &name->wanted : &name->old;
+
+	t.mode = a->mode;
+	t.uid = a->uid;
+	t.gid = a->gid;
+	file_step_put(&s->steps, &t);
+	s->names = mem_grow(s->names, &s->cap, s->n + 1, sizeof(struct deploy_name *));
+	s->names[s->n++] = name;
+}
+
+/* ---- contents; these functions return errors as ctl_wait() does ---- */
+
+/* The nodes return the error of a step only if it is the first one, so the rest is sent again. */
+static int flush_staged(struct sending *s)
+{
+	struct reader rest = reader_of(s->steps.data, s->steps.len);
+	struct progress *progress = &s->d->x->progress;
+	struct fs_result res;
+	struct file_step t;
+
+	for (size_t i = 0; i < s->n;) {
+		const struct fs_op op = {FS_OP_STAGE,
+		                         .txn = {rest.p, (uint32_t)reader_left(&rest)}};
+		const int rc = ctl_interrupted() ? -EINTR : ctl_change(s->d->ctl, op, NULL, &res);
+
+		if (rc != 0 || res.value == 0)
+			return rc != 0 ? rc : RFS_EPROTO;
+		for (uint64_t left = res.value; left > 0 && file_step_next(&rest, &t); left--) {
+			s->names[i++]->staged = res.attr.ino + 1 - left;
+			progress_set(progress, progress->done + t.data.len);
+		}
+	}
+	buf_clear(&s->steps);
+	s->n = 0;
+	return 0;
+}
+
+/* A further piece needs the number of its file, and gets an operation of its own. */
+static int stage_file(struct sending *s, struct deploy_name *name)
+{
+	const struct buf *data = &name->data;
+	struct file_step t = {
+	        FILE_STEP_PUT, fs_str_of(name->key),
+	        .data = {(const char *)data->data, (uint32_t)MIN(data->len, PIECE_BYTES)}};
+	int rc = 0;
+
+	if (!file_step_fits(&s->steps, s->n, &t) && (rc = flush_staged(s)) != 0)
+		return rc;
+	add_step(s, name, t);
+	for (size_t at = t.data.len; data->len > PIECE_BYTES; at += t.data.len) {
+		if ((rc = flush_staged(s)) != 0 || at == data->len)
+			break;
+		t = (struct file_step){FILE_STEP_APPEND, t.key, .ino = name->staged,
+		                       .data = {(const char *)data->data + at,
+		                                (uint32_t)MIN(data->len - at, PIECE_BYTES)}};
+		add_step(s, name, t);
+	}
+	return rc;
+}
+
+static int stage_files(struct sending *s)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < s->d->n_steps; i++)
+		if (S_ISREG(s->d->steps[i]->wanted.mode) && !s->d->steps[i]->keeps_inode)
+			rc = stage_file(s, s->d->steps[i]);
+	return rc != 0 ? rc : flush_staged(s);
+}
+
+/* ---- the plan ---- */
+
+static void put_plan_of_dir(struct sending *s, struct deploy_name *dir);
+
+static void put_plan_step(struct sending *s, struct deploy_name *name, enum file_step_kind kind)
+{
+	struct file_step t = {kind, fs_str_of(name->text), name->depth - 1, .ino = name->staged};
+
+	if (kind == FILE_STEP_PUT && S_ISLNK(name->wanted.mode))
+		t.data = (struct fs_str){(const char *)name->data.data, (uint32_t)name->data.len};
+	add_step(s, name, t);
+	if (name->action != DEPLOY_REPLACE ||
+	    S_ISDIR(kind == FILE_STEP_REMOVE ? name->old.mode : name->wanted.mode))
+		put_plan_of_dir(s, name);
+}
+
+static void put_plan_of_dir(struct sending *s, struct deploy_name *dir)
+{
+	DEPLOY_EACH_CHILD (name, dir) {
+		const bool are_files = S_ISREG(name->old.mode) && S_ISREG(name->wanted.mode);
+
+		if (name->action == DEPLOY_REMOVE || (name->action == DEPLOY_REPLACE && !are_files))
+			put_plan_step(s, name, FILE_STEP_REMOVE);
+		if (name->has_step && name->action != DEPLOY_REMOVE)
+			put_plan_step(s, name,
+			              name->action == DEPLOY_RIGHTS ? FILE_STEP_RIGHTS
+			                                            : FILE_STEP_PUT);
+	}
+}
+
+static int stage_plan(struct sending *s)
+{
+	struct sending other = {.d = s->d};
+	int rc;
+
+	s->plan_file = (struct deploy_name){.key = mem_printf("%s/plan", s->d->top->key),
+	                                    .wanted.mode = S_IFREG,
+	                                    .data = s->steps};
+	rc = stage_file(&other, &s->plan_file);
+	buf_free(&other.steps);
+	free(other.names);
+	free(s->plan_file.key);
+	return rc;
+}
+
+static int send_plan(struct sending *s)
+{
+	struct deploy *d = s->d;
+	struct fs_op op = {FS_OP_DEPLOY,
+	                   .deploy = {fs_str_of(d->top->key),
+	                              {(const char *)d->excluded.data, (uint32_t)d->excluded.len},
+	                              d->fingerprint}};
+	struct fs_result res;
+	int rc = 0;
+
+	put_plan_of_dir(s, d->root);
+	if (s->steps.len > DEPLOY_PLAN_BYTES_MAX)
+		return deploy_refuse_size(d, DEPLOY_PLAN_BYTES_MAX >> 20, "MiB of names and links");
+	if (s->steps.len > FS_WRITE_BYTES_MAX) {
+		rc = stage_plan(s);
+		op.ino = s->plan_file.staged;
+	} else {
+		op.deploy.steps = s->steps.data;
+		op.deploy.steps_len = (uint32_t)s->steps.len;
+	}
+	if (rc != 0 || ctl_interrupted())
+		return deploy_failed(d, d->top, rc != 0 ? rc : -EINTR);
+	rc = ctl_change(d->ctl, op, NULL, &res);
+	(void)progress_end(&d->x->progress);
+	d->index = rc == 0 ? res.index : 0;
+	if (rc == RFS_EUNKNOWN || rc == RFS_ESESSION || rc == -EINTR)
+		return ctl_error(
+		        d->ctl, (enum ctl_exit)ctl_failed(d->ctl, d->top->key, rc, false),
+		        "the directory has either the whole old tree or the whole new one. "
+		        "To be sure, run the command again");
+	return rc == 0 ? CTL_DONE
+	               : deploy_failed(d, res.value - 1 < s->n ? s->names[res.value - 1] : d->top,
+	                               rc);
+}
+
+/* ---- the whole ---- */
+
+static int take_release(void *ctx, struct ctl_call *call)
+{
+	(void)ctx;
+	return call->result.err == -ENOENT ? 0 : call->result.err;
+}
+
+static void release_file(struct pipeline *p, const struct deploy_name *name)
+{
+	if (name->staged != 0)
+		(void)pipeline_send(p, &(struct fs_op){FS_OP_RELEASE, .ino = name->staged},
+		                    take_release, NULL);
+}
+
+/* The end of a session frees its staged files, but a shell keeps its session. */
+static void release_staged(struct sending *s)
+{
+	struct pipeline p = {.ctl = s->d->ctl};
+
+	ctl_forget_interrupt();
+	for (size_t i = 0; s->d->index == 0 && i < s->d->n_steps; i++)
+		release_file(&p, s->d->steps[i]);
+	release_file(&p, &s->plan_file);
+	(void)pipeline_drain(&p);
+}
+
+int deploy_send(struct deploy *d)
+{
+	const bool catches = ctl_catch_interrupts(d->ctl);
+	struct sending s = {.d = d};
+	int rc, status;
+
+	progress_begin(&d->x->progress, "sending", d->bytes, true);
+	rc = stage_files(&s);
+	status = rc == 0 ? send_plan(&s) : deploy_failed(d, d->top, rc);
+	if (d->ctl->shell != NULL)
+		release_staged(&s);
+	if (catches)
+		ctl_release_interrupts(d->ctl);
+	buf_free(&s.steps);
+	free(s.names);
+	return status;
+}

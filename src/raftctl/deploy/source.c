@@ -1,0 +1,258 @@
+/* Reads the source of a deployment, and compares the contents of its files with those in the cluster. */
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+#include "../../model/acl.h"
+#include "deploy.h"
+
+static int refuse_entry(struct deploy *d, struct archive_entry *e, const char *why)
+{
+	const char *path = archive_entry_pathname(e);
+
+	(void)progress_end(&d->x->progress);
+	return ctl_error(d->ctl, CTL_NO, "%s: cannot deploy %s, because %s. Nothing was changed",
+	                 d->x->path, path != NULL ? path : "(no name)", why);
+}
+
+/* ---- names ---- */
+
+/* A tar file also lists the files in an excluded directory. */
+static bool is_left_out(void *deploy, struct archive_entry *e)
+{
+	struct deploy *d = deploy;
+	const struct buf *key = &d->x->key;
+
+	if (archive_set_key(d->x, archive_entry_pathname(e)) != NULL)
+		return false;
+	for (size_t len = d->x->root_len + 1; len <= key->len; len++)
+		if ((len == key->len || key->data[len] == '/') &&
+		    deploy_is_excluded(d, (struct fs_str){(const char *)key->data, (uint32_t)len},
+		                       len < key->len || archive_entry_filetype(e) == AE_IFDIR))
+			return true;
+	return false;
+}
+
+static int want_name(struct deploy *d, struct deploy_name *name, uint32_t mode)
+{
+	d->n_wanted += name->wanted.mode == 0;
+	name->wanted.mode = mode;
+	name->keeps_inode = S_ISDIR(mode) && S_ISDIR(name->old.mode);
+	return deploy_check_name(d, name, d->n_wanted);
+}
+
+/* Find the name for a path in the source. A tar file need not list the directories above it. */
+static int find_name(struct deploy *d, struct archive_entry *e, const char *path,
+                     struct deploy_name **out)
+{
+	const char *bad = archive_set_key(d->x, path);
+	struct fs_str rest = fs_str_of(archive_key(d->x) + d->x->root_len), text;
+	struct deploy_name *name = *out = d->top;
+	int status = bad == NULL ? CTL_DONE : refuse_entry(d, e, bad);
+
+	while (status == CTL_DONE && fs_path_next(&rest, &text)) {
+		if (name->wanted.mode == 0)
+			status = want_name(
+			        d, name, S_ISDIR(name->old.mode) ? name->old.mode : S_IFDIR | 0755);
+		if (!S_ISDIR(name->wanted.mode))
+			return refuse_entry(d, e, "a name above it is no directory");
+		name = *out = deploy_child(name, text);
+		if (strcmp(name->key, ".raft") == 0)
+			return refuse_entry(d, e, "the key .raft is reserved");
+	}
+	return status;
+}
+
+/* The file gets another owner, so set-ID bits could give away that user's rights. Without its ACL, the
+ * group gets only the rights that it really has. */
+static uint32_t take_permissions(struct deploy *d, struct archive_entry *e)
+{
+	const uint32_t allowed = archive_entry_filetype(e) == AE_IFDIR ? 03777 : 01777;
+	size_t len;
+
+	d->n_stripped += (archive_entry_perm(e) & 07777 & ~allowed) != 0 ||
+	                 archive_find_xattr(e, ACL_XATTR_ACCESS, &len) != NULL;
+	archive_acl_to_tar(e);
+	return archive_entry_filetype(e) == AE_IFLNK ? 0777 : archive_entry_perm(e) & allowed;
+}
+
+/* ---- contents ---- */
+
+/* The other names of a hard link must keep their rights. */
+static bool may_keep_inode(const struct deploy *d, const struct deploy_name *name)
+{
+	const struct fs_attr *old = &name->old;
+	const bool changes_rights =
+	        old->mode != name->wanted.mode ||
+	        ((d->owner.valid & FS_SET_UID) != 0 && old->uid != d->owner.uid) ||
+	        ((d->owner.valid & FS_SET_GID) != 0 && old->gid != d->owner.gid);
+
+	return ((old->mode ^ name->wanted.mode) & S_IFMT) == 0 && old->size == name->data.len &&
+	       (old->nlink == 1 || !changes_rights);
+}
+
+static int end_comparison(struct deploy_name *name)
+{
+	if (name->keeps_inode && S_ISREG(name->wanted.mode))
+		buf_free(&name->data);
+	name->deploy->bytes += name->data.len;
+	return name->deploy->bytes <= DEPLOY_BYTES_MAX ? 0 : -EFBIG;
+}
+
+/* The answer is the checksum of the next piece of a file, or the target of a link. */
+static int compare_piece(void *deploy_name, struct ctl_call *call)
+{
+	struct deploy_name *name = deploy_name;
+	const uint8_t *ours = name->data.data + name->compared;
+	size_t len = MIN(name->data.len - name->compared, FS_READ_BYTES_MAX);
+	uint8_t sum[DEPLOY_CHECKSUM_BYTES];
+
+	if (call->result.err != 0)
+		return call->result.err;
+	name->compared += len;
+	if (S_ISREG(name->wanted.mode)) {
+		deploy_checksum(ours, len, sum);
+		ours = sum;
+		len = sizeof(sum);
+	}
+	name->keeps_inode &= call->data.len == len && memcmp(call->data.data, ours, len) == 0;
+	return name->compared == name->data.len ? end_comparison(name) : 0;
+}
+
+static int check_comparisons(struct deploy *d, int rc)
+{
+	if (rc == -EFBIG)
+		return deploy_refuse_size(d, DEPLOY_BYTES_MAX >> 20, "MiB of new contents");
+	return rc == 0 ? CTL_DONE : deploy_failed(d, d->top, rc);
+}
+
+/* Takes `data`. The next files are read while the nodes answer. */
+static int want_contents(struct deploy *d, struct deploy_name *name, struct buf *data)
+{
+	const size_t size = data->len;
+	int rc = 0;
+
+	d->bytes -= name->data.len; /* if a tar file has a name twice, the last one counts */
+	buf_free(&name->data);
+	name->data = *data;
+	*data = (struct buf){0};
+	name->deploy = d;
+	name->wanted.size = size;
+	name->compared = 0;
+	name->keeps_inode = may_keep_inode(d, name);
+	if (!name->keeps_inode || size == 0)
+		return check_comparisons(d, end_comparison(name));
+	for (size_t at = 0; rc == 0 && at < size; at += FS_READ_BYTES_MAX) {
+		const struct fs_op link = {FS_OP_READLINK, .ino = name->old.ino},
+		                   piece = {FS_OP_CHECKSUM, .ino = name->old.ino,
+		                            .range = {at, MIN(size - at, FS_READ_BYTES_MAX)}};
+
+		rc = pipeline_send(&d->comparisons, S_ISLNK(name->wanted.mode) ? &link : &piece,
+		                   compare_piece, name);
+	}
+	return check_comparisons(d, rc);
+}
+
+/* A hard link becomes a copy. Its contents may be only in the cluster by now. */
+static int copy_linked(struct deploy *d, const struct deploy_name *first, struct buf *data)
+{
+	struct rfs_err err = {0};
+	struct ctl_value v;
+	int rc;
+
+	if (!first->keeps_inode || S_ISLNK(first->wanted.mode)) {
+		buf_put(data, first->data.data, first->data.len);
+		return CTL_DONE;
+	}
+	if ((rc = ctl_value_get(d->ctl, first->key, &v, &err)) == 0 &&
+	    (rc = ctl_value_load(&v, &err)) == 0)
+		buf_put(data, v.data.data, v.data.len);
+	ctl_value_free(&v);
+	if (err.code != 0)
+		return ctl_error(d->ctl, CTL_NO, "%s: %s", first->key, err.msg);
+	return rc == 0 ? CTL_DONE : deploy_failed(d, first, rc);
+}
+
+static int read_contents(struct deploy *d, struct archive_entry *e, int fd, struct buf *data)
+{
+	const char *target = archive_entry_symlink(e);
+	struct rfs_err err = {0};
+
+	if (archive_entry_filetype(e) == AE_IFREG) {
+		if (archive_entry_size(e) > DEPLOY_BYTES_MAX)
+			return deploy_refuse_size(d, DEPLOY_BYTES_MAX >> 20, "MiB in a file");
+		return archive_read_file(e, fd, data, &err) == 0 ? CTL_DONE
+		                                                 : refuse_entry(d, e, err.msg);
+	}
+	if (target == NULL || target[0] == '\0' || strlen(target) > FS_PATH_BYTES_MAX)
+		return refuse_entry(d, e, "its target is empty or too long");
+	buf_put(data, target, strlen(target));
+	return CTL_DONE;
+}
+
+/* ---- entries ---- */
+
+static int describe_entry(struct deploy *d, struct archive_entry *e, int fd, uint32_t *mode,
+                          struct buf *data)
+{
+	struct deploy_name *first;
+	int status;
+
+	if (archive_entry_hardlink(e) != NULL) {
+		if ((status = find_name(d, e, archive_entry_hardlink(e), &first)) != CTL_DONE)
+			return status;
+		*mode = first->wanted.mode;
+		return *mode == 0 || S_ISDIR(*mode)
+		               ? refuse_entry(d, e,
+		                              "it is a hard link to a missing or excluded file")
+		               : copy_linked(d, first, data);
+	}
+	*mode = archive_entry_filetype(e) | take_permissions(d, e);
+	if (archive_key_kind(e) == ARCHIVE_TABLE || archive_key_kind(e) == ARCHIVE_TABLE_KEY)
+		return refuse_entry(d, e, "only 'raftctl import' restores keys that are no paths");
+	if (S_ISREG(*mode) || S_ISLNK(*mode))
+		return read_contents(d, e, fd, data);
+	return S_ISDIR(*mode) ? CTL_DONE
+	                      : refuse_entry(d, e,
+	                                     "it is a fifo, a socket or a device. --exclude "
+	                                     "leaves it out");
+}
+
+static int add_entry(void *deploy, struct archive_entry *e, int fd)
+{
+	struct deploy *d = deploy;
+	struct deploy_name *name;
+	struct buf data = {0};
+	uint32_t mode = 0;
+	int status = find_name(d, e, archive_entry_pathname(e), &name);
+
+	if (status == CTL_DONE && (name->deploy != NULL || archive_entry_hardlink(e) != NULL))
+		status = check_comparisons(d, pipeline_drain(&d->comparisons));
+	if (status == CTL_DONE)
+		status = describe_entry(d, e, fd, &mode, &data);
+	if (status == CTL_DONE && S_ISDIR(name->wanted.mode) != S_ISDIR(mode) &&
+	    name->wanted.mode != 0)
+		status = refuse_entry(d, e, "it is both a directory and a file");
+	if (status == CTL_DONE && (name != d->top || name->old.mode == 0))
+		status = want_name(d, name, mode);
+	if (status == CTL_DONE && !S_ISDIR(mode))
+		status = want_contents(d, name, &data);
+	if (status == CTL_DONE)
+		archive_count(d->x, e);
+	buf_free(&data);
+	return status;
+}
+
+int deploy_read_source(struct deploy *d, int fd)
+{
+	const struct archive_importer reader = {.add = add_entry, .skips = is_left_out, .ctx = d};
+	int status;
+
+	progress_begin(&d->x->progress, "reading", 0, true);
+	d->comparisons.ctl = d->ctl;
+	status = archive_read_source(d->x, &reader, fd);
+	if (status == CTL_DONE)
+		status = check_comparisons(d, pipeline_drain(&d->comparisons));
+	pipeline_cancel(&d->comparisons);
+	(void)progress_end(&d->x->progress);
+	return status;
+}

@@ -1,0 +1,50 @@
+/* Keeps the unanswered operations in a ring. */
+#include "pipeline.h"
+
+#include <errno.h>
+
+/* A node may answer all of them in one turn, while its other clients wait. */
+#define READ_BYTES_MAX (4u << 20)
+#define SENT_TOGETHER  32u /* the node works on these while the caller prepares the next ones */
+
+static void take_oldest(struct pipeline *p)
+{
+	struct pipeline_slot *slot = &p->slots[p->n_taken++ % PIPELINE_CALLS_MAX];
+
+	if (p->rc == 0) {
+		(void)ctl_wait(p->ctl, &slot->call);
+		p->rc = slot->take(slot->ctx, &slot->call);
+	}
+	p->bytes -= slot->bytes;
+	ctl_call_end(&slot->call);
+}
+
+int pipeline_send(struct pipeline *p, const struct fs_op *op, pipeline_take_fn *take, void *ctx)
+{
+	struct pipeline_slot *slot = &p->slots[p->n_sent % PIPELINE_CALLS_MAX];
+
+	while (p->n_sent - p->n_taken == PIPELINE_CALLS_MAX || p->bytes >= READ_BYTES_MAX)
+		take_oldest(p);
+	if (p->rc != 0)
+		return p->rc;
+	*slot = (struct pipeline_slot){.bytes = op->range.size, .take = take, .ctx = ctx};
+	p->bytes += slot->bytes;
+	p->n_sent++;
+	ctl_start(p->ctl, &slot->call, op);
+	if (p->n_sent % SENT_TOGETHER == 0 && p->ctl->loop != NULL)
+		(void)uv_run(p->ctl->loop, UV_RUN_NOWAIT);
+	return 0;
+}
+
+int pipeline_drain(struct pipeline *p)
+{
+	while (p->n_taken < p->n_sent)
+		take_oldest(p);
+	return p->rc;
+}
+
+void pipeline_cancel(struct pipeline *p)
+{
+	p->rc = -ECANCELED;
+	(void)pipeline_drain(p);
+}

@@ -1,0 +1,32 @@
+/* Sends many independent operations without waiting for each answer. */
+#ifndef RFS_RAFTCTL_KEYS_PIPELINE_H
+#define RFS_RAFTCTL_KEYS_PIPELINE_H
+
+#include "call.h"
+
+#define PIPELINE_CALLS_MAX 256u
+
+/* Gets an answer, and may take call->data. An error that it returns ends the pipeline. */
+typedef int pipeline_take_fn(void *ctx, struct ctl_call *call);
+
+/* Initialize `ctl`, and the rest with zeros. */
+struct pipeline {
+	struct ctl *ctl;
+	int rc; /* the first error; no answer is passed on after it */
+	size_t n_sent, n_taken;
+	uint64_t bytes; /* that the unanswered operations read */
+	struct pipeline_slot {
+		struct ctl_call call;
+		uint64_t bytes;
+		pipeline_take_fn *take;
+		void *ctx;
+	} slots[PIPELINE_CALLS_MAX];
+};
+
+/* Send `op`. Later calls pass the answers to `take`, in the order of the operations. Returns p->rc. */
+int pipeline_send(struct pipeline *p, const struct fs_op *op, pipeline_take_fn *take, void *ctx);
+/* Wait for all answers and return p->rc, or give them up. One of these calls must follow. */
+int pipeline_drain(struct pipeline *p);
+void pipeline_cancel(struct pipeline *p);
+
+#endif
