@@ -323,7 +323,7 @@ asan:
 
 .PHONY: asan-quick
 # The end-to-end tests that reach the most code in the least time.
-ASAN_E2E := acl api api_compare api_services atomic bad_config etcdctl grpc_methods grpc_watch history_log keys keys_as_files mount_history \
+ASAN_E2E := acl api api_compare api_services atomic bad_config deploy etcdctl grpc_methods grpc_watch history_log keys keys_as_files mount_history \
 	owners posix raftctl raftctl_exec raftctl_shell raftctl_txn raftctl_watch reading syscalls truncation undo
 ## asan-quick: unit and golden tests, some seeds and a part of the end-to-end tests under AddressSanitizer and UBSan
 asan-quick:
@@ -338,7 +338,7 @@ soak: deps-test
 	@$(MAKE) --no-print-directory $(PROGRAMS)
 	@SOAK_SECONDS='$(SOAK_SECONDS)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -k test_soak
 
-## bench: measure the table of docs/performance.md (installs etcd and Go); BENCH=mount or BENCH=etcd: only these rows
+## bench: measure the table of docs/performance.md (installs etcd and Go); BENCH=mount, etcd or trees: only these rows
 bench: all
 	-@scripts/deps.sh bench
 	@$(MAKE) --no-print-directory $(B)/holders

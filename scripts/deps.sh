@@ -9,7 +9,7 @@
 #   alarms for `make test-alarms`: promtool
 #   deb    also for `make deb` and `make test-deb`
 #   kernels also for `make test-kernels`: QEMU
-#   bench  also for `make bench`: etcd, a load generator for it, etcdctl and git
+#   bench  also for `make bench`: etcd, a load generator for it, etcdctl, git, rsync and time
 #   lint   also for `make lint`: the linters, and the headers that the unit tests include
 #   dev    also for `make tidy`, `make cov` and `make fuzz`
 # Prints nothing if no package is missing. vendor/README.md explains why each library was chosen.
@@ -26,7 +26,7 @@ WEB="chromium"
 if grep -qs '^12' /etc/debian_version; then ALARMS=prometheus; else ALARMS=promtool; fi
 DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
 KERNELS="qemu-system-x86 kmod xz-utils e2fsprogs"
-BENCH="python3 git etcd-client etcd-server golang-go golang-etcd-server-dev"
+BENCH="python3 git rsync time etcd-client etcd-server golang-go golang-etcd-server-dev"
 LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
 DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"
 

@@ -3,7 +3,7 @@
 
 Each measurement is repeated, for all systems in turn, and the table shows the medians. The machine should be idle.
 Without arguments, this program writes the table into docs/performance.md and README.md, and draws docs/latency.svg.
-With the single argument "mount" or "etcd", it measures and replaces only that group of rows.
+With the single argument "mount", "trees" or "etcd", it measures and replaces only that group of rows.
 With other arguments, or if a measurement fails, it only prints.
 
 To profile a mount, keep it running:
@@ -20,12 +20,14 @@ import key_rows
 import mount_rows
 import plot
 import report
+import tree_rows
 from kit import FAILURES, Effort, harness
 from systems import Systems
 
 # A part is a function that takes Systems and yields rows of the table.
-PARTS = {part.__name__: part for part in (*mount_rows.PARTS, *key_rows.PARTS)}
-GROUPS = {"mount": [part.__name__ for part in mount_rows.PARTS], "etcd": [part.__name__ for part in key_rows.WITH_ETCD]}
+PARTS = {part.__name__: part for part in (*mount_rows.PARTS, *tree_rows.PARTS, *key_rows.PARTS)}
+GROUPS = {"mount": [part.__name__ for part in mount_rows.PARTS], "etcd": [part.__name__ for part in key_rows.WITH_ETCD],
+          "trees": [part.__name__ for part in tree_rows.PARTS]}
 
 
 def measure_parts(names, systems):
@@ -99,7 +101,7 @@ def main():
     print(report.verdicts(rows), end="")
     if systems.problems:
         print("".join(f"Not measured: {problem}\n" for problem in sorted(set(systems.problems))) + "The documentation was not changed.")
-    elif args.parts in ([], ["mount"], ["etcd"]) and not (args.quick or args.rounds or args.alone or args.use):
+    elif args.parts in ([], ["mount"], ["trees"], ["etcd"]) and not (args.quick or args.rounds or args.alone or args.use):
         report.write_pages(harness.TREE, rows, *args.parts)
         if key_rows.curves:
             (harness.TREE / "docs/latency.svg").write_text(plot.svg(key_rows.curves))

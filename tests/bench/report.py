@@ -11,7 +11,8 @@ from statistics import median
 from typing import NamedTuple
 
 BEGIN, END = "<!-- `make bench` writes from here -->", "<!-- to here -->"
-GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "etcd": re.compile(r"\| etcd: ")}  # finds their lines in a table
+GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "trees": re.compile(r"^\| `raftctl "),
+          "etcd": re.compile(r"\| etcd: ")}  # finds their lines in a table
 
 
 class Target(NamedTuple):

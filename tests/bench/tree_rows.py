@@ -1,0 +1,94 @@
+"""The rows of the table that copy whole trees with raftctl: deploy, import, export and extract."""
+
+import itertools
+import os
+import subprocess
+import tempfile
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+
+from kit import Effort, harness, in_turn, seconds_of
+from mount_rows import Result, archive, timed
+from report import Row, Target, file_system
+from systems import Host, Systems, scratch
+
+SYNC: list[str | Path] = ["sync", "--file-system", tempfile.gettempdir()]
+NUMBERS = itertools.count()
+
+
+def raftctl(host: Host, *args: str | Path) -> list[str | Path]:
+    return [harness.program("raftctl"), "--data-dir", host.data, *args]
+
+
+def after_sync(commands: Callable[[str], list[list[str | Path]]]) -> Result:
+    """Measures the commands for a new name. They do not have to write what earlier ones have left in the page cache."""
+    subprocess.run(SYNC, check=True)
+    return timed(*commands(f"tree{next(NUMBERS)}"))
+
+
+def copy_tree(systems: Systems) -> Iterator[Row]:
+    with systems.today() as host, scratch() as disk:
+        source, backup = disk / "source", disk / "backup"
+        timed(["tar", "xf", archive(), f"--one-top-level={source}"], raftctl(host, "import", source, "app"),
+              raftctl(host, "backup", backup))
+        runs = {"tar": lambda name: [["tar", "xf", archive(), f"--one-top-level={disk / name}"], SYNC],
+                "deploy": lambda name: [raftctl(host, "deploy", source, name)],
+                "import": lambda name: [raftctl(host, "import", source, name)],
+                "export": lambda name: [raftctl(host, "export", disk / name, "app")],
+                "extract": lambda name: [[harness.program("raftctl"), "extract", backup, "app", "--to", disk / name]]}
+        tar, *results = in_turn(*(partial(after_sync, commands) for commands in runs.values()), rounds=7)
+        for command, result in zip(list(runs)[1:], results):
+            yield Row(f"`raftctl {command}` of this repository", "ms", result["ms"], f"`tar x` and `sync` on {file_system()}", tar["ms"],
+                      headline=command == "deploy", target=Target(most=3))
+
+        def after_edit(argv: list[str | Path]) -> Result:
+            (source / "README.md").write_text(str(next(NUMBERS)))
+            return timed(argv)
+        rsync: list[str | Path] = ["rsync", "-ac", f"{source}/", disk / "copy"]
+        timed(rsync, SYNC)
+        a, b = in_turn(partial(after_edit, raftctl(host, "deploy", source, "app")), partial(after_edit, rsync), rounds=9)
+        yield Row("`raftctl deploy` that changes one file of it", "ms", a["ms"], "local `rsync -ac`", b["ms"], target=Target(most=2))
+
+
+def longest_write(file: Path, stop: threading.Event) -> float:
+    longest = 0.0
+    while not stop.wait(0.005):
+        longest = max(longest, seconds_of(partial(file.write_text, "x")))
+    return longest
+
+
+def replace_all(host: Host, source: Path, files: int, size: int) -> Result:
+    """Deploys new contents for every file, while another client writes."""
+    for n in range(files):
+        (source / str(n // 100)).mkdir(parents=True, exist_ok=True)
+        (source / str(n // 100) / f"file-{n}.conf").write_bytes(os.urandom(size))
+    subprocess.run(SYNC, check=True)
+    stop, memory = threading.Event(), source.parent / "memory"
+    with ThreadPoolExecutor(1) as pool:
+        waited = pool.submit(longest_write, host.mount / "other", stop)
+        try:
+            result = timed(["time", "-f", "%M", "-o", memory, *raftctl(host, "deploy", source, source.name)])
+            stop.wait(0.5)  # the followers apply the entry later
+        finally:
+            stop.set()
+    return {**result, "mib": int(memory.read_text()) / 1024, "waited": 1000 * waited.result()}
+
+
+def large_tree(systems: Systems) -> Iterator[Row]:
+    files = int(10000 * Effort.scale)
+    for size, name in (1 << 10, "1 KiB"), (26 << 10, "26 KiB"):
+        with systems.today() as host, scratch() as disk:
+            runs = [partial(replace_all, host, disk / f"tree{n}", n, size) for n in (files, files // 10)]
+            for create in runs:
+                create()
+            many, few = in_turn(*runs)
+        what = f"`raftctl deploy` that replaces {files:,} files of {name}"
+        yield Row(what, "ms", many["ms"], f"{files // 10:,} files", few["ms"], target=Target(most=12))
+        yield Row(f"{what}: its memory", "MiB", many["mib"], f"{files // 10:,} files", few["mib"], target=Target(most=12))
+        yield Row(f"{what}: longest write of another client", "ms", many["waited"])
+
+
+PARTS = copy_tree, large_tree
