@@ -6,7 +6,7 @@
 # A third column in `seeds` has settings for that seed (--set). For rights_*, the search runs only seeds with users,
 # and for past_*, only seeds with editors. For handover_*, it turns handovers on. For kernel_*, it runs the seeds with walkers.
 # For tentative_*, it turns tentative entries on. For past_job_*, it runs the seeds with long jobs.
-# For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault.
+# For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault. For deploy_*, it turns deployments on.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -50,6 +50,7 @@ for name; do
 	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only burst"
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
+	[[ $name != deploy_* ]] || search+=' --set deploys=1'
 	[[ $name != tentative_* ]] || search+=' --only mounts --set tentative=2'
 	[[ ! $name =~ ^(rollback|fork|forge|clone)_ ]] || search="--seeds 4000000..$((4000000 + cap)) --only ${name%%_*}"
 	for options in ${listed:+"$listed"} "$search"; do
