@@ -177,7 +177,7 @@ static void on_read(void *deployer, const struct fs_result *res)
 		d->sim->totals.cached++;
 		on_read(d, &cached);
 	} else {
-		(void)client_submit(d->reader->client, &op, TIMEOUT_MS, on_read, d);
+		client_allow_caching(client_submit(d->reader->client, &op, TIMEOUT_MS, on_read, d));
 	}
 }
 
