@@ -45,10 +45,11 @@ int store_image_get(struct store *s, struct past_subject of, uint64_t point,
 	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
 }
 
-bool store_image_is_in_memory(const struct store *s, struct past_subject of, uint64_t point)
+bool store_image_is_in_memory(struct store *s, struct past_subject of, uint64_t point)
 {
 	const struct record_key k = key_of_image(of, point);
 
+	s->e->gets++;
 	return record_table_find(&s->e->table, record_key_bytes(&k)) != NULL;
 }
 

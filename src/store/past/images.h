@@ -22,7 +22,7 @@ static inline enum record_kind store_image_kind(enum record_kind kind)
 int store_image_get(struct store *s, struct past_subject of, uint64_t point,
                     struct record_image *image);
 /* False: the current log entry has not written this image. */
-bool store_image_is_in_memory(const struct store *s, struct past_subject of, uint64_t point);
+bool store_image_is_in_memory(struct store *s, struct past_subject of, uint64_t point);
 /* Read the first image from this point on, like store_image_get(). *found is its point. Its value is in
  * `copy`. */
 int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
