@@ -18,8 +18,8 @@ struct version {
 	const char *path;
 	uint64_t point;
 	const struct buf *given; /* the contents of a file that is not in the cluster; or NULL */
-	struct buf data;   /* the contents, or the target of a link */
-	const char *lacks; /* why there are no contents; NULL: there are */
+	struct buf data;         /* the contents, or the target of a link */
+	const char *lacks;       /* why there are no contents; NULL: there are */
 	struct buf xattrs; /* for each one: the name, a NUL, the length of the value, the value */
 };
 

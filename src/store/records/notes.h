@@ -37,10 +37,10 @@ struct store_notes {
 	struct store_note *at;
 	size_t n, cap;
 	enum store_pace pace;
-	bool is_visible;   /* an operation runs whose changes users see, and no cleanup */
-	uint64_t tree_job; /* the job whose removed tree is being freed just now; 0: none */
+	bool is_visible;      /* an operation runs whose changes users see, and no cleanup */
+	uint64_t tree_job;    /* the job whose removed tree is being freed just now; 0: none */
 	uint64_t departed_at; /* the entry whose departing files this one finishes; 0: none */
-	uint64_t next_ino; /* before the entry */
+	uint64_t next_ino;    /* before the entry */
 	uint64_t touched_ino, touched_version; /* the last changed inode, and its version before */
 	struct store_replaced of_other_job;
 	uint64_t own_version; /* the same for another command of the entry's own job */
