@@ -260,6 +260,15 @@ test-programs: deps-test
 	@ETCD_PROGRAMS='$(abspath $(ETCD_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v programs_readers.py programs_vault.py programs_kubernetes.py programs_kubeadm.py
 
+.PHONY: test-s3
+S3_PROGRAMS ?= build/s3-programs
+## test-s3: delete all hosts, and restore the cluster from an S3 server (micromamba installs it in S3_PROGRAMS)
+test-s3: deps-test
+	@scripts/s3-programs.sh '$(abspath $(S3_PROGRAMS))'
+	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
+	@S3_PROGRAMS='$(abspath $(S3_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
+		/usr/bin/python3 tests/e2e/run.py -v programs_s3.py
+
 .PHONY: test-upgrade
 ## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test
@@ -274,7 +283,7 @@ test-systemd: deps-test
 	@scripts/deps.sh deb
 	@scripts/build-release.sh bc91218
 	@$(MAKE) --no-print-directory $(JOBS) programs
-	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py
+	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py
 
 .PHONY: test-last-upgrade
 ## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of bc91218
@@ -385,7 +394,7 @@ cov: deps-dev
 ## release-check: all long targets with small counts; continues after a failure, and ends with a table
 release-check:
 	@scripts/stages.sh tidy asan tsan 'sim SEEDS=1..1000' sim-mutants known-bugs 'fuzz FUZZ_SECONDS=10' 'soak SOAK_SECONDS=180' \
-		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-upgrade test-programs test-web test-alarms \
+		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-upgrade test-programs test-s3 test-web test-alarms \
 		test-systemd test-readme test-deb 'test-debian13 TESTS=golden' 'bench BENCH=--quick' 'bench-scale SCALE=distance'
 
 .PHONY: man

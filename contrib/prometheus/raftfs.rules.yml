@@ -195,6 +195,28 @@ groups:
           description: >-
             `raftctl backups` on that host shows why, and `raftctl backups now` tries again.
 
+      - alert: RaftfsBackupCopyOld
+        expr: >-
+          min by (job) (abs(time() - raftfs_backup_copy_last_success_seconds)) > 36 * 3600 and max by (job)
+          (abs(time() - (raftfs_backup_copy_enabled_since_seconds > 0))) > 36 * 3600
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: No backup of the last 36 hours has a copy at another site.
+          description: >-
+            `raftctl status` shows why, and `raftctl backups now` tries again.
+
+      - alert: RaftfsBackupCopyFails
+        expr: raftfs_backup_copy_failing == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: A host could not copy its last backup to the other site.
+          description: >-
+            `raftctl status` shows why, and `raftctl backups now` tries again.
+
       - alert: RaftfsCertificateExpires
         expr: raftfs_tls_certificate_expiry_seconds - time() < 30 * 86400
         labels:

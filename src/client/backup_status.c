@@ -73,3 +73,50 @@ bool backup_status_is_failing(const struct wire_status *st, struct buf *why)
 	        why, backup_status_age_s(st, r->good_s > enabled_s ? r->good_s : enabled_s));
 	return true;
 }
+
+/* ---- the copies at another site ---- */
+
+static uint64_t copy_date_s(const struct survey_node *n)
+{
+	return n != NULL ? trusted_date_s(&n->status, n->status.backup.copy.good_s) : 0;
+}
+
+const struct survey_node *backup_status_newest_copy(const struct survey *s)
+{
+	const struct survey_node *newest = NULL;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && n->status.backup.copy.enabled_s != 0 &&
+		    (newest == NULL || copy_date_s(n) > copy_date_s(newest)))
+			newest = n;
+	return newest;
+}
+
+static bool is_recent_date(const struct wire_status *st, uint64_t date_s)
+{
+	return date_s != 0 &&
+	       backup_status_age_s(st, trusted_date_s(st, date_s)) <= BACKUP_OVERDUE_S;
+}
+
+bool backup_status_has_recent_copy(const struct survey *s)
+{
+	const struct survey_node *n = backup_status_newest_copy(s);
+
+	return n != NULL && is_recent_date(&n->status, n->status.backup.copy.good_s);
+}
+
+bool backup_status_is_copy_failing(const struct wire_status *st, struct buf *why)
+{
+	const struct wire_copy_report *r = &st->backup.copy;
+
+	if (r->enabled_s == 0)
+		return false;
+	if (r->error[0] != '\0')
+		buf_printf(why, "copying the backup to %s has failed: %s", r->target, r->error);
+	else if (!is_recent_date(st, r->enabled_s) && !is_recent_date(st, r->good_s))
+		buf_printf(why, "no backup of the last %u hours was copied to %s",
+		           BACKUP_OVERDUE_S / 3600, r->target);
+	else
+		return false;
+	return true;
+}

@@ -18,6 +18,13 @@ bool backup_status_is_failing(const struct wire_status *st, struct buf *why);
 /* Whether they are on, and the host has made no good backup within BACKUP_OVERDUE_S. */
 bool backup_status_is_overdue(const struct wire_status *st);
 
+/* Of the hosts that copy their backups to another site, the one with the newest copy, or else any.
+ * NULL: no node that answers is on such a host. */
+const struct survey_node *backup_status_newest_copy(const struct survey *s);
+/* Like backup_status_is_recent() and backup_status_is_failing(), for the copies. */
+bool backup_status_has_recent_copy(const struct survey *s);
+bool backup_status_is_copy_failing(const struct wire_status *st, struct buf *why);
+
 uint64_t backup_status_age_s(const struct wire_status *st, uint64_t date_s); /* 0: in the future */
 void backup_status_put_age(struct buf *text, uint64_t s); /* "5 min", "30 hours" or "3 days" */
 

@@ -196,6 +196,9 @@ enum fs_op_kind {
 	 * deploy.path has another fingerprint, or a step does not fit the tree; -EBUSY: a directory with
 	 * rules would be removed; -EEXIST: etcd's API has the key in another place; -E2BIG; -EDQUOT. */
 	FS_OP_DEPLOY = 48,
+	/* Replace the cluster's settings for backups by write.data, which the nodes do not interpret.
+	 * -E2BIG: more than FS_BACKUP_POLICY_BYTES_MAX bytes. */
+	FS_OP_BACKUP_POLICY_SET = 50,
 
 	/* ---- reads ---- */
 
@@ -272,9 +275,13 @@ enum fs_op_kind {
 	FS_OP_PAST_COMPARE = 92,
 
 	FS_OP_CHECKSUM = 95, /* like READ, but returns deploy_checksum() of the data */
+
+	FS_OP_BACKUP_POLICY_GET = 97, /* returns the bytes of the last BACKUP_POLICY_SET */
 };
 
 #define FS_OP_KINDS_END 128u /* above every kind, so that a kind is encoded as one byte */
+
+#define FS_BACKUP_POLICY_BYTES_MAX 65536u
 
 #define FS_FREE_MAX    512u
 #define FS_IN_USE_PAGE 32768u
@@ -459,7 +466,7 @@ struct fs_op {
 		uint64_t size;
 		int64_t atime_ns, mtime_ns, ctime_ns; /* since the epoch */
 	} attr;
-	struct { /* for WRITE */
+	struct { /* for WRITE BACKUP_POLICY_SET */
 		uint64_t offset;
 		const void *data;
 		uint32_t data_len;

@@ -340,6 +340,17 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   0,
 	   ARGS(groups, BYTES(DATA, groups.changes)))
 
+	/* ---- backups ---- */
+
+	OP(FS_OP_BACKUP_POLICY_GET, "backup-policy-get", FS_VERSION_0_3, FS_BY_ANYONE, FS_RIGHT_ADMIN,
+	   0,
+	   0,
+	   NO_ARGS)
+	OP(FS_OP_BACKUP_POLICY_SET, "backup-policy-set", FS_VERSION_0_3, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES,
+	   0,
+	   ARGS(write, BYTES(DATA, write.data)))
+
 	/* ---- the past ---- */
 
 	OP(FS_OP_PAST_SET, "history-set", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,

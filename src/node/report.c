@@ -147,6 +147,15 @@ static void put_backups(const struct node *n, struct buf *b)
 	           r.enabled_s);
 	expo_gauge(b, "raftfs_backup_failing", "1 if this host's last daily backup has failed.",
 	           r.enabled_s != 0 && r.error[0] != '\0');
+	expo_gauge(b, "raftfs_backup_copy_last_success_seconds",
+	           "Date of this host's last backup with a checked copy at another site; 0: none, "
+	           "or that date is in the future.",
+	           r.copy.good_s <= now_s + BACKUP_CLOCK_SLACK_S ? r.copy.good_s : 0);
+	expo_gauge(b, "raftfs_backup_copy_enabled_since_seconds",
+	           "Date since which this host copies its backups; 0: it does not.",
+	           r.copy.enabled_s);
+	expo_gauge(b, "raftfs_backup_copy_failing", "1 if this host's last copy has failed.",
+	           r.copy.enabled_s != 0 && r.copy.error[0] != '\0');
 }
 
 /* Only numbers, because the metrics must not show the names of clients. */

@@ -221,6 +221,14 @@ struct wire_member {
 	bool agrees, differs;
 };
 
+/* The copies of a host's daily backups at another site. Dates are in seconds since 1970. */
+struct wire_copy_report {
+	uint64_t enabled_s; /* when the target was set; 0: the host makes no copies */
+	uint64_t good_s;    /* when the backup of the last checked copy began; 0: there is none */
+	char target[WIRE_TEXT_MAX];
+	char error[WIRE_TEXT_MAX]; /* why the last attempt has failed; "": it has not */
+};
+
 /* The daily backups of a node's host. Dates are in seconds since 1970. */
 struct wire_backup_report {
 	uint64_t enabled_s; /* when they were turned on; 0: they are off */
@@ -229,6 +237,7 @@ struct wire_backup_report {
 	bool is_encrypted, without_majority;
 	uint64_t tried_s;              /* when the last attempt began */
 	char error[2 * WIRE_TEXT_MAX]; /* why it has failed; "": it has not */
+	struct wire_copy_report copy;
 };
 
 /* A node's answer to the checks of struct wire_status_request. */

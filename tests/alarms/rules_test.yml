@@ -19,6 +19,7 @@ tests:
       - {series: 'raftfs_disk_size_bytes{job="raftfs-ill"}', values: 100x99}
       - {series: 'raftfs_disk_room{job="raftfs-ill"}', values: 2x99}
       - {series: 'raftfs_backup_failing{job="raftfs-ill"}', values: 1x99}
+      - {series: 'raftfs_backup_copy_failing{job="raftfs-ill"}', values: 1x99}
       - {series: 'raftfs_tls_certificate_expiry_seconds{job="raftfs-ill"}', values: 1000000x99}
       - {series: 'raftfs_denied_total{job="raftfs-ill"}', values: 0x95 1x4}
       - {series: 'raftfs_history_limited_by_bytes{job="raftfs-ill"}', values: 1x99}
@@ -38,6 +39,7 @@ tests:
       - {series: 'raftfs_disk_size_bytes{job="raftfs-well"}', values: 100x99}
       - {series: 'raftfs_disk_room{job="raftfs-well"}', values: 3x99}
       - {series: 'raftfs_backup_failing{job="raftfs-well"}', values: 0x99}
+      - {series: 'raftfs_backup_copy_failing{job="raftfs-well"}', values: 0x99}
       - {series: 'raftfs_tls_certificate_expiry_seconds{job="raftfs-well"}', values: 2700000x99}
       - {series: 'raftfs_denied_total{job="raftfs-well"}', values: 7x99}
       - {series: 'raftfs_history_limited_by_bytes{job="raftfs-well"}', values: 0x80 1x19}
@@ -64,6 +66,7 @@ tests:
           - {labels: '{alertname="RaftfsDiskFillsUp", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsDiskFull", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsBackupFails", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsBackupCopyFails", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsCertificateExpires", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsRequestDenied", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsHistoryTooShort", job="raftfs-ill"}', value: 1}
@@ -103,24 +106,33 @@ tests:
   - interval: 5m
     input_series:
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-old", instance="a"}', values: 3600x480}
+      - {series: 'raftfs_backup_copy_last_success_seconds{job="raftfs-old", instance="a"}', values: 3600x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-old", instance="a"}', values: 1x480}
+      - {series: 'raftfs_backup_copy_enabled_since_seconds{job="raftfs-old", instance="a"}', values: 1x480}
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-never", instance="a"}', values: 0x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-never", instance="a"}', values: 1x480}
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-one-recent", instance="a"}', values: 0x480}
+      - {series: 'raftfs_backup_copy_last_success_seconds{job="raftfs-one-recent", instance="a"}', values: 0x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-one-recent", instance="a"}', values: 1x480}
+      - {series: 'raftfs_backup_copy_enabled_since_seconds{job="raftfs-one-recent", instance="a"}', values: 1x480}
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-one-recent", instance="b"}', values: 90000x480}
+      - {series: 'raftfs_backup_copy_last_success_seconds{job="raftfs-one-recent", instance="b"}', values: 90000x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-one-recent", instance="b"}', values: 1x480}
+      - {series: 'raftfs_backup_copy_enabled_since_seconds{job="raftfs-one-recent", instance="b"}', values: 1x480}
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-just-enabled", instance="a"}', values: 0x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-just-enabled", instance="a"}', values: 90000x480}
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-future", instance="a"}', values: 31536000x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-future", instance="a"}', values: 31536000x480}
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-off", instance="a"}', values: 0x480}
+      - {series: 'raftfs_backup_copy_last_success_seconds{job="raftfs-off", instance="a"}', values: 0x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-off", instance="a"}', values: 0x480}
+      - {series: 'raftfs_backup_copy_enabled_since_seconds{job="raftfs-off", instance="a"}', values: 0x480}
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 40h
         exp_samples:
           - {labels: '{alertname="RaftfsBackupOld", job="raftfs-old"}', value: 1}
+          - {labels: '{alertname="RaftfsBackupCopyOld", job="raftfs-old"}', value: 1}
           - {labels: '{alertname="RaftfsBackupOld", job="raftfs-never"}', value: 1}
           - {labels: '{alertname="RaftfsBackupOld", job="raftfs-future"}', value: 1}
 

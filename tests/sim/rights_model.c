@@ -479,6 +479,8 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_QUOTA_SET:
 	case FS_OP_ACCESS_SET:
 	case FS_OP_GROUPS_SET:
+	case FS_OP_BACKUP_POLICY_SET:
+	case FS_OP_BACKUP_POLICY_GET:
 	case FS_OP_PAST_SET:
 	case FS_OP_PAST_NAME:
 	case FS_OP_PAST_UNNAME:

@@ -356,6 +356,23 @@ START_TEST(test_an_overdue_backup_is_a_problem_unless_another_host_has_one)
 }
 END_TEST
 
+START_TEST(test_an_old_copy_is_a_problem_unless_another_host_has_one)
+{
+	struct survey_node *n = &survey.nodes[0];
+
+	n->status.date_ms = n->asked_date_ms = n->answered_date_ms = 3 * 86400 * 1000;
+	n->status.backup.good_s = 3 * 86400;
+	n->status.backup.copy = (struct wire_copy_report){1, 86400, .target = "far:away"};
+	expect_one_problem("36 hours was copied to far:away", "raftctl backups now");
+	survey.nodes[1].status.backup.copy = (struct wire_copy_report){1, 86401, .target = "b:"};
+	run();
+	ASSERT(report.n_problems == 0 && report.n_warnings == 1);
+	n->status.backup.copy.good_s = 2 * 86400;
+	run();
+	ASSERT(report.n_problems == 0 && report.n_warnings == 0);
+}
+END_TEST
+
 /* Survey the cluster for three seconds. `step` changes it in between. */
 static void watch(void (*step)(struct wire_status *own, struct wire_status *leader))
 {
@@ -526,6 +543,7 @@ int main(void)
 	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
 	tcase_add_test(tc, test_an_overdue_backup_is_a_problem_unless_another_host_has_one);
+	tcase_add_test(tc, test_an_old_copy_is_a_problem_unless_another_host_has_one);
 	tcase_add_test(tc, test_a_node_that_is_behind_is_a_problem_unless_it_advances);
 	tcase_add_test(tc, test_a_node_that_answers_but_does_not_work_is_a_problem);
 	tcase_add_test(tc, test_any_missing_connections_are_a_problem);

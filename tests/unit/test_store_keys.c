@@ -365,7 +365,7 @@ START_TEST(test_a_client_that_watches_knows_what_ranges_return)
 	struct history_event e;
 	unsigned events = 0;
 
-	for (unsigned step = 1; step <= 3000; step++) {
+	for (unsigned step = 1; step <= 3600; step++) {
 		const struct fs_op op = any_random_op(&known, any_random_change(&rng), &rng);
 
 		k.s->limits.tree_at_once = k.s->limits.tree_beside = 1 + (unsigned)_i % 2 * 60;

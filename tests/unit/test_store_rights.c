@@ -177,6 +177,19 @@ START_TEST(test_rights_and_the_owners_of_sessions_survive_a_restart)
 }
 END_TEST
 
+START_TEST(test_only_an_admin_sets_the_policy_for_backups)
+{
+	static const char large[FS_BACKUP_POLICY_BYTES_MAX + 1];
+
+	OK(RUN(FS_OP_BACKUP_POLICY_SET, .write = {0, large, sizeof(large) - 1}));
+	ck_assert_int_eq(RUN(FS_OP_BACKUP_POLICY_SET, .write = {0, large, sizeof(large)}), -E2BIG);
+	OK(RUN(.kind = FS_OP_BACKUP_POLICY_GET));
+	ck_assert_uint_eq(k.res.data_len, FS_BACKUP_POLICY_BYTES_MAX);
+	/* The replica checks the role before it proposes the change. */
+	ck_assert_int_eq(fs_op_right(FS_OP_BACKUP_POLICY_SET), FS_RIGHT_ADMIN);
+}
+END_TEST
+
 START_TEST(test_a_damaged_table_is_refused_or_usable)
 {
 	struct buf b = {0};
@@ -515,6 +528,7 @@ int main(void)
 	tcase_add_test(t, test_invalid_changes_of_rights_are_refused);
 	tcase_add_test(t, test_the_number_of_zones_is_limited);
 	tcase_add_test(t, test_rights_and_the_owners_of_sessions_survive_a_restart);
+	tcase_add_test(t, test_only_an_admin_sets_the_policy_for_backups);
 	tcase_add_test(t, test_a_damaged_table_is_refused_or_usable);
 	tcase_add_test(t, test_a_file_gets_no_name_in_another_zone);
 	tcase_add_test(t, test_a_zone_and_the_directories_above_it_cannot_be_replaced);

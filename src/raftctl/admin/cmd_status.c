@@ -175,7 +175,8 @@ static bool has_failing_backups(const struct survey *s)
 	bool fails = false;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		fails |= n->reachable && backup_status_is_failing(&n->status, &why);
+		fails |= n->reachable && (backup_status_is_failing(&n->status, &why) ||
+		                          backup_status_is_copy_failing(&n->status, &why));
 	buf_free(&why);
 	return fails;
 }

@@ -44,18 +44,51 @@ void backup_status_describe(const struct survey *s, struct buf *text)
 		buf_printf(text, " (as far as the nodes that answer know)");
 }
 
+bool backup_status_describe_copy(const struct survey *s, struct buf *text)
+{
+	const struct survey_node *n = backup_status_newest_copy(s);
+	const struct wire_copy_report *r;
+
+	if (n == NULL)
+		return false;
+	r = &n->status.backup.copy;
+	if (r->good_s == 0) {
+		buf_printf(text, "none yet");
+	} else if (r->good_s > n->status.date_ms / 1000 + BACKUP_CLOCK_SLACK_S) {
+		buf_printf(text, "of unknown age, because its date is in the future");
+	} else {
+		backup_status_put_age(text, backup_status_age_s(&n->status, r->good_s));
+		buf_printf(text, " ago");
+	}
+	buf_printf(text, ", from node %" PRIu64 " to %s", n->status.node_id, r->target);
+	return true;
+}
+
+static void print_failures(const struct survey *s, const char *topic,
+                           bool (*is_failing)(const struct wire_status *st, struct buf *why))
+{
+	struct buf why = {0};
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		buf_clear(&why);
+		if (n->reachable && !n->hidden && is_failing(&n->status, &why))
+			text_print(stdout, "%s: node %" PRIu64 ": %s\n", topic, n->status.node_id,
+			           (const char *)why.data);
+	}
+	buf_free(&why);
+}
+
 void backup_status_print(const struct survey *s)
 {
 	struct buf text = {0};
 
 	backup_status_describe(s, &text);
 	text_print(stdout, "backup: %s\n", (const char *)text.data);
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		buf_clear(&text);
-		if (n->reachable && !n->hidden && backup_status_is_failing(&n->status, &text))
-			text_print(stdout, "backup: node %" PRIu64 ": %s\n", n->status.node_id,
-			           (const char *)text.data);
-	}
+	print_failures(s, "backup", backup_status_is_failing);
+	buf_clear(&text);
+	if (backup_status_describe_copy(s, &text))
+		text_print(stdout, "backup copy: %s\n", (const char *)text.data);
+	print_failures(s, "backup copy", backup_status_is_copy_failing);
 	buf_free(&text);
 }
 
@@ -84,6 +117,25 @@ json_t *backup_status_newest_json(const struct survey *s)
 	return newest != NULL ? good_backup_json(&newest->status) : json_null();
 }
 
+static json_t *copy_json(const struct wire_status *st)
+{
+	const struct wire_copy_report *r = &st->backup.copy;
+	struct buf why = {0};
+	json_t *o;
+
+	if (r->enabled_s == 0)
+		return json_null();
+	o = json_pack("{s:o, s:n}", "age_seconds",
+	              r->good_s != 0 ? json_integer((json_int_t)backup_status_age_s(st, r->good_s))
+	                             : json_null(),
+	              "error");
+	ctl_json_set_bytes(o, "target", r->target, strlen(r->target));
+	if (backup_status_is_copy_failing(st, &why))
+		ctl_json_set_bytes(o, "error", why.data, why.len);
+	buf_free(&why);
+	return o;
+}
+
 json_t *backup_status_node_json(const struct wire_status *st)
 {
 	const struct wire_backup_report *r = &st->backup;
@@ -92,5 +144,6 @@ json_t *backup_status_node_json(const struct wire_status *st)
 
 	if (r->error[0] != '\0')
 		ctl_json_set_bytes(o, "error", r->error, strlen(r->error));
+	(void)json_object_set_new(o, "copy", copy_json(st));
 	return o;
 }

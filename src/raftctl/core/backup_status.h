@@ -10,6 +10,8 @@ bool backup_status_is_misdated(const struct wire_status *st);
 
 /* Append the age and the place of the newest backup, or why there is none. */
 void backup_status_describe(const struct survey *s, struct buf *text);
+/* The same for the newest copy at another site. Returns false if no host makes copies. */
+bool backup_status_describe_copy(const struct survey *s, struct buf *text);
 void backup_status_print(const struct survey *s); /* the lines of `raftctl status` */
 
 json_t *backup_status_newest_json(const struct survey *s);

@@ -84,26 +84,48 @@ int backup_name_compare_dates(const void *a, const void *b)
 
 /* ---- listing ---- */
 
+static void add_name(struct backup_list *list, const char *text, const char *maker, bool is_partial)
+{
+	struct backup_name name = {0}, present = {0};
+
+	if (!parse_name(text, maker, &name) || name.is_partial != is_partial)
+		return;
+	backup_name_format(&present, "", clock_real_ns() / 1000000000u + BACKUP_CLOCK_SLACK_S);
+	name.is_future = strcmp(name.text, present.text) > 0;
+	list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(name));
+	list->at[list->n++] = name;
+}
+
+static void sort_by_dates(struct backup_list *list)
+{
+	if (list->n > 0)
+		qsort(list->at, list->n, sizeof(list->at[0]), backup_name_compare_dates);
+}
+
+void backup_list_parse(struct backup_list *list, const char *lines, const char *maker,
+                       bool is_partial)
+{
+	char *copy = mem_strdup(lines), *rest = copy;
+
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
+		if (strlen(line) <= NAME_MAX && strchr(line, '/') == NULL)
+			add_name(list, line, maker, is_partial);
+	free(copy);
+	sort_by_dates(list);
+}
+
 static int list_names(const char *dir, const char *maker, bool is_partial, struct backup_list *list,
                       struct rfs_err *err)
 {
 	DIR *d = opendir(dir);
 	const struct dirent *entry;
-	struct backup_name name = {0}, present = {0};
 
 	if (d == NULL)
 		return rfs_err_set(err, -errno, "%s: %s", dir, rfs_strerror(-errno));
-	backup_name_format(&present, "", clock_real_ns() / 1000000000u + BACKUP_CLOCK_SLACK_S);
-	while ((entry = readdir(d)) != NULL) {
-		if (!parse_name(entry->d_name, maker, &name) || name.is_partial != is_partial)
-			continue;
-		name.is_future = strcmp(name.text, present.text) > 0;
-		list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(name));
-		list->at[list->n++] = name;
-	}
+	while ((entry = readdir(d)) != NULL)
+		add_name(list, entry->d_name, maker, is_partial);
 	(void)closedir(d);
-	if (list->n > 0)
-		qsort(list->at, list->n, sizeof(name), backup_name_compare_dates);
+	sort_by_dates(list);
 	return 0;
 }
 
@@ -114,6 +136,25 @@ int backup_dir_list(const char *dir, const char *maker, struct backup_list *list
 }
 
 /* ---- deleting ---- */
+
+void backup_list_select_expired(struct backup_list *list, const struct backup_name *made,
+                                uint64_t keep)
+{
+	bool has_confirmed = !made->without_majority;
+	uint64_t kept = 1;
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++) {
+		const struct backup_name old = list->at[i];
+
+		if (strcmp(old.text, made->text) == 0)
+			continue;
+		if (kept++ >= keep && (has_confirmed || old.without_majority))
+			list->at[n++] = old;
+		has_confirmed |= !old.without_majority;
+	}
+	list->n = n;
+}
 
 int backup_dir_delete(const char *dir, const struct backup_name *name, struct rfs_err *err)
 {

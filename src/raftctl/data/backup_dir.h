@@ -38,6 +38,13 @@ struct backup_list {
 /* List the finished backups of `maker`, or all if it is NULL. `list` is all zero at first. */
 int backup_dir_list(const char *dir, const char *maker, struct backup_list *list,
                     struct rfs_err *err);
+/* The same for the names in `lines`. With `is_partial`, list the unfinished backups instead. */
+void backup_list_parse(struct backup_list *list, const char *lines, const char *maker,
+                       bool is_partial);
+/* Reduce `list`, which has the newest first, to the backups that must go so that `keep` remain. The
+ * new backup `made` always remains, and so does the newest one that a majority has confirmed. */
+void backup_list_select_expired(struct backup_list *list, const struct backup_name *made,
+                                uint64_t keep);
 
 int backup_dir_delete(const char *dir, const struct backup_name *name, struct rfs_err *err);
 int backup_dir_delete_partial(const char *dir, const char *maker, struct rfs_err *err);

@@ -9,9 +9,13 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
+#include "../../datadir/scratch.h"
 #include "age.h"
 #include "backup_order.h"
 #include "backup_plan.h"
+#include "backup_remote.h"
+
+#define DOWNLOAD_TIMEOUT_MS 30000u
 
 /* The directory for a host without settings, which has left its cluster or is being restored. */
 static void find_dir_without_settings(const struct ctl *ctl, char dir[PATH_MAX])
@@ -25,21 +29,28 @@ static void find_dir_without_settings(const struct ctl *ctl, char dir[PATH_MAX])
 		(void)snprintf(dir, PATH_MAX, "%s", given != NULL ? given : BACKUP_DEFAULT_DIR);
 }
 
-static int find_own_dir(const struct ctl *ctl, char dir[PATH_MAX], struct rfs_err *err)
+/* Load the settings of this host, if it has any, without the keys. */
+static int load_own_plan(const struct ctl *ctl, struct backup_plan *plan, struct rfs_err *err)
 {
-	char file[CONFIG_PATH_MAX], real[PATH_MAX], *settings;
-	struct backup_plan plan = {0};
+	char file[CONFIG_PATH_MAX], real[PATH_MAX], dir[PATH_MAX], *settings;
 	struct rfs_err why = {0};
 	int rc = config_find(ctl->args.cluster, file, &why);
 
 	if (rc == 0 && realpath(file, real) != NULL && fsdir_parent(real, dir) == 0) {
 		settings = mem_printf("%s/" BACKUP_PLAN_FILE, dir);
-		rc = backup_plan_load(&plan, settings, &why);
-		buf_free(&plan.recipients);
+		rc = backup_plan_load(plan, settings, &why);
+		buf_free(&plan->recipients);
 		free(settings);
 	}
-	if (rc != 0 && rc != -ENOENT)
-		return rfs_err_set(err, rc, "%s", why.msg);
+	return rc == 0 || rc == -ENOENT ? 0 : rfs_err_set(err, rc, "%s", why.msg);
+}
+
+static int find_own_dir(const struct ctl *ctl, char dir[PATH_MAX], struct rfs_err *err)
+{
+	struct backup_plan plan = {0};
+
+	if (load_own_plan(ctl, &plan, err) != 0)
+		return err->code;
 	if (plan.dir[0] != '\0')
 		(void)snprintf(dir, PATH_MAX, "%s", plan.dir);
 	else
@@ -93,6 +104,19 @@ static void explain_choice(const struct ctl *ctl, const struct backup_list *list
 		                last->text);
 }
 
+/* Move the backup with the newest data to the head of the list, which is not empty. */
+static int choose_newest(const struct ctl *ctl, const char *dir, struct backup_list *list,
+                         struct identity *key, struct rfs_err *err)
+{
+	for (size_t i = 0; i < list->n; i++)
+		if (list->at[i].is_encrypted && key->path != NULL && read_identity(key, err) != 0)
+			return err->code;
+	/* A plugin might want the user to touch a device for each backup. */
+	backup_order_sort(dir, list, key->needs_plugin ? -1 : key->fd);
+	explain_choice(ctl, list);
+	return 0;
+}
+
 static int find_newest(const struct ctl *ctl, const char *dir, struct identity *key,
                        char path[PATH_MAX], struct rfs_err *err)
 {
@@ -101,16 +125,10 @@ static int find_newest(const struct ctl *ctl, const char *dir, struct identity *
 
 	if (rc == 0 && list.n == 0)
 		return rfs_err_set(err, -ENOENT, "the directory %s contains no daily backup", dir);
-	for (size_t i = 0; rc == 0 && i < list.n; i++)
-		if (list.at[i].is_encrypted && key->path != NULL)
-			rc = read_identity(key, err);
-	if (rc == 0) {
-		/* A plugin might want the user to touch a device for each backup. */
-		backup_order_sort(dir, &list, key->needs_plugin ? -1 : key->fd);
-		explain_choice(ctl, &list);
-		if (snprintf(path, PATH_MAX, "%s/%s", dir, list.at[0].text) >= PATH_MAX)
-			rc = rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
-	}
+	if (rc == 0)
+		rc = choose_newest(ctl, dir, &list, key, err);
+	if (rc == 0 && snprintf(path, PATH_MAX, "%s/%s", dir, list.at[0].text) >= PATH_MAX)
+		rc = rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
 	if (rc == 0)
 		(void)ctl_error(ctl, CTL_DONE, "reading %s", path);
 	free(list.at);
@@ -151,9 +169,10 @@ static int start_decrypting(struct backup_input *in, int fd, struct identity *ke
 	return in->age_err.code;
 }
 
-static int open_file(struct backup_input *in, struct identity *key, struct rfs_err *err)
+static int open_file(struct backup_input *in, const char *path, struct identity *key,
+                     struct rfs_err *err)
 {
-	FILE *f = fopen(in->path, "re");
+	FILE *f = fopen(path, "re");
 	char head[AGE_HEAD_BYTES];
 	ssize_t n;
 	int rc;
@@ -171,6 +190,55 @@ static int open_file(struct backup_input *in, struct identity *key, struct rfs_e
 	return rc;
 }
 
+/* The remote to which this host copies its backups needs no --rclone-config. */
+static int download_backups(const struct ctl *ctl, const char *remote, const char *dir,
+                            struct backup_list *list, struct rfs_err *err)
+{
+	struct rclone r = {ctl_args_option(&ctl->args, "rclone-config"),
+	                   .timeout_ms = DOWNLOAD_TIMEOUT_MS};
+	struct backup_plan own = {0};
+
+	if (r.config == NULL && load_own_plan(ctl, &own, NULL) == 0 &&
+	    strncmp(remote, own.target.remote, strcspn(remote, ":") + 1) == 0)
+		r.config = own.target.config;
+	if (r.config != NULL && access(r.config, R_OK) != 0)
+		return rfs_err_set(err, RFS_ECONFIG, "--rclone-config %s: %s", r.config,
+		                   rfs_strerror(-errno));
+	if (backup_remote_fetch(&r, remote, dir, list, err) != 0)
+		return rfs_err_prefix(err, "%s is no local file, and cannot be downloaded", remote);
+	return 0;
+}
+
+/* The download has no name once it is open. */
+static int open_remote(struct backup_input *in, const struct ctl *ctl, const char *remote,
+                       struct identity *key, struct rfs_err *err)
+{
+	struct backup_list list = {0};
+	struct scratch dir = {0};
+	int rc;
+
+	if (rclone_check_remote(remote, err) != 0 || scratch_create(&dir, false, err) != 0)
+		return err->code;
+	rc = download_backups(ctl, remote, dir.path, &list, err);
+	if (rc == 0 && list.n > 0)
+		rc = choose_newest(ctl, dir.path, &list, key, err);
+	if (rc == 0) {
+		char *shown = list.n > 0 ? backup_remote_path(remote, list.at[0].text)
+		                         : mem_strdup(remote);
+		char *path = mem_printf("%s/%s", dir.path,
+		                        list.n > 0 ? list.at[0].text : BACKUP_REMOTE_FILE);
+
+		(void)snprintf(in->path, sizeof(in->path), "%s", shown);
+		(void)ctl_error(ctl, CTL_DONE, "reading %s", shown);
+		rc = open_file(in, path, key, err);
+		free(path);
+		free(shown);
+	}
+	scratch_remove(&dir);
+	free(list.at);
+	return rc;
+}
+
 int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char *name,
                       struct rfs_err *err)
 {
@@ -178,9 +246,10 @@ int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char
 	int rc;
 
 	*in = (struct backup_input){0};
-	rc = find_backup(ctl, name, &key, in->path, err);
-	if (rc == 0)
-		rc = open_file(in, &key, err);
+	if (rclone_is_remote(name))
+		rc = open_remote(in, ctl, name, &key, err);
+	else if ((rc = find_backup(ctl, name, &key, in->path, err)) == 0)
+		rc = open_file(in, in->path, &key, err);
 	if (key.fd >= 0)
 		(void)close(key.fd);
 	return rc;

@@ -4,17 +4,20 @@
 
 #include <limits.h>
 #include "../core/ctl.h"
+#include "rclone.h"
 
 // clang-format off
-#define BACKUP_OPTION_IDENTITY \
-	{"identity", "FILE", "the private key for an encrypted backup"}
+#define BACKUP_INPUT_OPTIONS \
+	{"identity", "FILE", "the private key for an encrypted backup"}, \
+	RCLONE_OPTION_CONFIG
 // clang-format on
 
 /* The paragraph of --help that explains the operand BACKUP. */
 #define BACKUP_INPUT_HELP                                                                          \
 	"BACKUP is a file, a directory of daily backups, or the word \"latest\" for this host's\n" \
 	"directory. Of a directory, the backup with the newest data is used, whatever its date.\n" \
-	"An encrypted backup needs --identity.\n"
+	"An encrypted backup needs --identity. NAME:PATH is a file or directory that rclone "      \
+	"reads.\n"
 
 struct backup_input {
 	char path[PATH_MAX];

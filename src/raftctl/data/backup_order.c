@@ -108,24 +108,16 @@ int backup_order_add(const char *dir, const char *maker, const struct backup_nam
                      uint64_t keep, struct rfs_err *err)
 {
 	struct backup_list list = {0};
-	bool has_confirmed = !made->without_majority;
-	uint64_t kept = 1;
 	int rc;
 
 	write_index(dir, made, made->index);
-	rc = has_confirmed ? demote_earlier_cluster(dir, maker, made, err) : 0;
+	rc = made->without_majority ? 0 : demote_earlier_cluster(dir, maker, made, err);
 	if (rc == 0)
 		rc = backup_dir_list(dir, maker, &list, err);
 	backup_order_sort(dir, &list, -1);
-	for (size_t i = 0; rc == 0 && i < list.n; i++) {
-		const struct backup_name *old = &list.at[i];
-
-		if (strcmp(old->text, made->text) == 0)
-			continue;
-		if (kept++ >= keep && (has_confirmed || old->without_majority))
-			rc = backup_dir_delete(dir, old, err);
-		has_confirmed |= !old->without_majority;
-	}
+	backup_list_select_expired(&list, made, keep);
+	for (size_t i = 0; rc == 0 && i < list.n; i++)
+		rc = backup_dir_delete(dir, &list.at[i], err);
 	free(list.at);
 	return rc;
 }

@@ -8,16 +8,34 @@
 #include "../../base/err.h"
 
 #define BACKUP_PLAN_FILE      "backups.json"
+#define BACKUP_POLICY_FILE    "backups-of-cluster.json" /* the last policy that the host has read */
 #define BACKUP_DEFAULT_DIR    "/var/backups/raftfs"
 #define BACKUP_FOREGROUND_DIR "backups" /* the default with --foreground, in the data directory */
 #define BACKUP_DEFAULT_KEEP   7u
 #define BACKUP_DIR_BYTES      512
+#define BACKUP_TARGET_BYTES   200
+
+/* Where the backups are copied to. */
+struct backup_target {
+	char remote[BACKUP_TARGET_BYTES]; /* NAME:PATH of rclone; "": nowhere */
+	char config[BACKUP_DIR_BYTES];    /* the file in which rclone finds NAME */
+	bool allows_plain;                /* also copy backups that are not encrypted */
+};
 
 struct backup_plan {
 	uint64_t enabled_s; /* when the backups were turned on, since 1970; 0: they are off */
 	char dir[BACKUP_DIR_BYTES];
 	uint64_t keep;
 	struct buf recipients; /* see age.h; empty: no encryption */
+	/* Whether `keep` and `recipients` were set for this host. Otherwise the policy decides. */
+	bool has_own_keep, has_own_keys;
+	struct backup_target target;
+};
+
+/* The settings for all hosts of a cluster. The nodes store them as JSON. */
+struct backup_policy {
+	uint64_t keep;
+	struct buf recipients;
 };
 
 /* `plan` has no recipients at first; the caller frees them, also after an error.
@@ -25,5 +43,12 @@ struct backup_plan {
 int backup_plan_load(struct backup_plan *plan, const char *path, struct rfs_err *err);
 /* Returns the contents of the file, which the caller frees. NULL: a recipient is not UTF-8. */
 char *backup_plan_format(const struct backup_plan *plan);
+/* Take those settings from `policy` that the host does not have itself. */
+void backup_plan_follow(struct backup_plan *plan, const struct backup_policy *policy);
+
+/* These two replace *policy, unless they return false. No bytes mean the defaults. */
+bool backup_policy_parse(struct backup_policy *policy, const void *p, size_t n);
+bool backup_policy_load(struct backup_policy *policy, const char *path);
+char *backup_policy_format(const struct backup_policy *policy); /* as backup_plan_format() */
 
 #endif

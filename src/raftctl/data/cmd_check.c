@@ -2,7 +2,7 @@
 #include "../core/command.h"
 #include "backup_input.h"
 
-static const struct ctl_option options[] = {BACKUP_OPTION_IDENTITY, {0}};
+static const struct ctl_option options[] = {BACKUP_INPUT_OPTIONS, {0}};
 
 static const char details[] =
         "  raftctl check /var/lib/raftfs/nodes/1\n"

@@ -6,7 +6,7 @@
 static const struct ctl_option options[] = {
         {"list", NULL, "list everything below KEY, as 'raftctl ls -l' does"},
         {"to", "DIR|TAR", "copy KEY to a directory or a tar file"},
-        BACKUP_OPTION_IDENTITY,
+        BACKUP_INPUT_OPTIONS,
         EXPORT_OPTION_PRIVILEGES,
         {0},
 };

@@ -5,7 +5,7 @@
 static const struct ctl_option options[] = {
         {"data-dir", "DIR", "the directory to create (default: data_directory/N)"},
         {"id", "N", "the id of the node to create, as in the cluster file"},
-        BACKUP_OPTION_IDENTITY,
+        BACKUP_INPUT_OPTIONS,
         {0},
 };
 

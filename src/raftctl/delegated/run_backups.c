@@ -10,6 +10,7 @@
 #include "../data/backup_order.h"
 #include "../host/host_backup_files.h"
 #include "../host/host_backup_job.h"
+#include "../host/host_backup_policy.h"
 #include "../host/host_backups.h"
 #include "../host/host_command.h"
 #include "../host/host_options.h"
@@ -34,6 +35,24 @@ static void print_settings(const struct host *h, const struct backup_plan *plan)
 		host_print_step("the last attempt, at %s, failed: %s",
 		                ctl_local_date((int64_t)(report.tried_s * 1000000000u), date),
 		                report.error);
+	if (plan->target.remote[0] != '\0')
+		host_print_step("copied to: %s%s\nrclone's file: %s", plan->target.remote,
+		                plan->target.allows_plain ? ", also without encryption" : "",
+		                plan->target.config);
+	if (report.copy.error[0] != '\0')
+		host_print_step("the last copy failed: %s", report.copy.error);
+}
+
+/* Name the settings of the cluster, if it has any, and say whether this host follows them. */
+static void print_policy(const struct backup_plan *plan, const struct backup_policy *policy)
+{
+	static const char own[] = "this host has its own setting", follows[] = "this host follows";
+
+	if (policy->keep != BACKUP_DEFAULT_KEEP)
+		host_print_step("the cluster keeps %" PRIu64 "; %s", policy->keep,
+		                plan->has_own_keep ? own : follows);
+	if (policy->recipients.len > 0)
+		host_print_step("the cluster encrypts; %s", plan->has_own_keys ? own : follows);
 }
 
 static void print_files(const struct backup_plan *plan, const struct backup_list *list)
@@ -68,10 +87,19 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 	struct backup_list list = {0};
 	char maker[HOST_MAKER_BYTES];
 	struct backup_plan plan;
+	struct backup_policy policy;
+	const bool is_known =
+	        only_warnings ? host_policy_load(h, &policy) : host_policy_refresh(h, &policy);
 	int rc = host_backups_load(h, &plan, err);
 
-	if (rc == 0 && !only_warnings)
+	backup_plan_follow(&plan, &policy);
+	if (rc == 0 && !only_warnings) {
 		print_settings(h, &plan);
+		print_policy(&plan, &policy);
+		if (!is_known)
+			host_print_step("the cluster's settings are not known");
+	}
+	buf_free(&policy.recipients);
 	if (rc == 0)
 		rc = backup_dir_list(plan.dir, host_backup_maker(h, maker), &list, err);
 	if (!only_warnings) {
@@ -113,6 +141,11 @@ static int manage_backups(struct host *h, struct rfs_err *err)
 	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 
+static bool has_option(const struct ctl *ctl, const char *name)
+{
+	return ctl_args_option(&ctl->args, name) != NULL;
+}
+
 int run_backups(struct ctl *ctl)
 {
 	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
@@ -123,9 +156,15 @@ int run_backups(struct ctl *ctl)
 		return ctl_usage_error(ctl, "the argument must be on, off or now", verb);
 	if (!turns_on && ctl->args.n_given > (ctl_args_option(&ctl->args, "yes") != NULL ? 1u : 0u))
 		return ctl_usage_error(ctl, "only 'backups on' changes the settings", NULL);
-	if (ctl_args_option(&ctl->args, "encrypt-to") != NULL &&
-	    ctl_args_option(&ctl->args, "no-encryption") != NULL)
+	if (has_option(ctl, "encrypt-to") && has_option(ctl, "no-encryption"))
 		return ctl_usage_error(ctl, "use either --encrypt-to or --no-encryption", NULL);
+	if (has_option(ctl, "copy-to") && has_option(ctl, "no-copy"))
+		return ctl_usage_error(ctl, "use either --copy-to or --no-copy", NULL);
+	if (has_option(ctl, "for-cluster") && !has_option(ctl, "encrypt-to") &&
+	    !has_option(ctl, "no-encryption") && !has_option(ctl, "backup-keep"))
+		return ctl_usage_error(
+		        ctl, "--for-cluster needs --encrypt-to, --no-encryption or --backup-keep",
+		        NULL);
 	status = host_run_command(ctl, manage_backups);
 	return was_declined ? CTL_NO : status;
 }

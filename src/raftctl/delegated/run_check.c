@@ -149,6 +149,8 @@ int run_check(struct ctl *ctl)
 	struct rfs_err err = {0};
 	struct stat st;
 
+	if (rclone_is_remote(name))
+		return check_backup(ctl, name);
 	if (config_absolute(name, path, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "check: %s", err.msg);
 	if (stat(path, &st) != 0)

@@ -23,6 +23,9 @@ static int restore_data(const struct host *h, struct rfs_err *err)
 	                       err) != 0)
 		return err->code;
 	host_print_step("restored the files of %s", in.path);
+	if (rclone_is_remote(backup))
+		host_print_step("this host does not copy its own backups yet. Type: raftctl "
+		                "backups on --copy-to NAME:PATH");
 	host_print_step("certificates of the old cluster are not valid here: join its hosts again, "
 	                "and repeat 'raftctl cert create' for its services");
 	return 0;

@@ -44,6 +44,31 @@ static bool are_all_off(const struct survey *s)
 	return true;
 }
 
+static void check_copies(struct diagnosis *d)
+{
+	const struct survey *s = d->facts->survey;
+	const bool is_urgent = !backup_status_has_recent_copy(s) && !d->explains_no_quorum;
+	struct buf text = {0};
+	bool fails = false;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable || n->hidden || !backup_status_is_copy_failing(&n->status, &text))
+			continue;
+		report_add(d->report, is_urgent ? FINDING_PROBLEM : FINDING_WARNING,
+		           "node %llu: %s", ull(n->at.id), (const char *)text.data);
+		if (facts_own_node(d->facts, n->at.id) == NULL)
+			advise_doctor_on(d, n);
+		else
+			advise_host_command(d, "backups now", "after you have removed the cause");
+		buf_clear(&text);
+		fails = true;
+	}
+	if (!(fails && is_urgent) && backup_status_describe_copy(s, &text))
+		report_add(d->report, FINDING_OK, "the last copy of a backup: %s",
+		           (const char *)text.data);
+	buf_free(&text);
+}
+
 void diagnose_backups(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -77,4 +102,5 @@ void diagnose_backups(struct diagnosis *d)
 		report_add(r, FINDING_OK, "the last backup: %s", (const char *)text.data);
 	}
 	buf_free(&text);
+	check_copies(d);
 }

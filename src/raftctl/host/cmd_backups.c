@@ -1,11 +1,18 @@
 /* The command 'raftctl backups': shows, changes and runs the daily backups of this host. */
 #include "../core/command.h"
 #include "../core/confirm.h"
+#include "../data/rclone.h"
 #include "host_options.h"
 
 static const struct ctl_option options[] = {
         HOST_BACKUP_OPTIONS,
         {"no-encryption", NULL, "stop encrypting the backups"},
+        {"for-cluster", NULL, "set the keys or the number to keep for all hosts"},
+        {"follow-cluster", NULL, "drop this host's own keys and number to keep"},
+        {"copy-to", "NAME:PATH", "copy each backup of this host to this remote of rclone"},
+        RCLONE_OPTION_CONFIG,
+        {"copy-unencrypted", NULL, "also copy backups that are not encrypted"},
+        {"no-copy", NULL, "stop copying the backups; the copies stay"},
         CTL_OPTION_YES,
         {0},
 };
@@ -13,6 +20,7 @@ static const struct ctl_option options[] = {
 static const char details[] =
         "  raftctl backups\n"
         "  raftctl backups on --backup-dir /srv/backups --backup-keep 30 --encrypt-to age1...\n"
+        "  raftctl backups on --for-cluster --encrypt-to age1... --copy-to s3:bucket/raftfs\n"
         "  raftctl backups now\n"
         "\n"
         "Each host with a node makes a backup every night between 4 and 5 o'clock, and checks\n"
@@ -25,6 +33,12 @@ static const char details[] =
         "\n"
         "--encrypt-to may be repeated, and replaces the earlier keys. Keep the private key on\n"
         "another machine: only 'raftctl extract', 'check' and 'restore' need it.\n"
+        "\n"
+        "With --for-cluster, --encrypt-to, --no-encryption and --backup-keep apply to each host\n"
+        "that lacks its own setting, also to new ones. All other options are for this host.\n"
+        "\n"
+        "For --copy-to, first define NAME with 'rclone config'. Each copy is read back and\n"
+        "compared. If that fails, the local backup stays, and 'now' exits with 1.\n"
         "\n"
         "'on' refuses a directory or a key that would not work at night. If the new settings\n"
         "delete backups or drop a key, it says so, and asks on a terminal.\n"

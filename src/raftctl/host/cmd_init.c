@@ -39,6 +39,9 @@ int init_host(struct host *h, int (*restore)(const struct host *h, struct rfs_er
 	                                 .create_data = restore,
 	                                 .is_empty = backup == NULL};
 
+	/* h->origin is saved in a file that everybody can read. */
+	if (backup != NULL && rclone_is_remote(backup) && rclone_check_remote(backup, err) != 0)
+		return err->code;
 	if (name == NULL)
 		(void)snprintf(h->cluster, sizeof(h->cluster), "raftfs-%06" PRIx64,
 		               clock_random_u64() & 0xffffff);
@@ -67,8 +70,8 @@ static int init_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         HOST_SETUP_OPTIONS,
         {"cluster-name", "NAME", "the name of the cluster (default: raftfs- and a random number)"},
-        {"restore", "BACKUP", "begin with the files of a backup: a file, a directory, or latest"},
-        BACKUP_OPTION_IDENTITY,
+        {"restore", "BACKUP", "begin with a backup: a file, a directory, NAME:PATH, or latest"},
+        BACKUP_INPUT_OPTIONS,
         {0},
 };
 

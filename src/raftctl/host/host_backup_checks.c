@@ -40,7 +40,7 @@ int host_backups_prepare_dir(const struct host *h, const char *dir, struct rfs_e
 	return 0;
 }
 
-/* ---- the keys ---- */
+/* ---- the programs ---- */
 
 /* Returns the $PATH of the service, which the caller frees. */
 static char *find_path_of_service(void)
@@ -78,28 +78,40 @@ static char *find_path_of_supervisor(const struct host *h)
 	return path;
 }
 
-int host_backups_check_keys(const struct host *h, const struct buf *recipients, struct rfs_err *err)
+int host_backups_rehearse(const struct host *h, const char *what,
+                          int (*step)(const struct host *h, const void *ctx, struct rfs_err *err),
+                          const void *ctx, struct rfs_err *err)
 {
 	const char *given = getenv("PATH");
 	char *own, *nightly;
 	int rc;
 
-	if (recipients->len == 0)
-		return 0;
 	own = mem_strdup(given != NULL ? given : SYSTEMD_PATH);
 	nightly = h->foreground ? find_path_of_supervisor(h) : find_path_of_service();
 	(void)setenv("PATH", nightly != NULL ? nightly : own, 1);
-	rc = age_rehearse(recipients, err);
+	rc = step(h, ctx, err);
 	if (rc != 0) {
 		const struct rfs_err why = *err;
 
 		rc = rfs_err_set(
 		        err, RFS_ECONFIG,
-		        "the nightly backup could not encrypt: %s. It finds programs only in %s",
+		        "the nightly backup could not %s: %s. It finds programs only in %s", what,
 		        why.msg, nightly != NULL ? nightly : own);
 	}
 	(void)setenv("PATH", own, 1);
 	free(nightly);
 	free(own);
 	return rc;
+}
+
+static int try_keys(const struct host *h, const void *recipients, struct rfs_err *err)
+{
+	(void)h;
+	return age_rehearse(recipients, err);
+}
+
+int host_backups_check_keys(const struct host *h, const struct buf *recipients, struct rfs_err *err)
+{
+	return recipients->len > 0 ? host_backups_rehearse(h, "encrypt", try_keys, recipients, err)
+	                           : 0;
 }

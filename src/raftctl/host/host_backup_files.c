@@ -77,7 +77,7 @@ int host_backups_save(const struct host *h, const struct backup_plan *plan, stru
 	char *text = backup_plan_format(plan), path[PATH_MAX];
 	int rc = text != NULL
 	                 ? host_write_file(host_config_path(h, BACKUP_PLAN_FILE, path), text, err)
-	                 : rfs_err_set(err, RFS_ECONFIG, "--encrypt-to: the keys must be UTF-8");
+	                 : rfs_err_set(err, RFS_ECONFIG, "the keys and paths must be UTF-8");
 
 	free(text);
 	return rc;

@@ -12,7 +12,9 @@
 #include "../../datadir/lock.h"
 #include "../data/backup_order.h"
 #include "../data/backup_source.h"
+#include "host_backup_copy.h"
 #include "host_backup_files.h"
+#include "host_backup_policy.h"
 #include "host_clone.h"
 #include "host_cluster.h"
 
@@ -20,6 +22,7 @@ struct job {
 	const struct host *host;
 	char maker[HOST_MAKER_BYTES];
 	struct backup_plan plan;
+	struct backup_name made;
 	struct wire_backup_report report;
 	int dir_fd, running; /* both are locked; -1: not open */
 };
@@ -57,6 +60,31 @@ static int choose_source(struct ctl *client, const char *dir, struct backup_sour
 	return host_check_interrupt(err);
 }
 
+/* Complete the plan with the cluster's settings. Without a majority, use the saved ones. */
+static int follow_policy(struct job *j, bool has_majority, struct rfs_err *err)
+{
+	const struct host *h = j->host;
+	struct backup_policy policy;
+	const bool was_saved = host_policy_load(h, &policy);
+	int rc = 0;
+
+	if (!was_saved)
+		policy.keep = UINT64_MAX; /* delete nothing */
+	if (has_majority)
+		rc = host_policy_fetch(h, h->ctl->timeout_ms, &policy, err);
+	else if (!j->plan.has_own_keys && !was_saved)
+		rc = rfs_err_set(err, RFS_ENOQUORUM,
+		                 "no majority answers, and this host does not know whether the "
+		                 "cluster encrypts its backups. Type 'raftctl backups on' with "
+		                 "--encrypt-to or --no-encryption");
+	else if (!j->plan.has_own_keys && policy.recipients.len == 0)
+		host_print_step("warning: this backup is not encrypted. No majority answers, and "
+		                "the cluster had no key when this host last asked");
+	backup_plan_follow(&j->plan, &policy);
+	buf_free(&policy.recipients);
+	return rc;
+}
+
 static int write_backup(struct job *j, struct ctl *client, struct backup_name *name,
                         struct rfs_err *err)
 {
@@ -64,7 +92,8 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 	char dir[PATH_MAX], path[sizeof(j->report.file)], size[32];
 	struct backup_source from = {0};
 
-	if (choose_source(client, host_node_path(j->host, dir), &from, err) != 0)
+	if (choose_source(client, host_node_path(j->host, dir), &from, err) != 0 ||
+	    follow_policy(j, !from.without_majority, err) != 0)
 		return err->code;
 	name->without_majority = from.without_majority;
 	name->is_encrypted = j->plan.recipients.len > 0;
@@ -88,7 +117,6 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 
 static int run_job(struct job *j, struct rfs_err *err)
 {
-	struct backup_name name = {0};
 	struct ctl *client;
 	int rc;
 
@@ -103,9 +131,37 @@ static int run_job(struct job *j, struct rfs_err *err)
 	client = host_connect(j->host, err);
 	if (client == NULL)
 		return err->code;
-	rc = write_backup(j, client, &name, err);
+	rc = write_backup(j, client, &j->made, err);
 	ctl_free_second(j->host->ctl, client);
-	return rc != 0 ? rc : backup_order_add(j->plan.dir, j->maker, &name, j->plan.keep, err);
+	return rc != 0 ? rc : backup_order_add(j->plan.dir, j->maker, &j->made, j->plan.keep, err);
+}
+
+/* The directory is not locked during the copy, so that a target that hangs delays no other backup. */
+static int copy_backup(struct job *j, struct rfs_err *err)
+{
+	struct wire_backup_report now;
+	struct rfs_err why = {0};
+	bool is_sent;
+	int rc;
+
+	(void)flock(j->dir_fd, LOCK_UN);
+	rc = host_target_send(j->host, &j->plan, &j->made, &is_sent, &why);
+	(void)flock(j->dir_fd, LOCK_EX);
+	host_backups_read_report(j->host, &now);
+	/* The target may have changed meanwhile, or a later backup may have been copied. */
+	if (strcmp(now.copy.target, j->plan.target.remote) == 0 &&
+	    now.copy.good_s == j->report.copy.good_s) {
+		if (is_sent)
+			now.copy.good_s = j->report.good_s;
+		(void)snprintf(now.copy.error, sizeof(now.copy.error), "%.*s",
+		               (int)sizeof(now.copy.error) - 1, rc != 0 ? why.msg : "");
+		if (host_backups_write_report(j->host, &now, NULL, err) != 0 && rc == 0)
+			return rfs_err_prefix(err, "cannot report the copy to the node");
+	}
+	return rc == 0 ? 0
+	               : rfs_err_set(err, -EIO,
+	                             "the local file is good, but copying to %s has failed: %s",
+	                             j->plan.target.remote, why.msg);
 }
 
 int host_backup_run(const struct host *h, struct rfs_err *err)
@@ -120,16 +176,22 @@ int host_backup_run(const struct host *h, struct rfs_err *err)
 	j.report.tried_s = clock_real_ns() / 1000000000u;
 	if (j.plan.dir[0] != '\0')
 		j.report.enabled_s = j.plan.enabled_s;
-	if (rc == 0)
+	if (rc == 0) {
+		host_target_update_report(&j.report.copy, &j.plan);
 		rc = run_job(&j, err);
+	}
 	host_backups_read_report(h, &now);
-	if (j.running >= 0) /* the backups may have been turned on or off meanwhile */
+	if (j.running >= 0) { /* the settings may have changed meanwhile */
 		j.report.enabled_s = now.enabled_s;
+		j.report.copy = now.copy;
+	}
 	(void)snprintf(j.report.error, sizeof(j.report.error), "%s", rc != 0 ? err->msg : "");
 	if (host_backups_write_report(h, &j.report, NULL, &unreported) != 0 && rc == 0)
 		rc = rfs_err_set(err, unreported.code, "cannot report the backup to the node: %s",
 		                 unreported.msg);
 	(void)close(j.running);
+	if (rc == 0 && j.plan.target.remote[0] != '\0')
+		rc = copy_backup(&j, err);
 	(void)close(j.dir_fd);
 	buf_free(&j.plan.recipients);
 	return rc;

@@ -4,7 +4,7 @@
 
 #include "host.h"
 
-/* Make and check a backup, delete old ones, and report the result to the node. */
+/* Make and check a backup, delete old ones, copy it to the target, and report the result to the node. */
 int host_backup_run(const struct host *h, struct rfs_err *err);
 
 #endif

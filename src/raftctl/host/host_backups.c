@@ -10,7 +10,9 @@
 #include "../core/confirm.h"
 #include "../data/backup_dir.h"
 #include "host_backup_checks.h"
+#include "host_backup_copy.h"
 #include "host_backup_files.h"
+#include "host_backup_policy.h"
 #include "host_options.h"
 #include "host_services.h"
 
@@ -26,6 +28,11 @@ static bool has_options(const struct host *h)
 {
 	return host_option(h, "backup-dir") != NULL || host_option(h, "backup-keep") != NULL ||
 	       host_option(h, "encrypt-to") != NULL;
+}
+
+static bool sets_keys(const struct host *h)
+{
+	return host_option(h, "encrypt-to") != NULL || host_option(h, "no-encryption") != NULL;
 }
 
 static int parse_dir(const struct host *h, const char *given, struct backup_plan *plan,
@@ -59,11 +66,31 @@ static int parse_options(const struct host *h, struct backup_plan *plan, struct 
 	if (given_recipients.len == 0 &&
 	    age_parse_recipients(&given_recipients, &h->ctl->args, err) != 0)
 		return err->code;
-	if (encrypts || host_option(h, "no-encryption") != NULL)
+	if (host_option(h, "follow-cluster") != NULL)
+		plan->has_own_keep = plan->has_own_keys = false;
+	plan->has_own_keep |= keep != NULL;
+	plan->has_own_keys |= sets_keys(h);
+	if (sets_keys(h))
 		buf_clear(&plan->recipients);
 	if (encrypts)
 		buf_printf(&plan->recipients, "%s", (const char *)given_recipients.data);
 	return 0;
+}
+
+/* For --for-cluster: what the options have set belongs to the cluster, and no longer to this host. */
+static void move_to_policy(const struct host *h, struct backup_plan *plan,
+                           struct backup_policy *policy)
+{
+	if (host_option(h, "backup-keep") != NULL) {
+		policy->keep = plan->keep;
+		plan->has_own_keep = false;
+	}
+	if (sets_keys(h)) {
+		buf_free(&policy->recipients);
+		policy->recipients = plan->recipients;
+		plan->recipients = (struct buf){0};
+		plan->has_own_keys = false;
+	}
 }
 
 int host_backups_check_options(const struct host *h, struct rfs_err *err)
@@ -162,6 +189,7 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 
 	host_backups_read_report(h, &report);
 	report.enabled_s = plan->enabled_s;
+	host_target_update_report(&report.copy, plan);
 	if ((host_option(h, "backup-dir") != NULL &&
 	     host_backups_prepare_dir(h, plan->dir, err) != 0) ||
 	    host_backups_save(h, plan, err) != 0 ||
@@ -178,35 +206,81 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 	    (host_is_inside(plan->dir, "/tmp") || host_is_inside(plan->dir, "/dev")))
 		host_print_step("warning: a boot may delete %s, and later backups then fail",
 		                plan->dir);
-	if (host_option(h, "encrypt-to") != NULL)
-		host_print_step(
-		        "each host has its own settings: use --encrypt-to on the others, too");
-	else if (host_option(h, "identity") != NULL && plan->enabled_s != 0)
+	if (report.copy.enabled_s != 0)
+		host_print_step("this host copies each backup to %s", plan->target.remote);
+	if (host_option(h, "for-cluster") != NULL)
+		host_print_step("all hosts follow from their next backup on, unless they have "
+		                "their own settings");
+	else if (host_option(h, "encrypt-to") != NULL)
+		host_print_step("the keys are only for this host. For all hosts: raftctl backups "
+		                "on --for-cluster --encrypt-to RECIPIENT");
+	else if (host_option(h, "identity") != NULL && plan->enabled_s != 0 &&
+	         plan->recipients.len == 0)
 		host_print_step(
 		        "warning: the new backups are not encrypted. To change that: raftctl "
 		        "backups on --encrypt-to RECIPIENT");
 	return 0;
 }
 
+/* Only a user's command and a host that lacks them wait for the cluster's settings. */
+static void learn_policy(const struct host *h, bool is_typed, struct backup_policy *policy)
+{
+	if (host_policy_load(h, policy) && !is_typed && h->state == HOST_READY)
+		return;
+	buf_free(&policy->recipients);
+	if (!host_policy_refresh(h, policy))
+		host_print_step("the cluster's settings for backups are not known yet; the next "
+		                "backup reads them");
+}
+
+/* Apply the options to `plan` and `policy`, and check the result. Nothing is saved. */
+static int change_plan(const struct host *h, struct backup_plan *plan, struct backup_policy *policy,
+                       bool may_ask, struct rfs_err *err)
+{
+	struct buf old_keys = {0};
+	int rc;
+
+	backup_plan_follow(plan, policy);
+	if (plan->recipients.len > 0)
+		buf_printf(&old_keys, "%s", (const char *)plan->recipients.data);
+	rc = parse_options(h, plan, err);
+	if (host_option(h, "for-cluster") != NULL)
+		move_to_policy(h, plan, policy);
+	backup_plan_follow(plan, policy);
+	if (rc == 0 && (rc = host_backups_check_keys(h, &plan->recipients, err)) != 0 && !may_ask &&
+	    !plan->has_own_keys) {
+		/* The backups of a new host must be on, so that their failures are reported. */
+		host_print_step("warning: %s", err->msg);
+		rc = 0;
+	}
+	if (rc == 0 && may_ask)
+		rc = host_target_parse_options(h, plan, err);
+	if (rc == 0)
+		rc = confirm_plan(h, &old_keys, plan, may_ask);
+	buf_free(&old_keys);
+	return rc;
+}
+
 int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_err *err)
 {
+	const bool is_for_cluster = host_option(h, "for-cluster") != NULL;
+	struct backup_policy policy = {0};
 	struct backup_plan plan;
-	struct buf old_keys = {0};
 	int rc = host_backups_load(h, &plan, err);
 
 	if (!on || plan.enabled_s == 0)
 		plan.enabled_s = on ? clock_real_ns() / 1000000000u : 0;
-	if (plan.recipients.len > 0)
-		buf_printf(&old_keys, "%s", (const char *)plan.recipients.data);
-	if (rc == 0)
-		rc = parse_options(h, &plan, err);
+	if (rc == 0 && is_for_cluster)
+		rc = host_policy_fetch(h, h->ctl->timeout_ms, &policy, err);
+	else if (rc == 0 && on)
+		learn_policy(h, may_ask, &policy);
 	if (rc == 0 && on)
-		rc = host_backups_check_keys(h, &plan.recipients, err);
-	if (rc == 0 && on)
-		rc = confirm_plan(h, &old_keys, &plan, may_ask);
+		rc = change_plan(h, &plan, &policy, may_ask, err);
+	if (rc == 0 && is_for_cluster)
+		rc = host_policy_publish(h, &policy, err);
 	if (rc == 0)
 		rc = apply_plan(h, &plan, err);
-	buf_free(&old_keys);
+	buf_free(&policy.recipients);
 	buf_free(&plan.recipients);
 	return rc;
 }
@@ -214,12 +288,16 @@ int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_
 /* `apt purge` disables the timer, but keeps the settings. */
 static void enable_timer_again(const struct host *h)
 {
+	struct backup_policy policy = {0};
 	struct backup_plan plan;
 	struct rfs_err err = {0};
 
 	if (host_backups_load(h, &plan, &err) != 0 ||
 	    (plan.enabled_s != 0 && switch_timer(h, true, &err) != 0))
 		host_print_step("warning: cannot start the daily backups: %s", err.msg);
+	else if (plan.enabled_s != 0)
+		learn_policy(h, false, &policy);
+	buf_free(&policy.recipients);
 	buf_free(&plan.recipients);
 }
 
@@ -257,4 +335,5 @@ void host_backups_remove(const struct host *h)
 		                plan.dir);
 	buf_free(&plan.recipients);
 	(void)unlink(host_config_path(h, BACKUP_PLAN_FILE, path));
+	(void)unlink(host_config_path(h, BACKUP_POLICY_FILE, path));
 }

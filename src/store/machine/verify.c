@@ -20,6 +20,7 @@
 #include "../names/names.h"
 #include "../names/sorted.h"
 #include "../names/table_lookup.h"
+#include "../ops/op_backup_policy.h"
 #include "../records/parts.h"
 #include "../records/steady.h"
 #include "../sessions/lock.h"
@@ -493,6 +494,8 @@ static const char *check_loaded_record(struct verify *v, const struct store_walk
 
 static const char *check_settings_record(struct verify *v, const struct store_walk *w)
 {
+	if (w->key.first == STORE_BACKUP_POLICY)
+		return store_backup_policy_check(w);
 	return w->key.first == 0 ? check_loaded_record(v, w) : store_compaction_check(w);
 }
 

@@ -5,6 +5,7 @@
 #include "../keys/compaction.h"
 #include "etcd_range.h"
 #include "op_access.h"
+#include "op_backup_policy.h"
 #include "op_create.h"
 #include "op_deploy.h"
 #include "op_etcd.h"
@@ -71,6 +72,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_FREE: return store_op_free(s, op, res);
 	case FS_OP_ACCESS_SET: return store_op_access_set(s, op, res);
 	case FS_OP_GROUPS_SET: return store_op_groups_set(s, op, res);
+	case FS_OP_BACKUP_POLICY_SET: return store_op_backup_policy_set(s, op, res);
 	case FS_OP_PAST_SET: return store_op_past_set(s, op, res);
 	case FS_OP_PAST_NAME: return store_op_past_name(s, op, res);
 	case FS_OP_PAST_UNNAME: return store_op_past_unname(s, op, res);
@@ -102,6 +104,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_ETCD_KEEP_ALIVE: return store_op_etcd_lease(s, op, res);
 	case FS_OP_ETCD_LEASES: return store_op_etcd_leases(s, op, res);
 	case FS_OP_ACCESS_GET: return store_op_access_get(s, op, res);
+	case FS_OP_BACKUP_POLICY_GET: return store_op_backup_policy_get(s, op, res);
 	case FS_OP_PAST_LIST: return store_op_past_list(s, op, res);
 	case FS_OP_PAST_FIND: return store_op_past_find(s, op, res);
 	case FS_OP_PAST_USAGE:

@@ -478,6 +478,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_SESSION_OPEN:
 	case FS_OP_ETCD_GRANT:
 	case FS_OP_ETCD_COMPACT:
+	case FS_OP_BACKUP_POLICY_SET:
 	case FS_OP_RELEASE:
 	case FS_OP_STAGE:
 	case FS_OP_LOCK_CANCEL:
@@ -515,6 +516,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_ETCD_KEEP_ALIVE:
 	case FS_OP_ETCD_LEASES:
 	case FS_OP_ACCESS_GET:
+	case FS_OP_BACKUP_POLICY_GET:
 	case FS_OP_PAST_LIST:
 	case FS_OP_PAST_FIND:
 	case FS_OP_PAST_CHANGES:

@@ -232,7 +232,7 @@ const char *store_settings_load(struct store *s, const struct store_walk *w, voi
 	const char *bad;
 
 	(void)ctx;
-	if (w->key.first != 0) /* belongs to keys/compaction.c */
+	if (w->key.first != 0) /* belongs to keys/compaction.c or ops/op_backup_policy.c */
 		return NULL;
 	bad = record_get_numbers(w->value, &s->settings,
 	                         w->value.len == SHORT_SETTINGS_BYTES ? SHORT_SETTINGS_BYTES

@@ -1,0 +1,216 @@
+/* Runs rclone with a time limit, and explains its errors. */
+#include "rclone.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "../core/ctl.h"
+
+#define TIMEOUTS_MAX        6u                    /* rclone tries a request several times */
+#define UPLOAD_BYTES_PER_MS 32u                   /* a slower upload counts as hanging */
+#define UPLOAD_MS_MAX       (10ull * 3600 * 1000) /* it must end before the next night */
+#define POLL_MS             200
+#define PIECE_BYTES         65536u
+#define MESSAGES_BYTES      16384u
+#define TEXT_BYTES_MAX      (64u << 20)
+
+enum { EXIT_NO_DIRECTORY = 3, EXIT_NO_FILE = 4, EXIT_NOT_STARTED = 127 };
+
+/* ---- remotes ---- */
+
+bool rclone_is_remote(const char *name)
+{
+	return strchr(name, ':') != NULL && name[strcspn(name, ":,/")] != '/' &&
+	       access(name, F_OK) != 0;
+}
+
+int rclone_check_remote(const char *remote, struct rfs_err *err)
+{
+	const char *end = remote + strcspn(remote, ":,/=");
+
+	if (end > remote && *end == ':' && strncmp(end, "://", 3) != 0 && remote[0] != '-' &&
+	    text_is_printable(remote))
+		return 0;
+	return rfs_err_set(
+	        err, RFS_ECONFIG,
+	        "a remote must have the form NAME:PATH. Define NAME with 'rclone config', because "
+	        "a connection string or URL would show credentials to other users");
+}
+
+/* ---- the process ---- */
+
+/* The caller frees the array, but not the strings. */
+static char **choose_variables(const struct rclone *r)
+{
+	char **chosen = NULL;
+	size_t n = 0, cap = 0;
+
+	for (char **v = environ;; v++) {
+		if (*v != NULL && r->ignores_variables && strncmp(*v, "RCLONE_", 7) == 0)
+			continue;
+		chosen = mem_grow(chosen, &cap, n + 1, sizeof(*chosen));
+		chosen[n++] = *v;
+		if (*v == NULL)
+			return chosen;
+	}
+}
+
+static pid_t start_rclone(const struct rclone *r, const struct rclone_call *call, int output,
+                          int messages)
+{
+	char *limit = mem_printf("%" PRIu64 "ms", r->timeout_ms), **variables = choose_variables(r);
+	const char *argv[16] = {"rclone",       "--ask-password=false",
+	                        "--retries=2",  "--low-level-retries=2",
+	                        "--contimeout", limit,
+	                        "--timeout",    limit};
+	const char **arg = argv;
+	const pid_t parent = getpid();
+	pid_t pid;
+
+	while (*arg != NULL)
+		arg++;
+	if (r->config != NULL) {
+		*arg++ = "--config";
+		*arg++ = r->config;
+	}
+	*arg++ = call->verb;
+	*arg++ = call->operand;
+	*arg = call->second;
+	pid = fork();
+	if (pid == 0) {
+		if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent &&
+		    dup2(output, STDOUT_FILENO) >= 0 && dup2(messages, STDERR_FILENO) >= 0)
+			(void)execvpe(argv[0], (char **)argv, variables);
+		_exit(EXIT_NOT_STARTED);
+	}
+	free(variables);
+	free(limit);
+	return pid;
+}
+
+static int pass_output(const struct rclone *r, const struct rclone_call *call, int fd,
+                       struct rfs_err *err)
+{
+	const uint64_t limit_ms = TIMEOUTS_MAX * r->timeout_ms +
+	                          min_u64(call->upload_bytes / UPLOAD_BYTES_PER_MS, UPLOAD_MS_MAX);
+	char piece[PIECE_BYTES];
+
+	for (uint64_t heard_ms = clock_mono_ms(); clock_mono_ms() - heard_ms < limit_ms;) {
+		const int ready = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, POLL_MS);
+		ssize_t n;
+
+		if (ctl_interrupted())
+			return rfs_err_set(err, -EINTR, "interrupted");
+		if (ready <= 0 || (n = read(fd, piece, sizeof(piece))) < 0)
+			continue;
+		if (n == 0)
+			return 0;
+		if (call->on_output != NULL &&
+		    call->on_output(call->ctx, piece, (size_t)n, err) != 0)
+			return err->code;
+		heard_ms = clock_mono_ms();
+	}
+	return rfs_err_set(err, -EIO, "'rclone %s' has timed out after %" PRIu64 " s", call->verb,
+	                   limit_ms / 1000);
+}
+
+static int explain_exit(const char *verb, int status, int messages, struct rfs_err *err)
+{
+	static const char *const causes[] = {
+	        "didn't find section in config file",
+	        "unable to decrypt configuration",
+	        "failed to load config file",
+	        "connection refused",
+	        "no such host",
+	        "no route to host",
+	        "network is unreachable",
+	        "unable to load custom CA bundle",
+	        "certificate",
+	        "InvalidAccessKeyId",
+	        "SignatureDoesNotMatch",
+	        "AccessDenied",
+	        "NoSuchBucket",
+	        "RequestTimeTooSkewed",
+	        "unable to authenticate",
+	        "key mismatch",
+	        "unauthorized",
+	        "forbidden",
+	        "permission denied",
+	        "read-only file system",
+	        "no space left",
+	        "not a directory",
+	        "timeout",
+	};
+	const int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	char text[MESSAGES_BYTES] = "";
+
+	if (code == EXIT_NOT_STARTED)
+		return rfs_err_set(
+		        err, -EIO,
+		        "cannot start the program rclone. To install it: apt install rclone");
+	if (code == EXIT_NO_DIRECTORY || code == EXIT_NO_FILE)
+		return rfs_err_set(err, -ENOENT, "rclone finds no such file or directory");
+	if (pread(messages, text, sizeof(text) - 1, 0) > 0)
+		for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
+			if (strcasestr(text, causes[i]) != NULL)
+				return rfs_err_set(err, -EIO, "'rclone %s' has failed: %s", verb,
+				                   causes[i]);
+	return rfs_err_set(
+	        err, -EIO,
+	        "'rclone %s' has failed with exit code %d. To see its messages, run rclone by hand",
+	        verb, code);
+}
+
+int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rfs_err *err)
+{
+	const int messages = memfd_create("rclone", MFD_CLOEXEC);
+	int ends[2] = {-1, -1}, status = -1, rc = 0;
+	pid_t pid = -1;
+
+	if (messages < 0 || pipe2(ends, O_CLOEXEC) != 0 ||
+	    (pid = start_rclone(r, call, ends[1], messages)) < 0)
+		rc = rfs_err_set(err, -EIO, "cannot start rclone: %s", rfs_strerror(-errno));
+	(void)close(ends[1]);
+	if (pid > 0) {
+		rc = pass_output(r, call, ends[0], err);
+		if (rc != 0)
+			(void)kill(pid, SIGKILL);
+		while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+			continue;
+	}
+	if (rc == 0 && status != 0)
+		rc = explain_exit(call->verb, status, messages, err);
+	(void)close(ends[0]);
+	(void)close(messages);
+	return rc;
+}
+
+static int append_output(void *ctx, const void *p, size_t n, struct rfs_err *err)
+{
+	struct buf *text = ctx;
+
+	buf_put(text, p, n);
+	return text->len <= TEXT_BYTES_MAX ? 0
+	                                   : rfs_err_set(err, -EIO, "rclone lists too many files");
+}
+
+int rclone_read(const struct rclone *r, const char *verb, const char *operand, struct buf *text,
+                struct rfs_err *err)
+{
+	const struct rclone_call call = {verb, operand, .on_output = append_output, .ctx = text};
+	const int rc = rclone_run(r, &call, err);
+
+	*buf_reserve(text, 1) = '\0';
+	return rc;
+}

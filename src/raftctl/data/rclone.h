@@ -1,0 +1,41 @@
+/* Runs the program rclone(1). Only rclone reads the credentials. Its messages may quote them, so an
+ * error never contains more of a message than a known phrase such as "connection refused". */
+#ifndef RFS_RAFTCTL_DATA_RCLONE_H
+#define RFS_RAFTCTL_DATA_RCLONE_H
+
+#include <stdbool.h>
+#include "../../base/buf.h"
+#include "../../base/err.h"
+
+// clang-format off
+#define RCLONE_OPTION_CONFIG \
+	{"rclone-config", "FILE", "the file that defines the remote (default: that of rclone)"}
+// clang-format on
+
+struct rclone {
+	const char *config;  /* NULL: rclone finds its file itself */
+	uint64_t timeout_ms; /* how long the other end may be silent */
+	/* Hide the variables RCLONE_*, which the nightly backup does not have. */
+	bool ignores_variables;
+};
+
+/* Whether `name` is meant for rclone: it has the form of a remote, and is no file. */
+bool rclone_is_remote(const char *name);
+/* Refuse all but NAME:PATH, because other forms may contain credentials. Error: RFS_ECONFIG. */
+int rclone_check_remote(const char *remote, struct rfs_err *err);
+
+struct rclone_call {
+	const char *verb, *operand, *second; /* `second` may be NULL */
+	uint64_t upload_bytes;               /* rclone may need time for these without any output */
+	/* Receives the output; an error ends rclone. NULL: the output is ignored. */
+	int (*on_output)(void *ctx, const void *p, size_t n, struct rfs_err *err);
+	void *ctx;
+};
+/* Run rclone to its end. It is killed if it hangs, after Ctrl-C, and when this process ends.
+ * Errors: -ENOENT: no such file or directory; -EINTR; -EIO; those of on_output(). */
+int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rfs_err *err);
+/* The same, and append the output to `text`, which then ends with a NUL, also after an error. */
+int rclone_read(const struct rclone *r, const char *verb, const char *operand, struct buf *text,
+                struct rfs_err *err);
+
+#endif

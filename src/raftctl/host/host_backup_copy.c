@@ -1,0 +1,156 @@
+/* Sets the target for the copies of the daily backups, and sends them there. */
+#include "host_backup_copy.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../base/clock.h"
+#include "../../base/mem.h"
+#include "../data/backup_remote.h"
+#include "host_backup_checks.h"
+#include "host_backup_files.h"
+
+static struct rclone rclone_for(const struct host *h, const struct backup_target *to)
+{
+	return (struct rclone){to->config, h->ctl->timeout_ms, .ignores_variables = true};
+}
+
+static int check_encryption(const struct backup_target *to, bool is_encrypted, struct rfs_err *err)
+{
+	if (is_encrypted || to->allows_plain)
+		return 0;
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "only encrypted backups leave this host. Use 'raftctl backups on' with "
+	                   "--encrypt-to, --no-copy or --copy-unencrypted");
+}
+
+/* ---- the options ---- */
+
+/* Links are not resolved, because new credentials may arrive as a new link. */
+static int set_config(const struct host *h, struct backup_target *to, const char *path,
+                      struct rfs_err *err)
+{
+	char dir[PATH_MAX] = "", real[PATH_MAX];
+	struct stat st;
+
+	if (stat(path, &st) != 0 || realpath(path, real) == NULL ||
+	    (path[0] != '/' && realpath(".", dir) == NULL))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "%s: %s. Define the remote with 'rclone config', or name its "
+		                   "file with --rclone-config",
+		                   path, rfs_strerror(-errno));
+	if (!S_ISREG(st.st_mode) || host_is_inside(real, h->mount))
+		return rfs_err_set(err, RFS_ECONFIG, "%s must be a regular file outside of %s",
+		                   path, h->mount);
+	if ((st.st_mode & 077) != 0)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "other users have access to the credentials in %s. Change its mode to 600",
+		        path);
+	if (snprintf(to->config, sizeof(to->config), "%s%s%s", dir, dir[0] != '\0' ? "/" : "",
+	             path) >= (int)sizeof(to->config))
+		return rfs_err_set(err, RFS_ECONFIG, "--rclone-config: the path is too long");
+	return 0;
+}
+
+/* The nightly backup has another environment, so the settings name the file. */
+static int find_config(const struct host *h, struct backup_target *to, struct rfs_err *err)
+{
+	const char *given = host_option(h, "rclone-config");
+	struct buf text = {0};
+	int rc = 0;
+
+	if (given != NULL)
+		return set_config(h, to, given, err);
+	if (to->config[0] != '\0')
+		return 0;
+	rc = rclone_read(&(struct rclone){.timeout_ms = h->ctl->timeout_ms}, "config", "file",
+	                 &text, err);
+	if (rc == 0) {
+		char *rest = (char *)text.data;
+
+		(void)strsep(&rest, "\n"); /* the path is on the second line */
+		rc = set_config(h, to, rest != NULL ? strsep(&rest, "\n") : "rclone.conf", err);
+	}
+	buf_free(&text);
+	return rc;
+}
+
+static int probe_target(const struct host *h, const void *target, struct rfs_err *err)
+{
+	const struct backup_target *to = target;
+	const struct rclone r = rclone_for(h, to);
+	char maker[HOST_MAKER_BYTES];
+
+	return backup_remote_probe(&r, to->remote, host_backup_maker(h, maker), err);
+}
+
+static int set_remote(struct backup_target *to, const char *remote, struct rfs_err *err)
+{
+	if (rclone_check_remote(remote, err) != 0)
+		return rfs_err_prefix(err, "--copy-to");
+	if (snprintf(to->remote, sizeof(to->remote), "%s", remote) >= (int)sizeof(to->remote))
+		return rfs_err_set(err, RFS_ECONFIG, "--copy-to: the path is too long");
+	to->allows_plain = false;
+	return 0;
+}
+
+int host_target_parse_options(const struct host *h, struct backup_plan *plan, struct rfs_err *err)
+{
+	const char *remote = host_option(h, "copy-to");
+	const bool is_new = remote != NULL || host_option(h, "rclone-config") != NULL;
+	const bool insists = host_option(h, "copy-unencrypted") != NULL;
+	struct backup_target *to = &plan->target;
+
+	if (host_option(h, "no-copy") != NULL)
+		*to = (struct backup_target){0};
+	if (remote != NULL && set_remote(to, remote, err) != 0)
+		return err->code;
+	if (to->remote[0] == '\0')
+		return is_new || insists
+		               ? rfs_err_set(
+		                         err, RFS_ECONFIG,
+		                         "--rclone-config and --copy-unencrypted need --copy-to")
+		               : 0;
+	to->allows_plain |= insists;
+	if (check_encryption(to, plan->recipients.len > 0, err) != 0 ||
+	    (is_new && find_config(h, to, err) != 0))
+		return err->code;
+	return is_new ? host_backups_rehearse(h, "be copied", probe_target, to, err) : 0;
+}
+
+/* ---- the copies ---- */
+
+void host_target_update_report(struct wire_copy_report *r, const struct backup_plan *plan)
+{
+	const char *remote = plan->target.remote;
+
+	if (strcmp(r->target, remote) != 0) {
+		*r = (struct wire_copy_report){0};
+		(void)snprintf(r->target, sizeof(r->target), "%s", remote);
+	}
+	if (plan->enabled_s == 0 || remote[0] == '\0')
+		r->enabled_s = 0;
+	else if (r->enabled_s == 0)
+		r->enabled_s = clock_real_ns() / 1000000000u;
+}
+
+int host_target_send(const struct host *h, const struct backup_plan *plan,
+                     const struct backup_name *made, bool *is_sent, struct rfs_err *err)
+{
+	const struct backup_target *to = &plan->target;
+	const struct rclone r = rclone_for(h, to);
+	char maker[HOST_MAKER_BYTES], *path = mem_printf("%s/%s", plan->dir, made->text);
+
+	(void)host_backup_maker(h, maker);
+	*is_sent = check_encryption(to, made->is_encrypted, err) == 0 &&
+	           backup_remote_send(&r, to->remote, maker, path, made, err) == 0;
+	free(path);
+	if (!*is_sent)
+		return err->code;
+	host_print_step("copied the backup to %s, and compared the copy", to->remote);
+	if (backup_remote_expire(&r, to->remote, maker, made, plan->keep, err) != 0)
+		return rfs_err_prefix(err, "cannot delete old copies");
+	return 0;
+}

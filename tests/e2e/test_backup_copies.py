@@ -1,0 +1,164 @@
+"""Settings for the backups of all hosts, and copies through Debian's rclone. programs_s3.py has a real S3 server."""
+
+import json
+import os
+import re
+import shutil
+import socket
+from pathlib import Path
+
+from harness import Proc, check, equal, free_ports, limit, program, slow
+from managed import ManagedCluster
+from test_daily_backups import ctl, metrics, new_key, report, says
+
+SECRET = "hunter2"
+
+
+def back_up(host, *options, code=0):
+    """Returns the new local backup."""
+    return Path(re.search(r"wrote and checked (\S+)", host.ctl("backups", "now", *options, code=code)).group(1))
+
+
+def define_remote(env, **settings):
+    """Write rclone's file with the remote "far"."""
+    config = env.dir / "rclone.conf"
+    config.write_text("[far]\n" + "".join(f"{name} = {value}\n" for name, value in settings.items()))
+    config.chmod(0o600)
+    return config
+
+
+def fake_rclone(env, verb, script):
+    """The environment in which `script` runs instead of `rclone VERB`. $RCLONE is the real program."""
+    fake = env.dir / "fake" / "rclone"
+    fake.parent.mkdir(exist_ok=True)
+    fake.write_text(f'#!/bin/sh\nRCLONE={shutil.which("rclone")}\ncase "$*" in *" {verb} "*) {script};; *) exec $RCLONE "$@";; esac\n')
+    fake.chmod(0o755)
+    return {"PATH": f"{fake.parent}:{os.environ['PATH']}"}
+
+
+def check_no_secret(*hosts):
+    for host in hosts:
+        for file in [host.log, *host.data.glob("*.json*"), *host.data.glob("nodes/*.backups")]:
+            check(SECRET.encode() not in file.read_bytes(), f"{file} has the credentials")
+
+
+@limit(120)
+def test_hosts_follow_the_settings_of_the_cluster(env):
+    (key, public), (own_key, own) = new_key(env, "key"), new_key(env, "own")
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        says(a.ctl("backups", "on", "--for-cluster", code=2), "needs --encrypt-to")
+        a.ctl("backups", "on", "--for-cluster", "--encrypt-to", public)
+        b = cluster.host("b").join(a.invitation)
+        says(b.said(), ", encrypted; the newest 7")
+        made = back_up(b)
+        says(ctl(env, "check", made, code=2), "is encrypted")
+        made.rename(made.with_name("2001" + made.name[4:]))
+        a.ctl("backups", "on", "--for-cluster", "--backup-keep", 1)
+        equal([back_up(b)], list(made.parent.glob("*.age")), "the backups after another host has changed the number")
+        b.ctl("check", "latest", "--identity", key)
+
+        released = {"enabled_since": 0, "directory": str(made.parent), "keep": 3, "encrypt_to": [own]}
+        (b.data / "backups.json").write_text(json.dumps(released))
+        says(b.ctl("backups"), "(?s)keep: 3.*the cluster encrypts; this host has its own setting")
+        ctl(env, "check", back_up(b), "--identity", own_key)
+        b.ctl("backups", "on", "--no-encryption", "--backup-keep", 7)
+        says(b.ctl("backups"), "keep: 7\nnot encrypted")
+        says(b.ctl("backups", "on", "--follow-cluster"), ", encrypted; the newest 1")
+
+        a.kill()
+        b.kill()
+        says(back_up(b, "--timeout", 0.2).name, r"no-majority\.backup\.age$")
+        (b.data / "backups-of-cluster.json").unlink()
+        says(b.ctl("backups", "now", "--timeout", 0.2, code=3), "does not know whether the cluster encrypts")
+        equal(list(made.parent.glob("*.backup")), [], "the backups without encryption")
+        says(a.ctl("check", a.data / "nodes" / "1"), "digest")
+
+
+def check_refusals(a, config, public):
+    on = ["backups", "on", "--rclone-config", config, "--copy-to"]
+    says(a.ctl(*on, "far:x", code=2), "only encrypted backups leave")
+    a.ctl("backups", "on", "--for-cluster", "--encrypt-to", public, "--backup-keep", 2)
+    for remote in (f":local,pass={SECRET}:x", f"far,pass=a/{SECRET}:x", f"far://me:{SECRET}@127.0.0.1"):
+        for said in (a.ctl(*on, remote, code=2), a.ctl("extract", remote, "color", code=2), a.fail("init", "--restore", remote, code=2)):
+            check("NAME:PATH" in said and SECRET not in said, said)
+    says(a.ctl(*on, "typo:x", code=2), "didn't find section")
+    config.chmod(0o644)
+    says(a.ctl(*on, "far:x", code=2), "other users have access")
+    config.chmod(0o600)
+    equal(report(a, 1)["copy"], None, "the copy after refused settings")
+
+
+@limit(120)
+def test_a_cluster_is_restored_from_the_copy(env):
+    (key, public), far, (port,) = new_key(env, "key"), env.dir / "far" / "my site", free_ports(1)
+    config = define_remote(env, type="alias", remote=far.parent)
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init("--cluster-name", "c", "--metrics", f"127.0.0.1:{port}")
+        check_refusals(a, config, public)
+        a.env = {"RCLONE_CONFIG": str(config)}
+        a.ctl("backups", "on", "--copy-to", "far:my site")
+        a.env = None
+        says(a.ctl("status"), "backup copy: none yet")
+        says(a.ctl("backups", "on", "--no-encryption", code=2), "only encrypted backups leave")
+
+        kept = ["notes", *(f"20030101T000000Z-{rest}" for rest in ("c@a.backup.age", "c@a.backup.keep", "c@b.backup.partial.upload")),
+                "20010101T000000Z-c@ab.backup", "20010101T000000Z-other@a.backup"]
+        for name in [*kept, "20020101T000000Z-c@a.backup.age", "20040101T000000Z-c@a.backup.age.partial.upload"]:
+            (far / name).write_text("old")
+        a.ctl("set", "color", "blue")
+        made = back_up(a)
+        equal(sorted(os.listdir(far)), sorted([*kept, made.name]), "the files at the target")
+        says(a.ctl("status"), r"backup copy: \d min ago, from node 1 to far:my site")
+        says(a.ctl("doctor", code=None), r"the last copy of a backup: \d min ago")
+        equal(metrics(port)["copy_last_success_seconds"], metrics(port)["last_success_seconds"], "the metric")
+        says(a.ctl("extract", f"far:my site/{made.name}", "color", "--identity", key), "^blue")
+        says(a.ctl("check", "far:absent", code=1), "no such file or directory")
+
+        a.kill()
+        shutil.rmtree(a.data)
+        b = cluster.host("b").init("--restore", "far:my site", "--identity", key, "--rclone-config", config)
+        equal((b / "color").read_text(), "blue", "the restored file")
+        says(b.said(), ", encrypted; the newest 2")
+
+
+def check_hanging_target(env, a):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        define_remote(env, type="webdav", url=f"http://127.0.0.1:{silent.getsockname()[1]}/{SECRET}", bearer_token=SECRET)
+        first = Proc("backup", [program("raftctl"), "backups", "now", "--data-dir", a.data, "--timeout", 600], env.dir / "job.log")
+        silent.settimeout(slow(30))
+        with silent.accept()[0]:
+            a.env = fake_rclone(env, "lsf", "exec sleep 600")
+            says(a.ctl("backups", "now", "--timeout", slow(0.5), code=1), "(?s)wrote and checked.*has timed out")
+            a.env = None
+            first.popen.terminate()
+            equal(first.wait(10), 1, "the exit code of the interrupted copy")
+    said = a.ctl("backups", "now", code=1)
+    check("connection refused" in said and SECRET not in said, said)
+
+
+@limit(120)
+def test_a_failed_copy_is_reported_and_does_not_stop_the_backup(env):
+    far, (port,) = env.dir / "far", free_ports(1)
+    config = define_remote(env, type="alias", remote=far)
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init("--metrics", f"127.0.0.1:{port}")
+        a.ctl("backups", "on", "--copy-to", "far:", "--rclone-config", config, "--copy-unencrypted")
+        for damage, why in (("tr R r", "differs from"), ("head -c -1", "is shorter than")):
+            a.env = fake_rclone(env, "cat", f'$RCLONE "$@" | {damage}')
+            check(back_up(a, code=1).exists(), "the local backup is missing")
+            says(a.ctl("status"), f"backup copy: node 1: .*the copy {why} the backup")
+            equal([file.suffix for file in far.iterdir()], [".upload"], "the files at the target")
+        check_hanging_target(env, a)
+        says(a.ctl("doctor", code=1), "copying the backup to far: has failed")
+        equal([metrics(port)[name] for name in ("failing", "copy_failing", "copy_last_success_seconds")], [0, 1, 0], "the metrics")
+        check_no_secret(a)
+
+        define_remote(env, type="alias", remote=far)
+        equal([back_up(a).name], os.listdir(far), "the files after a good copy")
+        equal(report(a, 1)["copy"]["error"], None, "the error after a good copy")
+        settings = a.data / "backups.json"  # as if another host had ended the cluster's encryption
+        settings.write_text(json.dumps({**json.loads(settings.read_text()), "copy_unencrypted": False}))
+        says(a.ctl("backups", "now", code=1), "only encrypted backups leave")
+        a.ctl("backups", "on", "--no-copy")
+        equal(report(a, 1)["copy"], None, "the copy after --no-copy")
