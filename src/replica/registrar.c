@@ -230,6 +230,7 @@ static bool check_roster(struct registrar *rg)
 	for (size_t i = next.n_hosts; i-- > 0;)
 		if (next.hosts[i].role == CERT_NODE)
 			follow_member(rg, &next, &next.hosts[i]);
+	trust_remove_absent_hosts(rg->trust, &next);
 	trust_note_service_certs(rg->trust, &next);
 	if (needs_new_authority(rg, &next))
 		next.authority[0] = '\0';

@@ -60,6 +60,16 @@ static int join_host(const struct roster_requests *rr, struct roster *next,
 	               : 0;
 }
 
+/* Whether a request that changes nothing may succeed while the registrar is busy. A host of a fleet
+ * would otherwise wait for its certificate until all other hosts have joined. */
+static bool can_answer_at_once(const struct roster_requests *rr, const struct replica_enrollment *e)
+{
+	const struct roster_host *h = roster_find_key(trust_applied(rr->trust), e->key);
+
+	return e->ask->leaves ||
+	       (h != NULL && h->token_id != 0 && core_leads(rr->core) && trust_can_sign(rr->trust));
+}
+
 /* Followers check the request too, so that only a host with a valid token learns who leads. */
 static int enroll_host(struct roster_requests *rr, const struct replica_enrollment *e,
                        struct rfs_err *err)
@@ -73,7 +83,7 @@ static int enroll_host(struct roster_requests *rr, const struct replica_enrollme
 	roster_copy(&next, applied);
 	rc = e->ask->leaves ? roster_leave(&next, e->token_hash, e->key, err)
 	                    : join_host(rr, &next, e, err);
-	if (rc == 0 && !(e->ask->leaves && roster_equal(&next, applied)))
+	if (rc == 0 && !(can_answer_at_once(rr, e) && roster_equal(&next, applied)))
 		rc = registrar_check_ready(rr->registrar, err);
 	if (rc == 0)
 		rc = registrar_propose_if_changed(rr->registrar, &next, err);
@@ -114,12 +124,16 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 {
 	const int64_t now_s = core_date_s(rr->core);
 	struct roster_token t = {.role = (enum cert_role)ask->role,
+	                         .uses = ask->uses,
+	                         .ephemeral_s = ask->ephemeral_s,
 	                         .expires_s = now_s + (int64_t)(ask->period_ms / 1000)};
 
 	/* An older node that becomes the leader would drop both from the roster. */
 	if ((ask->groups[0] != '\0' || ask->service[0] != '\0') &&
 	    store_version(core_store(rr->core)) < FS_VERSION_0_2)
 		return rfs_err_set(err, -EOPNOTSUPP, ROSTER_NEEDS_UPGRADE);
+	if (ask->uses != 0 && store_version(core_store(rr->core)) < FS_VERSION_0_3)
+		return rfs_err_set(err, -EOPNOTSUPP, ROSTER_USES_NEED_UPGRADE);
 	memcpy(t.hash, ask->name, sizeof(t.hash));
 	memcpy(t.groups, ask->groups, sizeof(t.groups));
 	memcpy(t.service, ask->service, sizeof(t.service));

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/mem.h"
+#include "../roster/absences.h"
 
 /* The roster is also sent regularly, because the message renews the certificate of a learner. */
 #define SHARE_MS 60000u
@@ -33,6 +34,7 @@ struct trust {
 	uint64_t shared_ms;         /* when this node last sent the roster to the others */
 	struct cert_report reports[REPORTS_MAX];
 	size_t n_reports;
+	struct absences absences;
 };
 
 /* ---- rosters ---- */
@@ -149,6 +151,46 @@ void trust_note_service_certs(struct trust *t, struct roster *next)
 	t->n_reports = 0;
 }
 
+/* ---- ephemeral hosts ---- */
+
+static void report_present_hosts(struct trust *t, raft_id leader)
+{
+	struct wire_roster m = {0};
+	struct buf ids = {0};
+
+	absences_put_report(&t->absences, &ids);
+	m.present = ids.data;
+	m.present_len = (uint32_t)ids.len;
+	if (ids.len > 0)
+		core_shell(t->core)->send(
+		        t->ctx, leader, &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
+	buf_free(&ids);
+}
+
+static void count_absences(struct trust *t)
+{
+	const struct raft_status st = core_status(t->core);
+	const bool leads = st.role == RAFT_LEADER && !core_is_inactive(t->core);
+
+	if (absences_count(&t->absences, trust_in_use(t), leads ? st.term : 0,
+	                   core_now_ms(t->core)) &&
+	    st.leader != 0 && st.leader != core_id(t->core))
+		report_present_hosts(t, st.leader);
+}
+
+void trust_remove_absent_hosts(const struct trust *t, struct roster *next)
+{
+	for (size_t i = next->n_hosts; i-- > 0;) {
+		struct roster_host *h = &next->hosts[i];
+
+		if (!absences_is_gone(&t->absences, h))
+			continue;
+		log_info("removing the ephemeral host %s: it has been gone for %u s", h->name,
+		         h->ephemeral_s);
+		roster_remove_host(next, h);
+	}
+}
+
 /* ---- start and stop ---- */
 
 struct trust *trust_new(struct core *core)
@@ -169,6 +211,7 @@ void trust_free(struct trust *t)
 	if (t == NULL)
 		return;
 	roster_free(&t->applied);
+	absences_free(&t->absences);
 	explicit_bzero(t, sizeof(*t));
 	free(t);
 }
@@ -196,6 +239,7 @@ void trust_put_welcome(struct trust *t, const struct roster_host *h, struct buf 
 	struct wire_roster m = {0};
 	struct buf bytes = add_roster(t, h, &m);
 
+	absences_note_contact(&t->absences, h->key);
 	sign_if_possible(t, h, m.cert);
 	wire_put(out, FRAME_ROSTER, &m);
 	buf_free(&bytes);
@@ -248,6 +292,7 @@ void trust_answer_renewal(struct trust *t, struct replica_client *c, const struc
 
 	if (h == NULL)
 		return;
+	absences_note_contact(&t->absences, h->key);
 	keep_report(t, h, m);
 	if ((!m->needs_cert && !roster_is_newer(r, m->generation, m->version)) ||
 	    core_now_ms(t->core) < from->renewal_at_ms)
@@ -309,6 +354,10 @@ int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rf
 {
 	struct roster r;
 
+	if (m->present_len > 0) {
+		absences_take_report(&t->absences, m->present, m->present_len);
+		return 0;
+	}
 	if (roster_decode(&r, m->roster, m->roster_len, err) != 0)
 		return err->code;
 	adopt_roster(t, &r, m->authority_key);
@@ -333,6 +382,7 @@ void trust_work(struct trust *t)
 		explicit_bzero(&t->proposed, sizeof(t->proposed));
 	}
 	renew_own_cert(t);
+	count_absences(t);
 	if (core_now_ms(t->core) - t->shared_ms >= SHARE_MS)
 		share_roster(t);
 }

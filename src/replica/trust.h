@@ -38,6 +38,11 @@ void trust_extend_chain(const struct trust *t, struct roster *next);
 /* Record in `next` which certificates the services have reported since the last call. */
 void trust_note_service_certs(struct trust *t, struct roster *next);
 
+/* ---- ephemeral hosts ---- */
+
+/* Remove the hosts from `next` that this leader has missed for too long (src/roster/absences.h). */
+void trust_remove_absent_hosts(const struct trust *t, struct roster *next);
+
 /* ---- messages ---- */
 
 /* Send the roster to node `id`, to which this node has just connected. */

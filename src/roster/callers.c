@@ -77,12 +77,25 @@ static void forget_unlisted_keys(const struct roster *next, const struct access_
 	free(named);
 }
 
-static bool has_used_before(const struct roster *old, const struct roster_token *t)
+/* Returns the host that uses the token `t` of `next`, and did not use it in `old`; NULL: none. A
+ * change of the roster admits one host at most. */
+static const struct roster_host *find_new_user(const struct roster *old, const struct roster *next,
+                                               const struct roster_token *t)
 {
+	const struct roster_token *before = NULL; /* stays NULL if the roster was restored */
+
 	for (size_t i = 0; i < old->n_tokens; i++)
 		if (strcmp(old->tokens[i].hash, t->hash) == 0)
-			return strcmp(old->tokens[i].key, t->key) == 0;
-	return true; /* the token is from a roster that was restored */
+			before = &old->tokens[i];
+	if (before == NULL || roster_uses_left(t) >= roster_uses_left(before))
+		return NULL;
+	for (size_t i = next->n_hosts; i-- > 0;) {
+		const struct roster_host *h = &next->hosts[i];
+
+		if (roster_has_used(h, t) && !roster_has_used(roster_find_key(old, h->key), before))
+			return h;
+	}
+	return NULL;
 }
 
 static void join_groups(const struct roster_host *h, const char *groups, struct buf *out)
@@ -103,9 +116,9 @@ void roster_put_group_changes(const struct roster *old, const struct roster *nex
 	forget_unlisted_keys(next, rights, out);
 	for (size_t i = 0; i < next->n_tokens; i++) {
 		const struct roster_token *t = &next->tokens[i];
-		const struct roster_host *h = roster_find_key(next, t->key);
+		const struct roster_host *h = find_new_user(old, next, t);
 
-		if (h != NULL && !has_used_before(old, t))
+		if (h != NULL)
 			join_groups(h, t->groups, out);
 	}
 }

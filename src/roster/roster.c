@@ -26,6 +26,7 @@ static const struct field host[] = {
 	[1] = FIELD(name), FIELD(role), FIELD(key), FIELD(node_id), FIELD(address),
 	[6] = FIELD(has_voted), FIELD(expected_until_s), FIELD(expected_after), FIELD(is_service),
 	[10] = FIELD(cert_expires_s), FIELD(cert_generation), FIELD(wanted_name),
+	[13] = FIELD(token_id), FIELD(ephemeral_s),
 };
 #undef STRUCT
 static const struct fields host_fields = FIELDS(host, struct roster_host);
@@ -33,6 +34,7 @@ static const struct fields host_fields = FIELDS(host, struct roster_host);
 #define STRUCT roster_token
 static const struct field token[] = {
 	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key), FIELD(groups), FIELD(service),
+	[7] = FIELD(uses), FIELD(used), FIELD(ephemeral_s),
 };
 #undef STRUCT
 static const struct fields token_fields = FIELDS(token, struct roster_token);
@@ -56,12 +58,22 @@ static bool is_role(enum cert_role role)
 static bool is_valid_host(const struct roster_host *h)
 {
 	return cert_word_ok(h->name) && is_role(h->role) && h->key[0] != '\0' &&
-	       (h->role == CERT_NODE) == (h->node_id != 0) && h->node_id <= INT32_MAX;
+	       (h->role == CERT_NODE) == (h->node_id != 0) && h->node_id <= INT32_MAX &&
+	       (h->ephemeral_s == 0 || h->role <= CERT_CLIENT);
+}
+
+static bool has_valid_uses(const struct roster_token *t)
+{
+	if (t->uses == 0)
+		return t->ephemeral_s == 0;
+	return t->role <= CERT_CLIENT && t->service[0] == '\0' && t->uses <= ROSTER_USES_MAX &&
+	       t->used <= t->uses &&
+	       (t->ephemeral_s == 0 || t->ephemeral_s >= ROSTER_EPHEMERAL_S_MIN);
 }
 
 static bool is_valid_token(const struct roster_token *t)
 {
-	return is_role(t->role) && t->expires_s > 0 &&
+	return is_role(t->role) && t->expires_s > 0 && has_valid_uses(t) &&
 	       strspn(t->hash, "0123456789abcdef") == ROSTER_HASH_BYTES - 1 &&
 	       roster_check_groups(t->groups, NULL) == 0 &&
 	       (t->service[0] == '\0' || (cert_word_ok(t->service) && t->role != CERT_NODE));
@@ -174,6 +186,28 @@ struct roster_token *roster_find_token(struct roster *r, const char *hash)
 		if (strncmp(r->tokens[i].hash, hash, n) == 0)
 			return &r->tokens[i];
 	return NULL;
+}
+
+uint32_t roster_uses_left(const struct roster_token *t)
+{
+	if (t->uses != 0)
+		return t->uses - t->used;
+	return t->key[0] == '\0' ? 1 : 0;
+}
+
+static uint64_t id_of_token(const struct roster_token *t)
+{
+	char digits[2 * sizeof(uint64_t) + 1] = "";
+
+	memcpy(digits, t->hash, sizeof(digits) - 1);
+	return strtoull(digits, NULL, 16);
+}
+
+bool roster_has_used(const struct roster_host *h, const struct roster_token *t)
+{
+	if (h == NULL)
+		return false;
+	return t->uses != 0 ? h->token_id == id_of_token(t) : strcmp(t->key, h->key) == 0;
 }
 
 bool roster_lists(const struct roster *r, const struct cert_name *name, const char *key)
@@ -353,7 +387,7 @@ static void remove_old_tokens(struct roster *r, int64_t now_s)
 		if (r->tokens[i].expires_s <= now_s - EXPIRED_KEPT_S)
 			remove_token(r, &r->tokens[i]);
 	for (size_t i = 0; i < r->n_tokens && r->n_tokens == ROSTER_TOKENS_MAX; i++)
-		if (r->tokens[i].key[0] != '\0' || r->tokens[i].expires_s <= now_s)
+		if (roster_uses_left(&r->tokens[i]) == 0 || r->tokens[i].expires_s <= now_s)
 			remove_token(r, &r->tokens[i]);
 }
 
@@ -363,8 +397,9 @@ int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now
 	if (roster_check_groups(t->groups, err) != 0)
 		return -EINVAL;
 	if (!is_valid_token(t))
-		return rfs_err_set(err, -EINVAL,
-		                   "the role, the hash or the service of the token is not valid");
+		return rfs_err_set(
+		        err, -EINVAL,
+		        "the role, the hash, the uses or the service of the token is not valid");
 	if (check_service_name(r, t->service, err) != 0)
 		return -EEXIST;
 	remove_old_tokens(r, now_s);
@@ -424,9 +459,9 @@ void roster_remove_host(struct roster *r, struct roster_host *h)
 	memmove(h, h + 1, (size_t)(&r->hosts[r->n_hosts] - h) * sizeof(*h));
 }
 
-/* Returns why the host `wish` may not use the token `t`, or NULL. */
+/* Returns why the host `wish` may not use the token `t`, or NULL. `known`: its entry, or NULL. */
 static const char *find_token_problem(const struct roster_token *t, const struct roster_host *wish,
-                                      int64_t now_s)
+                                      const struct roster_host *known, int64_t now_s)
 {
 	if (t == NULL)
 		return "the token is unknown: it is mistyped, was revoked, or has expired";
@@ -437,14 +472,30 @@ static const char *find_token_problem(const struct roster_token *t, const struct
 	if (wish->address[0] != '\0' && t->role != CERT_NODE)
 		return "the token does not allow a node to join; it allows only "
 		       "'raftctl join --mount-only'";
+	if (t->uses != 0 && t->used == t->uses && !roster_has_used(known, t))
+		return "the token has no uses left";
 	return NULL;
 }
 
+/* Thousands of hosts may ask for one name, so this finds the first free number in one pass. */
 static void choose_name(const struct roster *r, const char *wish, char name[CERT_WORD_MAX + 1])
 {
+	bool is_taken[ROSTER_HOSTS_MAX + 2] = {false};
+	unsigned number = 2;
+	uint64_t other;
+	size_t n;
+
 	(void)snprintf(name, CERT_WORD_MAX + 1, "%s", wish);
-	for (unsigned number = 2; roster_find_name(r, name) != NULL; number++)
-		(void)snprintf(name, CERT_WORD_MAX + 1, "%.50s-%u", wish, number);
+	if (roster_find_name(r, name) == NULL)
+		return;
+	n = (size_t)snprintf(name, CERT_WORD_MAX + 1, "%.50s-", wish);
+	for (const struct roster_host *h = r->hosts; h < r->hosts + r->n_hosts; h++)
+		if (strncmp(h->name, name, n) == 0 && text_to_number(h->name + n, &other) &&
+		    other <= ROSTER_HOSTS_MAX)
+			is_taken[other] = true;
+	while (is_taken[number])
+		number++;
+	(void)snprintf(name, CERT_WORD_MAX + 1, "%.50s-%u", wish, number);
 }
 
 /* Rights belong to a short hash of the key, so two hosts must not have the same one. */
@@ -496,12 +547,25 @@ static int add_new_host(struct roster *r, enum cert_role role, const char *servi
 	return 0;
 }
 
+static void use_token(struct roster_token *t, struct roster_host *h)
+{
+	if (roster_has_used(h, t))
+		return;
+	h->ephemeral_s = t->ephemeral_s;
+	if (t->uses == 0) {
+		memcpy(t->key, h->key, sizeof(t->key));
+	} else {
+		h->token_id = id_of_token(t);
+		t->used++;
+	}
+}
+
 int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
                 struct rfs_err *err)
 {
 	struct roster_token *t = roster_find_token(r, hash);
 	const struct roster_host *known = roster_find_key(r, wish->key);
-	const char *problem = find_token_problem(t, wish, now_s);
+	const char *problem = find_token_problem(t, wish, known, now_s);
 	enum cert_role role;
 
 	if (problem != NULL)
@@ -510,7 +574,7 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 		                   "'raftctl token create' on a host with a node",
 		                   ROSTER_TOKEN_ID_CHARS, hash, problem);
 	role = t->role == CERT_NODE && wish->address[0] == '\0' ? CERT_CLIENT : t->role;
-	if (known != NULL && known->role != role)
+	if (known != NULL && (known->role != role || (known->is_service && t->uses != 0)))
 		return rfs_err_set(
 		        err, -EEXIST,
 		        "this host has already joined with the role %s. First run 'raftctl "
@@ -518,7 +582,7 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 		        cert_role_name(known->role), known->name);
 	if (known == NULL && add_new_host(r, role, t->service, wish, now_s, err) != 0)
 		return err->code;
-	memcpy(t->key, wish->key, sizeof(t->key));
+	use_token(t, roster_find_key(r, wish->key));
 	return 0;
 }
 
@@ -534,8 +598,11 @@ int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs
 		                   "cannot undo the join, because node %llu is already a voter. "
 		                   "Run 'raftctl leave'",
 		                   ull(h->node_id));
-	if (t != NULL && strcmp(t->key, h->key) == 0)
+	if (t != NULL && roster_has_used(h, t)) {
 		t->key[0] = '\0';
+		if (t->used > 0)
+			t->used--;
+	}
 	roster_remove_host(r, h);
 	return 0;
 }

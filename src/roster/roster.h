@@ -33,6 +33,13 @@
 #define ROSTER_JOIN_S         86400 /* a new node must become a member within this time */
 #define ROSTER_TOKEN_ID_CHARS 8     /* people name a token by the beginning of its hash */
 
+#define ROSTER_USES_MAX 1000000u
+#define ROSTER_EPHEMERAL_S_MIN                                                                     \
+	10u /* a running host contacts the nodes several times in this time */
+
+#define ROSTER_USES_NEED_UPGRADE                                                                   \
+	"--uses and --ephemeral need protocol version 4. Upgrade all nodes; 'raftctl status' "     \
+	"shows the cluster's version"
 #define ROSTER_NEEDS_UPGRADE                                                                       \
 	"groups and certificates for services need protocol version 3. Upgrade all nodes; "        \
 	"'raftctl status' shows the cluster's version"
@@ -61,6 +68,10 @@ struct roster_host {
 	bool is_service;
 	int64_t cert_expires_s;
 	uint64_t cert_generation;
+
+	/* Only for a host that has joined with a fleet token: */
+	uint64_t token_id;    /* the first 64 bits of the token's hash */
+	uint32_t ephemeral_s; /* not 0: the host is removed after this absence (absences.h) */
 };
 
 struct roster_token {
@@ -70,6 +81,11 @@ struct roster_token {
 	char key[ROSTER_KEY_BYTES]; /* public key of the host that used the token; "": unused */
 	char groups[ROSTER_GROUPS_BYTES]; /* the host joins these groups when it uses the token */
 	char service[CERT_WORD_MAX + 1];  /* not "": the token is for the service with this name */
+
+	/* If `uses` is not 0, this is a fleet token: it admits so many clients or readers. `key` then
+	 * stays empty, and each host records the token instead. */
+	uint32_t uses, used;
+	uint32_t ephemeral_s; /* for roster_host.ephemeral_s */
 };
 
 struct roster {
@@ -115,6 +131,9 @@ bool roster_text_names_node(const char *text, uint64_t node_id, const char *name
 int roster_check_node_named(const struct roster *r, const char *text, struct rfs_err *err);
 /* `hash`: the hash of a token's secret, or at least its first ROSTER_TOKEN_ID_CHARS characters. */
 struct roster_token *roster_find_token(struct roster *r, const char *hash);
+uint32_t roster_uses_left(const struct roster_token *t);
+/* Whether the host `h`, which may be NULL, has joined with the token `t`. */
+bool roster_has_used(const struct roster_host *h, const struct roster_token *t);
 /* Whether the roster lists a certificate with this name, role and key. */
 bool roster_lists(const struct roster *r, const struct cert_name *name, const char *key);
 struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster);
@@ -154,7 +173,7 @@ int roster_revoke_token(struct roster *r, const char *id, struct rfs_err *err);
 int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
                 struct rfs_err *err);
 /* Undo the join of the host with this key, if it is listed. If the host has used the token with this
- * hash, the token can be used again. Error: -EBUSY: the host's node has been a voter. */
+ * hash, the token gets this use back. Error: -EBUSY: the host's node has been a voter. */
 int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err);
 /* Keep a node listed for a few minutes, while it is removed from the members and added again.
  * `index` is the last applied log entry. Errors: those of roster_check_node(). */
@@ -165,8 +184,8 @@ int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t index, int64
 void roster_note_cert(struct roster *r, const char *key, int64_t expires_s, int64_t now_s);
 /* Add a host without any check. */
 void roster_add_host(struct roster *r, const struct roster_host *h);
-/* Remove a host and the token that it has used. If the host may know the authority's key, also
- * remove the authority. */
+/* Remove a host and the token that it has used, unless that is a fleet token. If the host may know
+ * the authority's key, also remove the authority. */
 void roster_remove_host(struct roster *r, struct roster_host *h);
 
 #endif

@@ -1,4 +1,4 @@
-/* A token lets one host join a cluster. As text it is "raftfs1-FINGERPRINT-SECRET".
+/* A token lets hosts join a cluster. As text it is "raftfs1-FINGERPRINT-SECRET".
  *
  * The fingerprint is the SHA-256 of the authority's public key: with it the host recognizes the
  * cluster. The secret has at least 224 random bits: with it the cluster recognizes the host. The

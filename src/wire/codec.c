@@ -170,6 +170,7 @@ const struct fields wire_mount_fields = FIELDS(mount, struct wire_mount);
 static const struct field admin[] = {
 	[1] = FIELD(id), FIELD(kind), FIELD(member), FIELD(address), FIELD(learner),
 	[6] = FIELD(period_ms), FIELD(name), FIELD(role), FIELD(groups), FIELD(service),
+	[11] = FIELD(uses), FIELD(ephemeral_s),
 };
 #undef STRUCT
 
@@ -196,6 +197,7 @@ static const struct field renewal[] = {
 #define STRUCT wire_roster
 static const struct field roster[] = {
 	[1] = FIELD_DATA(roster, roster_len), FIELD(cert), FIELD(authority_key),
+	[4] = FIELD_DATA(present, present_len),
 };
 #undef STRUCT
 

@@ -376,6 +376,7 @@ struct wire_admin {
 	uint32_t role;              /* enum cert_role */
 	char groups[WIRE_TEXT_MAX]; /* TOKEN_ADD: see struct roster_token */
 	char service[64];           /* TOKEN_ADD: see struct roster_token */
+	uint32_t uses, ephemeral_s; /* TOKEN_ADD: see struct roster_token */
 };
 
 struct wire_admin_reply {
@@ -413,6 +414,9 @@ struct wire_roster {
 	uint32_t roster_len;
 	char cert[WIRE_PEM_MAX];          /* a new certificate for the receiver, or "" */
 	char authority_key[WIRE_PEM_MAX]; /* only from a node to a voter */
+	/* Only to the leader, and instead of all other fields: see absences_put_report(). */
+	const void *present;
+	uint32_t present_len;
 };
 
 /* A chunk of a snapshot, or an offer. First the leader offers the snapshot, without data. The

@@ -7,6 +7,7 @@
 # and for past_*, only seeds with editors. For handover_*, it turns handovers on. For kernel_*, it runs the seeds with walkers.
 # For tentative_*, it turns tentative entries on. For past_job_*, it runs the seeds with long jobs.
 # For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault. For deploy_*, it turns deployments on.
+# For fleet_*, it turns fleet tokens on.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -46,6 +47,7 @@ for name; do
 	[[ $name != rights_* ]] || search+=' --only rights_every_us'
 	[[ $name != lease_reader_* ]] || search+=' --only rights_every_us'
 	[[ $name != lease_prefetch_1_* ]] || search="--seeds 2000100..$((2000100 + cap)) --only mounts"
+	[[ $name != fleet_* ]] || search+=' --only errand_every_us --set fleet=1'
 	[[ $name != past_* ]] || search+=' --only editors'
 	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only burst"
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"

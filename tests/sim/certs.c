@@ -202,6 +202,7 @@ static void tick(struct sim *s)
 
 	sim_post(s, TICK_US, SIM_CERTS_TIMER, 0);
 	links_dial(s);
+	watch_absences(s);
 	if (!s->calm && s->now_us >= all->errand_at_us) {
 		all->errand_at_us = s->now_us + rng_below(&s->rng, 2 * s->plan.errand_every_us);
 		cause_something(s);
@@ -210,7 +211,8 @@ static void tick(struct sim *s)
 		tidy_up(s);
 	for (struct cert_host *h = all->all; h < all->all + all->n; h++) {
 		errand_work(h);
-		if (h->node == NULL && h->cert.authority != 0 && s->now_us >= h->ask_at_us)
+		if (h->node == NULL && h->cert.authority != 0 && !h->identity->has_vanished &&
+		    s->now_us >= h->ask_at_us)
 			ask_for_news(h);
 	}
 }

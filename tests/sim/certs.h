@@ -26,6 +26,7 @@ struct sim_token {
 	bool is_created; /* the cluster has acknowledged it */
 	bool is_dead;    /* the cluster has acknowledged its revocation, or it has long expired */
 	const struct sim_identity *holder; /* the last host that it has admitted */
+	uint32_t uses, ephemeral_s;        /* see struct roster_token */
 };
 
 /* A key with which a host has asked to join. For each join, a host creates a new one. */
@@ -36,10 +37,12 @@ struct sim_identity {
 	bool is_token_dead; /* already before the host's first request */
 
 	/* what users have done */
-	bool is_welcomed; /* the cluster has acknowledged the join */
-	bool undoes;      /* the host has asked to undo its join */
-	bool may_go;      /* the cluster has a reason to remove it from the roster */
-	bool must_go;     /* the cluster has acknowledged its removal */
+	bool is_welcomed;  /* the cluster has acknowledged the join */
+	bool undoes;       /* the host has asked to undo its join */
+	bool may_go;       /* the cluster has a reason to remove it from the roster */
+	bool must_go;      /* the cluster has acknowledged its removal */
+	bool has_vanished; /* the ephemeral host is switched off for ever */
+	uint64_t heard_us; /* when it was admitted, or last reached a leader */
 
 	/* what the log says */
 	bool was_listed, was_voter;
@@ -187,6 +190,8 @@ uint64_t keyring_authority(const char *text);
 /* Whether the newest committed roster lists the host, and whether its node is a member. */
 bool watch_is_listed(const struct cert_host *h);
 bool watch_is_member(const struct cert_host *h);
+bool watch_is_ephemeral(const struct cert_host *h);
+void watch_absences(struct sim *s); /* call this regularly */
 void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res);
 /* Check that `h` may begin to use the roster `r`, and that `signer` may sign for `h`. */

@@ -60,6 +60,8 @@ static void send_admin(struct cert_host *h, enum wire_admin_kind kind)
 	if (kind == WIRE_ADMIN_TOKEN_ADD || kind == WIRE_ADMIN_TOKEN_REVOKE) {
 		memcpy(ask.name, me->token->hash, sizeof(ask.name));
 		ask.role = me->token->role;
+		ask.uses = me->token->uses;
+		ask.ephemeral_s = me->token->ephemeral_s;
 		ask.period_ms = (uint64_t)me->token->ttl_s * 1000;
 	} else if (kind == WIRE_ADMIN_CERT_REVOKE) {
 		(void)snprintf(ask.name, sizeof(ask.name), "%.63s", me->key);
@@ -213,6 +215,10 @@ static struct sim_token *new_token(struct sim *s, enum cert_role role)
 	(void)snprintf(t->hash, sizeof(t->hash), "%08x%056d", s->certs->n_tokens, 0);
 	t->role = role;
 	t->ttl_s = rng_permille(&s->rng, 500) ? DAY_S : 600;
+	if (s->plan.fleet != 0 && role <= CERT_CLIENT) {
+		t->uses = (uint32_t)rng_between(&s->rng, 1, 2);
+		t->ephemeral_s = rng_permille(&s->rng, 700) ? ROSTER_EPHEMERAL_S_MIN : 0;
+	}
 	return t;
 }
 
@@ -236,6 +242,10 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 	struct sim_token *token = &all->tokens[rng_below(&s->rng, all->n_tokens)];
 	bool is_token_new = errand[0] == STEP_CREATE_TOKEN;
 
+	if (h->node == NULL && token->uses != 0) {
+		errand = join_with_old_token;
+		is_token_new = false;
+	}
 	if (all->n_identities == IDENTITIES_MAX ||
 	    (is_token_new ? all->n_tokens == TOKENS_MAX : !token->is_created) ||
 	    (h->node != NULL && !wipe_node(h)))
@@ -268,6 +278,11 @@ static const enum errand_step *choose_errand(struct cert_host *h)
 	if (h->node != NULL && h->identity->is_welcomed && !h->identity->must_go &&
 	    rng_permille(r, 800))
 		return add;
+	if (h->identity->is_welcomed && watch_is_ephemeral(h) && rng_permille(r, 300)) {
+		sim_trace(h->sim, "%s: vanishes", h->identity->key);
+		h->identity->has_vanished = h->identity->must_go = true;
+		return NULL;
+	}
 	return !h->identity->is_welcomed || rng_permille(r, 400) ? revoke_host : NULL;
 }
 

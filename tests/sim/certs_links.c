@@ -263,6 +263,8 @@ static void deliver_renewal(struct sim_node *v, const struct sim_parcel *p,
 			return;
 		open_visit(v, c, h, h->identity);
 	}
+	if (raft_get_status(v->raft).role == RAFT_LEADER)
+		h->identity->heard_us = v->sim->now_us;
 	rfs_check(replica_receive_request(c->client, m, NULL) == 0);
 }
 

@@ -23,6 +23,7 @@
 #define SIM_HANDOVER_US     150000
 #define SIM_TENTATIVE_SEEDS 200 /* these run once more, with tentative entries */
 #define SIM_DEPLOY_SEEDS    150 /* these with deployments */
+#define SIM_FLEET_SEEDS     300 /* these with fleet tokens, if hosts join */
 #define SIM_SPOIL_SEEDS     150 /* and these with damaged stores */
 
 /* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
@@ -260,6 +261,13 @@ static void run_quick(bool stop)
 	}
 	for (uint64_t seed = 1; seed <= SIM_DEPLOY_SEEDS; seed++)
 		run_with(seed, "deploys=1");
+	for (uint64_t seed = 1; seed <= SIM_FLEET_SEEDS; seed++) {
+		struct sim_plan plan;
+
+		plan_draw(&plan, &(struct rng){seed});
+		if (plan.errand_every_us != 0)
+			run_with(seed, "fleet=1");
+	}
 	run_range(1, SIM_QUICK_SEEDS, stop);
 	run_range(SIM_MOVES_SEED, SIM_MOVES_SEED + SIM_QUICK_MOVES, stop);
 	run_range(SIM_ANY_KEY_SEED, SIM_ANY_KEY_SEED + SIM_QUICK_ANY_KEY, stop);

@@ -101,6 +101,7 @@ struct sim_plan {
 	uint64_t clients, mounts;
 	uint64_t workstations, walkers;
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
+	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
 	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */
 	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */

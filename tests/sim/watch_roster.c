@@ -29,23 +29,64 @@ bool watch_is_member(const struct cert_host *h)
 	return h->node != NULL && raft_conf_is_member(&h->sim->certs->conf, h->node->id);
 }
 
+static bool is_ephemeral(const struct sim_identity *id)
+{
+	return id->token != NULL && id->token->ephemeral_s != 0;
+}
+
+bool watch_is_ephemeral(const struct cert_host *h)
+{
+	return is_ephemeral(h->identity);
+}
+
+/* Half of the time is a sufficient reason, because the clocks of the nodes jump and drift. */
+void watch_absences(struct sim *s)
+{
+	for (unsigned i = 0; i < s->certs->n_identities; i++) {
+		struct sim_identity *id = &s->certs->identities[i];
+
+		if (is_ephemeral(id) && id->was_listed &&
+		    s->now_us - id->heard_us > id->token->ephemeral_s * 500000ull)
+			id->may_go = true;
+	}
+}
+
 /* ---- committed entries ---- */
+
+/* Only an undone join gives a use back. */
+static void check_uses(struct sim *s, const struct sim_identity *id)
+{
+	unsigned used = 0;
+
+	for (unsigned i = 0; i < s->certs->n_identities; i++) {
+		const struct sim_identity *other = &s->certs->identities[i];
+
+		used += other->token == id->token && other->was_listed &&
+		        (!other->undoes || is_listed(s, other));
+	}
+	if (used >= id->token->uses)
+		sim_fail(s, "%s has joined with a token that had no uses left", id->key);
+}
 
 static void check_admitted(struct sim *s, struct sim_identity *id, const struct roster_host *h)
 {
 	const struct sim_identity *before = id->token->holder;
 
-	if (id->was_listed && !id->undoes)
+	if (id->token->uses != 0) /* it admits a removed host again, for another use */
+		check_uses(s, id);
+	else if (id->was_listed && !id->undoes)
 		sim_fail(s, "%s was removed from the roster, and is listed again", id->key);
 	if (id->is_token_dead)
 		sim_fail(s, "%s has joined with a token that had expired or was revoked", id->key);
-	if (before != NULL && before != id && (!before->undoes || is_listed(s, before)))
+	if (id->token->uses == 0 && before != NULL && before != id &&
+	    (!before->undoes || is_listed(s, before)))
 		sim_fail(s, "%s has joined with the token that %s has used", id->key, before->key);
 	if (h->role > id->token->role || h->node_id != id->node_id)
 		sim_fail(s, "%s has joined with a role that it may not have", id->key);
 	id->token->holder = id;
 	id->was_listed = true;
 	id->removed_at = 0;
+	id->heard_us = s->now_us;
 	s->totals.joined++;
 }
 

@@ -90,6 +90,42 @@ START_TEST(test_the_cluster_chooses_name_role_and_id)
 }
 END_TEST
 
+START_TEST(test_a_fleet_token_counts_each_host_once_and_only_an_undo_gives_a_use_back)
+{
+	static const struct roster_host web[] = {{.name = "web", .key = "a"},
+	                                         {.name = "web", .key = "b"},
+	                                         {.name = "web", .key = "c"}};
+
+	ck_assert_int_eq(add_token_like((struct roster_token){.role = CERT_READER, .uses = 2}), 0);
+	ck_assert_int_eq(join(&first), -EACCES); /* a node */
+	ck_assert(join(&web[0]) == 0 && join(&web[0]) == 0);
+	ck_assert(join(&web[1]) == 0 && join(&web[1]) == 0);
+	ck_assert_int_eq(join(&web[2]), -EACCES);
+	for (int i = 0; i < 2; i++)
+		ck_assert_int_eq(roster_leave(&r, hash, "b", &err), 0);
+	ck_assert_int_eq(join(&web[2]), 0);
+	ck_assert_str_eq(roster_find_key(&r, "c")->name, "web-2");
+	ck_assert_int_eq(roster_leave(&r, "", "a", &err), 0);
+	ck_assert_int_eq(join(&web[0]), -EACCES);
+	ck_assert_int_eq(join(&web[2]), 0);
+}
+END_TEST
+
+START_TEST(test_a_fleet_token_is_only_for_clients_and_readers)
+{
+	static const struct roster_token wrong[] = {
+	        {.role = CERT_NODE, .uses = 2},
+	        {.role = CERT_ADMIN, .uses = 2},
+	        {.role = CERT_NODE, .ephemeral_s = 60},
+	        {.role = CERT_CLIENT, .uses = 2, .service = "pg"},
+	        {.role = CERT_CLIENT, .uses = 2, .ephemeral_s = ROSTER_EPHEMERAL_S_MIN - 1},
+	};
+
+	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+		ck_assert_int_eq(add_token_like(wrong[i]), -EINVAL);
+}
+END_TEST
+
 START_TEST(test_a_token_has_only_valid_groups)
 {
 	static const char *const wrong[] = {
@@ -317,6 +353,9 @@ int main(void)
 	tcase_add_test(t, test_a_text_names_a_node_by_id_name_or_address);
 	tcase_add_test(t, test_the_cluster_chooses_name_role_and_id);
 	tcase_add_test(t, test_the_largest_roster_fits_into_an_entry_and_survives_a_restart);
+	tcase_add_test(t,
+	               test_a_fleet_token_counts_each_host_once_and_only_an_undo_gives_a_use_back);
+	tcase_add_test(t, test_a_fleet_token_is_only_for_clients_and_readers);
 	tcase_add_test(t, test_a_token_has_only_valid_groups);
 	tcase_add_test(t, test_a_service_gets_the_name_in_its_token_or_none);
 	tcase_add_test(t, test_the_recorded_certificate_of_a_service_only_becomes_newer);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/minmax.h"
 #include "../../net/net.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
@@ -15,6 +16,7 @@
 #include "../../tls/token.h"
 
 #define RETRY_MS 50u
+#define RETRY_MS_MAX 2000u
 
 struct enrolling {
 	struct wire_enrollment request;
@@ -100,10 +102,19 @@ static bool is_final(const struct enrolling *e)
 	return (code == RFS_EIDENTITY || code == RFS_EPROTO) && e->n_contacts == 1;
 }
 
-/* Repeat the request until the answer is final. Frees e->tls. */
-static int ask_cluster(struct enrolling *e, uint64_t timeout_ms, struct rfs_err *err)
+/* The pause is random and grows, so that a waiting fleet does not overload a node that starts. */
+static void pause_before_retry(uint64_t waited_ms, uint64_t left_ms)
 {
-	uint64_t began_ms = clock_mono_ms();
+	const uint64_t spread_ms =
+	        min_u64(min_u64(waited_ms / 4, left_ms), RETRY_MS_MAX - RETRY_MS);
+
+	uv_sleep(RETRY_MS + (unsigned)(clock_random_u64() % (spread_ms + 1)));
+}
+
+/* Repeat the request until the answer is final. Frees e->tls. */
+static int ask_cluster(struct enrolling *e, const struct enroll_opts *opts, struct rfs_err *err)
+{
+	uint64_t began_ms = clock_mono_ms(), waited_ms;
 	uv_loop_t loop;
 	int rc = uv_loop_init(&loop);
 
@@ -115,15 +126,22 @@ static int ask_cluster(struct enrolling *e, uint64_t timeout_ms, struct rfs_err 
 		ask_node(e, &loop, e->contacts[attempt % e->n_contacts]);
 		if (e->leader.port != 0)
 			ask_node(e, &loop, e->leader);
-		if (is_final(e) || clock_mono_ms() - began_ms >= timeout_ms)
+		waited_ms = clock_mono_ms() - began_ms;
+		if (is_final(e) || waited_ms >= opts->timeout_ms)
 			break;
-		uv_sleep(RETRY_MS);
+		if (opts->on_retry != NULL)
+			rc = opts->on_retry(opts->ctx, waited_ms, e->outcome.msg, err);
+		if (rc != 0)
+			break;
+		pause_before_retry(waited_ms, opts->timeout_ms - waited_ms);
 	}
 	(void)uv_loop_close(&loop);
 	tls_context_free(e->tls);
+	if (rc != 0)
+		return rc;
 	if (!is_final(e))
 		return rfs_err_set(err, RFS_ENOQUORUM, "the cluster did not answer within %g s: %s",
-		                   (double)timeout_ms / 1000, e->outcome.msg);
+		                   (double)opts->timeout_ms / 1000, e->outcome.msg);
 	return e->outcome.code == 0 ? 0 : rfs_err_set(err, e->outcome.code, "%s", e->outcome.msg);
 }
 
@@ -147,7 +165,7 @@ static int ask_with_token(struct enrolling *e, const struct enroll_opts *opts, s
 	(void)snprintf(e->request.name, sizeof(e->request.name), "%s", opts->name);
 	e->contacts = &contact;
 	e->n_contacts = 1;
-	rc = ask_cluster(e, opts->timeout_ms, err);
+	rc = ask_cluster(e, opts, err);
 	e->contacts = NULL;
 	return rc;
 }
@@ -227,7 +245,7 @@ int enroll_leave(const struct config *cfg, uint64_t timeout_ms, struct rfs_err *
 {
 	struct enrolling e = {
 	        .request.leaves = true, .contacts = cfg->nodes, .n_contacts = cfg->n_nodes};
+	const struct enroll_opts opts = {.timeout_ms = timeout_ms};
 
-	return config_tls_client(cfg, &e.tls, err) == 0 ? ask_cluster(&e, timeout_ms, err)
-	                                                : err->code;
+	return config_tls_client(cfg, &e.tls, err) == 0 ? ask_cluster(&e, &opts, err) : err->code;
 }

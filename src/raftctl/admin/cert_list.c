@@ -54,17 +54,19 @@ static void put_host(const struct roster *r, const struct roster_host *h, const 
 		buf_printf(cells, "%" PRIu64 "\t%s\t", h->node_id, h->address);
 	else
 		buf_printf(cells, "-\t-\t");
-	buf_printf(cells, "%s\t%s\t%.10s%s\n", kind, groups[0] != '\0' ? groups : "-",
-	           h->is_service ? date : "-",
+	buf_printf(cells, "%s\t%s\t%.10s%s\n", h->ephemeral_s != 0 ? "ephemeral" : kind,
+	           groups[0] != '\0' ? groups : "-", h->is_service ? date : "-",
 	           is_old                                             ? " (old authority)"
 	           : h->is_service && h->cert_expires_s <= time(NULL) ? " (expired)"
 	                                                              : "");
 	(void)json_array_append_new(
-	        list, json_pack("{s:s, s:s, s:o, s:s?, s:s, s:s, s:o, s:s?, s:b}", "name", h->name,
-	                        "role", cert_role_name(h->role), "node", ctl_json_id(h->node_id),
-	                        "address", h->role == CERT_NODE ? h->address : NULL, "public_key",
-	                        h->key, "kind", kind, "groups", ctl_json_groups(groups), "expires",
-	                        h->is_service ? date : NULL, "old_authority", is_old));
+	        list,
+	        json_pack("{s:s, s:s, s:o, s:s?, s:s, s:s, s:o, s:s?, s:b, s:b}", "name", h->name,
+	                  "role", cert_role_name(h->role), "node", ctl_json_id(h->node_id),
+	                  "address", h->role == CERT_NODE ? h->address : NULL, "public_key", h->key,
+	                  "kind", kind, "groups", ctl_json_groups(groups), "expires",
+	                  h->is_service ? date : NULL, "old_authority", is_old, "ephemeral",
+	                  h->ephemeral_s != 0));
 }
 
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)

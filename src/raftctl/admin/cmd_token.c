@@ -12,6 +12,16 @@
 #define TTL_S_DEFAULT 86400u
 #define TTL_S_MAX     (365u * 86400u)
 
+/* Add the fields that create and list share to `object`, and return it. */
+static json_t *add_uses(json_t *object, const struct roster_token *t)
+{
+	(void)json_object_set_new(object, "uses", json_integer(t->uses != 0 ? t->uses : 1));
+	(void)json_object_set_new(object, "uses_left", json_integer(roster_uses_left(t)));
+	(void)json_object_set_new(object, "ephemeral_seconds",
+	                          t->ephemeral_s != 0 ? json_integer(t->ephemeral_s) : json_null());
+	return object;
+}
+
 /* ---- create ---- */
 
 static void print_new_token(struct ctl *ctl, const struct token *token,
@@ -22,15 +32,18 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 
 	client_get_info(ctl->client, &info);
 	token_format(token, text);
-	(void)snprintf(command, sizeof(command), "raftctl join %s %s%s", info.leader_address, text,
-	               listed->role == CERT_NODE ? "" : " --mount-only");
+	(void)snprintf(command, sizeof(command), "raftctl join %s %s%s%s", info.leader_address,
+	               text, listed->role == CERT_NODE ? "" : " --mount-only",
+	               listed->uses != 0 ? " --wait 10m" : "");
 	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
-		                         ROSTER_TOKEN_ID_CHARS, "token", text, "role",
-		                         cert_role_name(listed->role), "expires",
-		                         ctl_format_date(listed->expires_s, date), "address",
-		                         info.leader_address, "command", command, "groups",
-		                         ctl_json_groups(listed->groups)));
+		ctl_json_print(
+		        add_uses(json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id",
+		                           listed->hash, ROSTER_TOKEN_ID_CHARS, "token", text,
+		                           "role", cert_role_name(listed->role), "expires",
+		                           ctl_format_date(listed->expires_s, date), "address",
+		                           info.leader_address, "command", command, "groups",
+		                           ctl_json_groups(listed->groups)),
+		                 listed));
 	else
 		(void)puts(command);
 }
@@ -116,6 +129,9 @@ int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
 	           strcmp(found->service, what->service) != 0) {
 		(void)ctl_withdraw_token(ctl, found); /* an old leader has ignored these fields */
 		status = ctl_error(ctl, CTL_NO, ROSTER_NEEDS_UPGRADE);
+	} else if (found->uses != what->uses) {
+		(void)ctl_withdraw_token(ctl, found);
+		status = ctl_error(ctl, CTL_NO, ROSTER_USES_NEED_UPGRADE);
 	} else {
 		*listed = *found;
 	}
@@ -207,6 +223,23 @@ static int copy_host(struct ctl *ctl, const char *name, struct wire_admin *what)
 	return status;
 }
 
+static int parse_fleet_options(struct ctl *ctl, struct wire_admin *what)
+{
+	const char *uses = ctl_args_option(&ctl->args, "uses");
+	const char *ephemeral = ctl_args_option(&ctl->args, "ephemeral");
+	uint64_t n = ephemeral != NULL ? 1 : 0, seconds = 0;
+
+	if (uses != NULL && (!text_to_number(uses, &n) || n == 0 || n > ROSTER_USES_MAX))
+		return ctl_usage_error(ctl, "--uses must be a number from 1 to 1000000", uses);
+	if (ephemeral != NULL &&
+	    (!parse_ttl(ephemeral, &seconds) || seconds < ROSTER_EPHEMERAL_S_MIN))
+		return ctl_usage_error(ctl, "--ephemeral must be a time from 10s to 1y, such as 1h",
+		                       ephemeral);
+	what->uses = (uint32_t)n;
+	what->ephemeral_s = (uint32_t)seconds;
+	return CTL_DONE;
+}
+
 static int create_run(struct ctl *ctl)
 {
 	const char *role_name = ctl_args_option(&ctl->args, "role");
@@ -218,6 +251,10 @@ static int create_run(struct ctl *ctl)
 	struct wire_admin what = {0};
 	int status;
 
+	if (parse_fleet_options(ctl, &what) != CTL_DONE)
+		return CTL_USAGE;
+	if (what.uses != 0)
+		role = CERT_CLIENT;
 	if (role_name != NULL && !cert_role_parse(role_name, &role))
 		return ctl_usage_error(ctl, "--role must be node, admin, client or reader",
 		                       role_name);
@@ -229,6 +266,10 @@ static int create_run(struct ctl *ctl)
 	what.role = role;
 	what.period_ms = ttl_s * 1000;
 	status = like != NULL ? copy_host(ctl, like, &what) : CTL_DONE;
+	if (status == CTL_DONE && what.uses != 0 && what.role > CERT_CLIENT)
+		return ctl_usage_error(
+		        ctl, "--uses and --ephemeral allow only the roles client and reader",
+		        cert_role_name((enum cert_role)what.role));
 	return status == CTL_DONE ? create_token(ctl, &what) : status;
 }
 
@@ -245,22 +286,26 @@ static int list_tokens(struct ctl *ctl)
 	if (status != CTL_DONE)
 		return status;
 	list = json_array();
-	buf_printf(&cells, "id\trole\texpires\tused by\tgroups\n");
+	buf_printf(&cells, "id\trole\texpires\tused by\tgroups\tuses left\tephemeral\n");
 	for (size_t i = 0; i < r.n_tokens; i++) {
 		const struct roster_token *t = &r.tokens[i];
 		const struct roster_host *h = roster_find_key(&r, t->key);
-		char date[CTL_DATE_BYTES];
+		char date[CTL_DATE_BYTES], absence[WHEN_TEXT_BYTES];
+		json_t *item;
 
 		if (t->expires_s <= (int64_t)time(NULL))
 			continue;
-		buf_printf(&cells, "%.*s\t%s\t%s\t%s\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
+		buf_printf(&cells, "%.*s\t%s\t%s\t%s\t%s\t%u\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
 		           cert_role_name(t->role), ctl_format_date(t->expires_s, date),
-		           h != NULL ? h->name : "-", t->groups[0] != '\0' ? t->groups : "-");
-		json_array_append_new(list, json_pack("{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash,
-		                                      ROSTER_TOKEN_ID_CHARS, "role",
-		                                      cert_role_name(t->role), "expires", date,
-		                                      "used_by", h != NULL ? h->name : NULL,
-		                                      "groups", ctl_json_groups(t->groups)));
+		           h != NULL ? h->name : "-", t->groups[0] != '\0' ? t->groups : "-",
+		           roster_uses_left(t),
+		           t->ephemeral_s != 0 ? when_format_duration(t->ephemeral_s, absence)
+		                               : "-");
+		item = json_pack("{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash,
+		                 ROSTER_TOKEN_ID_CHARS, "role", cert_role_name(t->role), "expires",
+		                 date, "used_by", h != NULL ? h->name : NULL, "groups",
+		                 ctl_json_groups(t->groups));
+		(void)json_array_append_new(list, add_uses(item, t));
 	}
 	ctl_print_list(ctl, "tokens", list, &cells);
 	roster_free(&r);
@@ -278,6 +323,10 @@ static void warn_of_used_token(struct ctl *ctl, struct roster *r, const char *id
 		                "the cluster. To remove it: raftctl %s %s",
 		                h->name, h->role == CERT_NODE ? "member remove" : "cert revoke",
 		                h->name);
+	else if (t != NULL && t->used > 0)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "warning: the hosts that have joined with this token stay in the "
+		                "cluster. See 'raftctl cert list' and 'raftctl cert revoke'");
 }
 
 static int revoke_token(struct ctl *ctl, const char *id)
@@ -319,11 +368,13 @@ static int token_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
+        {"ephemeral", "TIME", "create: remove a host that has been gone for this time, such as 1h"},
         {"group", "GROUP", "create: the host joins this group; may be repeated"},
         {"like", "NAME", "create: with the role and the groups of this host"},
         {"role", "ROLE",
          "create: node, admin, client or reader (default: node; with --group: client)"},
         {"ttl", "TIME", "create: how long the token is valid, such as 15m (default: 1d)"},
+        {"uses", "N", "create: so many hosts may join, as clients or readers"},
         {0},
 };
 
@@ -331,6 +382,7 @@ static const char details[] =
         "  raftctl token create                 prints the command for the next host\n"
         "  raftctl token create --role reader   for a host that mounts and only reads\n"
         "  raftctl token create --group web     for a host that mounts with the rights of web\n"
+        "  raftctl token create --uses 50       for 50 hosts that mount\n"
         "  raftctl token list\n"
         "  raftctl token revoke 3fa9c01b\n"
         "\n"
@@ -340,6 +392,10 @@ static const char details[] =
         "\n"
         "A host with a node has all data, and rules limit neither nodes nor admins. So --group\n"
         "implies the role client. With all roles but node, the host only mounts.\n"
+        "\n"
+        "--uses and --ephemeral also imply the role client, and allow only client and reader.\n"
+        "Each host gets its own certificate. A name that is in use gets a number. An ephemeral\n"
+        "host that was removed must run 'raftctl leave' before it joins again.\n"
         "\n"
         "Revoking a token does not remove a host that has already used it. For that, use\n"
         "'raftctl cert revoke NAME' or 'raftctl member remove ID'.\n"

@@ -4,6 +4,7 @@
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
 #include "../../client/uv/enroll.h"
+#include "../../model/when.h"
 #include "../../tls/token.h"
 #include "../admin/cmd_cert.h"
 #include "../core/confirm.h"
@@ -15,26 +16,39 @@
 #include "host_wait.h"
 
 #define TOKEN_LINE_BYTES 512
+#define WAIT_MS_MAX        (86400 * 1000ull)
+#define UNATTENDED_WAIT_MS (600 * 1000ull)
+#define FIRST_NOTICE_MS    2000u
+#define NOTICE_EVERY_MS    60000u
 
 struct joining {
 	char contact[CTL_ADDRESS_BYTES], tls_dir[PATH_MAX], line[TOKEN_LINE_BYTES];
 	struct enroll_opts enroll;
 	const char *token;    /* "-": it was not read yet */
 	const char *replaced; /* the argument of --replace, or NULL */
+	const char *token_file; /* NULL: an unread token comes from standard input */
+	uint64_t wait_ms, notice_at_ms;
 };
 
 static int read_token(struct joining *j, struct rfs_err *err)
 {
+	const char *source = j->token_file != NULL ? j->token_file : "standard input";
 	char *rest;
+	FILE *f;
+	int rc = 0;
 
 	if (strcmp(j->token, "-") != 0)
 		return 0;
-	j->token = fgets(j->line, sizeof(j->line), stdin) != NULL
-	                   ? strtok_r(j->line, " \t\r\n", &rest)
-	                   : NULL;
-	if (j->token == NULL)
-		return rfs_err_set(err, RFS_ECONFIG, "standard input contains no token");
-	return 0;
+	f = j->token_file != NULL ? fopen(j->token_file, "re") : stdin;
+	if (f == NULL || (fgets(j->line, sizeof(j->line), f) == NULL && ferror(f)))
+		rc = rfs_err_set(err, RFS_ECONFIG, "cannot read the token from %s: %s", source,
+		                 rfs_strerror(-errno));
+	if (f != NULL && f != stdin)
+		(void)fclose(f);
+	if (rc != 0)
+		return rc;
+	j->token = strtok_r(j->line, " \t\r\n", &rest);
+	return j->token != NULL ? 0 : rfs_err_set(err, RFS_ECONFIG, "%s contains no token", source);
 }
 
 /* Get the name of a given option that asks for something that only a node has; NULL: there is none. */
@@ -56,10 +70,15 @@ static const char *find_node_option(const struct host *h)
 }
 
 /* With an option for a node, the host asks for a node, and the cluster refuses that. */
-static int follow_token(struct host *h, bool has_node, void *ctx, struct rfs_err *err)
+static int follow_token(struct host *h, const struct host *saved, void *ctx, struct rfs_err *err)
 {
+	const bool has_node = saved != NULL && host_has_node(saved);
 	struct joining *j = ctx;
 
+	if (saved != NULL && j->token_file != NULL) { /* the file may be deleted after the join */
+		h->is_mount_only = !has_node && find_node_option(h) == NULL;
+		return 0;
+	}
 	if (!has_node && read_token(j, err) != 0)
 		return err->code;
 	h->is_mount_only = token_is_mount_only(j->token) && find_node_option(h) == NULL;
@@ -84,6 +103,18 @@ static int explain_refusal(const struct host *h, const struct joining *j, struct
 	        option);
 }
 
+static int join_on_retry(void *ctx, uint64_t waited_ms, const char *why, struct rfs_err *err)
+{
+	struct joining *j = ctx;
+
+	if (waited_ms >= j->notice_at_ms) {
+		host_print_step("waiting up to %g s for the cluster: %s", (double)j->wait_ms / 1000,
+		                why);
+		j->notice_at_ms = waited_ms + NOTICE_EVERY_MS;
+	}
+	return host_check_interrupt(err);
+}
+
 static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 {
 	struct joining *j = ctx;
@@ -100,7 +131,9 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 	        .address = host_has_node(h) ? h->address : NULL,
 	        .node_id = h->id,
 	        .replaces = j->replaced,
-	        .timeout_ms = h->ctl->timeout_ms,
+	        .timeout_ms = j->wait_ms,
+	        .on_retry = join_on_retry,
+	        .ctx = j,
 	};
 	if (j->replaced != NULL && ctl_parse_id(j->replaced, &id) && id == h->id)
 		return rfs_err_set(
@@ -118,9 +151,11 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 static int return_certificate(const struct host *h, void *ctx, struct rfs_err *err)
 {
 	const struct joining *j = ctx;
+	struct enroll_opts undo = j->enroll;
 
-	(void)h;
-	return enroll_undo(&j->enroll, err);
+	undo.timeout_ms = h->ctl->timeout_ms;
+	undo.on_retry = NULL; /* this also runs after Ctrl-C */
+	return enroll_undo(&undo, err);
 }
 
 static int confirm_removal(const struct host *h, raft_id id, struct rfs_err *err)
@@ -204,10 +239,25 @@ static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 	return j->replaced != NULL ? take_over_name(h, err) : 0;
 }
 
+static int parse_token_and_wait(const struct host *h, struct joining *j, struct rfs_err *err)
+{
+	const struct ctl_args *args = &h->ctl->args;
+	const char *wait = host_option(h, "wait");
+
+	j->token_file = host_option(h, "token-file");
+	j->token = j->token_file != NULL ? "-" : args->operands[1];
+	j->wait_ms = j->token_file != NULL && args->timeout_ms == 0 ? UNATTENDED_WAIT_MS
+	                                                            : h->ctl->timeout_ms;
+	if (wait != NULL && !when_parse_ms(wait, 1, WAIT_MS_MAX, &j->wait_ms))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--wait %s: must be a time from 1ms to 1d, such as 10m", wait);
+	return 0;
+}
+
 static int join_host(struct host *h, struct rfs_err *err)
 {
 	const char *replace = host_option(h, "replace"), *api_port = host_option(h, "api-port");
-	struct joining j = {.token = h->ctl->args.operands[1], .replaced = replace};
+	struct joining j = {.replaced = replace, .notice_at_ms = FIRST_NOTICE_MS};
 	const struct host_setup setup = {
 	        .contact = j.contact,
 	        .follow_token = follow_token,
@@ -228,7 +278,8 @@ static int join_host(struct host *h, struct rfs_err *err)
 	if (replace != NULL && replace[0] == '\0')
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--replace needs the id, host name or address of a node");
-	if (host_parse_address(h->ctl->args.operands[0], j.contact, err) != 0)
+	if (parse_token_and_wait(h, &j, err) != 0 ||
+	    host_parse_address(h->ctl->args.operands[0], j.contact, err) != 0)
 		return err->code;
 	(void)snprintf(h->origin, sizeof(h->origin), "join %s", j.contact);
 	return host_set_up(h, &setup, err);
@@ -236,6 +287,12 @@ static int join_host(struct host *h, struct rfs_err *err)
 
 static int join_run(struct ctl *ctl)
 {
+	const bool has_file = ctl_args_option(&ctl->args, "token-file") != NULL;
+
+	if (!has_file && ctl->args.n_operands < 2)
+		return ctl_usage_error(ctl, "too few arguments: give TOKEN or --token-file", NULL);
+	if (has_file && ctl->args.n_operands == 2)
+		return ctl_usage_error(ctl, "give TOKEN or --token-file, but not both", NULL);
 	return host_run_command(ctl, join_host);
 }
 
@@ -243,17 +300,22 @@ static const struct ctl_option options[] = {
         HOST_SETUP_OPTIONS,
         {"mount-only", NULL, "mount the directory, but run no node"},
         {"replace", "NODE", "first remove this dead node: its id, host name or address"},
+        {"token-file", "FILE", "read the token from the first line of this file"},
+        {"wait", "TIME", "how long to wait for a cluster that is not up yet, such as 1h"},
         CTL_OPTION_YES,
         {0},
 };
 
 static const char details[] =
         "  raftctl join 10.0.0.1 TOKEN\n"
-        "  raftctl join 10.0.0.1 - --mount-only < token-file\n"
+        "  raftctl join 10.0.0.1 --token-file /run/raftfs-token\n"
         "\n"
         "ADDRESS is any node of the cluster; the default port is 7001. 'raftctl token' on that\n"
         "node's host prints the whole command. Other users of this host can see arguments;\n"
         "with -, the token is read from standard input.\n"
+        "\n"
+        "Without --wait, the command waits for the cluster as long as --timeout says. With\n"
+        "--token-file and neither of these options, it waits for 10 minutes.\n"
         "\n"
         "Gets a certificate, and starts a node and a mount as systemd services. Returns when\n"
         "the node votes and the mount answers. The node listens on the address from which this\n"
@@ -276,11 +338,11 @@ static const char details[] =
 
 const struct ctl_command cmd_join = {
         .name = "join",
-        .operands = "ADDRESS TOKEN|-",
+        .operands = "ADDRESS [TOKEN|-]",
         .summary = "add this host to a cluster",
         .details = details,
         .ignores = CTL_OPTIONS_NOT_FOR_HOST,
-        .operands_min = 2,
+        .operands_min = 1,
         .operands_max = 2,
         .options = options,
         .offline = true,

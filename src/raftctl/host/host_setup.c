@@ -45,12 +45,12 @@ struct attempt {
 
 /* ---- before anything is changed ---- */
 
-static int follow_token(const struct attempt *a, bool has_node, struct rfs_err *err)
+static int follow_token(const struct attempt *a, const struct host *saved, struct rfs_err *err)
 {
 	const struct host_setup *setup = a->setup;
 
 	return setup->follow_token != NULL && !a->host->is_mount_only
-	               ? setup->follow_token(a->host, has_node, setup->ctx, err)
+	               ? setup->follow_token(a->host, saved, setup->ctx, err)
 	               : 0;
 }
 
@@ -73,7 +73,7 @@ static int find_earlier_run(struct attempt *a, struct rfs_err *err)
 	a->is_continued = saved.state == HOST_READY ||
 	                  access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0;
 	if (a->is_continued) {
-		rc = follow_token(a, host_has_node(&saved), err);
+		rc = follow_token(a, &saved, err);
 		if (rc == 0)
 			rc = host_compare_options(h, &saved, err);
 		*h = saved;
@@ -88,7 +88,7 @@ static int check_new_host(const struct attempt *a, struct rfs_err *err)
 {
 	struct host *h = a->host;
 
-	if (follow_token(a, false, err) != 0)
+	if (follow_token(a, NULL, err) != 0)
 		return err->code;
 	if (!host_has_node(h) && !h->is_mount_only &&
 	    host_choose_address(a->setup->contact, h->address, err) != 0)

@@ -7,8 +7,9 @@
 /* The steps in which init and join differ. Only `create_keys` is required. */
 struct host_setup {
 	const char *contact; /* see host_choose_address() */
-	/* Set h->is_mount_only if the token says so. `has_node`: an earlier run has set up a node. */
-	int (*follow_token)(struct host *h, bool has_node, void *ctx, struct rfs_err *err);
+	/* Set h->is_mount_only if the token says so. `saved`: what an earlier run has set up, or NULL. */
+	int (*follow_token)(struct host *h, const struct host *saved, void *ctx,
+	                    struct rfs_err *err);
 	/* Fill HOST_TLS_DIR, and set the host's name, id and cluster. Runs as the node's user. */
 	int (*create_keys)(struct host *h, void *ctx, struct rfs_err *err);
 	/* Undo `create_keys` and `add_node` in the cluster. Runs as the node's user. */
