@@ -4,6 +4,7 @@
 #   MOUNT=./mnt   CLUSTER=cluster.toml      for up and down
 #   SEEDS=a..b                              for sim
 #   EXTRA_FLAGS=, EXTRA_LDFLAGS=            more for the compilers and the linker
+#   ARCHES='amd64 arm64'                    for dist and archive
 #   V=1                                     show the compilers' commands
 
 MODE    ?= release
@@ -38,16 +39,49 @@ WARN := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-protot
 	-Wvla -Wformat=2 -Werror
 VERSION  := $(shell sed -n 's/^\#\# *\([0-9][0-9.]*\).*/\1/p' CHANGELOG.md | head -1)
 CPPFLAGS := -D_GNU_SOURCE -DRAFTFS_VERSION='"$(VERSION)"' -MMD -MP
-CFLAGS   := -std=c11 -pthread $(WARN) $(MODE_FLAGS)
+CFLAGS   := -std=c11 -pthread -fsigned-char $(WARN) $(MODE_FLAGS)
 CXXFLAGS := -std=c++17 -Wall -Wextra -Werror $(MODE_FLAGS)
 LDFLAGS  := -pthread $(MODE_FLAGS) -Wl,--as-needed $(EXTRA_LDFLAGS)
 LDLIBS   := -luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo \
 	    -lmicrohttpd -lnghttp2 -larchive -lssl -lcrypto -lm -lstdc++
 # raftctl must start fast, so it has fewer libraries (src/raftctl/start/start.h). It needs only a
 # small part of libstdc++, which is copied into it; sanitizers need the shared library.
+HAS_STATIC_CXX := $(filter /%,$(shell $(CXX) -print-file-name=libstdc++.a 2>/dev/null))
 CTL_LIBS := $(filter-out -lrocksdb -larchive -lstdc++,$(LDLIBS)) \
-	    $(if $(filter release,$(MODE)),-l:libstdc++.a -static-libgcc,-lstdc++)
+	    $(if $(and $(filter release,$(MODE)),$(HAS_STATIC_CXX)),-l:libstdc++.a -static-libgcc,-lstdc++)
 TESTLIBS := -lcheck -lsubunit -lm -lrt
+
+# ---- static programs ----
+
+# STATIC=amd64|arm64 links the programs of the archive into build/static-$(STATIC)/bin, with the libraries of scripts/dist-sysroot.sh.
+# For this machine's architecture, the objects are those of the normal build.
+NATIVE := $(subst x86_64,amd64,$(subst aarch64,arm64,$(shell uname -m)))
+STATIC :=
+ifdef STATIC
+TRIPLET := $(subst amd64,x86_64,$(subst arm64,aarch64,$(STATIC)))-linux-gnu
+SYSROOT := build/sysroot-$(STATIC)/root
+SYSLIB  := $(SYSROOT)/usr/lib/$(TRIPLET)
+BIN     := build/static-$(STATIC)/bin
+ifneq ($(STATIC),$(NATIVE))
+B   := build/static-$(STATIC)
+CC  := $(TRIPLET)-gcc --sysroot=$(SYSROOT)
+CXX := $(TRIPLET)-g++ --sysroot=$(SYSROOT)
+LD  := $(TRIPLET)-ld
+AR  := $(TRIPLET)-ar
+endif
+# vendor/static/static.c explains the redirections.
+STATIC_DEPS := $(B)/vendor/static/static.o build/sysroot-$(STATIC)/unpacked
+GNUTLS   := $(shell $(TRIPLET)-nm -uj --quiet $(SYSLIB)/libmicrohttpd.a | grep ^gnutls_ | grep -v _global_ | sort -u)
+REDIRECT := $(foreach f,dlopen __libc_dlopen_mode,-Wl,--wrap=$(f),--defsym=__wrap_$(f)=static_refuse_module) \
+	    $(GNUTLS:%=-Wl,--defsym=%=abort)
+LDFLAGS  += -static-pie --sysroot=$(SYSROOT) $(foreach d,$(SYSLIB) $(wildcard $(SYSROOT)/usr/lib/gcc/*/*),-B$(d) -L$(d)) \
+	    -Wl,--gc-sections,-z,now,--strip-debug $(REDIRECT)
+INDIRECT := -lsnappy -lz -lbz2 -llz4 -lzstd -llzma -lacl -lbsd -lmd -lstdc++ -lm
+UV       := $(if $(wildcard $(SYSLIB)/libuv_a.a),-luv_a,-luv)
+LDLIBS   := $(LDLIBS:-luv=$(UV)) $(INDIRECT)
+CTL_LIBS := $(CTL_LIBS:-luv=$(UV)) $(INDIRECT)
+TESTLIBS := $(TESTLIBS:-lcheck=-lcheck_pic)
+endif
 
 # ---- what is built from what ----
 
@@ -95,20 +129,21 @@ $(BIN)/raftd: $(B)/src/raftd/main.o $(LIB)
 $(BIN)/raftctl: $(B)/src/raftctl/main.o $(LIB)
 $(BIN)/raftctl: private LDLIBS := $(CTL_LIBS)
 $(BIN)/raftfs: $(B)/fuse/start/main.o $(LIB)
+$(PROGRAMS) $(UNIT) $(GOLDEN) $(SIM): $(STATIC_DEPS)
 $(PROGRAMS):
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(LIB) $(LDLIBS)
+	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(LIB) $(LDLIBS) $(if $(STATIC),-Xlinker --dependency-file=$@.inputs)
 
 $(LIB): $(LIB_OBJ)
 $(SUPPORT): $(SUPPORT_OBJ)
 $(LIB) $(SUPPORT):
 	@echo '  AR   $@'; rm -f $@
-	$(Q)ar rcs $@ $^
+	$(Q)$(AR) rcs $@ $^
 
 # The page that each node serves, as an object with its bytes.
 $(B)/src/metrics/page.o: src/metrics/page.html
 	@mkdir -p $(@D)
-	$(Q)ld -r -b binary -z noexecstack -o $@ $<
+	$(Q)$(LD) -r -b binary -z noexecstack -o $@ $<
 
 # Before anything is compiled: are the libraries new enough?
 $(B)/libraries.ok: scripts/check-libraries.sh
@@ -178,6 +213,48 @@ deb:
 	@scripts/deps.sh build deb
 	@scripts/deb.sh build/deb
 
+.PHONY: dist archive test-archive test-archive-hosts test-arm64
+ARCHES ?= amd64 arm64
+DIST   := build/dist
+archive_of = $(DIST)/raftfs-$(VERSION)-linux-$(1).tar.gz
+
+## dist: a release in build/dist/: archives, their sources, images, a repository for apt, checksums (needs root and the network)
+dist:
+	@scripts/deps.sh deb
+	rm -rf $(DIST)
+	@$(MAKE) --no-print-directory archive
+	scripts/dist-sources.sh $(DIST) $(VERSION) $(ARCHES)
+	for arch in $(ARCHES); do scripts/dist-image.sh $(call archive_of,$$arch) $(DIST) || exit 1; done
+	scripts/dist-apt.sh $(DIST) $(ARCHES)
+	cd $(DIST) && find . -type f ! -name SHA256SUMS -printf '%P\n' | sort | xargs sha256sum >SHA256SUMS
+
+## archive: only the archives for any Linux, for ARCHES='amd64 arm64' (needs the network)
+archive:
+	@for arch in $(ARCHES); do $(MAKE) --no-print-directory archive-$$arch || exit 1; done
+archive-%:
+	@scripts/deps.sh build archive $(if $(filter $(NATIVE),$*),,cross)
+	@scripts/dist-sysroot.sh $*
+	@$(MAKE) --no-print-directory $(JOBS) STATIC=$* programs
+	@scripts/dist-archive.sh $(DIST) $(VERSION) $*
+
+## test-archive: README's examples and install.sh, from the archive in a root with only busybox (needs root and the network)
+test-archive: archive-$(NATIVE)
+	@scripts/test-readme.sh --archive $(call archive_of,$(NATIVE))
+
+## test-archive-hosts: set up and upgrade three hosts with systemd from the archive (needs root and the network)
+test-archive-hosts: archive-$(NATIVE)
+	@scripts/deps.sh deb
+	@scripts/test-archive-hosts.sh $(call archive_of,$(NATIVE))
+
+## test-arm64: unit tests, 10 seeds, a cluster of both architectures and a mount in a guest, in QEMU on amd64 (long; needs root)
+test-arm64: archive-arm64
+	@scripts/deps.sh test arm64
+	@$(MAKE) --no-print-directory $(JOBS) programs
+	@$(MAKE) --no-print-directory $(JOBS) STATIC=arm64 $(patsubst $(B)/%,build/static-arm64/%,$(UNIT) $(SIM))
+	@ARM64_BIN='$(abspath build/static-arm64/bin)' E2E_SLOW=3 /usr/bin/python3 tests/e2e/run.py -v mixed_architectures.py
+	@scripts/test-arm64-guest.sh $(call archive_of,arm64)
+	@B=build/static-arm64 EMULATOR=qemu-aarch64-static CK_TIMEOUT_MULTIPLIER=10 SIM_SEEDS=1..10 scripts/test.sh unit sim
+
 .PHONY: test-readme
 ## test-readme: README's first screen, word for word, in a fresh Debian (needs root and the network)
 test-readme:
@@ -208,6 +285,7 @@ $(B)/tests/test_%: $(B)/tests/unit/test_%.o $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(TESTLIBS) $(LDLIBS)
 $(B)/tests/test_slow_disk: $(filter-out %/main.o,$(SIM_OBJ))
+$(B)/tests/test_net: LDFLAGS += -Wl,--wrap=getaddrinfo
 $(B)/tests/test_store_cost: LDFLAGS += -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc
 $(B)/golden: $(GOLDEN_OBJ) $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
@@ -395,7 +473,7 @@ cov: deps-dev
 release-check:
 	@scripts/stages.sh tidy asan tsan 'sim SEEDS=1..1000' sim-mutants known-bugs 'fuzz FUZZ_SECONDS=10' 'soak SOAK_SECONDS=180' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-upgrade test-programs test-s3 test-web test-alarms \
-		test-systemd test-readme test-deb 'test-debian13 TESTS=golden' 'bench BENCH=--quick' 'bench-scale SCALE=distance'
+		test-systemd test-readme test-archive-hosts test-deb 'test-debian13 TESTS=golden' 'bench BENCH=--quick' 'bench-scale SCALE=distance'
 
 .PHONY: man
 ## man: write the commands in docs/man/raftctl.1 from their --help texts
@@ -410,4 +488,4 @@ clean:
 help:
 	@sed -n 's/^## \([a-z0-9-]*\): /  \1\t/p' Makefile | expand -t 21
 
--include $(shell find $(B) -name '*.d' 2>/dev/null)
+-include $(shell find $(B) -type f -name '*.d' 2>/dev/null)

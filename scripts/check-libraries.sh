@@ -5,6 +5,7 @@ set -u
 [ $# -gt 0 ] || set -- g++
 compiler=$*
 status=0
+command -v "$1" >/dev/null || { echo "raftfs needs the compiler $1, which is not installed." >&2; exit 1; }
 
 # Convert a version as a header defines it to MAJOR.MINOR.PATCH.
 dotted() {

@@ -2,14 +2,17 @@
 # Run the commands of the first three examples in README.md in a fresh Debian, and check their output.
 # usage: scripts/test-readme.sh [USER]      (needs root, the network, /dev/fuse; ports 7001 to 7003 free)
 #        scripts/test-readme.sh --packages SUITE
+#        scripts/test-readme.sh --archive FILE
 # Runs the commands as root, or as an ordinary USER with sudo. They clone the last commit of this tree.
 # --packages builds the packages of that commit in a fresh SUITE, such as trixie. The commands then use the installed programs,
 # in a second fresh system that has no checkout, no compiler and its own ports.
+# --archive uses the archive of `make archive` in a root that has only busybox, and then runs tests/archive/busybox.sh there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=scripts/fresh.sh
 . scripts/fresh.sh
-user=${1:-root} suite='' network=()
+user=${1:-root} suite='' archive='' shell=bash network=()
+[ "$user" != --archive ] || user=root archive=${2:?usage: scripts/test-readme.sh --archive FILE} shell=sh network=(--net)
 [ "$user" != --packages ] || user=root suite=${2:?usage: scripts/test-readme.sh --packages SUITE} network=(--net)
 
 # Print the first three code blocks without their comments. `make test` is left to scripts/test-debian.sh.
@@ -58,16 +61,58 @@ make() {
 END
 }
 
-trap fresh_remove EXIT
-fresh_make build "$suite"
-say "git and make, which a reader has"
-install_packages git make sudo
-[ "$user" = root ] || {
-	inside useradd -m -s /bin/bash "$user"
-	echo "$user ALL=(ALL) NOPASSWD: ALL" >"$root/etc/sudoers.d/reader"
+# Print shell functions that replace the checkout with the archive, as docs/install.md does.
+with_archive() {
+	cat <<'END'
+ip link set lo up
+mountpoint() { grep -q " $PWD/$2 " /proc/mounts; }
+git() { tar -xzf /srv/raftfs-*.tar.gz && mv raftfs-*-linux-* raftfs && mkdir raftfs/mnt; }
+make() {
+	if [ "$1" = up ]; then
+		bin/raftctl cluster start -d --no-auto-restart && { mountpoint -q mnt || bin/raftfs mnt --cluster cluster.toml; } &&
+			echo "The cluster 'demo' is up."
+	else
+		umount mnt && bin/raftctl cluster stop && timeout 20 sh -c 'while ls -l /proc/[0-9]*/exe | grep -q raft; do sleep 0.1; done'
+	fi
 }
-git clone -q --bare . "$root/srv/raftfs.git"
-chroot "$root" chown -R "$user" /srv/raftfs.git
+END
+}
+
+make_busybox_root() {
+	root=$(mktemp -d "$PWD/build/root.XXXXXX")
+	chmod 0755 "$root"
+	mkdir "$root"/{bin,sbin,dev,etc,proc,root,run,srv,tmp}
+	env -C "$root/tmp" APT_CONFIG="$PWD/build/sysroot-$(dpkg --print-architecture)/apt.conf" apt-get -qq download busybox-static
+	dpkg-deb --fsys-tarfile "$root"/tmp/*.deb | tar -xO --wildcards '*/bin/busybox' >"$root/bin/busybox"
+	chmod 0755 "$root/bin/busybox"
+	chroot "$root" /bin/busybox --install -s /bin
+	echo 'root:x:0:0::/root:/bin/sh' >"$root/etc/passwd"
+	echo 'root:x:0:' >"$root/etc/group"
+	mknod -m 0666 "$root/dev/null" c 1 3
+	mknod -m 0666 "$root/dev/urandom" c 1 9
+	mknod -m 0666 "$root/dev/fuse" c 10 229
+	mount -t proc proc "$root/proc"
+	cp "$archive" tests/archive/busybox.sh "$root/srv/"
+}
+
+make_debian_root() {
+	fresh_make build "$suite"
+	say "git and make, which a reader has"
+	install_packages git make sudo
+	[ "$user" = root ] || {
+		inside useradd -m -s /bin/bash "$user"
+		echo "$user ALL=(ALL) NOPASSWD: ALL" >"$root/etc/sudoers.d/reader"
+	}
+	git clone -q --bare . "$root/srv/raftfs.git"
+	chroot "$root" chown -R "$user" /srv/raftfs.git
+}
+
+as_user() { # SCRIPT [WRAPPER...]
+	unshare "${network[@]}" --mount --pid --fork --kill-child --mount-proc="$root/proc" "${@:2}" chroot "$root" /bin/su - "$user" -c "$1"
+}
+
+trap fresh_remove EXIT
+if [ -n "$archive" ]; then make_busybox_root; else make_debian_root; fi
 
 if [ -n "$suite" ]; then
 	say "make deb in Debian $(cat "$root/etc/debian_version")"
@@ -86,6 +131,7 @@ fi
 {
 	echo 'cd; mkdir /tmp/said'
 	[ -z "$suite" ] || without_checkout
+	[ -z "$archive" ] || with_archive
 	n=0
 	commands | while IFS= read -r command; do
 		wanted "$command" >/dev/null || fail "scripts/test-readme.sh does not know what '$command' should print"
@@ -93,11 +139,11 @@ fi
 		printf '%s\n' "echo '  \$ $command'" "{ ${command/…//srv/raftfs.git}"$'\n'"} >/tmp/said/$n 2>&1 </dev/null"
 		printf '%s\n' "echo \$? >/tmp/said/$n.code; [ \$(cat /tmp/said/$n.code) = 0 ] || exit 1"
 	done
-	printf '%s\n' 'make down >/tmp/said/down 2>&1 || exit 1' '! mountpoint -q mnt && ! readlink /proc/[0-9]*/exe | grep raft'
+	printf '%s\n' 'make down >/tmp/said/down 2>&1 || exit 1' '! mountpoint -q mnt && ! ls -l /proc/[0-9]*/exe 2>/dev/null | grep raft'
 } >"$root/srv/typed"
 say "as $user:"
 status=0
-unshare "${network[@]}" --mount --pid --fork --kill-child --mount-proc="$root/proc" chroot "$root" su - "$user" -c 'bash /srv/typed' || status=$?
+as_user "$shell /srv/typed" || status=$?
 
 n=0
 while IFS= read -r command; do
@@ -109,3 +155,7 @@ done < <(commands)
 [ "$n" -gt 10 ] || fail "only $n commands were found in README.md"
 [ $status = 0 ] || { cat "$root/tmp/said/down" >&2; fail "make down left something behind"; }
 say "$n commands did what the README says"
+[ -n "$archive" ] || exit 0
+as_user 'cd raftfs && timeout 180 sh /srv/busybox.sh; exit' /usr/bin/python3 tests/archive/with_dns.py >"$root/tmp/log" 2>&1 ||
+	{ tail -30 "$root/tmp/log" >&2; fail tests/archive/busybox.sh; }
+say "tests/archive/busybox.sh passed"

@@ -4,6 +4,7 @@
 # environment (set by the Makefile): B build directory, RAFTFS_BIN directory of the programs, MODE
 # E2E_JOBS: how many end-to-end tests run in parallel (default: 3, because they mostly wait)
 # E2E_ONLY: a regular expression for the names of the end-to-end tests to run; SIM_SEEDS=a..b: the seeds to run
+# EMULATOR: a program that runs the unit tests and the simulator of another architecture
 set -u
 cd "$(dirname "$0")/.." || exit 1
 B=${B:-build/release}
@@ -37,7 +38,7 @@ run_unit() {
 	local t status total bad log
 	# shellcheck disable=SC2016 # the inner shell expands them
 	basename -s .c tests/unit/test_*.c | xargs -P 3 -n 1 \
-		sh -c ': >"$2/$3.results"; CK_LOG_FILE_NAME=$2/$3.results "$1/tests/$3" >"$2/$3" 2>&1; echo $? >"$2/$3.status"' sh "$B" "$logs"
+		sh -c ': >"$2/$3.results"; CK_LOG_FILE_NAME=$2/$3.results ${EMULATOR:-} "$1/tests/$3" >"$2/$3" 2>&1; echo $? >"$2/$3.status"' sh "$B" "$logs"
 	for t in $(basename -s .c tests/unit/test_*.c); do
 		log=$logs/$t
 		status=$(cat "$log.status")
@@ -78,7 +79,7 @@ count_once() { # NAME STATUS
 # The simulator computes for minutes and has no deadlines, while the other tests mostly wait. So it runs beside them, with
 # the lowest priority.
 start_sim() {
-	nice -n 19 "$B/simulator" ${SIM_SEEDS:+--seeds "$SIM_SEEDS"} --quick >"$logs/sim" 2>&1 &
+	nice -n 19 ${EMULATOR:+"$EMULATOR"} "$B/simulator" ${SIM_SEEDS:+--seeds "$SIM_SEEDS"} --quick >"$logs/sim" 2>&1 &
 	sim_pid=$!
 }
 

@@ -2,7 +2,6 @@
  * closing. */
 #include <arpa/inet.h>
 #include <check.h>
-#include <dlfcn.h>
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -14,7 +13,7 @@
 
 static struct buf b;
 
-/* This program replaces getaddrinfo(3), which libuv calls. One host name then has two addresses,
+/* This program wraps getaddrinfo(3) with the linker's --wrap. One host name then has two addresses,
  * and no program listens on the first one. This function makes one address. */
 static struct addrinfo *address_new(const char *ip, struct addrinfo *next)
 {
@@ -32,17 +31,16 @@ static struct addrinfo *address_new(const char *ip, struct addrinfo *next)
 	return a;
 }
 
-int getaddrinfo(const char *node, const char *service, const struct addrinfo *hints,
-                struct addrinfo **res)
-{
-	int (*real)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
+__typeof__(getaddrinfo) __real_getaddrinfo, __wrap_getaddrinfo;
 
+int __wrap_getaddrinfo(const char *node, const char *service, const struct addrinfo *hints,
+                       struct addrinfo **res)
+{
 	if (node != NULL && strcmp(node, "two-addresses") == 0) {
 		*res = address_new("127.0.0.2", address_new("127.0.0.1", NULL));
 		return 0;
 	}
-	*(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
-	return real(node, service, hints, res);
+	return __real_getaddrinfo(node, service, hints, res);
 }
 
 static void setup(void)

@@ -1,0 +1,18 @@
+#!/bin/bash
+# Write OUTDIR/raftfs-VERSION-sources.tar: this tree, and the sources of those libraries in the archives that have the LGPL.
+# Section 6 of the LGPL 2.1 requires them beside statically linked programs.
+# usage: scripts/dist-sources.sh OUTDIR VERSION ARCH...      (after scripts/dist-archive.sh)
+set -euo pipefail
+cd "$(dirname "$0")/.."
+out=$1 version=${2:?usage: scripts/dist-sources.sh OUTDIR VERSION ARCH...}
+name=raftfs-$version-sources
+
+rm -rf "build/$name"
+mkdir -p "build/$name"
+git ls-files -z | tar --null -T - --owner=0 --group=0 --transform "s,^,raftfs-$version/,S" -czf "build/$name/raftfs-$version.tar.gz"
+for arch in "${@:3}"; do
+	grep -E '^(acl|glibc|fuse3|libmicrohttpd)=' "build/static-$arch/raftfs-$version-linux-$arch/share/doc/raftfs/licenses/VERSIONS" |
+		xargs env -C "build/$name" APT_CONFIG="$PWD/build/sysroot-$arch/apt.conf" apt-get -qq source --download-only >/dev/null
+done
+tar -C build --owner=0 --group=0 -cf "$out/$name.tar" "$name"
+echo "$out/$name.tar"
