@@ -11,8 +11,10 @@ rm -rf "build/$name"
 mkdir -p "build/$name"
 git ls-files -z | tar --null -T - --owner=0 --group=0 --transform "s,^,raftfs-$version/,S" -czf "build/$name/raftfs-$version.tar.gz"
 for arch in "${@:3}"; do
-	grep -E '^(acl|glibc|fuse3|libmicrohttpd)=' "build/static-$arch/raftfs-$version-linux-$arch/share/doc/raftfs/licenses/VERSIONS" |
-		xargs env -C "build/$name" APT_CONFIG="$PWD/build/sysroot-$arch/apt.conf" apt-get -qq source --download-only >/dev/null
+	versions=build/static-$arch/raftfs-$version-linux-$arch/share/doc/raftfs/licenses/VERSIONS
+	apt=(env -C "build/$name" APT_CONFIG="$PWD/build/sysroot-$arch/apt.conf" apt-get -qq)
+	grep -E '^(acl|fuse3|libmicrohttpd)=' "$versions" | xargs "${apt[@]}" source --download-only >/dev/null
+	"${apt[@]}" download "$(sed -n 's/^glibc=/glibc-source=/p' "$versions")" # the sources with Debian's patches and rules
 done
 tar -C build --owner=0 --group=0 -cf "$out/$name.tar" "$name"
 echo "$out/$name.tar"
