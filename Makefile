@@ -80,7 +80,8 @@ INDIRECT := -lsnappy -lz -lbz2 -llz4 -lzstd -llzma -lacl -lbsd -lmd -lstdc++ -lm
 UV       := $(if $(wildcard $(SYSLIB)/libuv_a.a),-luv_a,-luv)
 LDLIBS   := $(LDLIBS:-luv=$(UV)) $(INDIRECT)
 CTL_LIBS := $(CTL_LIBS:-luv=$(UV)) $(INDIRECT)
-TESTLIBS := $(TESTLIBS:-lcheck=-lcheck_pic)
+# Some unit tests replace functions of libraries.
+TESTLIBS := $(TESTLIBS:-lcheck=-lcheck_pic) -Wl,--allow-multiple-definition
 endif
 
 # ---- what is built from what ----
