@@ -247,13 +247,16 @@ test-archive-hosts: archive-$(NATIVE)
 	@scripts/deps.sh deb
 	@scripts/test-archive-hosts.sh $(call archive_of,$(NATIVE))
 
+# These unit tests need seccomp, or have deadlines that only the guest's clock can meet.
+GUEST_UNIT := test_client test_client_chosen test_net_owner
 ## test-arm64: unit tests, 10 seeds, a cluster of both architectures and a mount in a guest, in QEMU on amd64 (long; needs root)
+test-arm64: export UNIT_EXCEPT := $(GUEST_UNIT)
 test-arm64: archive-arm64
 	@scripts/deps.sh test arm64
 	@$(MAKE) --no-print-directory $(JOBS) programs
 	@$(MAKE) --no-print-directory $(JOBS) STATIC=arm64 $(patsubst $(B)/%,build/static-arm64/%,$(UNIT) $(SIM))
 	@ARM64_BIN='$(abspath build/static-arm64/bin)' E2E_SLOW=3 /usr/bin/python3 tests/e2e/run.py -v mixed_architectures.py
-	@scripts/test-arm64-guest.sh $(call archive_of,arm64)
+	@scripts/test-arm64-guest.sh $(call archive_of,arm64) $(GUEST_UNIT:%=build/static-arm64/tests/%)
 	@B=build/static-arm64 EMULATOR=qemu-aarch64-static CK_TIMEOUT_MULTIPLIER=10 SIM_SEEDS=1..10 scripts/test.sh unit sim
 
 .PHONY: test-readme

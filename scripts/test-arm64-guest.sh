@@ -1,9 +1,9 @@
 #!/bin/bash
 # Mount raftfs from the arm64 archive on Debian's arm64 kernel, in a QEMU guest that has only busybox and no network device.
-# usage: scripts/test-arm64-guest.sh ARCHIVE      (after `make archive`; build/guest-arm64/ caches the kernel)
+# usage: scripts/test-arm64-guest.sh ARCHIVE [UNIT-TEST...]      (after `make archive`; build/guest-arm64/ caches the kernel)
 set -euo pipefail
 cd "$(dirname "$0")/.."
-archive=${1:?usage: scripts/test-arm64-guest.sh ARCHIVE}
+archive=${1:?usage: scripts/test-arm64-guest.sh ARCHIVE [UNIT-TEST...]}
 guest=$PWD/build/guest-arm64
 export APT_CONFIG=$PWD/build/sysroot-arm64/apt.conf
 
@@ -18,7 +18,9 @@ fi
 
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
-mkdir -p "$work"/root/{dev,proc,mnt,run,tmp}
+mkdir -p "$work"/root/{dev,etc,proc,mnt,run,tmp,unit}
+echo 'root:x:0:0::/:/bin/sh' >"$work/root/etc/passwd"
+for test in "${@:2}"; do cp "$test" "$work/root/unit/"; done
 tar -C "$work/root" --strip-components=1 -xf "$archive"
 find "$guest" -path '*/bin/busybox' -exec cp {} "$work/root/bin/" \;
 find "$guest" -name 'fuse.ko*' -exec xz -dcf {} \; >"$work/root/fuse.ko"
@@ -35,6 +37,8 @@ sh -exc 'raftctl cluster start -d --no-auto-restart
 	raftctl get busybox | cmp - /bin/busybox
 	raftctl status
 	umount /mnt
+	raftctl cluster stop
+	find /unit -type f | xargs -rn 1 env
 	echo "mounted on $(uname -m), Linux $(uname -r)"'
 poweroff -f
 END

@@ -4,7 +4,7 @@
 # environment (set by the Makefile): B build directory, RAFTFS_BIN directory of the programs, MODE
 # E2E_JOBS: how many end-to-end tests run in parallel (default: 3, because they mostly wait)
 # E2E_ONLY: a regular expression for the names of the end-to-end tests to run; SIM_SEEDS=a..b: the seeds to run
-# EMULATOR: a program that runs the unit tests and the simulator of another architecture
+# EMULATOR: a program that runs the unit tests and the simulator of another architecture; UNIT_EXCEPT: unit tests to leave out
 set -u
 cd "$(dirname "$0")/.." || exit 1
 B=${B:-build/release}
@@ -33,13 +33,15 @@ count() { # NAME STATUS PASSED FAILED
 	fi
 }
 
+list_unit() { basename -s .c tests/unit/test_*.c | grep -Fxv "$(tr ' ' '\n' <<<"${UNIT_EXCEPT:-}")"; }
+
 # A test that runs in a loop counts once, and fails if one iteration fails. A program that cannot run exits with 77 and says why.
 run_unit() {
 	local t status total bad log
 	# shellcheck disable=SC2016 # the inner shell expands them
-	basename -s .c tests/unit/test_*.c | xargs -P 3 -n 1 \
+	list_unit | xargs -P 3 -n 1 \
 		sh -c ': >"$2/$3.results"; CK_LOG_FILE_NAME=$2/$3.results ${EMULATOR:-} "$1/tests/$3" >"$2/$3" 2>&1; echo $? >"$2/$3.status"' sh "$B" "$logs"
-	for t in $(basename -s .c tests/unit/test_*.c); do
+	for t in $(list_unit); do
 		log=$logs/$t
 		status=$(cat "$log.status")
 		if [ "$status" -eq 77 ]; then
