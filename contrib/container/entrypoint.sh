@@ -53,6 +53,9 @@ join_cluster() { # [ADDRESS [TOKEN]] OPTION...
 		shift
 	fi
 	[ -n "$address" ] || fail "joining needs the address of a node: give it before the options, or set RAFTFS_ADDRESS"
+	case " $* " in
+	*" --token-file"[\ =]*) exec raftctl join "$address" "$@" ;;
+	esac
 	if is_operand "$1"; then
 		token=$1
 		shift
