@@ -205,6 +205,7 @@ install-files:
 	$(INSTALL_DATA) contrib/systemd/raftfs.tmpfiles '$(DESTDIR)$(TMPDIR_D)/raftfs.conf'
 	$(INSTALL_DATA) contrib/prometheus/raftfs.rules.yml '$(DESTDIR)$(RULESDIR)/'
 	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md SECURITY.md $(wildcard docs/*.md docs/*.svg) '$(DESTDIR)$(DOCDIR)/'
+	$(INSTALL_DATA) -D -t '$(DESTDIR)$(DOCDIR)/examples/containers' examples/containers/*.yaml
 	$(INSTALL_DATA) docs/internals/*.md '$(DESTDIR)$(DOCDIR)/internals/'
 	$(INSTALL_DATA) cluster.toml examples/*.toml contrib/systemd/mnt-raft.mount contrib/grafana.json \
 		'$(DESTDIR)$(DOCDIR)/examples/'
@@ -258,6 +259,18 @@ test-arm64: archive-arm64
 	@ARM64_BIN='$(abspath build/static-arm64/bin)' E2E_SLOW=3 /usr/bin/python3 tests/e2e/run.py -v mixed_architectures.py
 	@scripts/test-arm64-guest.sh $(call archive_of,arm64) $(GUEST_UNIT:%=build/static-arm64/tests/%)
 	@B=build/static-arm64 EMULATOR=qemu-aarch64-static CK_TIMEOUT_MULTIPLIER=10 SIM_SEEDS=1..10 scripts/test.sh unit sim
+
+.PHONY: test-containers test-apt
+## test-containers: the image and the examples of docs/containers.md, with Podman (needs root and the network)
+test-containers: archive-$(NATIVE)
+	@scripts/deps.sh test containers
+	@scripts/dist-image.sh $(call archive_of,$(NATIVE)) $(DIST)
+	@RAFTFS_IMAGE='$(patsubst %.tar.gz,%.oci.tar,$(call archive_of,$(NATIVE)))' /usr/bin/python3 tests/e2e/run.py -v container_image.py
+
+## test-apt: after make dist, install from its repositories in a fresh Debian 12 and 13 (needs root and the network)
+test-apt:
+	@scripts/deps.sh deb
+	@scripts/test-apt.sh $(DIST)
 
 .PHONY: test-readme
 ## test-readme: README's first screen, word for word, in a fresh Debian (needs root and the network)

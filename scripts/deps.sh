@@ -1,7 +1,7 @@
 #!/bin/sh
 # Install the missing packages of Debian 12 or 13. On a system without apt-get, install nothing.
 #
-# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [archive] [cross] [arm64] [kernels] [bench]      (build without arguments)
+# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [bench]      (build without arguments)
 #   build  for `make all`: compilers, libraries and fuse3
 #   test   also for `make test`: the check library, and tools that the tests use
 #   heavy  also for `make heavy`: large programs that it runs on a mount
@@ -11,6 +11,7 @@
 #   archive also for `make archive`: tools that build ISA-L from Debian's source
 #   cross  also for the archive of the other architecture: a compiler
 #   arm64  also for `make test-arm64`: QEMU
+#   containers also for `make test-containers`: Podman and Compose
 #   kernels also for `make test-kernels`: QEMU
 #   bench  also for `make bench`: etcd, a load generator for it, etcdctl, git, rsync and time
 #   lint   also for `make lint`: the linters, and the headers that the unit tests include
@@ -27,9 +28,10 @@ HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
 # In Debian 12, promtool is part of the server's package.
 if grep -qs '^12' /etc/debian_version; then ALARMS=prometheus; else ALARMS=promtool; fi
-DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
+DEB="apt-utils debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
 ARCHIVE="debian-archive-keyring dpkg-dev nasm python3"
 if [ "$(uname -m)" = aarch64 ]; then CROSS=g++-x86-64-linux-gnu; else CROSS=g++-aarch64-linux-gnu; fi
+CONTAINERS="podman runc catatonit netavark aardvark-dns iptables docker-compose"
 KERNELS="qemu-system-x86 kmod xz-utils e2fsprogs"
 BENCH="python3 git rsync time etcd-client etcd-server golang-go golang-etcd-server-dev"
 LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
@@ -53,12 +55,13 @@ for group in "$@"; do
 	archive) wanted="$wanted $ARCHIVE" ;;
 	cross) wanted="$wanted $CROSS" ;;
 	arm64) wanted="$wanted qemu-user-static qemu-system-arm" ;;
+	containers) wanted="$wanted $CONTAINERS" ;;
 	kernels) wanted="$wanted $KERNELS" ;;
 	bench) wanted="$wanted $BENCH" ;;
 	lint) wanted="$wanted $LINT" ;;
 	dev) wanted="$wanted $DEV" ;;
 	*)
-		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [archive] [cross] [arm64] [kernels] [bench]" >&2
+		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [bench]" >&2
 		exit 2
 		;;
 	esac

@@ -9,6 +9,7 @@
 #include "host_setup.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include "../../tls/host_files.h"
@@ -179,9 +180,15 @@ static void explain_foreign_top(const struct host *h)
 /* Print the join command for the next host. An error here does not fail the setup. */
 static void print_next_command(const struct host *h)
 {
+	const char *wanted = getenv("RAFTFS_PRINT_TOKEN"); // NOLINT(concurrency-mt-unsafe)
 	struct rfs_err err = {0};
-	struct ctl *client = host_connect(h, &err);
+	struct ctl *client;
 
+	if (wanted != NULL && strcmp(wanted, "1") != 0) {
+		host_print_step("to add another host, type: raftctl token create");
+		return;
+	}
+	client = host_connect(h, &err);
 	host_print_step("to add another host, run this command on that host within a day:");
 	if (client == NULL || ctl_print_join_command(client) != CTL_DONE)
 		host_print_step("no token was created. To create one, type: raftctl token");
