@@ -31,9 +31,7 @@ is_operand() { [ -n "$1" ] && [ "${1#--}" = "$1" ]; }
 
 # A host that has joined needs no token, so the file may be gone at a later start.
 find_token() {
-	if [ -f "${RAFTFS_TOKEN_FILE:-}" ] && [ -s "$RAFTFS_TOKEN_FILE" ]; then
-		cat -- "$RAFTFS_TOKEN_FILE"
-	elif [ -n "${RAFTFS_TOKEN:-}" ]; then
+	if [ -n "${RAFTFS_TOKEN:-}" ]; then
 		printf '%s\n' "$RAFTFS_TOKEN"
 	elif [ -e /var/lib/raftfs/cluster.toml ]; then
 		echo unused
@@ -59,6 +57,8 @@ join_cluster() { # [ADDRESS [TOKEN]] OPTION...
 	if is_operand "$1"; then
 		token=$1
 		shift
+	elif [ -f "${RAFTFS_TOKEN_FILE:-}" ] && [ -s "$RAFTFS_TOKEN_FILE" ]; then
+		exec raftctl join "$address" --token-file "$RAFTFS_TOKEN_FILE" "$@"
 	else
 		token=$(find_token)
 	fi

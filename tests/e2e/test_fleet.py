@@ -61,7 +61,7 @@ def test_join_waits_for_the_cluster_and_a_repeat_takes_no_second_use(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, web, impatient = cluster.host("a").init(), cluster.host("web"), cluster.host("impatient")
         file = env.dir / "token"
-        file.write_text(invite(a, "--uses", 2)[1] + "\n")
+        file.write_text("\ufeff\r\n" + a.ctl("token", "create", "--uses", 2), encoding="utf-8")
         join = "join", a.address, "--token-file", file, "--mount-only"
         a.kill()
         for option in ("--timeout", "--wait"):

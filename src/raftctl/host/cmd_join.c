@@ -15,7 +15,7 @@
 #include "host_setup.h"
 #include "host_wait.h"
 
-#define TOKEN_LINE_BYTES 512
+#define TOKEN_LINE_BYTES   4096
 #define WAIT_MS_MAX        (86400 * 1000ull)
 #define UNATTENDED_WAIT_MS (600 * 1000ull)
 #define FIRST_NOTICE_MS    2000u
@@ -30,24 +30,34 @@ struct joining {
 	uint64_t wait_ms, notice_at_ms;
 };
 
+/* A file may have more than the token, such as the command that `raftctl token` has printed. */
+static char *find_token_in_file(FILE *f, char text[TOKEN_LINE_BYTES])
+{
+	text[fread(text, 1, TOKEN_LINE_BYTES - 1, f)] = '\0';
+	return strstr(text, "raftfs1-");
+}
+
 static int read_token(struct joining *j, struct rfs_err *err)
 {
 	const char *source = j->token_file != NULL ? j->token_file : "standard input";
-	char *rest;
+	char *found = NULL, *rest;
 	FILE *f;
 	int rc = 0;
 
 	if (strcmp(j->token, "-") != 0)
 		return 0;
 	f = j->token_file != NULL ? fopen(j->token_file, "re") : stdin;
-	if (f == NULL || (fgets(j->line, sizeof(j->line), f) == NULL && ferror(f)))
+	if (f != NULL)
+		found = f == stdin ? fgets(j->line, sizeof(j->line), f)
+		                   : find_token_in_file(f, j->line);
+	if (f == NULL || ferror(f))
 		rc = rfs_err_set(err, RFS_ECONFIG, "cannot read the token from %s: %s", source,
 		                 rfs_strerror(-errno));
 	if (f != NULL && f != stdin)
 		(void)fclose(f);
 	if (rc != 0)
 		return rc;
-	j->token = strtok_r(j->line, " \t\r\n", &rest);
+	j->token = found != NULL ? strtok_r(found, " \t\r\n\"'", &rest) : NULL;
 	return j->token != NULL ? 0 : rfs_err_set(err, RFS_ECONFIG, "%s contains no token", source);
 }
 
@@ -300,7 +310,7 @@ static const struct ctl_option options[] = {
         HOST_SETUP_OPTIONS,
         {"mount-only", NULL, "mount the directory, but run no node"},
         {"replace", "NODE", "first remove this dead node: its id, host name or address"},
-        {"token-file", "FILE", "read the token from the first line of this file"},
+        {"token-file", "FILE", "read the token from this file"},
         {"wait", "TIME", "how long to wait for a cluster that is not up yet, such as 1h"},
         CTL_OPTION_YES,
         {0},

@@ -287,6 +287,8 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	host_print_etcdctl(h);
 	host_print_step("this host already belongs to cluster %s; starting it with the mount at %s",
 	                h->cluster, h->mount);
+	if (a->setup->contact != NULL)
+		host_print_step("to join another or a restored cluster, first type: raftctl leave");
 	if (!host_is_revoked(h))
 		return 0;
 	/* The programs must run all the same, to notice if the cluster accepts this host again. */
