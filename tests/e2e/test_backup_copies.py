@@ -83,6 +83,9 @@ def check_refusals(a, config, public):
         for said in (a.ctl(*on, remote, code=2), a.ctl("extract", remote, "color", code=2), a.fail("init", "--restore", remote, code=2)):
             check("NAME:PATH" in said and SECRET not in said, said)
     says(a.ctl(*on, "typo:x", code=2), "didn't find section")
+    config.write_text(config.read_text() + "[near]\ntype = local\n")
+    for path in a / "copies", a.data / "backups":
+        says(a.ctl(*on, f"near:{path}", code=2), "is on this host")
     config.chmod(0o644)
     says(a.ctl(*on, "far:x", code=2), "other users have access")
     config.chmod(0o600)

@@ -66,11 +66,14 @@ int backup_remote_expire(const struct rclone *r, const char *remote, const char 
 }
 
 int backup_remote_probe(const struct rclone *r, const char *remote, const char *maker,
-                        struct rfs_err *err)
+                        bool *is_local, struct rfs_err *err)
 {
-	char *name = mem_printf(".raftctl-%s", maker);
+	char *name = mem_printf(".raftctl-%s", maker), *path = backup_remote_path(remote, name);
 	int rc = run_on_file(r, "touch", remote, name, err);
+	struct stat st;
 
+	*is_local = rc == 0 && stat(strchr(path, ':') + 1, &st) == 0;
+	free(path);
 	if (rc == 0)
 		rc = run_on_file(r, "deletefile", remote, name, err);
 	free(name);

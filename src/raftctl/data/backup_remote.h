@@ -14,9 +14,9 @@ int backup_remote_send(const struct rclone *r, const char *remote, const char *m
 /* Delete the copies of `maker` with the oldest dates: see backup_list_select_expired(). */
 int backup_remote_expire(const struct rclone *r, const char *remote, const char *maker,
                          const struct backup_name *made, uint64_t keep, struct rfs_err *err);
-/* Check that a file can be created and deleted. */
+/* Check that a file can be created and deleted. *is_local: it has appeared at PATH on this host. */
 int backup_remote_probe(const struct rclone *r, const char *remote, const char *maker,
-                        struct rfs_err *err);
+                        bool *is_local, struct rfs_err *err);
 
 /* Download into the directory `dir`. If `remote` is a file, the copy is BACKUP_REMOTE_FILE, and `list`
  * stays empty. Otherwise `list` gets all backups, and those that may have the newest data are

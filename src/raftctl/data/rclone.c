@@ -157,7 +157,7 @@ static int explain_exit(const char *verb, int status, int messages, struct rfs_e
 
 	if (code == EXIT_NOT_STARTED)
 		return rfs_err_set(
-		        err, -EIO,
+		        err, -ENOEXEC,
 		        "cannot start the program rclone. To install it: apt install rclone");
 	if (code == EXIT_NO_DIRECTORY || code == EXIT_NO_FILE)
 		return rfs_err_set(err, -ENOENT, "rclone finds no such file or directory");

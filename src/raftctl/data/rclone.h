@@ -32,7 +32,7 @@ struct rclone_call {
 	void *ctx;
 };
 /* Run rclone to its end. It is killed if it hangs, after Ctrl-C, and when this process ends.
- * Errors: -ENOENT: no such file or directory; -EINTR; -EIO; those of on_output(). */
+ * Errors: -ENOENT: no such file or directory; -ENOEXEC: no rclone; -EINTR; -EIO; those of on_output(). */
 int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rfs_err *err);
 /* The same, and append the output to `text`, which then ends with a NUL, also after an error. */
 int rclone_read(const struct rclone *r, const char *verb, const char *operand, struct buf *text,

@@ -90,7 +90,10 @@ int host_backups_rehearse(const struct host *h, const char *what,
 	nightly = h->foreground ? find_path_of_supervisor(h) : find_path_of_service();
 	(void)setenv("PATH", nightly != NULL ? nightly : own, 1);
 	rc = step(h, ctx, err);
-	if (rc != 0) {
+	if (rc == -EREMOTEIO) {
+		err->code = RFS_ECONFIG;
+		rc = rfs_err_prefix(err, "the nightly backup could not %s", what);
+	} else if (rc != 0) {
 		const struct rfs_err why = *err;
 
 		rc = rfs_err_set(

@@ -77,13 +77,34 @@ static int find_config(const struct host *h, struct backup_target *to, struct rf
 	return rc;
 }
 
-static int probe_target(const struct host *h, const void *target, struct rfs_err *err)
+/* A local path is fine as such, because it may be a mount of another site. */
+static int check_local_target(const struct host *h, const struct backup_plan *plan,
+                              struct rfs_err *err)
 {
-	const struct backup_target *to = target;
+	const char *path = strchr(plan->target.remote, ':') + 1;
+	char real[PATH_MAX];
+
+	if (path[0] == '/' && realpath(path, real) != NULL && !host_is_inside(real, h->mount) &&
+	    !host_is_inside(real, plan->dir))
+		return 0;
+	return rfs_err_set(
+	        err, RFS_ECONFIG,
+	        "%s is on this host, so its path must be absolute, and outside of %s and %s",
+	        plan->target.remote, h->mount, plan->dir);
+}
+
+static int probe_target(const struct host *h, const void *backup_plan, struct rfs_err *err)
+{
+	const struct backup_plan *plan = backup_plan;
+	const struct backup_target *to = &plan->target;
 	const struct rclone r = rclone_for(h, to);
 	char maker[HOST_MAKER_BYTES];
+	bool is_local;
+	int rc = backup_remote_probe(&r, to->remote, host_backup_maker(h, maker), &is_local, err);
 
-	return backup_remote_probe(&r, to->remote, host_backup_maker(h, maker), err);
+	if (rc == 0 && is_local)
+		rc = check_local_target(h, plan, err);
+	return rc == 0 || rc == -ENOEXEC ? rc : -EREMOTEIO;
 }
 
 static int set_remote(struct backup_target *to, const char *remote, struct rfs_err *err)
@@ -117,7 +138,7 @@ int host_target_parse_options(const struct host *h, struct backup_plan *plan, st
 	if (check_encryption(to, plan->recipients.len > 0, err) != 0 ||
 	    (is_new && find_config(h, to, err) != 0))
 		return err->code;
-	return is_new ? host_backups_rehearse(h, "be copied", probe_target, to, err) : 0;
+	return is_new ? host_backups_rehearse(h, "be copied", probe_target, plan, err) : 0;
 }
 
 /* ---- the copies ---- */

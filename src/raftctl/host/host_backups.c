@@ -209,8 +209,9 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 	if (report.copy.enabled_s != 0)
 		host_print_step("this host copies each backup to %s", plan->target.remote);
 	if (host_option(h, "for-cluster") != NULL)
-		host_print_step("all hosts follow from their next backup on, unless they have "
-		                "their own settings");
+		host_print_step("all hosts use these keys and this number from their next backup "
+		                "on, unless they have "
+		                "their own. --copy-to is only for one host");
 	else if (host_option(h, "encrypt-to") != NULL)
 		host_print_step("the keys are only for this host. For all hosts: raftctl backups "
 		                "on --for-cluster --encrypt-to RECIPIENT");
