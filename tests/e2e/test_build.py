@@ -11,7 +11,7 @@ def make_without_apt(env, *args):
     tools = env.dir / "tools"
     tools.mkdir()
     for name in ("find", "g++", "grep", "head", "make", "mkdir", "sed", "sort", "touch", "tr", "uname"):
-        os.symlink(shutil.which(name), tools / name)
+        os.symlink(shutil.which(name, path=os.defpath), tools / name)
     return run(["env", "-i", f"PATH={tools}", "make", "-sC", TREE, f"B={env.dir}", "deps", env.dir / "libraries.ok", *args], env.dir, 100)
 
 
