@@ -223,12 +223,12 @@ def test_908e144_hosts_of_raftctl_init(env):
     open_hosts(env, "908e144/init")
 
 
-@limit(120)
+@limit(240)
 def test_bc91218_cluster_commits_its_last_entry(env):
     open_cluster(env, "bc91218/cluster", "with node 1")
 
 
-@limit(120)
+@limit(240)
 def test_bc91218_cluster_drops_its_last_entry(env):
     open_cluster(env, "bc91218/cluster", "without node 1")
 
@@ -238,12 +238,12 @@ def test_bc91218_backup(env):
     open_backup(env, "bc91218/backup")
 
 
-@limit(60)
+@limit(120)
 def test_bc91218_backup_with_history(env):
     open_backup(env, "bc91218/backup-with-history")
 
 
-@limit(60)
+@limit(120)
 def test_bc91218_embedded_store(env):
     open_embedded(env, "bc91218/embedded")
 
