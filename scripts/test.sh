@@ -11,7 +11,7 @@ B=${B:-build/release}
 RAFTFS_BIN=${RAFTFS_BIN:-$PWD/bin}
 MODE=${MODE:-release}
 SIM_SEEDS=${SIM_SEEDS:-}
-export RAFTFS_BIN MODE CK_DEFAULT_TIMEOUT="${CK_DEFAULT_TIMEOUT:-120}"
+export RAFTFS_BIN MODE E2E_DISK="${E2E_DISK:-memory}" CK_DEFAULT_TIMEOUT="${CK_DEFAULT_TIMEOUT:-120}"
 [[ $MODE != ?san ]] || export CK_TIMEOUT_MULTIPLIER="${CK_TIMEOUT_MULTIPLIER:-3}" # like E2E_SLOW
 [ $# -gt 0 ] || set -- unit golden sim e2e
 

@@ -1,4 +1,4 @@
-"""Small disks for the end-to-end tests: ext4 in a file, mounted through a loop device."""
+"""Disks for the end-to-end tests: ext4 in a file, mounted through a loop device."""
 
 import os
 import subprocess
@@ -7,6 +7,16 @@ from pathlib import Path
 from harness import check, wait_for
 
 MIB = 1 << 20
+
+
+def mount_memory_disk(path):
+    """Cover the directory `path` with an ext4 in memory, whose syncs do not wait for other users of the machine's disk.
+    Without root or loop devices, the directory stays as it is. The caller unmounts it, which frees the memory."""
+    with open(os.memfd_create("disk"), "wb") as image:
+        image.truncate(32 << 30)
+        script = '''mkfs.ext4 -q -i 65536 -J size=32 -E lazy_itable_init "$1" && device=$(losetup -f --show "$1") || exit
+                    mount -o discard,noinit_itable "$device" "$2"; losetup -d "$device"; chmod 700 "$2"'''
+        subprocess.run(["sh", "-c", script, "sh", f"/proc/{os.getpid()}/fd/{image.fileno()}", path], capture_output=True)
 
 
 class SmallDisk:

@@ -30,6 +30,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 sys.dont_write_bytecode = True
 
+import disks  # noqa: E402
 import harness  # noqa: E402
 
 PR_SET_CHILD_SUBREAPER = 36
@@ -123,6 +124,8 @@ def print_tails(directory):
 class Runner:
     def __init__(self, verbose):
         self.base = Path(tempfile.mkdtemp(prefix="raftfs-e2e-"))
+        if os.environ.get("E2E_DISK") == "memory":
+            disks.mount_memory_disk(self.base)
         self.verbose = verbose
         self.shared = None
         self.shared_count = 0
@@ -230,6 +233,8 @@ class Runner:
         if os.environ.get("E2E_KEEP") == "1" and self.failed:
             print(f"kept: {self.base}")
         else:
+            if os.path.ismount(self.base):
+                harness.detach(self.base)
             shutil.rmtree(self.base, ignore_errors=True)
 
 
