@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.." || exit 1
 unset MAKEFLAGS MFLAGS MAKELEVEL
 log=$(mktemp) || exit 1
 trap 'rm -f "$log"' EXIT
-passed=0 failed=0 table='' failures=''
+passed=0 failed=0 table='' failures='' tracebacks=''
 
 row() { # RESULT SECONDS STAGE COUNTS
 	table+=$(printf '%-6s %3d:%02d  %-36s %s' "$1" $(($2 / 60)) $(($2 % 60)) "$3" "$4")$'\n'
@@ -37,12 +37,12 @@ for stage; do
 		row ok $((SECONDS - began)) "$stage" "$counts"
 	else
 		row FAILED $((SECONDS - began)) "$stage" "$counts"
-		failures+="---- make $stage:"$'\n'$({ grep -a FAIL "$log" || tail -5 "$log"; } | head -20)$'\n'
-		failures+=$(grep -a -m1 -A40 '^Traceback' "$log" | cut -c1-300)$'\n'
+		failures+="---- make $stage:"$'\n'$({ grep -aE 'FAIL|^harness.Failure|^time limit' "$log" || tail -5 "$log"; } | head -20 | cut -c1-300)$'\n'
+		tracebacks+=$(grep -a -m1 -A40 '^Traceback' "$log" | cut -c1-300)$'\n'
 	fi
 done
 
 row '' "$SECONDS" 'in all' ''
-printf '\n%s%s' "$failures" "$table"
+printf '\n%s%s%s' "$tracebacks" "$failures" "$table"
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]
