@@ -485,6 +485,15 @@ START_TEST(test_only_a_leader_before_version_0_3_sends_no_copy)
 }
 END_TEST
 
+START_TEST(test_the_saved_sides_are_deleted_last_and_only_on_a_condition)
+{
+	survey.nodes[0].status.is_diverged = true;
+	expect_one_problem("differs from that of the majority", "mkdir -p -m 700 /data.sides-9");
+	ASSERT(says("next: rm -r /data.sides-9  # the saved sides contain all secrets\nok"));
+	ASSERT(!insists_on("rm -r /data.sides-9"));
+}
+END_TEST
+
 static void check_advice_is_safe(const char *states, bool is_damaged)
 {
 	bool has_leader = strchr(states, 'L') != NULL,
@@ -548,6 +557,7 @@ int main(void)
 	tcase_add_test(tc, test_a_node_that_answers_but_does_not_work_is_a_problem);
 	tcase_add_test(tc, test_any_missing_connections_are_a_problem);
 	tcase_add_test(tc, test_the_host_with_blocked_outgoing_connections_is_named);
+	tcase_add_test(tc, test_the_saved_sides_are_deleted_last_and_only_on_a_condition);
 	tcase_add_test(tc, test_only_a_leader_before_version_0_3_sends_no_copy);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
 	suite_add_tcase(suite, tc);

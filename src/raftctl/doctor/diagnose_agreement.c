@@ -152,7 +152,7 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 {
 	const unsigned long long id = node->at.id;
 	char dir[FACTS_PATH_MAX + 32];
-	bool is_any_missing;
+	bool is_any_missing, may_leave = false;
 
 	/* The log of a diverged node does not grow, so each report names the same directory. */
 	(void)snprintf(dir, sizeof(dir), "%s.sides-%llu", node->data_dir,
@@ -173,6 +173,7 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 		report_only_if(d->report,
 		               "you continue with the data of the nodes that joined later");
 		advise_joining_again(d, true, true);
+		may_leave = true;
 	}
 	report_only_if(d->report, "%syou continue with the data of node %llu",
 	               is_any_missing ? "the missing nodes are lost for good, and " : "", id);
@@ -182,6 +183,9 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 		               ull(sides->other->at.id));
 		advise_doctor_on(d, sides->other);
 	}
+	report_only_if(d->report, "the cluster works again, and has all files that you need");
+	report_step(d->report, "rm -r %s  # the saved sides contain all secrets%s", sides->dir.text,
+	            may_leave ? ". 'leave' moves them to " HOST_NODES_DIR ".left-TIME" : "");
 }
 
 static void report_diverged(struct diagnosis *d, const struct survey_node *n)
