@@ -494,6 +494,18 @@ START_TEST(test_the_saved_sides_are_deleted_last_and_only_on_a_condition)
 }
 END_TEST
 
+START_TEST(test_a_stopped_node_that_has_diverged_is_started_first)
+{
+	set_nodes("cL+");
+	survey.nodes[1].status.members[0].differs = true;
+	run();
+	ASSERT(says("serves nothing") && !says("raftctl doctor  # on host1"));
+	ASSERT(strstr(strstr((const char *)text.data, "serves nothing"),
+	              "next: systemctl restart"));
+	ASSERT(says("then: raftctl doctor  # again, when node 1 answers"));
+}
+END_TEST
+
 static void check_advice_is_safe(const char *states, bool is_damaged)
 {
 	bool has_leader = strchr(states, 'L') != NULL,
@@ -558,6 +570,7 @@ int main(void)
 	tcase_add_test(tc, test_any_missing_connections_are_a_problem);
 	tcase_add_test(tc, test_the_host_with_blocked_outgoing_connections_is_named);
 	tcase_add_test(tc, test_the_saved_sides_are_deleted_last_and_only_on_a_condition);
+	tcase_add_test(tc, test_a_stopped_node_that_has_diverged_is_started_first);
 	tcase_add_test(tc, test_only_a_leader_before_version_0_3_sends_no_copy);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
 	suite_add_tcase(suite, tc);

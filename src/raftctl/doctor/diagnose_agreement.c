@@ -188,6 +188,16 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	            may_leave ? ". 'leave' moves them to " HOST_NODES_DIR ".left-TIME" : "");
 }
 
+/* The advice for choosing a side needs the status of the node. */
+static void advise_starting_own(struct diagnosis *d, const struct node_facts *node)
+{
+	if (!node->lock.is_held && !d->facts->is_supervised)
+		advise_node_resume(d, node);
+	report_step(d->report,
+	            "raftctl doctor  # again, when node %llu answers; shows how to choose a side",
+	            ull(node->at.id));
+}
+
 static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 {
 	const struct survey *s = d->facts->survey;
@@ -221,6 +231,8 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 	buf_free(&text);
 	if (own != NULL && n->reachable)
 		advise_choosing(d, own, &sides);
+	else if (own != NULL)
+		advise_starting_own(d, own);
 	else
 		advise_doctor_on(d, n);
 	if (own == NULL && !sides.has_majority && advise_starting_others(d))
