@@ -1,7 +1,9 @@
 /* Reports that this host is a clone, or that a node has one (src/replica/runs.h). */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "../../base/mem.h"
 #include "advice.h"
 
 static void advise_fresh_host(struct diagnosis *d)
@@ -43,6 +45,23 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 	d->explains_all = true;
 }
 
+/* A clone has the data directory of its original, which other hosts do not know. */
+static void advise_on_clone(struct diagnosis *d, raft_id id, const char *at)
+{
+	const struct facts *f = d->facts;
+	char *where = mem_printf("on %s, and not on the original", at);
+
+	if (f->has_record && f->host.id == id)
+		advise_host_command(d, "leave --clone", where);
+	else if (facts_is_managed(f))
+		report_step(d->report,
+		            "raftctl leave --clone  # %s. Add --data-dir if the original has it",
+		            where);
+	else
+		report_step(d->report, "raftctl doctor  # on %s", at);
+	free(where);
+}
+
 void diagnose_clones(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -59,10 +78,6 @@ void diagnose_clones(struct diagnosis *d)
 		report_add(d->report, FINDING_WARNING,
 		           "a clone of node %llu runs on %s. It does not take part in the cluster",
 		           ull(st->members[i].id), at);
-		if (facts_is_managed(f))
-			report_step(d->report,
-			            "raftctl leave --clone  # on %s, and not on the original", at);
-		else
-			report_step(d->report, "raftctl doctor  # on %s", at);
+		advise_on_clone(d, st->members[i].id, at);
 	}
 }
