@@ -506,6 +506,17 @@ START_TEST(test_a_stopped_node_that_has_diverged_is_started_first)
 }
 END_TEST
 
+START_TEST(test_a_newer_version_comes_from_packages_or_the_archive)
+{
+	SET_TEXT(survey.nodes[1].status.version, "99.0.0");
+	run();
+	ASSERT(says("apt install") && says("./install.sh"));
+	set_nodes("cL+");
+	own->lock.failure.code = RFS_EVERSION;
+	expect_one_problem("apt install", "./install.sh");
+}
+END_TEST
+
 static void check_advice_is_safe(const char *states, bool is_damaged)
 {
 	bool has_leader = strchr(states, 'L') != NULL,
@@ -571,6 +582,7 @@ int main(void)
 	tcase_add_test(tc, test_the_host_with_blocked_outgoing_connections_is_named);
 	tcase_add_test(tc, test_the_saved_sides_are_deleted_last_and_only_on_a_condition);
 	tcase_add_test(tc, test_a_stopped_node_that_has_diverged_is_started_first);
+	tcase_add_test(tc, test_a_newer_version_comes_from_packages_or_the_archive);
 	tcase_add_test(tc, test_only_a_leader_before_version_0_3_sends_no_copy);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
 	suite_add_tcase(suite, tc);

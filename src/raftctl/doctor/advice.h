@@ -7,6 +7,9 @@
 #include "diagnose.h"
 
 #define ADVICE_ON_WORKING_HOST "on a host whose node works"
+#define ADVICE_INSTALL                                                                             \
+	"apt install ./raftd_*.deb ./raftfs_*.deb  # the newer packages; or ./install.sh of the "  \
+	"newer archive"
 #define ADVICE_OLD_DATA                                                                            \
 	"the old data. For its files: raftctl backup FILE --from-data DIR, and raftctl extract"
 

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
-#include "diagnose.h"
+#include "advice.h"
 
 /* Raft does not need equal clocks. Certificates, tokens and the times of files do. */
 #define CLOCK_OFFSET_MAX_MS 2000
@@ -51,16 +51,15 @@ static void report_other_version(struct diagnosis *d, const struct survey_node *
 	           "node %llu runs version %s, but this raftctl has version %s", ull(n->at.id),
 	           n->status.version, RAFTFS_VERSION);
 	if (strverscmp(n->status.version, RAFTFS_VERSION) > 0)
-		report_step(d->report,
-		            "apt install ./raftd_*.deb ./raftfs_*.deb  # the newer packages");
+		report_step(d->report, ADVICE_INSTALL);
 	else if (d->facts->has_record)
 		report_step(d->report,
-		            "raftctl upgrade  # on %s, after installing the packages there",
+		            "raftctl upgrade  # on %s, after installing this version there",
 		            n->at.host);
 	else
 		report_step(d->report,
 		            "systemctl restart raftd@%llu"
-		            "  # on %s, after installing the packages there",
+		            "  # on %s, after installing this version there",
 		            ull(n->at.id), n->at.host);
 }
 

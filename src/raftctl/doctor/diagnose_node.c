@@ -113,7 +113,7 @@ static void report_failure(struct diagnosis *d, const struct node_facts *node)
 	if (failure->code == -EIO || failure->code == -EROFS)
 		report_step(r, "dmesg | tail -n 30  # shows whether the disk has errors");
 	else if (failure->code == RFS_EVERSION)
-		report_step(r, "apt install ./raftd_*.deb ./raftfs_*.deb  # the newer packages");
+		report_step(r, ADVICE_INSTALL);
 	else if (failure->code == RFS_ECONFIG)
 		report_step(r, "editor %s", report_quote(d->facts->cfg.path).text);
 	else

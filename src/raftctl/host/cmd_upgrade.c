@@ -71,6 +71,7 @@ static const struct ctl_option options[] = {
 
 static const char details[] =
         "  apt install ./raftd_*.deb ./raftfs_*.deb && raftctl upgrade\n"
+        "  ./install.sh && raftctl upgrade      # on a host that was installed from the archive\n"
         "\n"
         "Run this on one host after the other. It checks that the cluster can do without this\n"
         "node, hands the mount over to the installed raftfs, restarts the node, and waits until\n"
