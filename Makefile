@@ -190,7 +190,7 @@ INSTALL_DATA := install -m 0644
 install: all install-files
 install-files:
 	install -d $(foreach d,$(BINDIR) $(HELPERDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man8 $(DOCDIR)/examples \
-		$(DOCDIR)/internals $(SHAREDIR) $(RULESDIR) $(COMPDIR) $(UNITDIR) $(USERSDIR) $(TMPDIR_D),'$(DESTDIR)$(d)')
+		$(SHAREDIR) $(RULESDIR) $(COMPDIR) $(UNITDIR) $(USERSDIR) $(TMPDIR_D),'$(DESTDIR)$(d)')
 	install -m 0755 $(PROGRAMS) '$(DESTDIR)$(BINDIR)/'
 	install -m 0755 contrib/etcd-copy '$(DESTDIR)$(SHAREDIR)/'
 	ln -sfr '$(DESTDIR)$(BINDIR)/raftfs' '$(DESTDIR)$(HELPERDIR)/mount.raftfs'
@@ -204,9 +204,9 @@ install-files:
 	$(INSTALL_DATA) contrib/systemd/raftfs.sysusers '$(DESTDIR)$(USERSDIR)/raftfs.conf'
 	$(INSTALL_DATA) contrib/systemd/raftfs.tmpfiles '$(DESTDIR)$(TMPDIR_D)/raftfs.conf'
 	$(INSTALL_DATA) contrib/prometheus/raftfs.rules.yml '$(DESTDIR)$(RULESDIR)/'
-	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md SECURITY.md $(wildcard docs/*.md docs/*.svg) '$(DESTDIR)$(DOCDIR)/'
+	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md SECURITY.md docs/*.svg '$(DESTDIR)$(DOCDIR)/'
 	$(INSTALL_DATA) -D -t '$(DESTDIR)$(DOCDIR)/examples/containers' examples/containers/*.yaml
-	$(INSTALL_DATA) docs/internals/*.md '$(DESTDIR)$(DOCDIR)/internals/'
+	for d in start use operate reference internals; do $(INSTALL_DATA) -D -t "$(DESTDIR)$(DOCDIR)/$$d" docs/$$d/*.md || exit 1; done
 	$(INSTALL_DATA) cluster.toml examples/*.toml contrib/systemd/mnt-raft.mount contrib/grafana.json \
 		'$(DESTDIR)$(DOCDIR)/examples/'
 
@@ -261,7 +261,7 @@ test-arm64: archive-arm64
 	@B=build/static-arm64 EMULATOR=qemu-aarch64-static CK_TIMEOUT_MULTIPLIER=10 SIM_SEEDS=1..10 scripts/test.sh unit sim
 
 .PHONY: test-containers test-apt
-## test-containers: the image and the examples of docs/containers.md, with Podman (needs root and the network)
+## test-containers: the image and the examples of docs/use/containers.md, with Podman (needs root and the network)
 test-containers: archive-$(NATIVE)
 	@scripts/deps.sh test containers
 	@scripts/dist-image.sh $(call archive_of,$(NATIVE)) $(DIST)
@@ -442,7 +442,7 @@ soak: deps-test
 	@$(MAKE) --no-print-directory $(PROGRAMS)
 	@SOAK_SECONDS='$(SOAK_SECONDS)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -k test_soak
 
-## bench: measure the table of docs/performance.md (installs etcd and Go); BENCH=mount, etcd or trees: only these rows
+## bench: measure the table of docs/reference/performance.md (installs etcd and Go); BENCH=mount, etcd or trees: only these rows
 bench: all
 	-@scripts/deps.sh bench
 	@$(MAKE) --no-print-directory $(B)/holders

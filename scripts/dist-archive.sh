@@ -34,7 +34,7 @@ with its copyright and its license. common-licenses/ has the texts that these fi
 
 glibc, libacl, libfuse and libmicrohttpd are used under the GNU LGPL 2.1, and RocksDB under the Apache License 2.0.
 You may change these libraries, link raftfs with your versions, and reverse-engineer the programs to debug them.
-raftfs-$version-sources.tar, which is distributed beside this archive, has the sources for that; see ../install.md.
+raftfs-$version-sources.tar, which is distributed beside this archive, has the sources for that; see ../start/install.md.
 END
 }
 
@@ -45,7 +45,7 @@ add_licenses
 install -m 0644 cluster.toml LICENSE "$top/"
 install contrib/install.sh "$top/"
 install contrib/install.sh "$top/share/raftfs/"
-ln -s share/doc/raftfs/install.md "$top/INSTALL.md"
+ln -s share/doc/raftfs/start/install.md "$top/INSTALL.md"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -czf "$top.tar.gz" "$name"
 mkdir -p "$out"
 mv "$top.tar.gz" "$out/"

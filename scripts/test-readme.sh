@@ -61,7 +61,7 @@ make() {
 END
 }
 
-# Print shell functions that replace the checkout with the archive, as docs/install.md does.
+# Print shell functions that replace the checkout with the archive, as docs/start/install.md does.
 with_archive() {
 	cat <<'END'
 ip link set lo up

@@ -19,7 +19,7 @@
 #define FILE_BYTES_MAX  (1u << 20)
 #define ELECTION_MS_MAX 60000
 
-/* Default timeouts, from measurements: docs/performance.md, "Election timeouts". */
+/* Default timeouts, from measurements: docs/reference/performance.md, "Election timeouts". */
 #define ELECTION_MIN_MS_DEFAULT 500
 #define ELECTION_MAX_MS_DEFAULT 1000
 #define HEARTBEAT_MS_DEFAULT    100

@@ -27,7 +27,7 @@
 #define FS_XATTR_SPELLING "user.raft.spelling"
 #define FS_XATTR_KEY      "user.raft.key" /* the whole key of a file in the table of keys */
 
-/* Extended attributes that make a regular file vanish (docs/owners.md). Removing them undoes that.
+/* Extended attributes that make a regular file vanish (docs/use/owners.md). Removing them undoes that.
  *
  * Setting FS_XATTR_OWNER to "open" makes the client's session the owner, also if the file had
  * another one. Reading it returns "session ID" or "lease ID". FS_XATTR_TTL is a number of seconds.

@@ -1,5 +1,5 @@
 /* The metrics for Prometheus. Names of counters end with _total.
- * docs/monitoring.md says which metrics need alerts. */
+ * docs/operate/monitoring.md says which metrics need alerts. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>

@@ -1,5 +1,5 @@
 /* The part of a replica's shell that handles keys, in a cluster that manages its own certificates
- * (docs/certificates.md). A keyring creates keys, signs, stores files and closes connections. The
+ * (docs/operate/certificates.md). A keyring creates keys, signs, stores files and closes connections. The
  * replica decides when: see trust.h, registrar.h and roster_requests.h.
  *
  * Certificates and private keys are texts that the replica does not interpret. `ctx` is

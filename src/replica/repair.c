@@ -85,7 +85,7 @@ static int name_way_out(const struct repair *rp, const char *why, struct rfs_err
 	        has_whole_log ? REPAIR_WHOLE_LOG ": rename the directory \"store\" in its "
 	                                         "data directory, and start the node again"
 	                      : "If no intact store is left, restore a backup, or copy the "
-	                        "remaining files: see 'raftctl doctor' and disks.md");
+	                        "remaining files: see 'raftctl doctor' and operate/disks.md");
 }
 
 /* A node that has lost its configuration waits for a leader if it knows of any other node. */

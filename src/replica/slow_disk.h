@@ -4,7 +4,7 @@
  * Each node measures the syncs of its log, and reports their duration to the other members each
  * second. A node without writes rewrites its hard state from time to time to measure it. The decision
  * compares disks with disks, so the network and the load of the event loop do not influence it.
- * docs/disks.md has the rules for users. */
+ * docs/operate/disks.md has the rules for users. */
 #ifndef RFS_REPLICA_SLOW_DISK_H
 #define RFS_REPLICA_SLOW_DISK_H
 

@@ -3,7 +3,7 @@
 
 usage: tests/bench/api_waiting.py
 
-Measures in the same way as waiting.py. Needs the programs in bin/ and an idle machine. Prints rows for docs/performance.md."""
+Measures in the same way as waiting.py. Needs the programs in bin/ and an idle machine. Prints rows for docs/reference/performance.md."""
 
 import tempfile
 from pathlib import Path

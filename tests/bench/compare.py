@@ -2,7 +2,7 @@
 """Compares a mount with the local disk and with a release, and the nodes with etcd. This is `make bench`.
 
 Each measurement is repeated, for all systems in turn, and the table shows the medians. The machine should be idle.
-Without arguments, this program writes the table into docs/performance.md and README.md, and draws docs/latency.svg.
+Without arguments, this program writes the table into docs/reference/performance.md and README.md, and draws docs/latency.svg.
 With the single argument "mount", "trees" or "etcd", it measures and replaces only that group of rows.
 With other arguments, or if a measurement fails, it only prints.
 
@@ -105,7 +105,7 @@ def main():
         report.write_pages(harness.TREE, rows, *args.parts)
         if key_rows.curves:
             (harness.TREE / "docs/latency.svg").write_text(plot.svg(key_rows.curves))
-        print("The table is in docs/performance.md")
+        print("The table is in docs/reference/performance.md")
     return 0 if rows else 1
 
 

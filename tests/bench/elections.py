@@ -6,7 +6,7 @@ usage: tests/bench/elections.py [--seconds 300] [--busy 20] [--failovers 5] [MIN
 Starts one cluster of three nodes for each timeout, all at the same time, and `--busy` processes that only use up the
 processor. Counts the leaders that each cluster elects after its first one. Then it ends the busy processes, kills the
 leader of each cluster in turn, and measures the time until the log of another node says that it leads.
-Needs the programs in bin/ (or RAFTFS_BIN). Prints a table for docs/performance.md."""
+Needs the programs in bin/ (or RAFTFS_BIN). Prints a table for docs/reference/performance.md."""
 
 import argparse
 import os

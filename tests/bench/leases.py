@@ -3,7 +3,7 @@
 
 usage: tests/bench/leases.py [PART…]      parts: contention holders frozen
 
-Needs the programs in bin/ and an idle machine. Prints rows for docs/performance.md."""
+Needs the programs in bin/ and an idle machine. Prints rows for docs/reference/performance.md."""
 
 import multiprocessing
 import random

@@ -107,10 +107,10 @@ def with_other_rows(page, lines, group):
 
 
 def write_pages(tree, rows, group=None):
-    """Write all rows into docs/performance.md, and the headlines into README.md. With a `group`, the rows of other groups stay."""
+    """Write all rows into docs/reference/performance.md, and the headlines into README.md. With a `group`, the rows of other groups stay."""
     def table_for(page, shown):
         lines = [row.markdown() for row in shown]
         return table(with_other_rows(page, lines, group) if group else lines)
-    machine, page, readme = this_machine(), tree / "docs/performance.md", tree / "README.md"
+    machine, page, readme = this_machine(), tree / "docs/reference/performance.md", tree / "README.md"
     replace_marked(page, f"Measured on {time.strftime('%F')} with {machine}.\n\n{table_for(page, rows)}")
     replace_marked(readme, table_for(readme, (row for row in rows if row.headline)) + f"\n\nThe machine: {machine}.")

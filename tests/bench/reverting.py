@@ -6,7 +6,7 @@ usage: tests/bench/reverting.py [--files 100000] [--case flat-delete ...]
 Starts three nodes and two mounts for each case. The tree is one directory (flat), or has 1,000 files in each directory
 (nested). `raftctl delete --recursive` removes it and `raftctl revert` brings it back, or `rm -r` in a mount and
 `raftctl undo`. The other client is that of waiting.py. Needs the programs in bin/ (or RAFTFS_BIN) and an idle machine.
-Fails if the trees differ. Prints a table for docs/performance.md."""
+Fails if the trees differ. Prints a table for docs/reference/performance.md."""
 
 import argparse
 import json

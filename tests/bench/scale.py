@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the figures of the section "Sizing" in docs/performance.md, in clusters from `raftctl init`.
+"""Measures the figures of the section "Sizing" in docs/reference/performance.md, in clusters from `raftctl init`.
 
 usage: tests/bench/scale.py [clients] [copies] [files] [distance] [--clients 1000] [--files 1000000] [--keep DIR]
 

@@ -6,7 +6,7 @@ usage: tests/bench/waiting.py [--files 200000] [--gib 4] [--locks 4000]
 Starts three nodes and two mounts. The first mount does the large operations. Meanwhile a process reads and writes a small
 file in the second mount every 5 ms and notes the slowest call. It goes on for 10 s after each operation, because the nodes
 free the space of removed files later. Needs the programs in bin/ (or RAFTFS_BIN) and an idle machine. Prints a table for
-docs/performance.md."""
+docs/reference/performance.md."""
 
 import argparse
 import fcntl

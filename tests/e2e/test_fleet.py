@@ -1,4 +1,4 @@
-"""Many hosts that join with one token, without a person, and leave by themselves: docs/fleets.md."""
+"""Many hosts that join with one token, without a person, and leave by themselves: docs/operate/fleets.md."""
 
 import json
 import re
@@ -10,7 +10,7 @@ from managed import ManagedCluster
 from test_manual import Host, block_of, token_in
 from test_services import listed
 
-PAGE = "docs/fleets.md"
+PAGE = "docs/operate/fleets.md"
 
 
 def invite(node, *options):

@@ -1,4 +1,4 @@
-"""Runs the examples of README.md, docs/rights.md and docs/security.md word for word, and checks what these pages promise.
+"""Runs the examples of README.md, docs/operate/rights.md and docs/operate/security.md word for word, and checks what these pages promise.
 
 Each host has its own network, host name, /etc, /mnt, /run, /var/lib and /var/backups. These hosts have no systemd, so `raftctl` is a
 shell function that adds --foreground to init and join. tests/deb/lifecycle.sh runs the same two commands with systemd.
@@ -13,7 +13,7 @@ from harness import BIN, TREE, Proc, Skipped, check, equal, limit, need_fuse, ru
 from hosts import Hosts
 from test_keys_as_files import rights, served
 
-PAGES = README, RIGHTS, SECURITY = "README.md", "docs/rights.md", "docs/security.md"
+PAGES = README, RIGHTS, SECURITY = "README.md", "docs/operate/rights.md", "docs/operate/security.md"
 JOIN = "raftctl join 10.0.0.1:7001 TOKEN"
 GENERATORS = [Path(f"/lib/systemd/system-generators/systemd-{name}-generator") for name in ("cryptsetup", "fstab")]
 

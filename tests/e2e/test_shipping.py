@@ -92,7 +92,7 @@ def test_make_install_puts_everything_in_its_place(env):
                        ("usr/lib/sysusers.d/raftfs.conf", 0o644), ("usr/lib/tmpfiles.d/raftfs.conf", 0o644), ("usr/share/man/man8/mount.raftfs.8", 0o644),
                        ("usr/share/man/man5/cluster.toml.5", 0o644), ("usr/share/bash-completion/completions/raftctl", 0o644),
                        ("usr/share/doc/raftfs/internals/leases.md", 0o644), ("usr/share/raftfs/prometheus/raftfs.rules.yml", 0o644),
-                       ("usr/share/doc/raftfs/operations.md", 0o644), ("usr/share/doc/raftfs/examples/three-hosts.toml", 0o644)):
+                       ("usr/share/doc/raftfs/operate/operations.md", 0o644), ("usr/share/doc/raftfs/examples/three-hosts.toml", 0o644)):
         check((root / path).is_file(), f"{path} is not installed")
         equal((root / path).stat().st_mode & 0o777, mode, f"mode of {path}")
     equal((root / "usr/sbin/mount.raftfs").resolve(), (root / "usr/bin/raftfs").resolve(), "what mount.raftfs is")

@@ -155,7 +155,7 @@ static void cause_something(struct sim *s)
 /* ---- after the faults ---- */
 
 /* Whether the member `h` trusts no other member any more, because all that it knew were removed
- * while it was down. Then its user must remove it (docs/certificates.md). */
+ * while it was down. Then its user must remove it (docs/operate/certificates.md). */
 static bool is_stranded(const struct cert_host *h)
 {
 	const struct sim_certs *all = h->sim->certs;

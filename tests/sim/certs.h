@@ -1,4 +1,4 @@
-/* Simulates a cluster that manages its own certificates (docs/certificates.md), in the runs that
+/* Simulates a cluster that manages its own certificates (docs/operate/certificates.md), in the runs that
  * have `errand_every_us` in their plan. The cluster begins with one node. Hosts then join with
  * tokens, are removed and revoked, and renew their certificates while months pass. A node can only
  * reach nodes that trust it. Such a run has no other load.

@@ -1,4 +1,4 @@
-/* Checks the rules of docs/certificates.md: who gets into the roster, who leaves it, who gets
+/* Checks the rules of docs/operate/certificates.md: who gets into the roster, who leaves it, who gets
  * certificates and the authority's key, and that all hosts agree after the faults. */
 #include <string.h>
 #include "../../src/base/check.h"

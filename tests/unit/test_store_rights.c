@@ -15,7 +15,7 @@ static enum access_level level_of(const char *who, const char *path)
 
 #define HAS(who, level, path) ck_assert_int_eq(level_of(who, path), ACCESS_##level)
 
-/* The example of docs/rights.md. */
+/* The example of docs/operate/rights.md. */
 static void restrict_as_in_manual(void)
 {
 	OK(put("web/index", "hello"));

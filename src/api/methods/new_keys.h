@@ -1,4 +1,4 @@
-/* Chooses the mode and the owner of the files that a request creates (docs/security.md). The serving
+/* Chooses the mode and the owner of the files that a request creates (docs/operate/security.md). The serving
  * node puts them into the operation, because no setting may change what applying an entry does. */
 #ifndef RFS_API_NEW_KEYS_H
 #define RFS_API_NEW_KEYS_H

@@ -1,4 +1,4 @@
-/* A host that has lost its settings, but not its data directory (docs/emergencies.md).
+/* A host that has lost its settings, but not its data directory (docs/operate/emergencies.md).
  *
  * The settings are the record, the cluster file and the settings of the backups. The data directory
  * has a copy of each. Without the copies, the certificate, the roster and the units of systemd still

@@ -1,5 +1,5 @@
 /* Turns an argument into a key. Every command that takes a key calls this, so all of them also take the
- * path of a file in a mount (docs/raftctl.md, "Keys and paths"). */
+ * path of a file in a mount (docs/reference/raftctl.md, "Keys and paths"). */
 #ifndef RFS_RAFTCTL_KEYS_TAKE_KEY_H
 #define RFS_RAFTCTL_KEYS_TAKE_KEY_H
 
