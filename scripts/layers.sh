@@ -7,6 +7,8 @@ fail() { echo "layers: $*" >&2; bad=1; }
 
 # What each folder of src/store/ may include. The layer store/interface is the headers directly in src/store/.
 STORE="base model engine store/interface store/records"
+# What each folder of src/replica/ may include.
+REPLICA="base model metrics raft wal store/interface roster wire legacy replica/replica.h replica/keyring.h replica/core"
 # What each folder of src/api/ but codec/ may include.
 API="base model metrics raft wal store/interface roster wire replica tls config api/codec api/exchange"
 # What each folder of commands in src/raftctl/ may include.
@@ -38,7 +40,16 @@ may_include() { # FILE
 	src/roster/*) echo "base model roster" ;;
 	src/wire/*) echo "base model raft wire" ;;
 	src/legacy/*) echo "base model metrics raft wal engine store wire legacy" ;;
-	src/replica/*) echo "base model metrics raft wal store/interface roster wire legacy replica" ;;
+	src/replica/core/*) echo "$REPLICA" ;;
+	src/replica/agreement/*) echo "$REPLICA replica/agreement" ;;
+	src/replica/clients/*) echo "$REPLICA" replica/{agreement,clients} ;;
+	src/replica/leases/*) echo "$REPLICA" replica/{agreement,clients,leases} ;;
+	src/replica/requests/*) echo "$REPLICA" replica/{agreement,clients,leases,requests} ;;
+	src/replica/members/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,members} ;;
+	src/replica/disk/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,members,disk} ;;
+	src/replica/expiry/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,disk,expiry} ;;
+	src/replica/*/*) ;; # a new folder needs a row
+	src/replica/*) echo "$REPLICA replica" ;;
 	src/tls/*) echo "base roster tls" ;;
 	src/net/*) echo "base model roster wire legacy tls net" ;;
 	src/config/*) echo "base model roster tls config toml" ;;

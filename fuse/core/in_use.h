@@ -2,7 +2,7 @@
  *
  * About once a second, the mount sends FS_OP_IN_USE to the leader. The request lists the lingering
  * files that the mount uses (removed_files.h). The answer lists the files that have begun to linger
- * since the last one. src/replica/linger_table.h says when the leader frees a file. */
+ * since the last one. src/replica/expiry/linger_table.h says when the leader frees a file. */
 #ifndef RFS_FUSE_IN_USE_H
 #define RFS_FUSE_IN_USE_H
 

@@ -11,8 +11,8 @@
 #define DATADIR_LOCK           "LOCK"     /* lock.h */
 #define DATADIR_LOG            "wal"      /* the log, the term and the vote (src/wal/) */
 #define DATADIR_STORE          "store"    /* the state machine; src/store/ also creates store.* */
-#define DATADIR_INCARNATIONS   "peers"    /* src/replica/incarnations.h */
-#define DATADIR_LINEAGE        "lineage"  /* src/replica/lineage_file.h */
+#define DATADIR_INCARNATIONS   "peers"    /* src/replica/members/incarnations.h */
+#define DATADIR_LINEAGE        "lineage"  /* src/replica/agreement/lineage_file.h */
 #define DATADIR_FOUNDERS       "founders" /* founder_ids.h */
 #define DATADIR_JOINS          "joins"    /* empty; the node was started to join a cluster */
 #define DATADIR_STARTS_HISTORY "starts-history" /* empty; see struct datadir */
@@ -40,7 +40,7 @@ bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id);
  * starts without data. Errors: -ENOENT: there is no directory; -errno. */
 int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
 
-/* Whether the node of `dir` has diverged (replica/comparison.h). The node may be running. */
+/* Whether the node of `dir` has diverged (replica/agreement/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);
 /* Whether data that the cluster has given up is kept in or beside `dir`. */
 bool datadir_has_other_side(const char *dir);

@@ -408,7 +408,7 @@ struct fs_modes {
 /* Protocol versions. Each connection uses one that both ends support (net.h), and the cluster has
  * one that all members support (store_version()). If a node did not understand a log entry, its
  * state would differ from the others'. So an operation, flag or frame of a later version may be
- * used only after the cluster has reached that version (src/replica/settings.c). fs_op_version()
+ * used only after the cluster has reached that version (src/replica/members/settings.c). fs_op_version()
  * names the version of each operation, flag and field. A change of what an existing log entry does
  * asks store_version(). docs/internals/formats.md lists the versions. */
 #define FS_VERSION_MIN     1u

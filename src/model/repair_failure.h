@@ -1,4 +1,4 @@
-/* Parts of the error with which a node stops that cannot repair its store (src/replica/repair.h).
+/* Parts of the error with which a node stops that cannot repair its store (src/replica/disk/repair.h).
  * `raftctl doctor` recognizes them. */
 #ifndef RFS_MODEL_REPAIR_FAILURE_H
 #define RFS_MODEL_REPAIR_FAILURE_H

@@ -1,4 +1,4 @@
-/* Finds out whether this node is a clone, and then keeps clients and other nodes away from it (src/replica/runs.h).
+/* Finds out whether this node is a clone, and then keeps clients and other nodes away from it (src/replica/agreement/runs.h).
  *
  * A node that does not listen on its address in the log has either moved, or is a clone. It connects to
  * that address as a client, with a random number in the hello. If a node with the same id answers, and

@@ -1,4 +1,4 @@
-/* The bytes of the file `lineage` (replica/lineage_file.h). Tools use this without a replica. */
+/* The bytes of the file `lineage` (replica/agreement/lineage_file.h). Tools use this without a replica. */
 #ifndef RFS_WAL_LINEAGE_FORMAT_H
 #define RFS_WAL_LINEAGE_FORMAT_H
 

@@ -50,7 +50,7 @@ struct wire_hello {
 	/* With client_role: the client's name as an author. Otherwise, without TLS: the sender's
 	 * host name. "": the program is older than version 3. */
 	char author[WIRE_AUTHOR_BYTES];
-	/* The run of a node (src/replica/runs.h). As a client, a node that looks for its original
+	/* The run of a node (src/replica/agreement/runs.h). As a client, a node that looks for its original
 	 * sends another random number. 0: another client, or a program older than version 4. */
 	uint64_t run;
 };
@@ -70,7 +70,7 @@ struct wire_hello_reply {
 	uint64_t run; /* as in struct wire_hello */
 };
 
-/* Identifies the state after an entry, and the way to it (src/replica/lineage.h). Index 0: no state. */
+/* Identifies the state after an entry, and the way to it (src/replica/agreement/lineage.h). Index 0: no state. */
 struct wire_fingerprint {
 	struct raft_pos pos;
 	uint64_t digest;  /* of the state after `pos`; 0: not known */
@@ -258,7 +258,7 @@ struct wire_change {
 struct wire_status {
 	uint64_t id; /* number of the status request */
 	uint64_t node_id, incarnation, term, leader_id, last, commit, applied;
-	uint64_t run;     /* see src/replica/runs.h; 0: not known */
+	uint64_t run;     /* see src/replica/agreement/runs.h; 0: not known */
 	uint64_t durable; /* the log is on disk up to this index */
 	uint64_t digest;  /* checksum of the state at `applied` */
 	uint64_t log_first, log_bytes, sessions, inodes, uptime_ms;
@@ -296,7 +296,7 @@ struct wire_status {
 	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
 	/* The typical time of a sync of the log, here and on the other voters; 0: not known. */
 	uint64_t sync_us, others_sync_us;
-	bool is_disk_slow;       /* see src/replica/slow_disk.h */
+	bool is_disk_slow;       /* see src/replica/disk/slow_disk.h */
 	uint64_t slow_handovers; /* how often it has begun a leadership transfer for that reason */
 	struct wire_backup_report backup;
 	struct wire_seen_answer seen;
@@ -305,7 +305,7 @@ struct wire_status {
 	bool is_damaged;  /* the node answers nothing from its store, and waits for a copy */
 	uint64_t repairs; /* how often it has replaced a damaged store since its start */
 	char damage[WIRE_TEXT_MAX]; /* the latest damage; "": none */
-	struct wire_change last_change; /* only while nodes differ (src/replica/last_change.h) */
+	struct wire_change last_change; /* only while nodes differ (src/replica/agreement/last_change.h) */
 	/* The node differs from another one, and no majority agrees with it. It serves no data. */
 	bool is_diverged;
 	bool is_rolled_back; /* the node has gone back in time, and has not caught up yet */
@@ -509,7 +509,7 @@ struct wire_room {
 	uint32_t sync_us;
 };
 
-/* With fewer free bytes than this, a disk has no room for new data (src/replica/space.h). */
+/* With fewer free bytes than this, a disk has no room for new data (src/replica/disk/space.h). */
 static inline uint64_t wire_room_reserve_bytes(uint64_t disk_bytes)
 {
 	return disk_bytes / 8 < (512u << 20) ? disk_bytes / 8 : 512u << 20;
@@ -521,7 +521,7 @@ struct wire_address {
 };
 
 /* Since FS_VERSION_0_2, a node regularly tells the other members where it listens, and where it has
- * reached each of them (src/replica/addresses.h). */
+ * reached each of them (src/replica/members/addresses.h). */
 struct wire_addresses {
 	char own[WIRE_TEXT_MAX];
 	bool is_configured; /* `own` is from the sender's cluster file */
@@ -529,7 +529,7 @@ struct wire_addresses {
 	size_t n_reached;
 };
 
-/* Since FS_VERSION_0_3, a node regularly sends this to the other members (src/replica/comparison.h). */
+/* Since FS_VERSION_0_3, a node regularly sends this to the other members (src/replica/agreement/comparison.h). */
 struct wire_comparison {
 	/* The sender's number for the receiver's present connection, and the latest such number that
 	 * it has received. A message with the right `echo` is newer than that connection. */

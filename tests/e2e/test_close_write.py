@@ -21,7 +21,7 @@ from test_notify import Watch, libc, settle, two_mounts
 from test_other_users import NOBODY
 
 CLONE_NEWNS, PR_SET_DUMPABLE = 0x20000, 4
-GRACE_S = 3  # WRITERS_GRACE_MS in src/replica/writers.h
+GRACE_S = 3  # WRITERS_GRACE_MS in src/replica/clients/writers.h
 
 
 def closes(watch):

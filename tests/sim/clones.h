@@ -1,7 +1,7 @@
 /* Starts a copy of a node at another address while the original runs, with or without its memory. The
  * other nodes connect only to the original, because the log has its address.
  *
- * In such a run, all connections between nodes pass the guard of src/replica/runs.h. The clone must not
+ * In such a run, all connections between nodes pass the guard of src/replica/agreement/runs.h. The clone must not
  * get in while the original answers, and must find out what it is. The original must never take itself
  * for a clone. All other invariants hold, too. */
 #ifndef RFS_SIM_CLONES_H

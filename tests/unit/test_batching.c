@@ -1,5 +1,5 @@
 /* Tests when the leader waits for more changes before it proposes them. */
-#include "../../src/replica/batching.h"
+#include "../../src/replica/requests/batching.h"
 #include "store_kit.h"
 
 #define NOW (100 * BATCHING_WAIT_NS)

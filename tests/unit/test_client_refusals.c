@@ -1,5 +1,5 @@
 /* Tests that ENOSPC means "never made": what the client believes, and what a node remembers. */
-#include "../../src/replica/refusals.h"
+#include "../../src/replica/requests/refusals.h"
 #include "client_kit.h"
 
 static void refuse_next_request(uint64_t node)

@@ -1,6 +1,6 @@
 /* Tests the ring with the digests of the latest entries. */
 #include "store_kit.h"
-#include "../../src/replica/digests.h"
+#include "../../src/replica/agreement/digests.h"
 
 static struct digests ring; /* each test runs in its own process */
 

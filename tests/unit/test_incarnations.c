@@ -2,7 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 #include "../../src/base/fsdir.h"
-#include "../../src/replica/incarnations.h"
+#include "../../src/replica/members/incarnations.h"
 
 /* This file replaces core.c by a node 1 that knows no leader. */
 struct core {

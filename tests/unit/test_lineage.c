@@ -1,7 +1,7 @@
 /* Tests whether a node finds the state of another node in its own past. */
 #include "store_kit.h"
-#include "../../src/replica/digests.h"
-#include "../../src/replica/lineage.h"
+#include "../../src/replica/agreement/digests.h"
+#include "../../src/replica/agreement/lineage.h"
 
 /* This file replaces core.c by a node whose log is empty, as after a compaction. */
 struct core {

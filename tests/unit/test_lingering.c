@@ -1,7 +1,7 @@
 /* Files without a name: how the store keeps and frees them, and when the leader may free them. */
 #include "store_kit.h"
 
-#include "../../src/replica/linger_table.h"
+#include "../../src/replica/expiry/linger_table.h"
 
 #define START_MS 1000000u
 #define LARGE    (STORE_LINGER_BYTES_MAX + 1)

@@ -1,8 +1,8 @@
 /* The cache of read=local (src/client/local_cache.h), with replies that a node makes from a real store
- * (src/replica/changed_objects.h). */
+ * (src/replica/clients/changed_objects.h). */
 #include "../../src/client/cache.h"
 #include "../../src/client/local_cache.h"
-#include "../../src/replica/changed_objects.h"
+#include "../../src/replica/clients/changed_objects.h"
 #include "rights_kit.h"
 
 #define ROOT FS_ROOT_INO

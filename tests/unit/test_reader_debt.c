@@ -1,6 +1,6 @@
 /* How long a reader can delay changes, and how long it then has no lease. */
 #include <check.h>
-#include "../../src/replica/reader_debt.h"
+#include "../../src/replica/leases/reader_debt.h"
 
 #define LEASE_MS 1000u
 #define HOUR_MS  3600000u

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>
-#include "../../src/replica/runs.h"
+#include "../../src/replica/agreement/runs.h"
 
 /* This file replaces core.c by a node 1 with a clock. */
 struct core {

@@ -2,7 +2,7 @@
  * and removed sessions must not use memory. */
 #include <check.h>
 #include <stdlib.h>
-#include "../../src/replica/session_table.h"
+#include "../../src/replica/requests/session_table.h"
 
 #define N 1000u
 

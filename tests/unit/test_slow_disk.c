@@ -1,4 +1,4 @@
-/* Tests src/replica/slow_disk.c on the nodes of the simulator, in virtual time. This file replaces the
+/* Tests src/replica/disk/slow_disk.c on the nodes of the simulator, in virtual time. This file replaces the
  * simulator's disks and faults: each node's syncs take the time that a test chooses. */
 #include "store_kit.h"
 #include "../sim/mount.h"

@@ -1,6 +1,6 @@
 /* Which versions the history keeps if it knows the job of each change, and what that costs. */
 #include <xxhash.h>
-#include "../../src/replica/retention.h"
+#include "../../src/replica/expiry/retention.h"
 #include "../../src/store/snapshot.h"
 #include "past_kit.h"
 

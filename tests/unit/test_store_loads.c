@@ -1,5 +1,5 @@
 /* A job that needs most of the history loses its own contents, and other jobs lose nothing. */
-#include "../../src/replica/retention.h"
+#include "../../src/replica/expiry/retention.h"
 #include "../../src/store/large_jobs.h"
 #include "past_kit.h"
 

@@ -1,5 +1,5 @@
 /* Which points the state machine makes, what they keep, and which of them the leader drops. */
-#include "../../src/replica/retention.h"
+#include "../../src/replica/expiry/retention.h"
 #include "past_kit.h"
 
 #define HOUR_S 3600ull

@@ -2,7 +2,7 @@
 #include "rights_kit.h"
 
 #include "../../fuse/notify/closes.h"
-#include "../../src/replica/writers.h"
+#include "../../src/replica/clients/writers.h"
 
 #define START_MS 1000000u
 

@@ -1,4 +1,4 @@
-/* Passes the chunks of a backup from the replica (replica/backups.h) to a client of the API.
+/* Passes the chunks of a backup from the replica (replica/disk/backups.h) to a client of the API.
  *
  * The replica reads only a few chunks ahead of those that are acknowledged. This file acknowledges
  * them when the client has accepted them, so a slow client needs little memory. */

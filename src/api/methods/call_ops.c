@@ -13,7 +13,7 @@
 #include "../../client/uv/client_uv.h"
 #include "../../model/op_codec.h"
 #include "../../model/op_table.h"
-#include "../../replica/long_reads.h"
+#include "../../replica/requests/long_reads.h"
 
 #define MEDIUM_READ_BYTES LONG_READS_RESULT_BYTES_MIN
 #define LARGE_READ_MS     60000u      /* a large read may take this long */

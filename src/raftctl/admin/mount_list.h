@@ -1,4 +1,4 @@
-/* The mounts of the cluster, according to all nodes that answer (replica/mount_table.h). */
+/* The mounts of the cluster, according to all nodes that answer (replica/clients/mount_table.h). */
 #ifndef RFS_RAFTCTL_ADMIN_MOUNT_LIST_H
 #define RFS_RAFTCTL_ADMIN_MOUNT_LIST_H
 

@@ -1,4 +1,4 @@
-/* Reports that this host is a clone, or that a node has one (src/replica/runs.h). */
+/* Reports that this host is a clone, or that a node has one (src/replica/agreement/runs.h). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #define SYNC_WARNING_MS 50.0
 #define SYNC_PROBLEM_MS 500.0
 
-/* A node keeps this much of its disk free; see replica/space.c. */
+/* A node keeps this much of its disk free; see replica/disk/space.c. */
 #define RESERVE_PART      8u
 #define RESERVE_BYTES_MAX (512ull << 20)
 

@@ -1,6 +1,6 @@
 /* The command 'raftctl move': gives this host's node a new address, and tells this host where other
  * nodes are now. It only changes files and restarts the node, so it needs no majority. The nodes do
- * the rest: see src/replica/addresses.h. */
+ * the rest: see src/replica/members/addresses.h. */
 #include <errno.h>
 #include <string.h>
 #include "../../base/clock.h"

@@ -3,7 +3,7 @@
  * On a local file system, a program that has a file open can read it after the file was removed or
  * replaced. Here the program may run on another host, and the store does not know which files the
  * mounts use. So it keeps every such file, also a symbolic link or a special file, until the leader
- * frees it with FS_OP_FREE (replica/lingering.h).
+ * frees it with FS_OP_FREE (replica/expiry/lingering.h).
  *
  * With protocol version 1, only regular files linger, and applying any command frees the oldest
  * ones: those that are too old by the time in the command, and some if there are too many.

@@ -1,7 +1,7 @@
 /* The cluster's steady clock. It measures times to live.
  *
  * Each leader advances this clock with its own monotonic clock, and writes the result into its
- * commands (src/replica/core.c). So no node's date matters. The E record keeps the clock for
+ * commands (src/replica/core/core.c). So no node's date matters. The E record keeps the clock for
  * restarts and snapshots.
  *
  * Commands of protocol version 1 have only the leader's date, and their T records contain

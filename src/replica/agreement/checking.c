@@ -1,0 +1,157 @@
+/* Decides when a node checks its store, and how fast. */
+#include "checking.h"
+
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "../../store/check.h"
+
+#define STEP_BYTES       (1u << 20)  /* a few milliseconds */
+#define FIRST_STEP_BYTES (32u << 20) /* about 40,000 small files */
+/* The pause after a step, as a multiple of its duration: while entries are applied, and otherwise. The
+ * pause is limited, because a check keeps old files on the disk. */
+#define BUSY_PAUSES  50u
+#define IDLE_PAUSES  3u
+#define PAUSE_MS_MAX 500u
+#define RETRY_MS     100u /* until the next attempt to begin a check */
+
+struct checking {
+	struct replica_job job; /* one step */
+	struct core *core;
+	const struct replica_opts *opts;
+
+	struct store_check *check; /* NULL: none is in progress */
+	bool is_in_step;
+	uint64_t due_ms; /* of the next step */
+	uint64_t began_ms, step_began_ns;
+	raft_index applied; /* at the end of the last step */
+	uint64_t good_s;    /* the date of the last good check */
+	int rc;             /* of the last step */
+	struct rfs_err err;
+};
+
+struct checking *checking_new(struct core *core, const struct replica_opts *opts)
+{
+	const struct checking ck = {.core = core,
+	                            .opts = opts,
+	                            .due_ms = opts->check_interval_ms != 0 ? 0 : UINT64_MAX};
+
+	return mem_dup(&ck, sizeof(ck));
+}
+
+static bool open_check(struct checking *ck)
+{
+	ck->check = store_check_open(core_store(ck->core));
+	if (ck->check == NULL)
+		return false;
+	core_hold_store(ck->core);
+	ck->began_ms = core_now_ms(ck->core);
+	return true;
+}
+
+static void close_check(struct checking *ck)
+{
+	if (ck->check == NULL)
+		return;
+	store_check_close(ck->check);
+	core_release_store(ck->core);
+	ck->check = NULL;
+}
+
+void checking_free(struct checking *ck)
+{
+	close_check(ck);
+	free(ck);
+}
+
+static void finish_check(struct checking *ck)
+{
+	close_check(ck);
+	ck->due_ms = core_now_ms(ck->core) + ck->opts->check_interval_ms;
+	if (ck->rc == 0) {
+		ck->good_s = (uint64_t)core_date_s(ck->core);
+		return;
+	}
+	ck->err.code = RFS_ECORRUPT; /* records that cannot be read are lost, too */
+	core_fail_store(ck->core, &ck->err);
+}
+
+void checking_begin(struct checking *ck)
+{
+	struct store *store = core_store(ck->core);
+	struct rfs_err err;
+
+	if (ck->due_ms == UINT64_MAX || !open_check(ck))
+		return;
+	ck->rc = store_check_continue(
+	        ck->check, store_has_damage_mark(store) ? UINT64_MAX : FIRST_STEP_BYTES, &ck->err);
+	if (ck->rc != 1)
+		finish_check(ck);
+	if (ck->rc == 0 && store_set_damage_mark(store, false, &err) != 0)
+		log_warn("%s", err.msg);
+}
+
+void checking_repeat_soon(struct checking *ck)
+{
+	if (ck->due_ms != UINT64_MAX)
+		ck->due_ms = 0;
+}
+
+/* ---- steps ---- */
+
+static void read_records(struct replica_job *job)
+{
+	struct checking *ck = (struct checking *)job;
+	const uint64_t bytes =
+	        ck->opts->check_step_bytes != 0 ? ck->opts->check_step_bytes : STEP_BYTES;
+
+	ck->rc = store_check_continue(ck->check, bytes, &ck->err);
+}
+
+static void on_records_read(struct replica_job *job)
+{
+	struct checking *ck = (struct checking *)job;
+	const uint64_t pauses = core_applied(ck->core) != ck->applied ? BUSY_PAUSES : IDLE_PAUSES;
+	const uint64_t pause_ms = (core_now_ns(ck->core) - ck->step_began_ns) * pauses / 1000000;
+
+	ck->is_in_step = false;
+	ck->applied = core_applied(ck->core);
+	ck->due_ms = core_now_ms(ck->core) + min_u64(pause_ms, PAUSE_MS_MAX);
+	if (ck->rc == 0)
+		log_info("checked the store in %llu ms: it is intact",
+		         ull(core_now_ms(ck->core) - ck->began_ms));
+	if (ck->rc != 1)
+		finish_check(ck);
+}
+
+void checking_work(struct checking *ck, bool must_yield)
+{
+	const struct replica_shell *sh = core_shell(ck->core);
+	const uint64_t now = core_now_ms(ck->core);
+
+	if (ck->is_in_step)
+		return;
+	if (must_yield)
+		close_check(ck);
+	if (now < ck->due_ms)
+		return;
+	if (must_yield || (ck->check == NULL && !open_check(ck))) {
+		ck->due_ms = now + RETRY_MS;
+		return;
+	}
+	ck->is_in_step = true;
+	ck->step_began_ns = core_now_ns(ck->core);
+	ck->rc = 1; /* the work may be skipped */
+	ck->job = (struct replica_job){REPLICA_JOB_READ, read_records, on_records_read};
+	sh->start_job(sh->ctx, &ck->job);
+}
+
+uint64_t checking_wake_ms(const struct checking *ck)
+{
+	return ck->is_in_step ? UINT64_MAX : ck->due_ms;
+}
+
+void checking_get_status(const struct checking *ck, struct wire_status *st)
+{
+	st->checked_s = ck->good_s;
+}

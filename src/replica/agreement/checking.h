@@ -1,0 +1,27 @@
+/* Checks this node's store (src/store/check.h): at the start, and then regularly.
+ *
+ * A small store, and one that was marked as damaged, is checked before the node answers anything. Jobs
+ * check the rest of a large one in steps, with a pause after each. Damage goes to core_fail_store(). */
+#ifndef RFS_REPLICA_CHECKING_H
+#define RFS_REPLICA_CHECKING_H
+
+#include "../core/core.h"
+
+struct checking;
+
+/* Uses check_interval_ms and check_step_bytes of `opts`, which is borrowed. */
+struct checking *checking_new(struct core *core, const struct replica_opts *opts);
+void checking_free(struct checking *ck); /* after the end of its job */
+
+/* Begin the first check of a store that was just opened. Blocks. */
+void checking_begin(struct checking *ck);
+/* At the end of each turn. `must_yield`: another part waits until nothing reads the present files of the
+ * store. The check is then abandoned, and begins again later. */
+void checking_work(struct checking *ck, bool must_yield);
+uint64_t checking_wake_ms(const struct checking *ck);
+void checking_repeat_soon(struct checking *ck);
+
+/* Set st->checked_s. */
+void checking_get_status(const struct checking *ck, struct wire_status *st);
+
+#endif

@@ -1,0 +1,511 @@
+/* Exchanges fingerprints with the other nodes, and decides whether this node has diverged. */
+#include "comparison.h"
+
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "../../raft/conf.h"
+#include "rollback.h"
+
+#define PERIOD_MS 250u
+#define HEARD_MS  1000u /* a peer's log counts as known for this time after its message */
+#define DOUBT_MS  2000u /* after a difference was found, a quorum has this time to agree */
+#define REPLAY_MS 5000u /* the longest wait for the entries that a node applies at its start */
+
+/* The exchange with one peer. The place in `links` is that of its struct peer_record. */
+struct link {
+	uint64_t challenge, echo;      /* see struct wire_comparison */
+	bool has_checked;              /* a message with the right echo has arrived */
+	bool is_admitted;              /* the peer has said the same */
+	bool confirms;                 /* see struct wire_comparison */
+	raft_term first_term;          /* in the first such message */
+	struct raft_pos last;          /* in the latest one */
+	struct wire_fingerprint state; /* in the latest one */
+	raft_index differs_at;         /* in the latest one */
+	uint64_t heard_ms;
+};
+
+struct comparison {
+	struct core *core;
+	struct lineage_file *file;
+	struct lineage_records *records;
+	const struct lineage *lineage;
+	struct checking *checking;
+	const struct replica_opts *opts;
+
+	struct link links[LINEAGE_PEERS_MAX];
+	struct rollback rollback;
+	struct raft_abstention abstention; /* the one in force */
+	uint64_t challenges;               /* counts them */
+	uint64_t due_ms, doubt_until_ms;
+	/* Before the node has applied this entry again, it would look like a part of any history. */
+	raft_index replay_end;
+	uint64_t replay_until_ms;
+};
+
+struct comparison *comparison_new(struct core *core, struct lineage_file *file,
+                                  const struct lineage *lineage, struct checking *checking,
+                                  const struct replica_opts *opts)
+{
+	struct comparison *cm = mem_zalloc(sizeof(*cm));
+
+	cm->core = core;
+	cm->file = file;
+	cm->records = lineage_file_records(file);
+	cm->lineage = lineage;
+	cm->checking = checking;
+	cm->opts = opts;
+	cm->rollback = (struct rollback){.core = core, .records = cm->records};
+	return cm;
+}
+
+/* ---- the table of peers ---- */
+
+static struct peer_record *find_peer(const struct comparison *cm, raft_id id)
+{
+	for (size_t i = 0; i < cm->records->n_peers; i++)
+		if (cm->records->peers[i].id == id)
+			return &cm->records->peers[i];
+	return NULL;
+}
+
+static struct link *link_of(struct comparison *cm, const struct peer_record *peer)
+{
+	return &cm->links[peer - cm->records->peers];
+}
+
+static bool is_member(const struct comparison *cm, raft_id id)
+{
+	return raft_conf_is_member(core_conf(cm->core), id);
+}
+
+/* The date is part of the number, because a node that returns to a snapshot of its memory counts
+ * the same numbers again. */
+static void renew_challenge(struct comparison *cm, struct link *link)
+{
+	link->challenge = (cm->opts->raft.seed ^ core_date_ns(cm->core)) + (++cm->challenges << 40);
+	link->has_checked = link->is_admitted = false;
+}
+
+static void reset_peer(struct comparison *cm, struct peer_record *peer, raft_id id)
+{
+	*peer = (struct peer_record){.id = id};
+	*link_of(cm, peer) = (struct link){0};
+	renew_challenge(cm, link_of(cm, peer));
+}
+
+/* In a full table, a new peer replaces the longest silent node that is no member. There is always one. */
+static struct peer_record *find_or_add_peer(struct comparison *cm, raft_id id)
+{
+	struct lineage_records *rs = cm->records;
+	struct peer_record *peer = find_peer(cm, id);
+
+	if (peer != NULL)
+		return peer;
+	if (rs->n_peers < LINEAGE_PEERS_MAX)
+		peer = &rs->peers[rs->n_peers++];
+	else
+		peer = &rs->peers[0];
+	for (size_t i = 0; peer->id != 0 && i < rs->n_peers; i++)
+		if (!is_member(cm, rs->peers[i].id) &&
+		    (is_member(cm, peer->id) ||
+		     cm->links[i].heard_ms < link_of(cm, peer)->heard_ms))
+			peer = &rs->peers[i];
+	reset_peer(cm, peer, id);
+	return peer;
+}
+
+/* ---- what this node may do ---- */
+
+/* 2: node `id` agrees; 1: it may still agree; 0: it differs. */
+static uint64_t count_agreement(const void *ctx, raft_id id)
+{
+	const struct comparison *cm = ctx;
+	const struct peer_record *peer = find_peer(cm, id);
+
+	if (id == core_id(cm->core))
+		return 2;
+	if (peer != NULL && peer->differs_at != 0)
+		return 0;
+	return peer != NULL && peer->agrees ? 2 : 1;
+}
+
+/* Whether this node differs from a member, and no quorum agrees with it yet. */
+static bool is_in_doubt(const struct comparison *cm)
+{
+	bool differs = false;
+
+	for (size_t i = 0; i < cm->records->n_peers; i++)
+		differs = differs || (cm->records->peers[i].differs_at != 0 &&
+		                      is_member(cm, cm->records->peers[i].id));
+	return differs && raft_conf_quorum(core_conf(cm->core), count_agreement, cm) < 2;
+}
+
+static bool has_diverged(const struct comparison *cm)
+{
+	if (cm->records->forgotten != 0)
+		return true;
+	return is_in_doubt(cm) &&
+	       (core_is_diverged(cm->core) || core_now_ms(cm->core) >= cm->doubt_until_ms ||
+	        raft_conf_quorum(core_conf(cm->core), count_agreement, cm) == 0);
+}
+
+/* See rollback.h. A voter that differs has no log that this node could continue. */
+static struct raft_abstention abstention_after_rollback(struct comparison *cm)
+{
+	const struct raft_conf *conf = core_conf(cm->core);
+	const raft_term own_term = rollback_own_term(&cm->rollback);
+	struct raft_abstention a = {.term = own_term, .own_term = own_term};
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const size_t n = raft_conf_members(conf, ids);
+
+	for (size_t i = 0; i < n; i++) {
+		const struct peer_record *peer = find_peer(cm, ids[i]);
+		const struct link *link = peer != NULL ? link_of(cm, peer) : NULL;
+
+		if (ids[i] == core_id(cm->core) || !raft_conf_is_voter(conf, ids[i]) ||
+		    (peer != NULL && peer->differs_at != 0))
+			continue;
+		if (link == NULL || !link->has_checked ||
+		    core_now_ms(cm->core) - link->heard_ms >= HEARD_MS)
+			return (struct raft_abstention){.term = RAFT_TERM_NEVER,
+			                                .own_term = own_term};
+		a.term = max_u64(a.term, link->first_term);
+		if (raft_pos_is_older(a.floor, link->last))
+			a.floor = link->last;
+	}
+	a.own_term = a.term; /* so that its own next election is late enough */
+	return a;
+}
+
+static void decide(struct comparison *cm)
+{
+	const bool is_diverged = has_diverged(cm);
+	struct raft_abstention a = {0};
+
+	if (is_diverged && !core_is_diverged(cm->core))
+		log_error(
+		        "this node has diverged: no majority has the same data. It serves nothing "
+		        "and does not vote, but keeps its data. Type 'raftctl doctor'");
+	if (!is_diverged && core_is_diverged(cm->core))
+		log_warn("this node is no longer diverged, and serves its data again");
+	core_set_diverged(cm->core, is_diverged);
+	if (cm->records->is_diverged != is_diverged) {
+		cm->records->is_diverged = is_diverged;
+		lineage_file_work(cm->file, true);
+	}
+	if (is_diverged)
+		a.term = RAFT_TERM_NEVER;
+	else if (cm->rollback.is_behind)
+		a = abstention_after_rollback(cm);
+	if (memcmp(&a, &cm->abstention, sizeof(a)) != 0 &&
+	    core_step(cm->core, (struct raft_event){.kind = RAFT_EV_ABSTAIN, .abstention = a}) == 0)
+		cm->abstention = a;
+}
+
+/* A peer that has its state from a snapshot may be unable to see a difference. So a node that may be in
+ * the minority takes nothing from a peer that has not agreed.
+ *
+ * Before the cluster has raised its version, a node may not know yet which version a peer speaks. */
+bool comparison_admits(struct comparison *cm, raft_id id)
+{
+	const struct replica_shell *sh = core_shell(cm->core);
+	const struct peer_record *peer = find_peer(cm, id);
+
+	if (core_is_diverged(cm->core) || (is_in_doubt(cm) && (peer == NULL || !peer->agrees)))
+		return false;
+	if (peer != NULL && (peer->differs_at != 0 || link_of(cm, peer)->is_admitted))
+		return peer->differs_at == 0;
+	return cm->opts->protocol_version_max < FS_VERSION_0_3 ||
+	       (sh->version_of(sh->ctx, id) < FS_VERSION_0_3 &&
+	        store_version(core_store(cm->core)) < FS_VERSION_0_3);
+}
+
+/* ---- sending ---- */
+
+static bool is_replaying(const struct comparison *cm)
+{
+	return core_applied(cm->core) < cm->replay_end && core_damage(cm->core) == NULL &&
+	       core_now_ms(cm->core) < cm->replay_until_ms;
+}
+
+/* Without a connection the message is lost, but it makes the shell connect to a node that is no member. */
+static void send_comparison(struct comparison *cm, const struct peer_record *peer, bool is_answer)
+{
+	const struct replica_shell *sh = core_shell(cm->core);
+	const uint32_t version = sh->version_of(sh->ctx, peer->id);
+	const struct raft_status st = core_status(cm->core);
+	const struct link *link = link_of(cm, peer);
+	struct wire_comparison m = {.challenge = link->challenge,
+	                            .echo = link->echo,
+	                            .has_checked = link->has_checked,
+	                            .is_answer = is_answer,
+	                            .term = st.term,
+	                            .last = st.last,
+	                            .is_damaged = core_damage(cm->core) != NULL,
+	                            .is_rolled_back = cm->rollback.is_behind,
+	                            .your_term = peer->theirs.term,
+	                            .your_held = peer->theirs.held,
+	                            .differs_at = peer->differs_at,
+	                            .confirms = link->confirms};
+
+	if (cm->opts->protocol_version_max < FS_VERSION_0_3 || core_is_inactive(cm->core) ||
+	    (version < FS_VERSION_0_3 && (version != 0 || !is_answer)) || !st.is_term_durable ||
+	    is_replaying(cm))
+		return;
+	lineage_get_fingerprint(cm->lineage, &m.state);
+	sh->send(sh->ctx, peer->id,
+	         &(struct wire_message){.type = FRAME_COMPARISON, .comparison = &m});
+}
+
+void comparison_take_hello(struct comparison *cm, raft_id id)
+{
+	const struct peer_record *peer = find_peer(cm, id);
+
+	if (peer == NULL)
+		return;
+	renew_challenge(cm, link_of(cm, peer));
+	cm->due_ms = 0;
+}
+
+void comparison_reached_node(struct comparison *cm, raft_id id)
+{
+	send_comparison(cm, find_or_add_peer(cm, id), false);
+}
+
+/* ---- receiving ---- */
+
+/* Damage can cause a difference before a check has found it, so the store is checked now. With the new
+ * challenge, each later answer of the peer shows whether it has accepted the difference. */
+static void begin_difference(struct comparison *cm, struct peer_record *peer, raft_index index)
+{
+	log_error("the data of this node and of node %llu differ after entry %llu. Perhaps virtual "
+	          "machines were rolled back. Type 'raftctl doctor'",
+	          ull(peer->id), ull(index));
+	peer->theirs = peer->ours = (struct progress){0};
+	peer->differs_at = index;
+	for (size_t i = 0; i < cm->records->n_peers; i++)
+		cm->records->peers[i].agrees = false;
+	renew_challenge(cm, link_of(cm, peer));
+	cm->doubt_until_ms = core_now_ms(cm->core) + DOUBT_MS;
+	cm->due_ms = 0;
+	checking_repeat_soon(cm->checking);
+	lineage_file_work(cm->file, true);
+}
+
+/* A difference at `index` says nothing about a store that was repaired or recovered since. */
+static bool concerns_own_store(const struct comparison *cm, raft_index index)
+{
+	return core_damage(cm->core) == NULL && index >= cm->records->repaired &&
+	       index >= store_epoch(core_store(cm->core));
+}
+
+/* After a restart, a peer has no old digests to see that this node differs. But it may have the same
+ * state as a node that has seen it. Returns the entry of that difference, or 0. This node need not have
+ * applied that entry again. */
+static raft_index find_shared_difference(const struct comparison *cm,
+                                         const struct wire_fingerprint *f)
+{
+	for (size_t i = 0; i < cm->records->n_peers; i++) {
+		const struct link *other = &cm->links[i];
+		const raft_index at = cm->records->peers[i].differs_at;
+
+		if (at != 0 && other->differs_at != 0 && at <= f->pos.index &&
+		    concerns_own_store(cm, at) && f->pos.index == other->state.pos.index &&
+		    f->digest == other->state.digest)
+			return at;
+	}
+	return 0;
+}
+
+/* A restarted node may not know yet that its entries are committed. But the leader that has written the
+ * last one had all that was committed until its term (section 5.4), unless the history has forked. */
+static bool log_contradicts(const struct comparison *cm, const struct wire_comparison *m)
+{
+	const struct raft_pos last = core_status(cm->core).last, theirs = m->state.pos;
+	const raft_term term = raft_term_at(core_raft(cm->core), theirs.index);
+
+	if (theirs.index <= core_applied(cm->core) || last.term < m->term ||
+	    core_damage(cm->core) != NULL)
+		return false;
+	return theirs.index > last.index ? last.term > theirs.term
+	                                 : term != 0 && term != theirs.term;
+}
+
+/* The entry after which the states differ according to `m` and to this node's `result` for it; 0: none. */
+static raft_index find_difference(const struct comparison *cm, const struct peer_record *peer,
+                                  const struct wire_comparison *m, enum lineage_result result)
+{
+	if (result == LINEAGE_OTHER || log_contradicts(cm, m))
+		return m->state.pos.index;
+	if (result == LINEAGE_SAME && m->state.pos.index >= m->differs_at)
+		return 0;
+	/* A known difference also lasts if this node has not applied that entry, or not again. */
+	if (m->differs_at > core_applied(cm->core)
+	            ? peer->differs_at != 0
+	            : m->differs_at != 0 && concerns_own_store(cm, m->differs_at))
+		return m->differs_at;
+	return find_shared_difference(cm, &m->state);
+}
+
+/* After a crash, a node may have applied nothing until a leader reaches it. Then only its log shows its side. */
+static bool log_confirms(const struct comparison *cm, const struct wire_comparison *m)
+{
+	if (m->is_damaged || core_damage(cm->core) != NULL || m->last.index == 0)
+		return false;
+	return (m->state.pos.index == 0 || core_applied(cm->core) == 0) &&
+	       raft_term_at(core_raft(cm->core), m->last.index) == m->last.term;
+}
+
+/* Handle a message that is newer than the connection, and shows no difference. To agree takes evidence:
+ * a new member that knows too little of the past must not give a diverged node a quorum. */
+static void take_agreement(struct comparison *cm, struct peer_record *peer,
+                           const struct wire_comparison *m)
+{
+	const struct progress ours = peer->ours;
+
+	if (peer->differs_at != 0)
+		log_info("node %llu no longer differs from this node", ull(peer->id));
+	peer->differs_at = 0;
+	if (m->differs_at != 0)
+		return;
+	peer->agrees = peer->agrees || m->confirms || link_of(cm, peer)->confirms;
+	rollback_take_message(&cm->rollback, peer, m);
+	/* After a crash, the peer that remembers this node may be down. */
+	if (memcmp(&ours, &peer->ours, sizeof(ours)) != 0)
+		lineage_file_work(cm->file, true);
+}
+
+/* The only voter agrees with itself, so it needs another sign: a node that it has never added. */
+void comparison_note_stranger(struct comparison *cm, raft_id id)
+{
+	const struct raft_conf *conf = core_conf(cm->core);
+
+	if (cm->records->forgotten != 0 || conf->n_voters != 1 || conf->n_old != 0 ||
+	    conf->voters[0] != core_id(cm->core) || is_member(cm, id))
+		return;
+	log_error("node %llu has joined this cluster, but this node does not remember that: it has "
+	          "gone back to a time when it was the only voter",
+	          ull(id));
+	cm->records->forgotten = id;
+	decide(cm);
+}
+
+/* Acknowledgements from before the first message of an incarnation may be those of an earlier one. */
+static void begin_incarnation(struct comparison *cm, struct peer_record *peer, uint64_t incarnation)
+{
+	if (peer->incarnation != 0)
+		reset_peer(cm, peer, peer->id);
+	peer->incarnation = incarnation;
+	peer->theirs = (struct progress){0};
+	(void)core_step(cm->core,
+	                (struct raft_event){.kind = RAFT_EV_PEER_FORGOT, .peer = peer->id});
+}
+
+void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnation,
+                        const struct wire_comparison *m)
+{
+	struct peer_record *peer = find_or_add_peer(cm, from);
+	struct link *link = link_of(cm, peer);
+	const struct link before = *link;
+	const enum lineage_result result = lineage_compare(cm->lineage, &m->state);
+	const raft_index differs_at = find_difference(cm, peer, m, result);
+
+	if (is_replaying(cm))
+		return;
+	if (peer->incarnation != incarnation)
+		begin_incarnation(cm, peer, incarnation);
+	link->is_admitted = link->is_admitted && link->echo == m->challenge;
+	link->echo = m->challenge;
+	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
+	if (differs_at != 0 && peer->differs_at == 0)
+		begin_difference(cm, peer, differs_at);
+	else if (differs_at != 0) /* one of the two may have lost later entries in a restart */
+		peer->differs_at = min_u64(peer->differs_at, differs_at);
+	if (m->echo == link->challenge) {
+		if (!link->has_checked)
+			link->first_term = m->term;
+		link->has_checked = true;
+		link->is_admitted = link->is_admitted || (m->has_checked && m->differs_at == 0);
+		link->last = m->last;
+		link->state = m->state;
+		link->differs_at = m->differs_at;
+		link->heard_ms = core_now_ms(cm->core);
+		if (differs_at == 0)
+			take_agreement(cm, peer, m);
+		else if (!peer->was_member && !m->is_answer &&
+		         m->state.pos.index >= store_epoch(core_store(cm->core)))
+			comparison_note_stranger(cm, from);
+	}
+	decide(cm);
+	if (link->echo != before.echo || link->challenge != before.challenge ||
+	    link->has_checked != before.has_checked || link->is_admitted != before.is_admitted ||
+	    (!m->is_answer && (!m->has_checked || !is_member(cm, from))))
+		send_comparison(cm, peer, true);
+}
+
+/* ---- turns ---- */
+
+void comparison_begin(struct comparison *cm)
+{
+	for (size_t i = 0; i < cm->records->n_peers; i++)
+		renew_challenge(cm, &cm->links[i]);
+	cm->replay_end = core_status(cm->core).commit;
+	cm->replay_until_ms = core_now_ms(cm->core) + REPLAY_MS;
+	core_set_diverged(cm->core, core_damage(cm->core) == NULL && has_diverged(cm));
+	if (core_is_diverged(cm->core))
+		log_error("this node has diverged, and serves nothing. Type 'raftctl doctor'");
+}
+
+void comparison_note_repair(struct comparison *cm)
+{
+	cm->records->repaired = core_applied(cm->core);
+}
+
+void comparison_work(struct comparison *cm)
+{
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const bool was_behind = cm->rollback.is_behind;
+	size_t n;
+
+	/* Damage explains a difference, and a repair ends it. */
+	for (size_t i = 0; core_damage(cm->core) != NULL && i < cm->records->n_peers; i++)
+		cm->records->peers[i].differs_at = 0;
+	rollback_work(&cm->rollback);
+	if (was_behind && !cm->rollback.is_behind)
+		lineage_file_work(cm->file, true);
+	decide(cm);
+	if (core_now_ms(cm->core) < comparison_wake_ms(cm))
+		return;
+	cm->due_ms = core_now_ms(cm->core) + PERIOD_MS;
+	cm->replay_end = 0;
+	n = raft_conf_members(core_conf(cm->core), ids);
+	for (size_t i = 0; i < n; i++) {
+		struct peer_record *peer;
+
+		if (ids[i] == core_id(cm->core))
+			continue;
+		peer = find_or_add_peer(cm, ids[i]);
+		peer->was_member = true;
+		send_comparison(cm, peer, false);
+	}
+	lineage_file_work(cm->file, false);
+}
+
+uint64_t comparison_wake_ms(const struct comparison *cm)
+{
+	return is_replaying(cm) ? cm->replay_until_ms : cm->due_ms;
+}
+
+void comparison_get_status(const struct comparison *cm, struct wire_status *st)
+{
+	st->is_diverged = core_is_diverged(cm->core);
+	st->is_rolled_back = cm->rollback.is_behind;
+	st->rollbacks = cm->rollback.count;
+	for (size_t i = 0; i < st->n_members; i++) {
+		const struct peer_record *peer = find_peer(cm, st->members[i].id);
+
+		st->members[i].agrees = peer != NULL && peer->agrees;
+		st->members[i].differs = peer != NULL && peer->differs_at != 0;
+	}
+}

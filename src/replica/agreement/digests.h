@@ -1,0 +1,21 @@
+/* The digests of the state after each of the latest entries. With them, nodes can be compared at
+ * the same entry while the cluster goes on changing. */
+#ifndef RFS_REPLICA_DIGESTS_H
+#define RFS_REPLICA_DIGESTS_H
+
+#include "../../store/store.h"
+
+#define DIGESTS_MAX 16384u
+
+/* Initialize with zeros. */
+struct digests {
+	raft_index first, next; /* the digests from `first` to before `next` were recorded */
+	uint64_t values[DIGESTS_MAX];
+};
+
+/* Record the present digest of `store`. */
+void digests_record(struct digests *d, const struct store *store);
+/* Get the digest after entry `index`. Returns false if it is not known. */
+bool digests_find(const struct digests *d, raft_index index, uint64_t *value);
+
+#endif

@@ -1,0 +1,145 @@
+/* Searches the log backwards for a change of a file. */
+#include "last_change.h"
+
+#include <stdio.h>
+#include <string.h>
+#include "../../model/etcd.h"
+#include "../../model/txn.h"
+#include "../../store/find_path.h"
+
+/* The search blocks the event loop, so it is limited. */
+#define SEARCH_ENTRIES_MAX 10000u
+#define SEARCH_BYTES_MAX   (16u << 20)
+
+/* The first key that a transaction changes; empty: none. */
+static struct fs_str find_changed_key(const struct fs_op *op)
+{
+	const bool is_etcd = op->kind == FS_OP_ETCD_CHANGE;
+	struct reader r = is_etcd ? reader_of(op->etcd.steps, op->etcd.steps_len)
+	                          : reader_of(op->txn.steps, op->txn.steps_len);
+	struct fs_txn_step step;
+	struct etcd_step etcd;
+
+	while (is_etcd && etcd_step_next(&r, &etcd))
+		if (etcd.kind == ETCD_PUT || etcd.kind == ETCD_DELETE)
+			return etcd.range.key;
+	while (!is_etcd && fs_txn_next(&r, &step))
+		if (step.kind >= FS_TXN_SET)
+			return step.key;
+	return (struct fs_str){0};
+}
+
+static void put_place(struct store *s, const struct fs_place *place, struct buf *path)
+{
+	/* The directory may be new, or removed by now. */
+	if (!store_find_path(s, place->dir, path))
+		buf_printf(path, "...");
+	if (path->len > 0)
+		buf_put_u8(path, '/');
+	buf_put(path, place->name.p, place->name.len);
+}
+
+/* Returns whether `op` changes a file, and then appends its path to `path`, if that is known. */
+static bool find_changed_file(struct store *s, const struct fs_op *op, struct buf *path)
+{
+	struct fs_place places[FS_OP_PLACES_MAX];
+	const size_t n_places = fs_op_places(op, places);
+	struct fs_str key = {0};
+
+	if (n_places > 0) {
+		put_place(s, &places[n_places - 1], path);
+		return true;
+	}
+	if (fs_op_has(op->kind, FS_WRITES_CONTENTS) || op->kind == FS_OP_SETATTR ||
+	    op->kind == FS_OP_SETXATTR || op->kind == FS_OP_REMOVEXATTR) {
+		(void)store_find_path(s, op->ino, path);
+		return true;
+	}
+	if (op->kind == FS_OP_PUT || op->kind == FS_OP_DELETE || op->kind == FS_OP_DEPLOY)
+		key = fs_op_path(op);
+	else if (op->kind == FS_OP_TXN || op->kind == FS_OP_IMPORT || op->kind == FS_OP_ETCD_CHANGE)
+		key = find_changed_key(op);
+	if (key.len > 0)
+		buf_put(path, key.p, key.len);
+	return key.len > 0;
+}
+
+static void copy_text(char to[WIRE_TEXT_MAX], const struct buf *from)
+{
+	if (from->len > 0)
+		(void)snprintf(to, WIRE_TEXT_MAX, "%.*s%s",
+		               (int)(from->len < WIRE_TEXT_MAX - 4 ? from->len : WIRE_TEXT_MAX - 4),
+		               (const char *)from->data,
+		               from->len > WIRE_TEXT_MAX - 4 ? "..." : "");
+}
+
+static struct fs_str str_of(const char *text)
+{
+	return (struct fs_str){text, (uint32_t)strlen(text)};
+}
+
+static void describe_change(const struct store_cmd *cmd, const struct buf *path,
+                            struct wire_change *out)
+{
+	const struct store_origin *o = &cmd->origin;
+	struct buf author = {0};
+
+	past_put_source(&author, &(struct past_stamp){.author = str_of(o->author),
+	                                              .has_uid = o->has_uid,
+	                                              .uid = o->uid,
+	                                              .program = str_of(o->source.program),
+	                                              .user = str_of(o->source.user)});
+	out->date_ns = cmd->time_ns;
+	copy_text(out->path, path);
+	copy_text(out->author, &author);
+	buf_free(&author);
+}
+
+/* Prefers a change with a path: a write to a file that the state lacks has none, but the creation of
+ * that file has one. Without any, the result is the newest change. */
+static struct wire_change search_log(struct core *core, raft_index last)
+{
+	struct wire_change found = {0};
+	struct rfs_err ignored = {0};
+	struct buf path = {0};
+	uint64_t bytes = 0, session = 0;
+
+	for (raft_index i = last; i > 0 && last - i < SEARCH_ENTRIES_MAX; i--) {
+		struct store_cmd cmd;
+		struct raft_entry e;
+		struct fs_op op;
+
+		if (path.len > 0 || bytes > SEARCH_BYTES_MAX ||
+		    wal_read(core_wal(core), i, 1, UINT64_MAX, &e, &ignored) != 1)
+			break;
+		bytes += e.len;
+		if ((e.kind != RAFT_ENTRY_COMMAND && e.kind != RAFT_ENTRY_TENTATIVE) ||
+		    wire_get_command(e.data, e.len, &cmd, &op, &ignored) != 0 ||
+		    cmd.origin.is_refused || !find_changed_file(core_store(core), &op, &path))
+			continue;
+		if (found.date_ns == 0) {
+			describe_change(&cmd, &path, &found);
+			session = cmd.session;
+		} else if (op.kind == FS_OP_MKNOD && cmd.session == session) {
+			copy_text(found.path, &path);
+		}
+	}
+	buf_free(&path);
+	return found;
+}
+
+void last_change_get_status(struct last_change *lc, struct core *core, bool with_names,
+                            struct wire_status *st)
+{
+	const struct raft_pos last = core_status(core).last;
+	bool nodes_differ = st->is_diverged;
+
+	for (size_t i = 0; i < st->n_members; i++)
+		nodes_differ |= st->members[i].differs;
+	if (!nodes_differ || st->is_damaged)
+		return;
+	if (last.index != lc->last.index || last.term != lc->last.term)
+		*lc = (struct last_change){last, search_log(core, last.index)};
+	st->last_change =
+	        with_names ? lc->found : (struct wire_change){.date_ns = lc->found.date_ns};
+}

@@ -1,0 +1,129 @@
+/* Records the digests and the terms of applied entries, and compares fingerprints with them. */
+#include "lineage.h"
+
+#include <string.h>
+#include "../../base/crc.h"
+#include "../../base/mem.h"
+#include "digests.h"
+
+struct lineage {
+	struct core *core;
+	struct lineage_records *records;
+	struct digests digests;
+};
+
+struct lineage *lineage_new(struct core *core, struct lineage_records *records)
+{
+	struct lineage *l = mem_zalloc(sizeof(*l));
+
+	l->core = core;
+	l->records = records;
+	return l;
+}
+
+/* ---- recording ---- */
+
+/* Add `pos` to the span of its term, and return that span. NULL: `pos` was added before a restart. */
+static struct term_span *add_position(struct lineage_records *rs, struct raft_pos pos,
+                                      bool begins_term)
+{
+	struct term_span *span = rs->n_terms > 0 ? &rs->terms[rs->n_terms - 1] : NULL;
+
+	if (span != NULL && (pos.index <= span->last || pos.term < span->term))
+		return NULL;
+	if (span != NULL && pos.term == span->term) {
+		span->is_whole = span->is_whole && pos.index == span->last + 1;
+		span->last = pos.index;
+		return span;
+	}
+	if (rs->n_terms == LINEAGE_TERMS_MAX)
+		memmove(rs->terms, rs->terms + 1, --rs->n_terms * sizeof(*rs->terms));
+	span = &rs->terms[rs->n_terms++];
+	*span = (struct term_span){
+	        .term = pos.term, .first = pos.index, .last = pos.index, .is_whole = begins_term};
+	return span;
+}
+
+void lineage_note_applied(struct lineage *l, struct raft_pos before, const struct raft_entry *e)
+{
+	struct term_span *span = add_position(l->records, e->pos, before.term < e->pos.term);
+
+	digests_record(&l->digests, core_store(l->core));
+	if (span != NULL && span->is_whole && span->id == 0 && e->kind == RAFT_ENTRY_COMMAND)
+		span->id = e->pos.index << 32 | crc32c(0, e->data, e->len);
+}
+
+void lineage_note_store(struct lineage *l)
+{
+	const struct raft_pos pos = store_applied(core_store(l->core));
+	struct term_span *span = pos.index > 0 ? add_position(l->records, pos, false) : NULL;
+
+	if (span != NULL)
+		span->is_whole = false;
+	l->digests.first = l->digests.next = 0; /* those of a damaged store may be wrong */
+	digests_record(&l->digests, core_store(l->core));
+}
+
+/* ---- comparing ---- */
+
+void lineage_get_fingerprint(const struct lineage *l, struct wire_fingerprint *f)
+{
+	const struct lineage_records *rs = l->records;
+	struct store_digest now;
+	size_t n = rs->n_terms;
+
+	*f = (struct wire_fingerprint){0};
+	if (core_damage(l->core) != NULL)
+		return;
+	store_get_digest(core_store(l->core), &now);
+	f->pos = now.pos;
+	f->digest = now.value;
+	while (n > 0 && rs->terms[n - 1].term > now.pos.term)
+		n--;
+	if (n > 0 && rs->terms[n - 1].term == now.pos.term)
+		f->term_id = rs->terms[n - 1].id;
+}
+
+/* Terms never decrease along a log, so a span also says something about the entries around it. */
+static bool span_contradicts(const struct term_span *span, const struct wire_fingerprint *f)
+{
+	if (span->term < f->pos.term)
+		return span->last >= f->pos.index;
+	if (span->term > f->pos.term)
+		return span->first <= f->pos.index;
+	return span->id != 0 && f->term_id != 0 && span->id != f->term_id;
+}
+
+enum lineage_result lineage_compare(const struct lineage *l, const struct wire_fingerprint *f)
+{
+	raft_term term;
+	uint64_t digest;
+
+	if (f->pos.index == 0 || f->pos.index > core_applied(l->core) ||
+	    core_damage(l->core) != NULL)
+		return LINEAGE_UNKNOWN;
+	term = raft_term_at(core_raft(l->core), f->pos.index);
+	if (term != 0 && term != f->pos.term)
+		return LINEAGE_OTHER;
+	for (size_t i = 0; i < l->records->n_terms; i++) {
+		const struct term_span *span = &l->records->terms[i];
+
+		if (span_contradicts(span, f))
+			return LINEAGE_OTHER;
+		if (span->first <= f->pos.index && f->pos.index <= span->last)
+			term = span->term;
+	}
+	if (f->digest == 0 || !digests_find(&l->digests, f->pos.index, &digest))
+		return term != 0 ? LINEAGE_COVERED : LINEAGE_UNKNOWN;
+	return digest == f->digest ? LINEAGE_SAME : LINEAGE_OTHER;
+}
+
+bool lineage_contradicts(const struct lineage *l, const struct wire_fingerprint *f)
+{
+	return lineage_compare(l, f) == LINEAGE_OTHER;
+}
+
+bool lineage_find_digest(const struct lineage *l, raft_index index, uint64_t *digest)
+{
+	return digests_find(&l->digests, index, digest);
+}

@@ -1,0 +1,121 @@
+/* Reads and writes the file `lineage`. */
+#include "lineage_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+
+#define SAVE_EVERY_MS 1000u
+
+struct lineage_file {
+	struct replica_job job;
+	struct core *core;
+	const struct file_ops *files;
+	const char *name;
+	struct lineage_records records;
+
+	struct buf bytes; /* what the job writes */
+	struct buf saved; /* what the file has */
+	bool is_writing, is_urgent, has_warned;
+	uint64_t due_ms;
+	int rc; /* of the job */
+	struct rfs_err err;
+};
+
+struct lineage_file *lineage_file_new(struct core *core, const struct file_ops *files,
+                                      const char *name)
+{
+	struct lineage_file *lf = mem_zalloc(sizeof(*lf));
+
+	lf->core = core;
+	lf->files = files != NULL ? files : &file_ops_posix;
+	lf->name = name;
+	return lf;
+}
+
+void lineage_file_free(struct lineage_file *lf)
+{
+	buf_free(&lf->bytes);
+	buf_free(&lf->saved);
+	free(lf);
+}
+
+struct lineage_records *lineage_file_records(struct lineage_file *lf)
+{
+	return &lf->records;
+}
+
+/* ---- reading ---- */
+
+void lineage_file_load(struct lineage_file *lf, uint64_t incarnation)
+{
+	char path[CORE_DIR_MAX + 64];
+	int rc;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(lf->core), lf->name);
+	rc = lineage_format_read(lf->files, path, &lf->saved, &lf->records);
+	if (rc != 0 && rc != -ENOENT)
+		log_warn("%s: %s; the node writes this file again", path, rfs_strerror(rc));
+	if (rc != 0 || lf->records.incarnation != incarnation)
+		lf->records = (struct lineage_records){.incarnation = incarnation};
+}
+
+/* ---- writing ---- */
+
+/* Encode the records. Returns whether they differ from those in the file. */
+static bool encode_changed_records(struct lineage_file *lf)
+{
+	lineage_format_encode(&lf->records, &lf->bytes);
+	return lf->bytes.len != lf->saved.len ||
+	       memcmp(lf->bytes.data, lf->saved.data, lf->bytes.len) != 0;
+}
+
+static void write_file(struct replica_job *job)
+{
+	struct lineage_file *lf = (struct lineage_file *)job;
+
+	lf->err = (struct rfs_err){0};
+	lf->rc = file_replace(lf->files, core_dir(lf->core), lf->name, lf->bytes.data,
+	                      lf->bytes.len, &lf->err);
+}
+
+static void on_file_written(struct replica_job *job)
+{
+	struct lineage_file *lf = (struct lineage_file *)job;
+
+	lf->is_writing = false;
+	lf->due_ms = core_now_ms(lf->core) + SAVE_EVERY_MS;
+	if (lf->rc == 0) {
+		buf_clear(&lf->saved);
+		buf_put(&lf->saved, lf->bytes.data, lf->bytes.len);
+	} else if (lf->rc < 0 && lf->rc != -ENOSPC && lf->rc != -EDQUOT && !lf->has_warned) {
+		log_warn("%s", lf->err.msg); /* space.c reports a full disk */
+	}
+	lf->has_warned = lf->rc != 0;
+	if (lf->is_urgent && !core_is_inactive(lf->core))
+		lineage_file_work(lf, true);
+}
+
+void lineage_file_work(struct lineage_file *lf, bool is_urgent)
+{
+	const struct replica_shell *sh = core_shell(lf->core);
+
+	lf->is_urgent = lf->is_urgent || is_urgent;
+	if (lf->is_writing || (!lf->is_urgent && core_now_ms(lf->core) < lf->due_ms))
+		return;
+	lf->is_urgent = false;
+	if (!encode_changed_records(lf))
+		return;
+	lf->is_writing = true;
+	lf->rc = 1; /* the work may be skipped */
+	lf->job = (struct replica_job){REPLICA_JOB_WRITE, write_file, on_file_written};
+	sh->start_job(sh->ctx, &lf->job);
+}
+
+void lineage_file_save_now(struct lineage_file *lf)
+{
+	if (!lf->is_writing && encode_changed_records(lf))
+		write_file(&lf->job);
+}

@@ -1,0 +1,139 @@
+/* Remembers the progress of the other nodes, and compares this node's with what they remember. */
+#include "rollback.h"
+
+#include "../../base/minmax.h"
+
+static void raise_progress(struct progress *p, raft_term term, struct raft_pos held)
+{
+	p->term = max_u64(p->term, term);
+	if (raft_pos_is_older(p->held, held))
+		p->held = held;
+}
+
+/* ---- the other nodes ---- */
+
+/* The entry up to which the leader counts a peer's log, or zeros if this node does not know it. */
+static struct raft_pos acknowledged_by(const struct rollback *rb, raft_id id, raft_index index_max)
+{
+	struct raft_peer_status peer;
+	struct raft_pos pos = {0};
+
+	if (!raft_get_peer(core_raft(rb->core), id, &peer) || peer.leaving)
+		return pos;
+	pos.term = raft_term_at(core_raft(rb->core), min_u64(peer.match, index_max));
+	pos.index = pos.term != 0 ? min_u64(peer.match, index_max) : 0;
+	return pos;
+}
+
+/* A leader knows more than the followers report: each acknowledgement that it has counted. */
+static void remember_acknowledgements(struct rollback *rb, raft_index commit)
+{
+	for (size_t i = 0; i < rb->records->n_peers; i++) {
+		struct peer_record *peer = &rb->records->peers[i];
+		const struct raft_pos held = acknowledged_by(rb, peer->id, commit);
+
+		if (peer->differs_at == 0)
+			raise_progress(&peer->theirs, held.term, held);
+	}
+}
+
+/* The peer may have acknowledged entries that this leader's log no longer contains. */
+static bool counts_lost_entries(const struct rollback *rb, raft_id id, struct raft_pos last)
+{
+	struct raft_peer_status peer;
+
+	return raft_get_peer(core_raft(rb->core), id, &peer) &&
+	       (last.index < peer.match ||
+	        raft_pos_is_older(last, acknowledged_by(rb, id, UINT64_MAX)));
+}
+
+/* ---- this node ---- */
+
+static bool is_behind(const struct raft_status *st, const struct progress *remembered)
+{
+	return st->term < remembered->term || raft_pos_is_older(st->last, remembered->held);
+}
+
+/* Only this leader commits entries in its term, so no peer can have applied more of them. Its log is
+ * no evidence: the leader may have added other entries since it went back. */
+static bool has_forgotten_commits(const struct raft_status *st, const struct wire_comparison *m)
+{
+	return st->role == RAFT_LEADER && m->term == st->term && m->state.pos.term == st->term &&
+	       m->state.pos.index > st->commit;
+}
+
+void rollback_take_message(struct rollback *rb, struct peer_record *peer,
+                           const struct wire_comparison *m)
+{
+	const struct raft_status st = core_status(rb->core);
+	const struct progress remembered = {m->your_term, m->your_held};
+
+	raise_progress(&peer->theirs, m->term, m->state.pos);
+	if (m->is_rolled_back && counts_lost_entries(rb, peer->id, m->last))
+		(void)core_step(rb->core,
+		                (struct raft_event){.kind = RAFT_EV_PEER_FORGOT, .peer = peer->id});
+	if (is_behind(&st, &remembered))
+		raise_progress(&peer->ours, remembered.term, remembered.held);
+	if (has_forgotten_commits(&st, m))
+		raise_progress(&peer->ours, st.term + 1, m->state.pos);
+	rollback_work(rb);
+}
+
+static void begin_rollback(struct rollback *rb, const struct raft_status *st,
+                           const struct peer_record *peer)
+{
+	rb->is_behind = true;
+	rb->count++;
+	log_warn(
+	        "this node has gone back in time, as after the rollback of a virtual machine: node "
+	        "%llu remembers it with entry %llu and in term %llu, but it has entry %llu and "
+	        "term "
+	        "%llu. It does not vote until it has caught up",
+	        ull(peer->id), ull(peer->ours.held.index), ull(peer->ours.term),
+	        ull(st->last.index), ull(st->term));
+}
+
+/* The node has on disk what a leader of the present term has committed, and what the peers remember. */
+static bool has_caught_up(const struct rollback *rb, struct raft_status st)
+{
+	const struct raft *raft = core_raft(rb->core);
+
+	if (st.leader == 0 || st.durable < st.commit || raft_term_at(raft, st.commit) != st.term)
+		return false;
+	st.last = (struct raft_pos){st.commit, st.term};
+	for (size_t i = 0; i < rb->records->n_peers; i++)
+		if (is_behind(&st, &rb->records->peers[i].ours))
+			return false;
+	return true;
+}
+
+void rollback_work(struct rollback *rb)
+{
+	const struct raft_status st = core_status(rb->core);
+	const struct peer_record *witness = NULL;
+
+	if (st.role == RAFT_LEADER)
+		remember_acknowledgements(rb, st.commit);
+	for (size_t i = 0; i < rb->records->n_peers; i++)
+		if (rb->records->peers[i].ours.term != 0)
+			witness = &rb->records->peers[i];
+	if (witness == NULL) {
+		rb->is_behind = false; /* perhaps the only witness has turned out to differ */
+	} else if (!rb->is_behind) {
+		begin_rollback(rb, &st, witness);
+	} else if (has_caught_up(rb, st)) {
+		log_info("this node has caught up after going back in time, and votes again");
+		for (size_t i = 0; i < rb->records->n_peers; i++)
+			rb->records->peers[i].ours = (struct progress){0};
+		rb->is_behind = false;
+	}
+}
+
+raft_term rollback_own_term(const struct rollback *rb)
+{
+	raft_term term = 0;
+
+	for (size_t i = 0; i < rb->records->n_peers; i++)
+		term = max_u64(term, rb->records->peers[i].ours.term);
+	return term;
+}

@@ -1,0 +1,229 @@
+/* Decides which process speaks for a node. runs.h explains how. */
+#include "runs.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "../../base/mem.h"
+
+#define RECORDS_MAX (2u * RAFT_MEMBERS_MAX) /* nodes that are no members also connect */
+/* A process answers if it was heard within this time. Nodes send their addresses every second. */
+#define ANSWER_MS 1500u
+/* After a power loss, a node is refused for ANSWER_MS at most. Longer refusals prove a clone. */
+#define PROOF_MS  (2u * ANSWER_MS)
+#define FORGET_MS 10000u /* a clone that has not tried to connect for this time is gone */
+
+/* A series of refused connections. All times are on the clock of core_raft_ms(), so a pause of this
+ * node does not make the others seem silent. */
+struct refusals {
+	bool has_begun;
+	uint64_t first_ms, last_ms;
+};
+
+struct sighting {
+	char from[WIRE_CLONE_AT_BYTES]; /* "": no clone was seen */
+	uint64_t seen_ms;
+};
+
+/* The processes of one incarnation of another node. Different incarnations are no clones. */
+struct record {
+	struct replica_run accepted; /* `conn` NULL: its connection has ended */
+	uint64_t heard_ms;
+	bool is_reached; /* this node has opened a connection, to the process `reached` */
+	uint64_t reached;
+	struct refusals refusals;
+	struct sighting clone;
+};
+
+struct runs {
+	struct core *core;
+	struct record records[RECORDS_MAX];
+	struct refusals refusals; /* of this node, since it has last reached another one */
+	bool is_refused, is_original_found;
+	struct sighting clone; /* of this node */
+};
+
+struct runs *runs_new(struct core *core)
+{
+	struct runs *rs = mem_zalloc(sizeof(*rs));
+
+	rs->core = core;
+	return rs;
+}
+
+static void add_refusal(const struct runs *rs, struct refusals *r)
+{
+	const uint64_t now_ms = core_raft_ms(rs->core);
+
+	if (!r->has_begun || now_ms - r->last_ms > FORGET_MS)
+		*r = (struct refusals){.has_begun = true, .first_ms = now_ms};
+	r->last_ms = now_ms;
+}
+
+static bool proves_clone(const struct refusals *r)
+{
+	return r->has_begun && r->last_ms - r->first_ms >= PROOF_MS;
+}
+
+static void note_sighting(const struct runs *rs, struct sighting *s, const char *from)
+{
+	(void)snprintf(s->from, sizeof(s->from), "%s", from);
+	s->seen_ms = core_raft_ms(rs->core);
+}
+
+/* ---- other nodes ---- */
+
+static struct record *find_record(struct runs *rs, const struct replica_run *run)
+{
+	for (struct record *r = rs->records; r < rs->records + RECORDS_MAX; r++)
+		if (r->accepted.id == run->id && r->accepted.incarnation == run->incarnation)
+			return r;
+	return NULL;
+}
+
+/* Find or create a record. A new one replaces the one that has been silent for the longest time. */
+static struct record *get_record(struct runs *rs, const struct replica_run *run)
+{
+	struct record *oldest = find_record(rs, run);
+
+	if (oldest != NULL)
+		return oldest;
+	oldest = rs->records;
+	for (struct record *r = rs->records; r < rs->records + RECORDS_MAX; r++)
+		if (r->accepted.id == 0 || r->heard_ms < oldest->heard_ms)
+			oldest = r;
+	*oldest = (struct record){.accepted = *run};
+	oldest->accepted.conn = NULL;
+	return oldest;
+}
+
+static bool is_answering(const struct runs *rs, const struct record *r)
+{
+	return (r->accepted.conn != NULL || r->is_reached) &&
+	       core_raft_ms(rs->core) - r->heard_ms < ANSWER_MS;
+}
+
+static bool may_connect(const struct runs *rs, const struct record *r, uint64_t number)
+{
+	if (r == NULL || !is_answering(rs, r))
+		return true;
+	return r->is_reached && number == r->reached &&
+	       (r->accepted.conn == NULL || r->accepted.number != number);
+}
+
+int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
+               struct rfs_err *err)
+{
+	struct record *r = find_record(rs, run);
+
+	if (may_connect(rs, r, run->number))
+		return 0;
+	/* Over a slow link, the rest of a connection can arrive long after its sender has closed it. */
+	if (r->accepted.conn != NULL && r->accepted.number == run->number)
+		return rfs_err_set(err, -EALREADY, "node %llu has another connection to this node",
+		                   ull(run->id));
+	add_refusal(rs, &r->refusals);
+	if (!proves_clone(&r->refusals))
+		return rfs_err_set(err, -EEXIST,
+		                   "the previous connection of node %llu has not timed out yet, "
+		                   "which is normal just after a restart",
+		                   ull(run->id));
+	note_sighting(rs, &r->clone, from);
+	return rfs_err_set(err, -EEXIST,
+	                   "another process answers as node %llu, so the connecting one is a clone",
+	                   ull(run->id));
+}
+
+void runs_accept(struct runs *rs, const struct replica_run *run)
+{
+	struct record *r = get_record(rs, run);
+
+	r->accepted = *run;
+	r->heard_ms = core_raft_ms(rs->core);
+	r->refusals.has_begun = false;
+}
+
+bool runs_hear(struct runs *rs, const struct replica_run *run)
+{
+	struct record *r = find_record(rs, run);
+
+	if (r == NULL || r->accepted.conn != run->conn)
+		return false;
+	r->heard_ms = core_raft_ms(rs->core);
+	return true;
+}
+
+void runs_close(struct runs *rs, const struct replica_run *run)
+{
+	struct record *r = find_record(rs, run);
+
+	if (r != NULL && r->accepted.conn == run->conn)
+		r->accepted.conn = NULL;
+}
+
+bool runs_reach(struct runs *rs, const struct replica_run *run)
+{
+	struct record *r = get_record(rs, run);
+	const bool is_other = r->accepted.number != run->number;
+	const bool had_other = is_other && r->accepted.conn != NULL;
+
+	if (is_other)
+		r->accepted = (struct replica_run){run->id, run->incarnation, run->number, NULL};
+	r->is_reached = true;
+	r->reached = run->number;
+	r->heard_ms = core_raft_ms(rs->core);
+	rs->refusals.has_begun = false;
+	return had_other;
+}
+
+void runs_lose(struct runs *rs, raft_id id)
+{
+	for (struct record *r = rs->records; r < rs->records + RECORDS_MAX; r++)
+		if (r->accepted.id == id)
+			r->is_reached = false;
+}
+
+/* ---- this node ---- */
+
+void runs_note_refusal(struct runs *rs)
+{
+	add_refusal(rs, &rs->refusals);
+	/* If the nodes disagree, the process that the leader has chosen continues. */
+	rs->is_refused |= proves_clone(&rs->refusals) && core_status(rs->core).leader == 0;
+}
+
+void runs_set_original_found(struct runs *rs, bool is_found)
+{
+	rs->is_original_found = is_found;
+}
+
+void runs_note_own_clone(struct runs *rs, const char *from)
+{
+	note_sighting(rs, &rs->clone, from);
+}
+
+bool runs_is_clone(const struct runs *rs)
+{
+	return rs->is_original_found || rs->is_refused;
+}
+
+/* ---- status ---- */
+
+static void put_sighting(const struct runs *rs, const struct sighting *s, struct wire_member *m)
+{
+	if (s->from[0] != '\0' && core_raft_ms(rs->core) - s->seen_ms < FORGET_MS)
+		memcpy(m->clone_at, s->from, sizeof(m->clone_at));
+}
+
+void runs_get_status(const struct runs *rs, struct wire_member *m)
+{
+	if (m->id == core_id(rs->core))
+		put_sighting(rs, &rs->clone, m);
+	for (const struct record *r = rs->records; r < rs->records + RECORDS_MAX; r++) {
+		if (r->accepted.id != m->id)
+			continue;
+		put_sighting(rs, &r->clone, m);
+		if (is_answering(rs, r))
+			m->run = r->accepted.number;
+	}
+}

@@ -1,0 +1,349 @@
+/* Keeps the list of connected clients, checks their rights and sends them answers. */
+#include "client.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+#include "../../roster/callers.h"
+
+#define DENIED_LOG_MS 1000u /* between two log lines */
+
+struct replica_client {
+	struct clients *all;
+	struct replica *replica;
+	void *link; /* NULL: disconnected */
+	enum fs_right right;
+	uint64_t id;
+	char name[128], author[WIRE_AUTHOR_BYTES];
+	bool is_plain; /* the client has no certificate, although this node has one */
+	unsigned refs, unanswered;
+	uint64_t waiting_bytes;
+	raft_index listed_index; /* it knows the changed objects up to here; 0: it needs no lists */
+	struct client_host host;
+	struct seen_check seen;
+	struct replica_client *prev, *next;
+};
+
+struct clients {
+	struct core *core;
+	struct changed_objects *changed;
+	struct replica_client *first;
+	unsigned connected;
+	uint64_t refused, denied;
+	uint64_t denied_logged_ms;
+};
+
+struct clients *clients_new(struct core *core, struct changed_objects *changed)
+{
+	struct clients *cs = mem_zalloc(sizeof(*cs));
+
+	cs->core = core;
+	cs->changed = changed;
+	return cs;
+}
+
+void clients_disconnect(struct clients *cs)
+{
+	struct replica_client *c;
+
+	DL_FOREACH (cs->first, c)
+		c->link = NULL;
+}
+
+void clients_free(struct clients *cs)
+{
+	struct replica_client *c, *next;
+
+	DL_FOREACH_SAFE (cs->first, c, next) {
+		DL_DELETE(cs->first, c);
+		free(c);
+	}
+	free(cs);
+}
+
+struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
+                                  enum fs_right right, uint64_t id, const char *name)
+{
+	struct replica_client *c = mem_zalloc(sizeof(*c));
+
+	c->all = cs;
+	c->replica = r;
+	c->link = link;
+	c->right = right;
+	c->id = id;
+	c->refs = 1;
+	(void)snprintf(c->name, sizeof(c->name), "%s", name);
+	DL_APPEND(cs->first, c);
+	cs->connected++;
+	return c;
+}
+
+struct replica *client_replica(const struct replica_client *c)
+{
+	return c->replica;
+}
+
+void client_ref(struct replica_client *c)
+{
+	c->refs++;
+}
+
+void client_unref(struct replica_client *c)
+{
+	rfs_check(c->refs > 0);
+	if (--c->refs > 0)
+		return;
+	DL_DELETE(c->all->first, c);
+	free(c);
+}
+
+void client_lost(struct replica_client *c)
+{
+	c->link = NULL;
+	c->all->connected--;
+	client_unref(c);
+}
+
+bool client_is_connected(const struct replica_client *c)
+{
+	return c->link != NULL;
+}
+
+const char *client_name(const struct replica_client *c)
+{
+	return c->name;
+}
+
+const char *client_author(const struct replica_client *c)
+{
+	return c->author;
+}
+
+struct client_host *client_host(struct replica_client *c)
+{
+	return &c->host;
+}
+
+struct seen_check *client_seen_check(struct replica_client *c)
+{
+	return &c->seen;
+}
+
+void replica_set_client_key(struct replica_client *c, const char *key)
+{
+	(void)snprintf(c->host.key, sizeof(c->host.key), "%s", key);
+}
+
+void replica_set_client_author(struct replica_client *c, const char *author)
+{
+	(void)snprintf(c->author, sizeof(c->author), "%s", author);
+	c->is_plain = strncmp(author, AUTHOR_PLAIN_PREFIX, strlen(AUTHOR_PLAIN_PREFIX)) == 0;
+}
+
+uint64_t client_waiting_bytes(const struct replica_client *c)
+{
+	return c->waiting_bytes;
+}
+
+void client_add_waiting_bytes(struct replica_client *c, int64_t bytes)
+{
+	c->waiting_bytes += (uint64_t)bytes;
+}
+
+/* ---- rights ---- */
+
+static const char *role_for(enum fs_right right)
+{
+	switch (right) {
+	case FS_RIGHT_READ: return "reader";
+	case FS_RIGHT_CHANGE: return "client";
+	case FS_RIGHT_ADMIN: return "admin";
+	case FS_RIGHT_NODE: break;
+	}
+	return "node";
+}
+
+struct fs_caller client_caller(const struct replica_client *c)
+{
+	return (struct fs_caller){c->id, c->right < FS_RIGHT_ADMIN};
+}
+
+const struct access_view *client_view(const struct replica_client *c)
+{
+	return store_view_of(core_store(c->all->core), client_caller(c));
+}
+
+bool client_has_right(const struct replica_client *c, enum fs_right right)
+{
+	return c->right >= right;
+}
+
+/* Returns whether the refusal may be logged. */
+static bool count_denied(struct clients *cs)
+{
+	uint64_t now = core_now_ms(cs->core);
+
+	cs->denied++;
+	if (cs->denied_logged_ms != 0 && now - cs->denied_logged_ms < DENIED_LOG_MS)
+		return false;
+	cs->denied_logged_ms = now;
+	return true;
+}
+
+int client_check_right(struct replica_client *c, enum fs_right right, const char *what)
+{
+	if (c->right >= right)
+		return 0;
+	if (count_denied(c->all))
+		log_warn("%s: refused %s: this needs a certificate with the role \"%s\" or higher",
+		         c->name, what, role_for(right));
+	return -EACCES;
+}
+
+int client_complete_origin(struct replica_client *c, struct store_origin *origin)
+{
+	const bool names_other = origin->caller.id != 0 || origin->author[0] != '\0';
+
+	author_make_printable(origin->source.program);
+	author_make_printable(origin->source.user);
+	if (origin->caller.id == 0)
+		origin->caller = client_caller(c);
+	else
+		origin->via = c->id;
+	if (names_other && !c->is_plain)
+		author_make_printable(origin->author);
+	else
+		memcpy(origin->author, c->author, sizeof(origin->author));
+	return names_other
+	               ? client_check_right(c, FS_RIGHT_NODE, "a request for another certificate")
+	               : 0;
+}
+
+void client_note_refused(struct replica_client *c, enum fs_op_kind kind)
+{
+	if (count_denied(c->all))
+		log_info("%s: refused %s, because a right is missing; see 'raftctl access list'",
+		         c->name, fs_op_name(kind));
+}
+
+/* ---- answers ---- */
+
+size_t client_unsent_bytes(const struct replica_client *c)
+{
+	const struct replica_shell *sh = core_shell(c->all->core);
+
+	return c->link != NULL ? sh->unsent_bytes(sh->ctx, c->link) : 0;
+}
+
+void client_send(struct replica_client *c, const struct wire_message *m)
+{
+	const struct replica_shell *sh = core_shell(c->all->core);
+
+	if (c->link != NULL)
+		sh->answer(sh->ctx, c->link, m);
+}
+
+void client_list_changes_after(struct replica_client *c, raft_index index)
+{
+	changed_objects_note_request(c->all->changed, core_store(c->all->core),
+	                             core_now_ms(c->all->core));
+	if (c->listed_index < index)
+		c->listed_index = index;
+}
+
+/* A replica has no store after it has failed to install a snapshot. */
+static void send_reply(struct replica_client *c, struct wire_reply *reply)
+{
+	struct store *s = core_store(c->all->core);
+
+	reply->protocol_version = s != NULL ? store_version(s) : 0;
+	if (s != NULL && c->listed_index != 0 && reply->result.index > c->listed_index) {
+		changed_objects_list(c->all->changed, s, client_caller(c), c->listed_index, reply);
+		c->listed_index = reply->result.index;
+	}
+	if (reply->result.index != 0)
+		seen_check_get_news(&c->seen, &reply->state);
+	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});
+}
+
+void client_send_events(struct replica_client *c, struct wire_events *events)
+{
+	seen_check_get_news(&c->seen, &events->state);
+	client_send(c, &(struct wire_message){.type = FRAME_EVENTS, .events = events});
+}
+
+void client_send_result(struct replica_client *c, uint64_t request, const struct fs_result *res,
+                        bool hint)
+{
+	struct wire_reply reply = {.id = request, .result = *res};
+
+	if (hint) {
+		reply.leader_id = core_status(c->all->core).leader;
+		if (reply.leader_id != 0)
+			(void)snprintf(reply.leader_address, sizeof(reply.leader_address), "%s",
+			               core_address_of(c->all->core, reply.leader_id));
+	}
+	send_reply(c, &reply);
+}
+
+void client_begin_request(struct replica_client *c)
+{
+	c->refs++;
+	c->unanswered++;
+}
+
+void client_end_request(struct replica_client *c)
+{
+	rfs_check(c->unanswered > 0);
+	c->unanswered--;
+	client_unref(c);
+}
+
+void client_answer(struct replica_client *c, uint64_t request, const struct fs_result *res)
+{
+	client_send_result(c, request, res, false);
+	client_end_request(c);
+}
+
+void client_reply_with(struct replica_client *c, struct wire_reply *reply)
+{
+	send_reply(c, reply);
+	client_end_request(c);
+}
+
+void client_refuse(struct replica_client *c, uint64_t request, int code)
+{
+	c->all->refused++;
+	client_send_result(c, request, &(struct fs_result){.err = code}, true);
+	client_end_request(c);
+}
+
+unsigned replica_unanswered(const struct replica_client *c)
+{
+	return c->unanswered;
+}
+
+/* ---- all clients ---- */
+
+void clients_send_all(struct clients *cs, const struct wire_message *m)
+{
+	struct replica_client *c;
+
+	DL_FOREACH (cs->first, c)
+		client_send(c, m);
+}
+
+unsigned clients_count(const struct clients *cs)
+{
+	return cs->connected;
+}
+
+void clients_get_counts(const struct clients *cs, struct replica_counts *out)
+{
+	out->refused = cs->refused;
+	out->denied = cs->denied;
+}

@@ -1,0 +1,82 @@
+/* The connected clients: their rights, and the answers to their requests.
+ *
+ * A struct replica_client has a reference count. Each unanswered request holds a reference, so the
+ * struct stays valid after the client has disconnected. Later answers are dropped. */
+#ifndef RFS_REPLICA_CLIENT_H
+#define RFS_REPLICA_CLIENT_H
+
+#include "../../store/access.h"
+#include "changed_objects.h"
+#include "../core/core.h"
+#include "../agreement/seen_check.h"
+
+struct clients;
+
+/* What the parts for certificates know about the host of a client. */
+struct client_host {
+	char key[ROSTER_KEY_BYTES]; /* the host's public key */
+	uint64_t roster_request;    /* id of the client's last request to change the roster */
+	uint64_t renewal_at_ms;     /* earliest time to renew the host's certificate */
+};
+
+struct clients *clients_new(struct core *core, struct changed_objects *changed);
+void clients_disconnect(struct clients *cs); /* send no answers any more */
+/* Free all clients, even those that are still referenced. */
+void clients_free(struct clients *cs);
+
+struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
+                                  enum fs_right right, uint64_t id, const char *name);
+struct replica *client_replica(const struct replica_client *c);
+void client_lost(struct replica_client *c); /* it has disconnected */
+bool client_is_connected(const struct replica_client *c);
+const char *client_name(const struct replica_client *c); /* for log lines */
+const char *client_author(const struct replica_client *c);
+struct client_host *client_host(struct replica_client *c);
+struct seen_check *client_seen_check(struct replica_client *c);
+
+void client_ref(struct replica_client *c);
+void client_unref(struct replica_client *c);
+
+/* Complete the origin of a request: add the client's caller and author, unless the client is a node that
+ * has named others. Errors: -EACCES: it has named others, and is no node. */
+int client_complete_origin(struct replica_client *c, struct store_origin *origin);
+struct fs_caller client_caller(const struct replica_client *c);
+/* The client's present levels: see store_view_of(). */
+const struct access_view *client_view(const struct replica_client *c);
+bool client_has_right(const struct replica_client *c, enum fs_right right);
+/* Returns 0, or -EACCES if the client lacks `right`. `what` describes the request in the log. */
+int client_check_right(struct replica_client *c, enum fs_right right, const char *what);
+/* Count and log that the rules of a directory have refused an operation of this kind. */
+void client_note_refused(struct replica_client *c, enum fs_op_kind kind);
+
+/* The number of bytes of answers to this client that are not sent yet. */
+size_t client_unsent_bytes(const struct replica_client *c);
+/* The memory of this client's changes that the leader may not propose yet. */
+uint64_t client_waiting_bytes(const struct replica_client *c);
+void client_add_waiting_bytes(struct replica_client *c, int64_t bytes);
+
+/* The client caches local reads, and has seen the state at `index`. Let its replies list the objects
+ * that have changed since. */
+void client_list_changes_after(struct replica_client *c, raft_index index);
+
+/* Begin a request. It ends with client_answer(), client_refuse() or client_end_request(). */
+void client_begin_request(struct replica_client *c);
+void client_answer(struct replica_client *c, uint64_t request, const struct fs_result *res);
+void client_reply_with(struct replica_client *c, struct wire_reply *reply); /* with a grant */
+/* End a request with the error `code`. The answer also names the leader, if it is known. */
+void client_refuse(struct replica_client *c, uint64_t request, int code);
+/* End a request whose answer the caller has sent with client_send(). */
+void client_end_request(struct replica_client *c);
+
+/* Send a message to the client, if it is still connected. This does not end a request. */
+void client_send(struct replica_client *c, const struct wire_message *m);
+void client_send_events(struct replica_client *c, struct wire_events *events);
+/* Send a result without ending the request. If `hint`, the reply names the leader. */
+void client_send_result(struct replica_client *c, uint64_t request, const struct fs_result *res,
+                        bool hint);
+
+void clients_send_all(struct clients *cs, const struct wire_message *m);
+unsigned clients_count(const struct clients *cs); /* connected ones */
+void clients_get_counts(const struct clients *cs, struct replica_counts *out);
+
+#endif

@@ -1,0 +1,60 @@
+/* Keeps large results in memory, within limits of time and size. */
+#include "kept_results.h"
+
+#include <stdlib.h>
+#include <utlist.h>
+#include "../../base/mem.h"
+#include "../../model/etcd.h"
+
+#define KEPT_MS        10000u /* longer than the API waits for a change */
+#define KEPT_BYTES_MAX ETCD_LARGE_RESULT_BYTES_MAX
+
+struct kept_result {
+	raft_index index;
+	uint64_t expires_ms;
+	struct buf data;
+	struct kept_result *prev, *next;
+};
+
+static struct buf remove_result(struct kept_results *all, struct kept_result *k)
+{
+	const struct buf data = k->data;
+
+	DL_DELETE(all->list, k);
+	all->bytes -= data.len;
+	free(k);
+	return data;
+}
+
+void kept_results_expire(struct kept_results *all, uint64_t now_ms)
+{
+	while (all->list != NULL &&
+	       (all->list->expires_ms <= now_ms || all->bytes > KEPT_BYTES_MAX))
+		free(remove_result(all, all->list).data);
+}
+
+void kept_results_add(struct kept_results *all, const struct fs_op *op, const struct fs_result *res,
+                      uint64_t now_ms)
+{
+	struct kept_result *k;
+
+	if (op->kind != FS_OP_ETCD_CHANGE || res->data_len <= STORE_REPLY_DATA_MAX)
+		return;
+	k = mem_alloc(sizeof(*k));
+	*k = (struct kept_result){
+	        res->index, now_ms + KEPT_MS,
+	        .data = {mem_dup(res->data, res->data_len), res->data_len, res->data_len}};
+	DL_APPEND(all->list, k);
+	all->bytes += k->data.len;
+	kept_results_expire(all, now_ms);
+}
+
+bool kept_results_take(struct kept_results *all, raft_index index, struct buf *out)
+{
+	struct kept_result *k;
+
+	DL_SEARCH_SCALAR(all->list, k, index, index);
+	if (k != NULL)
+		*out = remove_result(all, k);
+	return k != NULL;
+}

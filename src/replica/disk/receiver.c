@@ -1,0 +1,385 @@
+/* Receives a snapshot from another node, and replaces this node's state by it. */
+#include "receiver.h"
+
+#include <stdlib.h>
+#include <utlist.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+#include "../../raft/conf.h"
+#include "../../store/scrub.h"
+
+#define LOST_MS   5000u /* if the sender is silent for this long, another node may replace it */
+#define REPORT_MS 250u  /* how often to report to all members that a snapshot is arriving */
+
+struct chunk {
+	struct buf bytes;
+	struct chunk *next;
+};
+
+/* The snapshot that is being received. */
+struct incoming {
+	struct replica_job job; /* writes one chunk */
+	struct receiver *rv;
+	raft_id from;
+	struct raft_pos pos;
+	uint64_t heard_ms, reported_ms;
+	struct chunk *queue; /* received and not written yet */
+	uint64_t expected;   /* the next chunk to receive */
+	uint64_t written;    /* the next chunk to write */
+	bool writing, abandoned, complete;
+
+	/* used by the job */
+	struct store_import *import;
+	struct chunk *chunk;
+	int rc;
+	struct rfs_err err;
+};
+
+struct receiver {
+	struct core *core;
+	const struct store_opts *store_opts;
+	void (*installed)(void *ctx, const struct raft_conf *conf);
+	void *ctx;
+	struct incoming *in; /* NULL: none */
+};
+
+struct receiver *receiver_new(struct core *core, const struct store_opts *store_opts,
+                              void (*installed)(void *ctx, const struct raft_conf *conf), void *ctx)
+{
+	struct receiver *rv = mem_zalloc(sizeof(*rv));
+
+	rv->core = core;
+	rv->store_opts = store_opts;
+	rv->installed = installed;
+	rv->ctx = ctx;
+	return rv;
+}
+
+/* ---- answers ---- */
+
+static void send_ack(struct core *core, raft_id to, struct raft_pos pos,
+                     enum wire_snapshot_state state, uint64_t next, bool sync)
+{
+	const struct replica_shell *sh = core_shell(core);
+	const struct wire_snapshot_ack ack = {.from = core_id(core),
+	                                      .to = to,
+	                                      .pos = pos,
+	                                      .next = next,
+	                                      .state = state,
+	                                      .sync = sync};
+
+	sh->send(sh->ctx, to,
+	         &(struct wire_message){.type = FRAME_SNAPSHOT_ACK, .snapshot_ack = &ack});
+}
+
+static void ack_sender(const struct incoming *in, enum wire_snapshot_state state)
+{
+	send_ack(in->rv->core, in->from, in->pos, state, in->written, false);
+}
+
+static bool sender_is_lost(const struct incoming *in)
+{
+	return core_now_ms(in->rv->core) - in->heard_ms >= LOST_MS;
+}
+
+/* While this node receives a snapshot, tell this to the other members, so that a new leader does
+ * not send another one. */
+static void report_transfer(struct incoming *in)
+{
+	struct core *core = in->rv->core;
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	size_t n = raft_conf_members(core_conf(core), ids);
+	uint64_t now = core_now_ms(core);
+
+	if (now - in->reported_ms < REPORT_MS || sender_is_lost(in))
+		return;
+	in->reported_ms = now;
+	for (size_t i = 0; i < n; i++)
+		if (ids[i] != core_id(core) && ids[i] != in->from)
+			send_ack(core, ids[i], in->pos, WIRE_SNAPSHOT_BUSY, 0, false);
+}
+
+/* ---- abandoning a snapshot ---- */
+
+static void free_chunk(struct chunk *c)
+{
+	buf_free(&c->bytes);
+	free(c);
+}
+
+/* Free the snapshot that is being received. If a job is writing a chunk, chunk_written() does
+ * it. */
+static void abandon(struct incoming *in)
+{
+	struct chunk *c, *next;
+
+	in->abandoned = true;
+	if (in->writing)
+		return;
+	in->rv->in = NULL;
+	store_import_abandon(in->import);
+	LL_FOREACH_SAFE(in->queue, c, next)
+	free_chunk(c);
+	free(in);
+}
+
+void receiver_free(struct receiver *rv)
+{
+	if (rv->in != NULL)
+		abandon(rv->in);
+	free(rv);
+}
+
+bool receiver_is_busy(const struct receiver *rv)
+{
+	return rv->in != NULL;
+}
+
+bool receiver_waits_for_state(const struct receiver *rv)
+{
+	return rv->in != NULL && rv->in->complete;
+}
+
+/* ---- chunks ---- */
+
+/* Write a chunk of the snapshot. in->rc is 1 after the last chunk, 0 after others, or an error. */
+static void write_chunk(struct replica_job *job)
+{
+	struct incoming *in = (struct incoming *)job;
+	const struct replica_shell *sh = core_shell(in->rv->core);
+
+	in->rc = 0;
+	if (in->import == NULL)
+		in->rc = sh->store_import(sh->ctx, in->rv->store_opts, &in->import, &in->err);
+	if (in->rc == 0)
+		in->rc = store_import_chunk(in->import, in->chunk->bytes.data, in->chunk->bytes.len,
+		                            &in->err);
+	if (in->rc != 1)
+		return;
+	in->rc = store_import_finish(in->import, &in->err);
+	in->import = NULL;
+	if (in->rc == 0)
+		in->rc = 1;
+}
+
+static void chunk_written(struct replica_job *job);
+
+static void write_next(struct incoming *in)
+{
+	const struct replica_shell *sh = core_shell(in->rv->core);
+
+	if (in->writing || in->complete || in->queue == NULL)
+		return;
+	in->chunk = in->queue;
+	LL_DELETE(in->queue, in->chunk);
+	in->writing = true;
+	in->job = (struct replica_job){
+	        .kind = REPLICA_JOB_WRITE, .work = write_chunk, .done = chunk_written};
+	sh->start_job(sh->ctx, &in->job);
+}
+
+static void chunk_written(struct replica_job *job)
+{
+	struct incoming *in = (struct incoming *)job;
+
+	in->writing = false;
+	free_chunk(in->chunk);
+	if (in->abandoned || core_is_inactive(in->rv->core)) {
+		abandon(in);
+	} else if (in->rc == 1) {
+		log_info("snapshot of entry %llu from node %llu is complete", ull(in->pos.index),
+		         ull(in->from));
+		in->complete = true;
+	} else if (in->rc == 0) {
+		in->written++;
+		ack_sender(in, WIRE_SNAPSHOT_WANTS);
+		write_next(in);
+	} else {
+		log_error("snapshot of entry %llu from node %llu abandoned: %s", ull(in->pos.index),
+		          ull(in->from), in->err.msg);
+		ack_sender(in, WIRE_SNAPSHOT_USELESS);
+		abandon(in);
+	}
+}
+
+/* ---- messages ---- */
+
+/* Other parts expect the applied index to rise, even when a damaged store is replaced. */
+static enum raft_snapshot_fate fate_of(const struct receiver *rv, struct raft_pos pos)
+{
+	return pos.index > core_applied(rv->core) ? raft_snapshot_fate(core_raft(rv->core), pos)
+	                                          : RAFT_SNAPSHOT_USELESS;
+}
+
+static bool is_from_leader(const struct receiver *rv, const struct wire_snapshot *s)
+{
+	struct raft_status st = core_status(rv->core);
+
+	return s->term == st.term && s->from == st.leader;
+}
+
+/* Handle the offer of a snapshot while no snapshot is being received. */
+static void handle_offer(struct receiver *rv, const struct wire_snapshot *s)
+{
+	struct raft_status st = core_status(rv->core);
+	/* A former leader may finish sending a snapshot, but not begin to send one. */
+	bool led_before = !is_from_leader(rv, s) && s->term <= st.term && st.leader != 0;
+
+	if (led_before || fate_of(rv, s->pos) == RAFT_SNAPSHOT_USELESS) {
+		send_ack(rv->core, s->from, s->pos, WIRE_SNAPSHOT_USELESS, 0, false);
+		return;
+	}
+	if (!is_from_leader(rv, s))
+		return;
+	log_info("snapshot of entry %llu offered by node %llu: receiving it", ull(s->pos.index),
+	         ull(s->from));
+	rv->in = mem_zalloc(sizeof(*rv->in));
+	rv->in->rv = rv;
+	rv->in->from = s->from;
+	rv->in->pos = s->pos;
+}
+
+/* Handle a message about another snapshot than the one that is being received. */
+static void handle_other(struct receiver *rv, const struct wire_snapshot *s)
+{
+	struct incoming *in = rv->in;
+
+	if (in->from != s->from && !sender_is_lost(in)) {
+		send_ack(rv->core, s->from, in->pos, WIRE_SNAPSHOT_BUSY, 0, false);
+	} else if (is_from_leader(rv, s)) {
+		log_info("snapshot of entry %llu from node %llu abandoned: node %llu offers "
+		         "another one",
+		         ull(in->pos.index), ull(in->from), ull(s->from));
+		abandon(in);
+	}
+}
+
+static void handle_chunk(struct incoming *in, const struct wire_snapshot *s)
+{
+	struct chunk *c;
+
+	/* Ignore other chunks than the next one: the sender sends missing chunks again. */
+	if (s->seq != in->expected || in->complete)
+		return;
+	c = mem_zalloc(sizeof(*c));
+	buf_init(&c->bytes);
+	buf_put(&c->bytes, s->data, s->len);
+	LL_APPEND(in->queue, c);
+	in->expected++;
+	write_next(in);
+}
+
+void receiver_handle(struct receiver *rv, const struct wire_snapshot *s)
+{
+	bool is_offer = s->data == NULL;
+	struct incoming *in = rv->in;
+
+	if (in != NULL &&
+	    (in->from != s->from || in->pos.index != s->pos.index || in->pos.term != s->pos.term))
+		handle_other(rv, s);
+	if (rv->in == NULL && is_offer && core_status(rv->core).role == RAFT_FOLLOWER)
+		handle_offer(rv, s);
+	in = rv->in;
+	if (in == NULL || in->abandoned || in->from != s->from || in->pos.index != s->pos.index)
+		return;
+	in->heard_ms = core_now_ms(rv->core);
+	if (is_offer)
+		send_ack(rv->core, in->from, in->pos, WIRE_SNAPSHOT_WANTS, in->expected, true);
+	else
+		handle_chunk(in, s);
+}
+
+/* ---- installation ---- */
+
+static int report_installed(struct receiver *rv, struct raft_pos pos, bool was_damaged,
+                            struct rfs_err *err)
+{
+	const struct replica_shell *sh = core_shell(rv->core);
+	struct raft_event ev = {.kind = RAFT_EV_SNAPSHOT_INSTALLED, .snapshot = {.pos = pos}};
+	struct raft_conf conf = {0};
+	struct raft_pos at;
+	const void *bytes;
+	size_t len;
+
+	store_get_membership(core_store(rv->core), &at, &bytes, &len);
+	if (at.index != 0) {
+		if (!raft_conf_decode(&conf, bytes, len))
+			return rfs_err_set(
+			        err, RFS_ECORRUPT,
+			        "the membership configuration in the snapshot is not valid");
+		ev.snapshot.conf = &conf;
+		ev.snapshot.conf_index = at.index;
+	} else if (was_damaged) { /* the node may have started without a configuration */
+		if (sh->founders(sh->ctx, &conf, err) != 0)
+			return err->code;
+		ev.snapshot.conf = &conf;
+	}
+	rfs_check(core_step(rv->core, ev) == 0); /* raft_snapshot_fate() allowed it */
+	rv->installed(rv->ctx, at.index != 0 ? &conf : NULL);
+	return 0;
+}
+
+/* `raftctl recover` raises the term by a million, which elections never do. The store may then have
+ * changes that the recovered node lacks. */
+static int keep_store_of_old_epoch(struct receiver *rv, struct raft_pos pos, struct rfs_err *err)
+{
+	const raft_term gap_min = 500000;
+	struct store *store = core_store(rv->core);
+	const struct raft_pos applied = store_applied(store);
+
+	if (applied.index == 0 || pos.term < applied.term + gap_min)
+		return 0;
+	log_warn("the cluster was recovered from another node; this node keeps its old store as store.replaced-TIME");
+	return store_keep_when_replaced(store, err);
+}
+
+static int install_snapshot(struct receiver *rv, struct raft_pos pos, enum raft_snapshot_fate fate,
+                            struct rfs_err *err)
+{
+	const bool was_damaged = core_damage(rv->core) != NULL;
+	int rc = was_damaged ? 0 : keep_store_of_old_epoch(rv, pos, err);
+	struct raft_pos applied;
+
+	if (rc == 0)
+		rc = core_replace_store(rv->core, err);
+	if (rc != 0)
+		return rc;
+	applied = store_applied(core_store(rv->core));
+	if (applied.index != pos.index || applied.term != pos.term)
+		return rfs_err_set(err, RFS_ECORRUPT,
+		                   "the installed snapshot ends at another log entry than its "
+		                   "sender reported");
+	if (fate == RAFT_SNAPSHOT_DROP_LOG)
+		rc = wal_reset(core_wal(rv->core), pos, err);
+	return rc == 0 ? report_installed(rv, pos, was_damaged, err) : rc;
+}
+
+void receiver_work(struct receiver *rv)
+{
+	struct incoming *in = rv->in;
+	enum raft_snapshot_fate fate;
+	struct rfs_err err = {0};
+
+	if (in == NULL || in->abandoned)
+		return;
+	fate = fate_of(rv, in->pos);
+	if (fate == RAFT_SNAPSHOT_USELESS) {
+		log_info(
+		        "snapshot of entry %llu from node %llu abandoned: the log has received the "
+		        "missing entries",
+		        ull(in->pos.index), ull(in->from));
+		ack_sender(in, WIRE_SNAPSHOT_USELESS);
+		abandon(in);
+		return;
+	}
+	report_transfer(in);
+	if (!in->complete || core_store_is_held(rv->core) ||
+	    core_status(rv->core).role != RAFT_FOLLOWER)
+		return;
+	if (install_snapshot(rv, in->pos, fate, &err) != 0) {
+		core_fail(rv->core, &err);
+		return;
+	}
+	ack_sender(in, WIRE_SNAPSHOT_INSTALLED);
+	abandon(in);
+}

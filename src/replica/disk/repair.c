@@ -1,0 +1,221 @@
+/* The part of a damaged node in its repair, and the part of the leader. */
+#include "repair.h"
+
+#include <stdio.h>
+#include "../../base/mem.h"
+#include "../../model/repair_failure.h"
+#include "../../raft/conf.h"
+
+#define REPORT_MS  100u
+#define REPORTS_MS 1000u  /* a node counts as damaged for this time after its last report */
+#define GIVE_UP_MS 30000u /* without a healthy leader */
+#define REMIND_MS  30000u /* between two warnings that the leader sends no snapshot */
+
+struct repair {
+	struct core *core;
+	struct changes *changes;
+	struct snapshots *snapshots;
+	const struct receiver *receiver;
+	const struct incarnations *incarnations;
+
+	bool knows_peers; /* see struct replica_opts */
+
+	bool is_running;
+	uint64_t reported_ms;
+	uint64_t led_ms;      /* when a healthy node was last known to lead */
+	uint64_t received_ms; /* when a snapshot was last arriving */
+	uint64_t repairs;
+	char damage[WIRE_TEXT_MAX];
+	struct node_report damaged[RAFT_MEMBERS_MAX]; /* other nodes */
+};
+
+struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
+                          const struct receiver *receiver, const struct incarnations *incarnations,
+                          bool knows_peers)
+{
+	struct repair *rp = mem_zalloc(sizeof(*rp));
+
+	rp->core = core;
+	rp->changes = changes;
+	rp->snapshots = snapshots;
+	rp->receiver = receiver;
+	rp->incarnations = incarnations;
+	rp->knows_peers = knows_peers;
+	return rp;
+}
+
+/* ---- other nodes ---- */
+
+bool repair_is_needed_by(struct repair *rp, raft_id id)
+{
+	const struct node_report *last = core_find_report(rp->damaged, id);
+
+	return id != 0 && last->id == id && core_now_ms(rp->core) - last->heard_ms < REPORTS_MS;
+}
+
+static bool is_healthy_peer(struct repair *rp, raft_id id)
+{
+	return id != 0 && id != core_id(rp->core) && !repair_is_needed_by(rp, id);
+}
+
+/* The snapshot must be newer than the damaged store. An idle leader first proposes an entry for that. */
+void repair_take_report(struct repair *rp, const struct wire_snapshot_ack *report)
+{
+	const struct fs_op harmless = {.kind = FS_OP_TRIM, .age_ms = UINT64_MAX};
+	struct core *core = rp->core;
+
+	*core_find_report(rp->damaged, report->from) =
+	        (struct node_report){report->from, report->next, core_now_ms(core)};
+	if (!core_leads(core) || !raft_conf_is_member(core_conf(core), report->from))
+		return;
+	if (core_applied(core) > report->next)
+		snapshots_start(rp->snapshots, report->from);
+	else if (core_status(core).last.index == report->next)
+		changes_add_own(rp->changes, &harmless);
+}
+
+/* ---- giving up ---- */
+
+static int name_way_out(const struct repair *rp, const char *why, struct rfs_err *err)
+{
+	const bool has_whole_log = wal_base(core_wal(rp->core)).index == 0;
+
+	return rfs_err_set(
+	        err, RFS_ECORRUPT, "node %llu " REPAIR_FAILED "%s. %s", ull(core_id(rp->core)), why,
+	        has_whole_log ? REPAIR_WHOLE_LOG ": rename the directory \"store\" in its "
+	                                         "data directory, and start the node again"
+	                      : "If no intact store is left, restore a backup, or copy the "
+	                        "remaining files: see 'raftctl doctor' and operate/disks.md");
+}
+
+/* A node that has lost its configuration waits for a leader if it knows of any other node. */
+static bool has_other_voter(const struct repair *rp)
+{
+	const struct raft_conf *conf = core_conf(rp->core);
+
+	if (conf->n_voters == 0)
+		return rp->knows_peers || incarnations_count(rp->incarnations) > 0;
+	return conf->n_voters > 1 || conf->n_old > 0 || conf->voters[0] != core_id(rp->core);
+}
+
+int repair_check_possible(const struct repair *rp, struct rfs_err *err)
+{
+	return core_damage(rp->core) == NULL || has_other_voter(rp)
+	               ? 0
+	               : name_way_out(rp, "is the only voter", err);
+}
+
+/* ---- this node ---- */
+
+bool repair_begin(struct repair *rp)
+{
+	if (rp->is_running || core_damage(rp->core) == NULL)
+		return false;
+	rp->is_running = true;
+	rp->led_ms = rp->received_ms = core_now_ms(rp->core);
+	(void)snprintf(rp->damage, sizeof(rp->damage), "%.255s", core_damage(rp->core));
+	(void)core_step(rp->core, (struct raft_event){.kind = RAFT_EV_STATE_LOST});
+	return true;
+}
+
+static void send_report(const struct repair *rp, raft_id to)
+{
+	const struct replica_shell *sh = core_shell(rp->core);
+	const raft_index applied = core_applied(rp->core), base = core_status(rp->core).base.index;
+	const struct wire_snapshot_ack report = {.from = core_id(rp->core),
+	                                         .to = to,
+	                                         .next = applied > base ? applied : base,
+	                                         .state = WIRE_SNAPSHOT_USELESS,
+	                                         .is_damaged = true};
+
+	sh->send(sh->ctx, to,
+	         &(struct wire_message){.type = FRAME_SNAPSHOT_ACK, .snapshot_ack = &report});
+}
+
+static void report_damage(const struct repair *rp)
+{
+	const struct raft_conf *conf = core_conf(rp->core);
+	const raft_id leader = core_status(rp->core).leader;
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const size_t n = raft_conf_members(conf, ids);
+
+	for (size_t i = 0; i < n; i++)
+		if (ids[i] != core_id(rp->core))
+			send_report(rp, ids[i]);
+	if (leader != 0 && !raft_conf_is_member(conf, leader) && leader != core_id(rp->core))
+		send_report(rp, leader);
+}
+
+/* Hand the leadership to the healthy voter that has the most entries and has answered lately. */
+static void hand_over(struct repair *rp)
+{
+	const struct raft_conf *conf = core_conf(rp->core);
+	struct raft_peer_status peer, best = {0};
+
+	for (unsigned i = 0; i < conf->n_voters; i++)
+		if (is_healthy_peer(rp, conf->voters[i]) &&
+		    raft_get_peer(core_raft(rp->core), conf->voters[i], &peer) &&
+		    core_raft_ms(rp->core) < peer.heard_ms + REPORTS_MS && peer.match > best.match)
+			best = peer;
+	if (best.id != 0)
+		(void)core_step(rp->core,
+		                (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = best.id});
+}
+
+static void watch_progress(struct repair *rp)
+{
+	const uint64_t now = core_now_ms(rp->core);
+	const raft_id leader = core_status(rp->core).leader;
+	struct rfs_err err = {0};
+
+	if (receiver_is_busy(rp->receiver))
+		rp->received_ms = now;
+	if (is_healthy_peer(rp, leader))
+		rp->led_ms = now;
+	if (now - rp->led_ms >= GIVE_UP_MS)
+		(void)name_way_out(rp,
+		                   "no healthy node leads the cluster. Start the other nodes if "
+		                   "they are down, and then this one",
+		                   &err);
+	if (err.code != 0 || repair_check_possible(rp, &err) != 0) {
+		core_fail(rp->core, &err);
+	} else if (rp->led_ms == now && now - rp->received_ms >= REMIND_MS) {
+		rp->received_ms = now;
+		log_warn("node %llu leads, but sends no copy for the damaged store. If it is older "
+		         "than 0.3, upgrade it; otherwise see its log",
+		         ull(leader));
+	}
+}
+
+void repair_work(struct repair *rp)
+{
+	if (core_now_ms(rp->core) < repair_wake_ms(rp))
+		return;
+	rp->reported_ms = core_now_ms(rp->core);
+	report_damage(rp);
+	hand_over(rp);
+	watch_progress(rp);
+}
+
+uint64_t repair_wake_ms(const struct repair *rp)
+{
+	return rp->is_running ? rp->reported_ms + REPORT_MS : UINT64_MAX;
+}
+
+bool repair_end(struct repair *rp)
+{
+	if (!rp->is_running)
+		return false;
+	rp->is_running = false;
+	rp->repairs++;
+	log_warn("replaced the damaged store by a copy from the leader. The old one is "
+	         "store.damaged-TIME in the data directory; check the disk, and then delete it");
+	return true;
+}
+
+void repair_get_status(const struct repair *rp, struct wire_status *st)
+{
+	st->is_damaged = core_damage(rp->core) != NULL;
+	st->repairs = rp->repairs;
+	(void)snprintf(st->damage, sizeof(st->damage), "%s", rp->damage);
+}

@@ -1,0 +1,45 @@
+/* Replaces a damaged store (core_fail_store()) by a copy of the leader's.
+ *
+ * The log, the term and the vote are intact. So the damaged node goes on storing entries and voting, and
+ * the cluster keeps its majority. But the node applies nothing, and answers nothing from its store. It
+ * reports the damage to all members, and the leader sends it a snapshot. The digests in that snapshot
+ * prove that the leader's store is intact; otherwise the leader finds its own damage while it reads.
+ *
+ * A damaged node may even win an election, because it may have the longest log. As leader it only sends
+ * its entries to a healthy voter, and hands the leadership over to that voter.
+ *
+ * The node stops if it is the only voter, or if no healthy node becomes leader for some time. */
+#ifndef RFS_REPLICA_REPAIR_H
+#define RFS_REPLICA_REPAIR_H
+
+#include "../members/incarnations.h"
+#include "receiver.h"
+#include "snapshots.h"
+
+struct repair;
+
+/* Free the returned struct with free(). */
+struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
+                          const struct receiver *receiver, const struct incarnations *incarnations,
+                          bool knows_peers);
+
+/* Returns RFS_ECORRUPT, with the way out, if the store is damaged and no other node can lead. */
+int repair_check_possible(const struct repair *rp, struct rfs_err *err);
+/* Returns true once after the store was found damaged. The caller must then end all that uses it. */
+bool repair_begin(struct repair *rp);
+/* In each turn. */
+void repair_work(struct repair *rp);
+uint64_t repair_wake_ms(const struct repair *rp);
+/* A snapshot has replaced the store. Returns whether that was a repair. */
+bool repair_end(struct repair *rp);
+
+/* Handle the report of another node that its store is damaged. */
+void repair_take_report(struct repair *rp, const struct wire_snapshot_ack *report);
+
+/* Whether node `id` has reported damage lately. */
+bool repair_is_needed_by(struct repair *rp, raft_id id);
+
+/* Set st->is_damaged, st->repairs and st->damage. */
+void repair_get_status(const struct repair *rp, struct wire_status *st);
+
+#endif

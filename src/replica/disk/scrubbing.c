@@ -1,0 +1,170 @@
+/* The steps of a scrub on one node. */
+#include "scrubbing.h"
+
+#include <errno.h>
+#include "../../base/mem.h"
+#include "../../raft/conf.h"
+#include "../../store/scrub.h"
+
+#define POLL_MS 20u
+/* The leader keeps its log this long for connected followers, so that they need no snapshot. */
+#define FOLLOWERS_MS 2000u
+#define DELETION_MS  100u  /* pause while old files are still in use */
+#define RETRY_MS     5000u /* shortest pause after a failure */
+#define RETRY_PAUSES 10u   /* after a job that has failed in 1 s, pause this many seconds */
+
+enum scrub_step {
+	SCRUB_IDLE,
+	SCRUB_CUTTING,   /* flush, and delete the log */
+	SCRUB_WAITING,   /* for old readers of the database, or for the end of a pause */
+	SCRUB_REWRITING, /* the job runs */
+};
+
+struct scrubbing {
+	struct replica_job job;
+	struct core *core;
+	struct compaction *compaction;
+	struct snapshots *snapshots;
+	const struct receiver *receiver;
+
+	enum scrub_step step;
+	raft_index index; /* of the scrub that is in progress */
+	uint64_t began_ms, job_began_ms, not_before_ms;
+	int rc; /* of the job */
+	struct rfs_err err;
+};
+
+struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction,
+                                struct snapshots *snapshots, const struct receiver *receiver)
+{
+	struct scrubbing *sc = mem_zalloc(sizeof(*sc));
+
+	sc->core = core;
+	sc->compaction = compaction;
+	sc->snapshots = snapshots;
+	sc->receiver = receiver;
+	return sc;
+}
+
+void scrubbing_stop(struct scrubbing *sc)
+{
+	if (sc->step == SCRUB_REWRITING)
+		store_reclaim_stop(core_store(sc->core));
+}
+
+void scrubbing_reset(struct scrubbing *sc)
+{
+	sc->step = SCRUB_IDLE;
+}
+
+/* ---- the log ---- */
+
+static bool waits_for_followers(const struct scrubbing *sc, raft_index upto)
+{
+	const struct replica_shell *sh = core_shell(sc->core);
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const size_t n = raft_conf_members(core_conf(sc->core), ids);
+	struct raft_peer_status peer;
+
+	if (!core_leads(sc->core) || core_now_ms(sc->core) - sc->began_ms >= FOLLOWERS_MS)
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (ids[i] != core_id(sc->core) && sh->version_of(sh->ctx, ids[i]) != 0 &&
+		    raft_get_peer(core_raft(sc->core), ids[i], &peer) && peer.match < upto)
+			return true;
+	return false;
+}
+
+/* Returns whether the scrub's entry is flushed, and no file of the log has it or an earlier one. */
+static bool cut_log_after_scrub(struct scrubbing *sc)
+{
+	struct wal *wal = core_wal(sc->core);
+	const bool is_in_log = wal_base(wal).index < sc->index;
+	const raft_index upto = is_in_log ? wal_split_after(wal, sc->index) : sc->index;
+
+	if (!compaction_flush_upto(sc->compaction, upto))
+		return false;
+	if (is_in_log && !waits_for_followers(sc, upto))
+		compaction_cut_log(sc->compaction, upto);
+	return wal_base(wal).index >= sc->index && !wal_has_removed_files(wal);
+}
+
+/* ---- the database ---- */
+
+static void rewrite_store(struct replica_job *job)
+{
+	struct scrubbing *sc = (struct scrubbing *)job;
+
+	sc->rc = store_scrub_work(core_store(sc->core), sc->index, &sc->err);
+}
+
+static void on_store_rewritten(struct replica_job *job)
+{
+	struct scrubbing *sc = (struct scrubbing *)job;
+	const uint64_t now = core_now_ms(sc->core);
+
+	core_release_store(sc->core);
+	sc->step = sc->rc == 0 ? SCRUB_IDLE : SCRUB_WAITING;
+	if (sc->rc == 0) {
+		store_scrub_end(core_store(sc->core), sc->index);
+		log_info("scrub of entry %llu: finished in %llu ms", ull(sc->index),
+		         ull(now - sc->began_ms));
+	} else if (sc->rc == -EAGAIN || core_is_inactive(sc->core)) {
+		sc->not_before_ms = now + DELETION_MS;
+	} else {
+		log_error("scrub of entry %llu: %s; trying again later", ull(sc->index),
+		          sc->err.msg);
+		sc->not_before_ms = now + RETRY_MS + RETRY_PAUSES * (now - sc->job_began_ms);
+	}
+}
+
+/* A snapshot that is being received may be older than the scrub. It is installed or deleted first. */
+static void start_rewriting(struct scrubbing *sc)
+{
+	const struct replica_shell *sh = core_shell(sc->core);
+
+	if (core_now_ms(sc->core) < sc->not_before_ms || receiver_is_busy(sc->receiver) ||
+	    store_scrub_must_wait(core_store(sc->core)))
+		return;
+	sc->step = SCRUB_REWRITING;
+	sc->job_began_ms = core_now_ms(sc->core);
+	sc->rc = -EAGAIN; /* the work may be skipped */
+	sc->job = (struct replica_job){
+	        .kind = REPLICA_JOB_RECLAIM, .work = rewrite_store, .done = on_store_rewritten};
+	core_hold_store(sc->core);
+	sh->start_job(sh->ctx, &sc->job);
+}
+
+/* ---- turns ---- */
+
+void scrubbing_work(struct scrubbing *sc)
+{
+	struct store *store = core_store(sc->core);
+	const raft_index wanted = store_scrub_wanted(store);
+
+	if (sc->step == SCRUB_REWRITING || wanted <= store_scrubbed(store))
+		return;
+	if (sc->step == SCRUB_IDLE || wanted != sc->index) {
+		sc->step = SCRUB_CUTTING;
+		sc->index = wanted;
+		sc->began_ms = core_now_ms(sc->core);
+		sc->not_before_ms = 0;
+		log_info("scrub of entry %llu: removing old values from the disk", ull(wanted));
+	}
+	if (sc->step == SCRUB_CUTTING && cut_log_after_scrub(sc)) {
+		snapshots_restart_all(sc->snapshots, "it may contain destroyed values");
+		store_scrub_begin(store, sc->index);
+		sc->step = SCRUB_WAITING;
+	}
+	if (sc->step == SCRUB_WAITING)
+		start_rewriting(sc);
+}
+
+uint64_t scrubbing_wake_ms(const struct scrubbing *sc)
+{
+	const uint64_t soon = core_now_ms(sc->core) + POLL_MS;
+
+	if (sc->step == SCRUB_IDLE || sc->step == SCRUB_REWRITING)
+		return UINT64_MAX;
+	return sc->not_before_ms > soon ? sc->not_before_ms : soon;
+}

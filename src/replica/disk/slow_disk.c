@@ -1,0 +1,337 @@
+/* Measures and compares the speed of the nodes' disks. See slow_disk.h. */
+#include "slow_disk.h"
+
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../raft/conf.h"
+#include "space.h"
+
+#define ROUND_MS 1000u /* the syncs of one round give one sample: their mean */
+/* The typical time is the median of so many samples, so a stall of two seconds does not change it. */
+#define SAMPLES 7u
+#define LONG_SYNC_US                                                                               \
+	500000u /* a sample this long counts twice, because few of them fit in a second */
+#define IDLE_ROUNDS     3u /* between two measurements of an idle disk */
+#define REPORT_VALID_MS 2500u
+
+/* "Much slower" is twice as long plus NOISE_US. Above SLOW_US, a disk is slow without a comparison. */
+#define NOISE_US       4000u
+#define SLOW_US        100000u
+#define CONFIRM_ROUNDS 2u /* a disk must be slow in so many successive rounds */
+#define RECOVER_ROUNDS 3u
+
+/* The pause between two handovers of this node doubles each time. So the leadership settles even if
+ * leading is what makes a disk slow. After twice the longest pause, it is the shortest one again. */
+#define PAUSE_MS_MIN 2000u
+#define PAUSE_MS_MAX 600000u
+
+/* The leader times one entry at a time, until the voter acknowledges it. */
+struct ack_timer {
+	raft_id id;
+	raft_index index; /* 0: no entry is being timed */
+	uint64_t began_ns;
+	uint64_t took_us; /* UINT64_MAX: not known yet */
+};
+
+struct slow_disk {
+	struct core *core;
+	struct space *space;
+
+	uint64_t round_ms;        /* when the present round ends */
+	uint64_t sum_us, n_syncs; /* of the present round */
+	uint64_t samples[SAMPLES], n_samples;
+	uint64_t latest_us, typical_us;
+	unsigned idle_rounds;
+	bool has_other_changed; /* another disk has just become slower, so this one may have, too */
+	struct node_report others[RAFT_MEMBERS_MAX]; /* microseconds */
+
+	bool is_slow;
+	unsigned contrary_rounds; /* successive rounds that contradict `is_slow` */
+	unsigned outpaced_rounds; /* successive rounds in which a quorum was much faster */
+
+	raft_term timed_term;
+	struct ack_timer timers[RAFT_MEMBERS_MAX]; /* in the order of the voters */
+	uint64_t handovers, handover_ms, pause_ms;
+};
+
+struct slow_disk *slow_disk_new(struct core *core, struct space *space)
+{
+	struct slow_disk *s = mem_zalloc(sizeof(*s));
+
+	s->core = core;
+	s->space = space;
+	return s;
+}
+
+void slow_disk_free(struct slow_disk *s)
+{
+	free(s);
+}
+
+static bool is_much_slower(uint64_t us, uint64_t than_us)
+{
+	return us > 2 * than_us + NOISE_US;
+}
+
+static int compare_times(const void *a, const void *b)
+{
+	const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+	return (x > y) - (x < y);
+}
+
+/* Sorts `us`. Of two middle values, returns the larger one; 0 if `n` is 0. */
+static uint64_t median_of(uint64_t *us, size_t n)
+{
+	qsort(us, n, sizeof(*us), compare_times);
+	return n > 0 ? us[n / 2] : 0;
+}
+
+/* ---- measuring ---- */
+
+void slow_disk_note_sync(struct slow_disk *s, uint64_t us)
+{
+	s->sum_us += us;
+	s->n_syncs += us != 0;
+}
+
+static void take_sample(struct slow_disk *s)
+{
+	uint64_t sorted[SAMPLES];
+
+	if (s->n_syncs == 0) {
+		s->idle_rounds++;
+		return;
+	}
+	s->latest_us = s->sum_us / s->n_syncs;
+	s->sum_us = s->n_syncs = s->idle_rounds = 0;
+	s->samples[s->n_samples++ % SAMPLES] = s->latest_us;
+	if (s->latest_us >= LONG_SYNC_US)
+		s->samples[s->n_samples++ % SAMPLES] = s->latest_us;
+	for (unsigned i = 0; i < SAMPLES; i++)
+		sorted[i] = s->samples[i];
+	s->typical_us = median_of(sorted, SAMPLES);
+}
+
+/* Cause a sync if the disk of the leader or a slow one is idle, and in each round while the speed seems
+ * to change. A file system that copies on write needs free space for that. */
+static void probe_disk(struct slow_disk *s)
+{
+	const bool matters = core_leads(s->core) || s->is_slow;
+	const bool is_due = (matters && s->idle_rounds + 1 >= IDLE_ROUNDS) ||
+	                    s->has_other_changed || is_much_slower(s->latest_us, s->typical_us) ||
+	                    is_much_slower(s->typical_us, s->latest_us);
+
+	s->has_other_changed = false;
+	if (is_due && !space_is_full_at(s->space, core_id(s->core)))
+		wal_rewrite_state(core_wal(s->core));
+}
+
+/* ---- reports ---- */
+
+/* The report rises with the first slow sample. So if all disks become slow together, each node
+ * knows that of the others before it is sure about its own. */
+static void send_reports(struct slow_disk *s)
+{
+	const struct replica_shell *sh = core_shell(s->core);
+	const uint64_t us = s->latest_us > s->typical_us ? s->latest_us : s->typical_us;
+	const struct wire_room report = {.node_id = core_id(s->core),
+	                                 .room = space_own_room(s->space),
+	                                 .sync_us = us < UINT32_MAX ? (uint32_t)us : UINT32_MAX};
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const size_t n = raft_conf_members(core_conf(s->core), ids);
+
+	for (size_t i = 0; i < n; i++)
+		if (ids[i] != report.node_id && sh->version_of(sh->ctx, ids[i]) >= FS_VERSION_0_3)
+			sh->send(sh->ctx, ids[i],
+			         &(struct wire_message){.type = FRAME_ROOM, .room = &report});
+}
+
+void slow_disk_receive(struct slow_disk *s, raft_id from, const struct wire_room *report)
+{
+	struct node_report *known = core_find_report(s->others, from);
+
+	if (report->sync_us == 0)
+		return;
+	s->has_other_changed |= known->id == from && is_much_slower(report->sync_us, known->value);
+	*known = (struct node_report){from, report->sync_us, core_now_ms(s->core)};
+}
+
+/* How long a sync takes on node `id`; 0: not known. */
+static uint64_t sync_us_of(const struct slow_disk *s, raft_id id)
+{
+	if (id == core_id(s->core))
+		return s->typical_us;
+	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
+		if (s->others[i].id == id &&
+		    core_now_ms(s->core) - s->others[i].heard_ms <= REPORT_VALID_MS)
+			return s->others[i].value;
+	return 0;
+}
+
+/* The median of the voters other than `id`; 0: not known. */
+static uint64_t sync_us_without(const struct slow_disk *s, raft_id id)
+{
+	const struct raft_conf *conf = core_conf(s->core);
+	uint64_t us[RAFT_MEMBERS_MAX];
+	size_t n = 0;
+
+	for (unsigned i = 0; i < conf->n_voters; i++) {
+		us[n] = sync_us_of(s, conf->voters[i]);
+		n += conf->voters[i] != id && us[n] != 0;
+	}
+	return median_of(us, n);
+}
+
+/* ---- judging ---- */
+
+/* The disk's time as far as both the past and the last round confirm it. */
+static uint64_t confirmed_us(const struct slow_disk *s)
+{
+	return s->latest_us < s->typical_us ? s->latest_us : s->typical_us;
+}
+
+static bool is_slower_than_others(const struct slow_disk *s, raft_id id, uint64_t us)
+{
+	const uint64_t others_us = sync_us_without(s, id);
+
+	return others_us != 0 && is_much_slower(us, others_us);
+}
+
+static void judge_own_disk(struct slow_disk *s)
+{
+	/* Hysteresis: a slow disk must get a third below the limit. */
+	const uint64_t us = s->is_slow ? s->typical_us + s->typical_us / 2 : confirmed_us(s);
+	const bool seems_slow = us >= SLOW_US || is_slower_than_others(s, core_id(s->core), us);
+
+	s->contrary_rounds = seems_slow != s->is_slow ? s->contrary_rounds + 1 : 0;
+	if (s->contrary_rounds < (s->is_slow ? RECOVER_ROUNDS : CONFIRM_ROUNDS))
+		return;
+	s->contrary_rounds = 0;
+	s->is_slow = seems_slow;
+	if (s->is_slow)
+		log_warn("slow disk: a sync of the log takes %.1f ms (%s). To find the cause, "
+		         "type: raftctl doctor",
+		         (double)s->typical_us / 1000, core_dir(s->core));
+	else
+		log_info("the disk is no longer slow: a sync of the log takes %.1f ms",
+		         (double)s->typical_us / 1000);
+}
+
+static void mark_slow_voters(const struct slow_disk *s)
+{
+	const struct raft_conf *conf = core_conf(s->core);
+	raft_id slow[RAFT_MEMBERS_MAX];
+	size_t n = 0;
+
+	for (unsigned i = 0; i < conf->n_voters; i++)
+		if (is_slower_than_others(s, conf->voters[i], sync_us_of(s, conf->voters[i])))
+			slow[n++] = conf->voters[i];
+	raft_set_slow_voters(core_raft(s->core), slow, n);
+}
+
+/* A raft_value_fn: 1 if node `id` can store changes much faster than this node. */
+static uint64_t outpaces(const void *ctx, raft_id id)
+{
+	const struct slow_disk *s = ctx;
+	const uint64_t us = sync_us_of(s, id);
+
+	return us != 0 && is_much_slower(confirmed_us(s), us) && !space_is_full_at(s->space, id);
+}
+
+/* ---- handing over ---- */
+
+static void time_acknowledgements(struct slow_disk *s)
+{
+	const struct raft_conf *conf = core_conf(s->core);
+	const struct raft_status own = core_status(s->core);
+	const uint64_t now_ns = core_now_ns(s->core);
+
+	for (unsigned i = 0; i < conf->n_voters; i++) {
+		struct ack_timer *t = &s->timers[i];
+		struct raft_peer_status peer;
+
+		if (t->id != conf->voters[i] || s->timed_term != own.term)
+			*t = (struct ack_timer){.id = conf->voters[i], .took_us = UINT64_MAX};
+		if (t->id == own.id || !raft_get_peer(core_raft(s->core), t->id, &peer))
+			continue;
+		if (t->index != 0 && peer.match >= t->index) {
+			t->took_us = (now_ns - t->began_ns) / 1000;
+			t->index = 0;
+		}
+		if (t->index == 0 && peer.match < own.last.index) {
+			t->index = own.last.index;
+			t->began_ns = now_ns;
+		}
+	}
+	s->timed_term = own.term;
+}
+
+/* The nearest voter with a fast disk. 0: there is none, or writes wait longer for the network than
+ * for this disk. */
+static raft_id choose_successor(const struct slow_disk *s)
+{
+	const uint64_t now_ns = core_now_ns(s->core);
+	uint64_t best_us = s->typical_us;
+	raft_id best = 0;
+
+	for (unsigned i = 0; i < core_conf(s->core)->n_voters; i++) {
+		const struct ack_timer *t = &s->timers[i];
+		const uint64_t waited_us = t->index != 0 ? (now_ns - t->began_ns) / 1000 : 0;
+		const uint64_t us = t->took_us > waited_us ? t->took_us : waited_us;
+
+		if (us < best_us && outpaces(s, t->id)) {
+			best_us = us;
+			best = t->id;
+		}
+	}
+	return best;
+}
+
+static void hand_over(struct slow_disk *s)
+{
+	const uint64_t now = core_now_ms(s->core), since_ms = now - s->handover_ms;
+	const raft_id to = choose_successor(s);
+
+	if (to == 0 || since_ms < s->pause_ms || now - core_led_since_ms(s->core) < ROUND_MS ||
+	    core_step(s->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to}) != 0)
+		return;
+	log_warn("slow disk: a sync takes %.1f ms here and %.1f ms on node %llu: transferring the "
+	         "leadership to that node",
+	         (double)s->typical_us / 1000, (double)sync_us_of(s, to) / 1000, ull(to));
+	if (s->pause_ms == 0 || since_ms > 2ull * PAUSE_MS_MAX)
+		s->pause_ms = PAUSE_MS_MIN;
+	else
+		s->pause_ms = 2 * s->pause_ms < PAUSE_MS_MAX ? 2 * s->pause_ms : PAUSE_MS_MAX;
+	s->handover_ms = now;
+	s->handovers++;
+}
+
+void slow_disk_work(struct slow_disk *s, bool fit)
+{
+	if (core_leads(s->core))
+		time_acknowledgements(s);
+	if (core_now_ms(s->core) < s->round_ms)
+		return;
+	s->round_ms = core_now_ms(s->core) + ROUND_MS;
+	take_sample(s);
+	if (s->n_samples == 0)
+		return;
+	probe_disk(s);
+	if (fit)
+		send_reports(s);
+	judge_own_disk(s);
+	mark_slow_voters(s);
+	s->outpaced_rounds =
+	        raft_conf_quorum(core_conf(s->core), outpaces, s) != 0 ? s->outpaced_rounds + 1 : 0;
+	if (s->outpaced_rounds >= CONFIRM_ROUNDS && core_leads(s->core))
+		hand_over(s);
+}
+
+void slow_disk_get_status(const struct slow_disk *s, struct wire_status *st)
+{
+	st->is_disk_slow = s->is_slow;
+	st->sync_us = s->typical_us;
+	st->others_sync_us = sync_us_without(s, core_id(s->core));
+	st->slow_handovers = s->handovers;
+}

@@ -1,0 +1,563 @@
+/* Keeps part of the disk free, so that files can still be deleted when the disk is almost full. */
+#include "space.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../raft/conf.h"
+#include "../../store/past.h"
+#include "../requests/refusals.h"
+
+#define MEASURE_MS       200u        /* how often to measure the free disk space */
+#define MEASURE_BYTES    (64u << 10) /* log growth after which to measure the free space */
+#define ROOM_VALID_MS    2000u       /* how long another node's report about its disk is valid */
+#define TRANSFER_MS      2000u       /* pause between leadership transfers due to a full disk */
+#define RECLAIM_MS       60000u      /* stop freeing space this long after the last deletion */
+#define RECLAIM_PAUSE_MS 1000u       /* shortest pause between two jobs that free space */
+#define RECLAIM_PAUSES   10u         /* after freeing space for 1 s, pause this many seconds */
+#define LINGER_SHORT_MS  2000u       /* when space is short, free deleted files after this time */
+#define LOG_LINE_MS      5000u       /* pause between repeated messages about a full disk */
+#define QUIET_MS         5000u       /* clients are idle if none has sent a change for this time */
+#define TRIM_LOST_MS     2000u       /* if a TRIM entry is not applied by then, propose another */
+#define COPY_STEP_PART   16          /* one entry copies about this part of the reserve */
+
+/* Log segments and so on: each size is 1/PART of the disk, between MIN and MAX. */
+#define SEGMENT_PART          128
+#define SEGMENT_BYTES_MIN     (512u << 10)
+#define SEGMENT_BYTES_MAX     (8u << 20)
+#define UNCOMMITTED_PART      16
+#define UNCOMMITTED_BYTES_MIN (2 * RAFT_ENTRY_BYTES_MAX)
+#define UNCOMMITTED_BYTES_MAX (64u << 20)
+#define KEEP_PART             64
+#define HOLD_BYTES_MAX        (128u << 20)
+#define FLUSH_BYTES_MAX       (64u << 20)
+/* The disk is tight if less than this many times the reserve is free. Then the space of deleted
+ * data is freed early. */
+#define TIGHT_RESERVES 2
+
+/* How much free space a disk has. Nodes send these numbers (struct wire_room). */
+enum room {
+	ROOM_NONE = 1,  /* not even enough space for the log */
+	ROOM_SHORT = 2, /* enough space only for changes that add no data, like deletions */
+	ROOM_ENOUGH = WIRE_ROOM_ENOUGH,
+};
+
+struct space {
+	struct replica_job job; /* frees the space of deleted records */
+	struct core *core;
+	struct changes *changes;
+	const struct sessions *sessions;
+	struct refusals refusals;
+
+	uint64_t keep_bytes, hold_bytes, reserve_bytes, total_bytes, free_bytes;
+	enum room room;
+	bool log_waits;      /* the Raft log waits for disk space */
+	bool flush_failed;   /* the disk had no room for the last flush of the state machine */
+	uint64_t flushed_ms; /* when the last flush ended */
+	struct node_report others[RAFT_MEMBERS_MAX]; /* the enum room of the other nodes */
+
+	uint64_t measured_ms;    /* when the free disk space was last measured */
+	uint64_t measured_bytes; /* core_appended_bytes() at that time */
+	uint64_t removed_ms;     /* time of the last change that added no data, like a deletion */
+	uint64_t transfer_ms;    /* when a full disk last made this node transfer the leadership */
+	uint64_t logged_ms;      /* when a message about a full disk was last printed */
+	bool trim_proposed;      /* an entry that frees data is proposed and not applied yet */
+	bool trim_applied;       /* an entry that frees data was applied in this turn */
+	uint64_t trim_ms;        /* when the last entry that frees data was proposed */
+	bool reclaiming, reclaim_requested;
+	uint64_t reclaims_ended;
+	uint64_t reclaim_began_ms, reclaim_ended_ms;
+
+	uint64_t flushed_past_bytes; /* the size of the history at the last flush */
+	uint64_t freeing_bytes_max;
+};
+
+static uint64_t clamp(uint64_t least, uint64_t v, uint64_t most)
+{
+	return v < least ? least : v > most ? most : v;
+}
+
+/* ---- sizes ---- */
+
+static bool measure(struct space *s)
+{
+	const struct replica_shell *sh = core_shell(s->core);
+
+	return sh->disk_room(sh->ctx, &s->total_bytes, &s->free_bytes);
+}
+
+static void set_default(uint64_t *size, uint64_t value)
+{
+	if (*size == 0)
+		*size = value;
+}
+
+struct space *space_new(struct core *core, struct changes *changes, const struct sessions *sessions,
+                        struct replica_opts *opts)
+{
+	struct space *s = mem_zalloc(sizeof(*s));
+	uint64_t total;
+
+	s->core = core;
+	s->changes = changes;
+	s->sessions = sessions;
+	s->room = ROOM_ENOUGH;
+	s->flushed_past_bytes = s->freeing_bytes_max = UINT64_MAX;
+	total = measure(s) ? s->total_bytes : UINT64_MAX;
+	set_default(&opts->log.segment_bytes,
+	            clamp(SEGMENT_BYTES_MIN, total / SEGMENT_PART, SEGMENT_BYTES_MAX));
+	set_default(&opts->raft.uncommitted_bytes_max,
+	            clamp(UNCOMMITTED_BYTES_MIN, total / UNCOMMITTED_PART, UNCOMMITTED_BYTES_MAX));
+	set_default(&opts->flush_bytes,
+	            clamp(SEGMENT_BYTES_MIN, total / SEGMENT_PART, FLUSH_BYTES_MAX));
+	s->keep_bytes = clamp(0, total / KEEP_PART, opts->keep_bytes);
+	s->hold_bytes = clamp(SEGMENT_BYTES_MIN, total / KEEP_PART, HOLD_BYTES_MAX);
+	s->reserve_bytes = wire_room_reserve_bytes(total);
+	return s;
+}
+
+void space_free(struct space *s)
+{
+	refusals_forget(&s->refusals, NULL, NULL);
+	free(s);
+}
+
+void space_stop(struct space *s)
+{
+	if (s->reclaiming)
+		store_reclaim_stop(core_store(s->core));
+}
+
+static bool is_tight(const struct space *s)
+{
+	return s->free_bytes < TIGHT_RESERVES * s->reserve_bytes;
+}
+
+/* When little disk space is free, the log keeps no entries for other nodes. */
+uint64_t space_keep_bytes(const struct space *s)
+{
+	return is_tight(s) ? 0 : s->keep_bytes;
+}
+
+uint64_t space_hold_bytes(const struct space *s)
+{
+	return is_tight(s) ? 0 : s->hold_bytes;
+}
+
+/* ---- this node's disk ---- */
+
+static enum room room_now(const struct space *s)
+{
+	/* Hysteresis: there is enough space again only when 1/8 more than the reserve is free. */
+	uint64_t want =
+	        s->room == ROOM_ENOUGH ? s->reserve_bytes : s->reserve_bytes + s->reserve_bytes / 8;
+
+	if (s->log_waits || (s->flush_failed && store_is_full(core_store(s->core))))
+		return ROOM_NONE;
+	return s->free_bytes < want ? ROOM_SHORT : ROOM_ENOUGH;
+}
+
+static void log_room(struct space *s, enum room was)
+{
+	uint64_t now = core_now_ms(s->core);
+
+	if (s->room == ROOM_ENOUGH) {
+		log_info("the disk has room again: %llu MiB are free in %s",
+		         ull(s->free_bytes >> 20), core_dir(s->core));
+		return;
+	}
+	if (s->room == ROOM_SHORT && was == ROOM_NONE && now - s->logged_ms < LOG_LINE_MS)
+		return;
+	s->logged_ms = now;
+	log_warn("disk full: %llu KiB are free in %s; the last %llu KiB are reserved for deleting "
+	         "data%s",
+	         ull(s->free_bytes >> 10), core_dir(s->core), ull(s->reserve_bytes >> 10),
+	         s->room == ROOM_NONE ? ". The log is waiting for free space" : "");
+}
+
+static void report_room(struct space *s)
+{
+	const struct replica_shell *sh = core_shell(s->core);
+	const struct wire_room r = {.node_id = core_id(s->core), .room = s->room};
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	size_t n = raft_conf_members(core_conf(s->core), ids);
+
+	for (size_t i = 0; i < n; i++)
+		if (ids[i] != core_id(s->core))
+			sh->send(sh->ctx, ids[i],
+			         &(struct wire_message){.type = FRAME_ROOM, .room = &r});
+}
+
+static void update_room(struct space *s)
+{
+	enum room was = s->room;
+
+	s->measured_bytes = core_appended_bytes(s->core);
+	if (!measure(s))
+		return;
+	s->room = room_now(s);
+	if (s->room == was)
+		return;
+	log_room(s, was);
+	report_room(s);
+}
+
+void space_note_log(struct space *s, int space)
+{
+	bool waits = space != 0;
+
+	if (waits == s->log_waits)
+		return;
+	s->log_waits = waits;
+	update_room(s);
+}
+
+/* ---- the disks of other nodes ---- */
+
+void space_receive_room(struct space *s, raft_id from, const struct wire_room *r)
+{
+	*core_find_report(s->others, from) = (struct node_report){
+	        from, clamp(ROOM_NONE, r->room, ROOM_ENOUGH), core_now_ms(s->core)};
+}
+
+/* The disk space of node `id`. Another node repeats its report only while it has too little. */
+static enum room room_of(struct space *s, raft_id id)
+{
+	const struct node_report *o = core_find_report(s->others, id);
+
+	if (id == core_id(s->core))
+		return s->room;
+	return o->id == id && core_now_ms(s->core) - o->heard_ms <= ROOM_VALID_MS
+	               ? (enum room)o->value
+	               : ROOM_ENOUGH;
+}
+
+/* Whether node `id` is connected, and has not recently reported less disk space than `least`. */
+static bool has_room(struct space *s, raft_id id, enum room least)
+{
+	const struct replica_shell *sh = core_shell(s->core);
+
+	return (id == core_id(s->core) || sh->version_of(sh->ctx, id) != 0) &&
+	       room_of(s, id) >= least;
+}
+
+bool space_is_full_at(struct space *s, raft_id id)
+{
+	return room_of(s, id) < ROOM_ENOUGH;
+}
+
+/* For quorum_has_room(), which asks has_room() about each voter. */
+struct room_query {
+	struct space *space;
+	enum room least; /* a voter needs this much; ROOM_NONE: it must only be connected */
+};
+
+static uint64_t has_room_value(const void *ctx, raft_id id)
+{
+	const struct room_query *q = ctx;
+
+	return has_room(q->space, id, q->least);
+}
+
+static bool quorum_has_room(struct space *s, enum room least)
+{
+	const struct room_query q = {s, least};
+
+	return raft_conf_quorum(core_conf(s->core), has_room_value, &q) > 0;
+}
+
+uint64_t space_total_bytes(const struct space *s)
+{
+	return s->total_bytes;
+}
+
+uint64_t space_reserve_bytes(const struct space *s)
+{
+	return s->reserve_bytes;
+}
+
+bool space_is_exhausted(struct space *s)
+{
+	return !quorum_has_room(s, ROOM_ENOUGH) && quorum_has_room(s, ROOM_NONE);
+}
+
+bool space_is_needed(struct space *s)
+{
+	return is_tight(s) || space_is_exhausted(s);
+}
+
+/* ---- rejecting changes ---- */
+
+/* Whether the log certainly contains no earlier copy of this request. If it may contain one, do not
+ * answer ENOSPC: the copy may still be applied. */
+static bool is_new(const struct space *s, const struct wire_request *r)
+{
+	return core_applied(s->core) >= core_term_start(s->core) &&
+	       sessions_proposed(s->sessions, r->session) < r->seq &&
+	       store_session_is_new(core_store(s->core), r->session, r->seq);
+}
+
+/* Answer another copy of a request that this node has refused. If the client has missed the refusal,
+ * another leader may have made the change since. Then the log entry only fetches the stored reply. */
+static int refuse_again(const struct space *s, const struct wire_request *r)
+{
+	if (core_applied(s->core) < core_term_start(s->core))
+		return RFS_EBUSYLIMIT;
+	return store_session_is_new(core_store(s->core), r->session, r->seq) ? -ENOSPC : 0;
+}
+
+int space_check_change(struct space *s, const struct wire_request *r,
+                       bool (*expects_room)(void *ctx), void *ctx)
+{
+	enum room least = fs_op_grows(&r->op) ? ROOM_ENOUGH : ROOM_SHORT;
+
+	if (r->session == 0 || fs_op_has(r->op.kind, FS_URGENT) || object_op_is_claim(&r->op))
+		return 0;
+	if (refusals_has(&s->refusals, r))
+		return refuse_again(s, r);
+	if (quorum_has_room(s, least))
+		return 0;
+	/* If no quorum is connected, accept the change. It waits for a quorum. */
+	if (!quorum_has_room(s, ROOM_NONE))
+		return 0;
+	if (!is_new(s, r))
+		return 0;
+	return !expects_room(ctx) && refusals_add(&s->refusals, r) ? -ENOSPC : RFS_EBUSYLIMIT;
+}
+
+static raft_id voter_with_room(struct space *s)
+{
+	const struct raft_conf *conf = core_conf(s->core);
+	struct raft_peer_status st;
+	raft_id ids[3 * RAFT_MEMBERS_MAX], best = 0;
+	size_t n = raft_conf_members(conf, ids);
+	raft_index match = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		if (ids[i] == core_id(s->core) || !raft_conf_stays_voter(conf, ids[i]) ||
+		    !has_room(s, ids[i], ROOM_ENOUGH) ||
+		    !raft_get_peer(core_raft(s->core), ids[i], &st) || st.match < match)
+			continue;
+		match = st.match;
+		best = ids[i];
+	}
+	return best;
+}
+
+static void transfer_leadership(struct space *s)
+{
+	uint64_t now = core_now_ms(s->core);
+	raft_id to;
+
+	if (!core_leads(s->core) || now - s->transfer_ms < TRANSFER_MS ||
+	    !quorum_has_room(s, ROOM_ENOUGH))
+		return;
+	to = voter_with_room(s);
+	if (to == 0)
+		return;
+	s->transfer_ms = now;
+	log_info("this node's disk is full: transferring the leadership to node %llu", ull(to));
+	(void)core_step(s->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to});
+}
+
+/* ---- the history's copies of deleted files ---- */
+
+static void limit_copies(struct space *s)
+{
+	const struct past_status past = store_past_status(core_store(s->core));
+	uint64_t room; /* what is free when the new copies are flushed */
+
+	if (s->total_bytes == 0)
+		return;
+	s->flushed_past_bytes = clamp(0, s->flushed_past_bytes, past.bytes);
+	room = s->free_bytes - clamp(0, past.bytes - s->flushed_past_bytes, s->free_bytes);
+	changes_set_lacks_room(s->changes, room < s->reserve_bytes || space_is_exhausted(s));
+	if (past.n_names == 0 || room >= TIGHT_RESERVES * s->reserve_bytes)
+		s->freeing_bytes_max = UINT64_MAX;
+	else if (room >= s->reserve_bytes / 2 && !s->flush_failed)
+		s->freeing_bytes_max = s->reserve_bytes / COPY_STEP_PART;
+	else /* wait until a compaction has freed the originals, or the names are deleted */
+		s->freeing_bytes_max = 0;
+}
+
+uint64_t space_freeing_bytes_max(const struct space *s)
+{
+	return s->freeing_bytes_max;
+}
+
+/* ---- freeing the space of deleted files ---- */
+
+/* Whether the leader should propose an entry that frees deleted data. Lingering files (deleted, but
+ * kept for a while) count only if clients are idle or space is short: client changes free them. */
+static bool has_to_free(const struct space *s)
+{
+	const struct store *store = core_store(s->core);
+	bool quiet = core_now_ms(s->core) - changes_last_ms(s->changes) >= QUIET_MS;
+	struct store_freeing f;
+
+	store_get_freeing(store, &f);
+	return f.contents > 0 || f.trees > 0 || f.has_departing ||
+	       (store_has_to_sort(store) && !is_tight(s)) ||
+	       (quiet && store_has_to_free(store, core_date_ns(s->core))) ||
+	       (is_tight(s) && store_lingering(store) > 0 && store_version(store) < FS_VERSION_0_2);
+}
+
+/* Whether the log needs an entry only to record the time. That is not worth scarce space. */
+static bool has_to_record_time(const struct space *s)
+{
+	return !is_tight(s) && store_steady_is_behind(core_store(s->core), core_steady_ns(s->core));
+}
+
+/* Propose an entry that frees some deleted files, unless one is in the log already. */
+static void propose_trim(struct space *s)
+{
+	const struct fs_op op = {.kind = FS_OP_TRIM,
+	                         .age_ms = is_tight(s) ? LINGER_SHORT_MS : UINT64_MAX};
+	uint64_t now = core_now_ms(s->core);
+
+	if (!core_leads(s->core) || s->freeing_bytes_max == 0 ||
+	    !(has_to_free(s) || has_to_record_time(s)) ||
+	    (s->trim_proposed && now - s->trim_ms < TRIM_LOST_MS))
+		return;
+	changes_add_own(s->changes, &op);
+	s->trim_proposed = true;
+	s->trim_ms = now;
+}
+
+void space_note_applied(struct space *s, const struct fs_op *op)
+{
+	if (op->kind == FS_OP_TRIM) {
+		s->trim_proposed = false;
+		s->trim_applied = true;
+	}
+	if (fs_op_is_write(op->kind) && !fs_op_grows(op))
+		s->removed_ms = core_now_ms(s->core);
+}
+
+static void reclaim_work(struct replica_job *job)
+{
+	store_reclaim(core_store(((struct space *)job)->core));
+}
+
+static void reclaim_done(struct replica_job *job)
+{
+	struct space *s = (struct space *)job;
+
+	s->reclaiming = false;
+	s->reclaims_ended++;
+	s->reclaim_ended_ms = core_now_ms(s->core);
+	core_release_store(s->core);
+}
+
+/* Whether to start the job that frees disk space. It runs repeatedly after a deletion, because the
+ * first run may have had too little disk space to work in. Pauses keep it from using the disk all
+ * the time. */
+static bool reclaim_is_due(const struct space *s)
+{
+	uint64_t now = core_now_ms(s->core);
+	uint64_t pause = (s->reclaim_ended_ms - s->reclaim_began_ms) * RECLAIM_PAUSES;
+
+	if (pause < RECLAIM_PAUSE_MS)
+		pause = RECLAIM_PAUSE_MS;
+	return s->removed_ms != 0 && now - s->removed_ms < pause + RECLAIM_MS && !s->reclaiming &&
+	       now - s->reclaim_ended_ms >= pause;
+}
+
+static void start_reclaim(struct space *s)
+{
+	const struct replica_shell *sh = core_shell(s->core);
+
+	s->reclaiming = true;
+	s->reclaim_requested = false;
+	s->reclaim_began_ms = core_now_ms(s->core);
+	s->job = (struct replica_job){
+	        .kind = REPLICA_JOB_RECLAIM, .work = reclaim_work, .done = reclaim_done};
+	core_hold_store(s->core);
+	sh->start_job(sh->ctx, &s->job);
+}
+
+/* A job that is running already may have passed the records that were deleted last. */
+uint64_t space_request_reclaim(struct space *s)
+{
+	s->reclaim_requested = true;
+	return s->reclaims_ended + (s->reclaiming ? 2 : 1);
+}
+
+uint64_t space_reclaims_ended(const struct space *s)
+{
+	return s->reclaims_ended;
+}
+
+/* ---- the state machine on a full disk ---- */
+
+void space_note_flush(struct space *s, bool had_room)
+{
+	s->flush_failed = !had_room;
+	s->flushed_ms = core_now_ms(s->core);
+	if (had_room && measure(s))
+		s->flushed_past_bytes = UINT64_MAX; /* limit_copies() sets the present size */
+}
+
+bool space_wants_flush(const struct space *s)
+{
+	uint64_t now = core_now_ms(s->core);
+
+	return is_tight(s) && s->removed_ms != 0 && now - s->removed_ms < RECLAIM_MS &&
+	       now - s->flushed_ms >= MEASURE_MS;
+}
+
+/* ---- time ---- */
+
+static bool is_session_open(void *core, uint64_t session)
+{
+	return store_session_known(core_store(core), session);
+}
+
+static void work_regularly(struct space *s)
+{
+	s->measured_ms = core_now_ms(s->core);
+	refusals_forget(&s->refusals, is_session_open, s->core);
+	update_room(s);
+	if ((s->reclaim_requested && !s->reclaiming) || (is_tight(s) && reclaim_is_due(s)))
+		start_reclaim(s);
+	propose_trim(s);
+	if (s->room == ROOM_ENOUGH)
+		return;
+	report_room(s); /* repeat the report to the other nodes: a message may get lost */
+	transfer_leadership(s);
+}
+
+void space_work(struct space *s)
+{
+	uint64_t now = core_now_ms(s->core);
+	bool trimmed = s->trim_applied;
+
+	s->trim_applied = false;
+	if (core_leads(s->core))
+		limit_copies(s);
+	if (now >= space_wake_ms(s))
+		work_regularly(s);
+	else if (core_appended_bytes(s->core) - s->measured_bytes >= MEASURE_BYTES)
+		update_room(s);
+	/* If clients are idle or space is needed, propose at once to free more deleted files. Do
+	 * the same to sort a directory, because changes may wait for that. */
+	if (trimmed && (now - changes_last_ms(s->changes) >= MEASURE_MS || is_tight(s) ||
+	                store_has_to_sort(core_store(s->core))))
+		propose_trim(s);
+}
+
+uint64_t space_wake_ms(const struct space *s)
+{
+	return s->measured_ms + MEASURE_MS;
+}
+
+uint32_t space_own_room(const struct space *s)
+{
+	return s->room;
+}
+
+void space_get_status(const struct space *s, struct wire_status *st)
+{
+	st->disk_free = s->free_bytes;
+	st->room = s->room;
+}

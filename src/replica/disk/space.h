@@ -1,0 +1,77 @@
+/* What a node does when its disk fills up.
+ *
+ * Deleting files needs some disk space too: for entries in the log, for the flush, and for the
+ * compaction of the database. So a part of the disk, the reserve, is kept free for changes that add
+ * no data. Each node measures its own disk, and informs the others when less than
+ * the reserve is free. The leader rejects other changes with ENOSPC unless a quorum has enough
+ * space. So a cluster of three still works with one full disk. A leader whose own disk is full
+ * transfers the leadership.
+ *
+ * With the history, deleting a file copies it. So while space is short, the leader marks its commands with
+ * store_origin.lacks_room. Only named points then get copies, in small steps.
+ *
+ * If other programs use up the reserve as well, the log waits before it begins a new segment, and
+ * the state machine keeps its changes in memory. Reads still work. Writing resumes when there is
+ * space. */
+#ifndef RFS_REPLICA_SPACE_H
+#define RFS_REPLICA_SPACE_H
+
+#include "../requests/changes.h"
+#include "../requests/sessions.h"
+
+struct space;
+
+/* Replaces sizes of 0 in `opts` by values that fit the disk. */
+struct space *space_new(struct core *core, struct changes *changes, const struct sessions *sessions,
+                        struct replica_opts *opts);
+void space_free(struct space *s);
+/* Before the replica stops: interrupt the job that frees disk space, which could take long. */
+void space_stop(struct space *s);
+
+/* How many bytes of the log to keep for followers that are a little behind, and how many more for
+ * nodes that are receiving a snapshot. */
+uint64_t space_keep_bytes(const struct space *s);
+uint64_t space_hold_bytes(const struct space *s);
+
+/* Whether the leader may propose a client's change. Returns 0, RFS_EBUSYLIMIT or -ENOSPC.
+ * After -ENOSPC the change has not been made, and this node never makes it (refusals.h).
+ * Before a refusal, `expects_room` is asked whether the client should rather send the change again. */
+int space_check_change(struct space *s, const struct wire_request *r,
+                       bool (*expects_room)(void *ctx), void *ctx);
+
+/* Handle another node's report of how much disk space it has. */
+void space_receive_room(struct space *s, raft_id from, const struct wire_room *r);
+/* Call this for each applied change. After a deletion, disk space can be freed. */
+void space_note_applied(struct space *s, const struct fs_op *op);
+/* Record whether the log waits for disk space: `space` is wal_done.space. */
+void space_note_log(struct space *s, int space);
+
+void space_note_flush(struct space *s, bool had_room); /* a flush of the state machine has ended */
+/* Whether to flush early, because space is short, and deletions free it only after a flush. */
+bool space_wants_flush(const struct space *s);
+
+/* See replica_reclaim(). */
+uint64_t space_request_reclaim(struct space *s);
+uint64_t space_reclaims_ended(const struct space *s);
+
+/* In each turn: measure the disk, inform the other nodes, and free space. */
+void space_work(struct space *s);
+uint64_t space_wake_ms(const struct space *s);
+
+/* Whether node `id` has recently reported that it has no room for new data. */
+bool space_is_full_at(struct space *s, raft_id id);
+uint32_t space_own_room(const struct space *s); /* as in struct wire_room */
+void space_get_status(const struct space *s, struct wire_status *st);
+
+/* Whether this node's disk is nearly full, or so many others are full that changes are rejected. */
+bool space_is_needed(struct space *s);
+/* Whether so many disks are full that changes are rejected. */
+bool space_is_exhausted(struct space *s);
+
+/* How many bytes of removed files the leader may free with its next entry. */
+uint64_t space_freeing_bytes_max(const struct space *s);
+
+uint64_t space_reserve_bytes(const struct space *s);
+uint64_t space_total_bytes(const struct space *s); /* the size of the disk; 0: not known */
+
+#endif

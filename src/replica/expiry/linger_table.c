@@ -1,0 +1,202 @@
+/* The lingering files that the leader knows, and the reports of the mounts. */
+#include "linger_table.h"
+
+#include <stdlib.h>
+#include <utlist.h>
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+
+#define MOUNTS_MAX 65536u /* further mounts keep files only as long as their reports are on time */
+
+struct linger_file {
+	uint64_t ino, index, bytes;
+	uint64_t added_ms;
+	bool is_used;
+	uint64_t used_ms; /* when a mount last reported that it uses the file */
+	struct linger_file *prev, *next;
+	UT_hash_handle hh;
+};
+
+/* What a report says about the files that it does not list. */
+struct progress {
+	uint64_t seen;        /* they are checked up to this log index */
+	uint64_t reported_ms; /* they were unused at this time */
+};
+
+struct linger_mount {
+	uint64_t id;
+	struct progress progress;
+	UT_hash_handle hh;
+};
+
+/* ---- files ---- */
+
+static struct linger_file *find_file(const struct linger_table *t, uint64_t ino)
+{
+	struct linger_file *f;
+
+	HASH_FIND(hh, t->by_ino, &ino, sizeof(ino), f);
+	return f;
+}
+
+static void leave_list(struct linger_table *t, struct linger_file *f)
+{
+	if (f->is_used) {
+		DL_DELETE(t->used, f);
+		return;
+	}
+	DL_DELETE(t->unused, f);
+	t->n_unused--;
+	t->unused_bytes -= f->bytes;
+}
+
+static void count_as_unused(struct linger_table *t, struct linger_file *f)
+{
+	f->is_used = false;
+	t->n_unused++;
+	t->unused_bytes += f->bytes;
+}
+
+void linger_table_add(struct linger_table *t, uint64_t ino, uint64_t index, uint64_t bytes,
+                      uint64_t now_ms)
+{
+	struct linger_file *f = mem_alloc(sizeof(*f));
+
+	*f = (struct linger_file){.ino = ino, .index = index, .bytes = bytes, .added_ms = now_ms};
+	HASH_ADD(hh, t->by_ino, ino, sizeof(f->ino), f);
+	DL_APPEND(t->unused, f);
+	count_as_unused(t, f);
+}
+
+void linger_table_remove(struct linger_table *t, uint64_t ino)
+{
+	struct linger_file *f = find_file(t, ino);
+
+	if (f == NULL)
+		return;
+	leave_list(t, f);
+	HASH_DELETE(hh, t->by_ino, f);
+	free(f);
+}
+
+/* ---- mounts ---- */
+
+static void forget_silent_mounts(struct linger_table *t, uint64_t now_ms)
+{
+	struct linger_mount *m, *next;
+
+	HASH_ITER (hh, t->mounts, m, next) {
+		if (now_ms - m->progress.reported_ms < LINGER_LONG_MS)
+			continue;
+		HASH_DELETE(hh, t->mounts, m);
+		free(m);
+	}
+}
+
+void linger_table_report(struct linger_table *t, const struct fs_op *report, uint64_t now_ms)
+{
+	struct reader r = reader_of(report->linger.inos, report->linger.inos_len);
+	struct linger_mount *m;
+
+	HASH_FIND(hh, t->mounts, &report->linger.mount, sizeof(m->id), m);
+	if (m == NULL && HASH_COUNT(t->mounts) < MOUNTS_MAX) {
+		m = mem_zalloc(sizeof(*m));
+		m->id = report->linger.mount;
+		HASH_ADD(hh, t->mounts, id, sizeof(m->id), m);
+	}
+	if (m != NULL)
+		m->progress = (struct progress){report->linger.seen, now_ms};
+	while (reader_left(&r) >= 8) {
+		struct linger_file *f = find_file(t, reader_u64(&r));
+
+		if (f == NULL)
+			continue;
+		leave_list(t, f);
+		f->is_used = true;
+		f->used_ms = now_ms;
+		DL_APPEND(t->used, f);
+	}
+}
+
+void linger_table_wait_for_mounts(struct linger_table *t, uint64_t now_ms)
+{
+	t->misses_mounts = true;
+	t->missed_ms = now_ms;
+}
+
+/* The least progress of all mounts that have been silent for less than `silent_ms`. */
+static struct progress least_progress(const struct linger_table *t, uint64_t now_ms,
+                                      uint64_t silent_ms)
+{
+	struct progress least = {UINT64_MAX, now_ms};
+
+	if (t->misses_mounts && now_ms - t->missed_ms < silent_ms)
+		return (struct progress){0};
+	for (const struct linger_mount *m = t->mounts; m != NULL; m = m->hh.next) {
+		if (now_ms - m->progress.reported_ms >= silent_ms)
+			continue;
+		if (m->progress.seen < least.seen)
+			least.seen = m->progress.seen;
+		if (m->progress.reported_ms < least.reported_ms)
+			least.reported_ms = m->progress.reported_ms;
+	}
+	return least;
+}
+
+/* ---- deciding ---- */
+
+/* A file is unused again when each living mount has sent a report without it. */
+static void end_uses(struct linger_table *t, uint64_t now_ms, uint64_t reported_ms)
+{
+	struct linger_file *f;
+
+	while ((f = t->used) != NULL && f->used_ms < reported_ms &&
+	       now_ms - f->used_ms >= LINGER_SHORT_MS) {
+		leave_list(t, f);
+		DL_PREPEND(t->unused, f);
+		count_as_unused(t, f);
+	}
+}
+
+void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_full,
+                          struct buf *inos)
+{
+	const struct progress patient = least_progress(t, now_ms, LINGER_LONG_MS),
+	                      hurried = least_progress(t, now_ms, LINGER_SILENT_MS);
+	uint64_t n, bytes;
+
+	forget_silent_mounts(t, now_ms);
+	end_uses(t, now_ms, disks_full ? hurried.reported_ms : patient.reported_ms);
+	n = t->n_unused;
+	bytes = t->unused_bytes;
+	for (const struct linger_file *f = t->unused; f != NULL && t->n_unused - n < FS_FREE_MAX;
+	     f = f->next) {
+		bool pressure = now_ms < t->hurry_until_ms || disks_full ||
+		                n > STORE_LINGER_INODES_MAX || bytes > STORE_LINGER_BYTES_MAX;
+
+		if (f->index > (pressure ? hurried.seen : patient.seen) ||
+		    now_ms - f->added_ms < (pressure ? LINGER_SHORT_MS : LINGER_LONG_MS))
+			return;
+		buf_put_u64(inos, f->ino);
+		n--;
+		bytes -= f->bytes;
+	}
+}
+
+size_t linger_table_count_first(const struct linger_table *t, size_t n_due, uint64_t bytes_max)
+{
+	const struct linger_file *f = t->unused;
+	size_t n = 0;
+
+	for (uint64_t bytes = 0; n < n_due && bytes < bytes_max; f = f->next, n++)
+		bytes += f->bytes < PAST_CONTENT_BYTES_MAX ? f->bytes : PAST_CONTENT_BYTES_MAX;
+	return n;
+}
+
+void linger_table_clear(struct linger_table *t)
+{
+	while (t->by_ino != NULL)
+		linger_table_remove(t, t->by_ino->ino);
+	forget_silent_mounts(t, UINT64_MAX);
+	*t = (struct linger_table){0};
+}

@@ -1,0 +1,58 @@
+/* Decides which lingering files the leader may free. It has no I/O, and times are monotonic.
+ *
+ * Each mount reports about once a second which lingering files it has checked, and which of them it
+ * uses. A file may be freed when both conditions hold:
+ *   1. Every living mount has checked the file, and does not use it.
+ *   2. The file has lingered for LINGER_LONG_MS, because mounts of raftfs 0.1 send no reports.
+ *
+ * A mount counts as living until it has been silent for LINGER_LONG_MS. A new leader does not know
+ * the mounts, so it frees nothing for the same time.
+ *
+ * Under pressure, the times are shorter: LINGER_SILENT_MS for mounts, and LINGER_SHORT_MS for files.
+ * There is pressure if the disks are nearly full, if `raftctl destroy` waits, or if the unused files exceed
+ * STORE_LINGER_INODES_MAX or STORE_LINGER_BYTES_MAX. Only full disks shorten the time for a file that
+ * a silent mount has reported as used. */
+#ifndef RFS_REPLICA_LINGER_TABLE_H
+#define RFS_REPLICA_LINGER_TABLE_H
+
+#include "../../store/store.h"
+
+#define LINGER_LONG_MS   ((uint64_t)STORE_LINGER_NS / 1000000)
+#define LINGER_SILENT_MS 10000u
+#define LINGER_SHORT_MS  2000u
+
+struct linger_file;
+struct linger_mount;
+
+/* All zeros is an empty table. */
+struct linger_table {
+	struct linger_file *by_ino;
+	struct linger_file *unused; /* the next one to be freed is first */
+	struct linger_file *used;   /* the least recently reported one is first */
+	uint64_t n_unused, unused_bytes;
+	struct linger_mount *mounts;
+	bool misses_mounts; /* there may be mounts whose reports have not arrived since `missed_ms` */
+	uint64_t missed_ms;
+	uint64_t hurry_until_ms; /* there is pressure until then */
+};
+
+void linger_table_clear(struct linger_table *t);
+
+/* Add a file that began to linger at log entry `index`. Add files in the order of their entries. */
+void linger_table_add(struct linger_table *t, uint64_t ino, uint64_t index, uint64_t bytes,
+                      uint64_t now_ms);
+void linger_table_remove(struct linger_table *t, uint64_t ino); /* ignores unknown files */
+
+/* Record a mount's report, which is an FS_OP_IN_USE. */
+void linger_table_report(struct linger_table *t, const struct fs_op *report, uint64_t now_ms);
+/* Reports could not arrive until now, so give all mounts the full time again. */
+void linger_table_wait_for_mounts(struct linger_table *t, uint64_t now_ms);
+
+/* Append the numbers of up to FS_FREE_MAX files that may be freed to `inos`, 8 bytes each. They
+ * stay in the table. */
+void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_full,
+                          struct buf *inos);
+/* How many of these `n_due` files to free, so that the history copies about `bytes_max` at most. */
+size_t linger_table_count_first(const struct linger_table *t, size_t n_due, uint64_t bytes_max);
+
+#endif

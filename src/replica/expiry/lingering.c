@@ -1,0 +1,201 @@
+/* Connects the table of lingering files to the state machine, the mounts and the log. */
+#include "lingering.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "linger_table.h"
+
+#define WORK_MS      200u
+#define FREE_LOST_MS 2000u /* if a FREE entry is not applied by then, propose another */
+/* If lingering_work() was not called for longer than this, the process was suspended and may have
+ * unread reports. */
+#define LATE_MS  2000u
+#define HURRY_MS 1000u /* files are freed early for this time after a PAST_DRAIN */
+
+struct lingering {
+	struct core *core;
+	struct changes *changes;
+	struct space *space;
+	bool has_begun;
+	struct linger_table table;
+	raft_index added;               /* the table has the files of all entries up to this one */
+	uint64_t worked_ms;             /* last call of lingering_work() */
+	uint64_t due_ms;                /* when to search for files to free */
+	struct buf out;                 /* an answer, or the files of a FREE entry */
+	const struct access_view *view; /* of the mount whose report is being handled */
+};
+
+struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space)
+{
+	struct lingering *l = mem_zalloc(sizeof(*l));
+
+	l->core = core;
+	l->changes = changes;
+	l->space = space;
+	return l;
+}
+
+void lingering_clear(struct lingering *l)
+{
+	linger_table_clear(&l->table);
+	l->has_begun = false;
+	l->added = 0;
+}
+
+void lingering_free(struct lingering *l)
+{
+	lingering_clear(l);
+	buf_free(&l->out);
+	free(l);
+}
+
+/* Begin as soon as this node leads, and has applied the entries of earlier terms. False: not yet. */
+static bool begin_lingering(struct lingering *l)
+{
+	const struct store *store = core_store(l->core);
+	struct store_counts counts;
+
+	if (l->has_begun)
+		return true;
+	if (!core_leads(l->core) || store_version(store) < FS_VERSION_0_2 ||
+	    core_applied(l->core) < core_term_start(l->core))
+		return false;
+	l->has_begun = true;
+	l->worked_ms = l->due_ms = core_now_ms(l->core);
+	store_get_counts(store, &counts);
+	if (counts.inodes > 1 || store_lingering(store) > 0) /* else no mount can use a file yet */
+		linger_table_wait_for_mounts(&l->table, l->worked_ms);
+	return true;
+}
+
+static void add_to_table(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes)
+{
+	struct lingering *l = ctx;
+
+	linger_table_add(&l->table, ino, index, bytes, core_now_ms(l->core));
+}
+
+static void add_new_files(struct lingering *l)
+{
+	l->added = store_each_lingering(core_store(l->core), l->added, UINT64_MAX, add_to_table, l);
+}
+
+/* ---- reports ---- */
+
+static bool is_readable(const struct lingering *l, uint64_t ino)
+{
+	return store_level_of_inode(core_store(l->core), l->view, ino) >= ACCESS_READ;
+}
+
+static void add_to_answer(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes)
+{
+	struct lingering *l = ctx;
+
+	(void)index;
+	if (!is_readable(l, ino))
+		return;
+	buf_put_u64(&l->out, ino);
+	buf_put_u64(&l->out, bytes);
+}
+
+/* A mount cannot keep files that it may not read. The report then points to l->out. */
+static void drop_unreadable(struct lingering *l, struct fs_op *report)
+{
+	struct reader r = reader_of(report->linger.inos, report->linger.inos_len);
+
+	buf_clear(&l->out);
+	while (reader_left(&r) > 0) {
+		const uint64_t ino = reader_u64(&r);
+
+		if (is_readable(l, ino))
+			buf_put_u64(&l->out, ino);
+	}
+	report->linger.inos = l->out.data;
+	report->linger.inos_len = (uint32_t)l->out.len;
+}
+
+static int check_report(struct lingering *l, const struct fs_op *op)
+{
+	if (!core_leads(l->core))
+		return RFS_ENOTLEADER;
+	if (op->linger.inos_len % 8 != 0 || op->linger.inos_len / 8 > FS_IN_USE_MAX)
+		return -EINVAL;
+	if (core_applied(l->core) < core_term_start(l->core))
+		return RFS_EBUSYLIMIT;
+	return begin_lingering(l) ? 0 : -EOPNOTSUPP;
+}
+
+/* This needs no read round: a leader that was replaced can commit no FREE entry, and soon steps
+ * down. The result has no index, because a client with local reads would refuse older states. */
+void lingering_handle_report(struct lingering *l, struct replica_client *c,
+                             const struct wire_request *q)
+{
+	struct fs_op report = q->op;
+	struct fs_result res = {0};
+	int rc = check_report(l, &report);
+
+	if (rc != 0) {
+		client_refuse(c, q->id, rc);
+		return;
+	}
+	if (report.linger.seen > core_applied(l->core)) /* the cluster was restored from a backup */
+		report.linger.seen = 0;
+	add_new_files(l);
+	l->view = client_view(c);
+	drop_unreadable(l, &report);
+	linger_table_report(&l->table, &report, core_now_ms(l->core));
+	buf_clear(&l->out);
+	buf_put_u8(&l->out, space_is_needed(l->space));
+	res.value = store_each_lingering(core_store(l->core), report.linger.seen, FS_IN_USE_PAGE,
+	                                 add_to_answer, l);
+	res.data = l->out.data;
+	res.data_len = (uint32_t)l->out.len;
+	client_answer(c, q->id, &res);
+}
+
+/* ---- freeing ---- */
+
+void lingering_work(struct lingering *l)
+{
+	uint64_t now = core_now_ms(l->core);
+	struct fs_op op = {.kind = FS_OP_FREE};
+
+	if (!begin_lingering(l))
+		return;
+	if (now - l->worked_ms > LATE_MS)
+		linger_table_wait_for_mounts(&l->table, now);
+	l->worked_ms = now;
+	if (now < l->due_ms)
+		return;
+	add_new_files(l);
+	buf_clear(&l->out);
+	linger_table_get_due(&l->table, now, space_is_needed(l->space), &l->out);
+	l->out.len = 8 * linger_table_count_first(&l->table, l->out.len / 8,
+	                                          space_freeing_bytes_max(l->space));
+	l->due_ms = now + (l->out.len > 0 ? FREE_LOST_MS : WORK_MS);
+	if (l->out.len == 0)
+		return;
+	op.linger.inos = l->out.data;
+	op.linger.inos_len = (uint32_t)l->out.len;
+	changes_add_own(l->changes, &op);
+}
+
+uint64_t lingering_wake_ms(const struct lingering *l)
+{
+	return l->has_begun ? l->due_ms : UINT64_MAX;
+}
+
+void lingering_note_applied(struct lingering *l, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->linger.inos, op->linger.inos_len);
+
+	if (op->kind == FS_OP_PAST_DRAIN && l->has_begun)
+		l->table.hurry_until_ms = core_now_ms(l->core) + HURRY_MS;
+	if (op->kind != FS_OP_FREE || !l->has_begun)
+		return;
+	/* After a full entry, more files are probably due. */
+	l->due_ms = core_now_ms(l->core) + (reader_left(&r) / 8 == FS_FREE_MAX ? 0 : WORK_MS);
+	while (reader_left(&r) >= 8)
+		linger_table_remove(&l->table, reader_u64(&r));
+}

@@ -1,0 +1,29 @@
+/* Frees lingering files when no mount uses them any more (linger_table.h has the rules). Mounts
+ * report only to the leader, so that opening a file needs no log entry. The leader proposes
+ * FS_OP_FREE, and nothing else frees such a file. So an outage or a wrong date frees nothing.
+ *
+ * With protocol version 1, this part does nothing: see store/lifetime/linger.c. */
+#ifndef RFS_REPLICA_LINGERING_H
+#define RFS_REPLICA_LINGERING_H
+
+#include "../requests/changes.h"
+#include "../disk/space.h"
+
+struct lingering;
+
+struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space);
+void lingering_free(struct lingering *l);
+/* This node no longer leads: forget all files and mounts. */
+void lingering_clear(struct lingering *l);
+
+/* Answer an FS_OP_IN_USE at once. The caller must have called client_begin_request(). */
+void lingering_handle_report(struct lingering *l, struct replica_client *c,
+                             const struct wire_request *q);
+
+/* Propose to free the files that are due. Call this in every turn. */
+void lingering_work(struct lingering *l);
+uint64_t lingering_wake_ms(const struct lingering *l);
+/* Call this for each applied change. */
+void lingering_note_applied(struct lingering *l, const struct fs_op *op);
+
+#endif

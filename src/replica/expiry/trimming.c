@@ -1,0 +1,180 @@
+/* Proposes PAST_DROP, one entry at a time. */
+#include "trimming.h"
+
+#include "../../base/mem.h"
+#include "../../base/text.h"
+#include "../../store/large_jobs.h"
+#include "retention.h"
+
+#define CHECK_MS 1000u
+#define LOST_MS  2000u /* if an entry is not applied by then, propose another */
+
+/* After the disks have become full: */
+#define WHOLE_MS   1000u /* the history stays for this time: a compaction needs space briefly */
+#define HALF_MS    3000u /* half of it stays for this time */
+#define DELAY_MS   7000u /* changes are delayed for this time; clients give up after 10 s */
+#define EXPLAIN_MS 10000u
+/* Changes are accepted again when an eighth of the reserve is freed. A history below the first of these
+ * parts of the reserve is too small to wait for. The second part is not worth dropping. */
+#define DELAY_PART 16u
+#define KEPT_PART  64u
+
+struct trimming {
+	struct core *core;
+	struct changes *changes;
+	struct space *space;
+	uint64_t due_ms, explain_at_ms;
+
+	bool is_full; /* space_is_exhausted() */
+	/* Of the moment at which `is_full` was set: */
+	uint64_t full_since_ms, bytes_when_full;
+};
+
+struct trimming *trimming_new(struct core *core, struct changes *changes, struct space *space)
+{
+	struct trimming *t = mem_zalloc(sizeof(*t));
+
+	t->core = core;
+	t->changes = changes;
+	t->space = space;
+	return t;
+}
+
+void trimming_note_applied(struct trimming *t, const struct fs_op *op)
+{
+	if (op->kind == FS_OP_PAST_DROP || op->kind == FS_OP_PAST_SET)
+		t->due_ms = 0;
+}
+
+static bool may_propose(const struct trimming *t)
+{
+	return core_leads(t->core) && core_applied(t->core) >= core_term_start(t->core) &&
+	       store_version(core_store(t->core)) >= FS_VERSION_0_2;
+}
+
+/* ---- full disks ---- */
+
+/* A named point inherits the old records that it needs from dropped points. So the result can turn out
+ * to be false while points are dropped. */
+static bool can_make_room(const struct trimming *t)
+{
+	uint64_t kept_bytes = 0;
+	struct store_point p;
+
+	for (size_t i = 0; store_get_point(core_store(t->core), i, &p); i++)
+		kept_bytes += p.has_name ? p.bytes : 0;
+	return t->bytes_when_full > kept_bytes + space_reserve_bytes(t->space) / DELAY_PART;
+}
+
+static void follow_disks(struct trimming *t)
+{
+	const struct store *s = core_store(t->core);
+	const bool was_full = t->is_full;
+
+	t->is_full = may_propose(t) && space_is_exhausted(t->space);
+	if (!t->is_full || was_full)
+		return;
+	t->full_since_ms = core_now_ms(t->core);
+	t->bytes_when_full = store_past_status(s).bytes;
+	t->due_ms = 0;
+	if (can_make_room(t))
+		log_warn("the disks are full: dropping old points of the history (%llu KiB) if "
+		         "this lasts",
+		         ull(t->bytes_when_full >> 10));
+}
+
+bool trimming_makes_room(struct trimming *t)
+{
+	follow_disks(t);
+	return t->is_full && core_now_ms(t->core) - t->full_since_ms < DELAY_MS && can_make_room(t);
+}
+
+static void put_names(struct store *s, struct buf *out)
+{
+	struct past_status st;
+	struct past_point p;
+	struct fs_result res;
+	struct reader r;
+
+	if (store_read(s, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES}, &res, NULL) != 0)
+		return;
+	r = reader_of(res.data, res.data_len);
+	(void)past_status_next(&r, &st);
+	while (past_point_next(&r, &p)) {
+		buf_printf(out, "%s", out->len > 0 ? ", " : "");
+		text_put_escaped(out, p.name.p, p.name.len);
+	}
+}
+
+void trimming_explain_refusal(struct trimming *t)
+{
+	struct store *s = core_store(t->core);
+	struct buf names = {0};
+
+	if (core_now_ms(t->core) < t->explain_at_ms || store_past_status(s).n_names == 0)
+		return;
+	t->explain_at_ms = core_now_ms(t->core) + EXPLAIN_MS;
+	put_names(s, &names);
+	log_warn("refused a change, because the disks are full. The history keeps %llu KiB for "
+	         "snapshots, "
+	         "which 'raftctl snapshot delete NAME' frees: %.*s",
+	         ull(store_past_status(s).bytes >> 10), (int)names.len, (const char *)names.data);
+	buf_free(&names);
+}
+
+/* ---- dropping ---- */
+
+static uint64_t choose_bytes_max(const struct trimming *t, const struct past_status *st)
+{
+	const uint64_t of_disk = space_total_bytes(t->space) / PAST_DISK_PART,
+	               wanted = st->bytes_max + store_past_spared_bytes(core_store(t->core),
+	                                                                core_steady_ns(t->core)),
+	               usual = of_disk != 0 && of_disk < wanted ? of_disk : wanted,
+	               full_ms = t->is_full ? core_now_ms(t->core) - t->full_since_ms : 0;
+	uint64_t kept = space_reserve_bytes(t->space) / KEPT_PART;
+
+	if (full_ms < HALF_MS && kept < t->bytes_when_full / 2)
+		kept = t->bytes_when_full / 2;
+	return full_ms >= WHOLE_MS && kept < usual ? kept : usual;
+}
+
+/* A PAST_DROP without points continues to drop, or removes contents of a large job. */
+static bool propose_drop(struct trimming *t)
+{
+	const struct store *s = core_store(t->core);
+	const struct past_status st = store_past_status(s);
+	const uint64_t now_ns = core_steady_ns(t->core);
+	const bool has_work = st.is_dropping || store_past_must_shed(s, now_ns);
+	struct buf points = {0};
+
+	if (!has_work && st.n_points > 0)
+		retention_choose(s,
+		                 &(struct retention){now_ns, st.keep_s, choose_bytes_max(t, &st)},
+		                 &points);
+	if (!has_work && points.len == 0)
+		return false;
+	changes_add_own(t->changes, &(struct fs_op){FS_OP_PAST_DROP,
+	                                            .past = {.points = points.data,
+	                                                     .points_len = (uint32_t)points.len}});
+	buf_free(&points);
+	return true;
+}
+
+void trimming_work(struct trimming *t)
+{
+	const uint64_t now = core_now_ms(t->core);
+
+	if (now < t->due_ms)
+		return;
+	follow_disks(t);
+	if (may_propose(t))
+		t->due_ms = now + (propose_drop(t) ? LOST_MS
+		                   : t->is_full    ? CHECK_MS / 4
+		                                   : CHECK_MS);
+}
+
+/* The periodic work of the replica is often enough for the checks. */
+uint64_t trimming_wake_ms(const struct trimming *t)
+{
+	return t->due_ms == 0 && may_propose(t) ? 0 : UINT64_MAX;
+}

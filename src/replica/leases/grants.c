@@ -1,0 +1,321 @@
+/* Renews the leases of mounts, and allows them to cache results. */
+#include "grants.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+
+#define CHANGE_ITEMS_MAX 16u /* the reply to a change grants at most this many objects */
+/* Limits of one reply to a wire_prefetch. */
+#define PREFETCH_NAMES_MAX 256u
+#define PREFETCH_BYTES_MAX (512u << 10)
+#define LISTED_NAME_BYTES  144u /* of a typical name in a listing */
+/* Lookups in a larger directory are no sign of a walk, unless a program has listed it. */
+#define UNLISTED_NAMES_MAX 4096u
+
+struct grants {
+	struct core *core;
+	struct leases *leases;
+	struct readers *readers;
+	struct gate *gate;
+	uint32_t lease_ms;
+	/* Of the current reply: */
+	const struct replica_client *client;
+	struct buf inodes, entries;
+	uint64_t bytes_left; /* for contents in `entries` */
+	struct buf result,
+	        listing; /* copies, because the store's next read overwrites its result */
+};
+
+struct grants *grants_new(struct core *core, struct leases *leases, struct readers *readers,
+                          struct gate *gate, const struct replica_opts *opts)
+{
+	struct grants *gr = mem_zalloc(sizeof(*gr));
+
+	gr->core = core;
+	gr->leases = leases;
+	gr->readers = readers;
+	gr->gate = gate;
+	gr->lease_ms = opts->lease_ms;
+	return gr;
+}
+
+void grants_free(struct grants *gr)
+{
+	buf_free(&gr->inodes);
+	buf_free(&gr->entries);
+	buf_free(&gr->result);
+	buf_free(&gr->listing);
+	free(gr);
+}
+
+/* ---- objects ---- */
+
+static bool may_grant(const struct grants *gr, uint64_t object, uint64_t session)
+{
+	return !gate_is_pinned(gr->gate, object) && !gate_is_contended(gr->gate, object, session);
+}
+
+static bool grant_object(struct grants *gr, struct lease *l, uint64_t session, uint64_t object)
+{
+	return may_grant(gr, object, session) && leases_add_holder(gr->leases, l, object);
+}
+
+static enum access_level level_of_mount(const struct grants *gr, uint64_t ino)
+{
+	const enum access_level level =
+	        store_level_of_inode(core_store(gr->core), client_view(gr->client), ino);
+
+	return level == ACCESS_WRITE && is_reader(gr->client) ? ACCESS_READ : level;
+}
+
+/* Read the attributes from the state machine: a retried change returns an outdated result. */
+static bool get_grantable(const struct grants *gr, uint64_t ino, struct object_inode *n)
+{
+	const enum access_level level = level_of_mount(gr, ino);
+
+	if (level == ACCESS_NONE || gate_is_pinned(gr->gate, object_of_inode(ino)) ||
+	    !store_get_cacheable(core_store(gr->core), ino, n))
+		return false;
+	n->attr.limit = level < ACCESS_WRITE ? level : 0;
+	if (level < ACCESS_READ) /* the mount must not conclude that a hidden name is absent */
+		n->entries = UINT64_MAX;
+	return true;
+}
+
+static bool grant_unless_pinned(struct grants *gr, struct lease *l, uint64_t ino)
+{
+	struct object_inode n;
+
+	if (!get_grantable(gr, ino, &n) || !leases_add_holder(gr->leases, l, object_of_inode(ino)))
+		return false;
+	object_inode_put(&gr->inodes, &n);
+	return true;
+}
+
+static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, uint64_t ino)
+{
+	return !gate_is_contended(gr->gate, object_of_inode(ino), session) &&
+	       grant_unless_pinned(gr, l, ino);
+}
+
+static void begin_grant(struct grants *gr, const struct replica_client *c)
+{
+	buf_clear(&gr->inodes);
+	buf_clear(&gr->entries);
+	gr->client = c;
+}
+
+static void finish_grant(struct grants *gr, struct lease *l, struct wire_grant *grant)
+{
+	grant->inodes = gr->inodes.data;
+	grant->inodes_len = (uint32_t)gr->inodes.len;
+	grant->entries = gr->entries.data;
+	grant->entries_len = (uint32_t)gr->entries.len;
+	if (grant->result || grant->inodes_len > 0 || grant->entries_len > 0)
+		leases_stamp(l, grant);
+}
+
+/* ---- prefetching ---- */
+
+static bool read_as_mount(const struct grants *gr, const struct fs_op *op, struct fs_result *res)
+{
+	return store_read_as(core_store(gr->core), client_caller(gr->client), op, res, NULL) == 0 &&
+	       res->err == 0;
+}
+
+static bool wants_contents(const struct wire_prefetch *ask, const struct fs_attr *attr)
+{
+	return (S_ISREG(attr->mode) || S_ISLNK(attr->mode)) && attr->size > 0 &&
+	       attr->size <= ask->file_bytes_max && attr->size <= ask->bytes_max &&
+	       attr->size <= PREFETCH_BYTES_MAX;
+}
+
+/* Grant a name of the present state together with its inode, if both may be granted. Returns false if
+ * the reply has no room for the contents. */
+static bool grant_entry(struct grants *gr, struct lease *l, const struct wire_lease *report,
+                        struct object_entry e, uint64_t ino)
+{
+	struct fs_op read = {FS_OP_READLINK, .ino = ino};
+	struct fs_result res;
+	bool with_contents;
+
+	if (gate_is_contended(gr->gate, object_of_inode(ino), report->session) ||
+	    !get_grantable(gr, ino, &e.inode))
+		return true;
+	with_contents = wants_contents(&report->prefetch, &e.inode.attr);
+	if (with_contents && e.inode.attr.size > gr->bytes_left)
+		return false;
+	if (!grant_object(gr, l, report->session, object_of_name(e.dir, e.name)) ||
+	    !leases_add_holder(gr->leases, l, object_of_inode(ino)))
+		return true;
+	if (S_ISREG(e.inode.attr.mode))
+		read = (struct fs_op){FS_OP_READ, .ino = ino, .range.size = e.inode.attr.size};
+	if (with_contents && read_as_mount(gr, &read, &res))
+		e.contents = (struct fs_str){res.data, res.data_len};
+	gr->bytes_left -= e.contents.len;
+	object_entry_put(&gr->entries, &e);
+	return true;
+}
+
+/* Grant the next entries of a directory. Returns the cookie at which to continue; 0: there are no more. */
+static uint64_t grant_batch(struct grants *gr, struct lease *l, const struct wire_lease *report)
+{
+	const struct wire_prefetch *ask = &report->prefetch;
+	uint64_t names_left = min_u64(ask->names_max, PREFETCH_NAMES_MAX), after = ask->after;
+	const struct fs_op list = {FS_OP_READDIR, FS_F_NAMES, ask->dir,
+	                           .list = {after, names_left * LISTED_NAME_BYTES}};
+	struct object_inode dir;
+	struct fs_result res;
+	struct fs_dirent d;
+	struct reader r;
+
+	if (!store_get_cacheable(core_store(gr->core), ask->dir, &dir) ||
+	    (dir.entries > UNLISTED_NAMES_MAX && !ask->is_listed) ||
+	    !read_as_mount(gr, &list, &res))
+		return 0;
+	buf_clear(&gr->listing);
+	buf_put(&gr->listing, res.data, res.data_len);
+	for (r = reader_of(gr->listing.data, gr->listing.len); fs_dirent_next(&r, &d);
+	     after = d.cookie) {
+		const struct object_entry e = {ask->dir, .name = d.name};
+
+		if (names_left-- == 0 || !grant_entry(gr, l, report, e, d.attr.ino))
+			return after;
+	}
+	return res.value == 1 ? 0 : after;
+}
+
+/* Grant what the mount has asked for besides the result of its read. */
+static void grant_prefetch(struct grants *gr, struct lease *l, const struct wire_lease *report,
+                           const struct fs_op *op, struct wire_reply *reply)
+{
+	const struct wire_prefetch *ask = &report->prefetch;
+	struct fs_result *res = &reply->result;
+
+	if (ask->bytes_max == 0)
+		return;
+	buf_clear(&gr->result);
+	buf_put(&gr->result, res->data, res->data_len);
+	res->data = gr->result.data;
+	gr->bytes_left = min_u64(ask->bytes_max, PREFETCH_BYTES_MAX);
+	if (ask->dir != 0)
+		reply->grant.next_after = grant_batch(gr, l, report);
+	if (op->kind == FS_OP_LOOKUP && res->err == 0 && wants_contents(ask, &res->attr))
+		(void)grant_entry(gr, l, report,
+		                  (struct object_entry){op->entry.parent, .name = op->entry.name},
+		                  res->attr.ino);
+}
+
+/* ---- reads ---- */
+
+static void renew_lease(struct grants *gr, struct replica_client *c,
+                        const struct wire_lease *report, struct wire_grant *grant)
+{
+	struct lease *l = NULL;
+
+	if (!core_leads(gr->core) || report->term != core_status(gr->core).term ||
+	    !store_session_caches(core_store(gr->core), report->session) ||
+	    gate_session_is_ending(gr->gate, report->session))
+		return;
+	if (!is_reader(c)) {
+		grant->lease_ms = gr->lease_ms;
+		l = leases_renew(gr->leases, c, report, gr->lease_ms, NULL);
+	} else if (gate_is_open(gr->gate)) {
+		/* Otherwise a change could wait for the reader's old lease, and then for its new one. */
+		l = readers_renew(gr->readers, c, report, grant);
+	}
+	if (l == NULL)
+		return;
+	grant->asked_ms = report->asked_ms;
+	leases_stamp(l, grant);
+}
+
+void grants_for_read(struct grants *gr, struct replica_client *c, const struct wire_lease *report,
+                     const struct fs_op *op, struct wire_reply *reply)
+{
+	struct lease *l = leases_find(gr->leases, c, report);
+	const struct fs_result *res = &reply->result;
+	struct wire_grant *grant = &reply->grant;
+
+	if (op->kind == FS_OP_RENEW)
+		renew_lease(gr, c, report, grant);
+	if (l == NULL || !object_read_is_cacheable(op) || res->err == -EACCES)
+		return;
+	begin_grant(gr, c);
+	if (object_read_insists(op)) {
+		grant->result = grant_unless_pinned(gr, l, op->ino);
+	} else if (op->kind != FS_OP_LOOKUP) {
+		grant->result = grant_inode(gr, l, report->session, op->ino);
+	} else if (res->err == 0 || res->err == -ENOENT) {
+		grant->result = grant_object(gr, l, report->session,
+		                             object_of_name(op->entry.parent, op->entry.name));
+		if (res->err == 0)
+			(void)grant_inode(gr, l, report->session, res->attr.ino);
+	}
+	grant_prefetch(gr, l, report, op, reply);
+	finish_grant(gr, l, grant);
+}
+
+static bool is_settled(const struct grants *gr, uint64_t ino)
+{
+	struct object_inode n;
+
+	return !gate_is_pinned(gr->gate, object_of_inode(ino)) &&
+	       store_get_cacheable(core_store(gr->core), ino, &n);
+}
+
+bool grants_cover_read(const struct grants *gr, const struct replica_client *c,
+                       const struct wire_request *q, const struct fs_result *res)
+{
+	const struct fs_op *op = &q->op;
+
+	if (res != NULL)
+		return op->kind != FS_OP_LOOKUP || res->err == -ENOENT ||
+		       (res->err == 0 && is_settled(gr, res->attr.ino));
+	if (!q->lease.is_valid || !object_read_is_cacheable(op) ||
+	    leases_find(gr->leases, c, &q->lease) == NULL)
+		return false;
+	return op->kind == FS_OP_LOOKUP
+	               ? !gate_is_pinned(gr->gate, object_of_name(op->entry.parent, op->entry.name))
+	               : is_settled(gr, op->ino);
+}
+
+/* ---- changes ---- */
+
+/* The stored reply to a repeated change grants no name, because the name may have changed since. */
+static bool grant_names(struct grants *gr, struct lease *l, uint64_t session,
+                        const struct fs_op *op, const struct fs_result *res)
+{
+	const bool is_repeated = res->index != store_applied(core_store(gr->core)).index;
+	struct object_name names[OBJECT_NAMES_MAX];
+	const size_t n = is_repeated ? 0 : object_names_after(op, res, names);
+
+	for (size_t i = 0; i < n; i++)
+		if (!grant_object(gr, l, session, object_of_name(names[i].dir, names[i].name)))
+			return false;
+	return n > 0;
+}
+
+void grants_for_change(struct grants *gr, struct replica_client *c, const struct wire_lease *report,
+                       const struct fs_op *op, const struct footprint *f, struct wire_reply *reply)
+{
+	struct lease *l = leases_find(gr->leases, c, report);
+	const struct fs_result *res = &reply->result;
+
+	if (l == NULL || res->err != 0)
+		return;
+	begin_grant(gr, c);
+	for (size_t i = 0; i < f->n && i < CHANGE_ITEMS_MAX; i++)
+		if (object_is_inode(f->items[i].object))
+			(void)grant_inode(gr, l, report->session, f->items[i].object);
+	if (op->kind == FS_OP_MKNOD)
+		(void)grant_inode(gr, l, report->session, res->attr.ino);
+	reply->grant.result = grant_names(gr, l, report->session, op, res);
+	if (op->kind == FS_OP_UNLOCK &&
+	    store_lock_stays(core_store(gr->core), op->ino, res->index) &&
+	    level_of_mount(gr, op->ino) == ACCESS_WRITE)
+		reply->grant.result = grant_object(gr, l, report->session, object_of_lock(op->ino));
+	finish_grant(gr, l, &reply->grant);
+}

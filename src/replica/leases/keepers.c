@@ -1,0 +1,217 @@
+/* Remembers which mounts may hold locks that the log lacks, and reserves these locks for them. */
+#include "keepers.h"
+
+#include <stdlib.h>
+#include <utlist.h>
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+#include "../../store/footprint.h"
+
+/* A session in doubt, and the report that ends the doubt: see keepers_doubt(). */
+struct doubt {
+	uint64_t session, epoch, serial;
+	uint64_t reserve_at_ms; /* until then, requests for its locks wait for the report */
+	UT_hash_handle hh;
+};
+
+struct planned_change {
+	struct fs_op op;
+	struct planned_change *prev, *next;
+};
+
+struct keepers {
+	struct core *core;
+	uint64_t patience_ms;
+	struct doubt *doubts;
+	bool has_begun;
+	bool must_search; /* for reservations of sessions that are not in doubt */
+	struct planned_change *planned;
+	uint64_t progress;
+};
+
+struct keepers *keepers_new(struct core *core, const struct replica_opts *opts)
+{
+	struct keepers *ks = mem_zalloc(sizeof(*ks));
+
+	ks->core = core;
+	/* A lease also ends if the leader itself was stopped. The mount then reports soon, and a
+	 * reservation would only make requests for a free lock fail. */
+	ks->patience_ms = opts->lease_ms / 2;
+	return ks;
+}
+
+/* ---- doubts ---- */
+
+static struct doubt *find_doubt(const struct keepers *ks, uint64_t session)
+{
+	struct doubt *d;
+
+	HASH_FIND(hh, ks->doubts, &session, sizeof(session), d);
+	return d;
+}
+
+static void end_doubt(struct keepers *ks, struct doubt *d)
+{
+	HASH_DEL(ks->doubts, d);
+	free(d);
+	ks->must_search = true;
+	ks->progress++;
+}
+
+void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_t serial)
+{
+	struct doubt *d = find_doubt(ks, session);
+
+	if (d == NULL) {
+		d = mem_zalloc(sizeof(*d));
+		d->session = session;
+		d->reserve_at_ms = core_now_ms(ks->core) + ks->patience_ms;
+		HASH_ADD(hh, ks->doubts, session, sizeof(d->session), d);
+	}
+	if (epoch > d->epoch || (epoch == d->epoch && serial > d->serial)) {
+		d->epoch = epoch;
+		d->serial = serial;
+	}
+}
+
+/* A mount reports only when the log has the claims of all locks that it has dropped. */
+void keepers_take_report(struct keepers *ks, const struct wire_lease *report)
+{
+	struct doubt *d = find_doubt(ks, report->session);
+
+	if (d != NULL &&
+	    (report->epoch > d->epoch || (report->epoch == d->epoch && report->seen >= d->serial)))
+		end_doubt(ks, d);
+}
+
+bool keepers_have_doubts(const struct keepers *ks)
+{
+	return ks->doubts != NULL;
+}
+
+/* ---- reservations ---- */
+
+static void plan_change(struct keepers *ks, const struct fs_op *op)
+{
+	struct planned_change *c = mem_zalloc(sizeof(*c));
+
+	c->op = *op;
+	DL_APPEND(ks->planned, c);
+}
+
+static void drop_first_change(struct keepers *ks)
+{
+	struct planned_change *c = ks->planned;
+
+	DL_DELETE(ks->planned, c);
+	free(c);
+}
+
+static void plan_end_of_reservations(void *ctx, uint64_t session)
+{
+	struct keepers *ks = ctx;
+
+	if (find_doubt(ks, session) == NULL)
+		plan_change(ks, &(struct fs_op){.kind = FS_OP_LOCK_RESERVE,
+		                                .flags = FS_F_LOCK_UNDO,
+		                                .session = session});
+}
+
+bool keepers_next_change(struct keepers *ks, struct fs_op *op)
+{
+	if (ks->has_begun && ks->must_search) {
+		ks->must_search = false;
+		store_each_session_with_reservations(core_store(ks->core), plan_end_of_reservations,
+		                                     ks);
+	}
+	if (ks->planned == NULL)
+		return false;
+	*op = ks->planned->op;
+	drop_first_change(ks);
+	return true;
+}
+
+bool keepers_have_work(const struct keepers *ks)
+{
+	return ks->planned != NULL || (ks->has_begun && ks->must_search);
+}
+
+/* ---- requests for locks ---- */
+
+/* An UNLOCK of protocol version 1 does not record the keeper. It can be any session that is older
+ * than this UNLOCK. */
+static bool doubts_older_session(const struct keepers *ks, raft_index index, uint64_t except)
+{
+	for (const struct doubt *d = ks->doubts; d != NULL; d = d->hh.next)
+		if (d->session < index && d->session != except)
+			return true;
+	return false;
+}
+
+/* The keeper's own request is always allowed, because a mount claims a lock before it asks for it
+ * again. LOCK_BREAK waits for the reservation, so that it has a lock to remove. */
+bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, uint64_t ino)
+{
+	struct store_staying_lock lock;
+	const struct doubt *d;
+
+	if (kind == FS_OP_UNLOCK || !store_get_staying_lock(core_store(ks->core), ino, &lock))
+		return true;
+	if (lock.keeper == 0)
+		return kind == FS_OP_LOCK_BREAK || !doubts_older_session(ks, lock.token, session);
+	d = find_doubt(ks, lock.keeper);
+	if (d == NULL || lock.keeper == session)
+		return true;
+	if (core_now_ms(ks->core) >= d->reserve_at_ms)
+		plan_change(ks, &(struct fs_op){.kind = FS_OP_LOCK_RESERVE,
+		                                .ino = ino,
+		                                .lock_token = lock.token});
+	return false;
+}
+
+uint64_t keepers_progress(const struct keepers *ks)
+{
+	return ks->progress;
+}
+
+void keepers_note_applied(struct keepers *ks, const struct fs_op *op)
+{
+	bool reserves = op->kind == FS_OP_LOCK_RESERVE && (op->flags & FS_F_LOCK_UNDO) == 0;
+
+	ks->must_search |= reserves; /* the keeper may have reported meanwhile */
+	ks->progress += reserves || (ks->doubts != NULL && object_op_is_claim(op));
+}
+
+void keepers_check(struct keepers *ks)
+{
+	struct doubt *d, *next;
+
+	HASH_ITER (hh, ks->doubts, d, next) {
+		if (!store_session_caches(core_store(ks->core), d->session))
+			end_doubt(ks, d);
+	}
+	ks->must_search = true;
+	ks->progress += ks->doubts != NULL;
+}
+
+/* ---- the beginning and the end of a term ---- */
+
+void keepers_begin(struct keepers *ks)
+{
+	ks->has_begun = ks->must_search = true;
+}
+
+void keepers_clear(struct keepers *ks)
+{
+	while (ks->doubts != NULL)
+		end_doubt(ks, ks->doubts);
+	while (ks->planned != NULL)
+		drop_first_change(ks);
+	ks->has_begun = false;
+}
+
+void keepers_free(struct keepers *ks)
+{
+	keepers_clear(ks);
+	free(ks);
+}

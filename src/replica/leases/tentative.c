@@ -1,0 +1,152 @@
+/* Decides when a change enters the log early, and finds out whether such an entry may be applied. */
+#include "tentative.h"
+
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+
+/* The round trip to a majority is the shortest of the last ROUNDS to 2 * ROUNDS read rounds, because
+ * a busy machine makes most rounds longer. A new node needs ROUNDS_MIN. */
+#define ROUNDS     64u
+#define ROUNDS_MIN 8u
+/* An open entry delays all later ones, so it becomes void after two round trips and GRACE_MS. The
+ * leader then proposes no tentative entry for PAUSE_LEASES times the length of a lease. */
+#define GRACE_MS     5u
+#define PAUSE_LEASES 2u
+
+struct tentative {
+	struct core *core;
+	struct leases *leases;
+
+	uint64_t far_ns, pause_ms;
+	uint64_t rounds, shortest_ns[2];
+	uint64_t paused_until_ms;
+	struct buf decisions; /* the payloads that are not proposed yet */
+
+	raft_index recovered;
+	/* From `ended_ms` on, no mount can use a lease of a term before `term`. */
+	raft_term term;
+	uint64_t ended_ms;
+};
+
+struct tentative *tentative_new(struct core *core, struct leases *leases,
+                                const struct replica_opts *opts)
+{
+	struct tentative *t = mem_zalloc(sizeof(*t));
+
+	t->core = core;
+	t->leases = leases;
+	t->far_ns = opts->far_us * 1000ull;
+	t->pause_ms = (uint64_t)PAUSE_LEASES * opts->lease_ms;
+	t->shortest_ns[0] = t->shortest_ns[1] = UINT64_MAX;
+	return t;
+}
+
+void tentative_free(struct tentative *t)
+{
+	buf_free(&t->decisions);
+	free(t);
+}
+
+/* ---- the leader ---- */
+
+void tentative_note_round(struct tentative *t, uint64_t took_ns)
+{
+	uint64_t *shortest_ns = &t->shortest_ns[t->rounds / ROUNDS % 2];
+
+	if (t->rounds++ % ROUNDS == 0 || took_ns < *shortest_ns)
+		*shortest_ns = took_ns;
+}
+
+uint64_t tentative_offer_ms(const struct tentative *t)
+{
+	const uint64_t round_ns = min_u64(t->shortest_ns[0], t->shortest_ns[1]);
+	const uint64_t now = core_now_ms(t->core);
+
+	if (t->rounds < ROUNDS_MIN || round_ns < t->far_ns || now < t->paused_until_ms ||
+	    store_version(core_store(t->core)) < FS_VERSION_0_2)
+		return 0;
+	return now + 2 * round_ns / 1000000 + GRACE_MS;
+}
+
+void tentative_decide(struct tentative *t, raft_index index, enum decision fate)
+{
+	decision_put(&t->decisions, index, fate);
+	if (fate == DECISION_VOID)
+		t->paused_until_ms = core_now_ms(t->core) + t->pause_ms;
+}
+
+void tentative_propose(struct tentative *t)
+{
+	const size_t n = t->decisions.len / DECISION_BYTES;
+	struct raft_entry *entries;
+
+	if (n == 0)
+		return;
+	entries = mem_calloc(n, sizeof(*entries));
+	for (size_t i = 0; i < n; i++)
+		entries[i] = (struct raft_entry){.kind = RAFT_ENTRY_DECISION,
+		                                 .len = DECISION_BYTES,
+		                                 .data = t->decisions.data + i * DECISION_BYTES};
+	if (core_step(t->core,
+	              (struct raft_event){.kind = RAFT_EV_PROPOSE, .propose = {entries, n}}) == 0)
+		buf_clear(&t->decisions);
+	free(entries);
+}
+
+void tentative_clear(struct tentative *t)
+{
+	buf_clear(&t->decisions);
+}
+
+/* ---- applying ---- */
+
+void tentative_set_recovered(struct tentative *t, raft_index index)
+{
+	t->recovered = index;
+}
+
+/* Whether the leases of `term` have ended. This node must have an entry of a later term, so another
+ * leader was elected after the mounts had asked for these leases. */
+static bool have_leases_ended(struct tentative *t, raft_term term)
+{
+	struct raft_entry last;
+
+	if (t->term <= term && wal_entry_at(core_wal(t->core), core_may_apply(t->core), &last)) {
+		t->term = last.pos.term;
+		t->ended_ms = core_now_ms(t->core) + leases_hold_ms(t->leases);
+	}
+	return core_now_ms(t->core) >= t->ended_ms ||
+	       (core_leads(t->core) && leases_of_others_given_up(t->leases));
+}
+
+int tentative_judge_next(struct tentative *t, enum decision *fate, struct rfs_err *err)
+{
+	struct wal *wal = core_wal(t->core);
+	struct raft_entry e;
+	raft_index at;
+	bool is_final;
+	int rc;
+
+	*fate = DECISION_VALID;
+	if (!wal_entry_at(wal, core_applied(t->core) + 1, &e) || e.kind != RAFT_ENTRY_TENTATIVE)
+		return 0;
+	rc = decision_find(wal, e.pos, fate, &at, err);
+	if (rc != 0)
+		return rc;
+	/* An entry whose decision gets lost is valid, because its leader may have applied it. So only
+	 * the decision "void" must be committed. */
+	is_final = at <= core_may_apply(t->core);
+	if (e.pos.index <= t->recovered)
+		*fate = *fate == DECISION_VOID ? DECISION_VOID : DECISION_VALID;
+	else if (*fate == DECISION_VOID && !is_final)
+		*fate = DECISION_OPEN;
+	else if (*fate == DECISION_OPEN && is_final && have_leases_ended(t, e.pos.term))
+		*fate = DECISION_VALID;
+	return 0;
+}
+
+uint64_t tentative_wake_ms(const struct tentative *t)
+{
+	return t->ended_ms > core_now_ms(t->core) ? t->ended_ms : UINT64_MAX;
+}

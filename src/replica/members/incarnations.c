@@ -1,0 +1,250 @@
+/* Detects nodes that have lost their data, so that they cannot vote twice in the same term. */
+#include "incarnations.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/crc.h"
+#include "../../base/mem.h"
+
+#define LINE_BYTES_MAX 64u
+#define CHECKSUM_BYTES 13u
+#define FILE_BYTES_MAX (RAFT_MEMBERS_MAX * LINE_BYTES_MAX + CHECKSUM_BYTES + 1)
+/* When a node that has lost its data sends anything but APPEND and READ_RESP, refuse these two from
+ * it as well, for this time. */
+#define REFUSE_MS 5000u
+
+struct record {
+	raft_id id;
+	uint64_t incarnation;
+};
+
+struct incarnations {
+	struct core *core;
+	const struct file_ops *files;
+	const char *name; /* of the file */
+	uint64_t own;
+	struct record records[RAFT_MEMBERS_MAX];
+	size_t n;
+	raft_id refused; /* node that lost its data: reject its messages until refused_until_ms */
+	uint64_t refused_until_ms;
+};
+
+struct incarnations *incarnations_new(struct core *core, const struct file_ops *files,
+                                      const char *name)
+{
+	struct incarnations *in = mem_zalloc(sizeof(*in));
+
+	in->core = core;
+	in->name = name;
+	in->files = files != NULL ? files : &file_ops_posix;
+	return in;
+}
+
+void incarnations_set_own(struct incarnations *in, uint64_t incarnation)
+{
+	in->own = incarnation;
+}
+
+/* ---- the file ---- */
+
+static bool parse_line(const char *line, struct record *m)
+{
+	char *end;
+
+	errno = 0;
+	m->id = strtoull(line, &end, 10);
+	if (errno != 0 || end == line || *end != ' ')
+		return false;
+	line = end + 1;
+	m->incarnation = strtoull(line, &end, 16);
+	return errno == 0 && end != line && *end == '\n';
+}
+
+/* Write the checksum of `text` to `at`. Without a checksum, one wrong bit in the file would make
+ * this node refuse a member for ever. */
+static void put_checksum(const char *text, size_t len, char at[CHECKSUM_BYTES + 1])
+{
+	(void)snprintf(at, CHECKSUM_BYTES + 1, "sum %08" PRIx32 "\n", crc32c(0, text, len));
+}
+
+static bool parse_records(struct incarnations *in, const char *text, size_t len)
+{
+	size_t end = len - CHECKSUM_BYTES;
+	char sum[CHECKSUM_BYTES + 1];
+
+	if (len < CHECKSUM_BYTES)
+		return false;
+	put_checksum(text, end, sum);
+	if (memcmp(text + end, sum, CHECKSUM_BYTES) != 0)
+		return false;
+	for (const char *line = text; line < text + end; line = strchr(line, '\n') + 1)
+		if (in->n == RAFT_MEMBERS_MAX || !parse_line(line, &in->records[in->n++]))
+			return false;
+	return true;
+}
+
+int incarnations_load(struct incarnations *in, struct rfs_err *err)
+{
+	char path[CORE_DIR_MAX + 64], text[FILE_BYTES_MAX];
+	const struct file_ops *f = in->files;
+	ssize_t got;
+	int fd, rc;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(in->core), in->name);
+	rc = f->open(f->ctx, path, false, &fd);
+	if (rc == -ENOENT)
+		return 0;
+	if (rc != 0)
+		return rfs_err_set(err, rc, "%s: %s", path, rfs_strerror(rc));
+	got = f->pread(f->ctx, fd, text, sizeof(text) - 1, 0);
+	(void)f->close(f->ctx, fd);
+	if (got < 0)
+		return rfs_err_set(err, (int)got, "%s: %s", path, rfs_strerror((int)got));
+	text[got] = '\0';
+	if (parse_records(in, text, (size_t)got))
+		return 0;
+	return rfs_err_set(err, RFS_ECORRUPT,
+	                   "%s is damaged: it does not match its checksum. 'raftctl doctor' "
+	                   "says how to get a copy from the other nodes",
+	                   path);
+}
+
+static int write_records(const struct incarnations *in, struct rfs_err *err)
+{
+	char text[FILE_BYTES_MAX];
+	size_t len = 0;
+	int rc;
+
+	for (size_t i = 0; i < in->n; i++)
+		len += (size_t)snprintf(text + len, sizeof(text) - len, "%llu %016llx\n",
+		                        ull(in->records[i].id), ull(in->records[i].incarnation));
+	put_checksum(text, len, text + len);
+	rc = file_replace(in->files, core_dir(in->core), in->name, text, len + CHECKSUM_BYTES, err);
+	if (rc != 0)
+		log_error("%s", err->msg);
+	return rc;
+}
+
+/* ---- the records ---- */
+
+uint64_t incarnations_of(const struct incarnations *in, raft_id id)
+{
+	for (size_t i = 0; i < in->n; i++)
+		if (in->records[i].id == id)
+			return in->records[i].incarnation;
+	return 0;
+}
+
+size_t incarnations_count(const struct incarnations *in)
+{
+	return in->n;
+}
+
+uint64_t incarnations_find(const struct incarnations *in, raft_id id)
+{
+	const struct raft_member *m = raft_conf_member(core_conf(in->core), id);
+
+	return m != NULL && m->incarnation != 0 ? m->incarnation : incarnations_of(in, id);
+}
+
+void incarnations_fill(const struct incarnations *in, struct raft_conf *conf)
+{
+	for (unsigned i = 0; i < conf->n_members; i++) {
+		struct raft_member *m = &conf->members[i];
+
+		if (m->incarnation == 0)
+			m->incarnation =
+			        m->id == core_id(in->core) ? in->own : incarnations_of(in, m->id);
+	}
+}
+
+void incarnations_update(struct incarnations *in, const struct raft_conf *conf)
+{
+	struct rfs_err err = {0};
+	bool changed = false;
+	size_t n = 0;
+
+	for (size_t i = 0; i < in->n; i++) {
+		struct record known = in->records[i];
+		const struct raft_member *m = raft_conf_member(conf, known.id);
+
+		if (!raft_conf_is_member(conf, known.id))
+			continue;
+		if (m != NULL && m->incarnation != 0 && m->incarnation != known.incarnation) {
+			known.incarnation = m->incarnation;
+			changed = true;
+		}
+		in->records[n++] = known;
+	}
+	changed = changed || n < in->n;
+	in->n = n;
+	/* If the file `peers` cannot be written, the old one remains until the next change or start. */
+	if (changed)
+		(void)write_records(in, &err);
+}
+
+void incarnations_begin(struct incarnations *in)
+{
+	const struct raft_conf *conf = core_conf(in->core);
+
+	if (core_damage(in->core) == NULL && conf->n_voters > 0 && conf->n_old == 0 &&
+	    core_status(in->core).conf_index <= core_status(in->core).commit)
+		incarnations_update(in, conf);
+}
+
+/* ---- checks ---- */
+
+static int check_node(struct incarnations *in, raft_id id, uint64_t incarnation,
+                      struct rfs_err *err)
+{
+	uint64_t known = incarnations_find(in, id);
+	int rc;
+
+	/* Votes of a node that is no member do not count. But it may have been added again since,
+	 * and may need this node's vote. */
+	if (!raft_conf_is_member(core_conf(in->core), id))
+		return 0;
+	if (known != 0 && known != incarnation)
+		return rfs_err_set(
+		        err, RFS_EIDENTITY,
+		        "node %llu has lost its data (its incarnation was %016llx, now "
+		        "%016llx) and could vote twice: it must be removed from the "
+		        "cluster and added again ('raftctl doctor' on its host says how)",
+		        ull(id), ull(known), ull(incarnation));
+	if (known != 0 || in->n == RAFT_MEMBERS_MAX)
+		return 0;
+	in->records[in->n++] = (struct record){id, incarnation};
+	rc = write_records(in, err);
+	if (rc != 0)
+		in->n--;
+	return rc;
+}
+
+int incarnations_check(struct incarnations *in, raft_id id, uint64_t incarnation,
+                       enum raft_msg_kind kind, struct rfs_err *err)
+{
+	int rc = check_node(in, id, incarnation, err);
+	raft_id leader;
+
+	if (rc != RFS_EIDENTITY)
+		return rc;
+	/* Only leaders send APPEND and READ_RESP, which are neither votes nor acknowledgements.
+	 * After any other message, refuse the node for some time. */
+	if (kind != RAFT_MSG_APPEND && kind != RAFT_MSG_READ_RESP) {
+		in->refused = id;
+		in->refused_until_ms = core_now_ms(in->core) + REFUSE_MS;
+	}
+	/* A node with a new incarnation may have been removed and added again while this node was
+	 * not running, and may even be the leader now. Then this node must accept its AppendEntries
+	 * messages, which contain the new configuration. But refuse them if this node knows another
+	 * leader, or if the other node has recently sent other messages. */
+	leader = core_status(in->core).leader;
+	if ((leader != 0 && leader != id) ||
+	    (in->refused == id && core_now_ms(in->core) < in->refused_until_ms))
+		return rc;
+	*err = (struct rfs_err){0};
+	return 0;
+}

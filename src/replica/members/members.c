@@ -1,0 +1,394 @@
+/* Adds, promotes and removes nodes of the cluster, and transfers the leadership on request. */
+#include "members.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+#include "../../base/mem.h"
+
+/* A request that is answered when the new members are committed or a new leader is elected. */
+struct waiting {
+	struct replica_client *client;
+	uint64_t request;
+	raft_index conf_at;       /* answer when this entry is committed; 0: after a transfer */
+	raft_id target;           /* of the transfer */
+	char text[WIRE_TEXT_MAX]; /* the answer if the request succeeds */
+	struct waiting *next;
+};
+
+struct members {
+	struct core *core;
+	struct incarnations *incarnations;
+	bool removed;
+	bool revoked;    /* see replica_set_revoked() */
+	bool was_member; /* this node has been a member at some time since it started */
+	struct waiting *waiting;
+};
+
+struct members *members_new(struct core *core, struct incarnations *incarnations)
+{
+	struct members *ms = mem_zalloc(sizeof(*ms));
+
+	ms->core = core;
+	ms->incarnations = incarnations;
+	return ms;
+}
+
+/* ---- answers ---- */
+
+void members_reply(struct members *ms, struct replica_client *c, uint64_t request, int code,
+                   const char *fmt, ...)
+{
+	struct wire_admin_reply r = {
+	        .id = request, .code = code, .leader_id = core_status(ms->core).leader};
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(r.text, sizeof(r.text), fmt, ap);
+	va_end(ap);
+	if (r.leader_id != 0)
+		(void)snprintf(r.leader_address, sizeof(r.leader_address), "%s",
+		               core_address_of(ms->core, r.leader_id));
+	client_send(c, &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &r});
+	client_end_request(c);
+}
+
+/* Answer a request for which raft_step() has returned the error `rc`. */
+static void reply_error(struct members *ms, struct replica_client *c, const struct wire_admin *ask,
+                        int rc)
+{
+	if (rc == -EAGAIN)
+		members_reply(ms, c, ask->id, RFS_EBUSYLIMIT,
+		              "the leader has just been elected and is not ready yet");
+	else if (rc == -EBUSY)
+		members_reply(ms, c, ask->id, RFS_EBUSYLIMIT,
+		              "another membership change or leadership transfer is in progress");
+	else if (rc == -E2BIG)
+		members_reply(ms, c, ask->id, rc, "a cluster has at most %d members",
+		              RAFT_MEMBERS_MAX);
+	else
+		members_reply(ms, c, ask->id, rc, "%s", rfs_strerror(rc));
+}
+
+static void answer_waiting(struct members *ms, struct waiting *w, int code, const char *text)
+{
+	LL_DELETE(ms->waiting, w);
+	members_reply(ms, w->client, w->request, code, "%s", text);
+	free(w);
+}
+
+/* Answer `ask` with `text` when entry `conf_at` is committed; 0: after a leadership transfer. */
+static void add_waiting(struct members *ms, struct replica_client *c, const struct wire_admin *ask,
+                        raft_index conf_at, const char *text)
+{
+	struct waiting *w = mem_zalloc(sizeof(*w));
+
+	w->client = c;
+	w->request = ask->id;
+	w->conf_at = conf_at;
+	w->target = core_status(ms->core).transfer;
+	(void)snprintf(w->text, sizeof(w->text), "%s", text);
+	LL_PREPEND(ms->waiting, w);
+}
+
+void members_transfer_failed(struct members *ms, const char *why)
+{
+	struct waiting *w, *next;
+
+	LL_FOREACH_SAFE(ms->waiting, w, next)
+	if (w->conf_at == 0)
+		answer_waiting(ms, w, -ETIMEDOUT, why);
+}
+
+void members_leader_elected(struct members *ms, raft_id leader)
+{
+	struct waiting *w, *next;
+
+	LL_FOREACH_SAFE(ms->waiting, w, next)
+	if (w->conf_at == 0 && w->target == leader)
+		answer_waiting(ms, w, 0, w->text);
+	else if (w->conf_at == 0) /* the client repeats its request at the new leader */
+		answer_waiting(ms, w, RFS_ENOTLEADER, "another node has won the election");
+}
+
+void members_fail_all(struct members *ms, int code)
+{
+	struct waiting *w, *next;
+
+	LL_FOREACH_SAFE(ms->waiting, w, next)
+	if (w->conf_at != 0 || code != RFS_ENOTLEADER)
+		answer_waiting(ms, w, code, rfs_strerror(code));
+}
+
+/* ---- changes ---- */
+
+static unsigned delete_id(raft_id *ids, unsigned n, raft_id id)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < n; i++)
+		if (ids[i] != id)
+			ids[kept++] = ids[i];
+	return kept;
+}
+
+static void delete_member(struct raft_conf *conf, raft_id id)
+{
+	conf->n_voters = delete_id(conf->voters, conf->n_voters, id);
+	conf->n_learners = delete_id(conf->learners, conf->n_learners, id);
+}
+
+int members_change(struct members *ms, const struct raft_conf *conf)
+{
+	struct raft_conf full = *conf;
+
+	incarnations_fill(ms->incarnations, &full);
+	return core_step(ms->core, (struct raft_event){.kind = RAFT_EV_CHANGE, .conf = &full});
+}
+
+static raft_id learner_to_promote(const struct members *ms, const struct raft_conf *conf)
+{
+	for (unsigned i = 0; i < conf->n_learners; i++) {
+		const struct raft_member *m = raft_conf_member(conf, conf->learners[i]);
+		struct raft_peer_status ps;
+
+		if (m != NULL && m->promote && raft_get_peer(core_raft(ms->core), m->id, &ps) &&
+		    ps.caught_up)
+			return m->id;
+	}
+	return 0;
+}
+
+void members_promote(struct members *ms)
+{
+	const struct raft_conf *conf = core_conf(ms->core);
+	struct raft_status st;
+	struct raft_conf next;
+	raft_id id;
+
+	if (!core_leads(ms->core) || conf->n_learners == 0 || conf->n_old > 0)
+		return;
+	st = core_status(ms->core);
+	id = st.conf_index <= st.commit && st.transfer == 0 ? learner_to_promote(ms, conf) : 0;
+	if (id == 0)
+		return;
+	next = *conf;
+	delete_member(&next, id);
+	next.voters[next.n_voters++] = id;
+	log_info("node %llu has caught up: making it a voter", ull(id));
+	(void)members_change(ms, &next);
+}
+
+/* ---- the present configuration ---- */
+
+void members_conf_changed(struct members *ms)
+{
+	const struct replica_shell *sh = core_shell(ms->core);
+	const struct raft_conf *conf = core_conf(ms->core);
+
+	sh->members_changed(sh->ctx, conf);
+	if (raft_conf_is_member(conf, core_id(ms->core))) {
+		ms->removed = false;
+		ms->was_member = true;
+	}
+}
+
+void members_set_removed(struct members *ms)
+{
+	ms->removed = true;
+}
+
+void members_set_revoked(struct members *ms, bool revoked)
+{
+	ms->revoked = revoked;
+}
+
+bool members_is_removed(const struct members *ms)
+{
+	return ms->removed || ms->revoked;
+}
+
+bool members_conf_committed(struct members *ms, raft_index index)
+{
+	struct waiting *w, *next;
+	const struct raft_conf *conf = raft_get_conf_at(core_raft(ms->core), index, NULL);
+	raft_id id = core_id(ms->core);
+
+	if (conf == NULL || conf->n_old > 0)
+		return false;
+	incarnations_update(ms->incarnations, conf);
+	/* While this node catches up, it commits configurations that are older than its membership.
+	 * So the configuration in force decides whether it has been removed. */
+	if (!ms->removed && !raft_conf_is_member(core_conf(ms->core), id)) {
+		ms->removed = true;
+		/* A new node logs nothing: the entry that adds it may still arrive. */
+		if (ms->was_member)
+			log_info("this node (%llu) has been removed from the cluster. You can stop "
+			         "it and "
+			         "delete its data directory",
+			         ull(id));
+	}
+	LL_FOREACH_SAFE(ms->waiting, w, next)
+	if (w->conf_at != 0 && w->conf_at <= index)
+		answer_waiting(ms, w, 0, w->text);
+	return true;
+}
+
+/* ---- requests ---- */
+
+/* Propose the configuration `next`. When it is committed, answer `ask` with the text `fmt`. */
+__attribute__((format(printf, 5, 6))) static void
+change_members(struct members *ms, struct replica_client *c, const struct wire_admin *ask,
+               const struct raft_conf *next, const char *fmt, ...)
+{
+	char text[WIRE_TEXT_MAX];
+	va_list ap;
+	int rc;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	rc = members_change(ms, next);
+	if (rc == 0)
+		add_waiting(ms, c, ask, core_out(ms->core)->append[0].pos.index, text);
+	else if (rc == -EALREADY) /* no change: perhaps the client has repeated its request */
+		members_reply(ms, c, ask->id, 0, "%s", text);
+	else
+		reply_error(ms, c, ask, rc);
+}
+
+static raft_id member_at(const struct raft_conf *conf, const char *address)
+{
+	for (unsigned i = 0; i < conf->n_members; i++)
+		if (strcmp(conf->members[i].address, address) == 0)
+			return conf->members[i].id;
+	return 0;
+}
+
+static void add_member(struct members *ms, struct replica_client *c, const struct wire_admin *ask)
+{
+	const struct raft_conf *conf = core_conf(ms->core);
+	const char *address = core_address_of(ms->core, ask->member);
+	struct raft_conf next = *conf;
+	raft_id other = member_at(conf, ask->address);
+
+	if (raft_conf_is_member(conf, ask->member)) {
+		bool same = strcmp(address, ask->address) == 0;
+
+		members_reply(ms, c, ask->id, same ? 0 : -EEXIST,
+		              "node %llu is a member already%s%s", ull(ask->member),
+		              same ? "" : ", at ", same ? "" : address);
+	} else if (other != 0) {
+		members_reply(ms, c, ask->id, -EADDRINUSE, "%s is already the address of node %llu",
+		              ask->address, ull(other));
+	} else if (next.n_learners == RAFT_MEMBERS_MAX ||
+	           !raft_conf_set_member(&next, ask->member, ask->address, !ask->learner)) {
+		reply_error(ms, c, ask, -E2BIG);
+	} else {
+		next.learners[next.n_learners++] = ask->member;
+		change_members(
+		        ms, c, ask, &next, "node %llu at %s added as a learner%s", ull(ask->member),
+		        ask->address,
+		        ask->learner ? "" : "; the learner becomes a voter once it has caught up");
+	}
+}
+
+static void promote_member(struct members *ms, struct replica_client *c,
+                           const struct wire_admin *ask)
+{
+	const struct raft_conf *conf = core_conf(ms->core);
+	struct raft_conf next = *conf;
+	struct raft_peer_status ps;
+
+	if (!raft_conf_is_learner(conf, ask->member)) {
+		members_reply(ms, c, ask->id, 0, "node %llu is a voter already", ull(ask->member));
+	} else if (raft_get_peer(core_raft(ms->core), ask->member, &ps) && ps.caught_up) {
+		delete_member(&next, ask->member);
+		next.voters[next.n_voters++] = ask->member;
+		change_members(ms, c, ask, &next, "node %llu is a voter now", ull(ask->member));
+	} else if (raft_conf_set_member(&next, ask->member, core_address_of(ms->core, ask->member),
+	                                true)) {
+		change_members(ms, c, ask, &next, "node %llu becomes a voter once it has caught up",
+		               ull(ask->member));
+	} else {
+		members_reply(ms, c, ask->id, -EINVAL, "node %llu has no address",
+		              ull(ask->member));
+	}
+}
+
+static void remove_member(struct members *ms, struct replica_client *c,
+                          const struct wire_admin *ask)
+{
+	struct raft_conf next = *core_conf(ms->core);
+	int rc;
+
+	delete_member(&next, ask->member);
+	if (next.n_voters == 0) {
+		members_reply(ms, c, ask->id, -EINVAL,
+		              "node %llu is the last voter, and a cluster needs at least one",
+		              ull(ask->member));
+		return;
+	}
+	if (ask->member != core_id(ms->core)) {
+		change_members(ms, c, ask, &next, "node %llu removed", ull(ask->member));
+		return;
+	}
+	/* A leader does not remove itself. It transfers the leadership, and the client sends the
+	 * request again to the new leader. */
+	rc = core_step(ms->core, (struct raft_event){.kind = RAFT_EV_TRANSFER});
+	if (rc == 0 || rc == -EBUSY)
+		members_reply(ms, c, ask->id, RFS_EBUSYLIMIT,
+		              "the leader transfers the leadership before it is removed");
+	else
+		reply_error(ms, c, ask, rc);
+}
+
+static void transfer_leadership(struct members *ms, struct replica_client *c,
+                                const struct wire_admin *ask)
+{
+	char text[WIRE_TEXT_MAX];
+	int rc = core_step(ms->core,
+	                   (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = ask->member});
+
+	(void)snprintf(text, sizeof(text), "node %llu leads now",
+	               ull(core_status(ms->core).transfer));
+	if (rc == 0 && ask->member == core_id(ms->core))
+		members_reply(ms, c, ask->id, 0, "node %llu leads already", ull(ask->member));
+	else if (rc == 0)
+		add_waiting(ms, c, ask, 0, text);
+	else if (rc == -ENOENT)
+		members_reply(ms, c, ask->id, rc, "there is no other voter");
+	else if (rc == -EINVAL)
+		members_reply(ms, c, ask->id, rc, "node %llu is not a voter", ull(ask->member));
+	else
+		reply_error(ms, c, ask, rc);
+}
+
+void members_handle(struct members *ms, struct replica_client *c, const struct wire_admin *ask)
+{
+	if (!core_leads(ms->core)) {
+		members_reply(ms, c, ask->id, RFS_ENOTLEADER, "node %llu is not the leader",
+		              ull(core_id(ms->core)));
+		return;
+	}
+	if (ask->kind == WIRE_ADMIN_ADD)
+		add_member(ms, c, ask);
+	else if (ask->kind == WIRE_ADMIN_TRANSFER && ask->member == 0)
+		transfer_leadership(ms, c, ask);
+	else if (!raft_conf_is_member(core_conf(ms->core), ask->member))
+		members_reply(ms, c, ask->id, -ENOENT, "node %llu is not a member",
+		              ull(ask->member));
+	else if (ask->kind == WIRE_ADMIN_PROMOTE)
+		promote_member(ms, c, ask);
+	else if (ask->kind == WIRE_ADMIN_REMOVE)
+		remove_member(ms, c, ask);
+	else if (ask->kind == WIRE_ADMIN_TRANSFER)
+		transfer_leadership(ms, c, ask);
+	else
+		members_reply(ms, c, ask->id, -EOPNOTSUPP,
+		              "node %llu does not support administration request %u",
+		              ull(core_id(ms->core)), (unsigned)ask->kind);
+}

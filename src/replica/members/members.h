@@ -1,0 +1,45 @@
+/* Membership changes. The leader carries out the requests of `raftctl member` and `raftctl
+ * transfer`. It also makes a learner a voter when it has caught up, unless it is to remain a
+ * learner. Each node also detects its own removal.
+ *
+ * Each request names the desired result, so a client that got no answer can safely repeat it. It
+ * then succeeds, but the removal of a node that is no member any more fails with ENOENT. Exception:
+ * a repeated `raftctl transfer` without ID may transfer the leadership once more. */
+#ifndef RFS_REPLICA_MEMBERS_H
+#define RFS_REPLICA_MEMBERS_H
+
+#include "../clients/client.h"
+#include "incarnations.h"
+
+struct members;
+
+/* Free the returned struct with free(), after members_fail_all(). */
+struct members *members_new(struct core *core, struct incarnations *incarnations);
+
+/* Change the configuration to `conf`. Errors: those of RAFT_EV_CHANGE. */
+int members_change(struct members *ms, const struct raft_conf *conf);
+/* In each turn of a leader: make one learner a voter, if it is to become one and has caught up. */
+void members_promote(struct members *ms);
+/* Handle a request of `raftctl member` or `transfer`. Call client_begin_request() before. */
+void members_handle(struct members *ms, struct replica_client *c, const struct wire_admin *ask);
+/* End a request with the answer `code` and a text. */
+void members_reply(struct members *ms, struct replica_client *c, uint64_t request, int code,
+                   const char *fmt, ...) __attribute__((format(printf, 5, 6)));
+/* Answer the clients that wait for a leadership transfer. */
+void members_transfer_failed(struct members *ms, const char *why);
+void members_leader_elected(struct members *ms, raft_id leader);
+/* End all waiting requests. After RFS_ENOTLEADER, a transfer still waits for the election. */
+void members_fail_all(struct members *ms, int code);
+
+/* After a change of the members, even before it is committed: connect to the new members. */
+void members_conf_changed(struct members *ms);
+/* The configuration of log entry `index` is committed: answer the clients that wait for it. Returns
+ * false if it is joint, because the membership change is then not complete. */
+bool members_conf_committed(struct members *ms, raft_index index);
+
+/* Another node has reported that this node is no member any more: reject local reads now. */
+void members_set_removed(struct members *ms);
+void members_set_revoked(struct members *ms, bool revoked); /* see replica_set_revoked() */
+bool members_is_removed(const struct members *ms);
+
+#endif

@@ -1,0 +1,259 @@
+/* Proposes new rosters, and keeps the roster in line with the members of the cluster. */
+#include "registrar.h"
+
+#include <stdio.h>
+#include "../../base/mem.h"
+#include "../../roster/callers.h"
+#include "../../store/access.h"
+
+#define PROPOSAL_LOST_MS 1000u /* a proposal that is not in the log after this time is lost */
+#define CHECK_MS         1000u /* interval of the check for expired hosts and authorities */
+#define NO_KEY_MS        3000u /* how long a leader waits for the authority's key */
+#define AUTHORITY_LEFT_S (365 * 86400) /* replace an authority that expires within this time */
+
+/* The state of this leader at the time `at_ms`. */
+struct moment {
+	raft_term term;
+	uint64_t roster_hash;
+	raft_index conf_index, last_index;
+	uint64_t at_ms;
+};
+
+struct registrar {
+	struct core *core;
+	struct changes *changes;
+	struct members *members;
+	struct trust *trust;
+	struct moment proposed;   /* when this leader last proposed a roster */
+	struct moment checked;    /* when it last found that the roster agrees with the members */
+	uint64_t no_key_since_ms; /* 0: this node has the authority's key, or does not lead */
+};
+
+struct registrar *registrar_new(struct core *core, struct changes *changes, struct members *members,
+                                struct trust *trust)
+{
+	struct registrar *rg = mem_zalloc(sizeof(*rg));
+
+	rg->core = core;
+	rg->changes = changes;
+	rg->members = members;
+	rg->trust = trust;
+	return rg;
+}
+
+static struct moment get_moment(const struct registrar *rg)
+{
+	const struct raft_status st = core_status(rg->core);
+
+	return (struct moment){.term = st.term,
+	                       .roster_hash = trust_applied_hash(rg->trust),
+	                       .conf_index = st.conf_index,
+	                       .last_index = st.last.index,
+	                       .at_ms = core_now_ms(rg->core)};
+}
+
+/* ---- proposing ---- */
+
+static bool is_proposal_recent(const struct registrar *rg)
+{
+	return core_now_ms(rg->core) - rg->proposed.at_ms < PROPOSAL_LOST_MS;
+}
+
+/* Whether the last proposal may still be applied. */
+static bool is_proposal_pending(const struct registrar *rg)
+{
+	const struct moment now = get_moment(rg);
+
+	return rg->proposed.term == now.term && rg->proposed.roster_hash == now.roster_hash &&
+	       (is_proposal_recent(rg) || core_applied(rg->core) < rg->proposed.last_index);
+}
+
+/* Whether this node leads, and no change of the roster or of the members is in progress. */
+static bool can_propose(const struct registrar *rg)
+{
+	const struct raft_status st = core_status(rg->core);
+
+	return st.role == RAFT_LEADER && !core_is_inactive(rg->core) && !is_proposal_pending(rg) &&
+	       store_applied(core_store(rg->core)).term == st.term && st.conf_index <= st.commit &&
+	       core_conf(rg->core)->n_old == 0;
+}
+
+/* Whether this leader has found that the applied roster agrees with the present members. */
+static bool is_checked(const struct registrar *rg)
+{
+	const struct moment now = get_moment(rg);
+
+	return rg->checked.term == now.term && rg->checked.roster_hash == now.roster_hash &&
+	       rg->checked.conf_index == now.conf_index;
+}
+
+bool registrar_is_idle(const struct registrar *rg)
+{
+	return can_propose(rg) && is_checked(rg);
+}
+
+int registrar_report_busy(struct rfs_err *err)
+{
+	return rfs_err_set(err, RFS_EBUSYLIMIT,
+	                   "the cluster has no leader, or is still changing its list of hosts");
+}
+
+int registrar_check_ready(const struct registrar *rg, struct rfs_err *err)
+{
+	if (!core_leads(rg->core))
+		return rfs_err_set(err, RFS_ENOTLEADER, "node %llu is not the leader",
+		                   ull(core_id(rg->core)));
+	if (!registrar_is_idle(rg) || !trust_can_sign(rg->trust))
+		return registrar_report_busy(err);
+	return 0;
+}
+
+static int create_authority(struct registrar *rg, struct roster *next, struct rfs_err *err)
+{
+	char cert[ROSTER_PEM_BYTES];
+
+	if (trust_prepare_authority(rg->trust, cert, err) != 0)
+		return err->code;
+	log_info("creating a new certificate authority; all tokens become invalid");
+	roster_set_authority(next, cert, core_date_ns(rg->core));
+	trust_extend_chain(rg->trust, next);
+	return 0;
+}
+
+int registrar_propose_if_changed(struct registrar *rg, struct roster *next, struct rfs_err *err)
+{
+	struct fs_op op = {.kind = FS_OP_ROSTER_SET,
+	                   .roster.old_hash = trust_applied_hash(rg->trust)};
+	struct buf b = {0}, groups = {0};
+
+	if (roster_equal(next, trust_applied(rg->trust)))
+		return 0;
+	if (next->authority[0] == '\0' && create_authority(rg, next, err) != 0)
+		return err->code;
+	next->version++;
+	roster_encode(next, &b);
+	op.roster.data = b.data;
+	op.roster.data_len = (uint32_t)b.len;
+	if (store_version(core_store(rg->core)) >= FS_VERSION_0_2)
+		roster_put_group_changes(trust_applied(rg->trust), next,
+		                         store_access_table(core_store(rg->core)), &groups);
+	op.roster.changes = groups.data;
+	op.roster.changes_len = (uint32_t)groups.len;
+	changes_add_own(rg->changes, &op);
+	buf_free(&groups);
+	buf_free(&b);
+	rg->proposed = get_moment(rg);
+	return registrar_report_busy(err);
+}
+
+/* ---- following the members ---- */
+
+/* Begin with the roster on this host's disk. That is needed in a new cluster, and after `raftctl
+ * restore` or `recover`. The other nodes stay listed for a while, so that they can be rebuilt. */
+static void start_from_saved_roster(const struct registrar *rg, struct roster *next)
+{
+	const struct raft_conf *conf = core_conf(rg->core);
+
+	roster_copy(next, trust_in_use(rg->trust));
+	if (next->version != 0)
+		next->authority[0] = '\0';
+	for (size_t i = 0; i < next->n_hosts; i++) {
+		struct roster_host *h = &next->hosts[i];
+		bool missing = h->role == CERT_NODE && !raft_conf_is_member(conf, h->node_id);
+
+		h->expected_until_s = missing ? core_date_s(rg->core) + ROSTER_JOIN_S : 0;
+		h->expected_after = 0;
+	}
+}
+
+/* Update the host `h`, which has a node, from the committed members. May remove the host. */
+static void follow_member(const struct registrar *rg, struct roster *next, struct roster_host *h)
+{
+	const struct raft_conf *conf = core_conf(rg->core);
+	const struct raft_member *m = raft_conf_member(conf, h->node_id);
+	bool expected = h->expected_until_s > core_date_s(rg->core);
+
+	if (!raft_conf_is_member(conf, h->node_id)) {
+		if (expected)
+			h->expected_after = 0;
+		else
+			roster_remove_host(next, h);
+		return;
+	}
+	if (!expected || h->expected_after == 0) {
+		h->expected_until_s = 0;
+		h->expected_after = 0;
+	}
+	h->has_voted = h->has_voted || raft_conf_is_voter(conf, h->node_id);
+	if (m != NULL)
+		(void)snprintf(h->address, sizeof(h->address), "%s", m->address);
+}
+
+/* Remove a learner whose host has undone its `raftctl join`. Without such a learner, the check is
+ * complete. Returns whether it has proposed new members. */
+static bool check_learners(struct registrar *rg)
+{
+	struct raft_conf conf = *core_conf(rg->core);
+
+	for (unsigned i = 0; i < conf.n_learners; i++) {
+		if (roster_find_node(trust_applied(rg->trust), conf.learners[i]) != NULL)
+			continue;
+		conf.learners[i] = conf.learners[--conf.n_learners];
+		return members_change(rg->members, &conf) == 0;
+	}
+	rg->checked = get_moment(rg);
+	return false;
+}
+
+/* A new certificate authority is needed if the present one expires soon or its key is lost. The key
+ * is lost if the leader that created it died before sending it to another node. */
+static bool needs_new_authority(const struct registrar *rg, const struct roster *r)
+{
+	const struct replica_keyring *keyring = core_shell(rg->core)->keyring;
+	uint64_t since_ms = rg->no_key_since_ms;
+
+	return (since_ms != 0 && core_now_ms(rg->core) - since_ms >= NO_KEY_MS) ||
+	       keyring->authority_expiry_s(r->authority) - core_date_s(rg->core) < AUTHORITY_LEFT_S;
+}
+
+/* Returns whether it has proposed a change of the roster or of the members. */
+static bool check_roster(struct registrar *rg)
+{
+	struct rfs_err err = {0};
+	struct roster next;
+	int rc;
+
+	if (trust_is_applied_old(rg->trust))
+		start_from_saved_roster(rg, &next);
+	else
+		roster_copy(&next, trust_applied(rg->trust));
+	for (size_t i = next.n_hosts; i-- > 0;)
+		if (next.hosts[i].role == CERT_NODE)
+			follow_member(rg, &next, &next.hosts[i]);
+	trust_remove_absent_hosts(rg->trust, &next);
+	trust_note_service_certs(rg->trust, &next);
+	if (needs_new_authority(rg, &next))
+		next.authority[0] = '\0';
+	rc = registrar_propose_if_changed(rg, &next, &err);
+	roster_free(&next);
+	if (rc == 0)
+		return check_learners(rg);
+	if (rc != RFS_EBUSYLIMIT)
+		log_error("%s", err.msg);
+	return rc == RFS_EBUSYLIMIT;
+}
+
+bool registrar_work(struct registrar *rg)
+{
+	uint64_t now_ms = core_now_ms(rg->core);
+
+	if (is_proposal_recent(rg)) /* a proposal reaches the log only in a later turn */
+		rg->proposed.last_index = core_status(rg->core).last.index;
+	if (!core_leads(rg->core) || trust_can_sign(rg->trust))
+		rg->no_key_since_ms = 0;
+	else if (rg->no_key_since_ms == 0)
+		rg->no_key_since_ms = now_ms;
+	if (!can_propose(rg) || (is_checked(rg) && now_ms - rg->checked.at_ms < CHECK_MS))
+		return false;
+	return check_roster(rg);
+}

@@ -1,0 +1,34 @@
+/* The leader's changes of the roster. The registrar proposes one new roster at a time. By itself it
+ * keeps the roster in line with the members of the cluster, and replaces an authority that expires
+ * soon, whose key is lost, or whose key a removed node knows. */
+#ifndef RFS_REPLICA_REGISTRAR_H
+#define RFS_REPLICA_REGISTRAR_H
+
+#include "../requests/changes.h"
+#include "members.h"
+#include "trust.h"
+
+struct registrar;
+
+/* Free the returned struct with free(). */
+struct registrar *registrar_new(struct core *core, struct changes *changes, struct members *members,
+                                struct trust *trust);
+
+/* Call this after trust_work(). Returns true if it has proposed something: then the next turn must
+ * begin at once. */
+bool registrar_work(struct registrar *rg);
+
+/* Whether this node leads, the roster agrees with the members, and neither is being changed. Only
+ * then may a learner become a voter: otherwise the roster might lock the new voter out. */
+bool registrar_is_idle(const struct registrar *rg);
+/* Whether this node may change the roster on request now. Errors: RFS_ENOTLEADER; RFS_EBUSYLIMIT:
+ * a change is in progress or due, or this node lacks the authority's key. */
+int registrar_check_ready(const struct registrar *rg, struct rfs_err *err);
+/* Returns 0 if `next` is the applied roster. Otherwise gives `next` a new version, and an authority
+ * if it has none, proposes it, and returns RFS_EBUSYLIMIT. Call registrar_check_ready() before.
+ * Further errors: those of trust_prepare_authority(). */
+int registrar_propose_if_changed(struct registrar *rg, struct roster *next, struct rfs_err *err);
+/* Set `err` to the RFS_EBUSYLIMIT after which a host repeats its request, and return that. */
+int registrar_report_busy(struct rfs_err *err);
+
+#endif

@@ -1,0 +1,232 @@
+/* Answers hosts that join or leave, and administrators who change tokens or revoke hosts. */
+#include "roster_requests.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "../../base/mem.h"
+
+struct roster_requests {
+	struct core *core;
+	struct trust *trust;
+	struct registrar *registrar;
+	struct log_limit refusals;
+};
+
+struct roster_requests *roster_requests_new(struct core *core, struct trust *trust,
+                                            struct registrar *registrar)
+{
+	struct roster_requests *rr = mem_zalloc(sizeof(*rr));
+
+	rr->core = core;
+	rr->trust = trust;
+	rr->registrar = registrar;
+	return rr;
+}
+
+static void set_outcome(const struct roster_requests *rr, struct wire_admin_reply *reply,
+                        const struct rfs_err *err)
+{
+	raft_id leader = core_status(rr->core).leader;
+
+	reply->code = err->code;
+	if (err->code != 0)
+		(void)snprintf(reply->text, sizeof(reply->text), "%.255s", err->msg);
+	if (err->code == RFS_ENOTLEADER && leader != 0) {
+		reply->leader_id = leader;
+		(void)snprintf(reply->leader_address, sizeof(reply->leader_address), "%s",
+		               core_address_of(rr->core, leader));
+	}
+}
+
+/* ---- hosts that join or leave ---- */
+
+static int join_host(const struct roster_requests *rr, struct roster *next,
+                     const struct replica_enrollment *e, struct rfs_err *err)
+{
+	const struct roster *applied = trust_applied(rr->trust);
+	struct roster_host wish = {.node_id = e->ask->node_id};
+
+	if (e->ask->address[0] != '\0' && !e->is_address_valid)
+		return rfs_err_set(err, -EINVAL, "the address of the new node is not HOST:PORT");
+	(void)snprintf(wish.key, sizeof(wish.key), "%s", e->key);
+	memcpy(wish.name, e->ask->name, sizeof(wish.name));
+	memcpy(wish.address, e->ask->address, sizeof(wish.address));
+	if (roster_join(next, e->token_hash, &wish, core_date_s(rr->core), err) != 0)
+		return err->code;
+	/* This comes after the check of the token, because the error names the nodes. */
+	return e->ask->replaces[0] != '\0' && roster_find_key(applied, e->key) == NULL
+	               ? roster_check_node_named(applied, e->ask->replaces, err)
+	               : 0;
+}
+
+/* Whether a request that changes nothing may succeed while the registrar is busy. A host of a fleet
+ * would otherwise wait for its certificate until all other hosts have joined. */
+static bool can_answer_at_once(const struct roster_requests *rr, const struct replica_enrollment *e)
+{
+	const struct roster_host *h = roster_find_key(trust_applied(rr->trust), e->key);
+
+	return e->ask->leaves ||
+	       (h != NULL && h->token_id != 0 && core_leads(rr->core) && trust_can_sign(rr->trust));
+}
+
+/* Followers check the request too, so that only a host with a valid token learns who leads. */
+static int enroll_host(struct roster_requests *rr, const struct replica_enrollment *e,
+                       struct rfs_err *err)
+{
+	const struct roster *applied = trust_applied(rr->trust);
+	struct roster next;
+	int rc;
+
+	if (core_status(rr->core).leader == 0 || trust_is_applied_old(rr->trust))
+		return registrar_report_busy(err);
+	roster_copy(&next, applied);
+	rc = e->ask->leaves ? roster_leave(&next, e->token_hash, e->key, err)
+	                    : join_host(rr, &next, e, err);
+	if (rc == 0 && !(can_answer_at_once(rr, e) && roster_equal(&next, applied)))
+		rc = registrar_check_ready(rr->registrar, err);
+	if (rc == 0)
+		rc = registrar_propose_if_changed(rr->registrar, &next, err);
+	roster_free(&next);
+	return rc;
+}
+
+void roster_requests_enroll(struct roster_requests *rr, const struct replica_enrollment *e,
+                            struct buf *out)
+{
+	struct wire_admin_reply reply = {0};
+	struct rfs_err err = {0};
+	int rc = enroll_host(rr, e, &err);
+
+	if (rc == 0 && !e->ask->leaves) {
+		const struct roster_host *h = roster_find_key(trust_applied(rr->trust), e->key);
+
+		log_info("host %s has joined with the role %s, from %s", h->name,
+		         cert_role_name(h->role), e->from);
+		trust_put_welcome(rr->trust, h, out);
+		return;
+	}
+	if (rc != 0 && rc != RFS_EBUSYLIMIT && rc != RFS_ENOTLEADER &&
+	    log_limit_allows(&rr->refusals, "messages about refused hosts"))
+		log_warn("refused host %s at %s: %s",
+		         cert_word_ok(e->ask->name) ? e->ask->name : "without a name", e->from,
+		         err.msg);
+	set_outcome(rr, &reply, &err);
+	wire_put(out, FRAME_ADMIN_REPLY, &reply);
+}
+
+/* ---- administration ---- */
+
+_Static_assert(WIRE_TEXT_MAX == ROSTER_GROUPS_BYTES, "a token must hold the groups of a request");
+
+static int add_token(const struct roster_requests *rr, struct roster *next,
+                     const struct wire_admin *ask, struct rfs_err *err)
+{
+	const int64_t now_s = core_date_s(rr->core);
+	struct roster_token t = {.role = (enum cert_role)ask->role,
+	                         .uses = ask->uses,
+	                         .ephemeral_s = ask->ephemeral_s,
+	                         .expires_s = now_s + (int64_t)(ask->period_ms / 1000)};
+
+	/* An older node that becomes the leader would drop both from the roster. */
+	if ((ask->groups[0] != '\0' || ask->service[0] != '\0') &&
+	    store_version(core_store(rr->core)) < FS_VERSION_0_2)
+		return rfs_err_set(err, -EOPNOTSUPP, ROSTER_NEEDS_UPGRADE);
+	if (ask->uses != 0 && store_version(core_store(rr->core)) < FS_VERSION_0_3)
+		return rfs_err_set(err, -EOPNOTSUPP, ROSTER_USES_NEED_UPGRADE);
+	memcpy(t.hash, ask->name, sizeof(t.hash));
+	memcpy(t.groups, ask->groups, sizeof(t.groups));
+	memcpy(t.service, ask->service, sizeof(t.service));
+	return roster_find_token(next, t.hash) != NULL ? 0 : roster_add_token(next, &t, now_s, err);
+}
+
+static int revoke_host(const struct roster_requests *rr, struct roster *next, const char *name,
+                       struct rfs_err *err)
+{
+	struct roster_host *h = roster_find_name(next, name);
+
+	if (h == NULL)
+		return rfs_err_set(
+		        err, -ENOENT,
+		        "there is no host %s, and no such service. 'raftctl cert list' shows them",
+		        name);
+	if (h->role == CERT_NODE && raft_conf_is_member(core_conf(rr->core), h->node_id))
+		return rfs_err_set(err, -EBUSY,
+		                   "host %s runs a member of the cluster. To remove the member and "
+		                   "revoke its certificate, run 'raftctl member remove %llu'",
+		                   name, ull(h->node_id));
+	roster_remove_host(next, h);
+	return 0;
+}
+
+static int change_roster(const struct roster_requests *rr, struct roster *next,
+                         const struct wire_admin *ask, struct rfs_err *err)
+{
+	int64_t now_s = core_date_s(rr->core);
+
+	switch (ask->kind) {
+	case WIRE_ADMIN_TOKEN_ADD: return add_token(rr, next, ask, err);
+	case WIRE_ADMIN_TOKEN_REVOKE: return roster_revoke_token(next, ask->name, err);
+	case WIRE_ADMIN_CERT_REVOKE: return revoke_host(rr, next, ask->name, err);
+	case WIRE_ADMIN_EXPECT:
+		return roster_expect_node(next, ask->member, core_applied(rr->core), now_s, err);
+	case WIRE_ADMIN_ADD: return roster_check_node(next, ask->member, err);
+	case WIRE_ADMIN_ROSTER:
+	case WIRE_ADMIN_PROMOTE:
+	case WIRE_ADMIN_REMOVE:
+	case WIRE_ADMIN_TRANSFER:
+	case WIRE_ADMIN_MOUNTS:
+	case WIRE_ADMIN_SUSPEND: break;
+	}
+	return 0;
+}
+
+static void administer(struct roster_requests *rr, struct client_host *from,
+                       const struct wire_admin *ask, struct rfs_err *err)
+{
+	struct roster next;
+	int rc;
+
+	roster_copy(&next, trust_applied(rr->trust));
+	rc = change_roster(rr, &next, ask, err);
+	if (rc == -ENOENT && from->roster_request == ask->id) /* this request has removed it */
+		*err = (struct rfs_err){0};
+	else if (rc == 0 && registrar_propose_if_changed(rr->registrar, &next, err) != 0)
+		from->roster_request = ask->id;
+	roster_free(&next);
+}
+
+bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_client *c,
+                                  const struct wire_admin *ask)
+{
+	/* Until the roster matches the current members, reject a request to change the members
+	 * with RFS_EBUSYLIMIT. The client then retries. */
+	bool of_members = ask->kind == WIRE_ADMIN_ADD || ask->kind == WIRE_ADMIN_PROMOTE ||
+	                  ask->kind == WIRE_ADMIN_REMOVE;
+	bool of_roster = ask->kind >= WIRE_ADMIN_ROSTER && ask->kind <= WIRE_ADMIN_EXPECT;
+	struct wire_admin_reply reply = {.id = ask->id};
+	struct rfs_err err = {0};
+
+	if (!client_has_right(c, FS_RIGHT_ADMIN)) /* the caller refuses and logs the request */
+		return false;
+	if (!of_roster && !(of_members && rr->trust != NULL))
+		return false;
+	if (rr->trust == NULL)
+		(void)rfs_err_set(&err, -EOPNOTSUPP,
+		                  "this cluster has no tokens and no list of certificates, because "
+		                  "'raftctl init' did not create it");
+	else if (registrar_check_ready(rr->registrar, &err) == 0)
+		administer(rr, client_host(c), ask, &err);
+	if (err.code == 0 && of_members)
+		return false;
+	if (err.code == 0) {
+		const struct store_roster stored = store_get_roster(core_store(rr->core));
+
+		reply.roster = stored.data;
+		reply.roster_len = (uint32_t)stored.len;
+		(void)snprintf(reply.text, sizeof(reply.text), "the roster is up to date");
+	}
+	set_outcome(rr, &reply, &err);
+	client_send(c, &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &reply});
+	return true;
+}

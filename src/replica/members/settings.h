@@ -1,0 +1,41 @@
+/* Changes that a leader proposes by itself: the protocol version of the cluster, the quota that
+ * the leader's cluster.toml sets, and the start of the history.
+ *
+ * The protocol version determines what the log may contain. It only rises. The leader raises it
+ * when it is connected to all members, learners included, and all of them understand a newer
+ * version. A node that finds a version in its log which it does not understand stops
+ * (store_set_version()). So no node applies entries that it would misunderstand.
+ *
+ * After a few seconds, a leader no longer waits for members that have never connected to it:
+ * otherwise a cluster of three would not work fully until the third node has been started. If such
+ * a member starts with an old version of raftd, the other nodes refuse it until it is upgraded.
+ *
+ * The history is on in a new cluster. After an upgrade it stays off, because it changes what a removal
+ * means. A cluster is new if it has never had a file, and the leader has replica_opts.starts_history. Both
+ * facts survive elections and restarts. Clients' changes wait until the history is on, so the leader of
+ * a new cluster does not wait long for any member that is down. */
+#ifndef RFS_REPLICA_SETTINGS_H
+#define RFS_REPLICA_SETTINGS_H
+
+#include "../requests/changes.h"
+#include "incarnations.h"
+
+struct settings;
+
+/* Free the returned struct with free(). `opts` is borrowed until then. */
+struct settings *settings_new(struct core *core, struct changes *changes,
+                              const struct incarnations *incarnations,
+                              const struct replica_opts *opts);
+
+/* In each turn of a leader: propose a new protocol version, quota or history if one is needed. */
+void settings_propose(struct settings *st);
+uint64_t settings_wake_ms(const struct settings *st);
+
+/* Whether a client's change must be sent again, because the history is about to be turned on. */
+bool settings_delays_change(struct settings *st);
+
+/* Whether this leader may propose a change of the protocol version `needed`. RFS_EBUSYLIMIT: not yet;
+ * -EOPNOTSUPP: a member does not support the version, or may not. */
+int settings_check_version(const struct settings *st, uint32_t needed);
+
+#endif

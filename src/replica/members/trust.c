@@ -1,0 +1,388 @@
+/* Keeps the roster, the certificate and the authority's key of a node up to date. */
+#include "trust.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../roster/absences.h"
+
+/* The roster is also sent regularly, because the message renews the certificate of a learner. */
+#define SHARE_MS 60000u
+/* Signing takes a millisecond, so a client gets at most one new certificate in this time. */
+#define RENEWAL_MS  1000u
+#define REPORTS_MAX 256u /* more are dropped; a service reports again when it next connects */
+
+_Static_assert(WIRE_PEM_MAX == ROSTER_PEM_BYTES,
+               "the authority's private key must fit into a message");
+
+/* A service has told the leader which certificate it has. */
+struct cert_report {
+	char key[ROSTER_KEY_BYTES];
+	uint64_t generation;
+	int64_t expiry_s;
+};
+
+struct trust {
+	struct core *core;
+	const struct replica_keyring *keyring;
+	void *ctx; /* for the keyring */
+
+	struct roster applied;
+	uint64_t applied_hash;
+	struct authority authority; /* the latest authority whose key this node has had */
+	struct authority proposed;  /* see trust_prepare_authority() */
+	uint64_t shared_ms;         /* when this node last sent the roster to the others */
+	struct cert_report reports[REPORTS_MAX];
+	size_t n_reports;
+	struct absences absences;
+};
+
+/* ---- rosters ---- */
+
+const struct roster *trust_applied(const struct trust *t)
+{
+	return &t->applied;
+}
+
+uint64_t trust_applied_hash(const struct trust *t)
+{
+	return t->applied_hash;
+}
+
+const struct roster *trust_in_use(const struct trust *t)
+{
+	return t->keyring->roster(t->ctx);
+}
+
+bool trust_is_applied_old(const struct trust *t)
+{
+	return roster_is_newer(trust_in_use(t), t->applied.generation, t->applied.version);
+}
+
+/* ---- the authority's key ---- */
+
+bool trust_can_sign(const struct trust *t)
+{
+	return strcmp(t->authority.cert, trust_in_use(t)->authority) == 0;
+}
+
+/* Use `key` if it is the missing key of the present authority. Returns whether it is. */
+static bool use_authority_key(struct trust *t, const char key[ROSTER_PEM_BYTES])
+{
+	struct authority a;
+
+	memcpy(a.cert, trust_in_use(t)->authority, sizeof(a.cert));
+	memcpy(a.key, key, sizeof(a.key));
+	if (key[0] == '\0' || trust_can_sign(t) || !t->keyring->authority_can_sign(&a))
+		return false;
+	t->authority = a;
+	return true;
+}
+
+int trust_prepare_authority(struct trust *t, char cert[ROSTER_PEM_BYTES], struct rfs_err *err)
+{
+	/* A retry reuses the new certificate authority: the first proposal may still be applied. */
+	if (t->proposed.cert[0] == '\0' &&
+	    t->keyring->create_authority(t->ctx, &t->proposed, err) != 0)
+		return err->code;
+	memcpy(cert, t->proposed.cert, sizeof(t->proposed.cert));
+	return 0;
+}
+
+void trust_extend_chain(const struct trust *t, struct roster *next)
+{
+	char cert[ROSTER_PEM_BYTES];
+	struct rfs_err err = {0};
+
+	if (t->keyring->endorse != NULL && t->authority.key[0] != '\0' &&
+	    t->keyring->endorse(&t->authority, next->authority, cert, &err) == 0) {
+		roster_extend_chain(next, cert);
+		return;
+	}
+	if (err.code != 0)
+		log_error("%s", err.msg);
+	next->chain[0] = '\0'; /* it does not lead to the new authority */
+}
+
+/* Issue a certificate for `h`. `cert` stays empty if this node cannot sign. */
+static void sign_if_possible(struct trust *t, const struct roster_host *h,
+                             char cert[ROSTER_PEM_BYTES])
+{
+	struct rfs_err err = {0};
+
+	if (h != NULL && trust_can_sign(t) &&
+	    t->keyring->sign(t->ctx, &t->authority, h, cert, &err) != 0)
+		log_error("%s", err.msg);
+}
+
+static void renew_own_cert(struct trust *t)
+{
+	char cert[ROSTER_PEM_BYTES];
+
+	if (!t->keyring->needs_cert(t->ctx) || !trust_can_sign(t))
+		return;
+	cert[0] = '\0';
+	sign_if_possible(t, roster_find_node(trust_in_use(t), core_id(t->core)), cert);
+	t->keyring->use_cert(t->ctx, cert);
+}
+
+/* ---- the certificates of services ---- */
+
+static void keep_report(struct trust *t, const struct roster_host *h, const struct wire_renewal *m)
+{
+	size_t i = 0;
+
+	if (!h->is_service || m->expiry_s == 0 || !core_leads(t->core))
+		return;
+	while (i < t->n_reports && strcmp(t->reports[i].key, h->key) != 0)
+		i++;
+	if (i == REPORTS_MAX || m->generation != trust_in_use(t)->generation)
+		return;
+	t->reports[i] = (struct cert_report){.generation = m->generation, .expiry_s = m->expiry_s};
+	memcpy(t->reports[i].key, h->key, sizeof(h->key));
+	t->n_reports += i == t->n_reports;
+}
+
+void trust_note_service_certs(struct trust *t, struct roster *next)
+{
+	for (const struct cert_report *r = t->reports; r < t->reports + t->n_reports; r++)
+		if (r->generation == next->generation)
+			roster_note_cert(next, r->key, r->expiry_s, core_date_s(t->core));
+	t->n_reports = 0;
+}
+
+/* ---- ephemeral hosts ---- */
+
+static void report_present_hosts(struct trust *t, raft_id leader)
+{
+	struct wire_roster m = {0};
+	struct buf ids = {0};
+
+	absences_put_report(&t->absences, &ids);
+	m.present = ids.data;
+	m.present_len = (uint32_t)ids.len;
+	if (ids.len > 0)
+		core_shell(t->core)->send(
+		        t->ctx, leader, &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
+	buf_free(&ids);
+}
+
+static void count_absences(struct trust *t)
+{
+	const struct raft_status st = core_status(t->core);
+	const bool leads = st.role == RAFT_LEADER && !core_is_inactive(t->core);
+
+	if (absences_count(&t->absences, trust_in_use(t), leads ? st.term : 0,
+	                   core_now_ms(t->core)) &&
+	    st.leader != 0 && st.leader != core_id(t->core))
+		report_present_hosts(t, st.leader);
+}
+
+void trust_remove_absent_hosts(const struct trust *t, struct roster *next)
+{
+	for (size_t i = next->n_hosts; i-- > 0;) {
+		struct roster_host *h = &next->hosts[i];
+
+		if (!absences_is_gone(&t->absences, h))
+			continue;
+		log_info("removing the ephemeral host %s: it has been gone for %u s", h->name,
+		         h->ephemeral_s);
+		roster_remove_host(next, h);
+	}
+}
+
+/* ---- start and stop ---- */
+
+struct trust *trust_new(struct core *core)
+{
+	struct trust *t = mem_zalloc(sizeof(*t));
+	char key[ROSTER_PEM_BYTES] = "";
+
+	t->core = core;
+	t->keyring = core_shell(core)->keyring;
+	t->ctx = core_shell(core)->ctx;
+	t->keyring->load_authority_key(t->ctx, key);
+	(void)use_authority_key(t, key);
+	return t;
+}
+
+void trust_free(struct trust *t)
+{
+	if (t == NULL)
+		return;
+	roster_free(&t->applied);
+	absences_free(&t->absences);
+	explicit_bzero(t, sizeof(*t));
+	free(t);
+}
+
+/* ---- sending ---- */
+
+/* Put into `m` the part of the roster that the host `to` needs. The caller frees the returned
+ * bytes after it has sent `m`. */
+static struct buf add_roster(const struct trust *t, const struct roster_host *to,
+                             struct wire_roster *m)
+{
+	struct buf bytes = {0};
+
+	if (to->role == CERT_NODE)
+		roster_encode(trust_in_use(t), &bytes);
+	else
+		roster_encode_nodes(trust_in_use(t), &bytes);
+	m->roster = bytes.data;
+	m->roster_len = (uint32_t)bytes.len;
+	return bytes;
+}
+
+void trust_put_welcome(struct trust *t, const struct roster_host *h, struct buf *out)
+{
+	struct wire_roster m = {0};
+	struct buf bytes = add_roster(t, h, &m);
+
+	absences_note_contact(&t->absences, h->key);
+	sign_if_possible(t, h, m.cert);
+	wire_put(out, FRAME_ROSTER, &m);
+	buf_free(&bytes);
+}
+
+/* Only this function sends the authority's key: to a voter, on a connection that this node has
+ * opened. */
+static void send_to_node(struct trust *t, const struct roster_host *h)
+{
+	struct wire_roster m = {0};
+	struct buf bytes;
+
+	if (!t->keyring->is_connected(t->ctx, h))
+		return;
+	if (h->has_voted && trust_can_sign(t))
+		memcpy(m.authority_key, t->authority.key, sizeof(m.authority_key));
+	else
+		sign_if_possible(t, h, m.cert);
+	bytes = add_roster(t, h, &m);
+	core_shell(t->core)->send(t->ctx, h->node_id,
+	                          &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
+	buf_free(&bytes);
+}
+
+void trust_greet_node(struct trust *t, raft_id id)
+{
+	const struct roster_host *h = roster_find_node(trust_in_use(t), id);
+
+	if (h != NULL)
+		send_to_node(t, h);
+}
+
+static void share_roster(struct trust *t)
+{
+	const struct roster *r = trust_in_use(t);
+
+	t->shared_ms = core_now_ms(t->core);
+	for (size_t i = 0; i < r->n_hosts; i++)
+		if (r->hosts[i].role == CERT_NODE)
+			send_to_node(t, &r->hosts[i]);
+}
+
+void trust_answer_renewal(struct trust *t, struct replica_client *c, const struct wire_renewal *m)
+{
+	const struct roster *r = trust_in_use(t);
+	struct client_host *from = client_host(c);
+	const struct roster_host *h = roster_find_key(r, from->key);
+	struct wire_roster answer;
+	struct buf bytes;
+
+	if (h == NULL)
+		return;
+	absences_note_contact(&t->absences, h->key);
+	keep_report(t, h, m);
+	if ((!m->needs_cert && !roster_is_newer(r, m->generation, m->version)) ||
+	    core_now_ms(t->core) < from->renewal_at_ms)
+		return;
+	from->renewal_at_ms = core_now_ms(t->core) + RENEWAL_MS;
+	answer = (struct wire_roster){0};
+	if (m->needs_cert || r->generation != m->generation)
+		sign_if_possible(t, h, answer.cert);
+	bytes = add_roster(t, h, &answer);
+	client_send(c, &(struct wire_message){.type = FRAME_ROSTER, .roster = &answer});
+	buf_free(&bytes);
+}
+
+/* ---- a new roster ---- */
+
+static void disconnect_revoked(void *trust, const struct roster_host *h)
+{
+	const struct trust *t = trust;
+
+	log_info("the certificate of host %s (role %s) is revoked: closing its connections",
+	         h->name, cert_role_name(h->role));
+	t->keyring->disconnect(t->ctx, h);
+}
+
+static void log_old_certs(const struct roster *r)
+{
+	struct buf names = {0};
+
+	if (roster_name_old_certs(r, &names))
+		log_warn(
+		        "the cluster has a new certificate authority; run 'raftctl cert renew DIR' "
+		        "for these services: %s",
+		        (const char *)names.data);
+	buf_free(&names);
+}
+
+/* Use the roster `r` if it is newer, and the authority's key `key` if this node lacks it. A roster
+ * that does not list this node is ignored: it may be from the backup of another cluster. */
+static void adopt_roster(struct trust *t, const struct roster *r, const char key[ROSTER_PEM_BYTES])
+{
+	const struct roster *old = trust_in_use(t);
+	bool is_new = roster_is_newer(r, old->generation, old->version) &&
+	              roster_find_key(r, t->keyring->own_key(t->ctx)) != NULL;
+
+	if (is_new) {
+		if (r->generation != old->generation)
+			log_old_certs(r);
+		roster_for_each_revoked(old, r, disconnect_revoked, t);
+		t->keyring->use_roster(t->ctx, r);
+	}
+	if (use_authority_key(t, key))
+		t->keyring->save_authority_key(t->ctx, key);
+	if (is_new)
+		share_roster(t);
+	renew_own_cert(t);
+}
+
+int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rfs_err *err)
+{
+	struct roster r;
+
+	if (m->present_len > 0) {
+		absences_take_report(&t->absences, m->present, m->present_len);
+		return 0;
+	}
+	if (roster_decode(&r, m->roster, m->roster_len, err) != 0)
+		return err->code;
+	adopt_roster(t, &r, m->authority_key);
+	roster_free(&r);
+	t->keyring->use_cert(t->ctx, m->cert);
+	return 0;
+}
+
+void trust_work(struct trust *t)
+{
+	const struct store_roster stored = store_get_roster(core_store(t->core));
+
+	if (stored.hash != t->applied_hash) {
+		struct rfs_err err = {0};
+
+		t->applied_hash = stored.hash;
+		roster_free(&t->applied);
+		if (roster_decode(&t->applied, stored.data, stored.len, &err) != 0)
+			log_error("%s; the leader will restore the roster from its own disk",
+			          err.msg);
+		adopt_roster(t, &t->applied, t->proposed.key);
+		explicit_bzero(&t->proposed, sizeof(t->proposed));
+	}
+	renew_own_cert(t);
+	count_absences(t);
+	if (core_now_ms(t->core) - t->shared_ms >= SHARE_MS)
+		share_roster(t);
+}

@@ -1,0 +1,57 @@
+/* What every node does in a cluster that manages its own certificates: it uses the newest roster
+ * (src/roster/roster.h), passes it on, keeps the authority's key, and renews certificates.
+ *
+ * A node learns a new roster from its state machine, or directly from another node. The second way
+ * is needed because a node that was down may not know the leader's key yet. It then rejects the
+ * leader, and cannot receive the log. */
+#ifndef RFS_REPLICA_TRUST_H
+#define RFS_REPLICA_TRUST_H
+
+#include "../clients/client.h"
+
+struct trust;
+
+/* The shell of `core` must have a keyring. */
+struct trust *trust_new(struct core *core);
+void trust_free(struct trust *t); /* `t` may be NULL */
+
+/* At the end of each turn: use a newly applied roster, and renew this node's certificate. */
+void trust_work(struct trust *t);
+
+/* ---- rosters; each is borrowed until the next event ---- */
+
+/* The roster in the state machine at the last trust_work(), and its hash. */
+const struct roster *trust_applied(const struct trust *t);
+uint64_t trust_applied_hash(const struct trust *t);
+/* The roster by which this node accepts connections. It may be newer than the applied one. */
+const struct roster *trust_in_use(const struct trust *t);
+bool trust_is_applied_old(const struct trust *t);
+
+/* ---- the authority ---- */
+
+bool trust_can_sign(const struct trust *t); /* whether this node has the authority's key */
+/* Create an authority for a roster that this node will propose, and return its certificate. This
+ * node uses the key if that roster is applied next. Errors: those of create_authority(). */
+int trust_prepare_authority(struct trust *t, char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
+/* Let the previous authority sign the new one in `next`, if this node has its key. */
+void trust_extend_chain(const struct trust *t, struct roster *next);
+/* Record in `next` which certificates the services have reported since the last call. */
+void trust_note_service_certs(struct trust *t, struct roster *next);
+
+/* ---- ephemeral hosts ---- */
+
+/* Remove the hosts from `next` that this leader has missed for too long (src/roster/absences.h). */
+void trust_remove_absent_hosts(const struct trust *t, struct roster *next);
+
+/* ---- messages ---- */
+
+/* Send the roster to node `id`, to which this node has just connected. */
+void trust_greet_node(struct trust *t, raft_id id);
+/* Handle the roster that another node has sent. Error: RFS_ECORRUPT. */
+int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rfs_err *err);
+/* Answer a client that asks for a newer roster or a new certificate. */
+void trust_answer_renewal(struct trust *t, struct replica_client *c, const struct wire_renewal *m);
+/* Append a FRAME_ROSTER with a new certificate for the host `h` to `out`. */
+void trust_put_welcome(struct trust *t, const struct roster_host *h, struct buf *out);
+
+#endif

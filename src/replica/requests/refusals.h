@@ -1,0 +1,25 @@
+/* The changes that this node has refused with ENOSPC. ENOSPC promises that a change is never made,
+ * but another copy of its request may still be on the way, on a connection that the client has given
+ * up. So the node refuses that copy too, even in a later term. The table is only in memory, because
+ * the connections end with the process. */
+#ifndef RFS_REPLICA_REFUSALS_H
+#define RFS_REPLICA_REFUSALS_H
+
+#include "../../wire/codec.h"
+
+struct refused_session;
+
+/* All zeros: an empty table. */
+struct refusals {
+	struct refused_session *by_id;
+};
+
+/* Remember that `r` is refused. False: its session has too many refusals that the client has not
+ * acknowledged. The session's oldest request always fits. */
+bool refusals_add(struct refusals *t, const struct wire_request *r);
+/* Whether `r` was refused. Also true for a request whose reply the client does not want any more. */
+bool refusals_has(const struct refusals *t, const struct wire_request *r);
+/* Forget each session for which `is_open` returns false. NULL: forget all. */
+void refusals_forget(struct refusals *t, bool (*is_open)(void *ctx, uint64_t session), void *ctx);
+
+#endif

@@ -1,0 +1,174 @@
+/* Ends the sessions of clients that have sent nothing for too long. */
+#include "sessions.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "session_table.h"
+
+/* If sessions_expire() was not called for longer than this, the process was suspended and may have
+ * unread messages of clients. Then all timeouts begin again. */
+#define LATE_MS 2000u
+/* The leader proposes the removal of this many expired files, and then waits until they are applied,
+ * but not for longer than EXPIRING_MS. */
+#define EXPIRING_MAX 256u
+#define EXPIRING_MS  2000u
+
+struct sessions {
+	struct core *core;
+	struct changes *changes;
+	struct session_table table;
+	uint32_t timeout_ms;  /* timeout of sessions whose own timeout is not known yet */
+	bool complete;        /* the table contains all sessions */
+	uint64_t expired_ms;  /* last call of sessions_expire() */
+	size_t expiring;      /* removals of expired files that are not applied yet */
+	uint64_t expiring_ms; /* when they were proposed */
+	struct log_limit log;
+};
+
+struct sessions *sessions_new(struct core *core, struct changes *changes, uint32_t timeout_ms)
+{
+	struct sessions *ss = mem_zalloc(sizeof(*ss));
+
+	ss->core = core;
+	ss->changes = changes;
+	ss->timeout_ms = timeout_ms;
+	return ss;
+}
+
+void sessions_free(struct sessions *ss)
+{
+	session_table_clear(&ss->table);
+	free(ss);
+}
+
+void sessions_begin(struct sessions *ss)
+{
+	session_table_clear(&ss->table);
+	ss->complete = false;
+	ss->expired_ms = core_now_ms(ss->core);
+}
+
+static void add_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+{
+	struct sessions *ss = ctx;
+
+	session_table_add(&ss->table, id, timeout_ms, core_now_ms(ss->core));
+}
+
+/* Read the sessions from the state machine when it has applied all entries of earlier terms. */
+static bool complete_table(struct sessions *ss)
+{
+	if (!ss->complete && core_applied(ss->core) >= core_term_start(ss->core)) {
+		store_each_session(core_store(ss->core), add_session, ss);
+		ss->complete = true;
+	}
+	return ss->complete;
+}
+
+void sessions_heard(struct sessions *ss, uint64_t id)
+{
+	session_table_heard(&ss->table, id, core_now_ms(ss->core));
+}
+
+/* The session that a change may have opened or ended; 0: none. */
+static uint64_t changed_session(const struct store_cmd *cmd, const struct fs_result *res)
+{
+	enum fs_op_kind kind = cmd->op->kind;
+
+	if (fs_op_has(kind, FS_RETURNS_SESSION))
+		return res->value;
+	return kind == FS_OP_SESSION_CLOSE ? cmd->session : cmd->op->session;
+}
+
+void sessions_applied(struct sessions *ss, const struct store_cmd *cmd, const struct fs_result *res)
+{
+	uint64_t id = changed_session(cmd, res), timeout_ms;
+
+	if (cmd->op->kind == FS_OP_REMOVE_EXPIRED && ss->expiring > 0)
+		ss->expiring--;
+	if (!core_leads(ss->core) || res->err != 0 || id == 0)
+		return;
+	timeout_ms = store_session_timeout_ms(core_store(ss->core), id);
+	if (timeout_ms != 0)
+		add_session(ss, id, timeout_ms);
+	else
+		session_table_remove(&ss->table, id);
+}
+
+void sessions_note_proposed(struct sessions *ss, uint64_t id, uint64_t seq)
+{
+	if (id == 0)
+		return;
+	/* Until the table is complete, it may lack this session. */
+	if (!complete_table(ss))
+		add_session(ss, id, ss->timeout_ms);
+	session_table_set_proposed(&ss->table, id, seq);
+}
+
+uint64_t sessions_proposed(const struct sessions *ss, uint64_t id)
+{
+	return session_table_proposed(&ss->table, id);
+}
+
+static void propose_session_end(void *ctx, uint64_t id)
+{
+	struct sessions *ss = ctx;
+
+	if (!store_session_known(core_store(ss->core), id)) {
+		session_table_remove(&ss->table, id);
+		return;
+	}
+	if (store_session_has_client(core_store(ss->core), id) &&
+	    log_limit_allows(&ss->log, "messages about silent sessions"))
+		log_info("session %llu has been silent for too long: ending it", ull(id));
+	changes_add_own(ss->changes, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
+}
+
+void sessions_expire(struct sessions *ss)
+{
+	uint64_t now = core_now_ms(ss->core), since = now - ss->expired_ms;
+
+	if (!core_leads(ss->core) || !complete_table(ss))
+		return;
+	ss->expired_ms = now;
+	if (since > LATE_MS)
+		session_table_heard_all(&ss->table, now);
+	else
+		session_table_each_silent(&ss->table, now, propose_session_end, ss);
+}
+
+void sessions_expire_files(struct sessions *ss)
+{
+	uint64_t inos[EXPIRING_MAX], now = core_now_ms(ss->core);
+
+	if (!core_leads(ss->core) || !ss->complete ||
+	    (ss->expiring > 0 && now - ss->expiring_ms < EXPIRING_MS))
+		return;
+	ss->expiring = store_get_expired(core_store(ss->core), core_steady_ns(ss->core), inos,
+	                                 EXPIRING_MAX);
+	ss->expiring_ms = now;
+	for (size_t i = 0; i < ss->expiring; i++)
+		changes_add_own(ss->changes, &(struct fs_op){FS_OP_REMOVE_EXPIRED, .ino = inos[i]});
+}
+
+/* ---- leases of etcd's API ---- */
+
+void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs_result *res)
+{
+	uint64_t id = res->value;
+
+	if (!fs_op_has(op->kind, FS_RETURNS_TIME_LEFT) || res->err != 0)
+		return;
+	if (!core_leads(ss->core) || !complete_table(ss)) {
+		*res = (struct fs_result){.err = RFS_ENOTLEADER};
+	} else if (!session_table_is_ending(&ss->table, id)) {
+		if (op->kind == FS_OP_ETCD_KEEP_ALIVE)
+			sessions_heard(ss, id);
+		res->value = session_table_left_ms(&ss->table, id, core_now_ms(ss->core));
+	} else if (op->kind == FS_OP_ETCD_KEEP_ALIVE) {
+		*res = (struct fs_result){.err = -ESRCH, .index = res->index};
+	} else {
+		res->value = 0;
+	}
+}
