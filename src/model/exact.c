@@ -5,8 +5,8 @@
 #include <sys/param.h>
 #include <time.h>
 #include "../base/log.h"
+#include "../base/units.h"
 
-#define NS_PER_S   1000000000ull
 #define TIME_BYTES 64
 
 /* ---- gaps ---- */

@@ -3,15 +3,14 @@
 
 #include <xxhash.h>
 #include "../base/check.h"
-
-#define NS_PER_S 1000000000
+#include "../base/units.h"
 
 static struct timespec time_of_ns(int64_t ns)
 {
-	struct timespec t = {.tv_sec = ns / NS_PER_S, .tv_nsec = ns % NS_PER_S};
+	struct timespec t = {.tv_sec = ns / (int64_t)NS_PER_S, .tv_nsec = ns % (int64_t)NS_PER_S};
 
 	if (t.tv_nsec < 0) { /* before 1970: tv_nsec must not be negative */
-		t.tv_nsec += NS_PER_S;
+		t.tv_nsec += (int64_t)NS_PER_S;
 		t.tv_sec--;
 	}
 	return t;

@@ -8,7 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-#define NS_PER_S        1000000000ull
+#include "../base/units.h"
+
 #define DAY_S           86400
 #define DAY_MS          (DAY_S * 1000ull)
 #define DATE_S_MAX      (INT64_MAX / (int64_t)NS_PER_S - 1)

@@ -2,10 +2,10 @@
  * the loads come from the store. The rules are repeated here. */
 #include <string.h>
 #include <sys/param.h>
+#include "../../src/base/units.h"
 #include "../../src/store/records/steady.h"
 #include "watch_past.h"
 
-#define NS_PER_S         1000000000ull
 #define NAME_BYTES_LEAST (32ull << 20)
 
 static bool is_within(uint64_t then_ns, uint64_t span_s, uint64_t now_ns)

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../../src/base/mem.h"
+#include "../../src/base/units.h"
 #include "watch.h"
 #include "watch_past.h"
 
-#define NS_PER_S     1000000000ull
 #define MINUTE_NS    (60 * NS_PER_S)
 #define HOUR_NS      (60 * MINUTE_NS)
 #define DAY_S        86400u

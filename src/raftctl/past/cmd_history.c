@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/progress.h"
+#include "../../base/units.h"
 #include "../core/confirm.h"
 #include "../keys/call.h"
 #include "../keys/condition.h"
@@ -16,7 +17,6 @@
 #include "modes.h"
 #include "summary.h"
 
-#define NS_PER_S     1000000000
 #define SHORT_KEEP_S 86400u /* a shorter --keep is likely a mistaken unit */
 
 static const struct {
@@ -64,7 +64,7 @@ static bool has_points_before(struct ctl *ctl, const struct past_status *st, int
 static void put_loss_by_age(struct ctl *ctl, const struct past_status *st, const char *keep,
                             uint64_t keep_s, struct buf *out)
 {
-	const int64_t limit_ns = (int64_t)clock_real_ns() - (int64_t)keep_s * NS_PER_S;
+	const int64_t limit_ns = (int64_t)clock_real_ns() - (int64_t)keep_s * (int64_t)NS_PER_S;
 	const bool loses_now = keep_s < st->keep_s && has_points_before(ctl, st, limit_ns);
 	const int digits = (int)strspn(keep, "0123456789.");
 	char a[WHEN_TEXT_BYTES], b[WHEN_TEXT_BYTES];

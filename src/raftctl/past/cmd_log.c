@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../../base/units.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
@@ -22,9 +23,10 @@
 #define COUNTED_MAX 1000u /* and those that a summary counts */
 #define BUSY_JOBS   16u
 #define BUSY_NS                                                                                    \
-	(50 * NS_PER_S) /* a busy job gets one line in this time; samples are a minute apart */
-#define NS_PER_S   1000000000ll
-#define RECENT_NS  (NS_PER_S * 300 * 86400) /* older dates are printed with their year */
+	(50 *                                                                                      \
+	 (int64_t)                                                                                 \
+	         NS_PER_S) /* a busy job gets one line in this time; samples are a minute apart */
+#define RECENT_NS  ((int64_t)NS_PER_S * 300 * 86400) /* older dates are printed with their year */
 #define HAS_ENOUGH 1
 
 struct log {
@@ -109,8 +111,8 @@ static int print_json(const struct log *l, const struct past_line *line, const s
 	const struct past_stamp *stamp = &l->stamp;
 	char date[CTL_DATE_BYTES];
 	json_t *o = json_pack("{s:I, s:s, s:n, s:o?}", "index", (json_int_t)stamp->index, "time",
-	                      ctl_format_date(stamp->date_ns / NS_PER_S, date), "author", "uid",
-	                      stamp->has_uid ? json_integer(stamp->uid) : NULL);
+	                      ctl_format_date(stamp->date_ns / (int64_t)NS_PER_S, date), "author",
+	                      "uid", stamp->has_uid ? json_integer(stamp->uid) : NULL);
 
 	set_name(o, "author", stamp->author);
 	set_name(o, "user", past_user_name(stamp));

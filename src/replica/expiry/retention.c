@@ -9,7 +9,8 @@
  * Points with names are never dropped. */
 #include "retention.h"
 
-#define NS_PER_S  1000000000ull
+#include "../../base/units.h"
+
 #define HOUR_NS   (3600 * NS_PER_S)
 #define RECENT_NS (24 * HOUR_NS)
 #define FEW_BYTES 1024u /* a newest point with less is not worth replacing */

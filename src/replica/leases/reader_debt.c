@@ -1,7 +1,8 @@
 /* Implements reader_debt.h. */
 #include "reader_debt.h"
 
-#define NS_PER_MS      1000000u
+#include "../../base/units.h"
+
 #define REPAID_PART    20u
 #define PAUSE_LEASES   10u
 #define DOUBLINGS_MAX  6u

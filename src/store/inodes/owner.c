@@ -3,10 +3,9 @@
 #include "owner.h"
 
 #include <errno.h>
+#include "../../base/units.h"
 #include "../records/notes.h"
 #include "../records/steady.h"
-
-#define NS_PER_S 1000000000ull
 
 /* While a file has a time to live, the leader adds a command to an idle log after STORED_LAG_NS.
  * If no file expires within SOON_NS, it waits for IDLE_NS instead. */

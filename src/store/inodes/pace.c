@@ -10,10 +10,10 @@
 #include "pace.h"
 
 #include <sys/param.h>
+#include "../../base/units.h"
 #include "../records/notes.h"
 #include "zones.h"
 
-#define NS_PER_S      1000000000ull
 #define RUN_MAX       32u
 #define RUN_INHERITED (RUN_MAX + 1)
 #define SERIES_S      600ull

@@ -10,10 +10,10 @@
 #include "jobs.h"
 
 #include <sys/param.h>
+#include "../../base/units.h"
 #include "../records/notes.h"
 #include "../records/steady.h"
 
-#define NS_PER_S      1000000000ull
 #define FIRST_CHANGES 8u     /* a job with more changes is probably no single edit */
 #define EARLY_CHANGES 64u    /* so many get a point each */
 #define LARGE_COMMAND 32u    /* the tree after a command with so many changes gets a point */

@@ -8,6 +8,7 @@
 #include "keep.h"
 
 #include <sys/param.h>
+#include "../../base/units.h"
 #include "../inodes/pace.h"
 #include "../inodes/zones.h"
 #include "../records/authors.h"
@@ -17,7 +18,6 @@
 #include "jobs.h"
 #include "loads.h"
 
-#define NS_PER_S         1000000000ull
 #define SAMPLE_NS        (60 * NS_PER_S)
 #define RUN_MAX          64u  /* points of a session without a pause */
 #define SHORT_RUN        8u   /* so many of them may use the last credit */

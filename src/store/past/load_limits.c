@@ -4,10 +4,10 @@
 #include "load_limits.h"
 
 #include <sys/param.h>
+#include "../../base/units.h"
 #include "../large_jobs.h"
 #include "../records/steady.h"
 
-#define NS_PER_S           1000000000ull
 #define FREEING_NS         (30 * NS_PER_S)  /* removed files are usually freed within this time */
 #define RECENT_NS          (600 * NS_PER_S) /* those that a mount has used stay longer */
 #define REPORT_NS          (86400 * NS_PER_S)

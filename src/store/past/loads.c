@@ -3,11 +3,11 @@
 #include "loads.h"
 
 #include <sys/param.h>
+#include "../../base/units.h"
 #include "../large_jobs.h"
 #include "../records/steady.h"
 #include "load_limits.h"
 
-#define NS_PER_S 1000000000ull
 #define LIFE_NS                                                                                    \
 	(600 * NS_PER_S)   /* a longer job gets a new load, so a slow service is never large */
 #define STEPS_PER_IMAGE 8u /* passing an image of another load is one step */
