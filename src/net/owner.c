@@ -273,15 +273,20 @@ int owner_judge(int fd, uint32_t trusted, bool accepted, struct rfs_err *err)
 	 * otherwise many clients that have already disconnected could delay the others. */
 	if (rc != 0 && !has_sock_diag)
 		rc = query_proc_net(&there, &here, &owner);
-	if (rc == 0 && (owner.inode == 0 || !is_established(fd)))
-		rc = -ENOENT;
+	if (!is_established(fd))
+		return rfs_err_set(
+		        err, RFS_EIDENTITY,
+		        "the program at the other end closed the connection before its "
+		        "user was checked; it may have waited too long for this process");
 	if (rc != 0)
 		return rfs_err_set(
 		        err, RFS_EIDENTITY,
-		        "cannot find out which user runs the program at the other end (%s): the "
-		        "connection is closed, or this system has neither sock_diag nor "
-		        "/proc/net/tcp. In the second case, use [tls]",
+		        "cannot find out which user runs the program at the other end (%s). If "
+		        "this system has neither sock_diag nor /proc/net/tcp, use [tls]",
 		        rfs_strerror(rc));
+	if (owner.inode == 0)
+		return rfs_err_set(err, RFS_EIDENTITY,
+		                   "no program at the other end has accepted the connection");
 	if (uid_is_ambiguous(owner.uid) ||
 	    (owner.uid != 0 && owner.uid != geteuid() && owner.uid != trusted))
 		return reject_user(owner.uid, accepted, err);

@@ -172,6 +172,7 @@ START_TEST(test_a_client_that_has_gone_is_not_taken_for_root)
 
 	end(child);
 	ck_assert_int_eq(owner_judge(fd, 0, true, &err), RFS_EIDENTITY);
+	ck_assert_msg(strstr(err.msg, "closed the connection before") != NULL, "%s", err.msg);
 }
 END_TEST
 
@@ -181,6 +182,7 @@ START_TEST(test_a_server_that_has_not_accepted_is_not_taken_for_root)
 	int l = listen_at(AF_INET, &at);
 
 	ck_assert_int_eq(owner_judge(dial(&at), 0, false, &err), RFS_EIDENTITY);
+	ck_assert_msg(strstr(err.msg, "has accepted the connection") != NULL, "%s", err.msg);
 	(void)close(l);
 }
 END_TEST
