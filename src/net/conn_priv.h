@@ -1,4 +1,6 @@
-/* Declarations shared by the files of src/net.
+/* Declarations shared by the files of src/net. Each file uses only those after it: dial.c, listen.c,
+ * receive.c, handshake.c, hello.c, intake.c, conn.c, accepted.c, addr.c. Two events go the other
+ * way: on_tls_refused and on_stranger_left.
  *
  * States of a dialled connection: LOOKUP; CONNECTING, until one of the host's addresses answers;
  * HANDSHAKE if TLS is used; HELLO; READY; CLOSING.
@@ -72,6 +74,7 @@ struct net_conn {
 	uint16_t port;
 	uv_connect_t connect;
 	struct sockaddr_storage again; /* address for the next attempt */
+	void (*on_tls_refused)(struct net_conn *c); /* see handshake_again() */
 
 	/* Only for accepted connections: the listener, and the links of its lists. One list
 	 * contains all its connections (prev, next), the other one only those of the same kind. */
@@ -121,6 +124,7 @@ struct net_listener {
 		struct net_conn *first; /* the oldest */
 		unsigned n;
 	} callers[CALLER_KINDS];
+	void (*on_stranger_left)(struct net_listener *l); /* there is room for a new connection */
 
 	uv_timer_t shake_timer;
 	uint64_t settled_ns, spent_ns; /* time used by TLS handshakes: see reduce_spent_time() */
@@ -138,20 +142,25 @@ struct net_listener {
 	struct log_limit failures;
 };
 
+/* ---- receive.c ---- */
+
+/* Begin to use a connected socket: set its options, and start the TLS handshake or the hello. */
+void conn_start(struct net_conn *c);
+
 /* ---- conn.c ---- */
 
 struct net_conn *conn_new(uv_loop_t *loop, const struct net_identity *self,
                           const struct net_limits *limits, const struct net_handler *handler,
                           void *ctx);
+struct net_conn *conn_of(void *data); /* checks the magic number */
 /* Give the connection connect_timeout_ms from now to become ready. */
-void conn_start_timeout(struct net_conn *c);
-/* Begin to use a connected socket: set its options, and start the TLS handshake or the hello. */
-void conn_start(struct net_conn *c);
-void conn_expect_hello(struct net_conn *c);
-void conn_take_records(struct net_conn *c, const void *p, size_t n);
+void conn_start_timeout(struct net_conn *c, uv_timer_cb on_timeout);
+void conn_on_timeout(uv_timer_t *timer); /* ends the connection with -ETIMEDOUT */
+/* Cancel the host name lookup of a connection, and free its addresses. */
+void conn_end_lookup(struct net_conn *c);
 /* Call on_ready after a successful hello. Only the read callback may call this function. */
 void conn_ready(struct net_conn *c);
-void conn_read_on(struct net_conn *c);
+void conn_clear_buf(const struct net_conn *c, struct buf *b); /* frees a large one */
 void conn_read_off(struct net_conn *c);
 /* Send the data in `out`, or drop it if the connection is closing. */
 void conn_write_out(struct net_conn *c);
@@ -167,7 +176,7 @@ void conn_on_handle_closed(uv_handle_t *handle);
 
 #define HELLO_BYTES_MAX 65536u /* largest frame that is accepted before the hello is complete */
 
-void hello_send(struct net_conn *c);
+void hello_expect(struct net_conn *c); /* a dialled connection first sends its own */
 /* Process the first received frame: a hello, or the answer to this program's hello. */
 void hello_take(struct net_conn *c, const struct frame *f);
 
@@ -179,48 +188,39 @@ void hello_refuse_tls(struct net_conn *c);
 /* ---- handshake.c ---- */
 
 void handshake_begin(struct net_conn *c);
-void handshake_go_on(struct net_conn *c);
-/* Begin the TLS handshake of an accepted connection whose first bytes look like TLS. */
-void handshake_accept(struct net_conn *c);
+void handshake_done(struct net_conn *c); /* checks a server's certificate, and begins the hello */
 /* Check the first bytes from a server. If it does not use TLS, end the connection or connect again
  * without TLS, and return true. */
 bool handshake_refused(struct net_conn *c, const void *p, size_t n);
 /* If TLS is optional, and a server has ended the TLS handshake without any answer or does not use
  * TLS, connect to it again without TLS and return true. */
 bool handshake_again(struct net_conn *c);
-
-/* ---- dial.c ---- */
-
-void dial_again(struct net_conn *c); /* connect to the same address again */
-/* Give up the current address of the host, and connect to the next one. False: there is none. */
-bool dial_next_address(struct net_conn *c);
-/* Cancel the host name lookup of a connection, and free its addresses. */
-void dial_release(struct net_conn *c);
-
-/* ---- listen.c ---- */
-
-/* Remove an ended connection from its listener. If it failed before on_ready, log the reason. */
-void listener_forget(struct net_conn *c);
-/* After a valid hello, count the connection as one of a node or of a client. If there are too many
- * from nodes, close the oldest of these; if there are too many clients, return an error. */
-int listener_admit(struct net_conn *c, bool is_node, struct rfs_err *err);
-/* Do not count a connection any more for the limits of accepted connections (net_limits). */
-void listener_leave(struct net_conn *c);
-/* Whether the TLS handshake may begin now. If not, handshake_accept() is called later. This limits
- * the processor time that handshakes take. */
-bool listener_may_shake(struct net_conn *c);
+/* Whether the TLS handshake may begin now. If not, the connection is `queued`, and shake_timer
+ * calls `on_waited` later. This limits the processor time that handshakes take. */
+bool listener_may_shake(struct net_conn *c, uv_timer_cb on_waited);
 /* Whether the node is busy with handshakes, and the client has waited for more than half of its time. */
 bool listener_is_too_late(const struct net_conn *c);
 void listener_spent(struct net_conn *c, uint64_t ns); /* adds the time of a TLS handshake */
+
+/* ---- accepted.c ---- */
+
+/* Remove an ended connection from its listener. If it failed before on_ready, log the reason. */
+void listener_forget(struct net_conn *c);
+void listener_maybe_free(struct net_listener *l); /* if it is closed and has no connections */
+void listener_count(struct net_conn *c, enum caller kind);
+/* Do not count a connection any more for the limits of accepted connections (net_limits). */
+void listener_leave(struct net_conn *c);
+/* End the limits for a client's frame: it is complete, or its connection is ending or paused. */
+void listener_forget_frame(struct net_conn *c);
 
 /* ---- intake.c ---- */
 
 /* Begin or end the time limit and memory limit for a client's incomplete frame. Call this after
  * processing received data. `took`: at least one complete frame was processed. */
 void intake_note(struct net_conn *c, bool took);
-/* End the limits for a client's frame: it is complete, or its connection is ending or paused. */
-void intake_forget(struct net_conn *c);
-void intake_on_timer(uv_timer_t *timer); /* checks all incomplete frames */
+/* Call this regularly for an `unfinished` connection. Ends it if its frame takes too long. Returns
+ * true if it is no longer `starved`: then the caller must read from it again. */
+bool intake_check(struct net_conn *c, uint64_t now_ms);
 
 /* ---- addr.c ---- */
 

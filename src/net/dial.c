@@ -1,6 +1,5 @@
 /* Connects to a server: looks up the host name and tries its addresses one after the other. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
 #include "../base/clock.h"
@@ -10,22 +9,14 @@
 #define POLL_MS_MAX 20u /* longest pause between two checks whether a lookup has ended */
 
 static void dial_try(struct net_conn *c, const struct sockaddr *addr);
-
-void dial_release(struct net_conn *c)
-{
-	lookup_end(c->lookup);
-	c->lookup = NULL;
-	free(c->addrs.at);
-	c->addrs = (struct host_addresses){0};
-}
+static void dial_on_timeout(uv_timer_t *timer);
 
 /* Called when the socket of a failed attempt is closed. Connects to the address `again` with a new
  * socket, unless the connection has ended in the meantime. */
 static void dial_on_tcp_closed(uv_handle_t *handle)
 {
-	struct net_conn *c = handle->data;
+	struct net_conn *c = conn_of(handle->data);
 
-	RFS_MAGIC_CHECK(c, CONN_MAGIC);
 	if (c->state == CONN_CLOSING) {
 		conn_on_handle_closed(handle);
 		return;
@@ -42,7 +33,8 @@ static void dial_with_new_socket(struct net_conn *c)
 	uv_close((uv_handle_t *)&c->tcp, dial_on_tcp_closed);
 }
 
-void dial_again(struct net_conn *c)
+/* Connect to the same address again. */
+static void dial_again(struct net_conn *c)
 {
 	int len = sizeof(c->again);
 
@@ -54,15 +46,24 @@ void dial_again(struct net_conn *c)
 		conn_fail(c, -ECONNRESET, "%s", rfs_strerror(-ECONNRESET));
 }
 
-bool dial_next_address(struct net_conn *c)
+/* Give up the current address of the host, and connect to the next one. False: there is none. */
+static bool dial_next_address(struct net_conn *c)
 {
 	if (c->address + 1 >= c->addrs.n)
 		return false;
 	c->again = c->addrs.at[++c->address];
-	conn_start_timeout(c);
+	conn_start_timeout(c, dial_on_timeout);
 	if (!c->tcp_closing)
 		dial_with_new_socket(c);
 	return true;
+}
+
+static void dial_on_timeout(uv_timer_t *timer)
+{
+	struct net_conn *c = conn_of(timer->data);
+
+	if (c->state != CONN_CONNECTING || !dial_next_address(c))
+		conn_on_timeout(timer);
 }
 
 static void dial_failed(struct net_conn *c, int code)
@@ -73,16 +74,15 @@ static void dial_failed(struct net_conn *c, int code)
 
 static void dial_on_connect(uv_connect_t *req, int status)
 {
-	struct net_conn *c = req->data;
+	struct net_conn *c = conn_of(req->data);
 
-	RFS_MAGIC_CHECK(c, CONN_MAGIC);
 	if (c->state != CONN_CONNECTING || c->tcp_closing)
 		return;
 	if (status < 0) {
 		dial_failed(c, status);
 		return;
 	}
-	dial_release(c);
+	conn_end_lookup(c);
 	conn_start(c);
 }
 
@@ -99,17 +99,16 @@ static void dial_try(struct net_conn *c, const struct sockaddr *addr)
 
 static void dial_on_lookup_timer(uv_timer_t *timer)
 {
-	struct net_conn *c = timer->data;
+	struct net_conn *c = conn_of(timer->data);
 	struct rfs_err err = {0};
 	int rc;
 
-	RFS_MAGIC_CHECK(c, CONN_MAGIC);
 	c->lookup_ms = clock_mono_ms() - c->dialled_ms;
 	rc = lookup_result(c->lookup, &c->addrs, &err);
 	if (rc == 0) {
 		for (size_t i = 0; i < c->addrs.n; i++)
 			addr_set_port((struct sockaddr *)&c->addrs.at[i], c->port);
-		conn_start_timeout(c);
+		conn_start_timeout(c, dial_on_timeout);
 		dial_try(c, (const struct sockaddr *)c->addrs.at);
 	} else if (rc != -EINPROGRESS) {
 		conn_fail(c, rc, "cannot look up the host name: %s", err.msg);
@@ -142,7 +141,9 @@ struct net_conn *net_dial(uv_loop_t *loop, const struct net_identity *self,
 	struct net_conn *c = conn_new(loop, self, limits, handler, ctx);
 	struct sockaddr_storage addr;
 
+	conn_start_timeout(c, dial_on_timeout);
 	net_ignore_sigpipe();
+	c->on_tls_refused = dial_again;
 	c->to_node = to_node;
 	c->port = port;
 	addr_name_of(host, port, c->peer.name, sizeof(c->peer.name));

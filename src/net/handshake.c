@@ -1,9 +1,21 @@
-/* The TLS handshake of a connection, and the choice between TLS and plain TCP. */
+/* The TLS handshake of a connection, the fallback to plain TCP, and the cost of handshakes. */
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
+#include "../base/check.h"
 #include "../roster/callers.h"
 #include "conn_priv.h"
+
+/* A TLS handshake costs the server 0.1 to 1.5 ms of processor time, depending on the version of
+ * OpenSSL, and can cost a client almost nothing. Hundreds may arrive in one turn of the loop, and
+ * meanwhile no Raft heartbeat is sent. Therefore handshakes may use a quarter of the loop's time,
+ * and further ones wait. */
+#define SHAKE_WINDOW_NS 10000000u
+#define SHAKE_BUDGET_NS 2500000u
+/* If a step of a handshake takes longer, the process was probably not running. Counted in full, a
+ * pause would keep all new connections out for three times as long as it has lasted. */
+#define SHAKE_STEP_NS_MAX 50000000u
 
 void handshake_begin(struct net_conn *c)
 {
@@ -21,7 +33,7 @@ bool handshake_again(struct net_conn *c)
 	c->plain = true;
 	tls_stream_free(c->tls);
 	c->tls = NULL;
-	dial_again(c);
+	c->on_tls_refused(c);
 	return true;
 }
 
@@ -72,7 +84,7 @@ static void set_peer_description(struct net_conn *c, const struct cert_name *who
 	(void)snprintf(c->peer.who, sizeof(c->peer.who), "%s, %s", text, c->peer.name);
 }
 
-static void handshake_done(struct net_conn *c)
+void handshake_done(struct net_conn *c)
 {
 	struct rfs_err err = {0};
 	const struct cert_name *who = tls_stream_peer(c->tls, &err);
@@ -85,54 +97,53 @@ static void handshake_done(struct net_conn *c)
 	if (c->listener == NULL && (who == NULL || check_server_cert(c, who, &err) != 0))
 		conn_fail(c, err.code, "%s", err.msg);
 	else
-		conn_expect_hello(c);
+		hello_expect(c);
 }
 
-/* ---- first bytes of an accepted connection ---- */
+/* ---- processor time ---- */
 
-static void accept_plain(struct net_conn *c)
+/* TLS handshakes may use SHAKE_BUDGET_NS in each period of SHAKE_WINDOW_NS. Subtract the budgets of
+ * the periods since the last call from the time that handshakes have used. */
+static void reduce_spent_time(struct net_listener *l)
 {
-	if (tls_context_is_optional(c->self->tls))
-		conn_expect_hello(c);
-	else
-		hello_refuse_plain(c);
-}
+	uint64_t now_ns = uv_hrtime(), windows = (now_ns - l->settled_ns) / SHAKE_WINDOW_NS;
 
-void handshake_accept(struct net_conn *c)
-{
-	struct buf first = c->in;
-
-	if (listener_is_too_late(c)) {
-		conn_fail(c, RFS_EBUSYLIMIT,
-		          "this node was too busy to begin the TLS handshake in time");
+	if (windows == 0)
 		return;
-	}
-	buf_init(&c->in);
-	c->tls = tls_stream_new(c->self->tls, true);
-	conn_take_records(c, first.data, first.len);
-	buf_free(&first);
-	if (c->state == CONN_HANDSHAKE || c->state == CONN_HELLO)
-		conn_read_on(c);
+	l->settled_ns = now_ns;
+	l->spent_ns = windows * SHAKE_BUDGET_NS < l->spent_ns
+	                      ? l->spent_ns - windows * SHAKE_BUDGET_NS
+	                      : 0;
 }
 
-static void detect_tls(struct net_conn *c)
+bool listener_may_shake(struct net_conn *c, uv_timer_cb on_waited)
 {
-	switch (tls_guess(c->in.data, c->in.len)) {
-	case TLS_GUESS_UNKNOWN: break;
-	case TLS_GUESS_NO: accept_plain(c); break;
-	case TLS_GUESS_YES:
-		if (listener_may_shake(c))
-			handshake_accept(c);
-		else
-			conn_read_off(c);
-		break;
-	}
+	struct net_listener *l = c->listener;
+
+	reduce_spent_time(l);
+	c->queued = l->spent_ns >= SHAKE_BUDGET_NS;
+	if (c->queued && !uv_is_active((uv_handle_t *)&l->shake_timer))
+		rfs_check(uv_timer_start(&l->shake_timer, on_waited, SHAKE_WINDOW_NS / 1000000u,
+		                         0) == 0);
+	return !c->queued;
 }
 
-void handshake_go_on(struct net_conn *c)
+/* If more clients connect than the node can serve in time, it would otherwise begin each handshake just
+ * before the client gives up, and finish none. The kernel's time includes the wait for accept(2).
+ * A node that has time to spare tries anyway, so that silent connections keep no client out. */
+bool listener_is_too_late(const struct net_conn *c)
 {
-	if (c->tls == NULL)
-		detect_tls(c);
-	else if (tls_stream_is_ready(c->tls))
-		handshake_done(c);
+	struct tcp_info info;
+	socklen_t len = sizeof(info);
+	uv_os_fd_t fd;
+
+	return uv_now(c->listener->loop) < c->listener->busy_until_ms &&
+	       uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
+	       getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+	       info.tcpi_last_data_recv > c->limits->connect_timeout_ms / 2;
+}
+
+void listener_spent(struct net_conn *c, uint64_t ns)
+{
+	c->listener->spent_ns += ns < SHAKE_STEP_NS_MAX ? ns : SHAKE_STEP_NS_MAX;
 }

@@ -69,7 +69,7 @@ static void put_author(const struct net_conn *c, char author[WIRE_AUTHOR_BYTES])
 		               host.nodename);
 }
 
-void hello_send(struct net_conn *c)
+static void hello_send(struct net_conn *c)
 {
 	struct versions own = versions_to_dial(c->self);
 	struct wire_hello h = {
@@ -95,6 +95,13 @@ void hello_send(struct net_conn *c)
 	else
 		wire_put(&c->out, FRAME_HELLO, &h);
 	conn_write_out(c);
+}
+
+void hello_expect(struct net_conn *c)
+{
+	c->state = CONN_HELLO;
+	if (c->listener == NULL)
+		hello_send(c);
 }
 
 static int check_owner(const struct net_conn *c, struct rfs_err *err)
@@ -279,6 +286,28 @@ static void set_peer_author(struct net_conn *c, const struct wire_hello *h)
 	author_make_printable(p->author);
 }
 
+/* After a valid hello, count the connection as one of a node or of a client. If there are too many
+ * from nodes, close the oldest of these; if there are too many clients, return an error. */
+static int admit_caller(struct net_conn *c, bool is_node, struct rfs_err *err)
+{
+	struct net_listener *l = c->listener;
+	const struct net_limits *limits = l->limits;
+
+	if (!is_node && l->callers[CALLER_CLIENT].n >= limits->clients_max)
+		return rfs_err_set(err, RFS_EBUSYLIMIT,
+		                   "this node already has %u clients, the most that it accepts; a "
+		                   "higher limit of open files may allow more",
+		                   limits->clients_max);
+	if (is_node && l->callers[CALLER_NODE].n >= limits->nodes_max)
+		conn_fail(l->callers[CALLER_NODE].first, RFS_EBUSYLIMIT,
+		          "replaced by a newer connection: this node accepts at most %u "
+		          "connections from nodes",
+		          limits->nodes_max);
+	listener_leave(c);
+	listener_count(c, is_node ? CALLER_NODE : CALLER_CLIENT);
+	return 0;
+}
+
 static void handle_hello(struct net_conn *c, struct wire_hello *h)
 {
 	struct wire_hello_reply r = {.node_id = c->self->node_id,
@@ -293,7 +322,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	make_printable(h->api_address);
 	make_printable(h->client_name);
 	if (check_hello(c, h, &r.version, &err) != 0 ||
-	    listener_admit(c, dials_as_node(h->node_id, h->client_role), &err) != 0) {
+	    admit_caller(c, dials_as_node(h->node_id, h->client_role), &err) != 0) {
 		reject(c, err.code, err.msg, err.msg);
 		return;
 	}

@@ -11,26 +11,14 @@
  * hello are exempt, too: their frames are short (HELLO_BYTES_MAX) and have their own timeout. */
 #include <errno.h>
 #include <utlist.h>
-#include "../base/check.h"
 #include "conn_priv.h"
 
 #define FRAME_BYTES_PER_MS 8u
 #define SILENT_MS_MAX      2000u
-#define WATCH_MS           100u
 
 static bool memory_is_used_up(const struct net_listener *l)
 {
 	return l->unfinished_bytes > l->limits->frames_bytes_max;
-}
-
-void intake_forget(struct net_conn *c)
-{
-	if (!c->unfinished)
-		return;
-	c->unfinished = c->starved = false;
-	c->listener->unfinished_bytes -= c->counted;
-	c->counted = 0;
-	DL_DELETE2(c->listener->unfinished, c, unfinished_prev, unfinished_next);
 }
 
 void intake_note(struct net_conn *c, bool took)
@@ -40,7 +28,7 @@ void intake_note(struct net_conn *c, bool took)
 	        c->caller == CALLER_CLIENT && c->state == CONN_READY && !c->paused && c->in.len > 0;
 
 	if (took || !unfinished)
-		intake_forget(c);
+		listener_forget_frame(c);
 	if (!unfinished)
 		return;
 	c->frame_read_ms = uv_now(c->loop);
@@ -55,9 +43,6 @@ void intake_note(struct net_conn *c, bool took)
 		c->starved = true;
 		conn_read_off(c);
 	}
-	if (!uv_is_active((uv_handle_t *)&l->frame_timer))
-		rfs_check(uv_timer_start(&l->frame_timer, intake_on_timer, WATCH_MS, WATCH_MS) ==
-		          0);
 }
 
 /* Whether there is memory to read more from a client. Its receive buffer may then double. */
@@ -65,15 +50,6 @@ static bool has_room_for(const struct net_listener *l, const struct net_conn *c)
 {
 	return l->unfinished == c ||
 	       l->unfinished_bytes + c->counted <= l->limits->frames_bytes_max;
-}
-
-/* Continue reading from a client. Exclude the pause from the timeout of its incomplete frame. */
-static void resume_reading(struct net_conn *c, uint64_t now_ms)
-{
-	c->starved = false;
-	c->frame_ms += now_ms - c->frame_read_ms;
-	c->frame_read_ms = now_ms;
-	conn_read_on(c);
 }
 
 static void check_frame_timeout(struct net_conn *c, uint64_t now_ms)
@@ -91,20 +67,16 @@ static void check_frame_timeout(struct net_conn *c, uint64_t now_ms)
 		          (unsigned)(silent_ms / 1000));
 }
 
-void intake_on_timer(uv_timer_t *timer)
+bool intake_check(struct net_conn *c, uint64_t now_ms)
 {
-	struct net_listener *l = timer->data;
-	uint64_t now_ms = uv_now(l->loop);
-	struct net_conn *c, *next;
-
-	RFS_MAGIC_CHECK(l, LISTENER_MAGIC);
-	DL_FOREACH_SAFE2(l->unfinished, c, next, unfinished_next)
-	{
-		if (!c->starved)
-			check_frame_timeout(c, now_ms);
-		else if (has_room_for(l, c))
-			resume_reading(c, now_ms);
+	if (!c->starved) {
+		check_frame_timeout(c, now_ms);
+		return false;
 	}
-	if (l->unfinished == NULL)
-		(void)uv_timer_stop(timer);
+	if (!has_room_for(c->listener, c))
+		return false;
+	c->starved = false;
+	c->frame_ms += now_ms - c->frame_read_ms; /* exclude the pause from the frame's timeout */
+	c->frame_read_ms = now_ms;
+	return true;
 }

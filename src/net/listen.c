@@ -1,9 +1,7 @@
-/* Listens for connections, accepts them, and limits their number and the cost of TLS handshakes. */
+/* Listens for connections, and accepts them while there is room. */
 #include <errno.h>
-#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <utlist.h>
@@ -19,54 +17,7 @@
  * closed. */
 #define STRANGER_MS_MAX 500u
 
-/* A TLS handshake costs the server 0.1 to 1.5 ms of processor time, depending on the version of
- * OpenSSL, and can cost a client almost nothing. Hundreds may arrive in one turn of the loop, and
- * meanwhile no Raft heartbeat is sent. Therefore handshakes may use a quarter of the loop's time,
- * and further ones wait. */
-#define SHAKE_WINDOW_NS 10000000u
-#define SHAKE_BUDGET_NS 2500000u
-/* If a step of a handshake takes longer, the process was probably not running. Counted in full, a
- * pause would keep all new connections out for three times as long as it has lasted. */
-#define SHAKE_STEP_NS_MAX  50000000u
-#define SHAKE_WAIT_MS_BUSY 250u /* a longer wait shows that handshakes come faster than they end */
-
-/* ---- logging ---- */
-
-/* Logs why an accepted connection failed before on_ready. Port scans and health checks simply
- * close their connection, and so does a raftctl that has got its answer from another node. That is
- * logged only at level debug. A peer that refuses this node sends an alert first. */
-static void listener_log_failure(struct net_listener *l, const struct net_conn *c)
-{
-	bool silent = c->why.code == -EPIPE || c->why.code == -ECONNRESET;
-
-	if (c->was_ready || c->why.code == 0)
-		return;
-	if (silent)
-		log_debug("%s: connection from %s", l->name, c->why.msg);
-	else if (log_limit_allows(&l->failures, "messages about failed connections"))
-		log_warn("%s: connection from %s", l->name, c->why.msg);
-}
-
 /* ---- closing ---- */
-
-static void listener_maybe_free(struct net_listener *l)
-{
-	if (l->handles > 0 || l->conns != NULL)
-		return;
-	l->magic = 0;
-	l->done(l->done_ctx);
-	free(l);
-}
-
-void listener_forget(struct net_conn *c)
-{
-	struct net_listener *l = c->listener;
-
-	RFS_MAGIC_CHECK(l, LISTENER_MAGIC);
-	listener_log_failure(l, c);
-	DL_DELETE(l->conns, c);
-	listener_maybe_free(l);
-}
 
 static void listener_on_closed(uv_handle_t *handle)
 {
@@ -93,7 +44,7 @@ void net_listener_close(struct net_listener *l, void (*done)(void *ctx), void *c
 		conn_end(c, NULL);
 }
 
-/* ---- limits ---- */
+/* ---- accepting ---- */
 
 static void listener_on_poll(uv_poll_t *poll, int status, int events);
 
@@ -104,119 +55,6 @@ static void resume_accepting(struct net_listener *l)
 	(void)uv_timer_stop(&l->accept_timer);
 	rfs_check(uv_poll_start(&l->poll, UV_READABLE, listener_on_poll) == 0);
 }
-
-static void count_conn(struct net_conn *c, enum caller kind)
-{
-	struct net_listener *l = c->listener;
-
-	c->caller = kind;
-	DL_APPEND2(l->callers[kind].first, c, kind_prev, kind_next);
-	l->callers[kind].n++;
-}
-
-void listener_leave(struct net_conn *c)
-{
-	struct net_listener *l = c->listener;
-	enum caller kind = c->caller;
-
-	if (kind == CALLER_NONE)
-		return;
-	c->caller = CALLER_NONE;
-	DL_DELETE2(l->callers[kind].first, c, kind_prev, kind_next);
-	l->callers[kind].n--;
-	if (kind == CALLER_STRANGER)
-		resume_accepting(l);
-}
-
-int listener_admit(struct net_conn *c, bool is_node, struct rfs_err *err)
-{
-	struct net_listener *l = c->listener;
-	const struct net_limits *limits = l->limits;
-
-	if (!is_node && l->callers[CALLER_CLIENT].n >= limits->clients_max)
-		return rfs_err_set(err, RFS_EBUSYLIMIT,
-		                   "this node already has %u clients, the most that it accepts; a "
-		                   "higher limit of open files may allow more",
-		                   limits->clients_max);
-	if (is_node && l->callers[CALLER_NODE].n >= limits->nodes_max)
-		conn_fail(l->callers[CALLER_NODE].first, RFS_EBUSYLIMIT,
-		          "replaced by a newer connection: this node accepts at most %u "
-		          "connections from nodes",
-		          limits->nodes_max);
-	listener_leave(c);
-	count_conn(c, is_node ? CALLER_NODE : CALLER_CLIENT);
-	return 0;
-}
-
-/* ---- TLS handshakes ---- */
-
-static void listener_on_shake(uv_timer_t *timer)
-{
-	struct net_listener *l = timer->data;
-	struct net_conn *c, *next;
-
-	RFS_MAGIC_CHECK(l, LISTENER_MAGIC);
-	DL_FOREACH_SAFE2(l->callers[CALLER_STRANGER].first, c, next, kind_next)
-	{
-		if (!c->queued)
-			continue;
-		c->queued = false;
-		if (!listener_may_shake(c))
-			return;
-		if (uv_now(l->loop) - c->accepted_ms > SHAKE_WAIT_MS_BUSY)
-			l->busy_until_ms = uv_now(l->loop) + c->limits->connect_timeout_ms;
-		c->accepted_ms = uv_now(l->loop); /* the wait was not the client's fault */
-		handshake_accept(c);
-	}
-}
-
-/* TLS handshakes may use SHAKE_BUDGET_NS in each period of SHAKE_WINDOW_NS. Subtract the budgets of
- * the periods since the last call from the time that handshakes have used. */
-static void reduce_spent_time(struct net_listener *l)
-{
-	uint64_t now_ns = uv_hrtime(), windows = (now_ns - l->settled_ns) / SHAKE_WINDOW_NS;
-
-	if (windows == 0)
-		return;
-	l->settled_ns = now_ns;
-	l->spent_ns = windows * SHAKE_BUDGET_NS < l->spent_ns
-	                      ? l->spent_ns - windows * SHAKE_BUDGET_NS
-	                      : 0;
-}
-
-bool listener_may_shake(struct net_conn *c)
-{
-	struct net_listener *l = c->listener;
-
-	reduce_spent_time(l);
-	c->queued = l->spent_ns >= SHAKE_BUDGET_NS;
-	if (c->queued && !uv_is_active((uv_handle_t *)&l->shake_timer))
-		rfs_check(uv_timer_start(&l->shake_timer, listener_on_shake,
-		                         SHAKE_WINDOW_NS / 1000000u, 0) == 0);
-	return !c->queued;
-}
-
-/* If more clients connect than the node can serve in time, it would otherwise begin each handshake just
- * before the client gives up, and finish none. The kernel's time includes the wait for accept(2).
- * A node that has time to spare tries anyway, so that silent connections keep no client out. */
-bool listener_is_too_late(const struct net_conn *c)
-{
-	struct tcp_info info;
-	socklen_t len = sizeof(info);
-	uv_os_fd_t fd;
-
-	return uv_now(c->listener->loop) < c->listener->busy_until_ms &&
-	       uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
-	       getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
-	       info.tcpi_last_data_recv > c->limits->connect_timeout_ms / 2;
-}
-
-void listener_spent(struct net_conn *c, uint64_t ns)
-{
-	c->listener->spent_ns += ns < SHAKE_STEP_NS_MAX ? ns : SHAKE_STEP_NS_MAX;
-}
-
-/* ---- accepting ---- */
 
 static void set_peer_name(struct net_conn *c)
 {
@@ -234,10 +72,11 @@ static void add_accepted_conn(struct net_listener *l, int fd)
 	struct net_conn *c = conn_new(l->loop, l->self, l->limits, l->handler, l->ctx);
 	int rc;
 
+	conn_start_timeout(c, conn_on_timeout);
 	c->listener = l;
 	c->accepted_ms = uv_now(l->loop);
 	DL_APPEND(l->conns, c);
-	count_conn(c, CALLER_STRANGER);
+	listener_count(c, CALLER_STRANGER);
 	rc = uv_tcp_open(&c->tcp, fd);
 	if (rc < 0)
 		(void)close(fd);
@@ -364,6 +203,7 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
 	l->limits = limits;
 	l->handler = handler;
 	l->ctx = ctx;
+	l->on_stranger_left = resume_accepting;
 	l->port = get_socket_port(fd);
 	addr_name_of(host, l->port, l->name, sizeof(l->name));
 	l->fd = fd;

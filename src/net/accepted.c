@@ -1,0 +1,73 @@
+/* The lists in which a listener counts its accepted connections. */
+#include <errno.h>
+#include <stdlib.h>
+#include <utlist.h>
+#include "../base/check.h"
+#include "conn_priv.h"
+
+void listener_count(struct net_conn *c, enum caller kind)
+{
+	struct net_listener *l = c->listener;
+
+	c->caller = kind;
+	DL_APPEND2(l->callers[kind].first, c, kind_prev, kind_next);
+	l->callers[kind].n++;
+}
+
+void listener_leave(struct net_conn *c)
+{
+	struct net_listener *l = c->listener;
+	enum caller kind = c->caller;
+
+	if (kind == CALLER_NONE)
+		return;
+	c->caller = CALLER_NONE;
+	DL_DELETE2(l->callers[kind].first, c, kind_prev, kind_next);
+	l->callers[kind].n--;
+	if (kind == CALLER_STRANGER)
+		l->on_stranger_left(l);
+}
+
+void listener_forget_frame(struct net_conn *c)
+{
+	if (!c->unfinished)
+		return;
+	c->unfinished = c->starved = false;
+	c->listener->unfinished_bytes -= c->counted;
+	c->counted = 0;
+	DL_DELETE2(c->listener->unfinished, c, unfinished_prev, unfinished_next);
+}
+
+/* Logs why an accepted connection failed before on_ready. Port scans and health checks simply
+ * close their connection, and so does a raftctl that has got its answer from another node. That is
+ * logged only at level debug. A peer that refuses this node sends an alert first. */
+static void listener_log_failure(struct net_listener *l, const struct net_conn *c)
+{
+	bool silent = c->why.code == -EPIPE || c->why.code == -ECONNRESET;
+
+	if (c->was_ready || c->why.code == 0)
+		return;
+	if (silent)
+		log_debug("%s: connection from %s", l->name, c->why.msg);
+	else if (log_limit_allows(&l->failures, "messages about failed connections"))
+		log_warn("%s: connection from %s", l->name, c->why.msg);
+}
+
+void listener_maybe_free(struct net_listener *l)
+{
+	if (l->handles > 0 || l->conns != NULL)
+		return;
+	l->magic = 0;
+	l->done(l->done_ctx);
+	free(l);
+}
+
+void listener_forget(struct net_conn *c)
+{
+	struct net_listener *l = c->listener;
+
+	RFS_MAGIC_CHECK(l, LISTENER_MAGIC);
+	listener_log_failure(l, c);
+	DL_DELETE(l->conns, c);
+	listener_maybe_free(l);
+}
