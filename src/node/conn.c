@@ -144,14 +144,6 @@ const struct net_handler node_accept_handler = {
 
 /* ---- the end of the turn ---- */
 
-void conn_mark_dirty(struct node_conn *c)
-{
-	if (c->dirty)
-		return;
-	c->dirty = true;
-	DL_APPEND2(c->node->dirty, c, dirty_prev, dirty_next);
-}
-
 /* Read from a paused client again when it is below half of the limits. */
 static void try_resume(struct node_conn *c)
 {

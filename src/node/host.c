@@ -2,7 +2,6 @@
 #include "node_priv.h"
 
 #include <stdlib.h>
-#include <sys/statvfs.h>
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
@@ -104,18 +103,6 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 {
 	store_close(old);
 	return store_switch(((struct node *)ctx)->dir.store, err);
-}
-
-bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)
-{
-	const struct node *n = node;
-	struct statvfs st;
-
-	if (statvfs(n->dir.path, &st) != 0)
-		return false;
-	*total_bytes = (uint64_t)st.f_blocks * st.f_frsize;
-	*free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
-	return true;
 }
 
 static void read_backup_report(void *ctx, struct wire_backup_report *report)

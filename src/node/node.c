@@ -1,10 +1,10 @@
-/* Starts and stops a node, and runs the turns of its event loop. */
+/* Starts a node, and runs the turns of its event loop. */
+#include "node.h"
 #include "node_priv.h"
 
 #include <errno.h>
 #include <malloc.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include "../base/check.h"
@@ -15,12 +15,44 @@
 #include "../store/access.h"
 #include "../tls/managed.h"
 
-/* ---- turns ---- */
+#define ADDRESS_CHECK_MS 3000u
 
-void node_set_time(struct node *n)
+/* ---- the spare address ---- */
+
+static int listen_on_spare(struct node *n, struct rfs_err *err)
 {
-	replica_set_time(n->replica, clock_mono_ns(), clock_real_ns());
+	char host[CONFIG_HOST_MAX + 1];
+
+	config_spare_host(n->config.name, n->id, host);
+	if (net_listen(&n->spare, n->loop, &n->identity, &n->limits, host, n->self.port,
+	               &node_accept_handler, n, err) != 0)
+		return err->code;
+	log_info("the mounts of this host can read at %s:%u", host, n->self.port);
+	return 0;
 }
+
+/* If the address has disappeared, listen on the spare address. */
+static void check_own_address(struct node *n)
+{
+	struct rfs_err err = {0};
+	bool was_gone = n->is_address_gone;
+
+	if (n->is_isolated || clock_mono_ms() < n->address_check_ms)
+		return;
+	n->address_check_ms = clock_mono_ms() + ADDRESS_CHECK_MS;
+	n->is_address_gone = net_listener_is_stranded(n->listener);
+	if (n->is_address_gone && !was_gone) {
+		n->unlogged_missing = -EADDRNOTAVAIL;
+		clone_look_for_original(n);
+		if (n->spare == NULL && listen_on_spare(n, &err) != 0)
+			log_warn("%s", err.msg);
+	} else if (was_gone && !n->is_address_gone) {
+		n->unlogged_missing = 0;
+		log_info("this host has the node's address %s again", n->self.host);
+	}
+}
+
+/* ---- turns ---- */
 
 static void on_log_news(uv_async_t *a)
 {
@@ -119,14 +151,14 @@ static void on_end_of_turn(uv_prepare_t *p)
 	peers_flush(n);
 	if (!n->failed) {
 		warn_if_rules_are_evadable(n);
-		own_address_check(n);
+		check_own_address(n);
 		clone_work(n);
 		api_work(n->api);
 	}
 	sleep_until(n, replica_wake_ms(n->replica));
 }
 
-/* ---- handles ---- */
+/* ---- start ---- */
 
 static void init_handles(struct node *n)
 {
@@ -138,51 +170,6 @@ static void init_handles(struct node *n)
 	n->log_news.data = n->again.data = n->wake.data = n->handover.data = n->end_of_turn.data =
 	        n;
 }
-
-static void free_node(struct node *n)
-{
-	if (n->replica != NULL)
-		replica_free(n->replica, NULL);
-	if (datadir_close(&n->dir) != 0)
-		log_warn("cannot close the lock file of %s", n->dir.path);
-	free(n);
-}
-
-void node_closed_one(struct node *n)
-{
-	void (*stopped)(void *ctx) = n->stopped;
-	void *ctx = n->stopped_ctx;
-
-	rfs_check(n->closing > 0);
-	if (--n->closing > 0)
-		return;
-	free_node(n);
-	if (stopped != NULL)
-		stopped(ctx);
-}
-
-static void handle_closed(uv_handle_t *h)
-{
-	node_closed_one(h->data);
-}
-
-static void close_handles(struct node *n)
-{
-	uv_handle_t *handles[] = {(uv_handle_t *)&n->log_news, (uv_handle_t *)&n->again,
-	                          (uv_handle_t *)&n->wake, (uv_handle_t *)&n->handover,
-	                          (uv_handle_t *)&n->end_of_turn};
-
-	for (size_t i = 0; i < sizeof(handles) / sizeof(handles[0]); i++) {
-		n->closing++;
-		uv_close(handles[i], handle_closed);
-	}
-	clone_stop(n);
-	web_stop(n);
-	node_api_stop(n);
-	revocation_stop(n->identity.revocation);
-}
-
-/* ---- start ---- */
 
 /* Wake the event loop. Called from the writer thread of the log. */
 static void notify_log(void *ctx)
@@ -293,7 +280,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 		on_revocation_change(n);
 	self->owner = n->config.owner;
 	if (n->is_isolated)
-		return own_address_listen_on_spare(n, err);
+		return listen_on_spare(n, err);
 	rc = net_listen(&n->listener, n->loop, self, &n->limits, n->self.host, n->self.port,
 	                &node_accept_handler, n, err);
 	if (rc != 0)
@@ -385,12 +372,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		rc = listen_and_identify(n, err);
 	datadir_note_failure(n->dir.lock_fd, rc != 0 || n->is_isolated ? err : NULL);
 	if (rc != 0) {
-		n->stopping = true;
-		if (n->replica != NULL)
-			replica_stop(n->replica);
-		peers_stop(n);
-		close_handles(n);
-		node_closed_one(n);
+		node_abort_start(n);
 		return rc;
 	}
 	if (!n->is_isolated) {
@@ -403,76 +385,6 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	uv_async_send(&n->again);
 	*out = n;
 	return 0;
-}
-
-/* ---- stop ---- */
-
-static void listener_closed(void *ctx)
-{
-	node_closed_one(ctx);
-}
-
-static void close_listener(struct node *n, struct net_listener *l)
-{
-	if (l == NULL)
-		return;
-	n->closing++;
-	net_listener_close(l, listener_closed, n);
-}
-
-static void stop_now(struct node *n)
-{
-	n->leaving = false;
-	n->stopping = true;
-	node_set_time(n);
-	replica_stop(n->replica);
-	conns_flush(n);
-	peers_stop(n);
-	forwards_close(n, 0);
-	close_listener(n, n->listener);
-	close_listener(n, n->spare);
-	close_handles(n);
-	node_closed_one(n);
-}
-
-static void on_handover_end(uv_timer_t *t)
-{
-	stop_now(t->data);
-}
-
-void node_leader_changed(struct node *n, raft_id leader)
-{
-	if (leader != 0)
-		forwards_close(n, leader);
-	if (n->on_leader != NULL)
-		n->on_leader(n->ctx, leader);
-	/* The replica is calling this function, so a timer stops it later. */
-	if (n->leaving && leader != 0 && leader != n->id)
-		(void)uv_timer_start(&n->handover, on_handover_end, 0, 0);
-}
-
-/* Transfer the leadership first, so that the other nodes need not wait for an election timeout
- * (Raft thesis, 3.10). This node stops when another one leads, or after two election timeouts. */
-static bool transfer_leadership(struct node *n)
-{
-	struct raft_status st = raft_get_status(replica_raft(n->replica));
-
-	node_set_time(n);
-	if (st.role != RAFT_LEADER || n->failed || replica_transfer(n->replica, 0) != 0)
-		return false;
-	n->leaving = true;
-	(void)uv_timer_start(&n->handover, on_handover_end, 2u * n->config.election_max_ms, 0);
-	return true;
-}
-
-void node_stop(struct node *n, void (*stopped)(void *ctx), void *ctx)
-{
-	RFS_MAGIC_CHECK(n, NODE_MAGIC);
-	rfs_check(n->stopped == NULL);
-	n->stopped = stopped;
-	n->stopped_ctx = ctx;
-	if (!transfer_leadership(n))
-		stop_now(n);
 }
 
 uint16_t node_port(const struct node *n)

@@ -1,25 +1,27 @@
 /* Runs a replica (src/replica/replica.h) on libuv, with connections, files and time. All decisions
- * of a node are in src/replica/.
+ * of a node are in src/replica/. Each file uses only those below it:
  *
- *   node.c       start, stop, and the turns of the event loop
+ *   node.c       start, and the turns of the event loop
  *   host.c       the functions in struct replica_shell
  *   keyring.c    the functions in struct replica_keyring: keys and certificates
  *   founders.c   the first configuration of a cluster
- *   own_address.c  the address on which this node listens
- *   clone.c      whether this node is a clone
- *   peer.c       connections to other nodes
+ *   event_log.c  log messages about elections, the membership and so on
+ *   stop.c       transfers the leadership, and closes everything
+ *   web.h        metrics and the web page
  *   conn.c       accepted connections, from clients and other nodes
  *   forward.c    forwards the messages of clients that cannot reach the leader
- *   files.c      limits for file descriptors
- *   event_log.c  log messages about elections, the membership and so on
  *   etcd_api.c   starts etcd's API (src/api/)
- *   web.h        metrics and the web page */
+ *   peer.c       connections to other nodes
+ *   clone.c      whether this node is a clone
+ *   own_address.c  the address on which this node listens
+ *   files.c      limits for file descriptors
+ *   state.c      the time, the disk's room, and freeing the node */
 #ifndef RFS_NODE_NODE_PRIV_H
 #define RFS_NODE_NODE_PRIV_H
 
 #include <utlist.h>
 #include "../datadir/datadir.h"
-#include "node.h"
+#include "../config/config.h"
 #include "../api/api.h"
 #include "../base/log.h"
 #include "../metrics/histogram.h"
@@ -39,6 +41,7 @@
 #define NODE_FORWARD_QUEUE_BYTES (1u << 20)
 
 struct node_forward; /* forward.c */
+struct node_opts;    /* node.h */
 
 /* An accepted connection, from a client or another node. */
 struct node_conn {
@@ -151,17 +154,22 @@ struct node {
 	void *stopped_ctx;
 };
 
-/* node.c */
+/* state.c */
 /* Call this when something that n->closing counts has ended. The last call frees the node. */
 void node_closed_one(struct node *n);
-void node_leader_changed(struct node *n, raft_id leader); /* 0: unknown */
 /* Pass the current time to the replica. Call this before each event for the replica. */
 void node_set_time(struct node *n);
+/* The size and the free space of the disk. Returns false, and sets nothing, on an error. */
+bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes);
+bool node_is_ready(const struct node *n);  /* whether the node knows a leader */
+void conn_mark_dirty(struct node_conn *c); /* it has bytes to send */
+
+/* stop.c */
+void node_abort_start(struct node *n); /* free a node whose start has failed; asynchronous */
+void node_leader_changed(struct node *n, raft_id leader); /* 0: unknown */
 
 /* host.c */
 struct replica_shell node_shell(struct node *n);
-/* The size and the free space of the disk. Returns false, and sets nothing, on an error. */
-bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes);
 
 /* founders.c */
 /* Get the members that the cluster was founded with; none if this node was or must be added later.
@@ -175,9 +183,6 @@ int founders_check(const struct node *n, struct rfs_err *err);
 /* Set n->self: see `listen`, `metrics` and `api` in struct node_opts. Errors: RFS_ECONFIG, and those
  * of listen_probe(). */
 int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err);
-int own_address_listen_on_spare(struct node *n, struct rfs_err *err);
-/* In each turn: if the address has disappeared, listen on the spare address. */
-void own_address_check(struct node *n);
 /* No original has answered. If the address is missing, log that once, with the advice to move. */
 void own_address_log_missing(struct node *n);
 
@@ -216,7 +221,6 @@ void peers_stop(struct node *n);
 
 /* conn.c */
 extern const struct net_handler node_accept_handler;
-void conn_mark_dirty(struct node_conn *c); /* it has bytes to send */
 void conns_flush(struct node *n);
 void conns_resume(struct node *n); /* read again from paused clients, if there is room now */
 void conns_end_older(struct node *n, uint32_t version); /* only those of nodes */

@@ -1,13 +1,11 @@
-/* Chooses the address on which this node listens, and notices when the host no longer has it. */
+/* Chooses the address on which this node listens, and explains what to do if it is missing. */
+#include "node.h"
 #include "node_priv.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include "../base/clock.h"
 #include "../base/listen.h"
-
-#define CHECK_MS 3000u
 
 static int explain_missing(const struct node *n, int code, struct rfs_err *err)
 {
@@ -132,18 +130,6 @@ int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_er
 	return 0;
 }
 
-int own_address_listen_on_spare(struct node *n, struct rfs_err *err)
-{
-	char host[CONFIG_HOST_MAX + 1];
-
-	config_spare_host(n->config.name, n->id, host);
-	if (net_listen(&n->spare, n->loop, &n->identity, &n->limits, host, n->self.port,
-	               &node_accept_handler, n, err) != 0)
-		return err->code;
-	log_info("the mounts of this host can read at %s:%u", host, n->self.port);
-	return 0;
-}
-
 void own_address_log_missing(struct node *n)
 {
 	struct rfs_err err = {0};
@@ -153,24 +139,4 @@ void own_address_log_missing(struct node *n)
 	(void)explain_missing(n, n->unlogged_missing, &err);
 	log_error("%s", err.msg);
 	n->unlogged_missing = 0;
-}
-
-void own_address_check(struct node *n)
-{
-	struct rfs_err err = {0};
-	bool was_gone = n->is_address_gone;
-
-	if (n->is_isolated || clock_mono_ms() < n->address_check_ms)
-		return;
-	n->address_check_ms = clock_mono_ms() + CHECK_MS;
-	n->is_address_gone = net_listener_is_stranded(n->listener);
-	if (n->is_address_gone && !was_gone) {
-		n->unlogged_missing = -EADDRNOTAVAIL;
-		clone_look_for_original(n);
-		if (n->spare == NULL && own_address_listen_on_spare(n, &err) != 0)
-			log_warn("%s", err.msg);
-	} else if (was_gone && !n->is_address_gone) {
-		n->unlogged_missing = 0;
-		log_info("this host has the node's address %s again", n->self.host);
-	}
 }

@@ -92,7 +92,7 @@ static void add_event(void *ctx, const struct event *e)
 static void put_position(const struct node *n, const struct wire_status *st, json_t *o)
 {
 	set_text(o, "role", st->role);
-	(void)json_object_set_new(o, "ready", json_boolean(web_is_ready(n)));
+	(void)json_object_set_new(o, "ready", json_boolean(node_is_ready(n)));
 	set(o, "term", st->term);
 	set(o, "leader", st->leader_id);
 	set(o, "first", st->log_first);

@@ -21,13 +21,6 @@ extern const char _binary_src_metrics_page_html_start[], _binary_src_metrics_pag
 
 /* ---- information about nodes ---- */
 
-bool web_is_ready(const struct node *n)
-{
-	struct raft_status st = raft_get_status(replica_raft(n->replica));
-
-	return !n->failed && !n->stopping && st.leader != 0 && !replica_refuses_reads(n->replica);
-}
-
 /* ---- paths ---- */
 
 /* Only web pages of this cluster's nodes may read the status, no other web sites. */
@@ -94,7 +87,7 @@ static void serve_ready(struct node *n, struct http_answer *a)
 {
 	struct raft_status st;
 
-	if (web_is_ready(n)) {
+	if (node_is_ready(n)) {
 		st = raft_get_status(replica_raft(n->replica));
 		buf_printf(&a->body, "ready: %s\n", raft_role_name(st.role));
 		return;

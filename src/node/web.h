@@ -30,9 +30,6 @@ struct node_web {
 	struct history history;
 };
 
-/* Whether the node knows a leader. */
-bool web_is_ready(const struct node *n);
-
 void report_metrics(struct node *n, struct buf *out);
 void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_ms, struct buf *out);
 

@@ -19,6 +19,7 @@
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
 #include "../../src/config/config.h"
+#include "../../src/node/node.h"
 #include "../../src/node/node_priv.h"
 #include "../../src/raft/conf.h"
 #include "../../src/wire/codec.h"

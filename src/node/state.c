@@ -1,0 +1,61 @@
+/* The functions on struct node that several files of this folder need. */
+#include "node_priv.h"
+
+#include <stdlib.h>
+#include <sys/statvfs.h>
+#include "../base/check.h"
+#include "../base/clock.h"
+
+void node_set_time(struct node *n)
+{
+	replica_set_time(n->replica, clock_mono_ns(), clock_real_ns());
+}
+
+bool node_is_ready(const struct node *n)
+{
+	struct raft_status st = raft_get_status(replica_raft(n->replica));
+
+	return !n->failed && !n->stopping && st.leader != 0 && !replica_refuses_reads(n->replica);
+}
+
+bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)
+{
+	const struct node *n = node;
+	struct statvfs st;
+
+	if (statvfs(n->dir.path, &st) != 0)
+		return false;
+	*total_bytes = (uint64_t)st.f_blocks * st.f_frsize;
+	*free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
+	return true;
+}
+
+void conn_mark_dirty(struct node_conn *c)
+{
+	if (c->dirty)
+		return;
+	c->dirty = true;
+	DL_APPEND2(c->node->dirty, c, dirty_prev, dirty_next);
+}
+
+static void free_node(struct node *n)
+{
+	if (n->replica != NULL)
+		replica_free(n->replica, NULL);
+	if (datadir_close(&n->dir) != 0)
+		log_warn("cannot close the lock file of %s", n->dir.path);
+	free(n);
+}
+
+void node_closed_one(struct node *n)
+{
+	void (*stopped)(void *ctx) = n->stopped;
+	void *ctx = n->stopped_ctx;
+
+	rfs_check(n->closing > 0);
+	if (--n->closing > 0)
+		return;
+	free_node(n);
+	if (stopped != NULL)
+		stopped(ctx);
+}

@@ -1,0 +1,104 @@
+/* Stops a node. A leader first transfers the leadership. */
+#include "../base/check.h"
+#include "../net/revocation.h"
+#include "node.h"
+#include "node_priv.h"
+
+static void handle_closed(uv_handle_t *h)
+{
+	node_closed_one(h->data);
+}
+
+static void close_handles(struct node *n)
+{
+	uv_handle_t *handles[] = {(uv_handle_t *)&n->log_news, (uv_handle_t *)&n->again,
+	                          (uv_handle_t *)&n->wake, (uv_handle_t *)&n->handover,
+	                          (uv_handle_t *)&n->end_of_turn};
+
+	for (size_t i = 0; i < sizeof(handles) / sizeof(handles[0]); i++) {
+		n->closing++;
+		uv_close(handles[i], handle_closed);
+	}
+	clone_stop(n);
+	web_stop(n);
+	node_api_stop(n);
+	revocation_stop(n->identity.revocation);
+}
+
+void node_abort_start(struct node *n)
+{
+	n->stopping = true;
+	if (n->replica != NULL)
+		replica_stop(n->replica);
+	peers_stop(n);
+	close_handles(n);
+	node_closed_one(n);
+}
+
+static void listener_closed(void *ctx)
+{
+	node_closed_one(ctx);
+}
+
+static void close_listener(struct node *n, struct net_listener *l)
+{
+	if (l == NULL)
+		return;
+	n->closing++;
+	net_listener_close(l, listener_closed, n);
+}
+
+static void stop_now(struct node *n)
+{
+	n->leaving = false;
+	n->stopping = true;
+	node_set_time(n);
+	replica_stop(n->replica);
+	conns_flush(n);
+	peers_stop(n);
+	forwards_close(n, 0);
+	close_listener(n, n->listener);
+	close_listener(n, n->spare);
+	close_handles(n);
+	node_closed_one(n);
+}
+
+static void on_handover_end(uv_timer_t *t)
+{
+	stop_now(t->data);
+}
+
+void node_leader_changed(struct node *n, raft_id leader)
+{
+	if (leader != 0)
+		forwards_close(n, leader);
+	if (n->on_leader != NULL)
+		n->on_leader(n->ctx, leader);
+	/* The replica is calling this function, so a timer stops it later. */
+	if (n->leaving && leader != 0 && leader != n->id)
+		(void)uv_timer_start(&n->handover, on_handover_end, 0, 0);
+}
+
+/* Transfer the leadership first, so that the other nodes need not wait for an election timeout
+ * (Raft thesis, 3.10). This node stops when another one leads, or after two election timeouts. */
+static bool transfer_leadership(struct node *n)
+{
+	struct raft_status st = raft_get_status(replica_raft(n->replica));
+
+	node_set_time(n);
+	if (st.role != RAFT_LEADER || n->failed || replica_transfer(n->replica, 0) != 0)
+		return false;
+	n->leaving = true;
+	(void)uv_timer_start(&n->handover, on_handover_end, 2u * n->config.election_max_ms, 0);
+	return true;
+}
+
+void node_stop(struct node *n, void (*stopped)(void *ctx), void *ctx)
+{
+	RFS_MAGIC_CHECK(n, NODE_MAGIC);
+	rfs_check(n->stopped == NULL);
+	n->stopped = stopped;
+	n->stopped_ctx = ctx;
+	if (!transfer_leadership(n))
+		stop_now(n);
+}
