@@ -8,7 +8,6 @@
 #include "wal_priv.h"
 
 #define IDENTITY "identity"
-#define STATE    "state"
 
 /* ---- listing ---- */
 
@@ -29,7 +28,7 @@ static void add_to_listing(void *arg, const char *name)
 	uint64_t seq;
 
 	l->identity |= strcmp(name, IDENTITY) == 0;
-	l->state |= strcmp(name, STATE) == 0;
+	l->state |= strcmp(name, WAL_STATE) == 0;
 	if (!parse_segment_name(name, &seq))
 		return;
 	l->seqs = mem_grow(l->seqs, &l->seqs_cap, l->n_seqs + 1, sizeof(*l->seqs));
@@ -92,9 +91,9 @@ static int check_interrupted_creation(struct wal *w, const struct wal_listing *l
 	if (!l->state && l->n_seqs == 0)
 		return 0;
 	if (l->state) {
-		rc = io_open(w, STATE, false, &fd, err);
+		rc = io_open(w, WAL_STATE, false, &fd, err);
 		if (rc == 0)
-			rc = io_read(w, fd, STATE, head, sizeof(head), 0, err);
+			rc = io_read(w, fd, WAL_STATE, head, sizeof(head), 0, err);
 		io_close(w, &fd);
 		if (rc != 0)
 			return rc;
@@ -115,7 +114,7 @@ static int create_state(struct wal *w, struct rfs_err *err)
 	        .incarnation = w->identity.incarnation, .seq = 1, .segment = 1, .first = 1};
 	wal_state_put(both, &w->state);
 	wal_state_put(both + WAL_BLOCK_BYTES, &w->state);
-	rc = file_replace(w->ops, w->dir, STATE, both, WAL_STATE_BYTES, err);
+	rc = file_replace(w->ops, w->dir, WAL_STATE, both, WAL_STATE_BYTES, err);
 	free(both);
 	return rc;
 }
@@ -210,7 +209,7 @@ static int state_choose(struct wal *w, const uint8_t *a, const uint8_t *b, bool 
 
 	for (unsigned i = 0; i < 2; i++)
 		if (rc[i] == RFS_EVERSION)
-			return head_error(w, STATE, i * WAL_BLOCK_BYTES, rc[i], err);
+			return head_error(w, WAL_STATE, i * WAL_BLOCK_BYTES, rc[i], err);
 	if (rc[0] != 0 && rc[1] != 0)
 		return rfs_err_set(err, RFS_ECORRUPT,
 		                   "%s/state offset 0 and %u: both copies have a wrong checksum",
@@ -232,42 +231,17 @@ int state_read(struct wal *w, bool *mended, struct rfs_err *err)
 	uint64_t size;
 	int rc;
 
-	rc = io_open(w, STATE, false, &w->state_fd, err);
+	rc = io_open(w, WAL_STATE, false, &w->state_fd, err);
 	if (rc == 0)
-		rc = io_size(w, w->state_fd, STATE, &size, err);
+		rc = io_size(w, w->state_fd, WAL_STATE, &size, err);
 	if (rc == 0 && size != WAL_STATE_BYTES)
 		rc = rfs_err_set(err, RFS_ECORRUPT,
 		                 "%s/state: the file has %llu bytes instead of %u", w->dir,
 		                 ull(size), WAL_STATE_BYTES);
 	if (rc == 0)
-		rc = io_read(w, w->state_fd, STATE, both[0], WAL_HEAD_BYTES, 0, err);
+		rc = io_read(w, w->state_fd, WAL_STATE, both[0], WAL_HEAD_BYTES, 0, err);
 	if (rc == 0)
-		rc = io_read(w, w->state_fd, STATE, both[1], WAL_HEAD_BYTES, WAL_BLOCK_BYTES, err);
+		rc = io_read(w, w->state_fd, WAL_STATE, both[1], WAL_HEAD_BYTES, WAL_BLOCK_BYTES,
+		             err);
 	return rc == 0 ? state_choose(w, both[0], both[1], mended, err) : rc;
-}
-
-/* Set in the hard state how far the log is on disk. Not during recovery: the log that was read may
- * be only in the page cache. */
-static void update_known_end(struct wal *w)
-{
-	if (w->current == NULL || w->batch != 0)
-		return;
-	w->state.end_segment = w->current->seq;
-	w->state.end_offset = w->write_offset;
-}
-
-int state_write(struct wal *w, struct rfs_err *err)
-{
-	uint8_t head[WAL_HEAD_BYTES];
-	int rc = 0;
-
-	update_known_end(w);
-	w->state.seq++;
-	wal_state_put(head, &w->state);
-	for (uint64_t i = 0; rc == 0 && i < 2; i++) {
-		rc = io_write(w, w->state_fd, STATE, head, sizeof(head), i * WAL_BLOCK_BYTES, err);
-		if (rc == 0)
-			rc = io_sync(w, w->state_fd, STATE, err);
-	}
-	return rc;
 }

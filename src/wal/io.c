@@ -209,3 +209,30 @@ void io_close(struct wal *w, int *fd)
 		(void)w->ops->close(w->ops->ctx, *fd);
 	*fd = -1;
 }
+
+/* Set in the hard state how far the log is on disk. Not during recovery: the log that was read may
+ * be only in the page cache. */
+static void update_known_end(struct wal *w)
+{
+	if (w->current == NULL || w->batch != 0)
+		return;
+	w->state.end_segment = w->current->seq;
+	w->state.end_offset = w->write_offset;
+}
+
+int state_write(struct wal *w, struct rfs_err *err)
+{
+	uint8_t head[WAL_HEAD_BYTES];
+	int rc = 0;
+
+	update_known_end(w);
+	w->state.seq++;
+	wal_state_put(head, &w->state);
+	for (uint64_t i = 0; rc == 0 && i < 2; i++) {
+		rc = io_write(w, w->state_fd, WAL_STATE, head, sizeof(head), i * WAL_BLOCK_BYTES,
+		              err);
+		if (rc == 0)
+			rc = io_sync(w, w->state_fd, WAL_STATE, err);
+	}
+	return rc;
+}

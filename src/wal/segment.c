@@ -1,5 +1,5 @@
 /* Creates the files of the log, the segments. Each first gets its full size under the name
- * log.tmp: with fallocate(2), or else by writing zeros. */
+ * log.tmp: with fallocate(2), or else by writing zeros. Also records where an entry is in them. */
 #include <errno.h>
 #include <stdlib.h>
 #include "../base/check.h"
@@ -133,4 +133,16 @@ int segment_make(struct wal *w, struct segment *s, uint32_t link, bool *no_room,
 	s->made = true;
 	(void)pthread_mutex_unlock(&w->mu);
 	return 0;
+}
+
+void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk)
+{
+	rfs_check(e->pos.index > w->base.index && e->pos.index <= w->last.index + 1);
+	w->n_slots = e->pos.index - w->base.index - 1;
+	w->slots = mem_grow(w->slots, &w->slots_cap, w->n_slots + 1, sizeof(*w->slots));
+	w->slots[w->n_slots++] = (struct slot){chunk, e->pos.term, (uint32_t)offset,
+	                                       e->len & 0xffffff, e->kind & 0xff};
+	w->last = e->pos;
+	if (e->pos.index < newest_segment(w)->index_min)
+		newest_segment(w)->index_min = e->pos.index;
 }

@@ -161,23 +161,6 @@ static struct slot *slot_at(const struct wal *w, raft_index index)
 	return &w->slots[index - w->base.index - 1];
 }
 
-static struct segment *newest_segment(const struct wal *w)
-{
-	return w->segments[w->n_segments - 1];
-}
-
-void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk)
-{
-	rfs_check(e->pos.index > w->base.index && e->pos.index <= w->last.index + 1);
-	w->n_slots = e->pos.index - w->base.index - 1;
-	w->slots = mem_grow(w->slots, &w->slots_cap, w->n_slots + 1, sizeof(*w->slots));
-	w->slots[w->n_slots++] = (struct slot){chunk, e->pos.term, (uint32_t)offset,
-	                                       e->len & 0xffffff, e->kind & 0xff};
-	w->last = e->pos;
-	if (e->pos.index < newest_segment(w)->index_min)
-		newest_segment(w)->index_min = e->pos.index;
-}
-
 /* The segment with entry `index`. A record replaces all entries from its index on, so this is the
  * newest segment with a record of at most this index. *end: the first entry in a later segment. */
 static const struct segment *find_segment(const struct wal *w, raft_index index, raft_index *end)
@@ -387,6 +370,17 @@ void wal_poll(struct wal *w, struct wal_done *done, struct rfs_err *err)
 		*err = w->err;
 	(void)pthread_mutex_unlock(&w->mu);
 	evict_chunks(w);
+}
+
+int wal_write_queue(struct wal *w, struct rfs_err *err)
+{
+	struct wal_done done = {0};
+
+	while (wal_work(w))
+		;
+	wal_poll(w, &done, err);
+	return done.space != 0 ? rfs_err_set(err, done.space, "no disk space left for the log")
+	                       : done.error;
 }
 
 /* ---- reading ---- */

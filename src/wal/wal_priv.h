@@ -2,11 +2,11 @@
  *
  *   wal.c      the owner's side: places each record, keeps the table of entries and the cache
  *   writer.c   the writer's side: rounds of write and sync
- *   segment.c  creates segments, for the writer
+ *   segment.c  creates segments, for the writer; puts entries into the table, for the owner
  *   dir.c      the directory, its identity, and the hard state
  *   recover.c  reads the log in wal_open(), before the writer starts
  *   reset.c    begins a new log after a snapshot
- *   io.c       file operations with complete error messages
+ *   io.c       file operations with complete error messages; writes the hard state
  *
  * A record exists once in memory. The owner, the thread that uses the log, copies it into a chunk:
  * a contiguous piece of a segment. The writer adds the checksums and writes the chunk. After that,
@@ -30,6 +30,7 @@
 #define WAL_IDLE_FILL_MS      20u
 _Static_assert(WAL_AHEAD_BYTES <= WAL_FILL_BYTES, "both are written from one buffer of zeros");
 #define WAL_SEGMENT_TMP "log.tmp"
+#define WAL_STATE       "state"
 
 /* Round `bytes` up to a multiple of WAL_BLOCK_BYTES. */
 static inline uint64_t wal_whole_blocks(uint64_t bytes)
@@ -140,6 +141,11 @@ struct wal {
 	uint8_t *zeros; /* WAL_FILL_BYTES */
 };
 
+static inline struct segment *newest_segment(const struct wal *w)
+{
+	return w->segments[w->n_segments - 1];
+}
+
 /* ---- io.c: complete reads and writes; errors name the file and the system call ---- */
 
 void wal_path(const struct wal *w, const char *name, char out[WAL_PATH_BYTES_MAX]);
@@ -159,6 +165,8 @@ int io_rename(struct wal *w, const char *from, const char *to, struct rfs_err *e
 int io_unlink(struct wal *w, const char *name, struct rfs_err *err);
 int io_sync_dir(struct wal *w, struct rfs_err *err);
 void io_close(struct wal *w, int *fd); /* sets it to -1 */
+/* Write and sync both copies of the hard state, which also says how far the log is on disk. */
+int state_write(struct wal *w, struct rfs_err *err);
 
 /* ---- dir.c: the directory, its identity, and the hard state ---- */
 
@@ -173,8 +181,6 @@ void dir_listing_free(struct wal_listing *l);
 int dir_make(struct wal *w, const struct wal_listing *l, struct rfs_err *err);
 int identity_read(struct wal *w, const struct wal_identity *want, struct rfs_err *err);
 int state_read(struct wal *w, bool *mended, struct rfs_err *err);
-/* Write and sync both copies of the hard state, which also says how far the log is on disk. */
-int state_write(struct wal *w, struct rfs_err *err);
 
 /* ---- segment.c: creating segments ---- */
 
@@ -188,6 +194,9 @@ void spare_drop(struct wal *w);
 int segment_make(struct wal *w, struct segment *s, uint32_t link, bool *no_room,
                  struct rfs_err *err);
 bool wal_is_no_room(int code);
+/* Put an entry into the table in memory, and remove all later entries from the table. Its record is
+ * at `offset` in the newest segment, and in `chunk` unless that is NULL. */
+void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk);
 
 /* ---- recover.c ---- */
 
@@ -196,9 +205,6 @@ int wal_recover(struct wal *w, const struct wal_listing *l, struct wal_recovered
 
 /* ---- wal.c ---- */
 
-/* Put an entry into the table in memory, and remove all later entries from the table. Its record is
- * at `offset` in the newest segment, and in `chunk` unless that is NULL. */
-void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk);
 void drop_chunks(struct wal *w); /* empty the cache and the queue */
 
 /* ---- writer.c ---- */

@@ -348,17 +348,6 @@ bool wal_work(struct wal *w)
 	return do_round(w);
 }
 
-int wal_write_queue(struct wal *w, struct rfs_err *err)
-{
-	struct wal_done done = {0};
-
-	while (wal_work(w))
-		;
-	wal_poll(w, &done, err);
-	return done.space != 0 ? rfs_err_set(err, done.space, "no disk space left for the log")
-	                       : done.error;
-}
-
 /* Whether the writer has work. Records that wait for disk space count only if `try_again`. Call
  * with mu locked. */
 static bool has_work(const struct wal *w, bool try_again)
