@@ -3,10 +3,8 @@
 
 #include <errno.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 #include "../base/clock.h"
@@ -29,92 +27,6 @@ bool tls_managed_writes_files(const struct tls_context *t)
 }
 
 /* ---- the files ---- */
-
-static bool keep_if_newer(struct tls_managed *m, const struct roster *r)
-{
-	if (!roster_is_newer(r, m->roster.generation, m->roster.version))
-		return false;
-	roster_free(&m->roster);
-	roster_copy(&m->roster, r);
-	return true;
-}
-
-/* A number that changes when the certificate or the roster on the disk changes. */
-static uint64_t stamp_files(const struct tls_context *t)
-{
-	static const char *const files[] = {HOST_CERT_FILE, HOST_ROSTER_FILE};
-	char path[TLS_PATH_MAX];
-	uint64_t stamp = 0;
-	struct stat st;
-
-	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
-		if (host_files_path(t->opts.managed_dir, files[i], path, NULL) == 0 &&
-		    stat(path, &st) == 0)
-			stamp = stamp * 31 + st.st_ino + (uint64_t)st.st_size +
-			        (uint64_t)st.st_ctim.tv_sec * 1000000000u +
-			        (uint64_t)st.st_ctim.tv_nsec;
-	return stamp;
-}
-
-int tls_managed_load(struct tls_context *t, struct rfs_err *err)
-{
-	struct roster saved;
-	X509 *ca;
-	bool ok;
-
-	t->managed->stamp = stamp_files(t);
-	t->managed->is_read_only =
-	        t->opts.node_id == 0 && host_files_check_writable(t->opts.managed_dir, NULL) != 0;
-	if (host_files_read_roster(t->opts.managed_dir, &saved, err) != 0)
-		return err->code = RFS_ECONFIG;
-	(void)keep_if_newer(t->managed, &saved);
-	roster_free(&saved);
-	ca = tls_cert_of_pem(t->managed->roster.authority);
-	ok = ca != NULL && X509_STORE_add_cert(SSL_CTX_get_cert_store(t->ssl), ca) == 1;
-	X509_free(ca);
-	return ok ? 0
-	          : rfs_err_set(err, RFS_ECONFIG, "%s: the roster has no valid authority: %s",
-	                        t->opts.managed_dir, tls_reason());
-}
-
-/* Without a chain, OpenSSL sends the authority's own certificate. A joining host recognizes the
- * authority by its key, which the first certificate of the chain contains, too. Nodes know the
- * authority already, so a client sends only its own certificate. */
-int tls_managed_add_chain(struct tls_context *t, struct rfs_err *err)
-{
-	BIO *b = BIO_new_mem_buf(t->managed->roster.chain, -1);
-	bool ok = true;
-	X509 *cert;
-
-	if (t->opts.node_id == 0)
-		SSL_CTX_set_mode(t->ssl, SSL_MODE_NO_AUTO_CHAIN);
-	while (ok && t->opts.node_id != 0 &&
-	       (cert = PEM_read_bio_X509(b, NULL, NULL, "")) != NULL) {
-		ok = SSL_CTX_add1_chain_cert(t->ssl, cert) == 1;
-		X509_free(cert);
-	}
-	BIO_free(b);
-	if (!ok)
-		return rfs_err_set(err, RFS_ECONFIG,
-		                   "%s: the roster's chain of authorities is not valid: %s",
-		                   t->opts.managed_dir, tls_reason());
-	ERR_clear_error();
-	return 0;
-}
-
-void tls_managed_check_host(struct tls_context *t)
-{
-	const struct roster_host *h = roster_find_node(&t->managed->roster, t->opts.node_id);
-	X509 *cert = SSL_CTX_get0_certificate(t->ssl);
-	struct cert_name name;
-
-	if (h == NULL)
-		return;
-	name = roster_cert_name(h, "");
-	t->names_old_host = X509_check_ip_asc(cert, name.host, 0) != 1 &&
-	                    X509_check_host(cert, name.host, 0, 0, NULL) != 1;
-	ERR_clear_error();
-}
 
 static void reload_files(struct tls_context *t)
 {
@@ -140,7 +52,7 @@ void tls_managed_sync(struct tls_context *t)
 {
 	if (t->managed->unsaved)
 		save_roster(t);
-	if (stamp_files(t) != t->managed->stamp)
+	if (tls_stamp_files(t) != t->managed->stamp)
 		reload_files(t);
 }
 
@@ -160,7 +72,7 @@ bool tls_managed_take_roster(struct tls_context *t, const struct roster *r)
 	bool replaces_contacts = has_new_address(r, &t->managed->roster);
 	char path[TLS_PATH_MAX];
 
-	if (!keep_if_newer(t->managed, r))
+	if (!tls_keep_newer_roster(t->managed, r))
 		return false;
 	t->managed->renewal = (struct cert_renewal){0};
 	save_roster(t);

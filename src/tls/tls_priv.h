@@ -44,14 +44,11 @@ int tls_verify_peer(X509_STORE_CTX *v, void *unused);
 int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *chosen_len,
                         const unsigned char *offered, unsigned offered_len, void *unused);
 
-/* ---- managed.c, host_files.c ---- */
+/* ---- context.c, host_files.c ---- */
 
-/* Read the roster, and let t->ssl trust its authority. Error: RFS_ECONFIG. */
-int tls_managed_load(struct tls_context *t, struct rfs_err *err);
-/* Send the roster's chain with the certificate that is loaded. Error: RFS_ECONFIG. */
-int tls_managed_add_chain(struct tls_context *t, struct rfs_err *err);
-/* Set t->names_old_host for the certificate that is loaded. */
-void tls_managed_check_host(struct tls_context *t);
+bool tls_keep_newer_roster(struct tls_managed *m, const struct roster *r); /* false: not newer */
+/* A number that changes when the certificate or the roster on the disk changes. */
+uint64_t tls_stamp_files(const struct tls_context *t);
 EVP_PKEY *tls_read_host_key(const char *dir, const char *file, struct rfs_err *err);
 
 /* ---- issue.c. These functions return NULL on an error, and if `key` is NULL. ---- */
