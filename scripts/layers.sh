@@ -139,10 +139,9 @@ out=$(find src/store -name '*.c' -exec awk -f scripts/calls.awk {} + | sort | fi
 
 # No folder has a circle of calls or of includes, except for those that are named here. In most of them, the files
 # share one header or one struct. The calls are read from the text: calls through a pointer or a macro are not seen.
-out=$(awk -f scripts/calls.awk "${files[@]}" |
-	find_circles src/{net,node,raft,tls,wal})
+out=$(awk -f scripts/calls.awk "${files[@]}" | find_circles src/raft)
 [ -z "$out" ] || fail "these files call each other in a circle:"$'\n'"$out"
-out=$(list_includes "${files[@]}" | find_circles src/{base,node,raft,replica,tls,wal})
+out=$(list_includes "${files[@]}" | find_circles src/{base,raft,replica,tls,wal})
 [ -z "$out" ] || fail "these files include each other in a circle:"$'\n'"$out"
 
 # Only the engine uses RocksDB.

@@ -193,6 +193,16 @@ class Layers(Repository):
                 self.assertEqual(status, 1, output)
                 self.assertIn(message, output)
 
+    def test_only_raft_may_have_a_circle_of_calls(self):
+        self.write("src/roster/low.h", "#pragma once\n")
+        for folder, status in [("raft", 0), ("net", 1), ("node", 1), ("tls", 1), ("wal", 1)]:
+            with self.subTest(folder):
+                self.write(f"src/{folder}/a.c", function(f"void {folder}_a(void)", f"{folder}_b();"))
+                self.write(f"src/{folder}/b.c", function(f"void {folder}_b(void)", f"{folder}_a();"))
+                found, output = self.call("scripts/layers.sh")
+                (self.root / f"src/{folder}/b.c").unlink()
+                self.assertEqual(found, status, output)
+
     def test_only_real_calls_count(self):
         self.write("src/roster/high.c", function("void high(int a,\n          int b)", "low();"))
         for text, status in [
