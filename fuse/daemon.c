@@ -8,11 +8,11 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "../src/base/inherited.h"
 #include "../src/base/log.h"
 #include "../src/base/service_manager.h"
+#include "../src/base/subprocess.h"
 
 static int to_parent = -1; /* pipe to the waiting parent process; -1: none */
 
@@ -24,15 +24,13 @@ static int wait_for_child(int fd, pid_t pid)
 {
 	uint8_t code;
 	ssize_t n;
-	int status;
 
 	do {
 		n = read(fd, &code, 1);
 	} while (n < 0 && errno == EINTR);
 	if (n == 1 && (code & CHILD_CONTINUES) != 0)
 		return (int)(code & ~CHILD_CONTINUES);
-	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		continue;
+	(void)subprocess_wait(pid);
 	if (n == 1)
 		return code;
 	log_error("the background process ended before the mount was ready");
@@ -46,14 +44,12 @@ int daemon_fork(struct rfs_err *err)
 
 	if (pipe2(ends, O_CLOEXEC) != 0)
 		return rfs_err_set(err, -errno, "cannot create a pipe: %s", strerror(errno));
-	pid = fork();
+	pid = subprocess_fork(0);
 	if (pid < 0) {
-		int rc = rfs_err_set(err, -errno, "cannot start a background process: %s",
-		                     strerror(errno));
-
 		(void)close(ends[0]);
 		(void)close(ends[1]);
-		return rc;
+		return rfs_err_set(err, pid, "cannot start a background process: %s",
+		                   strerror(-pid));
 	}
 	if (pid > 0) {
 		(void)close(ends[1]);
@@ -63,7 +59,7 @@ int daemon_fork(struct rfs_err *err)
 	to_parent = ends[1];
 	/* Become an orphan at once: systemd does not wait for the end of a main process that was
 	 * not its child when it got that role, and would kill it in a restart. */
-	if (service_manager_can_store() && fork() > 0)
+	if (service_manager_can_store() && subprocess_fork(0) > 0)
 		_exit(0);
 	return 0;
 }

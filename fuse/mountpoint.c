@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,12 +11,10 @@
 #include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
+#include "../src/base/subprocess.h"
 
 #define DEAD_STACK_MAX 16 /* unmount at most so many dead mounts at one path */
-
-extern char **environ;
 
 /* A line of /proc/self/mountinfo. */
 struct mount_row {
@@ -79,17 +76,9 @@ int mountpoint_id(const char *path)
 static int detach_as_user(const char *path)
 {
 	char *argv[] = {"fusermount3", "-u", "-z", "-q", "--", (char *)path, NULL};
-	int status, rc;
-	pid_t pid;
+	int code = subprocess_wait(subprocess_start(&(struct subprocess){.argv = argv}));
 
-	rc = posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ);
-	if (rc != 0)
-		return -rc;
-	while (waitpid(pid, &status, 0) < 0) {
-		if (errno != EINTR)
-			return -errno;
-	}
-	return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? 0 : -EPERM;
+	return code > 0 ? -EPERM : code;
 }
 
 int mountpoint_detach(const char *path, int mount_id)

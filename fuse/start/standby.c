@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +21,7 @@
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/subprocess.h"
 
 #define TICK_MS             500
 #define NEXT_RAFTFS_MS      1000u  /* until the standby becomes a stand-in */
@@ -196,7 +196,7 @@ static void become_stand_in(const char *list, char **argv)
 	(void)setenv(LIST_VARIABLE, list, true);
 	set_number(DEADLINE_VARIABLE, clock_mono_ms() + GIVE_UP_MS, false);
 	(void)unsetenv("NOTIFY_SOCKET"); /* systemd would take it for the next raftfs */
-	(void)execv("/proc/self/exe", argv);
+	(void)subprocess_exec("/proc/self/exe", argv, environ);
 	log_error("cannot start a stand-in: %s", strerror(errno));
 }
 
@@ -272,30 +272,20 @@ static char **make_arguments(const struct standby_owner *owner, char *list)
 static int spawn_standby(const struct standby_owner *owner, const int *list, size_t n)
 {
 	char text[LIST_MAX * 12], **argv = make_arguments(owner, text);
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attr;
-	size_t len = 0;
-	sigset_t all;
+	const struct subprocess standby = {.path = "/proc/self/exe",
+	                                   .argv = argv,
+	                                   .kept = list,
+	                                   .n_kept = n,
+	                                   .blocks_signals = true};
 	pid_t pid;
-	int rc = 0;
 
-	(void)sigfillset(&all);
-	(void)posix_spawnattr_init(&attr);
-	(void)posix_spawnattr_setsigmask(&attr, &all);
-	(void)posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK);
-	(void)posix_spawn_file_actions_init(&actions);
-	for (size_t i = 0; rc == 0 && i < n; i++) {
+	for (size_t i = 0, len = 0; i < n; i++)
 		len += (size_t)snprintf(text + len, sizeof(text) - len, i > 0 ? " %d" : "%d",
 		                        list[i]);
-		rc = posix_spawn_file_actions_adddup2(&actions, list[i], list[i]);
-	}
-	if (rc == 0)
-		rc = posix_spawn(&pid, "/proc/self/exe", &actions, &attr, argv, environ);
-	standby_pid = rc == 0 ? pid : 0;
-	(void)posix_spawn_file_actions_destroy(&actions);
-	(void)posix_spawnattr_destroy(&attr);
+	pid = subprocess_start(&standby);
+	standby_pid = pid > 0 ? pid : 0;
 	free(argv);
-	return -rc;
+	return pid > 0 ? 0 : pid;
 }
 
 /* The old standby ends first. If this process died beside two of them, two raftfs would follow. */
@@ -322,8 +312,7 @@ void standby_stop(void)
 	if (standby_pid == 0)
 		return;
 	(void)kill(standby_pid, SIGKILL);
-	while (waitpid(standby_pid, NULL, 0) < 0 && errno == EINTR)
-		continue;
+	(void)subprocess_wait(standby_pid);
 	standby_pid = 0;
 }
 

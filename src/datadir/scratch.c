@@ -2,23 +2,17 @@
 #include "scratch.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
+#include "../base/subprocess.h"
 
-static _Noreturn void remove_after_parent(const char *path, const int ends[2])
+static _Noreturn void remove_after_parent(const char *path)
 {
-	sigset_t all;
 	char byte;
 
-	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, NULL);
 	(void)setsid(); /* a SIGKILL for the parent's process group must not reach this process */
-	(void)dup2(ends[0], STDIN_FILENO);
-	closefrom(STDOUT_FILENO);
 	while (read(STDIN_FILENO, &byte, 1) > 0)
 		continue;
 	_exit(fsdir_remove_tree(path) == 0 ? 0 : 1);
@@ -26,19 +20,15 @@ static _Noreturn void remove_after_parent(const char *path, const int ends[2])
 
 static int start_remover(struct scratch *s)
 {
-	int ends[2], rc;
+	sigset_t all, old;
 
-	if (pipe2(ends, O_CLOEXEC) != 0)
-		return -errno;
-	s->remover = fork();
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &old); /* they stay blocked in the remover */
+	s->remover = subprocess_fork_helper(&s->alive);
 	if (s->remover == 0)
-		remove_after_parent(s->path, ends);
-	rc = s->remover > 0 ? 0 : -errno;
-	s->alive = ends[1];
-	(void)close(ends[0]);
-	if (rc != 0)
-		(void)close(ends[1]);
-	return rc;
+		remove_after_parent(s->path);
+	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	return s->remover > 0 ? 0 : s->remover;
 }
 
 int scratch_create(struct scratch *s, bool is_secret, struct rfs_err *err)
@@ -65,7 +55,6 @@ void scratch_remove(struct scratch *s)
 	if (s->path[0] == '\0')
 		return;
 	(void)close(s->alive);
-	while (waitpid(s->remover, NULL, 0) < 0 && errno == EINTR)
-		continue;
+	(void)subprocess_wait(s->remover);
 	s->path[0] = '\0';
 }

@@ -11,7 +11,7 @@
 struct scratch {
 	char path[PATH_MAX]; /* "": there is no directory */
 	pid_t remover;
-	int alive; /* the remover waits until this pipe is closed */
+	int alive; /* the remover waits until this socket is closed */
 };
 
 /* Create the directory in $TMPDIR. Without this variable, create it in /tmp, or in memory (/dev/shm)

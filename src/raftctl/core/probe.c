@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <uv.h>
 #include "../../base/clock.h"
+#include "../../base/subprocess.h"
 
 #define POLL_MS   2u
 #define KILLED_MS 100u /* how long to wait for the end of the child after SIGKILL */
@@ -35,13 +36,13 @@ int probe_run(const void *subject, void *result, size_t size, uint64_t timeout_m
 	if (shared == MAP_FAILED)
 		return -errno;
 	memcpy(shared, result, size);
-	pid = fork();
+	pid = subprocess_fork(0);
 	if (pid == 0) {
 		/* A child that hangs must not keep the pipe of `raftctl doctor | less` open. */
 		closefrom(0);
 		_exit(-probe(subject, shared));
 	}
-	rc = pid < 0 ? -errno : wait_for_probe(pid, timeout_ms);
+	rc = pid < 0 ? pid : wait_for_probe(pid, timeout_ms);
 	if (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0) {
 		(void)kill(pid, SIGKILL);
 		(void)wait_for_probe(pid, KILLED_MS);

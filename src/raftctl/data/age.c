@@ -5,13 +5,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../base/subprocess.h"
 
 #define KEY_FD          3           /* age reads the private key from here */
 #define RECIPIENTS_MAX  (64u << 10) /* bytes of all keys */
@@ -49,31 +48,21 @@ bool age_is_encrypted(const void *head, size_t n)
 /* `key` may be -1. */
 static int start_program(struct age *a, char *const argv[], int from, int to, int key)
 {
-	posix_spawn_file_actions_t files;
-	posix_spawnattr_t attr;
-	int rc;
+	struct subprocess age = {.argv = argv, .is_detached = a->is_detached};
 
 	a->output = memfd_create("age", MFD_CLOEXEC);
 	if (a->output < 0)
 		return rfs_err_set(a->err, -errno, "cannot start age: %s", rfs_strerror(-errno));
-	(void)posix_spawn_file_actions_init(&files);
-	(void)posix_spawn_file_actions_adddup2(&files, from, STDIN_FILENO);
-	(void)posix_spawn_file_actions_adddup2(&files, to, STDOUT_FILENO);
-	(void)posix_spawn_file_actions_adddup2(&files, a->output, STDERR_FILENO);
-	if (key >= 0)
-		(void)posix_spawn_file_actions_adddup2(&files, key, KEY_FD);
-	(void)posix_spawnattr_init(&attr);
-	(void)posix_spawnattr_setflags(&attr, a->is_detached ? POSIX_SPAWN_SETSID : 0);
-	rc = -posix_spawnp(&a->pid, argv[0], &files, &attr, argv, environ);
-	(void)posix_spawnattr_destroy(&attr);
-	(void)posix_spawn_file_actions_destroy(&files);
-	if (rc == 0)
+	age.fds = (int[]){from, to, a->output, [KEY_FD] = key};
+	age.n_fds = KEY_FD + 1;
+	a->pid = subprocess_start(&age);
+	if (a->pid > 0)
 		return 0;
 	(void)close(a->output);
 	return rfs_err_set(a->err, RFS_ECONFIG,
 	                   "encrypted backups need the program %s, which cannot be started: %s. To "
 	                   "install it: apt install age",
-	                   argv[0], rfs_strerror(rc));
+	                   argv[0], rfs_strerror(a->pid));
 }
 
 static bool contains(const char *text, const char *part)
@@ -130,15 +119,13 @@ static int explain_failure(const struct age *a, char *output)
 static int wait_for_program(struct age *a)
 {
 	char output[OUTPUT_BYTES] = "";
-	int status = -1;
+	const int code = subprocess_wait(a->pid);
 
-	while (waitpid(a->pid, &status, 0) < 0 && errno == EINTR)
-		continue;
 	a->pid = 0;
 	if (pread(a->output, output, sizeof(output) - 1, 0) < 0)
 		output[0] = '\0';
 	(void)close(a->output);
-	return status == 0 ? 0 : explain_failure(a, output);
+	return code == 0 ? 0 : explain_failure(a, output);
 }
 
 /* ---- the stream ---- */

@@ -9,12 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../../base/subprocess.h"
 #include "../core/ctl.h"
 
 #define TIMEOUTS_MAX        6u                    /* rclone tries a request several times */
@@ -75,7 +74,6 @@ static pid_t start_rclone(const struct rclone *r, const struct rclone_call *call
 	                        "--contimeout", limit,
 	                        "--timeout",    limit};
 	const char **arg = argv;
-	const pid_t parent = getpid();
 	pid_t pid;
 
 	while (*arg != NULL)
@@ -87,11 +85,10 @@ static pid_t start_rclone(const struct rclone *r, const struct rclone_call *call
 	*arg++ = call->verb;
 	*arg++ = call->operand;
 	*arg = call->second;
-	pid = fork();
+	pid = subprocess_fork(SIGKILL);
 	if (pid == 0) {
-		if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent &&
-		    dup2(output, STDOUT_FILENO) >= 0 && dup2(messages, STDERR_FILENO) >= 0)
-			(void)execvpe(argv[0], (char **)argv, variables);
+		if (dup2(output, STDOUT_FILENO) >= 0 && dup2(messages, STDERR_FILENO) >= 0)
+			(void)subprocess_exec(argv[0], (char **)argv, variables);
 		_exit(EXIT_NOT_STARTED);
 	}
 	free(variables);
@@ -125,7 +122,7 @@ static int pass_output(const struct rclone *r, const struct rclone_call *call, i
 	                   limit_ms / 1000);
 }
 
-static int explain_exit(const char *verb, int status, int messages, struct rfs_err *err)
+static int explain_exit(const char *verb, int code, int messages, struct rfs_err *err)
 {
 	static const char *const causes[] = {
 	        "didn't find section in config file",
@@ -152,7 +149,6 @@ static int explain_exit(const char *verb, int status, int messages, struct rfs_e
 	        "not a directory",
 	        "timeout",
 	};
-	const int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 	char text[MESSAGES_BYTES] = "";
 
 	if (code == EXIT_NOT_STARTED)
@@ -175,22 +171,21 @@ static int explain_exit(const char *verb, int status, int messages, struct rfs_e
 int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rfs_err *err)
 {
 	const int messages = memfd_create("rclone", MFD_CLOEXEC);
-	int ends[2] = {-1, -1}, status = -1, rc = 0;
-	pid_t pid = -1;
+	int ends[2] = {-1, -1}, code = 0, rc = 0;
+	const bool has_files = messages >= 0 && pipe2(ends, O_CLOEXEC) == 0;
+	const pid_t pid = has_files ? start_rclone(r, call, ends[1], messages) : -errno;
 
-	if (messages < 0 || pipe2(ends, O_CLOEXEC) != 0 ||
-	    (pid = start_rclone(r, call, ends[1], messages)) < 0)
-		rc = rfs_err_set(err, -EIO, "cannot start rclone: %s", rfs_strerror(-errno));
+	if (pid < 0)
+		rc = rfs_err_set(err, -EIO, "cannot start rclone: %s", rfs_strerror(pid));
 	(void)close(ends[1]);
 	if (pid > 0) {
 		rc = pass_output(r, call, ends[0], err);
 		if (rc != 0)
 			(void)kill(pid, SIGKILL);
-		while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-			continue;
+		code = subprocess_wait(pid);
 	}
-	if (rc == 0 && status != 0)
-		rc = explain_exit(call->verb, status, messages, err);
+	if (rc == 0 && code != 0)
+		rc = explain_exit(call->verb, code, messages, err);
 	(void)close(ends[0]);
 	(void)close(messages);
 	return rc;

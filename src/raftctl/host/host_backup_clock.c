@@ -2,10 +2,10 @@
 #include "host_backup_clock.h"
 
 #include <signal.h>
-#include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/subprocess.h"
 #include "../process/process.h"
 #include "host_backup_files.h"
 
@@ -58,23 +58,20 @@ static bool is_due(const struct host *h)
 	return last_s > now_s + PAUSE_S || find_next_night(h, (time_t)last_s) <= (time_t)now_s;
 }
 
-static _Noreturn void execute_job(const struct host *h, pid_t parent)
+static _Noreturn void execute_job(const struct host *h)
 {
 	char path[PROCESS_PATH_MAX];
 	char *argv[] = {path,        "backups", "now", "--data-dir", (char *)h->data_dir,
 	                "--timeout", "60",      NULL};
 
 	process_find_program("raftctl", path);
-	(void)signal(SIGTERM, SIG_DFL);
-	if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent)
-		(void)execvp(path, argv);
+	(void)subprocess_exec(path, argv, environ);
 	_exit(127);
 }
 
 void host_backup_start_if_due(const struct host *h)
 {
 	static uint64_t next_look_ms;
-	const pid_t parent = getpid();
 
 	if (!host_has_node(h) || clock_mono_ms() < next_look_ms)
 		return;
@@ -82,6 +79,6 @@ void host_backup_start_if_due(const struct host *h)
 	if (!is_due(h))
 		return;
 	next_look_ms += PAUSE_S * 1000ull; /* the job may be unable to record its attempt */
-	if (fork() == 0)                   /* supervisor_collect() waits for it */
-		execute_job(h, parent);
+	if (subprocess_fork(SIGTERM) == 0) /* supervisor_collect() waits for it */
+		execute_job(h);
 }

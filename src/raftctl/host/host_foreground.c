@@ -11,11 +11,11 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/service_manager.h"
+#include "../../base/subprocess.h"
 #include "../process/manager.h"
 #include "../process/process.h"
 #include "../process/supervisor.h"
@@ -44,13 +44,12 @@ static bool is_guarded; /* see guard_bare_directory() */
 
 /* ---- children ---- */
 
-static _Noreturn void execute_child(char *const argv[], size_t child, pid_t parent)
+static _Noreturn void execute_child(char *const argv[], size_t child)
 {
-	(void)signal(SIGTERM, SIG_DFL);
 	if (child != HOST_NODE)
 		manager_prepare_child(&manager, child == HOST_MOUNT);
-	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent && !ctl_interrupted()) {
-		(void)execvp(argv[0], argv);
+	if (!ctl_interrupted()) {
+		(void)subprocess_exec(argv[0], argv, environ);
 		(void)dprintf(STDOUT_FILENO, "cannot start %s: %s\n", argv[0],
 		              rfs_strerror(-errno));
 	}
@@ -64,15 +63,15 @@ static int fork_child(const struct host *h, size_t child, struct rfs_err *err)
 	char *node_argv[] = {path, "--cluster", file, "--id", id, NULL};
 	char *mount_argv[] = {path, (char *)h->mount, "-f",      "--cluster", file,
 	                      "-o", options,          take_over, NULL};
-	pid_t parent = getpid(), pid;
+	pid_t pid;
 
 	process_find_program(programs[child], path);
 	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
 	(void)snprintf(id, sizeof(id), "%" PRIu64, h->id);
 	host_mount_options(h, options);
-	pid = fork();
+	pid = subprocess_fork(SIGKILL);
 	if (pid == 0)
-		execute_child(child == HOST_NODE ? node_argv : mount_argv, child, parent);
+		execute_child(child == HOST_NODE ? node_argv : mount_argv, child);
 	supervisor_note_start(&supervisor, child, pid > 0 ? pid : 0);
 	return pid > 0 ? 0 : host_errno(err, "start", path);
 }

@@ -10,7 +10,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 #include <linux/fs.h>
-#include "../process/process.h"
+#include "../core/probe.h"
 
 #define PROBE_MS 5000u
 
@@ -19,20 +19,21 @@
 /* The probes run in a child process. After a crash of raftfs, calls wait for the next raftfs, and
  * with --foreground this very process has to start it. */
 
-static int stat_virtual_dir(const char *mount)
+static int stat_virtual_dir(const void *mount, void *unused)
 {
 	char path[PATH_MAX];
 	struct stat st;
 
-	(void)snprintf(path, sizeof(path), "%s/.raft", mount);
+	(void)unused;
+	(void)snprintf(path, sizeof(path), "%s/.raft", (const char *)mount);
 	if (stat(path, &st) == 0)
 		return 0;
 	return errno == ECONNABORTED ? -ENOTCONN : -errno;
 }
 
-static int check_freshness(const char *mount)
+static int check_freshness(const void *mount, void *unused)
 {
-	int rc = stat_virtual_dir(mount);
+	int rc = stat_virtual_dir(mount, unused);
 
 	if (rc != 0)
 		return rc;
@@ -41,12 +42,12 @@ static int check_freshness(const char *mount)
 
 int host_probe_mount(const struct host *h)
 {
-	return process_call(stat_virtual_dir, h->mount, PROBE_MS);
+	return probe_run(h->mount, &(char){0}, 1, PROBE_MS, stat_virtual_dir);
 }
 
 bool host_mount_is_fresh(const struct host *h)
 {
-	return process_call(check_freshness, h->mount, PROBE_MS) == 0;
+	return probe_run(h->mount, &(char){0}, 1, PROBE_MS, check_freshness) == 0;
 }
 
 /* ---- mounts ---- */

@@ -3,10 +3,10 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/inherited.h"
+#include "../../base/subprocess.h"
 
 static const int signums[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD};
 #define N_SIGNUMS (sizeof(signums) / sizeof(signums[0]))
@@ -56,15 +56,12 @@ int program_release_signals(void)
 }
 
 /* In the child process: undo the settings of raftctl. The caller has blocked all signals. */
-static void prepare_child(enum program_kind kind, int input, pid_t parent)
+static void prepare_child(enum program_kind kind, int input)
 {
 	int early_signal = program_release_signals();
 
 	if (early_signal != 0)
 		_exit(128 + early_signal);
-	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (getppid() != parent)
-		_exit(128 + SIGTERM);
 	if (kind == PROGRAM_BACKGROUND)
 		(void)setsid();
 	(void)signal(SIGPIPE, SIG_DFL);
@@ -74,33 +71,29 @@ static void prepare_child(enum program_kind kind, int input, pid_t parent)
 
 static _Noreturn void execute_program(char *const argv[])
 {
-	int rc;
+	int rc = subprocess_exec(argv[0], argv, environ);
 
-	(void)execvp(argv[0], argv);
-	rc = -errno;
 	text_print(stderr, "raftctl: cannot run %s: %s\n", argv[0], rfs_strerror(rc));
 	_exit(rc == -ENOENT ? 127 : 126);
 }
 
 int program_start(enum program_kind kind, char *const argv[], int input)
 {
-	pid_t parent = getpid(), pid;
 	sigset_t all, old;
-	int rc;
+	pid_t pid;
 
 	(void)fflush(stdout);
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_BLOCK, &all, &old); /* until on_signal() knows the process */
-	pid = fork();
-	rc = pid < 0 ? -errno : 0;
+	pid = subprocess_fork(SIGTERM);
 	if (pid == 0)
-		prepare_child(kind, input, parent);
+		prepare_child(kind, input);
 	running_kind = (sig_atomic_t)kind;
 	running_pid = pid > 0 ? pid : 0;
 	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
 	if (pid == 0)
 		execute_program(argv);
-	return rc;
+	return pid < 0 ? pid : 0;
 }
 
 bool program_has_ended(int *status)
@@ -112,7 +105,7 @@ bool program_has_ended(int *status)
 	while ((pid = waitpid(-1, &how, WNOHANG)) > 0) {
 		if (pid == running_pid) {
 			running_pid = 0;
-			*status = WIFSIGNALED(how) ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
+			*status = subprocess_exit_code(how);
 			return true;
 		}
 	}

@@ -1,6 +1,5 @@
 /* demo: start a temporary cluster, kill its leader, and show that nothing is lost */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <netinet/in.h>
 #include <signal.h>
@@ -10,11 +9,11 @@
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
+#include "../../base/subprocess.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "../keys/value.h"
@@ -170,15 +169,10 @@ static int wait_for_nodes(const struct demo *d, size_t up, struct survey_leader 
 /* Run a program, and discard its messages. Returns whether the program succeeded. */
 static bool run_program(char *const argv[])
 {
-	int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC), status = -1;
 	struct rfs_err err = {0};
 	pid_t pid;
 
-	if (process_spawn(argv, nowhere, &pid, &err) == 0)
-		while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-			continue;
-	(void)close(nowhere);
-	return status == 0;
+	return process_spawn(argv, -1, &pid, &err) == 0 && subprocess_wait(pid) == 0;
 }
 
 /* Mount the temporary cluster. If that is not possible, the demo writes keys without a mount. */

@@ -3,11 +3,10 @@
 #include "hunks.h"
 
 #include <errno.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
+#include "../../base/subprocess.h"
 
 /* One side is empty, so all lines of the other get `sign`. */
 static void put_whole(struct buf *out, const struct buf *text, char sign)
@@ -47,22 +46,13 @@ static int open_in_memory(const struct buf *text)
 static int run_diff(const int fds[3])
 {
 	char *argv[] = {"diff", "-a", "-u", "/dev/fd/3", "-", NULL}, *env[] = {"LC_ALL=C", NULL};
-	posix_spawn_file_actions_t actions;
-	int rc = posix_spawn_file_actions_init(&actions), status = 0;
-	pid_t pid;
+	const int files[] = {fds[1], fds[2], STDERR_FILENO, fds[0]};
+	const struct subprocess diff = {.argv = argv, .env = env, .fds = files, .n_fds = 4};
+	const int code = subprocess_wait(subprocess_start(&diff));
 
-	if (rc != 0)
-		return -rc;
-	if ((rc = posix_spawn_file_actions_adddup2(&actions, fds[1], STDIN_FILENO)) == 0 &&
-	    (rc = posix_spawn_file_actions_adddup2(&actions, fds[2], STDOUT_FILENO)) == 0 &&
-	    (rc = posix_spawn_file_actions_adddup2(&actions, fds[0], 3)) == 0)
-		rc = posix_spawnp(&pid, argv[0], &actions, NULL, argv, env);
-	(void)posix_spawn_file_actions_destroy(&actions);
-	while (rc == 0 && waitpid(pid, &status, 0) < 0)
-		rc = errno == EINTR ? 0 : errno;
-	if (rc != 0)
-		return -rc;
-	return WIFEXITED(status) && WEXITSTATUS(status) == 1 ? 0 : -EIO;
+	if (code < 0)
+		return code;
+	return code == 1 ? 0 : -EIO;
 }
 
 static int read_hunks(int fd, struct buf *out)

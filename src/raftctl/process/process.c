@@ -2,10 +2,8 @@
 #include "process.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +11,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "../../base/subprocess.h"
 
 void process_find_program(const char *name, char path[PROCESS_PATH_MAX])
 {
@@ -29,41 +28,32 @@ void process_find_program(const char *name, char path[PROCESS_PATH_MAX])
 
 int process_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err)
 {
-	posix_spawn_file_actions_t files;
-	posix_spawnattr_t attributes;
-	int rc;
+	const int fds[] = {-1, output, output};
+	const pid_t rc = subprocess_start(&(struct subprocess){
+	        .argv = argv, .dir = "/", .fds = fds, .n_fds = 3, .is_detached = true});
 
-	(void)posix_spawn_file_actions_init(&files);
-	(void)posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-	(void)posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-	(void)posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
-	(void)posix_spawn_file_actions_addchdir_np(&files, "/");
-	(void)posix_spawnattr_init(&attributes);
-	(void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
-	rc = -posix_spawnp(pid, argv[0], &files, &attributes, argv, environ);
-	(void)posix_spawn_file_actions_destroy(&files);
-	(void)posix_spawnattr_destroy(&attributes);
-	return rc == 0 ? 0 : rfs_err_set(err, rc, "cannot start %s: %s", argv[0], rfs_strerror(rc));
+	if (rc < 0)
+		return rfs_err_set(err, rc, "cannot start %s: %s", argv[0], rfs_strerror(rc));
+	*pid = rc;
+	return 0;
 }
 
 int process_run(char *const argv[], char *output, size_t size, int *code, struct rfs_err *err)
 {
-	int fd = memfd_create("output", MFD_CLOEXEC), status = 0, rc;
+	int fd = memfd_create("output", MFD_CLOEXEC), rc;
 	ssize_t n;
-	pid_t pid;
+	pid_t pid = -1;
 
 	output[0] = '\0';
 	if (fd < 0)
 		return rfs_err_set(err, -errno, "cannot start %s: %s", argv[0],
 		                   rfs_strerror(-errno));
 	rc = process_spawn(argv, fd, &pid, err);
-	while (rc == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		continue;
+	*code = rc == 0 ? subprocess_wait(pid) : 0;
 	n = pread(fd, output, size - 1, 0);
 	(void)close(fd);
 	output[n > 0 ? n : 0] = '\0';
 	output[strcspn(output, "\n")] = '\0';
-	*code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 	return rc;
 }
 
@@ -91,31 +81,4 @@ void process_wait_end(pid_t pid, uint64_t ms)
 	}
 	(void)close(pidfd);
 	(void)waitpid(pid, NULL, WNOHANG); /* otherwise a child would remain as a zombie */
-}
-
-int process_call(int (*call)(const char *path), const char *path, uint64_t ms)
-{
-	int ends[2], status = 0, rc = -ETIMEDOUT;
-	pid_t pid;
-
-	if (pipe2(ends, O_CLOEXEC) != 0)
-		return -errno;
-	pid = fork();
-	if (pid == 0) { /* a child that hangs must keep nothing open but the pipe */
-		(void)dup2(ends[1], STDIN_FILENO);
-		closefrom(STDIN_FILENO + 1);
-		_exit(-call(path));
-	}
-	if (pid < 0)
-		rc = -errno;
-	(void)close(ends[1]);
-	if (pid > 0 && ends_in_time(ends[0], ms)) {
-		while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-			continue;
-		rc = WIFEXITED(status) ? -WEXITSTATUS(status) : -EINTR;
-	} else if (pid > 0) {
-		(void)kill(pid, SIGKILL); /* do not wait: the call may not even end then */
-	}
-	(void)close(ends[0]);
-	return rc;
 }

@@ -12,15 +12,12 @@
 
 /* Find another program of raftfs: first in the directory of this raftctl, then in $PATH. */
 void process_find_program(const char *name, char path[PROCESS_PATH_MAX]);
-/* Start a program that Ctrl-C does not end. Its messages go to the file descriptor `output`. */
+/* Start a program that Ctrl-C does not end. Its messages go to the descriptor `output`; -1: nowhere. */
 int process_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err);
 /* Run a program to its end. `output` returns the first line of its messages, and *code its exit
  * code, or 128 plus the signal that has ended it. */
 int process_run(char *const argv[], char *output, size_t size, int *code, struct rfs_err *err);
 /* Wait until the process has ended. Kill it after `ms` milliseconds. */
 void process_wait_end(pid_t pid, uint64_t ms);
-/* Run `call(path)` in a child process, because it may hang in the kernel. It may only use system
- * calls, and returns 0 or -errno. Returns that result, or -ETIMEDOUT after `ms` milliseconds. */
-int process_call(int (*call)(const char *path), const char *path, uint64_t ms);
 
 #endif

@@ -10,6 +10,7 @@
 #include "../../base/inherited.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../../base/subprocess.h"
 #include "../core/confirm.h"
 #include "../core/ctl.h"
 #include "../core/help.h"
@@ -43,7 +44,7 @@ static void execute_raftfs(int argc, char **argv, struct rfs_err *err)
 	for (int i = 1; i < argc; i++)
 		words[i + 1] = argv[i];
 	process_find_program("raftfs", path);
-	(void)execvp(path, words);
+	(void)subprocess_exec(path, words, environ);
 	(void)rfs_err_set(err, -errno, "cannot start %s: %s", path, rfs_strerror(-errno));
 	free(words);
 }
