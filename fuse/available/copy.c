@@ -429,6 +429,54 @@ static int refuse_read(struct copy *c, struct access_refusal why)
 	return -EACCES;
 }
 
+/* The switch names every operation, so that the compiler reports a new one. */
+static int answer_op(struct copy *c, struct copy_inode *n, const struct fs_op *op,
+                     struct fs_result *res)
+{
+	const uint32_t mode = has_content(n) ? n->attr.mode : 0;
+
+	switch (op->kind) {
+	case FS_OP_GETATTR: return 0;
+	case FS_OP_GETXATTR:
+	case FS_OP_LISTXATTR: return read_xattrs(c, n, op);
+	case FS_OP_LOOKUP:
+		return S_ISDIR(mode) ? read_name(c, n, op->entry.name, res) : RFS_ENOQUORUM;
+	case FS_OP_READDIR: return S_ISDIR(mode) ? read_listing(c, n, op, res) : RFS_ENOQUORUM;
+	case FS_OP_READ:
+		return S_ISREG(mode) ? read_content(c, n, op->range.offset, op->range.size)
+		                     : RFS_ENOQUORUM;
+	case FS_OP_SEEK: return S_ISREG(mode) ? seek_content(n, op, res) : RFS_ENOQUORUM;
+	case FS_OP_READLINK:
+		return S_ISLNK(mode) ? read_content(c, n, 0, n->content.len) : RFS_ENOQUORUM;
+	/* clang-format off */
+	case FS_OP_STATFS: /* needs no inode; see copy_read() */
+	/* Reads that need a node: */
+	case FS_OP_GET: case FS_OP_RESOLVE: case FS_OP_LOCK_TEST: case FS_OP_LOCK_AWAIT:
+	case FS_OP_LOCK_LIST: case FS_OP_QUOTA_LIST: case FS_OP_RENEW: case FS_OP_ETCD_READ:
+	case FS_OP_ETCD_LEASE: case FS_OP_ETCD_KEEP_ALIVE: case FS_OP_ETCD_LEASES:
+	case FS_OP_IN_USE: case FS_OP_ACCESS_GET: case FS_OP_PAST_LIST: case FS_OP_PAST_FIND:
+	case FS_OP_PAST_CHANGES: case FS_OP_PAST_USAGE: case FS_OP_PAST_TRACE:
+	case FS_OP_PAST_COMPARE: case FS_OP_CHECKSUM: case FS_OP_BACKUP_POLICY_GET:
+	/* Changes: */
+	case FS_OP_NONE: case FS_OP_SESSION_OPEN: case FS_OP_SESSION_CLOSE:
+	case FS_OP_SESSION_EXPIRE: case FS_OP_MKNOD: case FS_OP_LINK: case FS_OP_UNLINK:
+	case FS_OP_RMDIR: case FS_OP_RENAME: case FS_OP_SETATTR: case FS_OP_WRITE:
+	case FS_OP_RELEASE: case FS_OP_PUT: case FS_OP_DELETE: case FS_OP_LOCK: case FS_OP_UNLOCK:
+	case FS_OP_LOCK_CANCEL: case FS_OP_LOCK_BREAK: case FS_OP_SETXATTR: case FS_OP_REMOVEXATTR:
+	case FS_OP_FALLOCATE: case FS_OP_COPY: case FS_OP_TRIM: case FS_OP_TXN:
+	case FS_OP_QUOTA_SET: case FS_OP_ROSTER_SET: case FS_OP_REMOVE_OWNED:
+	case FS_OP_REMOVE_EXPIRED: case FS_OP_ETCD_CHANGE: case FS_OP_ETCD_GRANT:
+	case FS_OP_ETCD_REVOKE: case FS_OP_LOCK_RESERVE: case FS_OP_FREE: case FS_OP_ACCESS_SET:
+	case FS_OP_GROUPS_SET: case FS_OP_PAST_SET: case FS_OP_PAST_NAME: case FS_OP_PAST_UNNAME:
+	case FS_OP_PAST_DROP: case FS_OP_PAST_DRAIN: case FS_OP_PAST_FORGET: case FS_OP_SCRUB:
+	case FS_OP_RESTORE: case FS_OP_ETCD_COMPACT: case FS_OP_IMPORT: case FS_OP_STAGE:
+	case FS_OP_DEPLOY: case FS_OP_BACKUP_POLICY_SET:
+		break;
+		/* clang-format on */
+	}
+	return RFS_ENOQUORUM;
+}
+
 static int read_inode(struct copy *c, struct copy_inode *n, const struct fs_op *op,
                       struct fs_result *res)
 {
@@ -440,23 +488,7 @@ static int read_inode(struct copy *c, struct copy_inode *n, const struct fs_op *
 		                   (struct access_refusal){ACCESS_PASS, n->attr.ino, FS_STR("")});
 	res->has_attr = true;
 	res->attr = n->attr;
-	if (op->kind == FS_OP_GETATTR)
-		return 0;
-	if (op->kind == FS_OP_GETXATTR || op->kind == FS_OP_LISTXATTR)
-		return read_xattrs(c, n, op);
-	if (!has_content(n))
-		return RFS_ENOQUORUM;
-	if (op->kind == FS_OP_LOOKUP && S_ISDIR(n->attr.mode))
-		return read_name(c, n, op->entry.name, res);
-	if (op->kind == FS_OP_READDIR && S_ISDIR(n->attr.mode))
-		return read_listing(c, n, op, res);
-	if (op->kind == FS_OP_READ && S_ISREG(n->attr.mode))
-		return read_content(c, n, op->range.offset, op->range.size);
-	if (op->kind == FS_OP_SEEK && S_ISREG(n->attr.mode))
-		return seek_content(n, op, res);
-	if (op->kind == FS_OP_READLINK && S_ISLNK(n->attr.mode))
-		return read_content(c, n, 0, n->content.len);
-	return RFS_ENOQUORUM;
+	return answer_op(c, n, op, res);
 }
 
 void copy_read(struct copy *c, const struct fs_op *op, struct fs_result *res)
