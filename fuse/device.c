@@ -53,7 +53,7 @@ static void stop_polling(struct fuse_device *d)
 
 /* ---- replies ---- */
 
-ssize_t device_write_now(struct linux_mount *m, const struct iovec *iov, int count)
+static ssize_t device_write_now(struct linux_mount *m, const struct iovec *iov, int count)
 {
 	return crash_journal_write(&m->journal, fuse_session_fd(m->session), iov, count);
 }

@@ -21,8 +21,6 @@ int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m));
 /* Write a reply, like writev(2). iov[0] is its header. Borrows `iov` during the call. A collected
  * reply counts as written: the kernel refuses it only if the session has ended. */
 ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int count);
-ssize_t device_write_now(struct linux_mount *m, const struct iovec *iov,
-                         int count); /* never collects */
 
 /* Stop reading requests. Calls `closed` for each handle; its `data` is `m`. */
 void device_close(struct linux_mount *m, uv_close_cb closed);

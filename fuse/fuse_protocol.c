@@ -11,7 +11,6 @@
 #include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
-#include "core/held_replies.h"
 #include "core/messages.h"
 #include "core/ops.h"
 #include "device.h"
@@ -214,8 +213,6 @@ static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userda
 	struct fuse_out_header *head = iov[0].iov_base;
 
 	messages_note_reply(&m->core, head->unique);
-	if (held_replies_take(&m->core, iov, count))
-		return head->len;
 	if (p->init_unique == 0 || head->unique != p->init_unique)
 		return device_write_reply(m, iov, count);
 	p->init_unique = 0;

@@ -19,6 +19,7 @@
 #include "core/saved_core.h"
 #include "device.h"
 #include "fuse_protocol.h"
+#include "inherited_names.h"
 #include "kernel_mount.h"
 #include "mountpoint.h"
 #include "notify/notify.h"
@@ -392,6 +393,8 @@ void mount_serve(struct mount *core)
 {
 	struct linux_mount *m = linux_mount_of(core);
 
+	inherited_names_await(core, mount_device(core));
+	uv_update_time(m->loop);
 	client_await_session(core->client, false);
 	start_notify(m);
 	if (m->available != NULL)

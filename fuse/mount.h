@@ -9,6 +9,7 @@
  *   start/             the program raftfs: starts a node, the client and the mount
  *   mount.c            mounts and unmounts
  *   saved_mount.c      describes the mount for the next process; memory_file.c carries that
+ *   inherited_names.c  waits for the names that release 0.2.0 has left in the kernel
  *   shell.c            gives the core its clocks and timers, and passes on its questions
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
@@ -37,8 +38,6 @@
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
  *   write_back.c       writes the changed bytes of mapped pages; twins.c finds them
  *   kernel_cache.c     decides which names and attributes the kernel may keep for a moment
- *   local_names.c      read=local: decides which names those are, and finds outdated ones at open(2)
- *   held_replies.c     read=local: delays replies while the kernel has an outdated name
  *   pages.c            keeps the kernel's pages current
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   past_dir.c         .raft/history; past_choice.c finds the point that a user means

@@ -179,12 +179,6 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 	return page_cache_expire_attributes(fuse_session_fd(linux_mount_of(m)->session), ino);
 }
 
-/* This fails only if the session has ended, or a previous process has already written the reply. */
-static void write_reply(struct mount *m, const void *reply, size_t len)
-{
-	(void)device_write_now(linux_mount_of(m), &(struct iovec){(void *)reply, len}, 1);
-}
-
 static void remove_pages_work(uv_work_t *work)
 {
 	const struct linux_mount *m = work->data;
@@ -283,7 +277,6 @@ const struct mount_shell linux_shell = {
         .kernel = {.now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,
-                   .write_reply = write_reply,
                    .remove_pages = remove_pages,
                    .grow_file = grow_file,
                    .prune = prune_inodes,

@@ -1,10 +1,8 @@
 /* Starts and ends the core of a mount, and lists its operations for libfuse. */
 #include "core.h"
 
-#include "held_replies.h"
 #include "in_use.h"
 #include "kernel_cache.h"
-#include "local_names.h"
 #include "going_back.h"
 #include "messages.h"
 #include "ops.h"
@@ -79,7 +77,6 @@ static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
 	struct mount *m = mount_of_session(ctx);
 
 	kernel_cache_drop(m, object);
-	local_names_drop(m, object);
 	pages_note_dropped(m, object, is_revoked);
 }
 
@@ -87,8 +84,6 @@ void mount_begin(struct mount *m)
 {
 	client_on_drop(m->client, on_object_dropped, m);
 	kernel_cache_start(m);
-	if (m->held_replies.len > 0)
-		mount_set_timer(m, MOUNT_TIMER_KERNEL_CACHE, 0);
 	in_use_start(m);
 	writing_start(m);
 	pages_start(m);
@@ -105,19 +100,13 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 		going_back_look_up(m);
 		break;
 	case MOUNT_TIMER_WRITING: writing_report(m); break;
-	case MOUNT_TIMER_KERNEL_CACHE:
-		kernel_cache_check(m);
-		if (m->kernel_cache.hold_until_ms == 0)
-			held_replies_write(m);
-		break;
+	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}
 }
 
 void mount_close(struct mount *m)
 {
 	m->closing = true;
-	held_replies_end(m);
-	held_replies_write(m);
 	requests_abandon(m);
 	virtual_abandon(m);
 	in_use_close(m);
@@ -134,8 +123,6 @@ void mount_free(struct mount *m)
 	inode_table_free(&m->inodes);
 	kernel_inodes_free(&m->kernel_inodes);
 	kernel_cache_free(m);
-	local_names_free(m);
-	buf_free(&m->held_replies);
 	removed_files_free(&m->in_use.files);
 	messages_free(m);
 	buf_free(&m->last_error);

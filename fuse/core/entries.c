@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include "kernel_cache.h"
-#include "local_names.h"
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
@@ -60,21 +59,7 @@ void ops_reply_entry(struct request *r, const struct fs_attr *attr)
 
 void ops_reply_lookup(struct request *r, const struct fs_attr *attr)
 {
-	local_names_note_lookup(r, attr->ino);
 	reply_timed_entry(r, attr, kernel_cache_choose(r, attr));
-}
-
-void ops_reply_absent(struct request *r)
-{
-	struct fuse_entry_param e = {0};
-
-	local_names_note_lookup(r, 0);
-	if (mount_caches_local(r->mount))
-		e.entry_timeout = kernel_cache_choose(r, &(struct fs_attr){0}).name_s;
-	if (e.entry_timeout > 0)
-		(void)fuse_reply_entry(request_take(r), &e);
-	else
-		request_reply_code(r, ENOENT);
 }
 
 void ops_entry_done(struct request *r, const struct fs_result *res)

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <utlist.h>
 #include "kernel_cache.h"
-#include "local_names.h"
 #include "lost_inodes.h"
 #include "pages.h"
 #include "request.h"
@@ -123,7 +122,6 @@ void going_back_begin(struct mount *m, uint64_t index)
 	if (m->closing)
 		return;
 	kernel_cache_drop(m, OBJECT_ALL);
-	local_names_drop(m, OBJECT_ALL);
 	remove_pages(m);
 	kernel_inodes_lose_all(&m->kernel_inodes);
 	/* The kernel may have forgotten the inode of a request of the mount itself. */

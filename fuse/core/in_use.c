@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 #include "handle.h"
-#include "local_names.h"
 
 #define REPORT_EVERY_MS   1000u
 #define NEXT_PAGE_MS      50u /* time for the kernel to forget the files of a page */
@@ -79,7 +78,7 @@ bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr)
 		last->ino = 0; /* if the kernel opens the inode again, it has not needed the name */
 	if (file_is_gone(m, attr) && (by_name || m->shell->processes.opens_by_handle(m, tid)))
 		return false;
-	if (k != NULL && !by_name && local_names_find(m, attr->ino) == 0)
+	if (k != NULL && !by_name)
 		k->opened_without_name = true;
 	return true;
 }

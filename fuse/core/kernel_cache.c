@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "handle.h"
-#include "local_names.h"
 #include "lost_inodes.h"
 #include "ops.h"
 #include "../../src/base/mem.h"
@@ -30,16 +29,11 @@ static uint64_t kernel_now_ms(const struct mount *m)
 	return m->shell->kernel.now_ms(m);
 }
 
-static uint64_t timeout_ms(const struct mount *m)
-{
-	return m->options->read == READ_LOCAL ? LOCAL_TIMEOUT_MS : KERNEL_CACHE_MS;
-}
-
 /* The kernel rounds a timeout up to whole ticks, and includes the last one. Its clock may also be read
  * a tick late. */
 static uint64_t lifetime_ms(const struct mount *m)
 {
-	return timeout_ms(m) + 3 * m->kernel_cache.tick_ms;
+	return KERNEL_CACHE_MS + 3 * m->kernel_cache.tick_ms;
 }
 
 /* ---- objects in the kernel ---- */
@@ -282,8 +276,6 @@ static bool may_send_timed_reply(const struct request *r, uint64_t now_ms, uint6
 	if (!is_cached_read(r) || r->caller == 0 || m->kernel_cache.tick_ms == 0 ||
 	    mount_is_stopping(m) || now_ms + KERNEL_CACHE_MARGIN_MS >= lease_ms)
 		return false;
-	if (mount_caches_local(m) && m->options->notify) /* a notification can precede the drop */
-		return false;
 	if (t->tid != 0)
 		check_if_handled(m, t);
 	return t->tid == 0 && m->kernel_cache.hold_until_ms == 0;
@@ -293,16 +285,13 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 {
 	struct mount *m = r->mount;
 	const uint64_t lease_ms = client_lease_until_ms(m->client);
-	const double timeout_s = (double)timeout_ms(m) / 1000;
+	const double timeout_s = KERNEL_CACHE_MS / 1000.0;
 	struct timed_reply t = {.tid = r->caller, .at_ms = mount_now_ms(m)};
 
 	if (!may_send_timed_reply(r, t.at_ms, lease_ms))
 		return (struct kernel_timeouts){0};
-	if (mount_caches_local(m) ? local_names_may_keep(r, attr) : may_keep_name(r, attr))
+	if (may_keep_name(r, attr) && is_busy(m, attr, t.at_ms) && !may_move_directory(m, t.at_ms))
 		t.name = object_of_name(view_cluster_ino(&m->view, r->parent), fs_str_of(r->name));
-	if (t.name != 0 && !mount_caches_local(m) &&
-	    (!is_busy(m, attr, t.at_ms) || may_move_directory(m, t.at_ms)))
-		t.name = 0;
 	if (may_keep_attributes(m, attr))
 		t.inode = object_of_inode(view_cluster_ino(&m->view, attr->ino));
 	if ((t.name == 0 && t.inode == 0) ||

@@ -69,6 +69,12 @@ struct mount_options {
 	uint32_t saved_max_mib; /* -o saved_max= */
 };
 
+/* Whether the mount has a cache lease. */
+static inline bool options_need_lease(const struct mount_options *o)
+{
+	return o->cache_bytes > 0 && o->read != READ_LOCAL;
+}
+
 extern const char *const options_read_modes[]; /* the name of each enum read_mode */
 
 #endif

@@ -102,7 +102,6 @@ struct request {
 	uint64_t token_owner;
 	uint64_t token_lender; /* truncation: `unique` of the change whose lock it uses; or 0 */
 	uint64_t unlocked_at;  /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
-	uint64_t name_changes; /* local_names.n_changes at its start */
 	uint64_t began_ms, deadline_ms;
 	uint64_t check_at_ms;    /* time of the next check_request(); 0: never */
 	bool interrupted;        /* a signal has reached the caller */
@@ -240,27 +239,6 @@ struct kernel_cache {
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
 };
 
-/* The latest lookups with read=local; see local_names.h. */
-#define MOUNT_LOCAL_THREADS 256u
-struct second_walk {
-	pid_t tid;
-	uint64_t name; /* its next lookup of this name gets ESTALE; 0: the thread has got it */
-	uint64_t until_ms;
-};
-struct old_walk {
-	pid_t tid; /* its present system call may have followed an old name */
-	uint64_t until_ms;
-};
-struct local_names {
-	struct local_name *by_object; /* in the order of their last lookup */
-	uint64_t kept_until_ms;       /* the kernel may have a name until then */
-	uint64_t calm_at_ms;          /* it gets none before then, because a kept one has changed */
-	uint64_t all_dropped_ms;
-	uint64_t n_changes;                             /* of names that were looked up lately */
-	struct old_walk old_walks[MOUNT_LOCAL_THREADS]; /* by tid */
-	struct second_walk second_walks[MOUNT_LOCAL_THREADS]; /* by tid */
-};
-
 /* See lost_inodes.h. */
 struct lost_inodes {
 	bool has_root;      /* the inode of the mounted directory must be looked up again */
@@ -325,9 +303,7 @@ struct mount {
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */
 	struct mount_pages pages;
 	struct kernel_cache kernel_cache;
-	struct local_names local_names;
-	bool holds_replies; /* this and the next: see held_replies.h */
-	struct buf held_replies;
+	struct reader inherited_replies; /* see fuse/inherited_names.h */
 	struct past_walks walks;
 	struct commands commands;
 

@@ -90,7 +90,6 @@ void ops_reply_entry(struct request *r, const struct fs_attr *attr);
 void ops_entry_done(struct request *r, const struct fs_result *res);
 /* entries.c: the same for an ordinary lookup, whose reply the kernel may cache. */
 void ops_reply_lookup(struct request *r, const struct fs_attr *attr);
-void ops_reply_absent(struct request *r); /* the lookup has found no such name */
 
 /* ops_xattr.c: request and store the root's access control list; see ops_meta.c. */
 void ops_learn_root_acl(struct mount *m);

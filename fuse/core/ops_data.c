@@ -10,7 +10,6 @@
 #include "failures.h"
 #include "handle.h"
 #include "in_use.h"
-#include "local_names.h"
 #include "locks.h"
 #include "owned.h"
 #include "pages.h"
@@ -59,8 +58,7 @@ static bool lacks_right(const struct fs_attr *attr, int flags)
 
 static void open_checked_done(struct request *r, const struct fs_result *res)
 {
-	if (local_names_must_reopen(r->mount, r->caller, res->attr.ino) ||
-	    !in_use_may_open(r->mount, r->caller, &res->attr)) {
+	if (!in_use_may_open(r->mount, r->caller, &res->attr)) {
 		request_reply_code(r, ESTALE);
 	} else if (lacks_right(&res->attr, r->args.open_flags)) {
 		failures_note_refusal(r, "open", ACCESS_WRITE);
@@ -82,9 +80,7 @@ static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
 static bool is_good_for_open(struct mount *m, const struct last_lookup *l, int flags)
 {
 	return l != NULL && !owned_is_removing(m, l->ino) && !lacks_right(&l->attr, flags) &&
-	       ((flags & O_TRUNC) == 0 || is_good_for_truncation(m, l)) &&
-	       (!local_names_may_be_old(m, l->pid) ||
-	        (!opens_for_change(flags) && ops_lookup_is_current(m, l)));
+	       ((flags & O_TRUNC) == 0 || is_good_for_truncation(m, l));
 }
 
 /* Read the contents once, so that open(2) already fails if they were not kept. Otherwise cp would
@@ -102,8 +98,7 @@ static void open_past_file(struct mount *m, fuse_req_t req, struct request_args 
 /* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
  * handle, or through /proc/PID/fd, the kernel can open a cached inode that does not exist any more.
  * So the mount first checks that the inode exists. It also asks again before it refuses to open a
- * file for writing, because the lookup may be older than a grant. With read=local, the name itself
- * may be old; see local_names.h. */
+ * file for writing, because the lookup may be older than a grant. */
 void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
@@ -111,7 +106,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	const struct request_args a = {
 	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
 	        .done = open_checked_done,
-	        .skips_cache = opens_for_change(fi->flags) && local_names_may_be_old(m, tid),
+	        .skips_cache = opens_for_change(fi->flags) && mount_caches_local(m),
 	        .ino = ino,
 	        .open_flags = fi->flags,
 	};
@@ -125,8 +120,6 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		(void)fuse_reply_err(req, EROFS);
 	else if (!is_good_for_open(m, l, fi->flags))
 		request_start(m, req, &a);
-	else if (local_names_must_reopen(m, tid, ino))
-		(void)fuse_reply_err(req, ESTALE);
 	else
 		reply_with_handle(m, req, &l->attr, fi->flags);
 }

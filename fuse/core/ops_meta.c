@@ -16,7 +16,6 @@
 #include "kernel_cache.h"
 #include "keys_dir.h"
 #include "last_error.h"
-#include "local_names.h"
 #include "owned.h"
 #include "past_dir.h"
 #include "past_inodes.h"
@@ -86,15 +85,10 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 		return;
 	if (res->err == 0) {
 		ops_reply_lookup(r, &res->attr);
-	} else if (res->err == -ENOENT && local_names_must_walk_again(r)) {
-		request_reply_code(r, ESTALE);
 	} else {
 		if (drops_name)
 			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));
-		if (res->err == -ENOENT)
-			ops_reply_absent(r);
-		else
-			request_reply_code(r, reply_errno(res->err, false));
+		request_reply_code(r, reply_errno(res->err, false));
 	}
 }
 
@@ -110,15 +104,27 @@ static uint64_t take_found_file(struct mount *m, pid_t pid, uint64_t parent, str
 	return mount_now_ms(m) - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
 }
 
+/* With read=local, the first lookup of a path asks the node, whose reply brings the cache up to date.
+ * An old name could lead a write to a rotated file, or a read into a removed directory. All threads
+ * of other PID namespaces have the id 0. */
+static bool begins_path(const struct mount *m, pid_t tid, uint64_t parent)
+{
+	const struct last_lookup *l = ops_last_lookup(m, tid, parent);
+
+	return tid == 0 || l == NULL || !ops_lookup_is_current(m, l);
+}
+
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct mount *m = mount_of(req);
 	struct fs_str n = fs_str_of(name);
-	uint64_t found = take_found_file(m, fuse_req_ctx(req)->pid, parent, n);
+	const pid_t tid = fuse_req_ctx(req)->pid;
+	uint64_t found = take_found_file(m, tid, parent, n);
 	struct request_args a = {
 	        .op = {.kind = FS_OP_LOOKUP, .entry = {.parent = parent, .name = n}},
 	        .done = lookup_done,
 	        .handles_errors = found == 0,
+	        .skips_cache = mount_caches_local(m) && begins_path(m, tid, parent),
 	        .ino = owned_find_removing(m, parent, n),
 	};
 

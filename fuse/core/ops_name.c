@@ -10,7 +10,6 @@
 #include "handle.h"
 #include "kernel_cache.h"
 #include "keys_dir.h"
-#include "local_names.h"
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
@@ -125,7 +124,6 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 		request_reply_code(r, ESTALE);
 		return;
 	}
-	local_names_note_opened(m, r->caller);
 	f = file_new(m, res->attr.ino, fi.flags, fuse_req_ctx(r->req)->pid);
 	commands_note_created(r, f);
 	writing_note_open(m, f);

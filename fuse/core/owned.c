@@ -1,9 +1,6 @@
 /* Orders the removal of an owned file with the other requests of this file. */
 #include "owned.h"
 
-#include "kernel_cache.h"
-#include "local_names.h"
-
 bool owned_mark(struct mount *m, uint64_t ino, uid_t uid)
 {
 	struct inode *i = inode_find(&m->inodes, ino);
@@ -12,9 +9,6 @@ bool owned_mark(struct mount *m, uint64_t ino, uid_t uid)
 		return false;
 	i->may_be_owned = true;
 	i->owning_uid = uid;
-	/* After close(2), each lookup of the name must reach the mount. */
-	if (local_names_find(m, ino) != 0)
-		kernel_cache_drop(m, local_names_find(m, ino));
 	return true;
 }
 

@@ -9,8 +9,6 @@
 #include "commands.h"
 #include "failures.h"
 #include "handle.h"
-#include "held_replies.h"
-#include "local_names.h"
 #include "locks.h"
 #include "lost_inodes.h"
 #include "owned.h"
@@ -43,11 +41,8 @@ fuse_req_t request_take(struct request *r)
 
 void request_reply_code(struct request *r, int errnum)
 {
-	if (r->own)
-		return;
-	if (errnum == ESTALE)
-		local_names_note_estale(r->mount, r->caller);
-	(void)fuse_reply_err(request_take(r), errnum);
+	if (!r->own)
+		(void)fuse_reply_err(request_take(r), errnum);
 }
 
 /* Returns the errno for `code`. If an inode does not exist, it is ESTALE, and the kernel looks the
@@ -56,8 +51,6 @@ static int errno_of(const struct request *r, int code)
 {
 	bool is_change = r->is_change || request_is_barrier(r);
 
-	if (code == -ENOENT && local_names_must_walk_again(r))
-		return ESTALE;
 	return r->parent != 0 || kernel_inodes_has_dir(&r->mount->kernel_inodes, r->args.op.ino)
 	               ? reply_errno(code, is_change)
 	               : reply_errno_ino(code, is_change);
@@ -541,10 +534,12 @@ static void send_request(struct request *r, const struct fs_op *op)
 		schedule_check(r, ROOT_FROM_MEMORY_MS);
 }
 
-static void take_result(struct request *r, const struct fs_result *res)
+static void on_result(void *ctx, const struct fs_result *res)
 {
+	struct request *r = ctx;
 	struct fs_op again;
 
+	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
 	r->sent = NULL;
 	if (mount_reads_available(r->mount) && handle_available_result(r, res))
 		return;
@@ -555,19 +550,6 @@ static void take_result(struct request *r, const struct fs_result *res)
 	again = r->args.op;
 	view_op(&r->mount->view, &again);
 	send_request(r, &again);
-}
-
-static void on_result(void *ctx, const struct fs_result *res)
-{
-	struct request *r = ctx;
-	struct mount *m;
-
-	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
-	m = r->mount;
-	local_names_note_answer(r);
-	held_replies_begin(m);
-	take_result(r, res);
-	held_replies_end(m);
 }
 
 /* Send the pending truncation of `f` alone. */
@@ -642,7 +624,6 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 	r->caller = req != NULL ? fuse_req_ctx(req)->pid : 0;
 	r->uid = find_user(req, a);
 	r->args = *a;
-	r->name_changes = m->local_names.n_changes;
 	(void)fs_op_places(&a->op, places);
 	if (a->name.len > 0)
 		places[0].name = a->name;

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <utlist.h>
 #include "commands.h"
-#include "held_replies.h"
 #include "records.h"
 #include "resume.h"
 #include "../../src/client/handover.h"
@@ -111,7 +110,6 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	save_files(m->plain_files, out);
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
 		save_inode(m, i, out);
-	put_bytes(out, RECORD_HELD_REPLIES, m->held_replies.data, m->held_replies.len);
 	resume_save(m, &part);
 	put_bytes(out, RECORD_REQUESTS, part.data, part.len);
 	buf_clear(&part);
@@ -278,7 +276,7 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 	case RECORD_LOCK: return load_lock(l, &r->lock);
 	case RECORD_PAGES: return load_pages(l, &r->pages);
 	case RECORD_TWIN: return load_twin(l, bytes);
-	case RECORD_HELD_REPLIES: return held_replies_load(m, bytes->p, bytes->len);
+	case RECORD_HELD_REPLIES: m->inherited_replies = reader_of(bytes->p, bytes->len); break;
 	case RECORD_REQUESTS: l->requests = reader_of(bytes->p, bytes->len); break;
 	case RECORD_CLIENT:
 		l->client = reader_of(bytes->p, bytes->len);

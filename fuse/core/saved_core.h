@@ -11,6 +11,7 @@ void saved_core_write(const struct mount *m, struct buf *out);
 
 /* Load a state into `m` and its client, between mount_init() and mount_begin(). Sends nothing.
  * *requests borrows from `state`, and is for resume_requests(), which must follow mount_begin().
+ * m->inherited_replies also borrows from `state`.
  * After an error the client is unchanged, and `m` needs mount_free(). Errors: RFS_ECORRUPT;
  * RFS_EVERSION: a later release has added something; -EBUSY: the client has a session. */
 int saved_core_load(struct mount *m, const void *state, size_t n, struct reader *requests,

@@ -99,8 +99,6 @@ struct mount_kernel {
 	/* Make the kernel ask for the attributes again, and ignore those of earlier replies. This
 	 * never waits. False: the kernel does not have the inode. */
 	bool (*expire_attributes)(struct mount *m, uint64_t ino);
-	/* Write a reply that held_replies_take() has kept. It begins with its header. */
-	void (*write_reply)(struct mount *m, const void *reply, size_t len);
 	/* Begin to remove all pages of the inode m->pages.removing, and call pages_note_removed()
 	 * later. The kernel may need replies meanwhile. */
 	void (*remove_pages)(struct mount *m);

@@ -178,8 +178,7 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 
 uint64_t client_lease_until_ms(const struct client *c)
 {
-	return c->caching.lease != NULL ? lease_until_ms(c->caching.lease)
-	                                : c->local_cache.fresh_until_ms;
+	return c->caching.lease != NULL ? lease_until_ms(c->caching.lease) : 0;
 }
 
 void client_set_uid(struct client_req *r, uint32_t uid)
@@ -221,7 +220,6 @@ void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
 
 void client_hold_confirmations(struct client *c, bool hold)
 {
-	c->local_cache.is_paused = hold;
 	if (c->caching.lease == NULL)
 		return;
 	lease_hold_reports(c->caching.lease, hold);

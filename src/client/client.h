@@ -137,21 +137,17 @@ void client_act_for(struct client_req *r, struct fs_caller caller, const char *a
  * client. The answer is as current as the leader's, except with client_opts.read_local.
  * res->data is borrowed until the loop runs again, or this function answers another FS_OP_READ. */
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
-/* When the lease ends, on the clock of client_shell.exact_us; 0: there is none. With
- * client_opts.read_local: when the cache becomes too old. */
+/* When the lease ends, on the clock of client_shell.exact_us; 0: there is none. */
 uint64_t client_lease_until_ms(const struct client *c);
 /* Let a request that was just submitted use the lease and fill the cache. Its reply then does not
  * prove that the cluster still has a quorum. */
 void client_allow_caching(struct client_req *r);
 
 /* Call `cb` whenever the cache drops an object (model/object.h). `is_revoked`: a change of the object
- * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next.
- * With client_opts.read_local, `cb` is not called for the name that a change creates, removes or replaces,
- * if the client learns of this from the successful reply. */
+ * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next. */
 typedef void (*client_drop_cb)(void *ctx, uint64_t object, bool is_revoked);
 void client_on_drop(struct client *c, client_drop_cb cb, void *ctx);
-/* Confirm no revocation for a moment, because copies of the object exist outside the cache.
- * With client_opts.read_local: add nothing to the cache meanwhile. */
+/* Confirm no revocation for a moment, because copies of the object exist outside the cache. */
 void client_hold_confirmations(struct client *c, bool hold);
 
 /* Free a request without calling its callback. A change may still take effect. */

@@ -1,7 +1,6 @@
 /* Keeps the cache of read=local at the newest state that the client has seen. */
 #include "local_cache.h"
 
-#include "../model/op_table.h"
 #include "cache.h"
 
 /* Not the loop's time: the process may have been stopped since the loop has read the clock. */
@@ -46,34 +45,22 @@ struct lease_counts local_cache_get_counts(const struct local_cache *lc)
 
 /* ---- replies ---- */
 
-/* The name that the caller's change has created, removed or replaced; 0: none. */
-static uint64_t find_own_name(const struct client_req *r, const struct fs_result *res)
-{
-	struct fs_place places[FS_OP_PLACES_MAX];
-	size_t n;
-
-	if (r == NULL || res->err != 0 || !req_is_change(r) || (r->op->flags & FS_F_EXCHANGE) != 0)
-		return 0;
-	n = fs_op_places(r->op, places);
-	return n > 0 ? object_of_name(places[n - 1].dir, places[n - 1].name) : 0;
-}
-
-static void drop_object(struct local_cache *lc, uint64_t object, uint64_t own_name)
+static void drop_object(struct local_cache *lc, uint64_t object)
 {
 	cache_drop(lc->cache, object);
-	if (lc->on_drop != NULL && object != own_name)
+	if (lc->on_drop != NULL)
 		lc->on_drop(lc->on_drop_ctx, object, false);
 }
 
-static void advance(struct local_cache *lc, const struct wire_reply *reply, uint64_t own_name)
+static void advance(struct local_cache *lc, const struct wire_reply *reply)
 {
 	struct reader objects = reader_of(reply->changed.objects, reply->changed.objects_len);
 	const uint64_t index = reply->result.index;
 
 	if (reply->changed.after == 0 || reply->changed.after > lc->index)
-		drop_object(lc, OBJECT_ALL, 0);
+		drop_object(lc, OBJECT_ALL);
 	while (reader_left(&objects) >= sizeof(uint64_t))
-		drop_object(lc, reader_u64(&objects), own_name);
+		drop_object(lc, reader_u64(&objects));
 	lc->index = index;
 	if (lc->nearest->index_seen < index)
 		lc->nearest->index_seen = index;
@@ -88,9 +75,9 @@ void local_cache_take_reply(struct local_cache *lc, const struct client_req *r,
 	if (lc->cache == NULL)
 		return;
 	if (reply->result.index > lc->index)
-		advance(lc, reply, find_own_name(r, &reply->result));
+		advance(lc, reply);
 	/* Another node's reply may have overtaken this one, with a change of the same object. */
-	if (r == NULL || !r->may_cache || !reply->grant.result || lc->is_paused ||
+	if (r == NULL || !r->may_cache || !reply->grant.result ||
 	    reply->result.index != lc->index || !object_read_is_cacheable(r->op))
 		return;
 	if (cache_objects(lc->cache) == 0)
@@ -104,7 +91,7 @@ void local_cache_clear(struct local_cache *lc)
 {
 	lc->index = lc->reported_index = lc->fresh_until_ms = 0;
 	if (lc->cache != NULL)
-		drop_object(lc, OBJECT_ALL, 0);
+		drop_object(lc, OBJECT_ALL);
 }
 
 void local_cache_note_events(struct local_cache *lc, const struct wire_events *ev)

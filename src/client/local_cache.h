@@ -22,7 +22,6 @@ struct local_cache {
 	uint64_t reported_index; /* a watch has reported a change with this index */
 	uint64_t fresh_until_ms, polled_ms, used_ms;
 	bool is_polling; /* a poll has no answer yet */
-	bool is_paused;  /* client_hold_confirmations() */
 	client_drop_cb on_drop;
 	void *on_drop_ctx;
 	uint64_t hits, misses;

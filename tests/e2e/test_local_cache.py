@@ -1,4 +1,4 @@
-"""-o read=local: the kernel and the mount answer from their caches, but never with something older than what the mount has
+"""-o read=local: the mount answers from its cache, but never with something older than what the mount has
 already read or written (docs/internals/local-cache.md)."""
 
 import fcntl
@@ -34,8 +34,9 @@ def needs_no_request(call):
     return switches() == before
 
 
-def wait_in_kernel(call):
-    wait_for(lambda: needs_no_request(call), 15, "answers from the kernel's cache", every=0.001)
+def warm(call):
+    """Fill the cache with what call() reads."""
+    check(not any(needs_no_request(call) for _ in range(3)), "the kernel answers without the mount")
 
 
 def facts(path):
@@ -65,14 +66,14 @@ class Site:
         self.numbers = itertools.count()
 
     def fresh(self, name="dir/file"):
-        """A new directory as the writer and the local mount see it. The kernel has cached `name` in the second."""
+        """A new directory as the writer and the local mount see it. The second has cached `name`."""
         top = f"{self.local.name}{next(self.numbers)}"
         here, there = self.writer / top, self.local / top
         (here / "dir").mkdir(parents=True)
         for path in ("dir/file", "other", "unread"):
             (here / path).write_text("old")
         ask_node(self.local.path)
-        wait_in_kernel(lambda: facts(there / name))
+        warm(lambda: facts(there / name))
         return here, there
 
 
@@ -104,9 +105,13 @@ def check_nothing_is_older(site):
     for (what, (name, change)), way in itertools.product(CHANGES.items(), ways) if FULL else zip(CHANGES.items(), 2 * ways):
         here, there = site.fresh(name)
         with open(there / "other", "ab") as f:
-            wait_in_kernel(lambda: facts(there / name))
+            warm(lambda: facts(there / name))
+            held = os.open(there / "dir/file", os.O_PATH), os.open(here / "dir/file", os.O_PATH)
             change(here)
             way(here, there, f.fileno())
+            equal(*map(facts, held), f"fstat(2) of a file {what} on {site.local.name}, after {way.__name__}")
+            for fd in held:
+                os.close(fd)
             equal(facts(there / name), facts(here / name), f"a file {what} on {site.local.name}, after {way.__name__}")
 
 
@@ -116,14 +121,14 @@ def check_requests(site):
     def read_all():
         equal((there / "dir/file").read_text(), "old", "the contents")
         equal(os.listdir(there / "dir"), ["file"], "the listing")
-    wait_for(lambda: Counter(site.local).during(read_all) == {}, 15, "answers from the mount's cache")
+    wait_for(lambda: Counter(site.local).during(read_all) == {"lookup": 2}, 15, "one request for each path")
 
 
 def check_changed_modes(site):
     here, there = site.fresh()
     equal(as_user(there, STRANGER, lambda: facts("dir/file") is not None), "True", "stat(2) of another user")
     with open(there / "other", "ab", buffering=0) as f:
-        wait_in_kernel(lambda: facts(there / "dir/file"))
+        warm(lambda: facts(there / "dir/file"))
         (here / "dir").chmod(0o700)
         f.write(b"x")
     check("EACCES" in as_user(there, STRANGER, lambda: os.stat("dir/file")), "another user can enter a directory that was closed")
@@ -131,11 +136,12 @@ def check_changed_modes(site):
 
 def check_stopped_mount(site):
     here, there = site.fresh()
-    with stopped_by_signal(site.local):
-        replace(here / "dir/file", "newer")
-        time.sleep(AGE_MAX_S)
-        stat = Call(facts, there / "dir/file").wait_until_blocked()
-    equal(stat.result(), facts(here / "dir/file"), "a file after the mount was stopped")
+    with open(there / "dir/file") as f:
+        with stopped_by_signal(site.local):
+            (here / "dir/file").write_text("newer")
+            time.sleep(AGE_MAX_S)
+            stat = Call(facts, f.fileno()).wait_until_blocked()
+        equal(stat.result(), facts(here / "dir/file"), "a file after the mount was stopped")
     check("\nlongest_revocation_wait_ms: 0.0\n" in (site.local / ".raft/status").read_text(), "a change has waited")
 
 
@@ -160,8 +166,8 @@ def check_replaced_directories(site):
         (here / "new").symlink_to("next")
         ask_node(there)
         facts(there / "link/seen")
-        wait_for(lambda: Counter(site.local).during(lambda: os.readlink(there / "link")) == {}, 15, "the link in the cache")
-        wait_in_kernel(lambda: (os.lstat(there / "link"), facts(there / "dir")))
+        wait_for(lambda: Counter(site.local).during(lambda: os.readlink(there / "link")) == {"lookup": 1}, 15, "the link in the cache")
+        warm(lambda: (os.lstat(there / "link"), facts(there / "dir")))
         (here / "new").rename(here / "link")
         shutil.rmtree(here / "dir")
         use(there / "link")
@@ -174,14 +180,14 @@ def check_own_changes(site):
             Call(facts, there / "dir/file").result()
             equal(os.fstat(f.fileno()).st_size, 0, "the size after O_TRUNC")
         f.write("newer")
-    wait_in_kernel(lambda: facts(there / "dir/file"))
+    warm(lambda: facts(there / "dir/file"))
     with open(there / "dir/file") as f:
         (there / "dir/file").rename(there / "renamed")
         equal([facts(there / "dir/file"), facts(there / "renamed")], [None, facts(here / "renamed")], "names after a rename")
         (there / "renamed").unlink()
         equal((f.read(), os.fstat(f.fileno()).st_nlink), ("newer", 0), "a removed open file")
     with open(there / "other") as f:
-        wait_in_kernel(lambda: facts(there / "other"))
+        warm(lambda: facts(there / "other"))
         os.setxattr(f.fileno(), "user.raft.owner", b"open")
     equal(facts(there / "other"), None, "an owned file after close(2)")
 
@@ -193,7 +199,7 @@ def check_mounts_below(site):
     subprocess.run(["mount", "-t", "tmpfs", "none", there / "dir/below"], check=True)
     try:
         os.chdir(there / "dir")
-        wait_in_kernel(lambda: facts(there / "dir/below"))
+        warm(lambda: facts(there / "dir/below"))
         equal(errno_of(os.mkdir, here / "dir"), "EEXIST", "creating the directory again")
         (here / "dir").chmod(0o711)
         (there / "other").write_text("x")
@@ -233,7 +239,6 @@ def test_other_options_and_a_handover(env):
                 wait_for(lambda: ("CREATE", text) in watch.read(), 10, "the notification", every=0.001)
                 equal((facts(notified / "dir/file"), (notified / "dir/file").read_text()), (facts(here / "dir/file"), text),
                       "a file after its notification")
-        check(not any(needs_no_request(lambda: facts(notified / "other")) for _ in range(10)), "the kernel caches with -o notify")
 
         here, there = site.fresh()
         with open(there / "other", "ab", buffering=0) as f:
@@ -246,16 +251,42 @@ def test_other_options_and_a_handover(env):
             equal(facts(there / "dir/file"), facts(here / "dir/file"), "a file that was replaced after the handover")
         call.result()
         for _ in range(20):
-            check(Counter(site.local).during(lambda: facts(there / "dir/file")) != {}, "cache=off answers from a cache")
+            check(Counter(site.local).during(lambda: facts(there / "dir/file"))["lookup"] >= 3, "cache=off answers from a cache")
+
+
+def outlast_cached_names(env, old_release):
+    """For upgrade_clusters.py: the old process lets the kernel keep names, and delays replies after they have changed."""
+    with env.cluster(n=1) as cluster:
+        here = cluster.mount("writer", "cache=off")
+        with old_release:
+            there = cluster.mount("local", "read=local")
+        rounds, stop = [], []
+
+        def use_names():
+            while not stop:
+                name = str(len(rounds))
+                for _ in range(30):
+                    facts(there / name)
+                rounds.append(needs_no_request(lambda: facts(there / name)))
+                (here / name).touch()
+                ask_node(there.path)
+                check(facts(there / name), "the kernel has an old name")
+        user = Call(use_names)
+        try:
+            wait_for(lambda: any(rounds), 15, "answers from the kernel's cache")
+            hand_over(there)
+        finally:
+            stop.append(True)
+        user.result()
 
 
 @limit(60)
 def test_cached_answers_follow_the_rights(env):
     with restricted(env) as cluster:
         m = mount_as(cluster, "local", "read=local,allow_other")
-        wait_in_kernel(lambda: facts(m / "apps/web/state"))
+        warm(lambda: facts(m / "apps/web/state"))
         reader = mount_as(cluster, "reader", "read=local,allow_other", role="reader")
-        wait_in_kernel(lambda: facts(reader / "apps/web"))
+        warm(lambda: facts(reader / "apps/web"))
         for _ in range(20):
             for path in (m / "web/index", reader / "apps/web/state"):
                 equal(os.access(path, os.W_OK), False, f"access(2) of {path}, which may only be read")
@@ -319,7 +350,7 @@ def test_no_call_fails_while_another_mount_replaces_the_parts_of_its_path(env, s
             results.add(errno_of(call))
     try:
         wait_for(lambda: ask_node(mount.path) or path.exists(), 10, "the file")
-        wait_in_kernel(lambda: os.lstat(path.parent))
+        warm(lambda: os.lstat(path.parent))
         writer = Call(change)
         calls = (path.stat, lambda: equal(len(set(path.read_text())), 1, "versions in one read"), lambda: path.open("a").close())
         for user in [Call(use, call) for call in calls] + [writer]:

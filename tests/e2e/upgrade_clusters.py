@@ -17,6 +17,7 @@ from sample_features import features_by_hand
 from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
 from samples import Embedded, compare, describe, describe_tree, known_fields, own_network
 from test_handover import hand_over, move_without_a_quorum, outlast_two_handovers, status_of, try_flock
+from test_local_cache import outlast_cached_names
 from test_notify import Watch, settle
 from test_page import default_port, overview
 
@@ -604,6 +605,11 @@ def test_a_mount_of_bc91218_hands_over_its_open_files_directories_and_locks(env)
 @limit(90)
 def test_a_mount_of_bc91218_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(FEATURED))
+
+
+@limit(90)
+def test_a_mount_of_bc91218_with_read_local_leaves_no_old_name_in_the_kernel(env):
+    outlast_cached_names(env, release(FEATURED))
 
 
 # Hosts of `raftctl init`

@@ -3,14 +3,19 @@
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include "fuse_shell.h"
+#include "../../fuse/core/kernel_cache.h"
 #include "../../fuse/core/ops.h"
 #include "../../fuse/core/records.h"
 #include "../../fuse/core/resume.h"
 #include "../../fuse/core/saved_core.h"
+#include "../../fuse/inherited_names.h"
 #include "../../fuse/saved_mount.h"
+#include "../../src/base/clock.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/client_priv.h"
 
@@ -189,6 +194,55 @@ START_TEST(test_no_changed_bit_crashes_the_loader)
 }
 END_TEST
 
+static uint64_t read_real_clock(const struct mount *m)
+{
+	(void)m;
+	return clock_mono_ms();
+}
+
+/* The state of release 0.2.0 with read=local, while it delays these replies. */
+static struct buf save_with_replies(const void *replies, uint32_t len)
+{
+	struct buf plain = decode_hex(first_format), state = {0};
+	const size_t first_len = 1 + 4 + get_le32(plain.data + 1);
+
+	buf_put(&state, plain.data, first_len);
+	buf_put_u8(&state, RECORD_HELD_REPLIES);
+	fields_put_item(&state, record_fields(RECORD_HELD_REPLIES),
+	                &(struct saved_bytes){.p = replies, .len = len});
+	buf_put(&state, plain.data + first_len, plain.len - first_len);
+	buf_free(&plain);
+	return state;
+}
+
+START_TEST(test_whole_inherited_replies_are_written_after_the_names_have_expired)
+{
+	const struct fuse_out_header replies[] = {{16, 0, 2}, {16, -ENOENT, 4}, {17, 0, 6}};
+	struct buf state = save_with_replies(replies, sizeof(replies));
+	const uint64_t until_ms = clock_mono_ms() + 50;
+	struct mount_shell shell = test_shell;
+	uint8_t written[sizeof(replies)];
+	struct reader requests;
+	struct mount m;
+	int device[2];
+
+	init_mount(&m, 2000);
+	shell.kernel.now_ms = read_real_clock;
+	m.shell = &shell;
+	ck_assert_int_eq(pipe2(device, O_NONBLOCK | O_CLOEXEC), 0);
+	ck_assert_int_eq(saved_core_load(&m, state.data, state.len, &requests, NULL), 0);
+	m.kernel_cache.until_ms = until_ms;
+	kernel_cache_start(&m);
+	inherited_names_await(&m, device[1]);
+	ck_assert_uint_ge(clock_mono_ms(), until_ms + INHERITED_NAMES_MS);
+	ck_assert_int_eq(read(device[0], written, sizeof(written)), 32);
+	ck_assert_mem_eq(written, replies, 32);
+	ck_assert(close(device[0]) == 0 && close(device[1]) == 0);
+	free_mount(&m);
+	buf_free(&state);
+}
+END_TEST
+
 static void parse_options(struct mount_options *o, const char *list)
 {
 	char *argv[] = {"raftfs", "/mnt", "-o", (char *)list, NULL};
@@ -270,6 +324,7 @@ int main(void)
 	tcase_add_loop_test(tc, test_a_loaded_core_saves_the_same_state, 0, 2);
 	tcase_add_test(tc, test_a_core_that_is_cut_or_from_a_later_release_is_refused);
 	tcase_add_test(tc, test_no_changed_bit_crashes_the_loader);
+	tcase_add_test(tc, test_whole_inherited_replies_are_written_after_the_names_have_expired);
 	tcase_add_test(tc, test_the_checksum_covers_the_whole_state);
 	tcase_add_loop_test(tc, test_only_some_options_can_change, 0,
 	                    sizeof(option_changes) / sizeof(option_changes[0]));

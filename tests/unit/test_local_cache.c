@@ -229,15 +229,6 @@ START_TEST(test_an_overtaken_reply_is_not_cached)
 }
 END_TEST
 
-START_TEST(test_a_paused_cache_answers_but_takes_nothing_new)
-{
-	fill(lookup("dir", "a"));
-	lc.is_paused = true;
-	read_from_node(lookup("dir", "b"));
-	ck_assert(hits(lookup("dir", "a")) && !hits(lookup("dir", "b")));
-}
-END_TEST
-
 START_TEST(test_a_reported_change_stops_the_cache_until_it_has_the_change)
 {
 	struct wire_event e = {0};
@@ -251,24 +242,6 @@ START_TEST(test_a_reported_change_stops_the_cache_until_it_has_the_change)
 	ck_assert(hits(lookup("dir", "a")));
 	nearest.index_seen++; /* as after a handover */
 	ck_assert(!hits(lookup("dir", "a")));
-}
-END_TEST
-
-START_TEST(test_the_caller_learns_of_all_names_but_the_one_that_it_has_replaced)
-{
-	static const uint32_t flags[] = {0, FS_F_EXCHANGE, FS_F_NOREPLACE};
-	const uint64_t dir = ino_of("dir");
-	const struct fs_op op = {FS_OP_RENAME, flags[_i],
-	                         .entry = {dir, FS_STR("a"), dir, FS_STR("b")}};
-	struct wire_reply reply = {0};
-
-	fill(lookup("dir", "b"));
-	(void)change(&op);
-	reply.result = k.res;
-	changed_objects_list(node, k.s, caller, lc.index, &reply);
-	receive(op, &reply);
-	ck_assert(was_dropped(name_object("dir", "a")) && !hits(lookup("dir", "b")));
-	ck_assert_int_eq(was_dropped(name_object("dir", "b")), _i != 0);
 }
 END_TEST
 
@@ -412,10 +385,7 @@ int main(void)
 	tcase_add_loop_test(c, test_void_entries_and_decisions_drop_nothing, 0, 2);
 	tcase_add_loop_test(c, test_a_reply_after_a_gap_drops_everything, 0, 2);
 	tcase_add_test(c, test_an_overtaken_reply_is_not_cached);
-	tcase_add_test(c, test_a_paused_cache_answers_but_takes_nothing_new);
 	tcase_add_test(c, test_a_reported_change_stops_the_cache_until_it_has_the_change);
-	tcase_add_loop_test(c, test_the_caller_learns_of_all_names_but_the_one_that_it_has_replaced,
-	                    0, 3);
 	tcase_add_test(c, test_the_age_counts_from_sending_the_poll);
 	tcase_add_test(c, test_an_unused_cache_sends_no_polls_and_keeps_its_contents);
 	tcase_add_test(c, test_a_node_sends_no_list_that_is_incomplete);
