@@ -493,9 +493,10 @@ release-check:
 		test-systemd test-readme test-archive-hosts test-deb 'test-debian13 TESTS=golden' 'bench BENCH=--quick' 'bench-scale SCALE=distance'
 
 .PHONY: man
-## man: write the commands in docs/man/raftctl.1 from their --help texts
+## man: write the commands in docs/man/raftctl.1, and docs/reference/mount-options.md, from --help
 man: all
 	scripts/raftctl_man.py $(BIN)/raftctl docs/man/raftctl.1
+	scripts/mount_options_page.py $(BIN)/raftfs docs/reference/mount-options.md
 
 ## clean: remove build/ and bin/
 clean:

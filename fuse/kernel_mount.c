@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "mountpoint.h"
-#include "../src/base/mem.h"
 #include "../src/model/op.h"
 
 #define SOURCE_BYTES        256
@@ -37,42 +36,9 @@ bool kernel_has_selinux(void)
 
 /* ---- options ---- */
 
-/* Each flag of mount(2), with the options that set and clear it. */
-static const struct {
-	unsigned long flag;
-	const char *on, *off;
-} flag_names[] = {
-        {MS_RDONLY, "ro", "rw"},           {MS_NOSUID, "nosuid", "suid"},
-        {MS_NODEV, "nodev", "dev"},        {MS_NOEXEC, "noexec", "exec"},
-        {MS_SYNCHRONOUS, "sync", "async"}, {MS_NOATIME, "noatime", "atime"},
-        {MS_DIRSYNC, "dirsync", ""},       {MS_NOSYMFOLLOW, "nosymfollow", "symfollow"},
-};
-
-#define FLAG_NAMES    (sizeof(flag_names) / sizeof(flag_names[0]))
-#define FLAGS_DEFAULT ((unsigned long)(MS_NOSUID | MS_NODEV)) /* as in libfuse */
-
-unsigned long kernel_mount_flags(const struct mount_options *o)
-{
-	char *copy = mem_strdup((const char *)o->kernel.data), *rest = NULL;
-	unsigned long flags = FLAGS_DEFAULT;
-
-	for (char *word = strtok_r(copy, ",", &rest); word != NULL;
-	     word = strtok_r(NULL, ",", &rest)) {
-		for (size_t i = 0; i < FLAG_NAMES; i++) {
-			if (strcmp(word, flag_names[i].on) == 0)
-				flags |= flag_names[i].flag;
-			if (strcmp(word, flag_names[i].off) == 0)
-				flags &= ~flag_names[i].flag;
-		}
-	}
-	free(copy);
-	return flags;
-}
-
 static bool can_libfuse_mount(const struct mount_options *o)
 {
-	return (kernel_mount_flags(o) & MS_NOSYMFOLLOW) == 0 ||
-	       fuse_version() >= LIBFUSE_NOSYMFOLLOW;
+	return (o->flags & MS_NOSYMFOLLOW) == 0 || fuse_version() >= LIBFUSE_NOSYMFOLLOW;
 }
 
 /* Write the device name for /proc/mounts. If the mount comes from fstab, it must be the name in
@@ -115,7 +81,7 @@ static void put_escaped_labels(struct buf *out, const struct mount_options *o)
 char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux)
 {
 	const struct mount_options *o = s->options;
-	const unsigned long flags = can_libfuse_mount(o) ? kernel_mount_flags(o) : FLAGS_DEFAULT;
+	const uint64_t flags = can_libfuse_mount(o) ? o->flags : MOUNT_FLAGS_DEFAULT;
 	char source[SOURCE_BYTES];
 	struct buf out = {0};
 
@@ -123,13 +89,9 @@ char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux)
 	buf_printf(&out, "fsname=%s,subtype=raftfs%s", source, o->debug ? ",debug" : "");
 	put_fuse_options(&out, o);
 	/* Name only what differs from the default: libfuse 3.17 rejects atime. */
-	for (size_t i = 0; i < FLAG_NAMES; i++) {
-		const unsigned long flag = flag_names[i].flag;
-
-		if (((flags ^ FLAGS_DEFAULT) & flag) != 0)
-			buf_printf(&out, ",%s",
-			           (flags & flag) != 0 ? flag_names[i].on : flag_names[i].off);
-	}
+	for (const struct option_row *row = option_rows; row->words != NULL; row++)
+		if (((flags ^ MOUNT_FLAGS_DEFAULT) & row->flag) != 0)
+			buf_printf(&out, ",%s", row->words[(flags & row->flag) != 0 ? 0 : 1]);
 	if (has_selinux)
 		put_escaped_labels(&out, o);
 	buf_put_u8(&out, 0);
@@ -149,8 +111,7 @@ static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)
 	           getgid(), kernel_has_selinux() ? (const char *)s->options->labels.data : "");
 	put_fuse_options(&data, s->options);
 	buf_put_u8(&data, 0);
-	if (mount(source, s->mountpoint, "fuse.raftfs", kernel_mount_flags(s->options),
-	          data.data) != 0)
+	if (mount(source, s->mountpoint, "fuse.raftfs", s->options->flags, data.data) != 0)
 		rc = rfs_err_set(err, -errno, "%s", rfs_strerror(-errno));
 	buf_free(&data);
 	return rc;

@@ -18,7 +18,6 @@ int kernel_mount_enter_namespace(const char *path, struct rfs_err *err);
  * context= and the other labels unless `has_selinux` is set, because the kernel would reject them. */
 char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux);
 bool kernel_has_selinux(void);
-unsigned long kernel_mount_flags(const struct mount_options *o); /* for mount(2) */
 
 /* Mount a session that was created with these options. Returns 0, or -errno; after an error of
  * libfuse, `err` is empty and libfuse has logged the reason. */

@@ -61,7 +61,7 @@ int options_parse_helper(struct mount_options *o, int argc, char *const argv[], 
 	/* By default mount(8) allows suid and dev, but libfuse does not. So add both options, if
 	 * the caller may use them. Later options override them. */
 	if (is_root)
-		buf_printf(&o->kernel, ",suid,dev");
+		o->flags &= ~(uint64_t)(MS_NOSUID | MS_NODEV);
 	if (rc == 0) {
 		*buf_reserve(&lists, 1) = '\0';
 		rc = options_parse_list(o, (const char *)lists.data, err);

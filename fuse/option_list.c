@@ -1,60 +1,19 @@
 /* Parse the list after -o. It can contain options of raftfs, options of the kernel, and options for
  * other programs that read fstab. */
-#include "options.h"
+#include "option_list.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include "core/past_choice.h"
+#include "../src/base/check.h"
 #include "../src/base/clock.h"
 #include "../src/base/mem.h"
 #include "../src/model/op.h"
 #include "../src/base/text.h"
 
 #define ID_TEXT_MAX 4294967294u /* the highest uid or gid; the next number means "none" */
-
-/* Mount options that raftfs passes to mount(2) unchanged. */
-static const char *const kernel_options[] = {
-        "ro",    "rw",      "exec", "noexec", "suid",    "nosuid",      "dev",       "nodev",
-        "atime", "noatime", "sync", "async",  "dirsync", "nosymfollow", "symfollow", NULL,
-};
-
-/* Labels for SELinux. */
-static const char *const label_prefixes[] = {
-        "context=", "fscontext=", "defcontext=", "rootcontext=", NULL};
-
-/* Options that raftfs ignores: those for mount(8), systemd and boot scripts, and those about access
- * times, which the kernel does not store for FUSE. */
-static const char *const ignored_options[] = {
-        "defaults",   "auto",       "noauto",        "nofail",      "_netdev",  "user",
-        "nouser",     "users",      "nousers",       "owner",       "noowner",  "group",
-        "nogroup",    "relatime",   "norelatime",    "strictatime", "diratime", "nodiratime",
-        "lazytime",   "nolazytime", "nostrictatime", "silent",      "loud",     "iversion",
-        "noiversion", "nomand",     "seclabel",      NULL,
-};
-
-/* More of them. mount(8) turns the option user into user=NAME. */
-static const char *const ignored_prefixes[] = {
-        "x-", "X-", "comment=", "user=", "helper=", "uhelper=", NULL};
-
-static bool is_one_of(const char *const *list, const char *word)
-{
-	for (; *list != NULL; list++) {
-		if (strcmp(*list, word) == 0)
-			return true;
-	}
-	return false;
-}
-
-static bool begins_with_one_of(const char *const *list, const char *word)
-{
-	for (; *list != NULL; list++) {
-		if (strncmp(*list, word, strlen(*list)) == 0)
-			return true;
-	}
-	return false;
-}
 
 /* ---- options with a value ---- */
 
@@ -259,77 +218,177 @@ static int parse_label(struct mount_options *o, const char *word, struct rfs_err
 	return 0;
 }
 
+/* ---- the table ---- */
+
+/* clang-format off */
+#define WORDS(...) (const char *const[]){__VA_ARGS__, NULL}
+#define MEMBER(m)                                                                                  \
+	.at = offsetof(struct mount_options, m),                                                   \
+	.type = _Generic(((struct mount_options *)0)->m, uint64_t: OPTION_NUMBER,                  \
+	                 char *: OPTION_TEXT, bool: OPTION_SWITCH)
+#define FLAG(bit)                                                                                  \
+	.type = OPTION_FLAG, .flag = (bit), .fixed_name = "a flag of mount(8), such as ro or noexec,"
+
+/* --take-over names the first row that differs, so an option precedes those that it implies. */
+const struct option_row option_rows[] = {
+	{WORDS("id=N"), 5, "none", "Also run node N, like --id.",
+	 MEMBER(id), .parse = parse_id, .fixed_name = "--id"},
+	{WORDS("subdir=KEY"), FIXED_SUBDIR, "/", "Mount only this directory. It must exist.",
+	 MEMBER(subdir), .parse = parse_subdir},
+	{WORDS("at=POINT"), 3, "none",
+	 "Mount the past, read-only. POINT is a snapshot, an index of 'raftctl log', or a time "
+	 "such as 2h-ago.",
+	 MEMBER(at), .parse = parse_at},
+	{WORDS("ro", "rw"), FIXED_FLAGS, "rw", "With ro, changes fail with EROFS.", FLAG(MS_RDONLY)},
+	{WORDS("history=owner", "history=all", "history=off"), OPTION_MAY_CHANGE, "owner",
+	 "Who may use .raft/history: root and the user of raftfs, everybody, or nobody.",
+	 .parse = parse_history},
+	{WORDS("uid=N"), OPTION_MAY_CHANGE, .parse = parse_uid},
+	{WORDS("gid=N"), OPTION_MAY_CHANGE, "none", "Show all files with this owner or group.",
+	 .parse = parse_gid},
+	{WORDS("umask=OCTAL"), OPTION_MAY_CHANGE, "none",
+	 "Show all files with mode 0777 without these bits.", .parse = parse_umask},
+	{WORDS("read=linearizable", "read=available", "read=local"), FIXED_LEASE, "linearizable",
+	 "Whether reads can be stale: never, without a quorum, or always. With available, this "
+	 "host answers reads without a quorum and marks them as stale; changes then fail with "
+	 "EROFS, and mounting needs no quorum. With local, the nearest node answers. Its data is "
+	 "never older than what this mount has seen, and the cache adds at most 1 s to its age.",
+	 .parse = parse_read},
+	{WORDS("patience=SECONDS"), OPTION_MAY_CHANGE, "1",
+	 "How long read=available waits for a quorum.", .parse = parse_patience},
+	{WORDS("saved=DIR"), OPTION_MAY_CHANGE, "see raftfs(1)",
+	 "Where read=available keeps a copy of all files. A host without a node keeps one by "
+	 "default.",
+	 MEMBER(saved)},
+	{WORDS("saved_max=MIB"), OPTION_MAY_CHANGE, "128", "The largest size of that copy.",
+	 .parse = parse_saved_max},
+	{WORDS("cache=SIZE", "cache=off"), FIXED_LEASE, "64M", "Memory for cached reads.",
+	 .parse = parse_cache},
+	{WORDS("commit=write", "commit=close"), OPTION_MAY_CHANGE, "write",
+	 "No effect. Each write is committed when it returns.", .parse = parse_commit},
+	{WORDS("timeout=SECONDS"), OPTION_MAY_CHANGE, "10",
+	 "How long a request waits for the cluster.", .parse = parse_timeout},
+	{WORDS("logfile=PATH"), OPTION_MAY_CHANGE, "none",
+	 "Log to this file. Otherwise there is no log without -f.", MEMBER(logfile)},
+	{WORDS("debug"), OPTION_MAY_CHANGE, "off", "Log every request.", MEMBER(debug)},
+	{WORDS("notify"), OPTION_MAY_CHANGE, "off",
+	 "inotify and fanotify also report changes by other mounts.", MEMBER(notify)},
+	{WORDS("cert=FILE"), OPTION_MAY_CHANGE, MEMBER(tls_cert)},
+	{WORDS("key=FILE"), OPTION_MAY_CHANGE, MEMBER(tls_key)},
+	{WORDS("ca=FILE"), OPTION_MAY_CHANGE, "from cluster.toml",
+	 "This mount's certificate, its key, and the authorities that it trusts. They replace "
+	 "client_cert, client_key and ca in [tls].",
+	 MEMBER(tls_ca)},
+	{WORDS("allow_other"), 7, "off", "Let other users enter. The kernel then checks modes.",
+	 MEMBER(allow_other)},
+	{WORDS("acl", "noacl"), 9, "noacl",
+	 "Support access control lists (setfacl). Each directory of a path can cost one more "
+	 "request. Not with uid=, gid=, umask=.",
+	 MEMBER(acl)},
+	{WORDS("idmap", "noidmap"), FIXED_IDMAP, "on for root with allow_other",
+	 "Allow idmapped mounts. In a container, this is never the default.",
+	 .type = OPTION_IDMAP, .fixed_name = "-o idmap or noidmap"},
+	{WORDS("default_permissions"), 8, "on unless only root can enter",
+	 "The kernel checks modes.", MEMBER(check_permission)},
+	{WORDS("mmap=PATTERN"), OPTION_MAY_CHANGE, "none",
+	 "Before Linux 6.6, allow MAP_SHARED for such file names. Reads of these files are then "
+	 "not atomic.",
+	 .parse = parse_mmap},
+	{WORDS("compat32"), 11, "off", "Show 32-bit inode numbers and directory offsets. Old "
+	 "32-bit programs need them.", MEMBER(view.has_32_bits)},
+	{WORDS("nosuid", "suid"), FIXED_FLAGS, FLAG(MS_NOSUID)},
+	{WORDS("nodev", "dev"), FIXED_FLAGS, FLAG(MS_NODEV)},
+	{WORDS("noexec", "exec"), FIXED_FLAGS, FLAG(MS_NOEXEC)},
+	{WORDS("sync", "async"), FIXED_FLAGS, FLAG(MS_SYNCHRONOUS)},
+	{WORDS("noatime", "atime"), FIXED_FLAGS, FLAG(MS_NOATIME)},
+	{WORDS("dirsync"), FIXED_FLAGS, FLAG(MS_DIRSYNC)},
+	{WORDS("nosymfollow", "symfollow"), FIXED_FLAGS, "nosuid,nodev unless root uses mount(8)",
+	 "As in mount(8).", FLAG(MS_NOSYMFOLLOW)},
+	{WORDS("context=LABEL", "fscontext=LABEL", "defcontext=LABEL", "rootcontext=LABEL"), 4,
+	 "none", "Labels for SELinux.", .type = OPTION_LABEL, .fixed_name = "an SELinux label"},
+	/* mount(8) turns the option user into user=NAME. */
+	{WORDS("defaults", "auto", "noauto", "nofail", "_netdev", "user", "user=NAME", "nouser",
+	       "users", "nousers", "owner", "noowner", "group", "nogroup", "x-*", "X-*",
+	       "comment=TEXT", "helper=NAME", "uhelper=NAME", "silent", "loud", "iversion",
+	       "noiversion", "nomand", "seclabel", "relatime", "norelatime", "strictatime",
+	       "nostrictatime", "diratime", "nodiratime", "lazytime", "nolazytime"),
+	 OPTION_MAY_CHANGE, "none",
+	 "Ignored. They are for other readers of fstab, or concern access times, which the kernel "
+	 "does not store for FUSE.",
+	 .type = OPTION_IGNORED},
+	{0},
+};
+/* clang-format on */
+
 /* ---- one option ---- */
+
+/* Whether the option belongs to other programs, and so has their syntax. */
+static bool is_foreign(const struct option_row *row)
+{
+	return row != NULL && (row->type == OPTION_LABEL || row->type == OPTION_IGNORED);
+}
+
+/* An option of raftfs also matches without its value, so that the error can name the mistake. */
+static const struct option_row *find_row(const char *word)
+{
+	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
+		for (const char *const *known = row->words; *known != NULL; known++) {
+			const size_t n = strcspn(*known, "=*");
+
+			if (strncmp(word, *known, n) == 0 &&
+			    ((*known)[n] == '*' || (*known)[n] == word[n] ||
+			     (word[n] == '\0' && !is_foreign(row))))
+				return row;
+		}
+	}
+	return NULL;
+}
+
+static int parse_value(struct mount_options *o, const struct option_row *row, const char *word,
+                       struct rfs_err *err)
+{
+	const char *equals = strchr(word, '=');
+
+	if (equals == NULL)
+		return rfs_err_set(err, -EINVAL, "-o %s: needs a value: %s=…", word, word);
+	if (row->parse != NULL)
+		return row->parse(o, equals + 1, err);
+	rfs_check(row->type == OPTION_TEXT);
+	return set_path((char **)((char *)o + row->at), word, equals + 1, err);
+}
+
+static void set_flag(struct mount_options *o, uint64_t flag, bool is_on)
+{
+	o->flags = is_on ? o->flags | flag : o->flags & ~flag;
+	if (flag == MS_RDONLY) {
+		o->ro = is_on;
+		o->rw = !is_on;
+	}
+}
 
 static int parse_word(struct mount_options *o, const char *word, struct rfs_err *err)
 {
-	const struct {
-		const char *name;
-		int (*parse)(struct mount_options *o, const char *text, struct rfs_err *err);
-		char **path; /* if `parse` is NULL: where to store the value */
-	} valued[] = {
-	        {"timeout", parse_timeout, NULL}, {"read", parse_read, NULL},
-	        {"subdir", parse_subdir, NULL},   {"uid", parse_uid, NULL},
-	        {"gid", parse_gid, NULL},         {"umask", parse_umask, NULL},
-	        {"id", parse_id, NULL},           {"logfile", NULL, &o->logfile},
-	        {"ca", NULL, &o->tls_ca},         {"cert", NULL, &o->tls_cert},
-	        {"key", NULL, &o->tls_key},       {"patience", parse_patience, NULL},
-	        {"saved", NULL, &o->saved},       {"saved_max", parse_saved_max, NULL},
-	        {"cache", parse_cache, NULL},     {"commit", parse_commit, NULL},
-	        {"history", parse_history, NULL}, {"at", parse_at, NULL},
-	        {"mmap", parse_mmap, NULL},
-	};
-	const struct {
-		const char *name;
-		bool *flag, value;
-	} flags[] = {
-	        {"allow_other", &o->allow_other, true},
-	        {"default_permissions", &o->check_permission, true},
-	        {"notify", &o->notify, true},
-	        {"acl", &o->acl, true},
-	        {"noacl", &o->acl, false},
-	        {"debug", &o->debug, true},
-	        {"compat32", &o->view.has_32_bits, true},
-	};
+	const struct option_row *row = find_row(word);
+	bool is_on;
 
-	for (size_t i = 0; i < sizeof(valued) / sizeof(valued[0]); i++) {
-		const char *end = word + strcspn(word, "=");
-
-		if (strlen(valued[i].name) != (size_t)(end - word) ||
-		    strncmp(word, valued[i].name, (size_t)(end - word)) != 0)
-			continue;
-		if (*end == '\0')
-			return rfs_err_set(err, -EINVAL, "-o %s: needs a value: %s=…", word, word);
-		return valued[i].parse != NULL ? valued[i].parse(o, end + 1, err)
-		                               : set_path(valued[i].path, word, end + 1, err);
-	}
-	for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
-		if (strcmp(word, flags[i].name) == 0) {
-			*flags[i].flag = flags[i].value;
-			return 0;
-		}
-	}
-	if (strcmp(word, "idmap") == 0 || strcmp(word, "noidmap") == 0) {
-		o->idmap = word[0] == 'i' ? IDMAP_ON : IDMAP_OFF;
-		return 0;
-	}
-	if (is_one_of(ignored_options, word) || begins_with_one_of(ignored_prefixes, word))
-		return 0;
-	if (begins_with_one_of(label_prefixes, word))
-		return parse_label(o, word, err);
-	if (is_one_of(kernel_options, word)) {
-		if (strcmp(word, "ro") == 0 || strcmp(word, "rw") == 0) {
-			o->ro = word[1] == 'o';
-			o->rw = !o->ro;
-		}
-		buf_printf(&o->kernel, ",%s", word);
-		return 0;
-	}
 	if (strcmp(word, "remount") == 0)
 		return rfs_err_set(err, -EINVAL,
 		                   "-o remount: options cannot be changed while mounted; unmount "
 		                   "and mount again");
-	return o->sloppy ? 0 : rfs_err_set(err, -EINVAL, "-o %s: unknown option", word);
+	if (row == NULL)
+		return o->sloppy ? 0 : rfs_err_set(err, -EINVAL, "-o %s: unknown option", word);
+	is_on = strcmp(word, row->words[0]) == 0;
+	switch (row->type) {
+	case OPTION_OTHER:
+	case OPTION_NUMBER:
+	case OPTION_TEXT: return parse_value(o, row, word, err);
+	case OPTION_LABEL: return parse_label(o, word, err);
+	case OPTION_SWITCH: *(bool *)((char *)o + row->at) = is_on; break;
+	case OPTION_FLAG: set_flag(o, row->flag, is_on); break;
+	case OPTION_IDMAP: o->idmap = is_on ? IDMAP_ON : IDMAP_OFF; break;
+	case OPTION_IGNORED: break;
+	}
+	return 0;
 }
 
 /* Like strsep(rest, ","), but a comma in the quoted value of a label or an ignored option does not
@@ -342,8 +401,7 @@ static char *cut_word(char **rest)
 		return NULL;
 	end = word + strcspn(word, "=,");
 	if (strncmp(end, "=\"", 2) == 0 && strchr(end + 2, '"') != NULL &&
-	    (begins_with_one_of(label_prefixes, word) ||
-	     begins_with_one_of(ignored_prefixes, word)))
+	    is_foreign(find_row(word)))
 		*rest = strchr(end + 2, '"');
 	(void)strsep(rest, ",");
 	return word;

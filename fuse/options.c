@@ -3,10 +3,13 @@
 
 #include <errno.h>
 #include <getopt.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-const char options_help[] =
+#define HELP_COLUMNS 80
+
+static const char help_head[] =
         "usage: raftfs MOUNTPOINT [--cluster FILE] [--id N] [-o OPTION[,OPTION…]] [-f]\n"
         "\n"
         "Mounts the directory that a raftfs cluster stores. Returns as soon as the mount\n"
@@ -26,56 +29,11 @@ const char options_help[] =
         "  --log-level LEVEL  error, warn, info (default) or debug\n"
         "  --help, --version\n"
         "\n"
-        "  -o subdir=KEY          mount only the directory KEY, which must exist\n"
-        "  -o ro                  read-only: changes fail with EROFS\n"
-        "  -o at=POINT            mount the past, read-only: a snapshot, an index of\n"
-        "                         'raftctl log', or a time such as 2h-ago\n"
-        "  -o history=owner|all|off\n"
-        "                         who may use the past in .raft/history: root and the\n"
-        "                         user of raftfs (default), all users, or nobody\n"
-        "  -o uid=N, gid=N        show all files as owned by this user or group\n"
-        "  -o umask=OCTAL         show all files with mode 0777 without these bits\n"
-        "  -o read=linearizable   a read sees all changes that were acknowledged before\n"
-        "                         it started (default)\n"
-        "  -o read=available      the same while a quorum answers. Without a quorum, this\n"
-        "                         host answers reads and marks them as stale, and changes\n"
-        "                         fail with EROFS. Mounting needs no quorum.\n"
-        "  -o patience=SECONDS    read=available: how long to wait for a quorum (1)\n"
-        "  -o saved=DIR           read=available: keep a copy of all files in DIR. A host\n"
-        "                         without a node keeps one by default; see raftfs(1).\n"
-        "  -o saved_max=MIB       the largest size of that copy (128)\n"
-        "  -o read=local          the nearest node answers reads without a quorum. The\n"
-        "                         data can be old, but never older than what this mount\n"
-        "                         has seen. The cache adds at most 1 s to its age.\n"
-        "  -o cache=SIZE|off      memory for cached reads (64M)\n"
-        "  -o commit=write|close  no effect: each write is committed when it returns\n"
-        "  -o id=N                like --id N\n"
-        "  -o timeout=SECONDS     how long a request may wait for the cluster (10)\n"
-        "  -o logfile=PATH        log to this file; default: no log without -f\n"
-        "  -o notify              inotify and fanotify also report changes by other\n"
-        "                         mounts\n"
-        "  -o cert=FILE, key=FILE the certificate of this mount and its key; default:\n"
-        "                         client_cert and client_key in [tls]\n"
-        "  -o ca=FILE             the authorities that certify the nodes; default: ca in\n"
-        "                         [tls]\n"
-        "  -o acl                 access control lists (setfacl). Each directory of a path\n"
-        "                         can cost one more request. Not with uid=, gid=, umask=.\n"
-        "  -o noacl               no access control lists (default)\n"
-        "  -o mmap=PATTERN        before Linux 6.6: allow MAP_SHARED for files with such\n"
-        "                         names, whose reads are then not atomic\n"
-        "  -o compat32            inode numbers and directory offsets for old 32-bit\n"
-        "                         programs\n"
-        "  -o idmap, noidmap      allow idmapped mounts; default if root mounts with\n"
-        "                         allow_other outside a container\n"
-        "  -o debug               log every request\n"
-        "  -o allow_other         let other users enter; the kernel checks modes\n"
-        "  -o default_permissions the kernel checks modes; default, unless only root can\n"
-        "                         enter\n"
-        "  -o rw, exec, noexec, suid, nosuid, dev, nodev, noatime, sync, dirsync,\n"
-        "     nosymfollow, context=LABEL …\n"
-        "                         as in mount(8)\n"
-        "  -o _netdev, nofail, noauto, user, x-…\n"
-        "                         ignored: they are for other readers of fstab\n"
+        "Mount options. --take-over cannot change those that need a new mount. read= and\n"
+        "cache= need one if the mount gains or loses its cache lease: read=local and\n"
+        "cache=off have none.\n";
+
+static const char help_tail[] =
         "\n"
         "In fstab, and for mount -t raftfs, the cluster file is the device:\n"
         "  /etc/raftfs/cluster.toml /mnt/raft raftfs _netdev,nofail,nosuid,nodev,allow_other 0 0\n"
@@ -83,6 +41,43 @@ const char options_help[] =
         "exit status: 0 mounted; 2 wrong usage or configuration; 3 no quorum answered in\n"
         "time; 4 refused (identity, permission, node in use); 5 not taken over, the old\n"
         "process continues; 6 no raftfs that can hand over; 32 the mount failed\n";
+
+/* Print `text` in lines that begin with `prefix`. */
+static void print_wrapped(const char *prefix, const char *text)
+{
+	const size_t width = HELP_COLUMNS - strlen(prefix);
+	const char *blank;
+
+	while (strlen(text) > width && (blank = memrchr(text, ' ', width + 1)) != NULL) {
+		(void)printf("%s%.*s\n", prefix, (int)(blank - text), text);
+		text = blank + 1;
+	}
+	(void)printf("%s%s\n", prefix, text);
+}
+
+/* scripts/mount_options_page.py and the completion parse this layout. */
+void options_print_help(void)
+{
+	struct buf words = {0};
+
+	(void)fputs(help_head, stdout);
+	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
+		const char *if_fixed = row->fixed == FIXED_LEASE ? "sometimes" : "yes";
+
+		for (const char *const *word = row->words; *word != NULL; word++)
+			buf_printf(&words, "%s%s", words.len > 0 ? ", " : "", *word);
+		if (row->help == NULL)
+			continue;
+		buf_put_u8(&words, 0);
+		print_wrapped("  -o ", (const char *)words.data);
+		print_wrapped("        ", row->help);
+		(void)printf("        (default: %s; new mount: %s)\n", row->default_text,
+		             row->fixed == OPTION_MAY_CHANGE ? "no" : if_fixed);
+		buf_clear(&words);
+	}
+	(void)fputs(help_tail, stdout);
+	buf_free(&words);
+}
 
 enum { ARG_CLUSTER = 256, ARG_ID, ARG_LEVEL, ARG_CHECK, ARG_TAKE_OVER, ARG_HELP, ARG_VERSION };
 
@@ -152,6 +147,7 @@ void options_init(struct mount_options *o)
 {
 	*o = (struct mount_options){.timeout_ms = MOUNT_TIMEOUT_MS_DEFAULT,
 	                            .cache_bytes = MOUNT_CACHE_BYTES_DEFAULT,
+	                            .flags = MOUNT_FLAGS_DEFAULT,
 	                            .level = LOG_LEVEL_INFO,
 	                            .view = VIEW_WHOLE};
 }
@@ -188,7 +184,7 @@ static int finish_at(struct mount_options *o, struct rfs_err *err)
 	o->ro = true;
 	o->history = HISTORY_OFF;
 	o->cache_bytes = 0;
-	buf_printf(&o->kernel, ",ro,nosuid,nodev");
+	o->flags |= MS_RDONLY | MS_NOSUID | MS_NODEV;
 	return 0;
 }
 
@@ -200,7 +196,6 @@ int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 		o->check_permission = true;
 	if (o->debug && !o->level_given)
 		o->level = LOG_LEVEL_DEBUG;
-	*buf_reserve(&o->kernel, 1) = '\0';
 	*buf_reserve(&o->labels, 1) = '\0';
 	if (o->notify && o->ro)
 		return rfs_err_set(err, -EINVAL,
@@ -235,16 +230,14 @@ int options_parse(struct mount_options *o, int argc, char *const argv[], bool is
 
 void options_free(struct mount_options *o)
 {
-	free(o->logfile);
-	free(o->subdir);
-	free(o->saved);
-	free(o->at);
-	free(o->tls_ca);
-	free(o->tls_cert);
-	free(o->tls_key);
-	o->tls_ca = o->tls_cert = o->tls_key = NULL;
-	buf_free(&o->kernel);
+	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
+		if (row->type == OPTION_TEXT) {
+			char **text = (char **)((char *)o + row->at);
+
+			free(*text);
+			*text = NULL;
+		}
+	}
 	buf_free(&o->labels);
 	buf_free(&o->mapped_names);
-	o->logfile = o->subdir = o->saved = o->at = NULL;
 }

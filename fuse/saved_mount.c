@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
-#include "kernel_mount.h"
+#include "../src/base/check.h"
 #include "../src/base/crc.h"
 #include "../src/base/fields.h"
 
@@ -13,15 +13,9 @@
 #define CRC_AT      12u
 #define HEAD_BYTES  16u
 
-/* In fixed_options.flags, if saved_mount.idmap is set. Release 0.2.0 would not find the users of the
+/* In FIXED_FLAGS, if saved_mount.idmap is set. Release 0.2.0 would not find the users of the
  * requests, and this makes it refuse the mount. */
 #define FLAG_IDMAP (1ull << 63)
-
-struct fixed_options {
-	struct fs_str cluster, subdir, at, labels;
-	uint64_t node, flags, idmap;
-	bool allow_other, check_permission, acl, caches, compat32;
-};
 
 /* Never reuse a number. */
 #define STRUCT saved_mount
@@ -37,89 +31,120 @@ static const struct field mount_list[] = {
 };
 #undef STRUCT
 
-#define STRUCT fixed_options
-static const struct field fixed_list[] = {
-        [1] = FIELD_STR(cluster), [2] = FIELD_STR(subdir),
-        [3] = FIELD_STR(at),      [4] = FIELD_STR(labels),
-        [5] = FIELD(node),        [6] = FIELD(flags),
-        [7] = FIELD(allow_other), [8] = FIELD(check_permission),
-        [9] = FIELD(acl),         [10] = FIELD(caches),
-        [11] = FIELD(compat32),   [12] = FIELD(idmap),
-};
-#undef STRUCT
-
 static const struct fields mount_fields = FIELDS(mount_list, struct saved_mount);
-static const struct fields fixed_fields = FIELDS(fixed_list, struct fixed_options);
 
 /* ---- the options that cannot change ---- */
 
-static struct fixed_options fixed_options_of(const struct mount_options *o, const char *cluster)
-{
-	const char *subdir = o->subdir != NULL ? o->subdir : "";
+/* They are a protobuf message, whose field numbers are those of option_row.fixed. */
+enum { VARINT = 0, LENGTH = 2 }; /* protobuf's wire types */
 
-	return (struct fixed_options){.cluster = fs_str_of(cluster),
-	                              .subdir = fs_str_of(subdir + strspn(subdir, "/")),
-	                              .at = fs_str_of(o->at != NULL ? o->at : ""),
-	                              .labels = fs_str_of((const char *)o->labels.data),
-	                              .node = o->id,
-	                              .flags = kernel_mount_flags(o),
-	                              .allow_other = o->allow_other,
-	                              .check_permission = o->check_permission,
-	                              .acl = o->acl,
-	                              .compat32 = o->view.has_32_bits,
-	                              .idmap = o->idmap,
-	                              .caches = o->cache_bytes > 0 && o->read != READ_LOCAL};
+struct fixed_value {
+	uint64_t number;  /* or the length of `text` */
+	const char *text; /* NULL: the value is a number */
+};
+
+static struct fixed_value text_value(const char *text)
+{
+	return (struct fixed_value){text != NULL ? strlen(text) : 0, text};
 }
 
-static bool differ(struct fs_str a, struct fs_str b)
+static struct fixed_value value_of(const struct mount_options *o, const struct option_row *row)
 {
-	return a.len != b.len || (a.len > 0 && memcmp(a.p, b.p, a.len) != 0);
+	const void *member = (const char *)o + row->at;
+
+	if (row->fixed == FIXED_LEASE)
+		return (struct fixed_value){.number = options_need_lease(o)};
+	if (row->fixed == FIXED_SUBDIR && o->subdir != NULL)
+		return text_value(o->subdir + strspn(o->subdir, "/"));
+	switch (row->type) {
+	case OPTION_NUMBER: return (struct fixed_value){.number = *(const uint64_t *)member};
+	case OPTION_SWITCH: return (struct fixed_value){.number = *(const bool *)member};
+	case OPTION_FLAG: return (struct fixed_value){.number = o->flags};
+	case OPTION_IDMAP: return (struct fixed_value){.number = o->idmap};
+	case OPTION_TEXT: return text_value(*(char *const *)member);
+	case OPTION_LABEL: return text_value((const char *)o->labels.data);
+	case OPTION_OTHER:
+	case OPTION_IGNORED: break;
+	}
+	rfs_check(!"the row of a fixed option names its member");
+	return (struct fixed_value){0};
 }
 
-/* Returns NULL if there is no difference. */
-static const char *name_difference(const struct fixed_options *a, const struct fixed_options *b)
+static void encode_options(struct buf *out, const struct mount_options *o, const char *cluster,
+                           bool has_idmap)
 {
-	const struct {
-		bool differs;
-		const char *name;
-	} all[] = {
-	        {differ(a->cluster, b->cluster), "the name of the cluster"},
-	        {a->node != b->node, "--id"},
-	        {differ(a->subdir, b->subdir), "-o subdir="},
-	        {differ(a->at, b->at), "-o at="},
-	        {a->flags != b->flags, "a flag of mount(8), such as ro or noexec,"},
-	        {differ(a->labels, b->labels), "an SELinux label"},
-	        {a->allow_other != b->allow_other, "-o allow_other"},
-	        {a->acl != b->acl, "-o acl"},
-	        {a->compat32 != b->compat32, "-o compat32"},
-	        {a->check_permission != b->check_permission, "-o default_permissions"},
-	        {a->caches != b->caches,
-	         "whether there is a cache with a lease (-o cache=off, read=local)"},
-	};
+	struct fixed_value all[FIXED_END] = {[FIXED_CLUSTER] = text_value(cluster)};
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
-		if (all[i].differs)
-			return all[i].name;
-	return NULL;
+	for (const struct option_row *row = option_rows; row->words != NULL; row++)
+		if (row->fixed != OPTION_MAY_CHANGE)
+			all[row->fixed] = value_of(o, row);
+	all[FIXED_FLAGS].number |= has_idmap ? FLAG_IDMAP : 0;
+	for (unsigned i = 1; i < FIXED_END; i++) {
+		if (all[i].number == 0)
+			continue;
+		buf_put_varint(out, i << 3 | (all[i].text != NULL ? LENGTH : VARINT));
+		buf_put_varint(out, all[i].number);
+		if (all[i].text != NULL)
+			buf_put(out, all[i].text, all[i].number);
+	}
+}
+
+static bool decode_options(struct reader in, struct fixed_value all[FIXED_END])
+{
+	while (!in.bad && reader_left(&in) > 0) {
+		const uint64_t tag = reader_varint(&in);
+		struct fixed_value value = {.number = reader_varint(&in)};
+
+		if ((tag & 7) == LENGTH)
+			value.text = (const char *)reader_bytes(&in, value.number);
+		else if ((tag & 7) != VARINT)
+			return false;
+		if (tag >> 3 < FIXED_END)
+			all[tag >> 3] = value;
+	}
+	all[FIXED_FLAGS].number &= ~FLAG_IDMAP;
+	return !in.bad;
+}
+
+static bool differ(struct fixed_value old, struct fixed_value wanted)
+{
+	return old.number != wanted.number ||
+	       (wanted.number > 0 && wanted.text != NULL &&
+	        (old.text == NULL || memcmp(old.text, wanted.text, wanted.number) != 0));
+}
+
+#define NEEDS_NEW_MOUNT " can only change by unmounting and mounting again"
+
+static int refuse_option(const struct option_row *row, struct rfs_err *err)
+{
+	const char *word = row->words[0];
+
+	if (row->fixed == FIXED_LEASE)
+		return rfs_err_set(err, -EINVAL,
+		                   "whether there is a cache with a lease (-o cache=off, "
+		                   "read=local)" NEEDS_NEW_MOUNT);
+	if (row->fixed_name != NULL)
+		return rfs_err_set(err, -EINVAL, "%s" NEEDS_NEW_MOUNT, row->fixed_name);
+	return rfs_err_set(err, -EINVAL, "-o %.*s" NEEDS_NEW_MOUNT, (int)strcspn(word, "=") + 1,
+	                   word);
 }
 
 int saved_mount_check_options(const struct saved_mount *s, const struct mount_options *o,
                               const char *cluster, struct rfs_err *err)
 {
-	const struct fixed_options wanted = fixed_options_of(o, cluster);
-	struct fixed_options old = {0};
-	const char *name;
+	struct fixed_value old[FIXED_END] = {0};
 
-	if (fields_get(s->fixed, s->fixed_len, &fixed_fields, &old, NULL) != 0)
+	if (!decode_options(reader_of(s->fixed, s->fixed_len), old))
 		return rfs_err_set(err, -EINVAL, "the options of the mount cannot be read");
-	old.flags &= ~FLAG_IDMAP;
-	name = name_difference(&old, &wanted);
-	if (name == NULL && old.idmap != o->idmap && o->idmap == (s->idmap ? IDMAP_OFF : IDMAP_ON))
-		name = "-o idmap or noidmap";
-	if (name == NULL)
-		return 0;
-	return rfs_err_set(err, -EINVAL, "%s can only change by unmounting and mounting again",
-	                   name);
+	if (differ(old[FIXED_CLUSTER], text_value(cluster)))
+		return rfs_err_set(err, -EINVAL, "the name of the cluster" NEEDS_NEW_MOUNT);
+	/* A new choice is accepted unless it contradicts what the kernel does. */
+	if (o->idmap != (s->idmap ? IDMAP_OFF : IDMAP_ON))
+		old[FIXED_IDMAP].number = o->idmap;
+	for (const struct option_row *row = option_rows; row->words != NULL; row++)
+		if (row->fixed != OPTION_MAY_CHANGE && differ(old[row->fixed], value_of(o, row)))
+			return refuse_option(row, err);
+	return 0;
 }
 
 /* ---- the format ---- */
@@ -127,12 +152,10 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struct mount_options *o,
                        const char *cluster)
 {
-	struct fixed_options options = fixed_options_of(o, cluster);
 	struct saved_mount all = *s;
 	struct buf fixed = {0};
 
-	options.flags |= s->idmap ? FLAG_IDMAP : 0;
-	fields_put(&fixed, &fixed_fields, &options);
+	encode_options(&fixed, o, cluster, s->idmap);
 	all.fixed = fixed.data;
 	all.fixed_len = (uint32_t)fixed.len;
 	buf_put(out, MAGIC, MAGIC_BYTES);

@@ -5,6 +5,11 @@ _raftfs_options() { # PROGRAM
 	"$@" --help 2>/dev/null | grep -oE '(^|[[:space:]\[])--?[a-z][a-z-]*' | grep -oE -- '--?[a-z][a-z-]*' | sort -u
 }
 
+# Print the mount options, without placeholders such as KEY.
+_raftfs_mount_options() { # PROGRAM
+	"$1" --help 2>/dev/null | sed -nE '/^  -o /{s///; s/=[[:upper:]]+/=/g; s/[,*]//g; p}'
+}
+
 # Any client may choose the name of a key. So names never pass through `compgen -W`, which would expand them, and are inserted quoted.
 _raftctl() {
 	local program=$1 word=$2 kind rest blank
@@ -48,10 +53,7 @@ _raftfs() {
 	-o)
 		list=${word%"${word##*,}"} last=${word##*,}
 		compopt -o nospace
-		mapfile -t COMPREPLY < <(compgen -P "$list" -W "subdir= at= history=owner history=all history=off ro rw uid= gid= umask= read=linearizable read=available read=local
-			patience= saved= saved_max= cache= commit=write commit=close id= timeout=
-			logfile= ca= cert= key= notify acl noacl mmap= compat32 idmap noidmap debug allow_other default_permissions exec noexec suid nosuid dev nodev noatime sync dirsync
-			_netdev nofail noauto" -- "$last")
+		mapfile -t COMPREPLY < <(compgen -P "$list" -W "$(_raftfs_mount_options "$program")" -- "$last")
 		;;
 	--cluster | --id | --log-level) _raftd "$@" ;;
 	*)

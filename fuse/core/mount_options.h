@@ -57,8 +57,8 @@ struct mount_options {
 	char *at; /* -o at=: the point to mount, as the user wrote it; NULL: the present; owned */
 	bool rw;  /* -o rw */
 	uint64_t cache_bytes; /* -o cache=; 0: off */
-	struct buf kernel;    /* options for mount(2): ",ro,nosuid", or empty; ends with a NUL */
-	struct buf labels;    /* the same for SELinux: ",context=…", with the user's quotes */
+	uint64_t flags;       /* for mount(2), such as MS_RDONLY */
+	struct buf labels;    /* for SELinux: ",context=…" with the user's quotes, and a NUL */
 
 	struct buf mapped_names; /* the patterns of -o mmap=, each with its NUL */
 	enum idmap_choice idmap; /* -o idmap, noidmap */

@@ -188,7 +188,7 @@ int main(int argc, char **argv)
 		status = print_error(&err, EXIT_USAGE);
 		(void)fputs("Try 'raftfs --help'.\n", stderr);
 	} else if (p.options.help) {
-		(void)fputs(options_help, stdout);
+		options_print_help();
 	} else if (p.options.version) {
 		(void)puts("raftfs " RAFTFS_VERSION);
 	} else if (p.options.check) {

@@ -36,14 +36,21 @@ def test_every_option_is_in_the_manual(env):
         options = options_in(" ".join(re.split(r"\s{2,}", l.strip())[0] for l in lines))
         missing = options - options_in(manual(page))
         equal(missing, set(), f"options of {name} --help that {page} does not have")
-    helped = set(re.findall(r"-o ([a-z_0-9]+=?)", help_of(env, "raftfs"))) | {"gid=", "exec", "noexec", "suid", "nosuid", "dev", "nodev", "noatime", "sync", "dirsync", "_netdev", "nofail", "noauto", "user"}
+
+
+def test_the_manuals_and_the_completion_have_every_mount_option(env):
+    page = env.dir / "mount-options.md"
+    done = run([TREE / "scripts" / "mount_options_page.py", program("raftfs"), page], env.dir)
+    equal(done.returncode, 0, f"exit code of mount_options_page.py: {text_of(done)}")
+    check(page.read_text() == (TREE / "docs/reference" / page.name).read_text(), f"{page.name} is outdated. Type: make man")
+    rows = re.findall(r"\{WORDS\(([^)]*)\)", (TREE / "fuse" / "option_list.c").read_text())
+    words = re.findall(r'"([^"]+)"', "".join(rows))
+    check(len(words) > 80, f"only these mount options were found: {words}")
+    equal([word for word in words if f"`{word}`" not in page.read_text()], [], f"options that {page.name} lacks")
+    options = {re.sub(r"(?<==)[A-Z]+|\*", "", word) for word in words}
+    equal(complete(env.dir, "raftfs /mnt -o "), options, "the completion of mount options")
     text = manual("raftfs.1")
-    for option in helped:
-        check(re.search(rf"(?<!\w){option}(?!\w)" if option[-1] != "=" else option, text), f"raftfs.1 does not have the mount option {option}")
-    known = re.findall(r'\{"([a-z_]+)", (?:parse_|NULL, &|&o->)', (TREE / "fuse" / "option_list.c").read_text())
-    check(len(known) > 20, f"only these mount options were found: {known}")
-    for option in known:
-        check(re.search(rf"\b{option}\b", text), f"raftfs.1 does not have the mount option {option}")
+    equal([o for o in options if not re.search(rf"(?<!\w){o}(?![a-z_])", text)], [], "mount options that raftfs.1 lacks")
 
 
 def test_every_command_of_raftctl_and_its_options_are_in_the_manual(env):

@@ -43,7 +43,7 @@ START_TEST(test_libfuse_gets_and_accepts_the_options_for_the_kernel)
 		ck_assert_str_eq(argv[2] + strlen(COMMON), cases[_i].passed);
 	} else {
 		ck_assert_str_eq(o.subdir, "\"a");
-		ck_assert_str_eq((const char *)o.kernel.data, ",noexec");
+		ck_assert_uint_eq(o.flags, MS_NOSUID | MS_NODEV | MS_NOEXEC);
 	}
 	session = fuse_session_new(&args, &ops, sizeof(ops), NULL);
 	ck_assert_ptr_nonnull(session);

@@ -1,6 +1,7 @@
 /* Tests the command line of raftfs. */
 #include <check.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../fuse/options.h"
@@ -38,7 +39,7 @@ START_TEST(test_a_mountpoint_alone_is_enough)
 	ck_assert_uint_eq(o.id, 0);
 	ck_assert_uint_eq(o.timeout_ms, 10000);
 	ck_assert(!o.foreground && !o.allow_other && !o.check_permission);
-	ck_assert_str_eq((char *)o.kernel.data, "");
+	ck_assert_uint_eq(o.flags, MS_NOSUID | MS_NODEV);
 }
 END_TEST
 
@@ -65,7 +66,7 @@ START_TEST(test_mount_options_of_several_lists_add_up)
 	ck_assert_uint_eq(o.timeout_ms, 2500);
 	ck_assert(o.allow_other && o.check_permission);
 	ck_assert_str_eq(o.logfile, "/l");
-	ck_assert_str_eq((char *)o.kernel.data, ",noexec,ro");
+	ck_assert_uint_eq(o.flags, MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_RDONLY);
 }
 END_TEST
 
@@ -133,7 +134,7 @@ START_TEST(test_mount_raftfs_expects_a_cluster_file_first)
 	ck_assert_str_eq(o.cluster, "/c.toml");
 	ck_assert_str_eq(o.source, "/c.toml");
 	ck_assert_str_eq(o.mountpoint, "/mnt");
-	ck_assert_str_eq((char *)o.kernel.data, ",suid,dev,rw");
+	ck_assert_uint_eq(o.flags, 0);
 	ck_assert(!o.fake);
 	options_free(&o);
 	ck_assert_int_eq(options_parse_helper(&o, ARGC(found), found, true, &err), 0);
@@ -148,7 +149,7 @@ END_TEST
 START_TEST(test_options_of_fstab_are_ignored)
 {
 	ck_assert_int_eq(parse_o("defaults,_netdev,nofail,x-systemd.requires=raftd.service"), 0);
-	ck_assert_str_eq((char *)o.kernel.data, "");
+	ck_assert_uint_eq(o.flags, MS_NOSUID | MS_NODEV);
 }
 END_TEST
 
@@ -232,6 +233,42 @@ START_TEST(test_help_and_version_need_no_mountpoint)
 }
 END_TEST
 
+START_TEST(test_each_row_may_change_or_has_a_field_of_its_own)
+{
+	bool is_used[FIXED_END] = {[FIXED_CLUSTER] = true};
+
+	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
+		ck_assert(row->help != NULL || row->fixed == row[1].fixed);
+		ck_assert((row->fixed == FIXED_FLAGS) == (row->type == OPTION_FLAG));
+		if (row->fixed == OPTION_MAY_CHANGE)
+			continue;
+		ck_assert_msg(row->fixed > 0 && row->fixed < FIXED_END && !is_used[row->fixed],
+		              "%s needs a new number, or OPTION_MAY_CHANGE", row->words[0]);
+		is_used[row->fixed] = row->fixed != FIXED_FLAGS && row->fixed != FIXED_LEASE;
+	}
+}
+END_TEST
+
+START_TEST(test_giving_the_default_of_the_help_changes_nothing)
+{
+	uint8_t before[sizeof(o)];
+	char word[64];
+
+	ck_assert_int_eq(parse_o(""), 0);
+	memcpy(before, &o, sizeof(o));
+	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
+		if (row->parse == NULL || row->help == NULL ||
+		    strcmp(row->default_text, "none") == 0)
+			continue;
+		(void)snprintf(word, sizeof(word), "%.*s=%s", (int)strcspn(row->words[0], "="),
+		               row->words[0], row->default_text);
+		ck_assert_int_eq(options_parse_list(&o, word, &err), 0);
+		ck_assert_msg(memcmp(before, (uint8_t *)&o, sizeof(o)) == 0,
+		              "%s is not the default", word);
+	}
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("fuse_options");
@@ -253,6 +290,8 @@ int main(void)
 	tcase_add_loop_test(t, test_a_bad_command_line_is_refused_by_name, 0,
 	                    (int)(sizeof(bad_lines) / sizeof(bad_lines[0])));
 	tcase_add_test(t, test_help_and_version_need_no_mountpoint);
+	tcase_add_test(t, test_each_row_may_change_or_has_a_field_of_its_own);
+	tcase_add_test(t, test_giving_the_default_of_the_help_changes_nothing);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

@@ -292,6 +292,12 @@ static const struct {
         {"rw", "default_permissions", "-o default_permissions"},
         {"rw", "context=a", "SELinux"},
         {"rw", "read=local", "a cache"},
+        {"rw", "cache=off", "a cache"},
+        {"rw", "allow_other", "-o allow_other can"},
+        {"compat32", "rw", "-o compat32"},
+        {"subdir=a", "subdir=b", "-o subdir= can"},
+        {"rw", "noidmap", NULL},
+        {"allow_other", "allow_other,idmap", "-o idmap"},
         {"id=1", "id=2", "--id"},
         {"at=1", "at=2", "-o at="},
 };
@@ -314,6 +320,36 @@ START_TEST(test_only_some_options_can_change)
 }
 END_TEST
 
+/* What the first release with handovers saves, and in the last row the later fields. */
+static const struct {
+	const char *list, *hex;
+} first_options[] = {
+        {"id=3,subdir=/a,context=b,noexec,allow_other",
+         "0a0474657374120161220a2c636f6e746578743d622803300e380140015001"},
+        {"at=7,acl", "0a04746573741a0137300740014801"},
+        {"compat32,noidmap", "0a04746573743006500158016002"},
+};
+
+START_TEST(test_fixed_options_keep_their_format)
+{
+	struct buf state = describe_mount(first_options[_i].list);
+	struct buf expected = decode_hex(first_options[_i].hex);
+	struct mount_options o;
+	struct saved_mount s;
+
+	parse_options(&o, first_options[_i].list);
+	ck_assert_int_eq(saved_mount_read(&s, state.data, state.len, NULL), 0);
+	ck_assert_uint_eq(s.fixed_len, expected.len);
+	ck_assert_mem_eq(s.fixed, expected.data, expected.len);
+	ck_assert_int_eq(saved_mount_check_options(&s, &o, "test", NULL), 0);
+	s.fixed_len--;
+	ck_assert_int_eq(saved_mount_check_options(&s, &o, "test", NULL), -EINVAL);
+	options_free(&o);
+	buf_free(&state);
+	buf_free(&expected);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("fuse_saved");
@@ -328,6 +364,7 @@ int main(void)
 	tcase_add_test(tc, test_the_checksum_covers_the_whole_state);
 	tcase_add_loop_test(tc, test_only_some_options_can_change, 0,
 	                    sizeof(option_changes) / sizeof(option_changes[0]));
+	tcase_add_loop_test(tc, test_fixed_options_keep_their_format, 0, 3);
 	suite_add_tcase(s, tc);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);
