@@ -493,9 +493,10 @@ release-check:
 		test-systemd test-readme test-archive-hosts test-deb 'test-debian13 TESTS=golden' 'bench BENCH=--quick' 'bench-scale SCALE=distance'
 
 .PHONY: man
-## man: write the commands in docs/man/raftctl.1, and docs/reference/mount-options.md, from --help
+## man: write raftctl's commands and the mount's options into the manual, from their --help texts
 man: all
 	scripts/raftctl_man.py $(BIN)/raftctl docs/man/raftctl.1
+	scripts/raftctl_man.py $(BIN)/raftctl docs/reference/raftctl.md
 	scripts/mount_options_page.py $(BIN)/raftfs docs/reference/mount-options.md
 
 ## clean: remove build/ and bin/

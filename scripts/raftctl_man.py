@@ -3,7 +3,8 @@
 
 usage: scripts/raftctl_man.py RAFTCTL PAGE
 
-Replaces the lines of PAGE between BEGIN and END. `make man` calls this.
+Replaces the lines of PAGE between BEGIN and END. If PAGE is Markdown, its last section becomes the list of commands.
+`make man` calls this.
 """
 
 import re
@@ -13,6 +14,7 @@ from pathlib import Path
 
 BEGIN = '.\\" BEGIN: `make man` writes these lines from the table of commands in src/raftctl/.\n'
 END = '.\\" END\n'
+LAST_SECTION = "## Commands\n\n<!-- `make man` writes the rest of this page -->\n\n"
 
 # roff would interpret these characters, or print a typographic form that a shell does not understand.
 ESCAPES = str.maketrans({"\\": r"\e", "-": r"\-", "'": r"\(aq", "`": r"\(ga", '"': r"\(dq", "~": r"\(ti", "^": r"\(ha"})
@@ -20,6 +22,10 @@ ESCAPES = str.maketrans({"\\": r"\e", "-": r"\-", "'": r"\(aq", "`": r"\(ga", '"
 
 def read_help(raftctl: str, *command: str) -> str:
     return subprocess.run([raftctl, *command, "--help"], check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def read_commands_and_options(raftctl: str) -> list[str]:
+    return read_help(raftctl).split(" commands:\n\n")[1].split("\n\noptions")
 
 
 def escape(text: str) -> str:
@@ -55,7 +61,7 @@ def format_command(text: str, common_options: list[str]) -> str:
 
 
 def format_reference(raftctl: str) -> str:
-    commands, options = read_help(raftctl).split(" commands:\n\n")[1].split("\n\noptions")
+    commands, options = read_commands_and_options(raftctl)
     common_options = options.split("\n\n")[0].splitlines()
     reference = ""
     for group in commands.split("\n\n"):
@@ -70,6 +76,10 @@ def main() -> None:
     if len(sys.argv) != 3:
         sys.exit(__doc__)
     page = Path(sys.argv[2])
+    if page.suffix == ".md":
+        commands, _ = read_commands_and_options(sys.argv[1])
+        page.write_text(f"{page.read_text().partition(LAST_SECTION)[0]}{LAST_SECTION}```\n{commands}\n```\n")
+        return
     before, _, rest = page.read_text().partition(BEGIN)
     _, end, after = rest.partition(END)
     if not end:

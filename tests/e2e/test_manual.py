@@ -261,6 +261,14 @@ def test_every_example_does_what_its_page_promises(env):
     equal(sorted(manual.left), [], "examples that no test runs")
 
 
+def test_the_list_of_commands_is_current(env):
+    page, present = env.dir / "raftctl.md", (TREE / "docs/reference/raftctl.md").read_text()
+    page.write_text(present + "outdated\n")
+    done = run([TREE / "scripts/raftctl_man.py", BIN / "raftctl", page], env.dir, 60)
+    equal(done.returncode, 0, f"exit code of raftctl_man.py: {text_of(done)}")
+    check(page.read_text() == present, "docs/reference/raftctl.md differs from raftctl --help. Type: make man")
+
+
 def test_the_settings_for_keys_let_a_group_read(env):
     with served(env, "\n".join(["", *block_of(SECURITY, "[api]"), ""])) as (cluster, etcd):
         mount = cluster.mount()
