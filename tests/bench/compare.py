@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares a mount with the local disk and with a release, and the nodes with etcd. This is `make bench`.
+"""Compares a mount with the local disk, and the nodes with etcd. This is `make bench`.
 
 Each measurement is repeated, for all systems in turn, and the table shows the medians. The machine should be idle.
 Without arguments, this program writes the table into docs/reference/performance.md and README.md, and draws docs/latency.svg.
@@ -44,7 +44,7 @@ def measure_parts(names, systems):
 
 
 def compare_builds(names, old, repeats):
-    """Run each part with the programs in `old` and with today's, without etcd and the release. The two builds take turns to go first."""
+    """Run each part with the programs in `old` and with today's, without etcd. The two builds take turns to go first."""
     builds = old, harness.BIN
     print(report.line("", *map(str, builds), "the second is") + "\n|---|---|---|---|")
     for name in names:
@@ -70,7 +70,7 @@ def parse_arguments():
     parser.add_argument("parts", metavar="PART", nargs="*", help="measure only these: " + ", ".join([*GROUPS, *PARTS]))
     parser.add_argument("--quick", action="store_true", help="very short runs, which show only that the measurements work")
     parser.add_argument("--rounds", metavar="N", type=int, help="repeat each measurement N times (default: 3 or more)")
-    parser.add_argument("--alone", action="store_true", help="start neither the release nor etcd")
+    parser.add_argument("--alone", action="store_true", help="do not start etcd")
     where = parser.add_mutually_exclusive_group()
     where.add_argument("--serve", metavar="DIR", type=Path, help="measure nothing; run the hosts in the new directory DIR until SIGTERM")
     where.add_argument("--use", metavar="DIR", type=Path, help="measure the mounts of --serve DIR instead of new ones")

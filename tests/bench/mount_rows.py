@@ -3,30 +3,22 @@
 import subprocess
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from functools import cache, partial
 from pathlib import Path
 
 from kit import BUILD, bare_commit, caching_clients, fsbench, harness, in_turn, new_cluster, seconds_of
 from report import Row, Target, file_system
-from systems import RELEASE, Systems, scratch
+from systems import Systems, scratch
 
 Result = dict[str, float]
-Places = tuple[Path | None, ...]
+Places = tuple[Path, ...]
 # The settings of the user must not change what git does.
 GIT = ["env", "GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_NOSYSTEM=1", "git", "-c", "user.name=bench", "-c", "user.email=bench@example.org"]
 
 
-@contextmanager
-def mounts_and_disk(systems: Systems) -> Iterator[tuple[Path, Path | None, Path]]:
-    """Today's mount, the release's mount, and a directory on the disk of the nodes."""
-    with systems.today() as today, systems.release() as release, scratch() as disk:
-        yield today.mount, release.mount if release else None, disk
-
-
 def in_each(places: Places, measure: Callable[[Path], Result], rounds: int = 3) -> list[Result]:
-    """Measures in each directory in turn. The result for None is empty."""
-    return in_turn(*(partial(measure, place) if place else dict for place in places), rounds=rounds)
+    """Measures in each directory in turn."""
+    return in_turn(*(partial(measure, place) for place in places), rounds=rounds)
 
 
 def timed(*commands: list[str | Path], cwd: Path | None = None) -> Result:
@@ -35,40 +27,40 @@ def timed(*commands: list[str | Path], cwd: Path | None = None) -> Result:
 
 # Single system calls
 
-def beside_release(name: str, places: Places, measure: Callable[[Path], Result], target: Target | None = None) -> Row:
-    ours, release, disk = in_each(places, measure, rounds=5 if target else 3)
-    return Row(f"mount: {name}", "/s", ours["ops_s"], RELEASE, release.get("ops_s"), also=(file_system(), disk["ops_s"]), target=target)
+def beside_disk(name: str, mount: Path, disk: Path, measure: Callable[[Path], Result]) -> Row:
+    a, b = in_each((mount, disk), measure)
+    return Row(f"mount: {name}", "/s", a["ops_s"], file_system(), b["ops_s"])
 
 
 def stat(systems: Systems) -> Iterator[Row]:
-    with mounts_and_disk(systems) as places:
+    with systems.host() as host, scratch() as disk:
         for depth in 1, 3, 8:
-            yield beside_release(f"stat at depth {depth}", places, partial(fsbench, workload="stat", depth=depth), Target(least=3))
+            yield beside_disk(f"stat at depth {depth}", host.mount, disk, partial(fsbench, workload="stat", depth=depth))
 
 
 def read(systems: Systems) -> Iterator[Row]:
-    with mounts_and_disk(systems) as places:
-        yield beside_release("open, read, close", places, partial(fsbench, workload="read"), Target(least=2))._replace(headline=True)
-        yield beside_release("open, read, close, 16 threads", places, partial(fsbench, workload="read", threads=16))
+    with systems.host() as host, scratch() as disk:
+        yield beside_disk("open, read, close", host.mount, disk, partial(fsbench, workload="read"))._replace(headline=True)
+        yield beside_disk("open, read, close, 16 threads", host.mount, disk, partial(fsbench, workload="read", threads=16))
 
 
 def local(systems: Systems) -> Iterator[Row]:
-    """The runs are long enough to include the expiry of what the kernel has cached."""
-    with systems.today() as host, scratch() as disk:
+    """The runs are long enough to include the expiry of what the mount has cached."""
+    with systems.host() as host, scratch() as disk:
         for name, workload in ("stat", "stat"), ("open, read, close", "read"):
             a, b = in_each((host.local, disk), partial(fsbench, workload=workload, seconds=2))
             yield Row(f"mount with `read=local`: {name}", "/s", a["ops_s"], file_system(), b["ops_s"], target=Target(least=0.5))
 
 
 def overwrite(systems: Systems) -> Iterator[Row]:
-    with systems.today() as host, scratch() as disk:
+    with systems.host() as host, scratch() as disk:
         a, b = in_turn(partial(fsbench, host.mount, "overwrite", 64, seconds=2), partial(fsbench, disk, "overwrite_fsync", 64, seconds=2))
     yield Row("mount: overwrite, 64 threads", "/s", a["ops_s"], f"{file_system()} with fsync", b["ops_s"], headline=True,
               target=Target(least=1.2))
 
 
 def one_writer(systems: Systems) -> Iterator[Row]:
-    with systems.today() as host, scratch() as disk:
+    with systems.host() as host, scratch() as disk:
         floor, *changes = in_turn(partial(bare_commit, disk), *(partial(fsbench, host.mount, w) for w in ("overwrite", "create")), rounds=5)
         for name, result in zip(("overwrite", "create"), changes):
             yield Row(f"mount: {name}", "µs", result["p50_us"], "bare commit", floor["p50_us"], headline=name == "overwrite")
@@ -78,7 +70,7 @@ def one_writer(systems: Systems) -> Iterator[Row]:
 
 
 def many_holders(systems: Systems) -> Iterator[Row]:
-    with systems.today() as host:
+    with systems.host() as host:
         popular, other = host.mount / "popular", host.mount / "other"
         popular.touch()
         other.touch()
@@ -114,10 +106,10 @@ def unpack_and_commit(tree: Path) -> Result:
 
 
 def unpack(systems: Systems) -> Iterator[Row]:
-    with mounts_and_disk(systems) as places:
-        ours, release, disk = in_each(places, lambda place: unpack_and_commit(Path(tempfile.mkdtemp(dir=place))))
+    with systems.host() as host, scratch() as disk:
+        a, b = in_each((host.mount, disk), lambda place: unpack_and_commit(Path(tempfile.mkdtemp(dir=place))))
     for name, key in ("`tar x` of this repository", "tar"), ("`git add` and `git commit` of it", "git"):
-        yield Row(f"mount: {name}", "ms", ours[key], RELEASE, release.get(key), also=(file_system(), disk[key]), target=Target(most=0.5))
+        yield Row(f"mount: {name}", "ms", a[key], file_system(), b[key])
 
 
 def warm(argv: list[str | Path], tree: Path) -> Result:
@@ -128,7 +120,7 @@ def warm(argv: list[str | Path], tree: Path) -> Result:
 def walk(systems: Systems) -> Iterator[Row]:
     commands: dict[str, list[str | Path]] = {"`grep -r` over this repository": ["grep", "-r", "--exclude-dir=.git", "linearizable", "."],
                                              "`git status` in it": [*GIT, "status", "--porcelain"]}
-    with systems.today() as host, scratch() as disk:
+    with systems.host() as host, scratch() as disk:
         trees = host.mount / "repository", disk / "repository"
         for tree in trees:
             if not tree.exists():  # with --use, it is there from the second run on
@@ -153,7 +145,7 @@ def set_beside_etcdctl(systems: Systems, name: str, cluster: list[str | Path], t
 
 
 def command(systems: Systems) -> Iterator[Row]:
-    with new_cluster() as plain, systems.today() as host:
+    with new_cluster() as plain, systems.host() as host:
         yield set_beside_etcdctl(systems, "one `raftctl set` without TLS", ["--cluster", plain.toml], None)
         certificates = plain.directory / "for-etcd"
         plain.ctl("cert", "init", "--all", certificates)

@@ -32,30 +32,27 @@ class Row(NamedTuple):
     theirs: float | None = None  # None: not measured
     headline: bool = False  # the README shows this row, too
     ratio_only: bool = False  # another row has the same measurement as `theirs`, and the page shows each figure once
-    also: tuple[str, float] | None = None  # a second comparison
     target: Target | None = None  # for the ratio to `theirs`; the pages do not show it
 
     def amount(self, value):
         return f"{value:,.{1 if self.unit == 'ms' and value < 100 else 0}f} {self.unit}"
 
-    def ratio(self, value):
-        ratio = self.ours / value
+    def ratio(self):
+        ratio = self.ours / self.theirs
         return f"{ratio:.{3 if ratio < 0.1 else 2}f}"
 
     def markdown(self):
         if self.ratio_only:
-            return line(self.name, "", self.other, self.ratio(self.theirs))
-        compared = [(other, value) for other, value in filter(None, [(self.other, self.theirs), self.also]) if value]
-        if not compared:
+            return line(self.name, "", self.other, self.ratio())
+        if not self.theirs:
             return line(self.name, self.amount(self.ours), self.other and f"{self.other}: not measured", "")
-        return line(self.name, self.amount(self.ours), "; ".join(f"{other}: {self.amount(value)}" for other, value in compared),
-                    "; ".join(self.ratio(value) for _, value in compared))
+        return line(self.name, self.amount(self.ours), f"{self.other}: {self.amount(self.theirs)}", self.ratio())
 
     def verdict(self):
         if not self.theirs:
             return f"not measured  {self.name}: the target is {self.target} × {self.other}"
         word = "reached" if self.target.least <= self.ours / self.theirs <= self.target.most else "MISSED"
-        return f"{word:12}  {self.name}: {self.ratio(self.theirs)} × {self.other}; the target is {self.target}"
+        return f"{word:12}  {self.name}: {self.ratio()} × {self.other}; the target is {self.target}"
 
 
 def verdicts(rows):
@@ -107,7 +104,7 @@ def with_other_rows(page, lines, group):
 
 
 def write_pages(tree, rows, group=None):
-    """Write all rows into docs/reference/performance.md, and the headlines into README.md. With a `group`, the rows of other groups stay."""
+    """Write all rows into docs/reference/performance.md, and the headlines into README.md. With a `group`, the other rows stay."""
     def table_for(page, shown):
         lines = [row.markdown() for row in shown]
         return table(with_other_rows(page, lines, group) if group else lines)

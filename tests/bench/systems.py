@@ -1,20 +1,16 @@
-"""Starts the systems that compare.py measures: hosts as `raftctl init` sets them up, the same with a release, and etcd."""
+"""Starts the systems that compare.py measures: hosts as `raftctl init` sets them up, and etcd."""
 
 import signal
-import subprocess
 import tempfile
 import urllib.request
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
 from kit import FAILURES, harness
 from managed import ManagedCluster, ManagedHost
-from releases import programs_in, programs_of
 
-RELEASE = "908e144"
 HOSTS, MEASURED = "abc", "b"  # two of three hosts have a follower, so the measured host is not the first one
 
 
@@ -100,41 +96,21 @@ def three_etcds(prefix: Sequence[str], tls: Path | None) -> Iterator[Etcd]:
 class Systems:
     """Gives new systems to each part of the benchmark. A system that raftfs is compared with is None if it is not available.
 
-    `served`: use the hosts that serve() keeps running in this directory. Without `rivals`, etcd and the release are not started."""
+    `served`: use the hosts that serve() keeps running in this directory. Without `rivals`, etcd is not started."""
 
     def __init__(self, served: Path | None = None, rivals: bool = True):
         self.served, self.rivals = served, rivals
         self.problems: list[str] = []
 
-    @cached_property
-    def released_programs(self) -> Path | None:
-        if not self.rivals:
-            return None
-        if subprocess.run([harness.TREE / "scripts/build-release.sh", RELEASE], check=False).returncode != 0:
-            print(f"The comparisons with the release {RELEASE} are skipped, because its programs are not available.", flush=True)
-            return None
-        return programs_of(RELEASE)
-
     @contextmanager
-    def host(self, name: str, programs: Path) -> Iterator[Host]:
+    def host(self) -> Iterator[Host]:
         with ExitStack() as stack:
-            directory = (self.served or stack.enter_context(scratch())) / name
+            directory = self.served or stack.enter_context(scratch())
             if not self.served:
-                with programs_in(programs):
-                    stack.enter_context(three_hosts(directory))
+                stack.enter_context(three_hosts(directory))
             host = Host.below(directory)
             harness.check(harness.is_mounted(host.mount), f"{host.mount} is not mounted")
             yield host
-
-    @contextmanager
-    def today(self) -> Iterator[Host]:
-        with self.host("today", harness.BIN) as host:
-            yield host
-
-    @contextmanager
-    def release(self) -> Iterator[Host | None]:
-        with ExitStack() as stack:
-            yield stack.enter_context(self.host(RELEASE, self.released_programs)) if self.released_programs else None
 
     @contextmanager
     def etcd(self, prefix: Sequence[str] = (), tls: Path | None = None) -> Iterator[Etcd | None]:
@@ -148,13 +124,9 @@ class Systems:
 
     def serve(self, directory: Path) -> None:
         """Keeps the hosts running in this new directory, until a signal ends this program."""
-        with ExitStack() as stack:
-            for name, programs in ("today", harness.BIN), (RELEASE, self.released_programs):
-                if programs:
-                    with programs_in(programs):
-                        processes = stack.enter_context(three_hosts(directory / name))
-                    host = Host.below(directory / name)
-                    print(f"{name}: the mounts are {host.mount} and {host.local}")
-                    print("".join(f"  {pid} {process}\n" for process, pid in processes.items()), end="")
+        with three_hosts(directory) as processes:
+            host = Host.below(directory)
+            print(f"The mounts are {host.mount} and {host.local}")
+            print("".join(f"  {pid} {process}\n" for process, pid in processes.items()), end="")
             print("ready", flush=True)
             signal.pause()

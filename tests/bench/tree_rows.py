@@ -30,7 +30,7 @@ def after_sync(commands: Callable[[str], list[list[str | Path]]]) -> Result:
 
 
 def copy_tree(systems: Systems) -> Iterator[Row]:
-    with systems.today() as host, scratch() as disk:
+    with systems.host() as host, scratch() as disk:
         source, backup = disk / "source", disk / "backup"
         timed(["tar", "xf", archive(), f"--one-top-level={source}"], raftctl(host, "import", source, "app"),
               raftctl(host, "backup", backup))
@@ -80,7 +80,7 @@ def replace_all(host: Host, source: Path, files: int, size: int) -> Result:
 def large_tree(systems: Systems) -> Iterator[Row]:
     files = int(10000 * Effort.scale)
     for size, name in (1 << 10, "1 KiB"), (26 << 10, "26 KiB"):
-        with systems.today() as host, scratch() as disk:
+        with systems.host() as host, scratch() as disk:
             runs = [partial(replace_all, host, disk / f"tree{n}", n, size) for n in (files, files // 10)]
             for create in runs:
                 create()

@@ -19,7 +19,7 @@ from report import Row, Target  # noqa: E402
 class Tree(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftfs-docs-")))
-        (self.root / "docs").mkdir()
+        (self.root / "docs/reference").mkdir(parents=True)
 
 
 class CheckDocs(Tree):
@@ -53,7 +53,7 @@ class CheckDocs(Tree):
 
 class Report(Tree):
     def test_a_run_replaces_the_tables_of_the_real_pages_and_nothing_else(self):
-        names = "docs/performance.md", "README.md"
+        names = "docs/reference/performance.md", "README.md"
         for name in names:
             shutil.copy(ROOT / name, self.root / name)
         report.write_pages(self.root, [Row("earlier", "/s", 1, headline=True)])
@@ -72,18 +72,18 @@ class Report(Tree):
         def rows(value):
             return [Row("mount: stat", "/s", value), Row("one `raftctl set`", "µs", value, "`etcdctl put`", 1),
                     Row("put", "/s", value, "etcd", 1), Row("memory", "MiB", value)]
-        for name in "docs/performance.md", "README.md":
+        for name in "docs/reference/performance.md", "README.md":
             shutil.copy(ROOT / name, self.root / name)
         report.write_pages(self.root, rows(1))
         report.write_pages(self.root, rows(2)[:2], "mount")
         report.write_pages(self.root, rows(3)[2:3], "etcd")
         wanted = report.table(row.markdown() for row in [*rows(2)[:2], rows(3)[2], rows(1)[3]])
-        self.assertIn(f"{wanted}\n\n{report.END}", (self.root / "docs/performance.md").read_text())
+        self.assertIn(f"{wanted}\n\n{report.END}", (self.root / "docs/reference/performance.md").read_text())
 
-    def test_a_row_shows_each_comparison_that_was_measured_and_no_target(self):
-        row = Row("stat", "/s", 30, "old", 10, also=("ext4", 6000), target=Target(least=3))
-        self.assertEqual(row.markdown(), "| stat | 30 /s | old: 10 /s; ext4: 6,000 /s | 3.00; 0.005 |")
-        self.assertEqual(row._replace(theirs=None).markdown(), "| stat | 30 /s | ext4: 6,000 /s | 0.005 |")
+    def test_a_row_shows_its_comparison_and_no_target(self):
+        row = Row("stat", "/s", 30, "ext4", 6000, target=Target(least=3))
+        self.assertEqual(row.markdown(), "| stat | 30 /s | ext4: 6,000 /s | 0.005 |")
+        self.assertEqual(row._replace(theirs=None).markdown(), "| stat | 30 /s | ext4: not measured |  |")
 
     def test_a_target_is_reached_only_by_a_measured_ratio_within_it(self):
         for ours, theirs, target, verdict in ((300, 100, Target(least=3), "reached"), (299, 100, Target(least=3), "MISSED"),
