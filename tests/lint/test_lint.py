@@ -180,6 +180,8 @@ class Layers(Repository):
             ("src/replica/a.c", "#include <time.h>\n", "must not know the machine"),
             ("src/client/a.c", "#include <uv.h>\n", "must not know the machine"),
             ("src/node/a.c", "/*\n#include <rocksdb/c.h>\n*/\n", "only src/engine/ may use RocksDB"),
+            ("src/raftctl/core/a.c", function("int a(void)", "return fork();"), "may start processes"),
+            ("fuse/a.c", function("void a(void)", '(void)system("true");'), "may start processes"),
             ("fuse/core/a.c", "#include <uv.h>\n", "must not know the machine"),
             ("fuse/core/a.c", '#include "../mount.h"\n', "must not know the machine"),
             ("fuse/mount.c", '#include "handle.h"\n', "include each other in a circle"),
