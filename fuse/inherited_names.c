@@ -33,7 +33,7 @@ static void write_replies(struct reader replies, int device)
 
 void inherited_names_await(struct mount *m, int device)
 {
-	/* With a lease, the changes on other hosts wait instead. */
+	/* With a cache lease, the changes on other hosts wait instead. */
 	if (m->kernel_cache.hold_until_ms != 0 && !options_need_lease(m->options))
 		await_expiry(m);
 	write_replies(m->inherited_replies, device);

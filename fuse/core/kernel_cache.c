@@ -303,7 +303,7 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 
 /* ---- start and end ---- */
 
-/* The lease of a previous process of the mount ends with the first confirmation. */
+/* The cache lease of a previous process of the mount ends with the first confirmation. */
 void kernel_cache_start(struct mount *m)
 {
 	if (m->kernel_cache.until_ms != 0)

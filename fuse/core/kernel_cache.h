@@ -13,7 +13,7 @@
 #include "mount_state.h"
 
 #define KERNEL_CACHE_MS 4u /* the timeout */
-/* A timed reply is written at least so long before the lease ends. */
+/* A timed reply is written at least so long before the cache lease ends. */
 #define KERNEL_CACHE_MARGIN_MS 350u
 
 /* The timeouts of a reply, in seconds. */
@@ -31,7 +31,7 @@ void kernel_cache_note_request(struct mount *m, pid_t tid);
 /* This mount has renamed a directory. */
 void kernel_cache_note_move(struct mount *m);
 
-/* The mount gives up an object of its lease, or OBJECT_ALL. If the kernel cannot drop the object at
+/* The mount gives up an object of its cache lease, or OBJECT_ALL. If the kernel cannot drop the object at
  * once, the client confirms nothing until the timeout has passed. */
 void kernel_cache_drop(struct mount *m, uint64_t object);
 

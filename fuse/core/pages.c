@@ -17,7 +17,7 @@
  * leader puts behind that change. */
 #define HOLD_MS_MAX    100u
 #define PROBE_EVERY_MS 10u
-#define PROBE_MS_MAX   1500u /* longer than a change can wait for the lease of a dead mount */
+#define PROBE_MS_MAX   1500u /* longer than a change can wait for the cache lease of a dead mount */
 
 static void wake_up(struct mount *m)
 {

@@ -1,6 +1,6 @@
 /* mmap(2), sendfile(2) and splice(2) use the kernel's pages even with direct I/O, and the kernel
  * never asks whether a page is still current. So the mount removes the pages of a file that changes:
- *   - It holds the file's inode as an object of its lease. When the leader revokes it, the mount
+ *   - It holds the file's inode as an object of its cache lease. When the leader revokes it, the mount
  *     removes the pages first, and then confirms. So no change is acknowledged before that.
  *   - It also asks for the file's version again and again, less often the longer it stays the same.
  *     That costs nothing while the mount has the object, and covers the times when it has not.
@@ -14,7 +14,8 @@
 #include "mount_state.h"
 #include "twins.h"
 
-#define PAGES_CHECK_MS_MAX 500u /* the longest time for which pages can be old without a lease */
+#define PAGES_CHECK_MS_MAX                                                                         \
+	500u /* the longest time for which pages can be old without a cache lease */
 
 /* Exists from the first page that the kernel reads until the inode's last open file ends. */
 struct pages {

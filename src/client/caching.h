@@ -1,4 +1,4 @@
-/* Connects the lease protocol (lease.h) to the client's session, requests and clock. */
+/* Connects the cache lease protocol (lease.h) to the client's session, requests and clock. */
 #ifndef RFS_CLIENT_CACHING_H
 #define RFS_CLIENT_CACHING_H
 
@@ -15,7 +15,7 @@ struct caching {
 
 /* client_answer_cached() */
 bool caching_answer(struct caching *ca, const struct fs_op *op, struct fs_result *res);
-/* Add the lease's part to a request for node `l`. `protocol_version`: the cluster's. */
+/* Add the cache lease's part to a request for node `l`. `protocol_version`: the cluster's. */
 void caching_prepare(struct caching *ca, const struct client_req *r, const struct link *l,
                      uint32_t protocol_version, struct wire_request *q);
 /* `r`: the reply's request; NULL: it has already ended. */

@@ -3,7 +3,7 @@
  * The state contains the session, all changes that have not ended, and the locks that the client has
  * granted by itself. The new client sends the changes again with their sequence numbers, as after a
  * lost connection, so each takes effect once. It begins with an empty cache, and its first report
- * ends the old lease. Reads and watches do not move. */
+ * ends the old cache lease. Reads and watches do not move. */
 #ifndef RFS_CLIENT_HANDOVER_H
 #define RFS_CLIENT_HANDOVER_H
 
@@ -15,7 +15,7 @@ void client_save(const struct client *c, struct buf *out);
 /* The number of a change in that state. */
 uint64_t client_change_number(const struct client_req *r);
 
-/* While `awaits` is set, open no session merely to get a lease. Set it before the first turn. */
+/* While `awaits` is set, open no session merely to get a cache lease. Set it before the first turn. */
 void client_await_session(struct client *c, bool awaits);
 
 /* Continue the session of a saved client. Nothing is sent before the next turn. After an error, `c`

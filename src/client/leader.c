@@ -142,7 +142,7 @@ static void handle_leader_claim(struct leader *ld, struct link *l, uint64_t term
 
 	if (l == ld->target) {
 		ld->term = term > ld->term ? term : ld->term;
-		client_schedule(ld->core); /* a new term ends the lease */
+		client_schedule(ld->core); /* a new term ends the cache lease */
 		return;
 	}
 	if (!l->usable || ld->core->closing != CLOSE_NOT)

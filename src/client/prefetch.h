@@ -3,7 +3,7 @@
  *
  * Only a read that misses the cache asks for more, so prefetching sends no request of its own. A lookup
  * asks for the next names with their attributes, and the first read of a file for the next contents.
- * These decisions affect only speed: the lease covers whatever the leader grants. */
+ * These decisions affect only speed: the cache lease covers whatever the leader grants. */
 #ifndef RFS_CLIENT_PREFETCH_H
 #define RFS_CLIENT_PREFETCH_H
 

@@ -49,7 +49,7 @@ static bool names_inode(const struct fs_op *op)
 	        op->create.parent | op->range.from_ino) > FS_ROOT_INO;
 }
 
-/* Versions, tokens and points are log indexes. */
+/* Versions, fences and points are log indexes. */
 static bool uses_old_numbers(const struct fs_op *op)
 {
 	return names_inode(op) || op->version != 0 || op->lock_token != 0 || op->at != 0;

@@ -15,7 +15,7 @@ struct session {
 	enum session_state state;
 	uint64_t id; /* 0 unless the session is open */
 	/* The cluster has refused to open a session. Until this time, the client requests a session
-	 * only when a change needs it, and not just to get a lease. */
+	 * only when a change needs it, and not just to get a cache lease. */
 	uint64_t retry_at_ms;
 	bool is_awaited; /* see client_await_session() */
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */

@@ -35,7 +35,7 @@ struct client_shell {
 	/* The monotonic time of the present event. It need not advance until the next event. */
 	uint64_t (*now_ms)(void *ctx);
 	/* The exact time of a monotonic clock that continues while the process is stopped or the host
-	 * sleeps. Leases depend on it. */
+	 * sleeps. Cache leases depend on it. */
 	uint64_t (*exact_us)(void *ctx);
 	uint64_t (*date_ms)(void *ctx); /* since 1970 */
 	uint64_t (*random)(void *ctx);

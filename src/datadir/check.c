@@ -129,7 +129,7 @@ static enum datadir_state describe_source(enum store_source source)
 	return DATADIR_STATE_MISSING;
 }
 
-/* *installed: the index of the last snapshot that the node has installed. */
+/* *installed: the index of the last Raft snapshot that the node has installed. */
 static int check_store(const char *own, struct datadir_finding *f, raft_index *installed,
                        struct rfs_err *err)
 {

@@ -8,8 +8,8 @@
 
 enum datadir_state {
 	DATADIR_STATE_IN_PLACE,
-	DATADIR_STATE_RECEIVED, /* a complete snapshot, to which the node switches when it starts */
-	DATADIR_STATE_MISSING,  /* the node builds the state from the log when it starts */
+	DATADIR_STATE_RECEIVED, /* a complete Raft snapshot, to which the node switches when it starts */
+	DATADIR_STATE_MISSING, /* the node builds the state from the log when it starts */
 };
 
 /* What an undamaged directory contains. */

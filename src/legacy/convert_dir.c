@@ -35,7 +35,7 @@ static void convert_path(char *path, const char *dir, const char *name)
 /* ---- the store ---- */
 
 /* Open the store for reading. *e NULL: there is none. The first release used `store.new`, a received
- * snapshot, only if `store` did not exist. */
+ * Raft snapshot, only if `store` did not exist. */
 static int open_old_store(const char *dir, struct store_engine **e, struct rfs_err *err)
 {
 	char path[PATH_MAX], current[PATH_MAX];
@@ -207,7 +207,7 @@ static bool is_same_pos(struct raft_pos a, struct raft_pos b)
 }
 
 /* Check that the log continues where the store ends. If the node crashed while it installed a
- * snapshot, the log does not, and none of its entries counts. */
+ * Raft snapshot, the log does not, and none of its entries counts. */
 static int fit_log(const struct wal *w, const struct record_meta *m, struct wal_recovered *rec,
                    struct rfs_err *err)
 {

@@ -85,7 +85,7 @@ enum fs_arg_role {
 	FS_ARG_END, /* follows the last argument */
 
 	/* Numbers: */
-	FS_ARG_NUMBER, /* names no file: a size, a mode, a session, a token, … */
+	FS_ARG_NUMBER, /* names no file: a size, a mode, a session, a fence, … */
 	FS_ARG_LEASE,  /* an existing lease of etcd's API */
 	FS_ARG_INODE,
 	FS_ARG_DIR, /* the inode of a directory; the next argument is a name in it */

@@ -8,13 +8,13 @@
 /* The log index of the last complete FS_OP_SCRUB that was applied; 0: none. */
 raft_index store_scrub_wanted(const struct store *s);
 /* The index of the last scrub that this store has finished. It survives a restart, but is not part of
- * snapshots. */
+ * Raft snapshots. */
 raft_index store_scrubbed(const struct store *s);
 
 /* Scrub in these steps, after the entry `index` is flushed:
  *
  *   begin      forgets the values that watches could still get.
- *   must_wait  is true while snapshots or readers from before `begin` are open.
+ *   must_wait  is true while Raft snapshots or readers from before `begin` are open.
  *   work       thread: any, like store_reclaim(). Rewrites the database. After an error, call it again
  *              later. -EAGAIN: only the deletion of old files is missing.
  *   end        after `work` has succeeded. */
@@ -23,7 +23,7 @@ bool store_scrub_must_wait(const struct store *s);
 int store_scrub_work(struct store *s, raft_index index, struct rfs_err *err);
 void store_scrub_end(struct store *s, raft_index index);
 
-/* When a snapshot replaces this store, rename it to DIR.replaced-TIME instead of deleting it. */
+/* When a Raft snapshot replaces this store, rename it to DIR.replaced-TIME instead of deleting it. */
 int store_keep_when_replaced(struct store *s, struct rfs_err *err);
 
 /* Search for older data that fsdir_rename_aside() has left beside this store, beside its data directory,

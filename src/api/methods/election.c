@@ -131,7 +131,7 @@ void method_leader(struct call *c)
 
 /* ---- Observe ----
  *
- * The observer reads the leader, and then follows the history until the leader's key is deleted.
+ * The observer reads the leader, and then follows the watch backlog until the leader's key is deleted.
  * waiter.revision, mod_revision and path_hash describe that key. revision 0: there is no leader. */
 
 static uint64_t hash_path(const struct etcd_key *key)

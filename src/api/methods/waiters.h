@@ -1,5 +1,5 @@
 /* Calls that may wait for a change of keys for any time: Lock, Campaign and Observe. A waiter sleeps
- * until the store's history has an event in its ranges, so it causes no requests meanwhile. */
+ * until the store's watch backlog has an event in its ranges, so it causes no requests meanwhile. */
 #ifndef RFS_API_WAITERS_H
 #define RFS_API_WAITERS_H
 

@@ -8,7 +8,7 @@
 
 struct catch_up {
 	bool is_snapshot;     /* the numbers count its bytes; otherwise they count log entries */
-	uint64_t done, total; /* total 0: not known. The size of a snapshot is an estimate. */
+	uint64_t done, total; /* total 0: not known. The size of a Raft snapshot is an estimate. */
 };
 
 struct catch_up catch_up_of(const struct survey *s, raft_id id);

@@ -87,7 +87,7 @@ static void advise_saving(struct diagnosis *d, const struct node_facts *node,
 
 /* ---- continuing with the diverged node ---- */
 
-/* The nodes that answer stay voters. They receive a snapshot, which replaces their data. */
+/* The nodes that answer stay voters. They receive a Raft snapshot, which replaces their data. */
 static bool stays_voter(const struct sides *sides, const struct survey_node *n)
 {
 	const struct wire_member *m = survey_member_of(&sides->diverged->status, n->at.id);

@@ -38,7 +38,7 @@ struct comparison {
 	struct raft_abstention abstention; /* the one in force */
 	uint64_t challenges;               /* counts them */
 	uint64_t due_ms, doubt_until_ms;
-	/* Before the node has applied this entry again, it would look like a part of any history. */
+	/* Before the node has applied this entry again, it would look like a part of any lineage. */
 	raft_index replay_end;
 	uint64_t replay_until_ms;
 };
@@ -203,7 +203,7 @@ static void decide(struct comparison *cm)
 		cm->abstention = a;
 }
 
-/* A peer that has its state from a snapshot may be unable to see a difference. So a node that may be in
+/* A peer that has its state from a Raft snapshot may be unable to see a difference. So a node that may be in
  * the minority takes nothing from a peer that has not agreed.
  *
  * Before the cluster has raised its version, a node may not know yet which version a peer speaks. */
@@ -319,7 +319,7 @@ static raft_index find_shared_difference(const struct comparison *cm,
 }
 
 /* A restarted node may not know yet that its entries are committed. But the leader that has written the
- * last one had all that was committed until its term (section 5.4), unless the history has forked. */
+ * last one had all that was committed until its term (section 5.4), unless the log has forked. */
 static bool log_contradicts(const struct comparison *cm, const struct wire_comparison *m)
 {
 	const struct raft_pos last = core_status(cm->core).last, theirs = m->state.pos;

@@ -3,7 +3,7 @@
  * Several times a second, each node sends the other members a struct wire_comparison with the fingerprint
  * of its state. Of two nodes, the one that has applied more entries looks for the other's state in its own
  * past (lineage.h), and reports a difference to it. Two nodes that differ ignore each other's Raft messages
- * and snapshots, so neither overwrites the other. They also ignore them on a new connection, until each has
+ * and Raft snapshots, so neither overwrites the other. They also ignore them on a new connection, until each has
  * checked a message of the other. So a node learns of its own rollback (rollback.h) before it can vote.
  *
  * A node has *diverged* if it differs from a member, and no quorum agrees with it. It then serves no data,
@@ -26,7 +26,7 @@ struct comparison *comparison_new(struct core *core, struct lineage_file *file,
 /* Call this after core_start() and lineage_file_load(). */
 void comparison_begin(struct comparison *cm);
 
-/* A snapshot has replaced the damaged store. */
+/* A Raft snapshot has replaced the damaged store. */
 void comparison_note_repair(struct comparison *cm);
 
 /* Node `id` has opened a connection to this node. */
@@ -37,7 +37,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
                         const struct wire_comparison *m);
 /* See replica_note_stranger(). */
 void comparison_note_stranger(struct comparison *cm, raft_id id);
-/* Whether to handle the Raft messages and snapshots of node `id`. */
+/* Whether to handle the Raft messages and Raft snapshots of node `id`. */
 bool comparison_admits(struct comparison *cm, raft_id id);
 
 /* Call this in each turn. It sets core_is_diverged(). */

@@ -6,7 +6,7 @@ void digests_record(struct digests *d, const struct store *store)
 	struct store_digest now;
 
 	store_get_digest(store, &now);
-	if (now.pos.index > d->next) /* after the start, or after a snapshot */
+	if (now.pos.index > d->next) /* after the start, or after a Raft snapshot */
 		d->first = now.pos.index;
 	d->next = now.pos.index + 1;
 	d->values[now.pos.index % DIGESTS_MAX] = now.value;

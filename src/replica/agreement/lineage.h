@@ -24,7 +24,7 @@ struct lineage *lineage_new(struct core *core, struct lineage_records *records);
 
 /* Call this after the entry `e` was applied. `before` is the entry before it. */
 void lineage_note_applied(struct lineage *l, struct raft_pos before, const struct raft_entry *e);
-/* Call this when a store has been opened: at the start, or from a snapshot. */
+/* Call this when a store has been opened: at the start, or from a Raft snapshot. */
 void lineage_note_store(struct lineage *l);
 
 /* Get the fingerprint of the applied state; zeros if the store is damaged. */

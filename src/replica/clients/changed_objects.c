@@ -87,7 +87,7 @@ void changed_objects_add(struct changed_objects *co, struct store *s, const stru
 	}
 	if (co->ring == NULL)
 		return;
-	if (e->pos.index != co->last + 1) /* the node has installed a snapshot */
+	if (e->pos.index != co->last + 1) /* the node has installed a Raft snapshot */
 		begin_after(co, e->pos.index - 1);
 	co->last = e->pos.index;
 	if (e->kind == RAFT_ENTRY_COMMAND)

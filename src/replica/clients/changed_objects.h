@@ -1,6 +1,6 @@
 /* The objects (model/object.h) that the latest log entries have touched.
  *
- * A mount with read=local has a cache, but no lease. Instead, each reply to it lists the objects
+ * A mount with read=local has a cache, but no cache lease. Instead, each reply to it lists the objects
  * that have changed since the newest state that the mount knew (docs/internals/local-cache.md). So a
  * node does not know what such a mount caches, and never waits for it.
  *

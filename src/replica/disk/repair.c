@@ -9,7 +9,7 @@
 #define REPORT_MS  100u
 #define REPORTS_MS 1000u  /* a node counts as damaged for this time after its last report */
 #define GIVE_UP_MS 30000u /* without a healthy leader */
-#define REMIND_MS  30000u /* between two warnings that the leader sends no snapshot */
+#define REMIND_MS  30000u /* between two warnings that the leader sends no Raft snapshot */
 
 struct repair {
 	struct core *core;
@@ -23,7 +23,7 @@ struct repair {
 	bool is_running;
 	uint64_t reported_ms;
 	uint64_t led_ms;      /* when a healthy node was last known to lead */
-	uint64_t received_ms; /* when a snapshot was last arriving */
+	uint64_t received_ms; /* when a Raft snapshot was last arriving */
 	uint64_t repairs;
 	char damage[WIRE_TEXT_MAX];
 	struct node_report damaged[RAFT_MEMBERS_MAX]; /* other nodes */
@@ -58,7 +58,7 @@ static bool is_healthy_peer(struct repair *rp, raft_id id)
 	return id != 0 && id != core_id(rp->core) && !repair_is_needed_by(rp, id);
 }
 
-/* The snapshot must be newer than the damaged store. An idle leader first proposes an entry for that. */
+/* The Raft snapshot must be newer than the damaged store. An idle leader first proposes an entry for that. */
 void repair_take_report(struct repair *rp, const struct wire_snapshot_ack *report)
 {
 	const struct fs_op harmless = {.kind = FS_OP_TRIM, .age_ms = UINT64_MAX};

@@ -2,7 +2,7 @@
  *
  * The log, the term and the vote are intact. So the damaged node goes on storing entries and voting, and
  * the cluster keeps its majority. But the node applies nothing, and answers nothing from its store. It
- * reports the damage to all members, and the leader sends it a snapshot. The digests in that snapshot
+ * reports the damage to all members, and the leader sends it a Raft snapshot. The digests in that snapshot
  * prove that the leader's store is intact; otherwise the leader finds its own damage while it reads.
  *
  * A damaged node may even win an election, because it may have the longest log. As leader it only sends
@@ -30,7 +30,7 @@ bool repair_begin(struct repair *rp);
 /* In each turn. */
 void repair_work(struct repair *rp);
 uint64_t repair_wake_ms(const struct repair *rp);
-/* A snapshot has replaced the store. Returns whether that was a repair. */
+/* A Raft snapshot has replaced the store. Returns whether that was a repair. */
 bool repair_end(struct repair *rp);
 
 /* Handle the report of another node that its store is damaged. */

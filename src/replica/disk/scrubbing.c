@@ -7,7 +7,7 @@
 #include "../../store/scrub.h"
 
 #define POLL_MS 20u
-/* The leader keeps its log this long for connected followers, so that they need no snapshot. */
+/* The leader keeps its log this long for connected followers, so that they need no Raft snapshot. */
 #define FOLLOWERS_MS 2000u
 #define DELETION_MS  100u  /* pause while old files are still in use */
 #define RETRY_MS     5000u /* shortest pause after a failure */
@@ -118,7 +118,7 @@ static void on_store_rewritten(struct replica_job *job)
 	}
 }
 
-/* A snapshot that is being received may be older than the scrub. It is installed or deleted first. */
+/* A Raft snapshot that is being received may be older than the scrub. It is installed or deleted first. */
 static void start_rewriting(struct scrubbing *sc)
 {
 	const struct replica_shell *sh = core_shell(sc->core);

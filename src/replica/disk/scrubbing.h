@@ -1,5 +1,5 @@
 /* Removes destroyed values from this node's disk, after the node has applied an FS_OP_SCRUB or has
- * installed a snapshot that contains one.
+ * installed a Raft snapshot that contains one.
  *
  * The node flushes the state machine, deletes the log up to that entry, and lets a job rewrite the
  * database. Only the end is recorded, so after a crash the node begins again. */
@@ -15,7 +15,7 @@ struct scrubbing;
 struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction,
                                 struct snapshots *snapshots, const struct receiver *receiver);
 void scrubbing_stop(struct scrubbing *sc);  /* end the job soon: the node stops */
-void scrubbing_reset(struct scrubbing *sc); /* a snapshot has replaced the state machine */
+void scrubbing_reset(struct scrubbing *sc); /* a Raft snapshot has replaced the state machine */
 
 /* At the end of each turn, before compaction_work(). */
 void scrubbing_work(struct scrubbing *sc);

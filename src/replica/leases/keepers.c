@@ -34,7 +34,7 @@ struct keepers *keepers_new(struct core *core, const struct replica_opts *opts)
 	struct keepers *ks = mem_zalloc(sizeof(*ks));
 
 	ks->core = core;
-	/* A lease also ends if the leader itself was stopped. The mount then reports soon, and a
+	/* A cache lease also ends if the leader itself was stopped. The mount then reports soon, and a
 	 * reservation would only make requests for a free lock fail. */
 	ks->patience_ms = opts->lease_ms / 2;
 	return ks;

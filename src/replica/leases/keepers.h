@@ -1,7 +1,7 @@
 /* Protects the flock(2) locks that a mount may have given to a process without a log entry
  * (docs/internals/leases.md, rule 13). The mount with which a lock stays is the lock's keeper.
  *
- * The end of a lease only stops a keeper from giving the lock out again. A process may still hold
+ * The end of a cache lease only stops a keeper from giving the lock out again. A process may still hold
  * it. So a keeper is in doubt from then on, until it has reported or its session has ended. If
  * another session asks for the lock meanwhile, the leader reserves the lock for the keeper with a
  * log entry. The request then waits or fails as it does for any held lock. */

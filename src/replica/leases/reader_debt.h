@@ -1,4 +1,4 @@
-/* Decides when a reader gets no lease, because it has delayed changes.
+/* Decides when a reader gets no cache lease, because it has delayed changes.
  *
  * A reader's *debt* is the time for which changes have waited for it. The debt shrinks by a twentieth
  * of the time that passes. Above a quarter of a lease, a *pause* begins, in which the reader's leases are

@@ -143,7 +143,7 @@ int readers_check_change(struct readers *rs, const struct replica_client *c,
 {
 	struct session_count count = {rs, c, 0};
 
-	/* An older leader would refuse the reader's reports, and so wait for its lease. */
+	/* An older leader would refuse the reader's reports, and so wait for its cache lease. */
 	if (store_version(core_store(rs->core)) < FS_VERSION_0_2)
 		return -EOPNOTSUPP;
 	if (q->op.timeout_ms > READER_SESSION_MS_MAX)
@@ -155,9 +155,9 @@ int readers_check_change(struct readers *rs, const struct replica_client *c,
 	return count.n < READER_SESSIONS_MAX ? 0 : refuse_session(rs, c, "has too many sessions");
 }
 
-/* ---- leases ---- */
+/* ---- cache leases ---- */
 
-/* Move the delays that the table of leases has measured into the debt. */
+/* Move the delays that the table of cache leases has measured into the debt. */
 static void charge_delays(struct readers *rs, struct account *a)
 {
 	const uint64_t now_ns = core_now_ns(rs->core);

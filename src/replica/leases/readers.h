@@ -1,6 +1,6 @@
 /* Limits what a mount with the role reader can cost the cluster (docs/internals/leases.md, "Readers").
  *
- * A reader needs a session for its lease, so that a new leader can wait for it. It may open and
+ * A reader needs a session for its cache lease, so that a new leader can wait for it. It may open and
  * close such sessions, and make no other change. The leader keeps an account for each certificate, so
  * new connections and sessions gain a reader nothing. The accounts end with the leader's term. */
 #ifndef RFS_REPLICA_READERS_H
@@ -27,7 +27,7 @@ bool is_reader(const struct replica_client *c);
 struct fs_caller readers_session_owner(const struct replica_client *c);
 bool readers_owns_session(const struct readers *rs, const struct replica_client *c,
                           uint64_t session);
-/* Whether `op` opens a session for a lease, or closes a session, and has no other effect. */
+/* Whether `op` opens a session for a cache lease, or closes a session, and has no other effect. */
 bool readers_may_send(const struct fs_op *op);
 /* Whether the leader may propose such an operation of a reader now. Errors: -EOPNOTSUPP: the cluster's
  * protocol version is too old; -EUSERS: too many sessions, or too many lately; -EINVAL: too long a
@@ -35,7 +35,7 @@ bool readers_may_send(const struct fs_op *op);
 int readers_check_change(struct readers *rs, const struct replica_client *c,
                          const struct wire_request *q);
 
-/* ---- leases ---- */
+/* ---- cache leases ---- */
 
 /* Like leases_renew(), and set grant->lease_ms. If the reader has delayed changes too much, return NULL
  * and set grant->pause_ms. */

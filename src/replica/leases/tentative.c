@@ -10,7 +10,7 @@
 #define ROUNDS     64u
 #define ROUNDS_MIN 8u
 /* An open entry delays all later ones, so it becomes void after two round trips and GRACE_MS. The
- * leader then proposes no tentative entry for PAUSE_LEASES times the length of a lease. */
+ * leader then proposes no tentative entry for PAUSE_LEASES times the length of a cache lease. */
 #define GRACE_MS     5u
 #define PAUSE_LEASES 2u
 
@@ -24,7 +24,7 @@ struct tentative {
 	struct buf decisions; /* the payloads that are not proposed yet */
 
 	raft_index recovered;
-	/* From `ended_ms` on, no mount can use a lease of a term before `term`. */
+	/* From `ended_ms` on, no mount can use a cache lease of a term before `term`. */
 	raft_term term;
 	uint64_t ended_ms;
 };
@@ -106,7 +106,7 @@ void tentative_set_recovered(struct tentative *t, raft_index index)
 	t->recovered = index;
 }
 
-/* Whether the leases of `term` have ended. This node must have an entry of a later term, so another
+/* Whether the cache leases of `term` have ended. This node must have an entry of a later term, so another
  * leader was elected after the mounts had asked for these leases. */
 static bool have_leases_ended(struct tentative *t, raft_term term)
 {

@@ -1,4 +1,4 @@
-/* Add events to the history of keys, and keep it across a restart. ../history.h reads it. */
+/* Add events to the watch backlog, and keep it across a restart. ../history.h reads it. */
 #ifndef RFS_STORE_KEYS_HISTORY_H
 #define RFS_STORE_KEYS_HISTORY_H
 
@@ -6,11 +6,11 @@
 #include "../records/state.h"
 #include "summary.h"
 
-/* Whether the history would keep a value of this size. If so, the caller must add it. */
+/* Whether the watch backlog would keep a value of this size. If so, the caller must add it. */
 bool store_history_wants(struct store *s, uint64_t value_bytes);
 void store_history_add(struct store *s, const struct history_event *e);
 /* Let a new reader of `s` see the events from the log index `from` on, without copying them. They
- * are not evicted until store_history_free(reader), so the history may exceed its limit meanwhile. */
+ * are not evicted until store_history_free(reader), so the watch backlog may exceed its limit meanwhile. */
 void store_history_lend(struct store *s, struct store *reader, raft_index from);
 /* Covers all events before store_history_start(), and possibly some later ones. */
 const struct summary *store_history_summary(struct store *s);

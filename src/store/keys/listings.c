@@ -335,7 +335,7 @@ int store_listings_search(struct store *s, struct store_search *q, const struct 
 			keep_listing(s, l);
 			return rc;
 		}
-		free_listing(l); /* the history has missed a change */
+		free_listing(l); /* the watch backlog has missed a change */
 	}
 	rc = search_and_keep(s, q, range, owner, window);
 	*count = q->keys.n;

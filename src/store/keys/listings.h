@@ -1,7 +1,7 @@
 /* Lets a page of a large range cost only as much as its own keys.
  *
  * A *listing* is the sorted set of the keys that one search has found (search.h). A store keeps the
- * listings of expensive searches in memory. Before a read uses a listing, the events in the history
+ * listings of expensive searches in memory. Before a read uses a listing, the events in the watch backlog
  * (../history.h) bring it up to date. So applying a change does no work for listings.
  *
  * Listings differ between nodes, and they change what a search costs. So a log entry must never use

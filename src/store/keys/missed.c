@@ -1,4 +1,4 @@
-/* Decides whether a watch has missed one of the events that the history no longer has.
+/* Decides whether a watch has missed one of the events that the watch backlog no longer has.
  *
  * The summary answers that for most ranges. If the summary is too coarse, the keys' own revisions show
  * each put. They do not show a deletion, except that a key which still exists was not deleted. */
@@ -10,7 +10,7 @@
 
 #define SEARCH_BUDGET 65536u /* about 10,000 keys */
 
-/* What the keys of a range were like just before the history's start. */
+/* What the keys of a range were like just before the watch backlog's start. */
 struct old_keys {
 	raft_index from, start;
 	size_t n_changed;          /* at or after `from` */

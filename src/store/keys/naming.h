@@ -1,5 +1,5 @@
 /* Add or remove a name with all that follows from it: in the directory, in the inode, in the events
- * and in the history. */
+ * and in the watch backlog. */
 #ifndef RFS_STORE_KEYS_NAMING_H
 #define RFS_STORE_KEYS_NAMING_H
 
@@ -10,10 +10,10 @@ void store_add_name(struct store *s, struct store_inode *dir, const struct store
                     struct fs_str name, struct store_inode *n);
 
 /* Call this after `n` has lost a name. It reports the change to opts.on_change, but not to the
- * history. A directory is removed with everything below it; a file is passed to store_drop_link(). */
+ * watch backlog. A directory is removed with everything below it; a file is passed to store_drop_link(). */
 uint64_t store_drop_name(struct store *s, struct store_inode *n, const struct store_name *name,
                          uint64_t keep_ino);
-/* Remove a name of `n` from the directory `dir`, add the removal to the history, and save `dir`.
+/* Remove a name of `n` from the directory `dir`, add the removal to the watch backlog, and save `dir`.
  * Then call store_drop_name(), and return its result. */
 uint64_t store_remove_name(struct store *s, struct store_inode *dir, struct store_inode *n,
                            const struct store_name *name, uint64_t keep_ino);

@@ -1,4 +1,4 @@
-/* The revisions of keys, and their events in the history. */
+/* The revisions of keys, and their events in the watch backlog. */
 #ifndef RFS_STORE_KEYS_REVISIONS_H
 #define RFS_STORE_KEYS_REVISIONS_H
 

@@ -15,7 +15,7 @@
 struct change {
 	struct fs_str path;
 	enum etcd_spelling shown;
-	uint64_t event; /* its number in the history */
+	uint64_t event; /* its number in the watch backlog */
 	bool is_hidden;
 };
 
@@ -79,7 +79,7 @@ static void add_old_state(struct store *s, struct store_rewind *rw, const struct
 	rw->n_now += old->exists_now;
 }
 
-/* Between a scrub and store_scrub_begin(), the history still has the destroyed values. */
+/* Between a scrub and store_scrub_begin(), the watch backlog still has the destroyed values. */
 static bool can_reach(struct store *s, raft_index revision)
 {
 	return s->history != NULL && revision + 1 >= store_history_start(s) &&

@@ -1,7 +1,7 @@
 /* Reads a range at a past revision. The caller searches the present keys as usual. This part then
- * replaces the keys that have changed since by their old states from the history (../history.h).
+ * replaces the keys that have changed since by their old states from the watch backlog (../history.h).
  *
- * The history differs between nodes, so a log entry must never use this part. */
+ * The watch backlog differs between nodes, so a log entry must never use this part. */
 #ifndef RFS_STORE_KEYS_REWIND_H
 #define RFS_STORE_KEYS_REWIND_H
 
@@ -16,7 +16,7 @@ struct store_rewind {
 
 /* Collect the changes of a RANGE since its revision, which is in the past. Uses the view and the
  * budget of `q`. The caller frees `rw`, also after an error.
- * -ESTALE: the history lacks events, or the caller has compacted the revision. -E2BIG. */
+ * -ESTALE: the watch backlog lacks events, or the caller has compacted the revision. -E2BIG. */
 int store_rewind_collect(struct store *s, struct store_rewind *rw, struct store_search *q,
                          const struct etcd_step *step);
 /* Turn the sorted keys that `q` has found into those at the revision. They borrow `rw`. If `q` has

@@ -5,7 +5,7 @@
 #include "../../model/access_view.h"
 #include "../names/dentry.h"
 
-/* A key that has changed after a past revision (rewind.h). Its strings point into the history. */
+/* A key that has changed after a past revision (rewind.h). Its strings point into the watch backlog. */
 struct store_old_state {
 	struct etcd_key key; /* as it was at the revision; version 0: it did not exist */
 	enum etcd_spelling shown;

@@ -1,4 +1,4 @@
-/* Remembers which keys the events have changed that the history no longer has. A watch of other keys
+/* Remembers which keys the events have changed that the watch backlog no longer has. A watch of other keys
  * can then continue (missed.c). The size is limited: many similar paths are replaced by their common
  * prefix. So the summary may report a change that did not happen, but it never omits one. */
 #ifndef RFS_STORE_KEYS_SUMMARY_H

@@ -1,5 +1,5 @@
 /* Adds names to the table of keys. The table is a directory and its keys are files, so owners,
- * locks, snapshots and the history need not know about it. */
+ * locks, Raft snapshots and the history need not know about it. */
 #include "table.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 /* Epochs: `raftctl restore` and `raftctl recover` continue from a state that the old cluster may
- * have left long ago. Clients can still know inode numbers, session ids, lock tokens and versions
+ * have left long ago. Clients can still know inode numbers, session ids, fences and versions
  * from that lost time. So a new epoch skips these numbers.
  *
  * The number of the epoch is stored as the content number of the root directory. That field has no
- * other use, and nodes of every protocol version keep it and pass it on in snapshots. */
+ * other use, and nodes of every protocol version keep it and pass it on in Raft snapshots. */
 #include "../store.h"
 
 #include <sys/param.h>
@@ -97,7 +97,7 @@ int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, 
 	if (rc != 0)
 		return rc;
 	s->m.installed = s->m.applied;
-	/* A watch must learn that it has missed changes, so the history begins anew. */
+	/* A watch must learn that it has missed changes, so the watch backlog begins anew. */
 	store_history_free(s);
 	return store_history_load(s) == 0 ? 0 : store_give_failure(s, err);
 }

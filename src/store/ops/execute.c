@@ -109,7 +109,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_PAST_FIND: return store_op_past_find(s, op, res);
 	case FS_OP_PAST_USAGE:
 	case FS_OP_PAST_CHANGES: return store_op_past_changes(s, op, res);
-	/* Leases and the reports of mounts are not part of the state machine. */
+	/* Cache leases and the reports of mounts are not part of the state machine. */
 	case FS_OP_RENEW:
 	case FS_OP_IN_USE: return 0;
 	case FS_OP_NONE: break;

@@ -42,7 +42,7 @@ struct store {
 	struct raft_pos committed; /* last log entry whose changes are committed to the engine */
 	uint64_t version;          /* the cluster's protocol version */
 	uint64_t root_content;     /* see machine/epoch.c; 0: not read yet */
-	size_t snapshots;          /* number of open snapshots */
+	size_t snapshots;          /* number of open Raft snapshots */
 	struct record_settings settings;
 	/* The main record of the past, and what the last commit wrote; all 0: there is none. */
 	struct record_past past, past_committed;

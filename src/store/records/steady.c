@@ -2,7 +2,7 @@
  *
  * Each leader advances this clock with its own monotonic clock, and writes the result into its
  * commands (src/replica/core/core.c). So no node's date matters. The E record keeps the clock for
- * restarts and snapshots.
+ * restarts and Raft snapshots.
  *
  * Commands of protocol version 1 have only the leader's date, and their T records contain
  * dates. So the date takes the place of the steady clock until a command has a steady time, and the
