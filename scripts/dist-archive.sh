@@ -34,7 +34,7 @@ with its copyright and its license. common-licenses/ has the texts that these fi
 
 glibc, libacl, libfuse and libmicrohttpd are used under the GNU LGPL 2.1, and RocksDB under the Apache License 2.0.
 You may change these libraries, link raftfs with your versions, and reverse-engineer the programs to debug them.
-raftfs-$version-sources.tar, which is distributed beside this archive, has the sources for that; see ../start/install.md.
+raftfs-$version-sources.tar, which is distributed beside this archive, has the sources for that; see ../internals/releasing.md.
 END
 }
 

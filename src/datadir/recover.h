@@ -1,5 +1,5 @@
 /* Begins a new epoch with fewer members in the directory of a stopped node, after a majority was
- * lost (docs/operate/recover.md). Call the functions in the order of this file.
+ * lost (docs/operate/emergencies.md). Call the functions in the order of this file.
  *
  * If root calls them, they access the files as the owner of the directory. */
 #ifndef RFS_DATADIR_RECOVER_H

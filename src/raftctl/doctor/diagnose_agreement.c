@@ -1,4 +1,4 @@
-/* Reports nodes whose data differs, and nodes that have gone back in time (docs/operate/recover.md).
+/* Reports nodes whose data differs, and nodes that have gone back in time (docs/operate/emergencies.md).
  *
  * Only the user can know which side has the right data. So the advice first saves both sides, and then
  * offers both ways. Its commands are for the host of the diverged node. */

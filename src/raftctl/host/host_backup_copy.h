@@ -1,4 +1,4 @@
-/* The copies of this host's daily backups at another site (docs/operate/backup-copies.md). */
+/* The copies of this host's daily backups at another site (docs/operate/backups.md). */
 #ifndef RFS_RAFTCTL_HOST_HOST_BACKUP_COPY_H
 #define RFS_RAFTCTL_HOST_HOST_BACKUP_COPY_H
 
