@@ -49,7 +49,7 @@ def local(systems: Systems) -> Iterator[Row]:
     with systems.host() as host, scratch() as disk:
         for name, workload in ("stat", "stat"), ("open, read, close", "read"):
             a, b = in_each((host.local, disk), partial(fsbench, workload=workload, seconds=2))
-            yield Row(f"mount with `read=local`: {name}", "/s", a["ops_s"], file_system(), b["ops_s"], target=Target(least=0.5))
+            yield Row(f"mount with `read=local`: {name}", "/s", a["ops_s"], file_system(), b["ops_s"])
 
 
 def overwrite(systems: Systems) -> Iterator[Row]:

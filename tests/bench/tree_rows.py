@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
+from statistics import median
 
 from kit import Effort, harness, in_turn, seconds_of
 from mount_rows import Result, archive, timed
@@ -53,11 +54,18 @@ def copy_tree(systems: Systems) -> Iterator[Row]:
         yield Row("`raftctl deploy` that changes one file of it", "ms", a["ms"], "local `rsync -ac`", b["ms"], target=Target(most=2))
 
 
-def longest_write(file: Path, stop: threading.Event) -> float:
-    longest = 0.0
+def longest_write(file: Path, stop: threading.Event) -> Result:
+    """The mount refuses writes while the nodes are slower than its patience. Such a write lasts until a repetition succeeds."""
+    longest, refused = 0.0, 0
+
+    def write() -> None:
+        nonlocal refused
+        if harness.errno_of(file.write_text, "x") != "ok":
+            refused += 1
+            harness.wait_for(lambda: harness.errno_of(file.write_text, "x") == "ok", 30, "a write to succeed")
     while not stop.wait(0.005):
-        longest = max(longest, seconds_of(partial(file.write_text, "x")))
-    return longest
+        longest = max(longest, seconds_of(write))
+    return {"waited": 1000 * longest, "refused": refused}
 
 
 def replace_all(host: Host, source: Path, files: int, size: int) -> Result:
@@ -74,7 +82,7 @@ def replace_all(host: Host, source: Path, files: int, size: int) -> Result:
             stop.wait(0.5)  # the followers apply the entry later
         finally:
             stop.set()
-    return {**result, "mib": int(memory.read_text()) / 1024, "waited": 1000 * waited.result()}
+    return {**result, "mib": int(memory.read_text()) / 1024, **waited.result()}
 
 
 def large_tree(systems: Systems) -> Iterator[Row]:
@@ -84,11 +92,14 @@ def large_tree(systems: Systems) -> Iterator[Row]:
             runs = [partial(replace_all, host, disk / f"tree{n}", n, size) for n in (files, files // 10)]
             for create in runs:
                 create()
-            many, few = in_turn(*runs)
+            results = [[run() for run in runs] for _ in range(Effort.rounds or 3)]
+        many, few = ({key: median(r[key] for r in column) for key in column[0]} for column in zip(*results))
         what = f"`raftctl deploy` that replaces {files:,} files of {name}"
         yield Row(what, "ms", many["ms"], f"{files // 10:,} files", few["ms"], target=Target(most=12))
         yield Row(f"{what}: its memory", "MiB", many["mib"], f"{files // 10:,} files", few["mib"], target=Target(most=12))
         yield Row(f"{what}: longest write of another client", "ms", many["waited"])
+        if refused := sum(r["refused"] for pair in results for r in pair):
+            yield Row(f"{what}: failed writes of that client in all runs", "writes", refused)
 
 
 PARTS = copy_tree, large_tree
