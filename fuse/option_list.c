@@ -276,7 +276,8 @@ const struct option_row option_rows[] = {
 	{WORDS("cert=FILE"), OPTION_MAY_CHANGE, MEMBER(tls_cert)},
 	{WORDS("key=FILE"), OPTION_MAY_CHANGE, MEMBER(tls_key)},
 	{WORDS("ca=FILE"), OPTION_MAY_CHANGE, "from cluster.toml",
-	 "This mount's certificate, its key, and the authorities that it trusts. They replace "
+	 "This mount's certificate, its key, and the authorities that it trusts; a certificate "
+	 "with another name needs a new mount. They replace "
 	 "client_cert, client_key and ca in [tls].",
 	 MEMBER(tls_ca)},
 	{WORDS("allow_other"), 7, "off", "Let other users enter. The kernel then checks modes.",

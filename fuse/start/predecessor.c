@@ -230,6 +230,9 @@ static void encode_offer(const struct program *p, const struct buf *mount, struc
 	(void)snprintf(offer.mountpoint, sizeof(offer.mountpoint), "%s", p->mountpoint);
 	(void)snprintf(offer.directory, sizeof(offer.directory), "%s", p->directory);
 	(void)snprintf(offer.cluster_file, sizeof(offer.cluster_file), "%s", p->cluster_file);
+	if (p->client_keeper.tls != NULL)
+		memcpy(offer.cert_name, tls_context_name(p->client_keeper.tls)->name,
+		       sizeof(offer.cert_name));
 	fields_put(out, &takeover_offer_fields, &offer);
 }
 

@@ -134,6 +134,25 @@ int successor_find_mount(struct program *p)
 	return p->options.describes_mount ? 0 : inherit_options(p);
 }
 
+/* The mount's session, and with it each lock, belongs to the name in the certificate. A certificate that
+ * cannot be loaded is reported later. */
+static int check_certificate(const struct program *p, struct rfs_err *err)
+{
+	const char *old = p->successor->offer.cert_name;
+	struct tls_context *tls = NULL;
+	int rc = 0;
+
+	if (old[0] == '\0' || program_load_client_certificate(p, &tls, &(struct rfs_err){0}) != 0 ||
+	    tls == NULL)
+		return 0;
+	if (strcmp(old, tls_context_name(tls)->name) != 0)
+		rc = rfs_err_set(
+		        err, -EINVAL,
+		        "the mount has the certificate of %s; another name needs a new mount", old);
+	tls_context_free(tls);
+	return rc;
+}
+
 int successor_check_options(struct program *p)
 {
 	struct rfs_err err = {0};
@@ -142,7 +161,8 @@ int successor_check_options(struct program *p)
 		return refuse(p, "only one of the two processes has a cluster file");
 	if (p->inherited->root == 0 && p->options.read != READ_AVAILABLE)
 		return refuse(p, "only read=available can wait for a quorum to find subdir=");
-	if (saved_mount_check_options(p->inherited, &p->options, p->config.name, &err) != 0) {
+	if (saved_mount_check_options(p->inherited, &p->options, p->config.name, &err) != 0 ||
+	    check_certificate(p, &err) != 0) {
 		(void)refuse(p,
 		             err.msg); /* `raftctl upgrade` must learn that it has to mount again */
 		return p->options.check ? EXIT_NO_PREDECESSOR : EXIT_NOT_TAKEN;

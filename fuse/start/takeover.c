@@ -29,6 +29,7 @@ static const struct field offer_list[] = {
         [6] = FIELD(runs_node),
         [7] = FIELD(has_leader),
         [8] = FIELD(watchdog_ms),
+        [9] = FIELD(cert_name),
 };
 #undef STRUCT
 

@@ -9,6 +9,7 @@
 #include <sys/types.h>
 #include "../../src/base/err.h"
 #include "../../src/base/fields.h"
+#include "../../src/roster/name.h"
 
 /* The messages, in their order. Later releases must understand them. */
 enum takeover_kind {
@@ -35,7 +36,8 @@ struct takeover_offer {
 	char mountpoint[4096], directory[4096]; /* the working directory at the start */
 	char cluster_file[4096];                /* "": the embedded node */
 	bool runs_node, has_leader;
-	uint64_t watchdog_ms; /* standby_watchdog_ms() */
+	uint64_t watchdog_ms;              /* standby_watchdog_ms() */
+	char cert_name[CERT_WORD_MAX + 1]; /* "": no TLS, a node's certificate, or release 0.2.0 */
 };
 extern const struct fields takeover_offer_fields;
 

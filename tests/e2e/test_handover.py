@@ -358,3 +358,20 @@ def test_a_node_in_the_same_process_moves_too(env):
                 equal((try_flock(m / "held"), held.write(b"x")), ("EAGAIN", 1), "taking the held lock, and a write under it")
             m.stop()
     equal(sanitizer_reports(env.dir), [], "reports in the logs")
+
+
+def test_a_certificate_with_another_name_is_refused_and_the_locks_stay(env):
+    cluster = env.cluster(n=1, start=False)
+    cluster.certify()
+    cluster.certificate("client", "web")
+    cluster.start()
+    cluster.wait_ready()
+    options = f"cert={cluster.tls}/client-web.pem,key={cluster.tls}/client-web.key"
+    m = cluster.mount("a", options)
+    with open(m / "file", "wb", buffering=0) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        done = take_over(m, "--cluster", cluster.toml)
+        equal(done.returncode, NOT_TAKEN, f"exit code without cert=: {text_of(done)}")
+        check("has the certificate of web" in text_of(done), text_of(done))
+        hand_over(m, "--cluster", cluster.toml, "-o", options)
+        file.write(b"still locked")
