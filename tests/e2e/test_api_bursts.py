@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import os
 import resource
+import select
 import socket
 import struct
 import subprocess
@@ -76,6 +77,22 @@ def read_lists(sock, count, hurry):
             ended.add(stream)
         hurry.wait(len(body) / 300_000)
     return sum(size > len(HUGE) << 20 for size in sizes.values())
+
+
+def read_until_reset(socks):
+    """Reads all connections, because the node chooses which one it evicts. Returns the body of the first RST_STREAM."""
+    unread = {sock: bytearray() for sock in socks}
+    while True:
+        ready = select.select(socks, [], [], slow(15))[0]
+        check(ready, "no stream was reset")
+        for sock in ready:
+            data, more = unread[sock], sock.recv(1 << 18)
+            check(more, "the node has closed a connection")
+            data += more
+            while len(data) >= (end := 9 + int.from_bytes(data[:3], "big")):
+                if data[3] == 3:
+                    return data[9:end]
+                del data[:end]
 
 
 @contextlib.contextmanager
@@ -173,10 +190,7 @@ def test_stalled_connections_lose_their_places_with_a_code_that_clients_retry(en
         with Grpc(f"127.0.0.1:{port}") as late:
             for _ in range(10):
                 equal(dict(late.get(**prefix(b"/list/"))), LIST, "a list beside stalled connections")
-        frames = stalled[0].makefile("rb")
-        while (head := frames.read(9))[3] != 3:
-            frames.read(int.from_bytes(head[:3], "big"))
-        equal(frames.read(4), struct.pack(">I", 7), "the code of RST_STREAM, which must be REFUSED_STREAM")
+        equal(read_until_reset(stalled), struct.pack(">I", 7), "the code of RST_STREAM, which must be REFUSED_STREAM")
 
 
 @limit(120)
