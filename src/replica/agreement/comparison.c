@@ -357,6 +357,14 @@ static bool log_confirms(const struct comparison *cm, const struct wire_comparis
 	       raft_term_at(core_raft(cm->core), m->last.index) == m->last.term;
 }
 
+/* This node has gone back. If its memory has, too, then what it has heard from the others only seems recent. */
+static void expire_other_links(struct comparison *cm, const struct link *witness)
+{
+	for (struct link *link = cm->links; link < cm->links + cm->records->n_peers; link++)
+		if (link != witness)
+			link->heard_ms = core_now_ms(cm->core) - HEARD_MS;
+}
+
 /* Handle a message that is newer than the connection, and shows no difference. To agree takes evidence:
  * a new member that knows too little of the past must not give a diverged node a quorum. */
 static void take_agreement(struct comparison *cm, struct peer_record *peer,
@@ -371,6 +379,8 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 		return;
 	peer->agrees = peer->agrees || m->confirms || link_of(cm, peer)->confirms;
 	rollback_take_message(&cm->rollback, peer, m);
+	if (raft_pos_is_older(ours.held, peer->ours.held))
+		expire_other_links(cm, link_of(cm, peer));
 	/* After a crash, the peer that remembers this node may be down. */
 	if (memcmp(&ours, &peer->ours, sizeof(ours)) != 0)
 		lineage_file_work(cm->file, true);
