@@ -92,6 +92,44 @@ START_TEST(test_a_file_that_has_come_and_gone_does_not_look_absent)
 }
 END_TEST
 
+START_TEST(test_a_name_from_a_time_without_history_does_not_appear_earlier)
+{
+	uint64_t before, then;
+
+	(void)edit("d/old", "1");
+	OK(set_history("d", PAST_OFF));
+	before = edit("other", "1");
+	then = edit("d/busy", "1");
+	OK(kit_rename(&k, ino_of("d"), "old", ino_of("d"), "new", 0));
+	OK(set_history("d", PAST_ON));
+	remove_key("d/new");
+	drop_between(before, k.pos.index);
+	ck_assert_int_eq(get_at(EXACT_BETWEEN | then, "d/new"), RFS_ENOTKEPT);
+}
+END_TEST
+
+START_TEST(test_a_value_from_a_time_without_history_does_not_appear_earlier)
+{
+	struct when w = {.by = PAST_BY_DATE};
+	uint64_t before, then;
+
+	(void)edit("d/f", "1");
+	OK(set_history("d", PAST_OFF));
+	before = edit("other", "1");
+	(void)edit("d/busy", "1");
+	then = edit("other", "2");
+	w.value = k.time_ns + SECOND_NS;
+	(void)edit("d/f", "2");
+	OK(set_history("d", PAST_ON));
+	drop_between(before, edit("other", "3"));
+	if (_i == 0)
+		(void)get_at(run_search(exact_search_each(&w)).at, "d/f");
+	else
+		(void)RUN(FS_OP_GETATTR, .ino = ino_of("d/f"), .at = EXACT_BETWEEN | then);
+	ck_assert_int_eq(k.res.err, RFS_ENOTKEPT);
+}
+END_TEST
+
 START_TEST(test_the_times_in_the_error_are_exact)
 {
 	const uint64_t before = edit("f", "1");
@@ -231,6 +269,9 @@ int main(void)
 	tcase_add_checked_fixture(tc, open_with_history, teardown);
 	tcase_add_test(tc, test_only_the_changes_of_the_key_decide_which_point_is_exact);
 	tcase_add_test(tc, test_a_file_that_has_come_and_gone_does_not_look_absent);
+	tcase_add_test(tc, test_a_name_from_a_time_without_history_does_not_appear_earlier);
+	tcase_add_loop_test(tc, test_a_value_from_a_time_without_history_does_not_appear_earlier, 0,
+	                    2);
 	tcase_add_test(tc, test_the_times_in_the_error_are_exact);
 	tcase_add_test(tc, test_later_rules_close_only_what_they_cover);
 	tcase_add_test(tc, test_a_grant_on_a_new_directory_does_not_open_the_one_that_had_its_name);

@@ -145,21 +145,34 @@ static bool is_changed_later(struct past_tree *t, struct past_subject of)
 }
 
 /* Paths must lead through a directory in which names have changed before and after the index. So its
- * times need not be exact. */
+ * times need not be exact.
+ *
+ * Changes leave no images while a directory's history is off. So the older point may give a later version
+ * of an inode, and a directory that it has not kept counts as not kept up to the next point. */
 int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 {
 	struct fs_attr old = {0};
 	const struct fs_attr *now = &out->n.attr;
+	bool is_unchanged, was_unkept = false;
 	int rc;
 
-	if (t->between == 0 || is_changed_later(t, (struct past_subject){RECORD_INODE, ino, 0}))
+	if (t->between == 0)
 		return store_past_inode(t, ino, out);
-	if (store_past_inode(t, ino, out) == 0)
+	is_unchanged = is_changed_later(t, (struct past_subject){RECORD_INODE, ino, 0});
+	if (store_past_inode(t, ino, out) == 0) {
 		old = out->n.attr;
+		was_unkept = out->n.is_unkept;
+		if (is_unchanged && old.version <= t->between)
+			return 0;
+	}
 	move_to_point(t, store_point_after(t->s, t->between));
 	rc = store_past_inode(t, ino, out);
-	if (rc == STORE_FAILED || (rc == 0 && now->nlink > 0 && now->version <= t->between))
-		return rc;
+	if (was_unkept)
+		out->n.is_unkept = true;
+	if (store_status(t->s) != 0)
+		return STORE_FAILED;
+	if (rc == 0 && now->nlink > 0 && now->version <= t->between)
+		return 0;
 	out->is_busy = rc == 0 && S_ISDIR(old.mode) && now->mode == old.mode &&
 	               now->uid == old.uid && now->gid == old.gid;
 	return out->is_busy ? 0 : RFS_ENOTKEPT;
