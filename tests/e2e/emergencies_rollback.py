@@ -93,7 +93,7 @@ def choose_side(night, tag, side, hands=None):
     check(re.search(f"node {a.id}: [-0-9: ]+, newer-{tag}, by a.* of the majority: [-0-9: ]+, other-{tag}, by b", finding.text),
           f"wrong last changes in: {finding.text}")
     for host in others:
-        remote = night.find(host, "differs from that of the majority")
+        remote = night.find(host, "differs from that of the majority.*, of the majority: ")  # both sides have answered
         equal(remote.steps, [(None, f"raftctl doctor  # on {ip_of(a)}")], f"advice on {host.name}")
         equal(f"newer-{tag}" in remote.text, "--mount-only" not in host.args, f"whether {host.name} sees names in: {remote.text}")
 

@@ -87,7 +87,7 @@ class OnCall:
 
     def wait_for_report(self, place, judge, what):
         """Doctor waits its whole timeout for a fault to pass. So the timeout is short at first, and grows for a busy machine."""
-        timeout = 0.2
+        timeout = 0.6
 
         def attempt():
             nonlocal timeout
