@@ -57,7 +57,7 @@ static const uint64_t kept_seeds[] = {
  * a difference was allowed to overwrite a diverged node. 4000150, 4000623: a restarted peer gave a forged node
  * a quorum. 4000393: a node forgot a difference after a restart. 4000291: a leader lacked committed entries,
  * and nobody reported it. 4000192: the rolled-back node with the newest log never began an election.
- * 4000348: a node voted by what it had heard before its memory went back.
+ * 4000348: after a rollback of its memory, a node trusted old messages and voted.
  * The other seeds have found errors of the simulator. */
 static const uint64_t kept_rollback_seeds[] = {4000106, 4000052, 4000150, 4000623, 4000393, 4000291, 4000192,
 4000134, 4000138, 4000161, 4000218, 4000348, 4000381, 4000454, 4000184, 4000791, 4000048, 4000609};

@@ -357,7 +357,7 @@ static bool log_confirms(const struct comparison *cm, const struct wire_comparis
 	       raft_term_at(core_raft(cm->core), m->last.index) == m->last.term;
 }
 
-/* This node has gone back. If its memory has, too, then what it has heard from the others only seems recent. */
+/* After a rollback of the memory, old messages of the other peers look recent. Wait for new ones. */
 static void expire_other_links(struct comparison *cm, const struct link *witness)
 {
 	for (struct link *link = cm->links; link < cm->links + cm->records->n_peers; link++)
