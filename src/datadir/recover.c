@@ -19,9 +19,6 @@
 #define SEGMENT_BYTES     (1u << 20) /* size of the log file to add if the last one is full */
 #define LOOK_BACK_ENTRIES 1000u      /* how many log entries to search for the newest change */
 
-/* The other nodes may have reached terms that this node does not know. The new one is higher. */
-#define TERM_STEP 1000000u
-
 struct survivor {
 	char dir[CONFIG_PATH_MAX];
 	char lock_path[DATADIR_PATH_MAX];
@@ -281,7 +278,8 @@ static int change_data(void *survivor, struct rfs_err *err)
 	if (rc == 0 && replay_log(s->store, s->wal, s->log.last.index, err) != 0)
 		rc = rfs_err_prefix(err, "%s", s->dir);
 	if (rc == 0)
-		rc = new_epoch_write(s->store, s->wal, s->log.term + TERM_STEP, &s->next, err);
+		rc = new_epoch_write(s->store, s->wal, s->log.term + STORE_RECOVERY_TERM_STEP,
+		                     &s->next, err);
 	close_data(s);
 	return rc == 0 ? forget_lineage(s, err) : rc;
 }

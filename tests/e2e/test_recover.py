@@ -107,3 +107,22 @@ def test_two_of_five_nodes_continue_together(env):
         cluster.start(4)
         cluster.wait_leader(among=[4, 5])
         all_there(m, "after", 10)
+
+
+@limit(60)
+def test_kept_nodes_that_are_a_majority_do_not_elect_one_of_themselves(env):
+    with env.cluster() as cluster:
+        cluster.ctl("set", "side", "kept")
+        cluster.wait_agreed()
+        cluster.stop(1)
+        cluster.ctl("set", "side", "given up")
+        cluster.stop(2, 3)
+        cluster.ctl("recover", cluster.data(1), "--keep", "2,3", YES)
+        settings = cluster.toml.read_text()
+        cluster.toml.write_text(settings.replace("min = 150, max = 300", "min = 4000, max = 4500"))  # so the others ask for votes first
+        cluster.start(1)
+        wait_for(lambda: 1 in cluster.status(), 10, "node 1 to answer")
+        cluster.toml.write_text(settings)
+        cluster.start(2, 3)
+        cluster.wait_agreed(30)
+        equal(cluster.ctl("get", "side").stdout.strip(), b"kept", "the data of the cluster")

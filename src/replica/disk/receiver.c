@@ -319,15 +319,13 @@ static int report_installed(struct receiver *rv, struct raft_pos pos, bool was_d
 	return 0;
 }
 
-/* `raftctl recover` raises the term by a million, which elections never do. The store may then have
- * changes that the recovered node lacks. */
+/* After `raftctl recover`, the store may have changes that the recovered node lacks. */
 static int keep_store_of_old_epoch(struct receiver *rv, struct raft_pos pos, struct rfs_err *err)
 {
-	const raft_term gap_min = 500000;
 	struct store *store = core_store(rv->core);
 	const struct raft_pos applied = store_applied(store);
 
-	if (applied.index == 0 || pos.term < applied.term + gap_min)
+	if (applied.index == 0 || !store_has_recovery_between(applied.term, pos.term))
 		return 0;
 	log_warn("the cluster was recovered from another node; this node keeps its old store as store.replaced-TIME");
 	return store_keep_when_replaced(store, err);
