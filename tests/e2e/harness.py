@@ -162,28 +162,31 @@ def text_of(done):
     return (done.stdout + done.stderr).decode(errors="replace")
 
 
-_ports_given = set()
+_port_claims = []
 
 
 def free_ports(count):
     """Unused ports, outside the range from which the kernel takes the ports of outgoing connections. Inside that range,
-    a connection to a stopped node could get that node's port as its own source port, and so connect to itself."""
-    held = []
-    while len(held) < count:
-        port = random.SystemRandom().randrange(10000, 32000)
-        if port in _ports_given:
-            continue
-        s = socket.socket()
+    a connection to a stopped node could get that node's port as its own source port, and so connect to itself.
+
+    Until this process ends, no other test gets these ports, even while nothing listens there: a socket with an abstract name
+    claims each. `raftctl init` also uses a node's port plus 100 and plus 10000, so those are never returned."""
+    ports = []
+    while len(ports) < count:
+        port = random.SystemRandom().randrange(10000, 20000, 200) + random.SystemRandom().randrange(100)
+        claim = socket.socket(socket.AF_UNIX)
         try:
-            s.bind(("127.0.0.1", port))
-        except OSError:
-            s.close()
+            claim.bind(f"\0raftfs-e2e-port-{port}")
+            for distance in (0, 100, 10000):
+                with socket.socket() as s:
+                    s.bind(("127.0.0.1", port + distance))
+        except OSError as error:
+            claim.close()
+            if error.errno != errno.EADDRINUSE:
+                raise
             continue
-        _ports_given.add(port)
-        held.append(s)
-    ports = [s.getsockname()[1] for s in held]
-    for s in held:
-        s.close()
+        _port_claims.append(claim)
+        ports.append(port)
     return ports
 
 
