@@ -1,5 +1,6 @@
 """The emergencies of machines that go back to a snapshot. test_rollback.py runs them."""
 
+import os
 import re
 import shutil
 
@@ -16,6 +17,12 @@ def take_snapshot(directory):
 def roll_back(directory):
     shutil.rmtree(directory)
     shutil.move(f"{directory}.snapshot", directory)
+
+
+def wait_for_stored_commit(directory, index):
+    """Before that, a node that crashes takes its last changes for unfinished (docs/operate/virtual-machines.md)."""
+    state = directory / "wal" / "state"
+    wait_for(lambda: int.from_bytes(state.read_bytes()[80:88], "little") >= index, 10, "the node to store its commit index")
 
 
 def write(path, text):
@@ -76,6 +83,7 @@ def make_nodes_differ(night, tag):
         restart(host)
     write(a / f"newer-{tag}", "newer")
     wait_for_copies(night, f"newer-{tag}")
+    wait_for_stored_commit(node_dir(a), int(os.getxattr(a / f"newer-{tag}", "user.raft.version")))
     for host in (a, b, c):
         host.kill()
     for host in (b, c):
@@ -89,7 +97,8 @@ def make_nodes_differ(night, tag):
 def choose_side(night, tag, side, hands=None):
     """Follow the advice on host a. Returns the directory with the copies."""
     a, *others = night.places
-    finding = night.find(a, true=side, at_once=False)
+    night.find(a, "of the majority: [0-9]", at_once=False)  # the nodes notice the difference one after the other
+    finding = night.find(a, true=side)
     check(re.search(f"node {a.id}: [-0-9: ]+, newer-{tag}, by a.* of the majority: [-0-9: ]+, other-{tag}, by b", finding.text),
           f"wrong last changes in: {finding.text}")
     for host in others:

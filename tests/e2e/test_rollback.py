@@ -7,7 +7,7 @@ import urllib.error
 import urllib.request
 
 import emergencies_rollback
-from emergencies_rollback import roll_back, take_snapshot
+from emergencies_rollback import roll_back, take_snapshot, wait_for_stored_commit
 from etcd_api import ApiCluster
 from harness import check, equal, errno_of, free_ports, limit, text_of, wait_for
 from managed import ManagedCluster
@@ -49,7 +49,7 @@ class Machines(ApiCluster):
         """Nodes 2 and 3 lose the key `today`, and then get the key `new`. Node 1 stays down."""
         self.take_snapshots(2, 3)
         self.ctl("set", "today", "only on node 1")
-        self.wait_agreed()
+        wait_for_stored_commit(self.data(1), self.wait_agreed()[1]["last"])
         self.kill(1, 2, 3)
         for id in (2, 3):
             roll_back(self.data(id))
