@@ -2,7 +2,8 @@
 # Tests the simulator: each patch in this directory puts one error into the code, and the simulator must find it.
 # Prints the seed that has found each error. Fails if an error was not found.
 # Some errors need thousands of seeds, so the file `seeds` names a seed for each one that is tried first. When the
-# simulator has changed, the search begins at 1 again. The first two columns of the output can then replace that file.
+# simulator has changed, variants of that run follow, and then a search from seed 1 on. The run that has found the error
+# must pass without it. $B/mutants/seeds lists these runs, and can replace the file.
 # A third column in `seeds` has settings for that seed (--set). For rights_*, the search runs only seeds with users,
 # and for past_*, only seeds with editors. For handover_*, it turns handovers on. For kernel_*, it runs the seeds with walkers.
 # For tentative_*, it turns tentative entries on. For past_job_*, it runs the seeds with long jobs.
@@ -10,7 +11,7 @@
 # For fleet_*, it turns fleet tokens on.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
-# environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
+# environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
 set -u
 cd "$(dirname "$0")/../.." || exit 2
 B=${B:-build/release} cap=${MUTANT_SEEDS:-20000}
@@ -25,24 +26,21 @@ build() { # NAME
 	file=$(sed -n 's,^+++ b/,,p' "tests/mutants/$name.patch")
 	cp "$file" "$work/$name.c" &&
 		patch --quiet --no-backup-if-mismatch "$work/$name.c" "tests/mutants/$name.patch" &&
-		gcc -std=c11 -D_GNU_SOURCE -DRAFTFS_VERSION='"mutant"' -pthread -O2 -g ${MUTANT_CFLAGS:-} \
+		gcc -std=c11 -D_GNU_SOURCE -DRAFTFS_VERSION='"mutant"' -pthread -O2 ${MUTANT_CFLAGS:-} \
 			-iquote "$(dirname "$file")" -c -o "$work/$name.o" "$work/$name.c" &&
-		gcc -pthread -Wl,--as-needed -o "$work/$name" "$work/$name.o" "${objects[@]}" \
+		gcc -pthread -Wl,--as-needed,--strip-debug -o "$work/$name" "$work/$name.o" "${objects[@]}" \
 			"$B/libsupport.a" "$B/libraftfs.a" \
 			-luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -lstdc++
 }
 
-missed=0 n=0
-printf '%-44s %7s  %s\n' mutant seed 'how it was caught'
-for name; do
-	n=$((n + 1))
-	if ! build "$name" >"$work/$name.log" 2>&1; then
-		printf '%-44s %7s  %s\n' "$name" - 'does not build:'
-		cat "$work/$name.log"
-		missed=$((missed + 1))
-		continue
-	fi
-	listed=$(awk -v name="$name" '$1 == name { print "--seeds " $2 ".." $2 ($3 ? " --set " $3 : "") }' tests/mutants/seeds)
+# Print the simulator's options for each attempt.
+list_attempts() { # NAME
+	local name=$1 search
+	awk -v name="$name" -v n="${MUTANT_VARIANTS:-200}" '$1 == name {
+		print "--seeds " $2 ".." $2 ($3 ? " --set " $3 : "")
+		for (i = 1; i <= n; i++)
+			print "--seeds " $2 ".." $2 " --set " ($3 ? $3 "," : "") "variant=" i
+	}' tests/mutants/seeds
 	search="--seeds 1..$cap"
 	[[ $name != rights_* ]] || search+=' --only rights_every_us'
 	[[ $name != lease_reader_* ]] || search+=' --only rights_every_us'
@@ -55,19 +53,44 @@ for name; do
 	[[ $name != deploy_* ]] || search+=' --set deploys=1'
 	[[ $name != tentative_* ]] || search+=' --only mounts --set tentative=2'
 	[[ ! $name =~ ^(rollback|fork|forge|clone)_ ]] || search="--seeds 4000000..$((4000000 + cap)) --only ${name%%_*}"
-	for options in ${listed:+"$listed"} "$search"; do
-		# shellcheck disable=SC2086
-		"$work/$name" $options --stop >"$work/$name.log" 2>/dev/null
-		line=$(grep -a '^seed .* FAILED' "$work/$name.log") && break
-	done
-	if [ -z "$line" ]; then
-		printf '%-44s %7s  %s\n' "$name" "$cap" 'NOT CAUGHT'
-		missed=$((missed + 1))
-	else
-		seeds=${line#seed } seeds=${seeds%% *}
-		printf '%-44s %7s  %s\n' "$name" "$seeds" "$(echo "${line#*: }" | cut -c1-90)"
+	echo "$search"
+}
+
+row() { printf '%-44s %7s  %.90s\n' "$@"; }
+
+# Print the row of a mutant. If it is caught, write its line for `seeds` to $work/NAME.seed.
+hunt() { # NAME
+	local name=$1 log=$work/$1.log options line seed settings
+	if ! build "$name" >"$log" 2>&1; then
+		row "$name" - 'FAILED to build:'
+		cat "$log"
+		return
 	fi
+	while read -ra options; do
+		"$work/$name" "${options[@]}" --stop >"$log" 2>/dev/null
+		line=$(grep -a '^seed .* FAILED' "$log") && break
+	done <<<"$(list_attempts "$name")"
 	rm -f "$work/$name" "$work/$name.o" "$work/$name.c"
+	read -r _ seed _ <<<"$line"
+	settings=$(sed -n 's/^  replay: .* --set //p' "$log")
+	if [ -z "$line" ]; then
+		row "$name" "$cap" 'FAILED: not caught'
+	elif ! "$B/simulator" --seeds "$seed..$seed" --set "$settings" >/dev/null 2>&1; then
+		row "$name" "$seed" "FAILED also without the error: see $log"
+	else
+		row "$name" "$seed" "${line#*: }"
+		echo "$name $seed${settings:+ $settings}" >"$work/$name.seed"
+	fi
+}
+
+rm -f "$work"/*.seed
+row mutant seed 'how it was caught'
+for name; do
+	[ "$(jobs -pr | wc -l)" -lt "$(nproc)" ] || wait -n
+	hunt "$name" &
 done
-echo "mutants: $((n - missed)) passed, $missed failed"
-[ "$missed" -eq 0 ]
+wait
+find "$work" -name '*.seed' -exec cat {} + | LC_ALL=C sort >"$work/seeds"
+caught=$(wc -l <"$work/seeds")
+echo "mutants: $caught passed, $(($# - caught)) failed"
+[ "$caught" -eq $# ]

@@ -166,6 +166,7 @@ struct sim_plan {
 	/* 1: mounts create files without names, and other mounts read them. No seed chooses this. */
 	uint64_t nameless;
 	uint64_t sorting; /* 1: even small directories are sorted, name by name. No seed chooses this. */
+	uint64_t variant; /* another run with the same settings and faults. No seed chooses this. */
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t rollback, fork, forge; /* 1: see rollbacks.h; the first one that is set counts */

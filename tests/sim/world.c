@@ -237,6 +237,7 @@ static const char *find_any_work(const struct sim *s, unsigned *who)
 static void begin(struct sim *s)
 {
 	s->given = s->plan;
+	s->rng.s += s->plan.variant << 32;
 	plan_settle(&s->plan);
 	mounts_start(s);
 	watch_past_start(s);
