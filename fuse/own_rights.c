@@ -51,12 +51,13 @@ static void on_rights_table(void *ctx, const struct fs_result *res)
 static void on_version_known(void *ctx, const struct fs_result *res)
 {
 	struct rights_query *q = ctx;
+	struct own_rights rights = {.index = res->index};
 
 	q->req = NULL;
 	if (res->err == 0 && has_table_to_get(q->client))
 		rights_query_start(q);
 	else
-		q->done(q->ctx, res->err == 0 ? &(struct own_rights){.index = res->index} : NULL);
+		q->done(q->ctx, res->err == 0 ? &rights : NULL);
 }
 
 void rights_query_start(struct rights_query *q)

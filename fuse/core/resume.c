@@ -244,6 +244,7 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 		else
 			repeat_own_request(m, &s);
 	}
+	m->resumed = NULL;
 	client_abandon_unadopted_locks(m->client);
 	for (struct reader r = reader_of(loaded.data, loaded.len); reader_left(&r) > 0;) {
 		i = inode_find(&m->inodes, reader_u64(&r));

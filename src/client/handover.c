@@ -282,6 +282,7 @@ static void load_changes(struct client *c, const struct saved_client *saved)
 	while (next_change(&list, &s, &op))
 		load_change(c, &s, &op);
 	c->core.last_id = c->first_loaded_id + saved->last_id;
+	/* cppcheck-suppress nullPointer ; the macro checks for an empty list */
 	DL_SORT2(c->requests.by_seq, compare_seq, seq_prev, seq_next);
 }
 

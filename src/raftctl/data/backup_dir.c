@@ -61,7 +61,7 @@ static bool parse_name(const char *text, const char *maker, struct backup_name *
 
 bool backup_name_is_of(const struct backup_name *name, const char *maker)
 {
-	struct backup_name parsed;
+	struct backup_name parsed = {0};
 
 	return parse_name(name->text, maker, &parsed);
 }

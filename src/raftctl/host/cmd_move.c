@@ -83,7 +83,7 @@ static int detect_address(struct move *m, struct rfs_err *err)
 	const struct config_node *other = m->n_contacts > 0       ? &m->contacts[0]
 	                                  : m->config.n_nodes > 1 ? &m->config.nodes[1]
 	                                                          : NULL;
-	char contact[CTL_ADDRESS_BYTES], address[CTL_ADDRESS_BYTES];
+	char contact[CTL_ADDRESS_BYTES] = "", address[CTL_ADDRESS_BYTES];
 	const char *host = m->node.host;
 	uint16_t default_port;
 

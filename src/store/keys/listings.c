@@ -243,9 +243,9 @@ static bool catch_up(struct store *s, struct store_listing *l)
 static struct fs_caller owner_of_listing(struct store *s, const struct etcd_range *range,
                                          struct fs_caller caller)
 {
-	return access_level_of_range(store_view_of(s, caller), range) >= ACCESS_READ
-	               ? (struct fs_caller){0}
-	               : caller;
+	if (access_level_of_range(store_view_of(s, caller), range) >= ACCESS_READ)
+		return (struct fs_caller){0};
+	return caller;
 }
 
 /* Remove a listing that serves the range from the store's list, and bring it up to date. */

@@ -208,9 +208,10 @@ void store_trie_add(struct store *s, uint64_t root, const struct trie_entry *e)
 		} else if (d.is_taken) {
 			split_item(s, &d);
 		} else {
-			added = d.at.rest.len > ITEM_BYTES_MAX
-			                ? (struct item){.node = s->m.next_ino++}
-			                : (struct item){.entry = *e};
+			if (d.at.rest.len > ITEM_BYTES_MAX)
+				added = (struct item){.node = s->m.next_ino++};
+			else
+				added = (struct item){.entry = *e};
 			added.entry.text =
 			        (struct fs_str){d.at.rest.p, MIN(d.at.rest.len, ITEM_BYTES_MAX)};
 			save_item(s, d.at.node, &added);

@@ -212,8 +212,7 @@ int store_op_access_get(struct store *s, const struct fs_op *op, struct fs_resul
 	res->value = s->origin.caller.id;
 	if (!s->origin.caller.is_limited) {
 		buf_put(&s->out, s->zones->bytes.data,
-		        s->zones->bytes.len -
-		                (former_len > 0 ? sizeof(ACCESS_FORMER_MARK) + former_len : 0));
+		        s->zones->bytes.len - (former_len > 0 ? sizeof(uint32_t) + former_len : 0));
 		return 0;
 	}
 	own = access_view_new(store_access_table(s), s->origin.caller.id);

@@ -466,9 +466,10 @@ int store_past_walk_next(struct past_walk *w)
 		w->has_image = -1;
 		rc = take_image(w);
 	}
-	if (rc == 0)
-		w->image = is_present ? (struct record_image){.value = w->present.value}
-		                      : (struct record_image){.state = IMAGE_ABSENT};
+	if (rc == 0 && is_present)
+		w->image = (struct record_image){.value = w->present.value};
+	else if (rc == 0)
+		w->image = (struct record_image){.state = IMAGE_ABSENT};
 	w->has_present = is_present ? -1 : w->has_present;
 	w->of.second = w->second + 1;
 	return store_status(w->t->s) != 0 ? STORE_FAILED : 1;
