@@ -336,8 +336,8 @@ test-kernels: deps-test
 test-web: deps-test
 	@scripts/deps.sh web
 	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
-	@RAFTFS_BIN='$(abspath $(BIN))' python3 tests/e2e/run.py -k test_metrics
-	@RAFTFS_BIN='$(abspath $(BIN))' python3 tests/e2e/run.py -k test_page
+	@RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -k test_metrics
+	@RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -k test_page
 
 .PHONY: test-alarms
 ## test-alarms: the rules for Prometheus, with promtool (installs it)
@@ -470,8 +470,8 @@ lint:
 	@status=0; for check in scripts/layers.sh scripts/check_docs.py scripts/lint.py tests/lint/test_*.py; do \
 		$$check || status=1; done; exit $$status
 
-## tidy: layers, banned calls, formatting, clang-tidy, cppcheck
-tidy: deps-dev
+## tidy: make lint, and also banned calls and cppcheck
+tidy: deps-dev lint
 	@scripts/tidy.sh
 
 ## format: clang-format over the tree
