@@ -42,6 +42,17 @@ void pages_tell_size(struct mount *m, struct inode *i, uint64_t size)
 	i->kernel_size = size;
 }
 
+/* The kernel ignores the size in a reply if the inode was invalidated since the request, and does not say
+ * so. Therefore each growth is told once, even if a reply has had the same size. */
+static void tell_checked_size(struct mount *m, struct pages *p, uint64_t size)
+{
+	if (size > p->checked_size && size == p->inode->kernel_size)
+		m->shell->kernel.grow_file(m, p->inode->ino, size);
+	else
+		pages_tell_size(m, p->inode, size);
+	p->checked_size = size;
+}
+
 void pages_note_removed(struct mount *m)
 {
 	m->pages.removing = 0;
@@ -78,7 +89,7 @@ static void check_done(struct request *r, const struct fs_result *res)
 		p->must_remove = true;
 		check_soon(m, p);
 	} else if (res->err == 0 && !p->must_remove && m->pages.removing != p->inode->ino) {
-		pages_tell_size(m, p->inode, res->attr.size);
+		tell_checked_size(m, p, res->attr.size);
 	}
 	wake_up(m);
 }
@@ -216,6 +227,7 @@ static struct pages *find_or_add(struct mount *m, struct inode *i)
 	if (i->pages == NULL) {
 		i->pages = mem_zalloc(sizeof(*i->pages));
 		i->pages->inode = i;
+		i->pages->checked_size = i->kernel_size;
 		i->pages->twins.total_bytes = &m->pages.twin_bytes;
 		DL_APPEND(m->pages.all, i->pages);
 	}

@@ -27,6 +27,7 @@ struct pages {
 	bool is_checking;
 	uint64_t revoked_ms; /* when the leader last revoked the inode */
 	uint64_t check_at_ms, check_every_ms;
+	uint64_t checked_size; /* of the file, at the last check */
 	struct twins twins;
 	struct pages *prev, *next; /* in mount->pages.all */
 };

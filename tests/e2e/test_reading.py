@@ -196,3 +196,17 @@ def test_copy_file_range_reaches_the_end_of_a_large_file_that_has_grown(shared):
             os.truncate(there / "f", 3 * MIB)
             copied = sum(iter(lambda: os.copy_file_range(source.fileno(), target.fileno(), 1 << 30), 0))
         equal((copied, os.stat(there / "copy").st_size), (3 * MIB, 3 * MIB), f"the copy of a file that had {old_size} bytes")
+
+
+@limit(90)
+def test_the_kernel_learns_of_growth_although_it_has_ignored_the_reply_to_fstat(shared):
+    """It ignores a reply if the mount removes pages meanwhile. For a file without a name, the mount does so at any time."""
+    a, b = shared.fresh()
+    (a / "f").write_bytes(b"x")
+    with open(a / "f", "rb", 0) as reader, open(b / "f", "ab", 0) as writer, open("/dev/null", "wb") as null:
+        os.unlink(b / "f")
+        for end in range(1, 200):
+            os.sendfile(null.fileno(), reader.fileno(), 0, 1)
+            writer.write(b"x")
+            os.fstat(reader.fileno())
+            wait_for(lambda: os.sendfile(null.fileno(), reader.fileno(), end, 1) == 1, 5, f"the kernel to know of byte {end}")
