@@ -488,7 +488,8 @@ cov: deps-dev
 .PHONY: release-check
 ## release-check: all long targets with small counts; continues after a failure, and ends with a table
 release-check:
-	@scripts/stages.sh tidy asan tsan 'sim SEEDS=1..1000' sim-mutants known-bugs 'fuzz FUZZ_SECONDS=10' 'soak SOAK_SECONDS=180' \
+	@scripts/stages.sh tidy 'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' 'sim SEEDS=1..1000' sim-mutants known-bugs \
+		'fuzz FUZZ_SECONDS=10' 'soak SOAK_SECONDS=180' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-upgrade test-programs test-s3 test-web test-alarms \
 		test-systemd test-readme test-archive-hosts test-deb 'test-debian13 TESTS=golden' 'bench BENCH=--quick' 'bench-scale SCALE=distance'
 
