@@ -70,8 +70,8 @@ static void put_prefix_delete(struct buf *steps, const struct large_change *c)
 	make_dir_path(&key, c);
 	make_dir_path(&end, c);
 	end.data[end.len - 1]++;
-	etcd_step_put(steps,
-	              &(struct etcd_step){ETCD_DELETE, .range = {text_of(&key), text_of(&end)}});
+	etcd_step_put(steps, &(struct etcd_step){ETCD_DELETE, .range = {.key = text_of(&key),
+	                                                                .end = text_of(&end)}});
 	buf_free(&key);
 	buf_free(&end);
 }
@@ -86,17 +86,19 @@ static struct fs_op make_op(struct buf *b, const struct large_change *c, uint32_
 	case LARGE_TXN_SET:
 	case LARGE_TXN_DELETE:
 		put_steps(b, c);
-		return (struct fs_op){FS_OP_TXN, .txn = {b->data, (uint32_t)b->len}};
+		return (struct fs_op){FS_OP_TXN,
+		                      .txn = {.steps = b->data, .steps_len = (uint32_t)b->len}};
 	case LARGE_ETCD_PUT:
 	case LARGE_ETCD_DELETE:
 		(c->kind == LARGE_ETCD_PUT ? put_steps : put_prefix_delete)(b, c);
-		return (struct fs_op){FS_OP_ETCD_CHANGE, .etcd = {b->data, (uint32_t)b->len}};
+		return (struct fs_op){FS_OP_ETCD_CHANGE,
+		                      .etcd = {.steps = b->data, .steps_len = (uint32_t)b->len}};
 	case LARGE_LINKS:
 	case LARGE_UNLINKS:
 		buf_printf(b, "%u", c->first + i);
 		return (struct fs_op){c->kind == LARGE_LINKS ? FS_OP_LINK : FS_OP_UNLINK,
 		                      .ino = c->kind == LARGE_LINKS ? c->ino : 0,
-		                      .entry = {FS_ROOT_INO, text_of(b)}};
+		                      .entry = {.parent = FS_ROOT_INO, .name = text_of(b)}};
 	case LARGE_ORPHANS:
 		return (struct fs_op){FS_OP_MKNOD, FS_F_TMPFILE,
 		                      .create = {.parent = FS_ROOT_INO, .mode = S_IFREG}};
@@ -104,7 +106,7 @@ static struct fs_op make_op(struct buf *b, const struct large_change *c, uint32_
 	case LARGE_KINDS: break;
 	}
 	return (struct fs_op){FS_OP_LOCK, FS_F_LOCK_BYTES | FS_F_LOCK_WAIT, c->ino,
-	                      .lock = {2ull * (c->first + i), 1}};
+	                      .lock = {.offset = 2ull * (c->first + i), .size = 1}};
 }
 
 bool large_op(struct any_known *known, const struct large_change *c, uint32_t i, struct fs_op *op)
