@@ -8,7 +8,7 @@ import signal
 import tarfile
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cluster, check, detach, equal, errno_of, limit, program, run, text_of
+from harness import Cluster, check, equal, errno_of, limit, program, run, text_of
 from managed import ManagedCluster
 from test_typed_input import asks
 
@@ -125,7 +125,7 @@ def test_each_command_takes_each_spelling_of_a_path(env):
                             for name, spelling in zip(names, spellings)]:
                     job.result()
         finally:
-            detach(env.dir / "bound")
+            run(["umount", "--lazy", env.dir / "bound"], env.dir)  # detach() would end the mount's connection
         equal(sorted(os.listdir(top)), ["app", "inner-link"], "the top directory")
 
 
