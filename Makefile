@@ -319,7 +319,7 @@ $(B)/holders: $(B)/tests/bench/holders.o $(LIB)
 
 check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE) $(B)/holders
 
-## test: everything that fits in ten minutes; the last line counts it
+## test: all tests but the long ones; the last line counts them
 test: deps-test
 	@$(MAKE) --no-print-directory $(JOBS) check-programs
 	@MODE='$(MODE)' B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' scripts/test.sh $(TESTS)
