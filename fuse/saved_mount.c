@@ -66,8 +66,7 @@ static struct fixed_value value_of(const struct mount_options *o, const struct o
 	case OPTION_OTHER:
 	case OPTION_IGNORED: break;
 	}
-	rfs_check(!"the row of a fixed option names its member");
-	return (struct fixed_value){0};
+	rfs_check_failed("the row of a fixed option names its member", __FILE__, __LINE__);
 }
 
 static void encode_options(struct buf *out, const struct mount_options *o, const char *cluster,
