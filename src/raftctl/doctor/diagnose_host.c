@@ -4,8 +4,9 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
-#include "../../store/store.h"
 #include "advice.h"
+
+#define RECOVER_TERM_STEP 1000000u /* see store/store.h */
 
 /* ---- the record and the cluster file ---- */
 
@@ -213,8 +214,7 @@ static const struct survey_node *find_leader_without(const struct facts *f, raft
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
 	     n++)
 		if (n->reachable && n->status.leader_id == n->at.id &&
-		    n->status.term >= STORE_RECOVERY_TERM_STEP &&
-		    survey_member_of(&n->status, id) == NULL)
+		    n->status.term >= RECOVER_TERM_STEP && survey_member_of(&n->status, id) == NULL)
 			return n;
 	return NULL;
 }
