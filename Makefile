@@ -458,7 +458,7 @@ bench-scale: all
 
 ## fuzz: each fuzzer for FUZZ_SECONDS
 fuzz: deps-dev
-	@$(MAKE) --no-print-directory MODE=fuzz fuzz-run
+	@$(MAKE) --no-print-directory $(JOBS) MODE=fuzz fuzz-run
 .PHONY: fuzz-run
 fuzz-run: $(FUZZERS)
 	@for f in $(FUZZERS); do FUZZ_SECONDS=$(FUZZ_SECONDS) tests/fuzz/run.sh $$f || exit 1; done
@@ -490,10 +490,12 @@ cov: deps-dev
 .PHONY: release-check
 ## release-check: all long targets with small counts; continues after a failure, and ends with a table
 release-check:
-	@scripts/stages.sh tidy 'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' 'sim SEEDS=1..1000' sim-mutants known-bugs \
-		'fuzz FUZZ_SECONDS=10' 'soak SOAK_SECONDS=180' \
-		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-upgrade test-programs test-s3 test-web test-alarms \
-		test-systemd test-readme test-archive-hosts test-deb 'test-debian13 TESTS=golden' 'bench BENCH=--quick' 'bench-scale SCALE=distance'
+	@scripts/deps.sh build test lint dev deb
+	@$(MAKE) --no-print-directory $(JOBS) check-programs
+	@scripts/stages.sh test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' 'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' \
+		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-s3 test-web test-alarms \
+		test-archive-hosts test-deb 'tidy &' 'sim SEEDS=1..1000 &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
+		known-bugs 'bench BENCH=--quick' 'bench-scale SCALE=distance'
 
 .PHONY: man
 ## man: write raftctl's commands and the mount's options into the manual, from their --help texts

@@ -18,14 +18,17 @@ root=""
 fresh_make() { # DIR [SUITE]
 	local suite=${2:-$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)}
 	local base=build/${suite:?cannot read the code name of this system from /etc/os-release}
+	mkdir -p build
+	exec 9>"$base.lock" # another test may need the same base right now
+	flock 9
 	[ -d "$base" ] || {
 		say "debootstrap $suite"
-		mkdir -p build
 		rm -rf "$base.new"
 		debootstrap --variant=minbase "$suite" "$base.new" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}" >"$base.log" 2>&1 ||
 			{ tail -20 "$base.log" >&2; exit 1; }
 		mv "$base.new" "$base"
 	}
+	exec 9>&-
 	root=$(mktemp -d "$(realpath "$1")/root.XXXXXX")
 	chmod 0755 "$root"
 	cp -a "$base/." "$root/"

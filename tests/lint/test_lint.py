@@ -240,6 +240,13 @@ class Ci(Repository):
         self.assertRegex(output, r"\nFAILED .* a +7 passed, 2 failed\nok .* b N=9 +9 passed, 0 failed, 1 skipped\n")
         self.assertEqual(output.splitlines()[-1], "1 passed, 1 failed")
 
+    def test_background_stages_run_beside_earlier_ones_and_end_before_later_ones(self):
+        self.write("Makefile", "a:\n\t@timeout 60 sh -c 'until [ -e began ]; do sleep 0.1; done'\n"
+                               "b:\n\t@touch began; echo the cause; false\nc:\n\t@sleep 1; touch $(F)\nd:\n\t@test -e ended\n")
+        status, output = self.call("scripts/stages.sh", "a", "b &", "c F=ended &", "d")
+        self.assertEqual((status, output.splitlines()[-1]), (1, "3 passed, 1 failed"), output)
+        self.assertRegex(output, r"(?s)==== make b &\nthe cause\n.*\nFAILED +[0-9:]+  b &")
+
     def test_ci_fails_if_only_lint_or_only_test_fails(self):
         for failing in ("lint", "test", "nothing"):
             self.write("Makefile", f"{failing}:\n\t@false\n%:\n\t@echo 5 passed, 0 failed\n")
