@@ -6,6 +6,7 @@ import random
 import shutil
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from harness import FULL, Proc, check, equal, free_ports, limit, program, run, slow, text_of, wait_for
 from load import Load
@@ -97,6 +98,34 @@ def test_a_learner_becomes_a_voter_only_when_it_is_promoted(env):
         equal(cluster.members()[4], ("learner", "follower"), "a learner that has caught up")
         wait_for(lambda: "voter" in text_of(cluster.ctl("member", "promote", "4")), 5, "promote to succeed")
         wait_for(lambda: 4 in voters(cluster), 10, "node 4 to be a voter")
+
+
+@limit(90)
+def test_a_change_waits_for_the_one_in_progress(env):
+    with env.cluster(start=False) as cluster, ThreadPoolExecutor() as pool:
+        cluster.toml.write_text(cluster.toml.read_text().replace("min = 150, max = 300", "min = 3000, max = 4000"))
+        for id in cluster.ids:
+            cluster.start(id)
+        cluster.ctl("set", "k", "v", "--timeout", "30", seconds=40)
+        leader = cluster.wait_leader()
+        stopped, removed = (id for id in cluster.ids if id != leader)
+
+        def change(*args):
+            return pool.submit(cluster.ctl, "--endpoint", cluster.address(leader), "member", *args, "--timeout", "40", alone=True, seconds=60)
+
+        def changes_begun():
+            return cluster.log(leader).read_text().count("is in force")
+
+        cluster.kill(stopped)  # the removal cannot end without this node
+        before = changes_begun()
+        removal = change("remove", str(removed))
+        wait_for(lambda: changes_begun() > before, 20, "the removal to begin")
+        addition = change("add", "4", "127.0.0.1:1")
+        wait([addition], 0.5)
+        cluster.start(stopped)
+        addition.result()
+        removal.result()
+        equal(set(cluster.members()), {leader, stopped, 4}, "members")
 
 
 def test_a_removed_node_does_not_disturb_the_cluster_when_it_starts_again(env):

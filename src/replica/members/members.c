@@ -145,6 +145,8 @@ int members_change(struct members *ms, const struct raft_conf *conf)
 {
 	struct raft_conf full = *conf;
 
+	if (conf->n_old > 0) /* it was made from a configuration that is still changing */
+		return -EBUSY;
 	incarnations_fill(ms->incarnations, &full);
 	return core_step(ms->core, (struct raft_event){.kind = RAFT_EV_CHANGE, .conf = &full});
 }
