@@ -68,6 +68,7 @@ struct request_args {
 	/* Only for `done`: */
 	void *ctx;
 	unsigned tries;
+	uint64_t until_ms; /* when to stop trying */
 	uint64_t size, offset;
 	int open_flags;  /* or the mask of access(2) */
 	int close_errno; /* REQUEST_CLOSE: the errno with which close(2) ends */

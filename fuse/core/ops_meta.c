@@ -17,6 +17,7 @@
 #include "keys_dir.h"
 #include "last_error.h"
 #include "owned.h"
+#include "pages.h"
 #include "past_dir.h"
 #include "past_inodes.h"
 #include "redundant.h"
@@ -201,6 +202,24 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 	(void)fuse_reply_attr(request_take(r), &st, timeouts.attr_s);
 }
 
+/* After fstat(2), a program may map the whole file. So ask again until the kernel knows its size. */
+static void getattr_done(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	struct inode *i = inode_find(&m->inodes, res->attr.ino);
+	struct request_args again = r->args;
+
+	if (again.tries++ == 0)
+		again.until_ms = mount_now_ms(m) + PAGES_CHECK_MS_MAX;
+	again.skips_cache = true;
+	if (i == NULL || r->is_stale || truncation_is_pending_for(i, r->caller) ||
+	    pages_try_growing(m, i, &res->attr) || r->interrupted ||
+	    mount_now_ms(m) >= again.until_ms)
+		reply_attr_done(r, res);
+	else
+		request_start(m, request_take(r), &again);
+}
+
 /* With read=available the mount exists even if nothing can answer reads, and with subdir= it can lose
  * the right to read its top directory. With at=, its point can be dropped. The mount's owner and the superuser then get default
  * attributes for this directory, so that they can enter .raft/. */
@@ -234,7 +253,7 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	const struct request_args a = {
 	        .kind = is_root && m->options->check_permission ? REQUEST_ROOT : REQUEST_ORDINARY,
 	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
-	        .done = is_root ? root_attr_done : reply_attr_done,
+	        .done = is_root ? root_attr_done : getattr_done,
 	        .handles_errors = is_root,
 	        .has_default = is_root && mount_reads_available(m),
 	        .default_needs_owner = true,

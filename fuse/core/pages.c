@@ -211,6 +211,22 @@ void pages_note_dropped(struct mount *m, uint64_t object, bool is_revoked)
 
 /* ---- requests of the kernel ---- */
 
+bool pages_try_growing(struct mount *m, struct inode *i, const struct fs_attr *attr)
+{
+	struct pages *p = i->pages;
+
+	if (p == NULL || !p->was_read || attr->size <= i->kernel_size)
+		return true;
+	if (p->version != 0 && p->version < attr->version) {
+		p->must_remove = true;
+		check_soon(m, p);
+	}
+	if (p->must_remove || m->pages.removing == i->ino)
+		return false;
+	tell_checked_size(m, p, attr->size);
+	return true;
+}
+
 uint32_t pages_read_flags(const struct mount *m)
 {
 	return client_protocol_version(m->client) >= FS_VERSION_0_2 ? FS_F_LEASED : 0;

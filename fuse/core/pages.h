@@ -14,8 +14,8 @@
 #include "mount_state.h"
 #include "twins.h"
 
-#define PAGES_CHECK_MS_MAX                                                                         \
-	500u /* the longest time for which pages can be old without a cache lease */
+/* The longest time for which pages can be old without a cache lease. */
+#define PAGES_CHECK_MS_MAX 500u
 
 /* Exists from the first page that the kernel reads until the inode's last open file ends. */
 struct pages {
@@ -42,6 +42,9 @@ void pages_note_removed(struct mount *m);
 
 /* Make the kernel believe that the file has at least `size` bytes. */
 void pages_tell_size(struct mount *m, struct inode *i, uint64_t size);
+/* Before the reply to a GETATTR: the kernel ignores its size if pages are removed meanwhile, so tell
+ * it of growth directly. Returns false while old pages remain: they end in zeros. */
+bool pages_try_growing(struct mount *m, struct inode *i, const struct fs_attr *attr);
 /* The flags for a READ of pages. */
 uint32_t pages_read_flags(const struct mount *m);
 /* Whether the result of a READ of pages is about to become old, so that a new READ is better. */

@@ -203,10 +203,11 @@ def test_the_kernel_learns_of_growth_although_it_has_ignored_the_reply_to_fstat(
     """It ignores a reply if the mount removes pages meanwhile. For a file without a name, the mount does so at any time."""
     a, b = shared.fresh()
     (a / "f").write_bytes(b"x")
-    with open(a / "f", "rb", 0) as reader, open(b / "f", "ab", 0) as writer, open("/dev/null", "wb") as null:
+    with open(a / "f", "rb", 0) as reader, open(b / "f", "ab", 0) as writer, open(os.memfd_create("copy"), "wb") as copy:
         os.unlink(b / "f")
         for end in range(1, 200):
-            os.sendfile(null.fileno(), reader.fileno(), 0, 1)
+            os.sendfile(copy.fileno(), reader.fileno(), 0, 1)
             writer.write(b"x")
             os.fstat(reader.fileno())
-            wait_for(lambda: os.sendfile(null.fileno(), reader.fileno(), end, 1) == 1, 5, f"the kernel to know of byte {end}")
+            equal(os.sendfile(copy.fileno(), reader.fileno(), end, 1), 1, f"bytes at offset {end}")
+        equal(os.pread(copy.fileno(), 1000, 0), b"x" * 398, "the bytes that were read")
