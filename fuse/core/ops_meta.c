@@ -213,8 +213,7 @@ static void getattr_done(struct request *r, const struct fs_result *res)
 		again.until_ms = mount_now_ms(m) + PAGES_CHECK_MS_MAX;
 	again.skips_cache = true;
 	if (i == NULL || r->is_stale || truncation_is_pending_for(i, r->caller) ||
-	    pages_try_growing(m, i, &res->attr) || r->interrupted ||
-	    mount_now_ms(m) >= again.until_ms)
+	    pages_try_growing(m, i, &res->attr) || mount_now_ms(m) >= again.until_ms)
 		reply_attr_done(r, res);
 	else
 		request_start(m, request_take(r), &again);

@@ -363,6 +363,7 @@ void requests_check(struct mount *m)
 		start_check_timer(m);
 }
 
+/* Must not reply: libfuse holds the request's mutex. */
 static void on_interrupt(fuse_req_t req, void *data)
 {
 	struct request *r = data;
@@ -692,12 +693,10 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	int refusal;
 
 	m->resumed = NULL;
-	if (req != NULL && (m->closing || fuse_req_interrupted(req))) {
+	if (req != NULL && m->closing) {
 		if (a->file != NULL && fs_op_changes_contents(&op))
 			truncation_fail(a->file);
-		/* For an interrupted request, fuse_req_interrupt_func() would call on_interrupt()
-		 * while libfuse holds a mutex. So reply without calling it. */
-		(void)fuse_reply_err(req, m->closing ? ENOTCONN : EINTR);
+		(void)fuse_reply_err(req, ENOTCONN);
 		return;
 	}
 	refusal = past_has_op(m, &op) ? past_convert_op(m, req, &op, &past_base) : 0;
@@ -723,7 +722,7 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		DL_APPEND2(*r->listed_in, r, list_prev, list_next);
 	if (has_no_signals(r))
 		schedule_check(r, NO_SIGNALS_MS);
-	if (req != NULL)
+	if (req != NULL) /* calls on_interrupt() at once if an earlier step was interrupted */
 		fuse_req_interrupt_func(req, on_interrupt, r);
 	if (refusal != 0)
 		request_fail(r, refusal);

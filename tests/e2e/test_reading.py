@@ -4,10 +4,13 @@ import contextlib
 import fcntl
 import mmap
 import os
+import signal
 import socket
 import sqlite3
 import subprocess
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import READ_MAPPING, check, equal, limit, need_mappings_with_direct_io, slow, wait_for
 
@@ -198,6 +201,24 @@ def test_copy_file_range_reaches_the_end_of_a_large_file_that_has_grown(shared):
         equal((copied, os.stat(there / "copy").st_size), (3 * MIB, 3 * MIB), f"the copy of a file that had {old_size} bytes")
 
 
+@contextlib.contextmanager
+def profiler_signals():
+    """Interrupt this thread all the time with a signal that it handles."""
+    signal.signal(signal.SIGPROF, lambda *_: None)
+    target, done = threading.get_ident(), threading.Event()
+
+    def send():
+        while not done.wait(0.0002):
+            signal.pthread_kill(target, signal.SIGPROF)
+
+    with ThreadPoolExecutor() as pool:
+        pool.submit(send)
+        try:
+            yield
+        finally:
+            done.set()
+
+
 @limit(90)
 def test_the_kernel_learns_of_growth_although_it_has_ignored_the_reply_to_fstat(shared):
     """It ignores a reply if the mount removes pages meanwhile. For a file without a name, the mount does so at any time."""
@@ -208,6 +229,7 @@ def test_the_kernel_learns_of_growth_although_it_has_ignored_the_reply_to_fstat(
         for end in range(1, 200):
             os.sendfile(copy.fileno(), reader.fileno(), 0, 1)
             writer.write(b"x")
-            os.fstat(reader.fileno())
+            with profiler_signals() if end % 2 else contextlib.nullcontext():
+                os.fstat(reader.fileno())
             equal(os.sendfile(copy.fileno(), reader.fileno(), end, 1), 1, f"bytes at offset {end}")
         equal(os.pread(copy.fileno(), 1000, 0), b"x" * 398, "the bytes that were read")
