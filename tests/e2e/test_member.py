@@ -100,14 +100,19 @@ def test_a_learner_becomes_a_voter_only_when_it_is_promoted(env):
         wait_for(lambda: 4 in voters(cluster), 10, "node 4 to be a voter")
 
 
+def start_with_slow_elections(cluster):
+    """Returns the leader."""
+    cluster.toml.write_text(cluster.toml.read_text().replace("min = 150, max = 300", "min = 3000, max = 4000"))
+    for id in cluster.ids:
+        cluster.start(id)
+    cluster.ctl("set", "k", "v", "--timeout", "30", seconds=40)
+    return cluster.wait_leader()
+
+
 @limit(90)
 def test_a_change_waits_for_the_one_in_progress(env):
     with env.cluster(start=False) as cluster, ThreadPoolExecutor() as pool:
-        cluster.toml.write_text(cluster.toml.read_text().replace("min = 150, max = 300", "min = 3000, max = 4000"))
-        for id in cluster.ids:
-            cluster.start(id)
-        cluster.ctl("set", "k", "v", "--timeout", "30", seconds=40)
-        leader = cluster.wait_leader()
+        leader = start_with_slow_elections(cluster)
         stopped, removed = (id for id in cluster.ids if id != leader)
 
         def change(*args):
@@ -116,16 +121,28 @@ def test_a_change_waits_for_the_one_in_progress(env):
         def changes_begun():
             return cluster.log(leader).read_text().count("is in force")
 
-        cluster.kill(stopped)  # the removal cannot end without this node
+        cluster.pause(stopped)  # it still counts as up, so the removal begins but cannot end
         before = changes_begun()
         removal = change("remove", str(removed))
         wait_for(lambda: changes_begun() > before, 20, "the removal to begin")
         addition = change("add", "4", "127.0.0.1:1")
         wait([addition], 0.5)
-        cluster.start(stopped)
+        cluster.resume(stopped)
         addition.result()
         removal.result()
         equal(set(cluster.members()), {leader, stopped, 4}, "members")
+
+
+@limit(90)
+def test_a_removal_that_would_stop_the_cluster_changes_nothing(env):
+    with env.cluster(start=False) as cluster:
+        leader = start_with_slow_elections(cluster)
+        dead, alive = (id for id in cluster.ids if id != leader)
+        cluster.kill(dead)
+        said = text_of(cluster.ctl("member", "remove", str(alive), "--timeout", "2", code=3))
+        check("only 1 of the 2 other voters" in said, f"the reason is missing: {said}")
+        cluster.ctl("member", "remove", str(dead))
+        equal(set(cluster.members()), {leader, alive}, "members")
 
 
 def test_a_removed_node_does_not_disturb_the_cluster_when_it_starts_again(env):

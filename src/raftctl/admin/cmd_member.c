@@ -12,6 +12,7 @@
 
 #define LIST_GRACE_MS 500u
 #define POLL_MS       200u
+#define CHECK_MS_MAX  2000u
 
 static void warn_of_two_voters(const struct ctl *ctl, const struct survey *s)
 {
@@ -75,11 +76,36 @@ static int list_members(struct ctl *ctl)
 
 /* ---- changes ---- */
 
+/* A removal stops the cluster until a majority of the remaining voters is up, so wait for that first. */
+static int wait_for_other_voters(struct ctl *ctl, raft_id id)
+{
+	const uint64_t check_ms = ctl->timeout_ms < CHECK_MS_MAX ? ctl->timeout_ms : CHECK_MS_MAX;
+	const uint64_t deadline_ms = clock_mono_ms() + ctl->timeout_ms;
+	struct tolerance others;
+
+	do {
+		struct survey *s = ctl_survey(ctl, check_ms, POLL_MS);
+		const bool has_quorum = tolerance_of_survey(s).has_quorum;
+
+		others = tolerance_without(s, id);
+		survey_end(s);
+		if (!has_quorum || others.has_quorum || others.voters == 0)
+			return CTL_DONE;
+		uv_sleep(POLL_MS);
+	} while (!ctl_interrupted() && clock_mono_ms() < deadline_ms);
+	return ctl_error(ctl, CTL_NO_ANSWER,
+	                 "node %" PRIu64 " was not removed: only %u of the %u other voters can be "
+	                 "reached, which is no majority. First start or remove the missing nodes",
+	                 id, others.connected, others.voters);
+}
+
 static int remove_member(struct ctl *ctl, const struct wire_admin *what)
 {
+	int status = wait_for_other_voters(ctl, what->member);
 	struct roster after;
-	int status;
 
+	if (status != CTL_DONE)
+		return status;
 	cert_foresee_removal(ctl, what->member, &after);
 	status = cert_confirm_removal(ctl, &after, what->member);
 	if (status == CTL_DONE)
