@@ -148,12 +148,23 @@ enum process_answer file_is_held_by(const struct mount *m, const struct file *f,
 	return ask_process(m, f, tid, &budget);
 }
 
+/* Ask `n` ids, beginning with `pid`. `step` is 1 or -1. */
+static bool is_held_in_range(const struct mount *m, const struct file *f, pid_t pid, int step,
+                             int n, pid_t except)
+{
+	for (unsigned budget = DESCRIPTORS_MAX; n > 0 && pid > 0 && budget > 0; pid += step, n--) {
+		if (pid != except && ask_process(m, f, pid, &budget) == PROCESS_YES)
+			return true;
+	}
+	return false;
+}
+
 enum process_answer file_is_held_after_close(const struct mount *m, const struct file *f, pid_t tid,
                                              pid_t newest_pid)
 {
 	unsigned budget = DESCRIPTORS_MAX;
 	enum process_answer closer = ask_process(m, f, tid, &budget);
-	pid_t last;
+	pid_t last, n;
 
 	if (closer == PROCESS_YES ||
 	    (tid != f->pid &&
@@ -162,11 +173,12 @@ enum process_answer file_is_held_after_close(const struct mount *m, const struct
 		return PROCESS_YES;
 	/* A process that has inherited the file is younger than the file. */
 	last = newest_pid > 0 ? m->shell->processes.newest(m) : 0;
-	if (last < newest_pid || last - newest_pid > PROCESSES_MAX)
-		last = newest_pid + PROCESSES_MAX;
-	for (pid_t pid = newest_pid + 1; pid <= last && budget > 0; pid++) {
-		if (pid != tid && ask_process(m, f, pid, &budget) == PROCESS_YES)
-			return PROCESS_YES;
-	}
+	n = last - newest_pid;
+	if (n >= 0 && n <= PROCESSES_MAX)
+		return is_held_in_range(m, f, newest_pid + 1, 1, n, tid) ? PROCESS_YES : closer;
+	/* The ids have wrapped around, or are too many. Search the first and the latest ones. */
+	if (is_held_in_range(m, f, newest_pid + 1, 1, PROCESSES_MAX, tid) ||
+	    is_held_in_range(m, f, last, -1, PROCESSES_MAX, tid))
+		return PROCESS_YES;
 	return closer;
 }

@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-from harness import check, equal, errno_of, slow
+from harness import check, equal, errno_of, program, run, slow, text_of
 
 TRUNCATE = os.O_WRONLY | os.O_TRUNC
 
@@ -111,3 +111,22 @@ def test_echo_through_a_bind_mount_is_one_change(shared):
     script = f"mount --bind . bound; exec > bound/f; /bin/true; grep -q old {b}/f"
     equal(subprocess.run(["unshare", "-m", "sh", "-ec", script], cwd=a).returncode, 0, "the old contents are seen")
     equal((b / "f").read_text(), "", "the file at the end")
+
+
+def test_a_child_is_found_after_process_ids_have_wrapped_or_jumped(env, shared):
+    """The parent closes the file, but its child still has it. A PID namespace lets the test choose the child's id."""
+    a, _ = shared.fresh()
+    script = """mkdir m; "$1" m --cluster "$2"
+for id in 400 9000; do
+    echo old > "m/$3/f"
+    echo 5000 > /proc/sys/kernel/ns_last_pid
+    exec 3> "m/$3/f"
+    echo $id > /proc/sys/kernel/ns_last_pid
+    sleep 60 &
+    exec 3>&-
+    echo "$id $(cat "$4/f")"
+    kill $!; wait
+done"""
+    done = run(["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, "sh",
+                program("raftfs"), shared.cluster.toml, a.name, a], env.dir, cwd=env.dir)
+    equal(done.stdout, b"400 old\n9000 old\n", f"the contents on another mount ({text_of(done)})")
