@@ -54,6 +54,17 @@ class SmallDisk:
                     pass
             os.fsync(f.fileno())
 
+    def leave_free(self, free_bytes):
+        """Make `filler` so large that at most `free_bytes` are free."""
+        (self.path / "filler").unlink(missing_ok=True)
+        with open(self.path / "filler", "wb") as f:
+            os.posix_fallocate(f.fileno(), 0, max(1, self.free() - free_bytes))
+
+    def wait_settled(self):
+        """Wait until the nodes on this disk have flushed, and have deleted their old logs."""
+        seen = []
+        wait_for(lambda: seen.append(self.free()) or seen[-14:] == [seen[-1]] * 14, 20, "the free space to stay the same", every=0.1)
+
     def empty(self):
         os.unlink(self.path / "filler")
 

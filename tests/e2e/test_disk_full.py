@@ -5,6 +5,7 @@ import contextlib
 import errno
 import fcntl
 import os
+import shutil
 import time
 
 from disks import MIB, SmallDisk
@@ -51,11 +52,22 @@ def lock_and_unlock(m):
         fcntl.flock(f, fcntl.LOCK_UN)
 
 
-def full_cycle(env, cluster, size, at_least):
+def keep_full(cluster, disks):
+    """The first ENOSPC often comes while a flush or a compaction needs space for a moment. Take the space that comes back,
+    so that only removing files makes room."""
+    for disk in disks:
+        reserve = shutil.disk_usage(disk.path).total // 8
+        disk.wait_settled()
+        disk.leave_free(reserve * 3 // 4)
+    wait_for(lambda: all(node["disk_full"] for node in cluster.status().values()), 10, "all disks to be full")
+
+
+def full_cycle(env, cluster, disks, size, at_least):
     m = cluster.mount()
     n = fill(m, size)
     env.note(f"{n} files of {size >> 10} KiB, {n * size / MIB:.1f} MiB in all, before there was no room")
     check(n * size >= at_least, f"only {n * size / MIB:.1f} MiB fit")
+    keep_full(cluster, disks)
     for name in ("new", "another"):
         began = time.monotonic()
         equal(errno_of((m / name).write_bytes, content(0, size)), "ENOSPC", "writing a file")
@@ -85,17 +97,14 @@ def full_cycle(env, cluster, size, at_least):
 
 @limit(120)
 def test_three_nodes_on_one_full_disk(env):
-    with SmallDisk(env.dir / "cluster" / "data"), env.cluster() as cluster:
-        full_cycle(env, cluster, 8 << 10, 10 * MIB)
+    with SmallDisk(env.dir / "cluster" / "data") as disk, env.cluster() as cluster:
+        full_cycle(env, cluster, [disk], 8 << 10, 10 * MIB)
 
 
 @limit(120)
 def test_each_node_on_a_full_disk_of_its_own(env):
-    with contextlib.ExitStack() as disks:
-        for id in (1, 2, 3):
-            disks.enter_context(SmallDisk(env.dir / "cluster" / "data" / str(id)))
-        with env.cluster() as cluster:
-            full_cycle(env, cluster, 64 << 10, 20 * MIB)
+    with cluster_on_small_disks(env) as (cluster, disks):
+        full_cycle(env, cluster, disks.values(), 64 << 10, 20 * MIB)
 
 
 @contextlib.contextmanager

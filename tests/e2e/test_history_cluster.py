@@ -106,18 +106,6 @@ def write_files(m, name, count):
         (m / f"{name}{i}").write_bytes(os.urandom(FILE_BYTES))
 
 
-def leave_free(disk, free_bytes):
-    (disk.path / "filler").unlink(missing_ok=True)
-    with open(disk.path / "filler", "wb") as f:
-        os.posix_fallocate(f.fileno(), 0, disk.free() - free_bytes)
-
-
-def wait_settled(disk):
-    """Wait until the node has flushed, and has deleted its old log."""
-    seen = []
-    wait_for(lambda: seen.append(disk.free()) or seen[-14:] == [seen[-1]] * 14, 20, "the free space to stay the same", every=0.1)
-
-
 @limit(90)
 def test_the_history_gives_way_before_a_write_is_refused(env):
     with SmallDisk(env.dir / "cluster" / "data" / "1") as disk, env.cluster(1) as cluster:
@@ -132,18 +120,18 @@ def test_the_history_gives_way_before_a_write_is_refused(env):
         write_files(m, "limited/old", 12)  # the quota does not count the old contents
         check(history_bytes() >= 12 * FILE_BYTES, "the history lacks the old contents")
 
-        leave_free(disk, reserve * 3 // 2)  # little enough for the node to compact
-        wait_settled(disk)
-        leave_free(disk, reserve * 2 // 3)
+        disk.leave_free(reserve * 3 // 2)  # little enough for the node to compact
+        disk.wait_settled()
+        disk.leave_free(reserve * 2 // 3)
         wait_for(lambda: cluster.status()[1]["disk_full"], 10, "a full disk")
         equal(errno_of((m / "refused").write_bytes, b"x"), "ENOSPC", "a write while a snapshot has the space")
         check("frees: before-upgrade" in cluster.nodes[1].said(), "the log does not name the snapshot")
         equal(len(value_at(cluster, "limited/old0", "before-upgrade")), FILE_BYTES, "the size of a file in the snapshot")
 
-        leave_free(disk, reserve * 3 // 2)  # little enough for the node to compact
+        disk.leave_free(reserve * 3 // 2)  # little enough for the node to compact
         wait_for(lambda: not cluster.status()[1]["disk_full"], 10, "room on the disk")
         cluster.ctl("snapshot", "delete", "before-upgrade")
-        wait_settled(disk)
+        disk.wait_settled()
         check(history_bytes() >= 12 * FILE_BYTES, "the history was dropped although the disk had room")
 
         def fill_until_dropped():
@@ -167,8 +155,8 @@ if FULL:
             write_files(m, "kept", 28)
             last = (m / "kept27").read_bytes()
             cluster.ctl("snapshot", "create", "all")
-            wait_settled(disk)
-            leave_free(disk, 6 * MIB)
+            disk.wait_settled()
+            disk.leave_free(6 * MIB)
             for i in range(28):
                 os.unlink(m / f"kept{i}")
             wait_for(lambda: json.loads(cluster.ctl("history", "--json").stdout)["bytes"] > 28 * FILE_BYTES, 40, "the files to be freed")
