@@ -89,14 +89,20 @@ static void expect_digest(struct store *s, uint64_t wanted)
 	              (unsigned long long)d.pos.index);
 }
 
+/* How many entries of a log use what protocol version 4 has added. */
+struct replayed {
+	unsigned with_job, deployments, sorting_steps;
+};
+
 /* If this fails, nodes of two releases would reach different states. Make the change depend on the
  * cluster's protocol version. */
-static void replay_and_compare_digests(const char *path)
+static struct replayed replay_and_compare_digests(const char *path)
 {
 	struct buf all = read_log(path);
 	struct reader log = reader_of(all.data, all.len);
 	struct store *s = open_empty_store();
 	struct engine_bytes item;
+	struct replayed n = {0};
 	unsigned compared = 0;
 
 	for (uint8_t letter; (letter = next_item(&log, &item)) != 0;) {
@@ -117,10 +123,14 @@ static void replay_and_compare_digests(const char *path)
 		}
 		ck_assert_int_eq(wire_get_command(item.p, item.len, &cmd, &op, &err), 0);
 		ck_assert_int_eq(store_apply(s, next_pos(s), &cmd, &res, &err), 0);
+		n.with_job += res.err == 0 && cmd.origin.source.job != 0;
+		n.deployments += res.err == 0 && op.kind == FS_OP_DEPLOY;
+		n.sorting_steps += op.kind == FS_OP_TRIM && store_has_to_sort(s);
 	}
 	ck_assert_uint_gt(compared, 0);
 	store_close(s);
 	buf_free(&all);
+	return n;
 }
 
 START_TEST(test_entries_of_protocol_version_1_do_what_they_did_in_908e144)
@@ -132,6 +142,16 @@ END_TEST
 START_TEST(test_entries_of_protocol_version_3_do_what_they_did_in_bc91218)
 {
 	replay_and_compare_digests("tests/samples/bc91218/log.xz");
+}
+END_TEST
+
+START_TEST(test_entries_of_protocol_version_4_do_what_they_did_in_71556b54)
+{
+	const struct replayed n = replay_and_compare_digests("tests/samples/71556b54/log.xz");
+
+	ck_assert_uint_gt(n.with_job, 0);
+	ck_assert_uint_gt(n.deployments, 0);
+	ck_assert_uint_gt(n.sorting_steps, 0);
 }
 END_TEST
 
@@ -234,10 +254,11 @@ int main(void)
 {
 	Suite *s = suite_create("released_logs");
 	TCase *second = tcase_create("908e144"), *first = tcase_create("5a7681b");
-	TCase *third = tcase_create("bc91218");
+	TCase *third = tcase_create("bc91218"), *fourth = tcase_create("71556b54");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
+	tcase_add_test(fourth, test_entries_of_protocol_version_4_do_what_they_did_in_71556b54);
 	tcase_add_test(third, test_entries_of_protocol_version_3_do_what_they_did_in_bc91218);
 	tcase_add_test(second, test_entries_of_protocol_version_1_do_what_they_did_in_908e144);
 	tcase_add_checked_fixture(first, make_dir, remove_dir);
@@ -245,6 +266,7 @@ int main(void)
 	        first,
 	        test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result);
 	tcase_add_loop_test(first, test_a_cut_or_changed_backup_of_5a7681b_is_refused, 0, 2);
+	suite_add_tcase(s, fourth);
 	suite_add_tcase(s, third);
 	suite_add_tcase(s, second);
 	suite_add_tcase(s, first);
