@@ -18,6 +18,7 @@ from etcd_api import Api, api_address, tls_of
 from etcd_grpc import Grpc, GrpcError
 from harness import Cluster, errno_of, free_ports, program, run, slow, wait_for
 from managed import ManagedCluster
+from sample_backups import new_key
 
 MOUNT_OPTIONS = """
     subdir=a subdir=/ uid=0 uid=4294967294 gid=0 umask=777 read=linearizable read=local read=available commit=write commit=close
@@ -27,12 +28,14 @@ MOUNT_OPTIONS = """
     noowner group nogroup relatime norelatime strictatime diratime nodiratime lazytime nolazytime nostrictatime silent loud
     x-systemd.automount comment=x at=now history=owner history=all history=off
     nosymfollow context=c fscontext=c defcontext=c rootcontext=c
+    idmap noidmap compat32 mmap=*.db mmap=a,mmap=b symfollow user=name X-mount.mkdir helper=x uhelper=x iversion noiversion nomand seclabel
 """.split()
 
 # For each table of the cluster file: settings, with the lowest and the highest value. Commas separate settings that need each other.
 SETTINGS = {
     "cluster": "data_directory='d' protocol_version_max=1 protocol_version_max=2 quota_bytes=1 quota_bytes=9223372036854775807 "
-               "memory_bytes=8388608 memory_bytes=1099511627776 protocol_version_max=3",
+               "memory_bytes=8388608 memory_bytes=1099511627776 protocol_version_max=3 protocol_version_max=4 "
+               "check_interval_s=0 check_interval_s=31536000",
     "raft": "heartbeat_interval_ms=149 election_timeout_ms.min=2,election_timeout_ms.max=2,heartbeat_interval_ms=1 "
             "election_timeout_ms.min=60000,election_timeout_ms.max=60000,heartbeat_interval_ms=59999",
     "client": "session_timeout_ms=1000 session_timeout_ms=3600000",
@@ -217,7 +220,56 @@ HOST_COMMANDS = """
     history off --yes
     log
 """
-WITHOUT_JSON = ("backups", "leave", "extract full absent")
+
+# The same since 0.3.0, on another host. {number} is the number of the newest command in the log, and {key} a public key of age.
+JOB_COMMANDS = """
+    deploy source app --dry-run
+    deploy source app --exclude *.pid --exclude /cache --owner 1:1 --yes
+    deploy source app --exclude *.pid --exclude /cache --owner 1:1 --dry-run
+    deploy absent app
+    set app/conf changed
+    set app/more more
+    log app --by root
+    log app --by uid:0 --since 1h30m
+    export app.txz app
+    deploy source app --dry-run
+    deploy source app
+    undo {number}
+    revert app --before {number}
+    revert app --before 999999999
+    deploy app.txz copy
+    import app.txz copy --yes
+    get ./hosts/mnt-a/app/conf
+    watch --from {number} --count 1
+    delete -r copy --yes
+    undo --job {number} --dry-run
+    undo --job 999999999
+    history set --keep 6mo --yes
+    quota set app --bytes 1M --yes
+    group add web a
+    group remove web --yes
+    access grant web read app --yes
+    access reset app --yes
+    token create --uses 50 --ephemeral 1h
+    token create --like a
+    token create --uses 2 --role node
+    token list
+    backups on --for-cluster
+    backups on --for-cluster --encrypt-to {key} --backup-keep 3 --yes
+    backups on --follow-cluster --no-copy --yes
+    backups on --copy-to far:copies --rclone-config rclone.conf
+    backups now
+    status
+    check latest
+    check latest --identity key
+    check latest --identity wrong-key
+    check far:copies --identity key --rclone-config rclone.conf
+    extract far:copies --list --identity key --rclone-config rclone.conf
+    backups on --for-cluster --no-encryption --copy-unencrypted --yes
+    reconfigure
+    leave --clone
+"""
+WITHOUT_JSON = ("backups", "leave", "extract full absent", "reconfigure")
 
 # Requests of etcd's API, sent in this order: the route of JSON below /v3/, the method of gRPC, and the fields.
 API_REQUESTS = (
@@ -245,7 +297,7 @@ API_REQUESTS = (
 
 WRONG = ("config check value", "get ../wrong", "frobnicate")  # for other rows, the exit code 2 means that a release lacks the command
 
-SENTENCES = re.compile("survives|^(backup|history|warning): |^to find the cause|^$")  # their wording may change
+SENTENCES = re.compile("survives|^(backup|history|warning): |^to find the cause|^last good check|^$")  # their wording may change
 
 WORD_FIELDS = ("kind", "role", "type", "mode", "state")  # JSON fields whose values are words from a fixed set
 
@@ -434,13 +486,14 @@ def running_cluster(env):
             yield from (f"json {row}: {field}" for field in fields_of(json.loads(done.stdout)))
 
 
-def host_command_results(env, host):
+def host_command_results(env, host, rows, key=None):
     def raftctl(row):
         where = [] if row.startswith("--cluster") else ["--data-dir", host.data]
         flags = [] if row.startswith(WITHOUT_JSON) else ["--json"]
-        return run([program("raftctl"), *where, *flags, *row.split()], env.dir, 60, cwd=env.dir)
+        number = "{number}" in row and json.loads(raftctl("log -n 1").stdout)[0]["index"]
+        return run([program("raftctl"), *where, *flags, *row.format(number=number, key=key).split()], env.dir, 60, cwd=env.dir)
     (env.dir / "holds").write_text("set a 1\n")
-    for row in map(str.strip, HOST_COMMANDS.strip().splitlines()):
+    for row in map(str.strip, rows.strip().splitlines()):
         done = raftctl(row)
         yield f"exit {row}, on a host: {done.returncode}"
         if done.stdout.startswith((b"{", b"[")):
@@ -501,7 +554,26 @@ def running_host(env):
         host = cluster.host("a").init("--cluster-name", "e2e")
         yield from api_routes(host)
         yield from hidden_files_and_attributes(env, host)
-        yield from host_command_results(env, host)
+        yield from host_command_results(env, host, HOST_COMMANDS)
+
+
+def host_with_jobs(env):
+    """What 0.3.0 has added, on a host of `raftctl init`."""
+    if b"deploy" not in run([program("raftctl"), "--help"], env.dir).stdout.split():
+        return
+    (env.dir / "source").mkdir()
+    (env.dir / "source/conf").write_text("deployed\n")
+    (env.dir / "source/link").symlink_to("conf")
+    (env.dir / "rclone.conf").touch(0o600)
+    (env.dir / "rclone.conf").write_text(f"[far]\ntype = alias\nremote = {env.dir}/far\n")
+    new_key(env.dir / "wrong-key")
+    with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
+        host = cluster.host("a").init("--cluster-name", "e2e")
+        yield from host_command_results(env, host, JOB_COMMANDS, new_key(env.dir / "key"))
+        yield f"attribute user.raft.mount: {shape_of(os.getxattr(host.mount, 'user.raft.mount').decode())}"
+        with open(host / "locked", "w") as locked:
+            fcntl.lockf(locked, fcntl.LOCK_EX)
+            yield from (f"json lock list, on a host: {field}" for field in fields_of(json.loads(host.ctl("lock", "list", "--json"))))
 
 
 def without_cluster(env, tree):

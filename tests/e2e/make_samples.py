@@ -19,9 +19,10 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 import harness  # noqa: E402
+import sample_backups  # noqa: E402
 from disks import MIB, SmallDisk  # noqa: E402
 from harness import check, cluster_toml, equal, tls_toml, wait_for  # noqa: E402
-from releases import release  # noqa: E402
+from releases import is_since, release  # noqa: E402
 from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded,  # noqa: E402
                              features_of_host, features_of_sample)
 from sample_files import commit_at_close, create_files, create_plain_files, create_vanishing, hold_files, pattern  # noqa: E402
@@ -94,6 +95,13 @@ def differences(tree, shown):
     return {key for key in {**tree, **shown} if known_fields(tree.get(key), shown.get(key)) != shown.get(key)}
 
 
+def without_running_command(history):
+    """The command that holds the files in logged/ writes until the kill. Since 0.3.0, that changes its number and its time in the log."""
+    running = {line["index"] for _, log in history["logs"] for line in log if line.get("job") and line.get("key") == "logged/flock"}
+    return {**history, "logs": [[name, [{**line, "index": 0, "time": ""} if line["index"] in running else line for line in log]]
+                                for name, log in history["logs"]]}
+
+
 def make_backup(commit, sample, backup, shown, has_history=False):
     directory = HOME / f"restored-{backup.name}"
     write_toml(directory, commit, [1])
@@ -110,7 +118,7 @@ def make_backup(commit, sample, backup, shown, has_history=False):
     if commit not in PLAIN:
         if not has_history:
             shown = {**shown, "history": {**shown["history"], "snapshots": [], "logs": [], "trees": []}}
-        for part in ("history", "rights", "keys"):
+        for part in ("history", "rights", "keys", "sorted"):
             equal(restored[part], shown[part], f"{part} in the restored backup")
     write_manifest(sample, {"tree": restored["tree"], **{k: v for k, v in restored.items() if v == shown.get(k)}})
 
@@ -145,7 +153,7 @@ def make_cluster(commit, suffix="", settings=QUOTA):
             commit_at_close(closing / name)
             closing.stop()
         if commit not in PLAIN:
-            features_of_sample(cluster).create(name, destroy=name == "flushed")
+            features_of_sample(cluster).create(name, commit, destroy=name == "flushed")
 
     fill("flushed")
     held += hold_files(mount / "flushed", complete)
@@ -179,6 +187,8 @@ def make_cluster(commit, suffix="", settings=QUOTA):
     os.write(uncommitted, b"committed")
     freed = os.open(mount / "freed", os.O_WRONLY)
     held += hold_files(mount / "logged", complete)
+    if is_since(commit, "71556b54"):
+        features_of_sample(cluster).make_point()
     shown = describe_sample(cluster) if complete else {"tree": describe_tree(mount.path, describe_plainly)}
     if complete:
         cluster.ctl("backup", HOME / "backup")
@@ -205,8 +215,9 @@ def make_cluster(commit, suffix="", settings=QUOTA):
                 "without node 1": reopen(f"{commit}/cluster{suffix}", 2, 3)}
     for name, changed in (("with node 1", {"/freed", "/uncommitted"}), ("without node 1", {"/freed"})):
         equal(differences(manifest[name]["tree"], shown["tree"]), changed, f"files that differ after the restart {name}")
-        for part in shown.keys() & {"history", "rights", "keys"}:
-            equal(manifest[name][part], shown[part], f"{part} after the restart {name}")
+        for part in shown.keys() & {"history", "rights", "keys", "sorted"}:
+            settled = without_running_command if part == "history" else lambda facts: facts
+            equal(settled(manifest[name][part]), settled(shown[part]), f"{part} after the restart {name}")
     write_manifest(f"{commit}/cluster{suffix}", manifest)
     if complete:
         make_backup(commit, f"{commit}/backup", HOME / "backup", shown)
@@ -221,7 +232,7 @@ def make_embedded(commit):
         create_files(mount / name, store.output)
         if commit not in PLAIN:
             features_of_embedded(store, mount).prepare()
-            features_of_embedded(store, mount).create(name)
+            features_of_embedded(store, mount).create(name, commit)
         if name == "flushed":
             mount.stop()
     shown = describe_embedded(store, mount, commit not in PLAIN)
@@ -246,7 +257,7 @@ def make_saved(commit):
         create_files(writer / name, cluster.output)
         (writer / name / "huge").unlink()  # does not fit
         if not is_plain:
-            features_of_sample(cluster, "writer").create(name)
+            features_of_sample(cluster, "writer").create(name, commit)
         if name == "first":
             saver = cluster.mount("saver", options)
         wait_saved(cluster, saver)
@@ -268,20 +279,24 @@ def make_init(commit):
     b.join(a.invitation)
     c.join(b.invitation)
     web.join(a.invite(), "--mount-only")
+    shown, more = {}, []
+    if is_since(commit, "71556b54"):  # before the files, because an encrypted backup does not compress
+        sample_backups.create(a, b, c)
+        more.append(sample_backups.FOLDER)
     create_files(a / "files", a.ctl, acls=False)
-    shown, certificates = {}, []
     if commit not in PLAIN:
         features = features_of_host(a, has_keys=False)  # this process has the true date, so gRPC would refuse the certificates
         features.prepare()
         a.ctl("access", "grant", "cert:web", "write", "/")
-        features.create("files")
-        shown, certificates = features.describe(), [f"cert-{name}" for name in CLIENTS]
+        features.create("files", commit)
+        shown = features.describe()
+        more += [f"cert-{name}" for name in CLIENTS]
     shown.update(describe(a.mount, a.ctl))
     commands = {host.name: host.args for host in hosts}
     for host in reversed(hosts):
         host.kill()
     del os.environ["LD_PRELOAD"]
-    pack(f"{commit}/init", HOME, *(host.data.name for host in hosts), *certificates)
+    pack(f"{commit}/init", HOME, *(host.data.name for host in hosts), *more)
     write_manifest(f"{commit}/init", {"commands": commands, "state": shown})
 
 

@@ -11,7 +11,13 @@ from pathlib import Path
 
 import harness
 
-RELEASES = ("5a7681b", "908e144", "bc91218")
+RELEASES = ("5a7681b", "908e144", "bc91218", "71556b54")
+PROTOCOLS = {"908e144": 1, "bc91218": 3, "71556b54": 4}  # the newest version of each; the first release has its own
+
+
+def is_since(commit, first):
+    """Whether `commit` is the release `first` or a later one."""
+    return RELEASES.index(commit) >= RELEASES.index(first)
 
 
 def programs_of(commit):

@@ -1,20 +1,26 @@
 """The history, the rights and the keys of etcd's API that 0.2.0 added, for the stored samples and for the tests of upgrades.
+For releases since 0.3.0, this includes sample_jobs.py.
 
     features = Features(ctl, root, address, tls, client)
     features.prepare()
-    features.create("a")             # with the programs of the release
+    features.create("a", commit)     # with the programs of the release
     shown = features.describe()
     ...
-    features.use("a")                # with today's programs; changes what create() has made
+    features.use("a", commit)        # with today's programs; changes what create() has made
 """
 
 import json
 import os
 import stat
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
 
+import sample_jobs
 from etcd_api import api_address, prefix
 from etcd_grpc import Grpc
 from harness import check, equal, errno_of
+from releases import is_since
 from samples import API_PORT, admin_tls, content_hash, describe, describe_file, describe_tree
 
 LEASE_S = 60 * 365 * 86400
@@ -28,6 +34,16 @@ def keys_of(name):
             top + b"/app", top + b"/app/", top + b"/bare", top + b"//twice", top + b"/../up", top + b"/\0\xff", top + b"/" + b"n" * 300,
             top + b"/leased/", b"\1" + name.encode()]
     return {key: b"value %d" % number for number, key in enumerate(keys)}
+
+
+@contextmanager
+def shortcut_to(directory):
+    """A path that reaches `directory` without lookups. The kernel caches no names of the past, so each name in a path costs a request."""
+    fd = os.open(directory, os.O_PATH | os.O_DIRECTORY)
+    try:
+        yield Path(f"/proc/self/fd/{fd}")
+    finally:
+        os.close(fd)
 
 
 def describe_old_file(path):
@@ -79,13 +95,23 @@ class Features:
         self.ctl("group", "remove", "staff", "stranger")
         self.ctl("access", "revoke", "everyone", "/")
 
-    def create(self, name, destroy=False):
-        """Fill the directory `name`. `destroy` makes all nodes flush, and delete their logs."""
+    def create(self, name, commit, destroy=False):
+        """Fill the directory `name` with what the release `commit` offers. `destroy` makes all nodes flush, and delete their logs."""
         if self.client:
             self.create_rights(name)
         if self.address:
             self.create_keys(name)
-        self.create_history(name, destroy)
+        if not is_since(commit, "71556b54"):
+            self.create_history(name, destroy)
+            return
+        sample_jobs.create(self, name)
+        sample_jobs.as_own_job(self.create_history, name, destroy)
+        self.make_point()
+
+    def make_point(self):
+        """Since 0.3.0, the newest change may have no point yet. Its line in the log would then change later."""
+        for verb in ("create", "delete"):
+            self.ctl("snapshot", verb, "end")
 
     def create_rights(self, name):
         for key in ("web/index", "web/closed/key", "db/password", "public/motd", "reset/key"):
@@ -135,30 +161,33 @@ class Features:
 
     def describe(self):
         return {"history": self.describe_history(), "rights": self.client and self.describe_rights(),
-                "keys": self.address and self.describe_keys()}
+                "keys": self.address and self.describe_keys(), "sorted": self.address and sample_jobs.describe_sorted(self)}
 
     def describe_history(self):
         status, snapshots = self.json("history"), self.json("snapshot", "list")["snapshots"]
         found = {"settings": {field: status[field] for field in ("mode", "keep_seconds", "bytes_max", "directories")},
-                 "snapshots": snapshots, "logs": [], "trees": []}
+                 "snapshots": snapshots, "logs": []}
+        wanted = []
         for name in (snapshot["name"] for snapshot in snapshots):
             log = self.json("log", "--all", name)
             found["logs"].append([name, log])
             points = {change[side] for change in log for side in ("from", "to") if change.get("key", "").startswith(f"{name}/past/")}
-            for point, key in [(name, name), *((str(point), f"{name}/past") for point in sorted(points))]:
-                found["trees"].append([point, self.describe_point(self.root / ".raft/history" / point / key)])
-        return found
+            wanted += [(name, name), *((str(point), f"{name}/past") for point in sorted(points))]
+        with ThreadPoolExecutor(8) as pool:  # each request waits for a majority, and one answer of it serves many requests
+            trees = pool.map(self.describe_point, (self.root / ".raft/history" / point / key for point, key in wanted))
+        return {**found, "trees": [[point, tree] for (point, _), tree in zip(wanted, trees)]}
 
     @staticmethod
     def describe_point(path):
         """A directory whose history is off cannot be listed."""
         def walk(path, key):
-            yield [key, describe_old_file(path)]
-            if stat.S_ISDIR(path.lstat().st_mode):
-                names = []
-                yield [key, errno_of(lambda: names.extend(os.listdir(path)))]
-                for name in sorted(names):
-                    yield from walk(path / name, f"{key}/{name}")
+            facts, names = describe_old_file(path), []
+            yield [key, facts]
+            if stat.S_ISDIR(facts["mode"]):
+                with shortcut_to(path) as directory:
+                    yield [key, errno_of(lambda: names.extend(os.listdir(directory)))]
+                    for name in sorted(names):
+                        yield from walk(directory / name, f"{key}/{name}")
         return list(walk(path, ".")) if path.exists() else []
 
     def describe_rights(self):
@@ -181,7 +210,9 @@ class Features:
 
     # Using. These checks need no manifest, so they also show that the manifest describes something.
 
-    def use(self, name, has_history=True):
+    def use(self, name, commit, has_history=True):
+        if is_since(commit, "71556b54"):
+            sample_jobs.use(self, name, has_history)
         if self.client:
             self.use_rights(name)
         if self.client and has_history:
@@ -191,6 +222,8 @@ class Features:
             self.use_history(name)
         if self.address:
             self.use_keys(name)
+        if is_since(commit, "71556b54"):
+            self.make_point()
 
     def use_rights(self, name):
         for client, command, key, code in (("web1", "get", "web/index", 0), ("web1", "set", "web/index", 4),

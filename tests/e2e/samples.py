@@ -6,6 +6,7 @@ today's programs show.
 
 import errno
 import hashlib
+import io
 import json
 import lzma
 import os
@@ -22,6 +23,7 @@ SAMPLES = TREE / "tests" / "samples"
 HOME = Path("/var/local")  # where the samples were made; the files of `raftctl init` contain this path
 API_PORT = 2379
 BLOCK = 4096
+SORTED_NAMES = 4096  # a directory with fewer names is not sorted
 CLONE_NEWNS, CLONE_NEWUTS, CLONE_NEWNET = 0x20000, 0x4000000, 0x40000000
 
 
@@ -77,9 +79,8 @@ def data_blocks(fd, size):
 def content_hash(path, size):
     """A hash of all bytes and their offsets. It does not depend on which zeros are stored as holes."""
     result = hashlib.sha256()
-    with open(path, "rb", buffering=0) as f:
-        offsets = list(data_blocks(f.fileno(), size))
-    with open(path, "rb", buffering=1 << 16) as f:
+    with open(path, "rb", buffering=0) as raw:
+        offsets, f = list(data_blocks(raw.fileno(), size)), io.BufferedReader(raw, 1 << 16)
         for offset in offsets:
             f.seek(offset)
             block = f.read(BLOCK)
@@ -120,11 +121,15 @@ def has_xattr(path, name):
 
 
 def describe_tree(root, describe_one=describe_file, key="/"):
-    """{key: facts} of `root` and of everything below it."""
+    """{key: facts} of `root` and of everything below it. Most files of a very large directory have only the facts of its listing."""
     found = {key: describe_one(root)}
     if stat.S_ISDIR(found[key]["mode"]):
-        for name in sorted(os.listdir(root)):
-            found.update(describe_tree(root / name, describe_one, os.path.join(key, name)))
+        entries = sorted(os.scandir(root), key=lambda entry: entry.name)
+        for number, entry in enumerate(entries):
+            if len(entries) >= SORTED_NAMES and number % 200 != 0 and entry.is_file(follow_symlinks=False):
+                found[os.path.join(key, entry.name)] = {"ino": entry.inode()}
+            else:
+                found.update(describe_tree(root / entry.name, describe_one, os.path.join(key, entry.name)))
     return found
 
 

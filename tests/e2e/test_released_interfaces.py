@@ -45,6 +45,11 @@ def test_every_released_output_of_a_host_and_of_etcds_api_is_unchanged(env):
     compare("host.txt", interfaces.running_host(env), since="bc91218")
 
 
+@limit(120)
+def test_every_released_output_for_jobs_deployments_and_backup_settings_is_unchanged(env):
+    compare("jobs.txt", interfaces.host_with_jobs(env), since="71556b54")
+
+
 def test_a_mount_with_commit_close_commits_each_write_at_once(env):
     with env.cluster(1) as cluster:
         mount = cluster.mount("a", "commit=close,sync")

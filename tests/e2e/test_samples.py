@@ -3,7 +3,9 @@
 import json
 import os
 
+import sample_backups
 from harness import check, equal, errno_of, limit, wait_for
+from releases import is_since
 from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded, features_of_host,
                              features_of_sample)
 from sample_files import pattern
@@ -46,10 +48,14 @@ def change_files(root, manifest):
             equal(errno_of((root / quota["key"] / "more").write_bytes, bytes(200_000)), "EDQUOT", "a write beyond an old quota")
 
 
-def use_features(features, manifest, *names):
+def commit_of(sample):
+    return sample.split("/")[0]
+
+
+def use_features(features, sample, manifest, *names):
     """Undo old changes, meet old rules, and change old keys. Only the samples since 0.2.0 have these."""
     for name in names if "history" in manifest else ():
-        features().use(name, has_history=bool(manifest["history"]["snapshots"]))
+        features().use(name, commit_of(sample), has_history=bool(manifest["history"]["snapshots"]))
 
 
 def open_cluster(env, sample, variant):
@@ -66,7 +72,7 @@ def open_cluster(env, sample, variant):
         cluster.wait_agreed()
         equal({id: kind for id, (kind, _) in cluster.members().items()}, dict.fromkeys((1, 2, 3), "voter"), "members")
         change_files(cluster.mounts["sample"].path, manifest)
-        use_features(lambda: features_of_sample(cluster), manifest, "flushed", "logged")
+        use_features(lambda: features_of_sample(cluster), sample, manifest, "flushed", "logged")
         changed = describe_sample(cluster)
         cluster.wait_agreed()
         cluster.mounts.pop("sample").stop()
@@ -90,7 +96,7 @@ def open_backup(env, sample):
         cluster.wait_ready()
         compare(describe_sample(cluster), manifest, "the restored backup")
         change_files(cluster.mounts["sample"].path, manifest)
-        use_features(lambda: features_of_sample(cluster), manifest, "flushed", "logged")
+        use_features(lambda: features_of_sample(cluster), sample, manifest, "flushed", "logged")
     cluster.ctl("check", cluster.data(1))
 
 
@@ -101,7 +107,7 @@ def open_embedded(env, sample):
     mount = store.mount()
     compare(describe_embedded(store, mount, "history" in manifest), manifest, "the embedded store")
     change_files(mount.path, manifest)
-    use_features(lambda: features_of_embedded(store, mount), manifest, "flushed", "logged")
+    use_features(lambda: features_of_embedded(store, mount), sample, manifest, "flushed", "logged")
     changed = describe_embedded(store, mount, "history" in manifest)
     mount.kill()
     store.output("check", store.node_data)
@@ -120,7 +126,7 @@ def open_saved(env, sample):
         cluster.start()
         wait_normal(mount)
         change_files(mount.path, manifest)
-        use_features(lambda: features_of_sample(cluster, "saver"), manifest, "first", "appended")
+        use_features(lambda: features_of_sample(cluster, "saver"), sample, manifest, "first", "appended")
         changed = describe_saved(mount, "table" in manifest)
         wait_saved(cluster, mount)
         mount.stop()
@@ -155,7 +161,9 @@ def open_hosts(env, sample):
         compare({**describe(host.mount, a.ctl), **shown}, manifest["state"], f"the mount of host {host.name}")
     equal(a.members(), dict.fromkeys((1, 2, 3), "voter"), "members")
     change_files(web.mount, manifest["state"])
-    use_features(lambda: features, manifest["state"], "files")
+    use_features(lambda: features, sample, manifest["state"], "files")
+    if is_since(commit_of(sample), "71556b54"):
+        sample_backups.use(a, b, c)
 
     def digests():
         nodes = json.loads(b.ctl("status", "--json"))["nodes"]
@@ -256,3 +264,38 @@ def test_bc91218_saved_copy(env):
 @limit(120)
 def test_bc91218_hosts_of_raftctl_init(env):
     open_hosts(env, "bc91218/init")
+
+
+@limit(240)
+def test_71556b54_cluster_commits_its_last_entry(env):
+    open_cluster(env, "71556b54/cluster", "with node 1")
+
+
+@limit(240)
+def test_71556b54_cluster_drops_its_last_entry(env):
+    open_cluster(env, "71556b54/cluster", "without node 1")
+
+
+@limit(60)
+def test_71556b54_backup(env):
+    open_backup(env, "71556b54/backup")
+
+
+@limit(120)
+def test_71556b54_backup_with_history(env):
+    open_backup(env, "71556b54/backup-with-history")
+
+
+@limit(120)
+def test_71556b54_embedded_store(env):
+    open_embedded(env, "71556b54/embedded")
+
+
+@limit(60)
+def test_71556b54_saved_copy(env):
+    open_saved(env, "71556b54/saved")
+
+
+@limit(120)
+def test_71556b54_hosts_of_raftctl_init(env):
+    open_hosts(env, "71556b54/init")

@@ -1,19 +1,21 @@
 """Upgrades real clusters of the released commits to today's programs. `make test-upgrade` builds them and runs this file."""
 
+import fcntl
 import json
 import os
 import signal
 from contextlib import contextmanager
 
 import harness
-from bystanders import install
-from harness import Cluster, check, equal, limit, program, run, text_of, wait_for
+import sample_backups
+from bystanders import flag_reader, install, mounts_at
+from harness import Cluster, check, equal, errno_of, limit, program, run, text_of, wait_for
 from etcd_api import ApiCluster
 from etcd_grpc import Grpc
 from load import Load
 from managed import ManagedCluster
-from releases import programs_in, programs_of, release
-from sample_features import features_by_hand
+from releases import PROTOCOLS, is_since, programs_in, programs_of, release
+from sample_features import features_by_hand, features_of_host
 from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
 from samples import Embedded, compare, describe, describe_tree, known_fields, own_network
 from test_handover import hand_over, move_without_a_quorum, outlast_two_handovers, status_of, try_flock
@@ -22,8 +24,9 @@ from test_notify import Watch, settle
 from test_page import default_port, overview
 
 FIRST, ROLLING = "5a7681b", "908e144"  # from ROLLING on, nodes are upgraded one at a time
-OLD_PROTOCOL = 1  # of ROLLING
-FEATURED, FEATURED_PROTOCOL = "bc91218", 3  # 0.2.0: has the history, rights, all keys of etcd's API, and the handover
+OLD_PROTOCOL = PROTOCOLS[ROLLING]
+FEATURED = "bc91218"  # 0.2.0: has the history, rights, all keys of etcd's API, and the handover
+LAST = "71556b54"  # 0.3.0: also has jobs, deployments, sorted directories, and the cluster's settings for backups
 TODAY = harness.BIN
 SHORT_LOG = "\n[log]\nkeep_entries = 20\n"
 
@@ -449,21 +452,21 @@ def test_a_new_mount_and_a_new_raftctl_work_with_nodes_of_908e144(env):
         cluster.wait_agreed()
 
 
-# From 0.2.0. Today's protocol version may be the same as that of the release, or a later one.
+# From 0.2.0 and later releases. Today's protocol version may be the same as that of the release, or a later one.
 
-def featured_cluster(env, settings="", more=""):
-    """Three nodes of FEATURED with TLS and etcd's API, and a mount of that release. The directory "before" has all features."""
-    with release(FEATURED):
+def featured_cluster(env, commit, settings="", more=""):
+    """Three nodes of a release with TLS and etcd's API, and a mount of that release. The directory "before" has all features."""
+    with release(commit):
         cluster = ApiCluster(env.dir / "cluster", 3, more, start=False)
         cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", f"[cluster]\n{settings}"))
         cluster.certify()
         cluster.start()
         cluster.wait_ready()
-        wait_for(lambda: protocols(cluster) == {FEATURED_PROTOCOL}, 10, "the protocol version of the release")
+        wait_for(lambda: protocols(cluster) == {PROTOCOLS[commit]}, 10, "the protocol version of the release")
         mount = cluster.mount("old", "acl")
-        old = features(cluster, mount, programs_of(FEATURED), 1)
+        old = features(cluster, mount, programs_of(commit), 1)
         old.prepare()
-        old.create("before", destroy=True)
+        old.create("before", commit, destroy=True)
     return cluster, mount
 
 
@@ -476,17 +479,16 @@ def same_features(found, shown, what):
     equal(known_fields(found.describe(), shown), shown, what)
 
 
-@limit(400)
-def test_nodes_of_bc91218_with_history_rights_and_keys_are_upgraded_one_by_one_and_then_the_mount(env):
-    cluster, mount = featured_cluster(env)
+def upgrade_nodes_and_then_the_mount(env, commit):
+    cluster, mount = featured_cluster(env, commit)
     with cluster:
-        old, names = programs_of(FEATURED), ["before"]
+        old, names = programs_of(commit), ["before"]
         (mount / "held").mkdir()
         held, owned = hold_files(mount / "held"), create_vanishing(mount / "held", None)
         locks, session = json.loads(output_of(cluster, old)("lock", "list", "--json")), status_of(mount, "session")
         writers = Writers(env, mount.path)
         for id in cluster.ids:
-            equal(protocols(cluster), {FEATURED_PROTOCOL}, "protocol versions while an old node is a member")
+            equal(protocols(cluster), {PROTOCOLS[commit]}, "protocol versions while an old node is a member")
             with writers.paused():
                 shown = features(cluster, mount, old, id).describe()
             lead(cluster, id)
@@ -496,12 +498,12 @@ def test_nodes_of_bc91218_with_history_rights_and_keys_are_upgraded_one_by_one_a
                 same_features(features(cluster, mount, TODAY, id), shown, f"what the upgraded node {id} shows")
             lead(cluster, 3 if id == 2 else id)  # an old leader with new followers, and new leaders with old ones
             names.append(f"after-{id}")
-            features(cluster, mount, old, id).create(names[-1])
+            features(cluster, mount, old, id).create(names[-1], commit)
             writers.progress()
             with writers.paused():
                 cluster.wait_agreed()
         wait_newest_protocol(lambda: cluster.status().values())
-        features(cluster, mount, old, 1).use(names.pop())
+        features(cluster, mount, old, 1).use(names.pop(), commit)
         with writers.paused():
             shown = features(cluster, mount, old, 1).describe()
 
@@ -518,11 +520,89 @@ def test_nodes_of_bc91218_with_history_rights_and_keys_are_upgraded_one_by_one_a
         wait_for(lambda: not (new / "held/owner").exists(), 10, "the owned file to vanish")
         same_features(features(cluster, mount, TODAY, 2), shown, "what the mount shows after the handover")
         for name in names:
-            features(cluster, mount, TODAY, 3).use(name)
+            features(cluster, mount, TODAY, 3).use(name, commit)
         same_trees(mount, new)
         cluster.wait_agreed()
     for id in cluster.ids:
         cluster.ctl("check", cluster.data(id), seconds=60)
+
+
+def exchange_snapshots(env, commit):
+    cluster, mount = featured_cluster(env, commit, f"memory_bytes = {8 * MIB}\n", SHORT_LOG)
+    with cluster:
+        old = programs_of(commit)
+        replace_node(cluster, 1)
+        for sender, receiver, folder in ((2, 1, TODAY), (1, 3, old)):
+            lead(cluster, sender)
+            cluster.stop(receiver)
+            features(cluster, mount, old, sender).create(f"from-{sender}", commit)
+            (mount / f"large-{sender}").write_bytes(os.urandom(40 * MIB))  # the nodes flush, and cut their logs
+            shown = features(cluster, mount, old, sender).describe()
+            lead(cluster, sender)
+            cluster.log(receiver).write_text("")
+            with programs_in(folder):
+                cluster.start(receiver)
+            wait_caught_up(cluster, receiver)
+            check(f"from node {sender} is complete" in cluster.nodes[receiver].said(), f"node {receiver} has received no snapshot")
+            cluster.wait_agreed()
+            lead(cluster, receiver)
+            same_features(features(cluster, mount, folder, receiver), shown, f"what node {receiver} shows")
+            features(cluster, mount, folder, receiver).use(f"from-{sender}", commit)
+        cluster.wait_agreed()
+
+
+def upgrade_and_go_back(env, commit):
+    cluster, mount = featured_cluster(env, commit, f"protocol_version_max = {PROTOCOLS[commit]}\n")
+    with cluster:
+        old = programs_of(commit)
+        for id in cluster.ids:
+            replace_node(cluster, id)
+        new = cluster.mount("new", "acl")
+        features(cluster, new, TODAY, 1).create("flushed", commit, destroy=True)
+        for id in cluster.ids:  # so the old programs must read stores that the new ones have written
+            replace_node(cluster, id)
+        features(cluster, new, TODAY, 1).create("logged", commit)
+        equal(protocols(cluster), {PROTOCOLS[commit]}, "protocol versions of the new nodes")
+        shown = features(cluster, mount, old, 1).describe()
+        cluster.ctl("backup", env.dir / "backup", "--with-history")
+        output_of(cluster, old)("check", env.dir / "backup")
+        for id in cluster.ids:
+            replace_node(cluster, id, old, kill=id != 1)
+        same_features(features(cluster, mount, old, 1), shown, "what the old nodes show")
+        for name in ("before", "flushed", "logged"):
+            features(cluster, new, TODAY, 2).use(name, commit)
+        same_trees(mount, new)
+        cluster.wait_agreed()
+
+
+@limit(400)
+def test_nodes_of_bc91218_with_history_rights_and_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+    upgrade_nodes_and_then_the_mount(env, FEATURED)
+
+
+@limit(400)
+def test_nodes_of_71556b54_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+    upgrade_nodes_and_then_the_mount(env, LAST)
+
+
+@limit(300)
+def test_nodes_of_bc91218_and_of_today_send_each_other_snapshots_with_history_rights_and_keys(env):
+    exchange_snapshots(env, FEATURED)
+
+
+@limit(300)
+def test_nodes_of_71556b54_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
+    exchange_snapshots(env, LAST)
+
+
+@limit(300)
+def test_protocol_version_max_allows_the_way_back_to_bc91218(env):
+    upgrade_and_go_back(env, FEATURED)
+
+
+@limit(300)
+def test_protocol_version_max_allows_the_way_back_to_71556b54(env):
+    upgrade_and_go_back(env, LAST)
 
 
 @limit(120)
@@ -547,56 +627,6 @@ def test_close_write_waits_for_the_writer_unless_the_leader_or_a_mount_is_of_bc9
                 wait_for(lambda: ("CLOSE_WRITE", "f") in w.read(), 10, f"the event on {watcher.name} with leader {leader}")
 
 
-@limit(300)
-def test_nodes_of_bc91218_and_of_today_send_each_other_snapshots_with_history_rights_and_keys(env):
-    cluster, mount = featured_cluster(env, f"memory_bytes = {8 * MIB}\n", SHORT_LOG)
-    with cluster:
-        old = programs_of(FEATURED)
-        replace_node(cluster, 1)
-        for sender, receiver, folder in ((2, 1, TODAY), (1, 3, old)):
-            lead(cluster, sender)
-            cluster.stop(receiver)
-            features(cluster, mount, old, sender).create(f"from-{sender}")
-            (mount / f"large-{sender}").write_bytes(os.urandom(40 * MIB))  # the nodes flush, and cut their logs
-            shown = features(cluster, mount, old, sender).describe()
-            lead(cluster, sender)
-            cluster.log(receiver).write_text("")
-            with programs_in(folder):
-                cluster.start(receiver)
-            wait_caught_up(cluster, receiver)
-            check(f"from node {sender} is complete" in cluster.nodes[receiver].said(), f"node {receiver} has received no snapshot")
-            cluster.wait_agreed()
-            lead(cluster, receiver)
-            same_features(features(cluster, mount, folder, receiver), shown, f"what node {receiver} shows")
-            features(cluster, mount, folder, receiver).use(f"from-{sender}")
-        cluster.wait_agreed()
-
-
-@limit(300)
-def test_protocol_version_max_allows_the_way_back_to_bc91218(env):
-    cluster, mount = featured_cluster(env, f"protocol_version_max = {FEATURED_PROTOCOL}\n")
-    with cluster:
-        old = programs_of(FEATURED)
-        for id in cluster.ids:
-            replace_node(cluster, id)
-        new = cluster.mount("new", "acl")
-        features(cluster, new, TODAY, 1).create("flushed", destroy=True)
-        for id in cluster.ids:  # so the old programs must read stores that the new ones have written
-            replace_node(cluster, id)
-        features(cluster, new, TODAY, 1).create("logged")
-        equal(protocols(cluster), {FEATURED_PROTOCOL}, "protocol versions of the new nodes")
-        shown = features(cluster, mount, old, 1).describe()
-        cluster.ctl("backup", env.dir / "backup", "--with-history")
-        output_of(cluster, old)("check", env.dir / "backup")
-        for id in cluster.ids:
-            replace_node(cluster, id, old, kill=id != 1)
-        same_features(features(cluster, mount, old, 1), shown, "what the old nodes show")
-        for name in ("before", "flushed", "logged"):
-            features(cluster, new, TODAY, 2).use(name)
-        same_trees(mount, new)
-        cluster.wait_agreed()
-
-
 @limit(90)
 def test_a_mount_of_bc91218_hands_over_its_open_files_directories_and_locks(env):
     outlast_two_handovers(env, release(FEATURED))
@@ -612,7 +642,74 @@ def test_a_mount_of_bc91218_with_read_local_leaves_no_old_name_in_the_kernel(env
     outlast_cached_names(env, release(FEATURED))
 
 
+@limit(90)
+def test_a_mount_of_71556b54_hands_over_its_open_files_directories_and_locks(env):
+    outlast_two_handovers(env, release(LAST))
+
+
+@limit(90)
+def test_a_mount_of_71556b54_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+    move_without_a_quorum(env, release(LAST))
+
+
 # Hosts of `raftctl init`
+
+def upgrade_hosts_with_their_mounts(env, commit):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b, c, web = hosts = [cluster.host(name) for name in ("a", "b", "c", "web")]
+        for host in hosts:
+            install(programs_of(commit), env.dir / f"bin-{host.name}")
+            with programs_in(env.dir / f"bin-{host.name}"):
+                if host is web:
+                    host.join(a.invite("--role", "client", "--group", "hosts"), "--mount-only")
+                else:
+                    host.init() if host is a else host.join(a.invite())
+        with release(commit):
+            features_of_host(a).prepare()
+            a.ctl("access", "grant", "hosts", "write", "shared")
+            a.ctl("set", "shared/flag", "on")
+            features_of_host(a).create("before", commit, destroy=True)
+            if is_since(commit, LAST):
+                sample_backups.create(a, b, c)
+            shown = features_of_host(a).describe()
+        held = {host: open(host / f"shared/held-{host.name}", "w+b", buffering=0) for host in hosts}
+        for file in held.values():
+            fcntl.flock(file, fcntl.LOCK_EX)
+        readers, writers = [flag_reader(host / "shared") for host in hosts], Writers(env, web / "shared")
+
+        def nodes():
+            return json.loads(a.ctl("status", "--json"))["nodes"]
+
+        for host in (a, web, b, c):
+            installed, before = env.dir / f"bin-{host.name}", (status_of(host, "session"), mounts_at(host.mount))
+            install(TODAY, installed)
+            with programs_in(installed):
+                host.ctl("upgrade")
+            programs = {name: pid for name, pid in host.processes().items() if name in ("raftd", "raftfs")}
+            equal(len(programs), 1 if host is web else 2, f"the number of programs on host {host.name}")
+            for name, pid in programs.items():
+                check(os.path.samefile(f"/proc/{pid}/exe", installed / name), f"host {host.name} runs the old {name}")
+            equal((status_of(host, "session"), mounts_at(host.mount)), before, f"the session and the mounts of host {host.name}")
+            equal((held[host].write(b"x"), try_flock(c / f"shared/held-{host.name}")), (1, "EAGAIN"), "a write under an old lock")
+            writers.progress()
+        wait_newest_protocol(nodes)
+        writers.finish()
+        equal([reader.finish() for reader in readers], [set()] * 4, "the errors of the readers")
+        for file in held.values():
+            file.close()
+        equal(known_fields(features_of_host(b).describe(), shown), shown, "what the features show")
+        equal(sorted(os.listdir(web.mount)), ["before", "shared"], "what the host with limited rights sees")
+        equal(errno_of((web / "before/rights/db/password").read_text), "EACCES", "reading a closed file on that host")
+        features_of_host(c).use("before", commit)
+        if is_since(commit, LAST):
+            sample_backups.use(a, b, c)
+        wait_for(lambda: len({(n["applied"], n["digest"]) for n in nodes()}) == 1, 15, "all nodes to have the same digest")
+
+
+@limit(300)
+def test_nodes_of_71556b54_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
+    upgrade_hosts_with_their_mounts(env, LAST)
+
 
 @limit(300)
 def test_hosts_of_raftctl_init_are_upgraded_one_by_one(env):

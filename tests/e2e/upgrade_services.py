@@ -1,22 +1,17 @@
 """Clusters with hosts of the release 908e144: rights, groups, services, a new authority, and a mount that cannot hand over.
 Also hosts of bc91218, whose mounts can. `make test-upgrade` runs this file."""
 
-import fcntl
-import json
 import os
 import shutil
 
 import harness
 from bystanders import CRASH_ERRORS, flag_reader, install, mounts_at
-from harness import Proc, check, equal, errno_of, free_ports, limit, wait_for
+from harness import Proc, check, equal, free_ports, limit, wait_for
 from managed import ManagedCluster
 from releases import programs_in, programs_of, release
-from sample_features import features_of_host
-from samples import known_fields
-from test_handover import status_of, try_flock
 from test_raftctl_rights import User, certified
 from test_services import etcd_health, listed
-from upgrade_clusters import Writers, wait_newest_protocol
+from upgrade_clusters import upgrade_hosts_with_their_mounts
 
 
 @limit(60)
@@ -113,49 +108,4 @@ def test_a_host_does_not_move_while_an_old_node_could_not_follow(env):
 
 @limit(300)
 def test_hosts_of_bc91218_keep_their_mounts_history_rights_and_keys_in_an_upgrade(env):
-    today = harness.BIN
-    with ManagedCluster(env.dir, quick_end=True) as cluster:
-        a, b, c, web = hosts = [cluster.host(name) for name in ("a", "b", "c", "web")]
-        for host in hosts:
-            install(programs_of("bc91218"), env.dir / f"bin-{host.name}")
-            with programs_in(env.dir / f"bin-{host.name}"):
-                if host is web:
-                    host.join(a.invite("--role", "client", "--group", "hosts"), "--mount-only")
-                else:
-                    host.init() if host is a else host.join(a.invite())
-        with release("bc91218"):
-            features_of_host(a).prepare()
-            a.ctl("access", "grant", "hosts", "write", "shared")
-            a.ctl("set", "shared/flag", "on")
-            features_of_host(a).create("before", destroy=True)
-            shown = features_of_host(a).describe()
-        held = {host: open(host / f"shared/held-{host.name}", "w+b", buffering=0) for host in hosts}
-        for file in held.values():
-            fcntl.flock(file, fcntl.LOCK_EX)
-        readers, writers = [flag_reader(host / "shared") for host in hosts], Writers(env, web / "shared")
-
-        def nodes():
-            return json.loads(a.ctl("status", "--json"))["nodes"]
-
-        for host in (a, web, b, c):
-            installed, before = env.dir / f"bin-{host.name}", (status_of(host, "session"), mounts_at(host.mount))
-            install(today, installed)
-            with programs_in(installed):
-                host.ctl("upgrade")
-            programs = {name: pid for name, pid in host.processes().items() if name in ("raftd", "raftfs")}
-            equal(len(programs), 1 if host is web else 2, f"the number of programs on host {host.name}")
-            for name, pid in programs.items():
-                check(os.path.samefile(f"/proc/{pid}/exe", installed / name), f"host {host.name} runs the old {name}")
-            equal((status_of(host, "session"), mounts_at(host.mount)), before, f"the session and the mounts of host {host.name}")
-            equal((held[host].write(b"x"), try_flock(c / f"shared/held-{host.name}")), (1, "EAGAIN"), "a write under an old lock")
-            writers.progress()
-        wait_newest_protocol(nodes)
-        writers.finish()
-        equal([reader.finish() for reader in readers], [set()] * 4, "the errors of the readers")
-        for file in held.values():
-            file.close()
-        equal(known_fields(features_of_host(b).describe(), shown), shown, "the history, the rights and the keys")
-        equal(sorted(os.listdir(web.mount)), ["before", "shared"], "what the host with limited rights sees")
-        equal(errno_of((web / "before/rights/db/password").read_text), "EACCES", "reading a closed file on that host")
-        features_of_host(c).use("before")
-        wait_for(lambda: len({(n["applied"], n["digest"]) for n in nodes()}) == 1, 15, "all nodes to have the same digest")
+    upgrade_hosts_with_their_mounts(env, "bc91218")
