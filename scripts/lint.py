@@ -4,6 +4,7 @@
 import argparse
 import os
 import re
+import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -12,6 +13,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 from new_files import NoHistory, new_files  # noqa: E402
+from tidy_cache import TidyCache  # noqa: E402
 
 LANGUAGE_OF_SUFFIX = {
     ".c": "c", ".h": "c",
@@ -20,6 +22,8 @@ LANGUAGE_OF_SUFFIX = {
     ".sh": "shell", ".bash": "shell",
 }
 COMPILER_FLAGS = {"c": ["-xc", "-std=c11"], "c++": ["-xc++", "-std=c++17"]}
+# These linters take longer to start than to check a file. So they first get all files at once.
+TAKE_MANY_FILES = ("clang-format", "flake8")
 DEFINES = ["-D_GNU_SOURCE", '-DRAFTFS_VERSION="0"']
 
 
@@ -62,15 +66,26 @@ def warnings_in(files: list[str], output: str) -> str:
     return "".join(kept)
 
 
-def run_linter(command: list[str], files: list[str]) -> str:
+def run_linter(command: list[str], path: str, files: list[str], cache: TidyCache) -> str:
     """What the linter complains about; empty if the file passes."""
     try:
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
+        if command[0] == "clang-tidy":
+            done = cache.run(command, path)
+        else:
+            done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
     except OSError as error:
         return f"cannot run {command[0]}: {error.strerror}. `make lint` installs it.\n"
     if done.returncode != 0:
         return done.stdout + done.stderr or f"ended with status {done.returncode}\n"
     return warnings_in(files, done.stdout) if command[0] == "clang-tidy" else ""
+
+
+def accepts_all(linter: str, jobs: list[tuple[str, list[str]]]) -> bool:
+    """Whether one run of a linter accepts all its files. The last word of each of its commands is the file."""
+    commands = [command for _, command in jobs if command[0] == linter]
+    if not commands or not shutil.which(linter):
+        return False
+    return subprocess.run(commands[0][:-1] + [command[-1] for command in commands], capture_output=True).returncode == 0
 
 
 def main() -> int:
@@ -91,9 +106,12 @@ def main() -> int:
         return 0
 
     jobs = [(path, command) for path in files for command in commands_for(path)]
+    cache = TidyCache(Path(subprocess.check_output(["scripts/cache.sh", "clang-tidy"], text=True).removesuffix("\n")))
     faulty = set()
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for (path, command), complaint in zip(jobs, pool.map(lambda job: run_linter(job[1], files), jobs)):
+        is_done = dict(zip(TAKE_MANY_FILES, pool.map(lambda linter: accepts_all(linter, jobs), TAKE_MANY_FILES)))
+        jobs = [(path, command) for path, command in jobs if not is_done.get(command[0])]
+        for (path, command), complaint in zip(jobs, pool.map(lambda job: run_linter(job[1], job[0], files, cache), jobs)):
             if complaint:
                 faulty.add(path)
                 print(f"lint: {command[0]} rejects {path}:\n{complaint}", flush=True)
