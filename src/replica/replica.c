@@ -305,7 +305,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 		r->trust = trust_new(core);
 		r->registrar = registrar_new(core, r->changes, r->members, r->trust);
 	}
-	r->roster_requests = roster_requests_new(core, r->trust, r->registrar);
+	r->roster_requests = roster_requests_new(core, r->trust, r->registrar, r->settings);
 }
 
 static int recover(struct replica *r, struct rfs_err *err)

@@ -293,8 +293,6 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		return -EPERM;
 	/* A change that is rejected because of full disks also keeps the session open. */
 	sessions_heard(r->sessions, q->session);
-	if (settings_delays_change(r->settings))
-		return RFS_EBUSYLIMIT;
 	rc = space_check_change(r->space, q, history_makes_room, r->trimming);
 	if (rc == -ENOSPC)
 		trimming_explain_refusal(r->trimming);
@@ -380,6 +378,8 @@ static void handle_request(struct replica *r, struct replica_client *c,
 		rc = client_complete_origin(c, &q->origin);
 	if (rc == 0)
 		rc = check_role(r, c, q);
+	if ((rc == 0 || rc == -EOPNOTSUPP) && !q->local && settings_delays_request(r->settings))
+		rc = RFS_EBUSYLIMIT;
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
 		lock_waits_await(r->lock_waits, c, q);
 	} else if (rc == 0 && writers_is_message(&q->op)) {

@@ -40,6 +40,16 @@ def test_the_first_write_is_kept_although_a_founder_is_missing_and_the_others_ha
         check_changes_are_kept(cluster)
 
 
+def test_a_new_cluster_does_not_look_like_an_old_one_while_a_founder_is_missing(env):
+    (env.dir / "tree").mkdir()
+    (env.dir / "tree/file").write_text("x")
+    for command in (["deploy", env.dir / "tree", "app"], ["group", "add", "web", "web1"], ["history"]):
+        with Cluster(env.dir / command[0], start=False) as cluster:
+            cluster.start(1, 2)
+            cluster.wait_ready()
+            equal(cluster.ctl(*command).stderr, b"", f"messages of {command[0]}, as the first command")
+
+
 def test_the_first_write_is_kept_although_the_first_leader_has_died(env):
     with env.cluster(start=False) as cluster:
         cluster.start(1, 2)

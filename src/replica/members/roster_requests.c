@@ -10,17 +10,20 @@ struct roster_requests {
 	struct core *core;
 	struct trust *trust;
 	struct registrar *registrar;
+	const struct settings *settings;
 	struct log_limit refusals;
 };
 
 struct roster_requests *roster_requests_new(struct core *core, struct trust *trust,
-                                            struct registrar *registrar)
+                                            struct registrar *registrar,
+                                            const struct settings *settings)
 {
 	struct roster_requests *rr = mem_zalloc(sizeof(*rr));
 
 	rr->core = core;
 	rr->trust = trust;
 	rr->registrar = registrar;
+	rr->settings = settings;
 	return rr;
 }
 
@@ -119,6 +122,17 @@ void roster_requests_enroll(struct roster_requests *rr, const struct replica_enr
 
 _Static_assert(WIRE_TEXT_MAX == ROSTER_GROUPS_BYTES, "a token must hold the groups of a request");
 
+/* A leader that is about to raise the protocol version lets the client try again. */
+static int require_version(const struct roster_requests *rr, uint32_t needed, const char *advice,
+                           struct rfs_err *err)
+{
+	const int rc = settings_check_version(rr->settings, needed);
+
+	if (rc == RFS_EBUSYLIMIT)
+		return rfs_err_set(err, rc, "the cluster is still choosing its protocol version");
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s", advice);
+}
+
 static int add_token(const struct roster_requests *rr, struct roster *next,
                      const struct wire_admin *ask, struct rfs_err *err)
 {
@@ -130,10 +144,11 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 
 	/* An older node that becomes the leader would drop both from the roster. */
 	if ((ask->groups[0] != '\0' || ask->service[0] != '\0') &&
-	    store_version(core_store(rr->core)) < FS_VERSION_0_2)
-		return rfs_err_set(err, -EOPNOTSUPP, ROSTER_NEEDS_UPGRADE);
-	if (ask->uses != 0 && store_version(core_store(rr->core)) < FS_VERSION_0_3)
-		return rfs_err_set(err, -EOPNOTSUPP, ROSTER_USES_NEED_UPGRADE);
+	    require_version(rr, FS_VERSION_0_2, ROSTER_NEEDS_UPGRADE, err) != 0)
+		return err->code;
+	if (ask->uses != 0 &&
+	    require_version(rr, FS_VERSION_0_3, ROSTER_USES_NEED_UPGRADE, err) != 0)
+		return err->code;
 	memcpy(t.hash, ask->name, sizeof(t.hash));
 	memcpy(t.groups, ask->groups, sizeof(t.groups));
 	memcpy(t.service, ask->service, sizeof(t.service));

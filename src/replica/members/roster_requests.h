@@ -8,13 +8,15 @@
 #define RFS_REPLICA_ROSTER_REQUESTS_H
 
 #include "registrar.h"
+#include "settings.h"
 
 struct roster_requests;
 
 /* Free the returned struct with free(). `trust` and `registrar` are NULL if the cluster does not
  * manage its certificates. */
 struct roster_requests *roster_requests_new(struct core *core, struct trust *trust,
-                                            struct registrar *registrar);
+                                            struct registrar *registrar,
+                                            const struct settings *settings);
 
 /* See replica_enroll(). */
 void roster_requests_enroll(struct roster_requests *rr, const struct replica_enrollment *e,

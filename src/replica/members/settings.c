@@ -10,7 +10,7 @@
 
 #define WAIT_MS  5000u /* how long a new leader waits for members that have never connected */
 #define RETRY_MS 1000u /* how long to wait before the same change is proposed again */
-/* How long the leader of a new cluster waits for members while a client's change is delayed. */
+/* How long the leader of a new cluster waits for members while a client's request is delayed. */
 #define SHORT_WAIT_MS 1000u
 
 struct settings {
@@ -20,7 +20,7 @@ struct settings {
 	const struct replica_opts *opts;
 	uint64_t not_before_ms, history_not_before_ms;
 	/* While the cluster is new: */
-	bool has_delayed_change, has_seen_older_member;
+	bool has_delayed_request, has_seen_older_member;
 };
 
 struct settings *settings_new(struct core *core, struct changes *changes,
@@ -46,7 +46,7 @@ static bool waits_for_absent_member(const struct settings *st, raft_id id)
 	const uint64_t led_ms = core_now_ms(st->core) - core_led_since_ms(st->core);
 
 	if (is_new_cluster(st) && !st->has_seen_older_member)
-		return led_ms < (st->has_delayed_change ? SHORT_WAIT_MS : WAIT_MS);
+		return led_ms < (st->has_delayed_request ? SHORT_WAIT_MS : WAIT_MS);
 	return incarnations_find(st->incarnations, id) != 0 || led_ms < WAIT_MS;
 }
 
@@ -104,11 +104,11 @@ int settings_check_version(const struct settings *st, uint32_t needed)
 	return -EOPNOTSUPP;
 }
 
-bool settings_delays_change(struct settings *st)
+bool settings_delays_request(struct settings *st)
 {
-	if (!is_new_cluster(st))
+	if (!core_leads(st->core) || !is_new_cluster(st))
 		return false;
-	st->has_delayed_change = true;
+	st->has_delayed_request = true;
 	return settings_check_version(st, FS_VERSION_0_2) != -EOPNOTSUPP;
 }
 
