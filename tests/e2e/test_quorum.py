@@ -70,6 +70,7 @@ OPERATIONS = {
     "mkdir": lambda d: os.mkdir(d / "dir"),
     "unlink": lambda d: os.unlink(d / "key"),
     "rename": lambda d: os.rename(d / "key", d / "moved"),
+    "move": lambda d: os.rename(d / "key", d.with_name("target") / "moved"),
     "chmod": lambda d: os.chmod(d / "key", 0o600),
 }
 READS = ("read", "stat", "list")
@@ -94,6 +95,7 @@ def without_quorum(env, keep_leader):
         for what in OPERATIONS:
             os.mkdir(m / what)
             (m / what / "key").write_text("before")
+        os.mkdir(m / "target")
         dead = lose_two(cluster, keep_leader)
         wait_for(lambda: errno_of(os.stat, m.path) != "ok", 5, "the lease to end")
         outcomes = fails_honestly(m)
