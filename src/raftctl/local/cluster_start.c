@@ -72,20 +72,18 @@ static void show_logs(const struct cluster *c, const struct cluster_choice *choi
 	}
 }
 
-/* Whether the start has failed: the supervisor has ended or, if `supervisor` is 0, a node has. */
-static bool has_failed(const struct cluster *c, const struct cluster_choice *choice,
-                       pid_t supervisor)
+/* Only waitpid() knows this for certain: /proc shows the arguments of a new process a little later. */
+static bool has_child_ended(const pid_t *children, size_t n)
 {
-	if (supervisor != 0)
-		return waitpid(supervisor, NULL, WNOHANG) == supervisor;
-	for (size_t i = 0; i < choice->n; i++)
-		if (cluster_node_pid(c, choice->nodes[i]->id) == 0)
+	for (size_t i = 0; i < n; i++)
+		if (waitpid(children[i], NULL, WNOHANG) == children[i])
 			return true;
 	return false;
 }
 
+/* `started`: the nodes or their supervisor. The start has failed if one of them ends. */
 static int wait_ready(const struct cluster *c, const struct cluster_choice *choice,
-                      pid_t supervisor, struct survey_leader *leader)
+                      const pid_t *started, size_t n_started, struct survey_leader *leader)
 {
 	uint64_t give_up_ms = clock_mono_ms() + READY_MS;
 	struct ctl *ask = cluster_client_open(c);
@@ -95,7 +93,7 @@ static int wait_ready(const struct cluster *c, const struct cluster_choice *choi
 		return CTL_NO;
 	while (!(ready = is_ready(ask, choice, c->cfg.n_nodes, leader, up)) &&
 	       clock_mono_ms() < give_up_ms && !ctl_interrupted() &&
-	       !has_failed(c, choice, supervisor))
+	       !has_child_ended(started, n_started))
 		ctl_turn(ask, PAUSE_MS);
 	ctl_free_second(c->ctl, ask);
 	if (ready)
@@ -129,8 +127,7 @@ static int restart_changed(struct start *s, const struct config_node *node, cons
 	              node->id, s->c->file, changed);
 	(void)fflush(s->notes);
 	status = cluster_restart_node(s->c, node, &pid);
-	return status != CTL_DONE ? status
-	                          : wait_ready(s->c, &one, cluster_supervisor_pid(s->c), &leader);
+	return status != CTL_DONE ? status : wait_ready(s->c, &one, &pid, 1, &leader);
 }
 
 /* Find out whether the node runs. If its settings are outdated, restart it or print an error. */
@@ -255,14 +252,14 @@ static int start_in_background(const struct start *s, bool supervised)
 {
 	struct survey_leader leader = {0};
 	struct rfs_err err = {0};
-	pid_t supervisor = 0, pid;
-	int rc = supervised ? spawn_supervisor(s, &supervisor, &err) : 0, status;
+	pid_t started[CONFIG_NODES_MAX];
+	int rc = supervised ? spawn_supervisor(s, &started[0], &err) : 0, status;
 
 	for (size_t i = 0; i < s->choice.n && !supervised && rc == 0; i++)
-		rc = cluster_spawn_node(s->c, s->choice.nodes[i]->id, -1, &pid, &err);
+		rc = cluster_spawn_node(s->c, s->choice.nodes[i]->id, -1, &started[i], &err);
 	if (rc != 0)
 		return ctl_error(s->c->ctl, CTL_NO, "%s", err.msg);
-	status = wait_ready(s->c, &s->choice, supervisor, &leader);
+	status = wait_ready(s->c, &s->choice, started, supervised ? 1 : s->choice.n, &leader);
 	if (status == CTL_DONE)
 		print_cluster_up(s, &leader);
 	return status;
