@@ -5,6 +5,7 @@
 #   SEEDS=a..b                              for sim
 #   EXTRA_FLAGS=, EXTRA_LDFLAGS=            more for the compilers and the linker
 #   ARCHES='amd64 arm64'                    for dist and archive
+#   CCACHE=                                 do not use ccache, although it is installed
 #   V=1                                     show the compilers' commands
 
 MODE    ?= release
@@ -19,12 +20,14 @@ PREFIX  ?= /usr/local
 B   := build/$(MODE)
 Q   := $(if $(V),,@)
 BIN := $(if $(filter release,$(MODE)),bin,$(B)/bin)
-JOBS = $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc))
+# A make that uses all cores, unless the user has chosen a number with -j. A recipe calls it as $(MAKE) $(PARALLEL).
+PARALLEL = --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc))
 
 # ---- compilers ----
 
 CC  := $(if $(filter fuzz,$(MODE)),clang,gcc)
 CXX := $(if $(filter fuzz,$(MODE)),clang++,g++)
+CCACHE := $(shell command -v ccache)
 
 MODE_FLAGS_release := -O2 -g
 MODE_FLAGS_debug   := -O0 -g3
@@ -52,6 +55,8 @@ HAS_STATIC_CXX := $(filter /%,$(shell $(CXX) -print-file-name=libstdc++.a 2>/dev
 CTL_LIBS := $(filter-out -lrocksdb -larchive -lstdc++,$(LDLIBS)) \
 	    $(if $(and $(filter release,$(MODE)),$(HAS_STATIC_CXX)),-l:libstdc++.a -static-libgcc,-lstdc++)
 TESTLIBS := -lcheck -lsubunit -lm -lrt
+# Each of more than a hundred test programs links the whole library. mold does that several times faster than ld.
+TEST_LINKER := $(if $(shell command -v mold),-fuse-ld=mold)
 
 # ---- static programs ----
 
@@ -84,6 +89,7 @@ LDLIBS   := $(LDLIBS:-luv=$(UV)) $(INDIRECT)
 CTL_LIBS := $(CTL_LIBS:-luv=$(UV)) $(INDIRECT)
 # Some unit tests replace functions of libraries.
 TESTLIBS := $(TESTLIBS:-lcheck=-lcheck_pic) -Wl,--allow-multiple-definition
+TEST_LINKER :=
 endif
 
 # ---- what is built from what ----
@@ -106,13 +112,13 @@ EXERCISE    := $(B)/exercise
 FUZZERS     := $(patsubst tests/fuzz/%.c,$(B)/%,$(wildcard tests/fuzz/fuzz_*.c))
 
 .PHONY: all up down test check-programs heavy exercise soak sim mutants sim-mutants known-bugs bench fuzz asan tsan tidy format cov install help \
-	clean deps deps-test deps-dev
+	clean deps deps-test deps-dev deps-ci
 .DELETE_ON_ERROR:
 .SECONDARY:
 
 ## all: build bin/raftd, bin/raftctl, bin/raftfs (installs missing Debian packages first)
 all: deps
-	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
+	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 
 # The same without a look at packages: for who builds packages.
 programs: $(PROGRAMS) $(HELPER)
@@ -123,6 +129,8 @@ deps-test:
 	@scripts/deps.sh build test
 deps-dev:
 	@scripts/deps.sh build test dev
+deps-ci:
+	@scripts/deps.sh build test lint deb archive kernels
 
 # mount(8)'s helper is the mount under another name.
 $(BIN)/mount.raftfs: $(BIN)/raftfs
@@ -132,7 +140,7 @@ $(BIN)/raftd: $(B)/src/raftd/main.o $(LIB)
 $(BIN)/raftctl: $(B)/src/raftctl/main.o $(LIB)
 $(BIN)/raftctl: private LDLIBS := $(CTL_LIBS)
 $(BIN)/raftfs: $(B)/fuse/start/main.o $(LIB)
-$(PROGRAMS) $(UNIT) $(GOLDEN) $(SIM): $(STATIC_DEPS)
+$(PROGRAMS) $(UNIT) $(GOLDEN) $(SIM): $(STATIC_DEPS) Makefile
 $(PROGRAMS):
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(LIB) $(LDLIBS) $(if $(STATIC),-Xlinker --dependency-file=$@.inputs)
@@ -154,12 +162,24 @@ $(B)/libraries.ok: scripts/check-libraries.sh
 	$(Q)scripts/check-libraries.sh $(CXX) -std=c++17 $(EXTRA_FLAGS)
 	@touch $@
 
-$(B)/%.o: %.c Makefile | $(B)/libraries.ok
+# Objects depend on the file `flags`, which is written again only if the compilers' commands have changed.
+COMPILE_C   := $(CC) $(CPPFLAGS) $(CFLAGS)
+COMPILE_CXX := $(CXX) $(CPPFLAGS) $(CXXFLAGS)
+FLAGS       := $(strip $(COMPILE_C) $(COMPILE_CXX))
+ifneq ($(file <$(B)/flags),$(FLAGS))
+.PHONY: $(B)/flags
+endif
+$(B)/flags: | $(B)/libraries.ok
+	@printf %s '$(subst ','\'',$(FLAGS))' >$@
+
+# The objects do not contain the path of this tree, so ccache can use them for every clone.
+RELATIVE = -fdebug-prefix-map="$$PWD"=.
+$(B)/%.o: %.c $(B)/flags
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  CC   $@';) $(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
-$(B)/%.o: %.cc Makefile | $(B)/libraries.ok
+	$(if $(V),,@echo '  CC   $@';) $(CCACHE) $(COMPILE_C) $(RELATIVE) -c -o $@ $<
+$(B)/%.o: %.cc $(B)/flags
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  CXX  $@';) $(CXX) $(CPPFLAGS) $(CXXFLAGS) -c -o $@ $<
+	$(if $(V),,@echo '  CXX  $@';) $(CCACHE) $(COMPILE_CXX) $(RELATIVE) -c -o $@ $<
 
 # ---- running ----
 
@@ -238,7 +258,7 @@ archive:
 archive-%:
 	@scripts/deps.sh build archive $(if $(filter $(NATIVE),$*),,cross)
 	@scripts/dist-sysroot.sh $*
-	@$(MAKE) --no-print-directory $(JOBS) STATIC=$* programs
+	@$(MAKE) $(PARALLEL) STATIC=$* programs
 	@scripts/dist-archive.sh $(DIST) $(VERSION) $*
 
 ## test-archive: README's examples and install.sh, from the archive in a root with only busybox (needs root and the network)
@@ -256,11 +276,11 @@ GUEST_UNIT := test_client test_client_chosen test_net_owner
 test-arm64: export UNIT_EXCEPT := $(GUEST_UNIT)
 test-arm64: archive-arm64
 	@scripts/deps.sh test arm64
-	@$(MAKE) --no-print-directory $(JOBS) programs
-	@$(MAKE) --no-print-directory $(JOBS) STATIC=arm64 $(patsubst $(B)/%,build/static-arm64/%,$(UNIT) $(SIM))
+	@$(MAKE) $(PARALLEL) programs
+	@$(MAKE) $(PARALLEL) STATIC=arm64 $(patsubst $(B)/%,build/static-arm64/%,$(UNIT) $(SIM))
 	@ARM64_BIN='$(abspath build/static-arm64/bin)' E2E_SLOW=3 /usr/bin/python3 tests/e2e/run.py -v mixed_architectures.py
 	@scripts/test-arm64-guest.sh $(call archive_of,arm64) $(GUEST_UNIT:%=build/static-arm64/tests/%)
-	@B=build/static-arm64 EMULATOR=qemu-aarch64-static CK_TIMEOUT_MULTIPLIER=10 SIM_SEEDS=1..10 scripts/test.sh unit sim
+	@B=build/static-arm64 EMULATOR=qemu-aarch64-static CK_TIMEOUT_MULTIPLIER=10 SIM_SEEDS=1..10 tests/run.py unit sim
 
 .PHONY: test-containers test-apt
 ## test-containers: the image and the examples of docs/use/containers.md, with Podman (needs root and the network)
@@ -286,11 +306,13 @@ test-deb: deb
 	@scripts/test-deb.sh build/deb
 	@scripts/test-deb-hosts.sh build/deb
 
-.PHONY: test-packages
+.PHONY: test-packages fresh-packages
 ## test-packages: make deb in a fresh Debian 13, and README's examples with these packages (needs root and the network)
-test-packages:
-	@scripts/deps.sh deb
+test-packages: fresh-packages
 	@scripts/test-readme.sh --packages trixie
+fresh-packages:
+	@scripts/deps.sh deb
+	@scripts/fresh-packages.sh trixie
 
 .PHONY: test-debian12 test-debian13
 ## test-debian13: make up, test (TESTS=) and deb in a fresh Debian 13; also test-debian12 (as test-deb)
@@ -302,16 +324,16 @@ test-debian12 test-debian13:
 
 $(B)/tests/test_%: $(B)/tests/unit/test_%.o $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(TESTLIBS) $(LDLIBS)
+	$(if $(V),,@echo '  LD   $@';) $(CC) $(TEST_LINKER) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(TESTLIBS) $(LDLIBS)
 $(B)/tests/test_slow_disk: $(filter-out %/main.o,$(SIM_OBJ))
 $(B)/tests/test_net: LDFLAGS += -Wl,--wrap=getaddrinfo
 $(B)/tests/test_store_cost: LDFLAGS += -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc
 $(B)/golden: $(GOLDEN_OBJ) $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
+	$(if $(V),,@echo '  LD   $@';) $(CC) $(TEST_LINKER) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
 $(B)/simulator: $(SIM_OBJ) $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
+	$(if $(V),,@echo '  LD   $@';) $(CC) $(TEST_LINKER) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
 
 $(EXERCISE): $(patsubst %.c,$(B)/%.o,$(wildcard tests/exercise/*.c))
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $^
@@ -321,23 +343,29 @@ $(B)/holders: $(B)/tests/bench/holders.o $(LIB)
 
 check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE) $(B)/holders
 
-## test: all tests but the long ones; the last line counts them
-test: deps-test
-	@$(MAKE) --no-print-directory $(JOBS) check-programs
-	@MODE='$(MODE)' B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' scripts/test.sh $(TESTS)
+.PHONY: test-all test-rest
+SUITE_test      := quick
+SUITE_test-all  := all
+SUITE_test-rest := rest
+## test: what to run before a commit; TESTS='unit golden sim e2e' chooses among them
+## test-all: make test, and the other seeds and end-to-end tests
+## test-rest: only what test-all adds to make test
+test test-all test-rest: deps-test
+	@$(MAKE) $(PARALLEL) check-programs
+	@MODE='$(MODE)' B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' tests/run.py --suite $(SUITE_$@) $(TESTS)
 
 .PHONY: test-kernels
 ## test-kernels: the tests that depend most on the kernel, on Debian's current KERNELS='6.1 6.12' in QEMU
 test-kernels: deps-test
 	@scripts/deps.sh kernels
-	@$(MAKE) --no-print-directory $(JOBS) programs
+	@$(MAKE) $(PARALLEL) programs
 	@RAFTFS_BIN='$(abspath $(BIN))' scripts/test-kernels.sh
 
 .PHONY: test-web
 ## test-web: the page of a node in a real browser (installs chromium)
 test-web: deps-test
 	@scripts/deps.sh web
-	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
+	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -k test_metrics
 	@RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -k test_page
 
@@ -353,7 +381,7 @@ ETCD_PROGRAMS ?= build/etcd-programs
 ## test-programs: Kubernetes, Vault, CoreDNS and Traefik on raftfs (micromamba installs them in ETCD_PROGRAMS)
 test-programs: deps-test
 	@scripts/etcd-programs.sh '$(abspath $(ETCD_PROGRAMS))'
-	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
+	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@ETCD_PROGRAMS='$(abspath $(ETCD_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v programs_readers.py programs_vault.py programs_kubernetes.py programs_kubeadm.py
 
@@ -362,15 +390,15 @@ S3_PROGRAMS ?= build/s3-programs
 ## test-s3: delete all hosts, and restore the cluster from an S3 server (micromamba installs it in S3_PROGRAMS)
 test-s3: deps-test
 	@scripts/s3-programs.sh '$(abspath $(S3_PROGRAMS))'
-	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
+	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@S3_PROGRAMS='$(abspath $(S3_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v programs_s3.py
 
 .PHONY: test-upgrade
 ## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test
-	@scripts/build-release.sh 5a7681b 908e144 bc91218
-	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
+	@scripts/build-release.sh 5a7681b 908e144 bc91218 71556b54
+	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
 
@@ -379,38 +407,38 @@ test-upgrade: deps-test
 test-systemd: deps-test
 	@scripts/deps.sh deb
 	@scripts/build-release.sh bc91218
-	@$(MAKE) --no-print-directory $(JOBS) programs
+	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py
 
 .PHONY: test-last-upgrade
-## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of bc91218
+## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of 0.2.0 and 0.3.0
 test-last-upgrade: deps-test
-	@scripts/build-release.sh bc91218
-	@$(MAKE) --no-print-directory $(JOBS) programs
-	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -k 'nodes_of_bc91218_with|mount_of_bc91218' upgrade_clusters.py
+	@scripts/build-release.sh bc91218 71556b54
+	@$(MAKE) $(PARALLEL) programs
+	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -j 4 \
+		-k 'nodes_of_(bc91218|71556b54)_with|mount_of_(bc91218|71556b54)' upgrade_clusters.py
 
 ## sim: the cluster simulator over SEEDS=a..b
 sim: deps-test
-	@$(MAKE) --no-print-directory $(SIM)
+	@$(MAKE) $(PARALLEL) $(SIM)
 	$(SIM) --seeds $(SEEDS)
 
 ## heavy: programs that take long (git, fio, stress-ng, PostgreSQL, NFS; installed first), and large sizes
 heavy: deps-test
 	@scripts/deps.sh heavy
-	@$(MAKE) --no-print-directory $(JOBS) check-programs
+	@$(MAKE) $(PARALLEL) check-programs
 	@E2E_FULL=1 LARGE_DIR_FILES=$(or $(LARGE_DIR_FILES),1000000) B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -k 'test_heavy|test_api_bursts|test_large_dir|test_tools|test_emergencies|sqlite|each_once'
 
 ## exercise: EXERCISE_OPS=1000000 random operations on two mounts, against a model (EXERCISE_SEED=n)
 exercise: deps-test
-	@$(MAKE) --no-print-directory $(JOBS) check-programs
+	@$(MAKE) $(PARALLEL) check-programs
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' EXERCISE_OPS=$(or $(EXERCISE_OPS),1000000) \
 		EXERCISE_SEED=$(or $(EXERCISE_SEED),1) /usr/bin/python3 tests/e2e/run.py -v -k exercise.*two_mounts
 
 ## mutants: does the simulator find each of the defects in tests/mutants? (also: sim-mutants)
 mutants sim-mutants: deps-test
-	@$(MAKE) --no-print-directory $(SIM)
+	@$(MAKE) $(PARALLEL) $(SIM)
 	@B='$(B)' tests/mutants/run.sh $(MUTANTS)
 
 .PHONY: mutants-apply
@@ -420,14 +448,17 @@ mutants-apply: deps-test
 
 ## known-bugs: does each scenario of docs/internals/known-bugs.md fail with the bug that it is named after?
 known-bugs: deps-test
-	@$(MAKE) --no-print-directory $(JOBS) check-programs
+	@$(MAKE) $(PARALLEL) check-programs
 	@B='$(B)' tests/mutants/known-bugs.sh $(BUG)
 
 ## asan: the whole test suite under AddressSanitizer and UBSan
 asan:
-	@$(MAKE) --no-print-directory MODE=asan test
+	@$(MAKE) --no-print-directory MODE=asan test-all
 
-.PHONY: asan-quick
+.PHONY: asan-programs asan-quick
+asan-programs: deps-test
+	@$(MAKE) $(PARALLEL) MODE=asan check-programs
+
 # The end-to-end tests that reach the most code in the least time.
 ASAN_E2E := acl api api_compare api_services atomic bad_config deploy etcdctl grpc_methods grpc_watch history_log keys keys_as_files mount_history \
 	owners posix raftctl raftctl_exec raftctl_shell raftctl_txn raftctl_watch reading syscalls truncation undo
@@ -437,11 +468,11 @@ asan-quick:
 
 ## tsan: unit tests, golden traces and simulator under ThreadSanitizer
 tsan:
-	@$(MAKE) --no-print-directory MODE=tsan TESTS='unit golden sim' test
+	@$(MAKE) --no-print-directory MODE=tsan TESTS='unit golden sim' test-all
 
 ## soak: faults of every kind at once for SOAK_SECONDS, on real processes and mounts
 soak: deps-test
-	@$(MAKE) --no-print-directory $(PROGRAMS)
+	@$(MAKE) $(PARALLEL) $(PROGRAMS)
 	@SOAK_SECONDS='$(SOAK_SECONDS)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -k test_soak
 
 ## bench: measure the table of docs/reference/performance.md (installs etcd and Go); BENCH=mount, etcd or trees: only these rows
@@ -458,7 +489,7 @@ bench-scale: all
 
 ## fuzz: each fuzzer for FUZZ_SECONDS
 fuzz: deps-dev
-	@$(MAKE) --no-print-directory $(JOBS) MODE=fuzz fuzz-run
+	@$(MAKE) $(PARALLEL) MODE=fuzz fuzz-run
 .PHONY: fuzz-run
 fuzz-run: $(FUZZERS)
 	@for f in $(FUZZERS); do FUZZ_SECONDS=$(FUZZ_SECONDS) tests/fuzz/run.sh $$f || exit 1; done
@@ -482,7 +513,7 @@ format: deps-dev
 
 ## cov: line coverage of unit tests, golden traces and simulator
 cov: deps-dev
-	@$(MAKE) --no-print-directory MODE=cov TESTS='unit golden sim' test
+	@$(MAKE) --no-print-directory MODE=cov TESTS='unit golden sim' test-all
 	lcov --quiet --capture --directory build/cov --output-file build/cov/all.info
 	lcov --quiet --extract build/cov/all.info '*/src/*' '*/fuse/*' --output-file build/cov/lines.info
 	lcov --list build/cov/lines.info
@@ -491,7 +522,7 @@ cov: deps-dev
 ## release-check: all long targets with small counts; continues after a failure, and ends with a table
 release-check:
 	@scripts/deps.sh build test lint dev deb
-	@$(MAKE) --no-print-directory $(JOBS) check-programs
+	@$(MAKE) $(PARALLEL) check-programs
 	@scripts/stages.sh test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' 'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-s3 test-web test-alarms \
 		test-archive-hosts test-deb 'tidy &' 'sim SEEDS=1..1000 &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \

@@ -30,8 +30,9 @@ for commit in "$@"; do
 	if [ -e /usr/include/toml++/impl/preprocessor.hpp ]; then
 		sed -i 's|\(<toml++/impl/[a-z_]*\)\.h>|\1.hpp>|' "$tree/vendor/toml/toml.cc"
 	fi
-	# A newer compiler may warn about the old code.
-	env -u MAKEFLAGS -u MFLAGS make -s -C "$tree" -j"$(nproc)" MODE=release EXTRA_FLAGS=-Wno-error programs >"$tree/build.log" 2>&1 || {
+	# A newer compiler may warn about the old code. Without debug information, ccache can use the objects for every clone.
+	env -u MAKEFLAGS -u MFLAGS PATH="/usr/lib/ccache:$PATH" \
+		make -s -C "$tree" -j"$(nproc)" MODE=release EXTRA_FLAGS='-Wno-error -g0' programs >"$tree/build.log" 2>&1 || {
 		tail -20 "$tree/build.log" >&2
 		fail "$commit does not build; $tree/build.log has all messages"
 	}

@@ -3,7 +3,7 @@
 #
 # usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [bench]      (build without arguments)
 #   build  for `make all`: compilers, libraries and fuse3
-#   test   also for `make test`: the check library, and tools that the tests use
+#   test   also for `make test`: the check library, tools that the tests use, and ccache and mold, which build them faster
 #   heavy  also for `make heavy`: large programs that it runs on a mount
 #   web    also for `make test-web`: a browser
 #   alarms for `make test-alarms`: promtool
@@ -22,7 +22,7 @@ set -u
 BUILD="build-essential libuv1-dev libfuse3-dev fuse3
 	librocksdb-dev libisal-dev libxxhash-dev libtomlplusplus-dev uthash-dev libjansson-dev
 	libedit-dev libncurses-dev libmicrohttpd-dev libnghttp2-dev libarchive-dev libssl-dev"
-TEST="acl age check python3 sqlite3 rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
+TEST="acl age ccache check mold python3 sqlite3 rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
 	curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"

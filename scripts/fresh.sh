@@ -2,8 +2,9 @@
 # Functions to create a fresh Debian for tests. Needs root and the network.
 #
 #   fresh_make DIR [SUITE]   create one below DIR, and set root. SUITE is the code name; the default is this machine's.
-#                            build/SUITE caches the base system (from DEBIAN_MIRROR)
+#                            The base system comes from DEBIAN_MIRROR, and is cached (cache.sh)
 #   inside CMD...            run a command in it
+#   install_packages NAME... install packages in it
 #   fresh_remove             unmount everything in it, and delete it
 
 me=$(basename "$0" .sh)
@@ -17,7 +18,8 @@ root=""
 
 fresh_make() { # DIR [SUITE]
 	local suite=${2:-$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)}
-	local base=build/${suite:?cannot read the code name of this system from /etc/os-release}
+	local base
+	base=$(scripts/cache.sh debian)/${suite:?cannot read the code name of this system from /etc/os-release}
 	mkdir -p build
 	exec 9>"$base.lock" # another test may need the same base right now
 	flock 9
@@ -37,6 +39,11 @@ fresh_make() { # DIR [SUITE]
 	ln -sf ../proc/self/mounts "$root/etc/mtab" # fusermount3 needs it, and
 	mknod -m 0666 "$root/dev/fuse" c 10 229 # /dev/fuse
 	mount -t proc proc "$root/proc"
+}
+
+install_packages() { # PACKAGE...
+	inside sh -c 'apt-get -qq update && apt-get -qq -y --no-install-recommends install "$@"' sh "$@" >"$root/tmp/apt.log" 2>&1 ||
+		{ tail "$root/tmp/apt.log" >&2; fail "cannot install $*"; }
 }
 
 inside() {

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Run a command as root on one of Debian's kernels, in a QEMU guest without a network device, and exit with its status.
 # usage: scripts/in-kernel.sh KERNEL COMMAND...      (after `scripts/deps.sh kernels`; amd64 only)
-# KERNEL is a series, such as 6.1, for the current package that apt knows, or the name of a package. build/kernels/ caches it.
+# KERNEL is a series, such as 6.1, for the current package that apt knows, or the name of a package. It is cached (cache.sh).
 # The command starts in this tree. The guest sees the tree, /usr, /etc and /var, and keeps its changes to them in memory.
 # Its /tmp is an empty ext4.
 #
@@ -22,7 +22,9 @@ if [[ $package != linux-* ]]; then
 		awk -v start="linux-image-$package." '$1 == "Depends:" && index($2, start) == 1 && !n++ { print $2 } END { exit !n }') ||
 		fail "apt knows no current kernel of this series. Debian 12 has 6.1 and 6.12, and Debian 13 has 6.12"
 fi
-kernel=$PWD/build/kernels/$package
+kernel=$(scripts/cache.sh kernels)/$package
+exec 9>"$kernel.lock" # another guest may need the same kernel right now
+flock 9
 if [ ! -e "$kernel/ready" ]; then
 	rm -rf "$kernel"
 	mkdir -p "$kernel"
@@ -36,6 +38,7 @@ if [ ! -e "$kernel/ready" ]; then
 	depmod -b "$kernel" "${package#linux-image-}"
 	touch "$kernel/ready"
 fi
+exec 9>&-
 
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT

@@ -39,7 +39,8 @@ for kernel in "${kernels[@]}"; do
 done
 for i in "${!kernels[@]}"; do
 	wait "${guests[i]}" || status=1
-	sed -E "s/^(ok|FAIL|skip) .* s  /&${kernels[i]}: /" "$logs/${kernels[i]}"
+	sed -E -e "s/^((ok|FAIL|skip) .* s  |FAILED )/&${kernels[i]}: /" \
+		-e "s,^(    repeat: .*)tests/e2e/run.py,\1KERNELS=${kernels[i]} scripts/test-kernels.sh," "$logs/${kernels[i]}"
 done
 awk '/^e2e: / { passed += $2; failed += $4 } END { print passed + 0 " passed, " failed + 0 " failed" }' "$logs"/*
 exit "$status"

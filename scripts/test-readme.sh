@@ -4,8 +4,8 @@
 #        scripts/test-readme.sh --packages SUITE
 #        scripts/test-readme.sh --archive FILE
 # Runs the commands as root, or as an ordinary USER with sudo. They clone the last commit of this tree.
-# --packages builds the packages of that commit in a fresh SUITE, such as trixie. The commands then use the installed programs,
-# in a second fresh system that has no checkout, no compiler and its own ports.
+# --packages installs the packages of scripts/fresh-packages.sh in a fresh SUITE, such as trixie. The commands then use the
+# installed programs. That system has no checkout, no compiler and its own ports.
 # --archive uses the archive of `make archive` in a root that has only busybox, and then runs tests/archive/busybox.sh there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -38,11 +38,6 @@ wanted() { # COMMAND
 	"echo green > mnt/color && cat mnt/color") echo 'green' ;;
 	*) return 1 ;;
 	esac
-}
-
-install_packages() { # PACKAGE...
-	inside sh -c 'apt-get -qq update && apt-get -qq -y --no-install-recommends install "$@"' sh "$@" >"$root/tmp/apt.log" 2>&1 ||
-		{ tail "$root/tmp/apt.log" >&2; fail "cannot install $*"; }
 }
 
 # Print shell functions that replace the checkout with the installed packages.
@@ -96,7 +91,7 @@ make_busybox_root() {
 }
 
 make_debian_root() {
-	fresh_make build "$suite"
+	fresh_make build
 	say "git and make, which a reader has"
 	install_packages git make sudo
 	[ "$user" = root ] || {
@@ -107,24 +102,26 @@ make_debian_root() {
 	chroot "$root" chown -R "$user" /srv/raftfs.git
 }
 
+make_root_with_packages() {
+	local packages
+	say "installing the packages in a fresh $suite"
+	fresh_make build "$suite"
+	cp "build/deb-$suite"/raft{fs,d}_*.deb "$root/srv/"
+	packages=("$root"/srv/*.deb)
+	install_packages iproute2 "${packages[@]#"$root"}"
+}
+
 as_user() { # SCRIPT [WRAPPER...]
 	unshare "${network[@]}" --mount --pid --fork --kill-child --mount-proc="$root/proc" "${@:2}" chroot "$root" /bin/su - "$user" -c "$1"
 }
 
 trap fresh_remove EXIT
-if [ -n "$archive" ]; then make_busybox_root; else make_debian_root; fi
-
-if [ -n "$suite" ]; then
-	say "make deb in Debian $(cat "$root/etc/debian_version")"
-	inside sh -c 'git clone -q /srv/raftfs.git /root/raftfs && make -sC /root/raftfs deb' || fail "make deb"
-	rm -rf "build/deb-$suite"
-	mv "$root/root/raftfs/build/deb" "build/deb-$suite"
-	fresh_remove
-	say "installing the packages in another fresh system"
-	fresh_make build "$suite"
-	cp "build/deb-$suite"/raft{fs,d}_*.deb "$root/srv/"
-	packages=("$root"/srv/*.deb)
-	install_packages iproute2 "${packages[@]#"$root"}"
+if [ -n "$archive" ]; then
+	make_busybox_root
+elif [ -n "$suite" ]; then
+	make_root_with_packages
+else
+	make_debian_root
 fi
 
 # One shell runs all commands. The output and the exit code of each go to files.

@@ -8,7 +8,7 @@ Environment:
   RAFTFS_BIN  folder of the programs (default bin/ of the tree)
   E2E_SLOW    every deadline is multiplied by this number (default 1, or 3 if MODE names a build with sanitizers)
   E2E_FULL    1: run the heavy tests in full size
-  E2E_KEEP    1: keep the directories of failed tests
+  E2E_KEEP    1: keep the directories of failed tests, in TMPDIR
   E2E_DISK    memory: the tests' files are on an ext4 in memory, as in `make test`; otherwise in TMPDIR
   E2E_TLS     1: every cluster uses TLS
 """

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the end-to-end tests: run.py [-k PATTERN] [--list] [-v] [-j N] [FILES...]
+"""Runs the end-to-end tests: run.py [-k PATTERN] [--suite SUITE] [--list] [-v] [-j N] [FILES...]
 
 A test is a function test_* in a file test_*.py. The names of its parameters say what the runner passes to it:
 `env` (harness.Env), `shared` (harness.Shared), or both. A test that cannot run here raises harness.Skipped.
@@ -8,18 +8,25 @@ Each test runs in its own process and has a time limit. After each test, the run
 directory and kills every process that the test has left. Even a daemon stays a descendant of the runner, because the
 runner is a subreaper (PR_SET_CHILD_SUBREAPER, see prctl(2)). So it can kill all of them, and no other process.
 
+With -j, several runners take their tests from one queue. Each has its own shared cluster. It also has its own mount namespace:
+otherwise a test that creates a namespace would copy the mounts of the other tests, and keep them alive.
+
 Build the programs first. harness.py lists the environment variables.
 """
 
 import argparse
+import contextlib
 import faulthandler
 import importlib
 import inspect
+import multiprocessing
+import multiprocessing.connection
 import os
 import re
+import select
+import shlex
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import time
@@ -27,15 +34,19 @@ import traceback
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
+sys.path[:0] = [str(HERE), str(HERE.parent)]
 sys.dont_write_bytecode = True
 
 import disks  # noqa: E402
 import harness  # noqa: E402
+import quick  # noqa: E402
+from results import Result, print_failures  # noqa: E402
 
 PR_SET_CHILD_SUBREAPER = 36
+CLONE_NEWNS, MS_REC, MS_SLAVE = 0x20000, 0x4000, 0x80000
 LIMIT_SECONDS = 30
 TAIL_LINES = 40
+KEEP = os.environ.get("E2E_KEEP") == "1"
 
 
 def collect(files, pattern):
@@ -49,6 +60,23 @@ def collect(files, pattern):
                 if re.search(pattern, full):
                     tests.append((full, function))
     return tests
+
+
+def limit_of(function):
+    return harness.slow(getattr(function, "limit", LIMIT_SECONDS))
+
+
+def wants_shared(function):
+    return "shared" in inspect.signature(function).parameters
+
+
+def command_for(name):
+    """The command that repeats a test."""
+    settings = {key: value for key, value in os.environ.items() if re.fullmatch(r"E2E_\w+|RAFTFS_(BIN|RELEASES)|MODE|B", key)}
+    defaults = {"RAFTFS_BIN": str(harness.TREE / "bin"), "MODE": "release", "B": "build/release"}
+    words = [f"{key}={shlex.quote(value)}" for key, value in sorted(settings.items()) if value not in ("", defaults.get(key))]
+    module, function = name.split(".")
+    return " ".join([*words, "tests/e2e/run.py", "-k", shlex.quote(f"{function}$"), f"{module}.py"])
 
 
 # Cleaning up
@@ -112,37 +140,39 @@ def detach_below(directory):
             harness.detach(os.fsdecode(point))
 
 
-def print_tails(directory):
+def tails(directory):
+    text = ""
     for log in harness.logs_of(directory):
         lines = log.read_text(errors="replace").splitlines()
-        print(f"--- {log} (last {min(len(lines), TAIL_LINES)} of {len(lines)} lines)")
-        print("\n".join(lines[-TAIL_LINES:]))
+        text += "\n".join([f"--- {log} (last {min(len(lines), TAIL_LINES)} of {len(lines)} lines)", *lines[-TAIL_LINES:], ""])
+    return text
 
 
 # Running
 
 class Runner:
-    def __init__(self, verbose):
+    def __init__(self, send):
+        """`send` gets each Result."""
         self.base = Path(tempfile.mkdtemp(prefix="raftfs-e2e-"))
-        if os.environ.get("E2E_DISK") == "memory":
+        if os.environ.get("E2E_DISK") == "memory" and not KEEP:
             disks.mount_memory_disk(self.base)
-        self.verbose = verbose
+        self.send = send
         self.shared = None
         self.shared_count = 0
-        self.passed = self.failed = self.skipped = 0
+        self.shared_users = []
+        self.has_failed = False
 
     def shared_cluster(self):
         if self.shared is not None and not self.shared.healthy():
             self.drop_shared()
         if self.shared is None:
             self.shared_count += 1
-            directory = self.base / f"shared{self.shared_count}"
-            try:
-                self.shared = harness.Shared(directory)
-            except BaseException:
-                detach_tails(directory)
-                raise
+            self.shared = harness.Shared(self.shared_directory())
+            self.shared_users = []
         return self.shared
+
+    def shared_directory(self):
+        return self.base / f"shared{self.shared_count}"
 
     def drop_shared(self):
         self.shared = None
@@ -152,61 +182,50 @@ class Runner:
     def keep(self):
         return [p.pid for p in self.shared.cluster.processes()] if self.shared else []
 
-    def report(self, ok, name, seconds, notes=""):
-        self.passed += ok
-        self.failed += not ok
-        print(f"{'ok  ' if ok else 'FAIL'} {seconds:6.1f} s  {name}{notes}", flush=True)
+    def report(self, result):
+        self.has_failed |= result.verdict == "FAIL"
+        self.send(result)
 
     def run(self, name, function):
         directory = self.base / name
         directory.mkdir()
-        wants_shared = "shared" in inspect.signature(function).parameters
         begin = time.monotonic()
+        result = Result(name, "ok", repeat=command_for(name))
         arguments = {}
         try:
-            if wants_shared:
+            if wants_shared(function):
                 arguments["shared"] = self.shared_cluster()
+                self.shared_users.append(name)
         except harness.Failure as e:
-            print(f"the shared cluster did not start: {e}")
-            detach_below(self.base)
-            end_leftovers([])
-            self.report(False, name, time.monotonic() - begin)
-            return
-        limit = harness.slow(getattr(function, "limit", LIMIT_SECONDS))
-        child = os.fork()
-        if child == 0:
-            run_child(function, directory, arguments, limit)
-        ok, why = self.wait_child(child, limit, directory)
-        seconds = time.monotonic() - begin
-        if not ok:
-            print((directory / "output").read_text(errors="replace"), end="")
-            if why:
-                print(why)
-            print_tails(directory)
-            if wants_shared:
-                print_tails(self.shared.cluster.directory)
+            result.verdict, result.message = "FAIL", f"the shared cluster did not start: {e}"
+        else:
+            child = os.fork()
+            if child == 0:
+                run_child(function, directory, arguments, limit_of(function))
+            ok, why = self.wait_child(child, limit_of(function), directory)
+            if not ok:
+                result.verdict, result.message = "FAIL", (directory / "output").read_text(errors="replace") + why
+            elif (directory / "skipped").exists():
+                result.verdict, result.message = "skip", (directory / "skipped").read_text()
+        result.seconds = time.monotonic() - begin
+        if result.verdict == "FAIL":
+            result.logs = tails(directory)
+            if wants_shared(function):
+                result.logs += tails(self.shared_directory())
                 self.drop_shared()
         detach_below(directory)
         end_leftovers(self.keep())
-        notes = ""
         if (directory / "notes").exists():
-            notes = "".join(f"\n          {line}" for line in (directory / "notes").read_text().splitlines())
-        if ok and (directory / "skipped").exists():
-            self.skipped += 1
-            print(f"skip {seconds:6.1f} s  {name}: {(directory / 'skipped').read_text()}", flush=True)
-        else:
-            self.report(ok, name, seconds, notes if self.verbose or not ok else "")
-        if ok or os.environ.get("E2E_KEEP") != "1":
+            result.notes = (directory / "notes").read_text()
+        self.report(result)
+        if result.verdict != "FAIL" or not KEEP:
             shutil.rmtree(directory, ignore_errors=True)
 
     def wait_child(self, child, limit, directory):
-        end = time.monotonic() + limit
-        while time.monotonic() < end:
-            done, status = os.waitpid(child, os.WNOHANG)
-            if done:
-                code = os.waitstatus_to_exitcode(status)
+        with open(os.pidfd_open(child), "rb", buffering=0) as process:
+            if select.select([process], [], [], limit)[0]:
+                code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
                 return code == 0, "" if code in (0, 1) else f"the test's process ended with {code}"
-            time.sleep(0.005)
         os.kill(child, signal.SIGKILL)
         # Unmount first: a process that waits for a mount cannot be killed before that wait has ended.
         detach_below(self.base if self.shared is None else directory)
@@ -214,33 +233,26 @@ class Runner:
         return False, f"time limit of {limit:.0f} s"
 
     def finish(self):
-        """Stop the shared cluster with SIGTERM. That it stops cleanly counts as a test."""
-        if self.shared is not None:
-            begin = time.monotonic()
-            try:
-                self.shared.cluster.close()
-                self.report(True, "shared cluster ends cleanly", time.monotonic() - begin)
-            except harness.Failure as e:
-                print(e)
-                print_tails(self.shared.cluster.directory)
-                self.report(False, "shared cluster ends cleanly", time.monotonic() - begin)
-        self.clean()
+        """Stop the shared cluster with SIGTERM. If it does not stop cleanly, that counts as a failed test."""
+        if self.shared is None:
+            return
+        try:
+            self.shared.cluster.close()
+        except harness.Failure as e:
+            users = shlex.quote("|".join(f"{name}$" for name in self.shared_users))
+            self.report(Result("the shared cluster ends cleanly", "FAIL", message=str(e), logs=tails(self.shared_directory()),
+                               repeat=re.sub(r"-k .*", "-k ", command_for(self.shared_users[0])) + users))
 
     def clean(self):
         self.shared = None
         detach_below(self.base)
         end_leftovers([])
-        if os.environ.get("E2E_KEEP") == "1" and self.failed:
-            print(f"kept: {self.base}")
+        if KEEP and self.has_failed:
+            print(f"kept: {self.base}", file=sys.stderr)
         else:
             if os.path.ismount(self.base):
                 harness.detach(self.base)
             shutil.rmtree(self.base, ignore_errors=True)
-
-
-def detach_tails(directory):
-    print_tails(directory)
-    detach_below(directory)
 
 
 def false_alarms(function, directory):
@@ -281,66 +293,116 @@ def run_child(function, directory, arguments, limit):
         os._exit(code)
 
 
-def claim(claims, name):
-    """Whether this runner is the first one that asks for the test. `claims`: a directory that the runners share."""
+def work(tests, queue, results, is_alone):
+    """The process of a runner. `queue` is a pipe with the numbers of the tests, and `results` a connection to the parent."""
+    harness.LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    if not is_alone and harness.LIBC.unshare(CLONE_NEWNS) == 0:
+        harness.LIBC.mount(None, b"/", None, MS_REC | MS_SLAVE, None)
+    runner = Runner(results.send)
     try:
-        os.mkdir(Path(claims) / name)
-    except FileExistsError:
-        return False
-    return True
+        while number := os.read(queue, 2):
+            runner.run(*tests[int.from_bytes(number, "little")])
+        runner.finish()
+    except KeyboardInterrupt:
+        pass
+    finally:
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            signal.signal(number, signal.SIG_IGN)
+        runner.clean()
 
 
-def run_parallel(jobs, claims):
-    """Start `jobs` runners, each with its own shared cluster. Each takes the next test that no other runner has claimed."""
-    counts = [0, 0, 0]
-    workers = [subprocess.Popen([sys.executable, __file__, "--claims", claims, *sys.argv[1:]],
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for _ in range(jobs)]
-    for w in workers:
-        has_result = False
-        for line in w.stdout:
-            m = re.fullmatch(r"e2e: (\d+) passed, (\d+) failed(?:, (\d+) skipped)?\n", line)
-            if m:
-                counts = [count + int(more or 0) for count, more in zip(counts, m.groups())]
-                has_result = True
-            else:
-                print(line, end="", flush=True)
-        if w.wait() not in (0, 1) or not has_result:
-            counts[1] += 1
-    return counts
+def run_all(tests, jobs):
+    """Yield a Result for each test, as soon as it has ended."""
+    queue, filler = os.pipe()
+    os.write(filler, b"".join(number.to_bytes(2, "little") for number in range(len(tests))))
+    os.close(filler)
+    runners = {}
+    try:
+        for _ in range(min(jobs, len(tests))):
+            receiver, sender = multiprocessing.Pipe(duplex=False)
+            runners[receiver] = multiprocessing.get_context("fork").Process(target=work, args=(tests, queue, sender, jobs == 1))
+            runners[receiver].start()
+            sender.close()
+        missing = dict(tests)
+        while runners:
+            # The processes of a test inherit the connection, so it can stay open after its runner has died.
+            multiprocessing.connection.wait(list(runners), 1)
+            for receiver, runner in list(runners.items()):
+                is_alive = runner.is_alive()
+                for result in receive_all(receiver):
+                    missing.pop(result.name, None)
+                    yield result
+                if not is_alive and runners.pop(receiver).exitcode != 0:
+                    yield Result("a runner", "FAIL", message=f"it ended with {runner.exitcode}", repeat=shlex.join(sys.argv))
+        for name in missing:
+            yield Result(name, "FAIL", message="no runner has reported this test", repeat=command_for(name))
+    finally:
+        for runner in runners.values():
+            runner.terminate()
+        for runner in runners.values():
+            runner.join()
+
+
+def receive_all(connection):
+    try:
+        while connection.poll():
+            yield connection.recv()
+    except EOFError:
+        time.sleep(0.01)  # the runner is about to end
+
+
+def print_result(result, verbose):
+    if result.verdict == "FAIL":
+        print(result.message.rstrip(), result.logs, sep="\n", end="")
+    print(f"{result.verdict:4} {result.seconds:6.1f} s  {result.name}{f': {result.message}' if result.verdict == 'skip' else ''}")
+    if verbose or result.verdict == "FAIL":
+        print("".join(f"          {line}\n" for line in result.notes.splitlines()), end="")
 
 
 def main():
     parser = argparse.ArgumentParser(description="The end-to-end tests of raftfs.")
     parser.add_argument("-k", metavar="PATTERN", default="", help="run only tests whose name matches this regular expression")
+    parser.add_argument("--suite", choices=("quick", "rest", "all"), default="all",
+                        help="quick: only the tests that quick.py names; rest: only the others")
     parser.add_argument("--list", action="store_true", help="print the names of the tests and exit")
     parser.add_argument("-v", action="store_true", help="also print the measurements of tests that pass")
     parser.add_argument("-j", type=int, metavar="N", default=1, help="run N tests at the same time (default 1)")
-    parser.add_argument("--claims", help=argparse.SUPPRESS)
+    parser.add_argument("--json", action="store_true", help="print the number of tests, and then a line of JSON for each result")
     parser.add_argument("files", nargs="*", metavar="FILE")
     args = parser.parse_args()
+    if args.j < 1:
+        parser.error("-j must be at least 1")
     tests = collect(args.files, args.k)
+    if args.suite != "all":
+        chosen = quick.choose([name for name, _ in collect([], "")])
+        tests = [test for test in tests if (test[0] in chosen) == (args.suite == "quick")]
     if args.list:
         print("\n".join(name for name, _ in tests))
         return 0
-    if args.j > 1 and not args.claims:
-        with tempfile.TemporaryDirectory(prefix="raftfs-e2e-") as claims:
-            passed, failed, skipped = run_parallel(args.j, claims)
-    else:
-        harness.LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-        for number in (signal.SIGTERM, signal.SIGHUP):
-            signal.signal(number, lambda *_: sys.exit(130))
-        runner = Runner(args.v)
-        try:
-            for name, function in tests:
-                if not args.claims or claim(args.claims, name):
-                    runner.run(name, function)
-            runner.finish()
-        finally:
-            runner.clean()
-        passed, failed, skipped = runner.passed, runner.failed, runner.skipped
-    print(f"e2e: {passed} passed, {failed} failed{f', {skipped} skipped' if skipped else ''}")
+    if args.j > 1:  # Long tests have high limits, and begin first. A shared cluster then starts late, and is rarely idle.
+        tests.sort(key=lambda test: (wants_shared(test[1]), -limit_of(test[1])))
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: sys.exit(130))
+    sys.stdout.reconfigure(line_buffering=True)
+    if args.json:
+        print(len(tests))
+    results = []
+    with contextlib.closing(run_all(tests, args.j)) as ended:
+        for result in ended:
+            results.append(result)
+            if args.json:
+                print(result.to_json())
+            else:
+                print_result(result, args.v)
+    passed, failed, skipped = (sum(result.verdict == verdict for result in results) for verdict in ("ok", "FAIL", "skip"))
+    if not args.json:
+        print_failures(results)
+        print(f"e2e: {passed} passed, {failed} failed{f', {skipped} skipped' if skipped else ''}")
     return 0 if failed == 0 and passed > 0 else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -1,6 +1,6 @@
 """A node of 5a7681b whose migration is killed, or fills the disk, loses nothing, and its next start continues.
 
-In `make test`, the node is killed before each rename. In `make test-upgrade` (E2E_FULL=1), it is also killed before
+In `make test-all`, the node is killed before each rename. In `make test-upgrade` (E2E_FULL=1), it is also killed before
 each write, sync and removal.
 """
 

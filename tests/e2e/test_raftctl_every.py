@@ -1,10 +1,11 @@
 """Tables with every command of raftctl: its output as text and as JSON, its exit codes, and wrong arguments. A test fails if a
-command is in the help but not in these tables."""
+command is in the help but not in these tables. Commands that need a special setup are in COMMANDS of quick.py."""
 
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
 
+import quick
 from harness import check, equal, free_ports, limit, program, run, text_of
 
 ENTRY = r"-rw-r--r-- +1 +\d+ +\d+ +\d+ \d{4}-\d\d-\d\d \d\d:\d\d:\d\d +\d+ \w+\n"
@@ -73,17 +74,6 @@ WORKS = [
     ("delete --recursive again", "", "key index"),
     ("suspend 1 0.05", "node 1 is suspended for 50 ms\n", "done text"),
 ]
-
-# Commands that need a special setup, and the file that tests them instead.
-ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "rebuild", "upgrade")},
-             "backups": "test_daily_backups", "move": "test_move", "reconfigure": "test_emergencies",
-             "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
-             "access revoke": "test_raftctl_rights", "hold": "test_raftctl_hold", "doctor": "test_doctor", "bench": "test_raftctl_bench",
-             **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
-             "undo": "test_undo", "revert": "test_undo",
-             "cert create": "test_services", "cert renew": "test_services",
-             "cluster start": "test_raftctl_cluster", "cluster stop": "test_raftctl_cluster", "cluster restart": "test_raftctl_cluster",
-             **{f"cert {verb}": "test_tls" for verb in ("init", "node", "client", "reader", "admin", "show")}}
 
 # Wrong arguments, for which raftctl exits with 2, and a part of the error message.
 WRONG = """
@@ -308,7 +298,7 @@ def prepared(env):
 
 def test_no_command_of_the_help_is_missing_here(env):
     wrong = [line.split(" | ")[0] for line in WRONG.strip().splitlines()]
-    elsewhere = list(ELSEWHERE)
+    elsewhere = list(quick.COMMANDS)
     known = commands(env)
     check(len(known) >= 28, f"only these commands were found in the help: {sorted(known)}")
     for command, verbs in known.items():

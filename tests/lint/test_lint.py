@@ -11,7 +11,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = [".ci/run", ".clang-format", ".clang-tidy", ".flake8", ".gitignore", "scripts/calls.awk", "scripts/layers.sh",
-         "scripts/lint.py", "scripts/new_files.py", "scripts/stages.sh"]
+         "scripts/cache.sh", "scripts/lint.py", "scripts/new_files.py", "scripts/stages.sh", "scripts/tidy_cache.py"]
 ENVIRONMENT = {**{name: value for name, value in os.environ.items() if not name.startswith(("GIT_", "MAKE"))},
                "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
 
@@ -43,7 +43,8 @@ class Repository(unittest.TestCase):
         self.since = self.commit()
 
     def call(self, *command):
-        done = subprocess.run(command, cwd=self.root, env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        environment = {**ENVIRONMENT, "XDG_CACHE_HOME": str(self.base / "cache"), "PATH": f"{self.base}/bin:{os.environ['PATH']}"}
+        done = subprocess.run(command, cwd=self.root, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         return done.returncode, done.stdout
 
     def git(self, *arguments):
@@ -96,6 +97,55 @@ class Linters(Repository):
         self.write("src/store/new.c", '#include "../base/old.h"\n\nint crash(void)\n{\n\treturn divide(1, 0);\n}\n')
         self.write("tests/untyped.py", UNTYPED)
         self.assertEqual(self.lint(), (0, "lint: 2 new files, 0 with faults\n"))
+
+
+class WarmCache(Repository):
+    def setUp(self):
+        super().setUp()
+        self.write("../bin/clang-tidy", f'#!/bin/sh\necho >>{self.base}/runs\nexec {shutil.which("clang-tidy")} "$@"\n')
+        (self.base / "bin/clang-tidy").chmod(0o755)
+        self.write("src/base/old.h", "#define DIVISOR 1\n")
+        self.write("src/store/new.h", '#include "../base/old.h"\n')
+        self.write("src/store/new.c", '#include "new.h"\n\n' + function("int share(int a)", "return a / DIVISOR;"))
+        self.commit()
+        self.expect(0, runs=2)
+
+    def expect(self, status, runs):
+        """`runs`: how often clang-tidy runs."""
+        self.write("../runs", "")
+        found, output = self.lint()
+        self.assertEqual((found, len((self.base / "runs").read_text())), (status, runs), output)
+
+    def test_another_clone_gets_the_same_answers_without_clang_tidy(self):
+        self.write("src/store/bad.c", UNUSED_PARAMETER)
+        self.commit()
+        self.expect(1, runs=1)
+        self.git("clone", ".", str(self.base / "clone"))
+        shutil.rmtree(self.root)
+        self.root = self.base / "clone"
+        self.expect(1, runs=0)
+        (self.root / "src/store/bad.c").unlink()
+        self.expect(0, runs=0)
+
+    def test_a_changed_file_is_checked_again(self):
+        self.write("src/store/new.c", UNUSED_PARAMETER)
+        self.expect(1, runs=1)
+
+    def test_a_changed_header_is_noticed_in_the_files_that_include_it(self):
+        for text, status, runs in [("#define DIVISOR 0\n", 1, 2), ("#define DIVISOR 1\n", 0, 0), ("#error\n", 1, 2)]:
+            self.write("src/base/old.h", text)
+            self.expect(status, runs)
+
+    def test_other_settings_or_another_clang_tidy_check_all_files_again(self):
+        for path in (self.root / ".clang-tidy", self.base / "bin/clang-tidy"):
+            path.write_text(path.read_text() + "# changed\n")
+            self.expect(0, runs=2)
+
+    def test_the_answer_for_a_file_that_is_saved_during_the_check_is_not_kept(self):
+        wrapper = self.base / "bin/clang-tidy"
+        wrapper.write_text(wrapper.read_text().replace("exec", "touch src/base/old.h; exec"))
+        self.expect(0, runs=2)
+        self.expect(0, runs=2)
 
 
 class NewFiles(Repository):
@@ -245,10 +295,21 @@ class Ci(Repository):
                                "b:\n\t@touch began; echo the cause; false\nc:\n\t@sleep 1; touch $(F)\nd:\n\t@test -e ended\n")
         status, output = self.call("scripts/stages.sh", "a", "b &", "c F=ended &", "d")
         self.assertEqual((status, output.splitlines()[-1]), (1, "3 passed, 1 failed"), output)
-        self.assertRegex(output, r"(?s)==== make b &\nthe cause\n.*\nFAILED +[0-9:]+  b &")
+        self.assertRegex(output, r"(?s)==== make b &\nthe cause\n.*\nFAILED +[0-9:]+ +[0-9:]+  b &")
+
+    def test_background_stages_begin_after_the_stages_before_two_hyphens(self):
+        self.write("Makefile", "a:\n\t@sleep 1; touch ended\nb:\n\t@test -e ended\n")
+        status, output = self.call("scripts/stages.sh", "a", "--", "b &")
+        self.assertEqual((status, output.splitlines()[-1]), (0, "2 passed, 0 failed"), output)
+
+    def test_the_end_repeats_each_failure_with_its_message_and_command(self):
+        self.write("Makefile", "a:\n\t@printf 'FAILED t\\n    why\\n    repeat: run t\\n'; seq 99; false\n"
+                               "b:\n\t@echo the cause; false\n")
+        _, output = self.call("scripts/stages.sh", "a", "b N=1")
+        self.assertRegex(output, r"\nFAILED t\n    why\n    repeat: run t\n\nFAILED make b N=1\n    the cause\n.*\n    repeat: make b N=1\n")
 
     def test_ci_fails_if_only_lint_or_only_test_fails(self):
-        for failing in ("lint", "test", "nothing"):
+        for failing in ("lint", "test", "test-rest", "nothing"):
             self.write("Makefile", f"{failing}:\n\t@false\n%:\n\t@echo 5 passed, 0 failed\n")
             status, output = self.call(".ci/run")
             self.assertEqual(status, int(failing != "nothing"), output)

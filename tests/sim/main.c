@@ -1,11 +1,16 @@
-/* simulator [--seeds A..B] [--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]
+/* simulator [--seeds A..B | --suite quick|rest|all] [--part I/N] [--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]
  * simulator --shrink SEED [--set NAME=VALUE,…]
  *
- * Simulates a cluster for each seed, and checks it after every step. Without --seeds, it simulates
- * the seeds that failed once, then the seeds 1 to SIM_QUICK_SEEDS, and then some in which nodes move,
- * keys are no paths, the kernel caches, or nodes go back in time. --set changes settings of
- * the runs (struct sim_plan). --only skips the seeds of a range for which a setting is 0. --verbose prints everything that happens. --stop ends a range of
- * seeds after its first failure. --shrink looks for a smaller run that fails in the same way. */
+ * Simulates a cluster for each seed, and checks it after every step.
+ *
+ * --suite    quick: the seeds that failed once, and the first seeds of each family. rest: the other seeds of
+ *            the families. all: both, which is the default
+ * --part     only every Nth run, beginning with the Ith, so that N processes can share the runs
+ * --only     skips the seeds of --seeds for which a setting is 0
+ * --set      changes settings of the runs (struct sim_plan)
+ * --verbose  prints everything that happens, and the nodes' logs
+ * --stop     ends after the first failure
+ * --shrink   looks for a smaller run that fails in the same way */
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,17 +19,57 @@
 #include "../../src/base/log.h"
 #include "sim.h"
 
-#define SIM_QUICK_SEEDS     2000
-#define SIM_QUICK_MOVES     150
-#define SIM_QUICK_ANY_KEY   100
-#define SIM_QUICK_WALKERS   60
-#define SIM_QUICK_ROLLBACKS 100
-#define SIM_HANDOVER_SEEDS  150 /* these run once more, with handovers */
-#define SIM_HANDOVER_US     150000
-#define SIM_TENTATIVE_SEEDS 200 /* these run once more, with tentative entries */
-#define SIM_DEPLOY_SEEDS    150 /* these with deployments */
-#define SIM_FLEET_SEEDS     300 /* these with fleet tokens, if hosts join */
-#define SIM_SPOIL_SEEDS     150 /* and these with damaged stores */
+#define QUICK_SHARE 10 /* the quick suite has the first tenth of each family */
+
+static bool add_handovers(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	plan->handover_us = 150000;
+	return plan->mounts + plan->workstations > 0;
+}
+
+static bool add_tentative_entries(struct sim_plan *plan, uint64_t seed)
+{
+	plan->tentative = seed % 4 == 0 ? 1 : 2;
+	return plan->mounts + plan->rights_every_us > 0;
+}
+
+static bool add_damage(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	plan->spoil = 300;
+	return plan->nodes >= 3 && plan->fault_every_us > 0;
+}
+
+static bool add_deployments(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	return plan_set(plan, "deploys=1");
+}
+
+static bool add_fleets(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	return plan->errand_every_us != 0 && plan_set(plan, "fleet=1");
+}
+
+/* Runs of one kind. The suites use the `count` seeds from `first` on. */
+static const struct family {
+	uint64_t first, count;
+	/* Changes the plan that the seed has drawn. Returns false if the change would have no effect. */
+	bool (*adjust)(struct sim_plan *plan, uint64_t seed);
+} families[] = {
+        {1, 2000, NULL},
+        {SIM_MOVES_SEED, 151, NULL},
+        {SIM_ANY_KEY_SEED, 101, NULL},
+        {SIM_WALKERS_SEED, 61, NULL},
+        {SIM_ROLLBACKS_SEED, 101, NULL},
+        {1, 150, add_handovers},
+        {1, 200, add_tentative_entries},
+        {1, 150, add_damage},
+        {1, 150, add_deployments},
+        {1, 300, add_fleets},
+};
 
 /* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
  * seed may no longer show its old error. Seed 1102: a node could not continue to receive a snapshot
@@ -59,8 +104,9 @@ static const uint64_t kept_seeds[] = {
  * and nobody reported it. 4000192: the rolled-back node with the newest log never began an election.
  * 4000348: after a rollback of its memory, a node trusted old messages and voted.
  * The other seeds have found errors of the simulator. */
-static const uint64_t kept_rollback_seeds[] = {4000106, 4000052, 4000150, 4000623, 4000393, 4000291, 4000192,
-4000134, 4000138, 4000161, 4000218, 4000348, 4000381, 4000454, 4000184, 4000791, 4000048, 4000609};
+static const uint64_t kept_rollback_seeds[] = {
+        4000106, 4000052, 4000150, 4000623, 4000393, 4000291, 4000192, 4000134, 4000138,
+        4000161, 4000218, 4000348, 4000381, 4000454, 4000184, 4000791, 4000048, 4000609};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
@@ -123,7 +169,8 @@ static const char *const total_names[] = {"steps",
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
 
 static const char *set = "", *only;
-static bool verbose;
+static bool verbose, stop;
+static uint64_t part = 1, parts = 1, runs_seen;
 static uint64_t passed, failed, simulated_us, totals[N_TOTALS];
 
 static void print_failure(const struct sim *s)
@@ -140,11 +187,14 @@ static void print_failure(const struct sim *s)
 	(void)printf("\n");
 }
 
-static bool run(uint64_t seed, const struct sim_plan *plan)
+static void run(uint64_t seed, const struct sim_plan *plan)
 {
-	struct sim *s = sim_new(seed);
+	struct sim *s;
 	bool ok;
 
+	if (runs_seen++ % parts != part - 1 || (stop && failed > 0))
+		return;
+	s = sim_new(seed);
 	if (plan != NULL)
 		s->plan = *plan;
 	else
@@ -161,11 +211,10 @@ static bool run(uint64_t seed, const struct sim_plan *plan)
 	if (ok) {
 		passed++;
 		sim_free(s);
-		return true;
+		return;
 	}
 	failed++;
 	print_failure(s);
-	return false;
 }
 
 static bool is_wanted(uint64_t seed)
@@ -176,12 +225,12 @@ static bool is_wanted(uint64_t seed)
 	return only == NULL || *plan_find(&plan, only, strlen(only)) != 0;
 }
 
-static void run_range(uint64_t from, uint64_t to, bool stop)
+static void run_range(uint64_t from, uint64_t to)
 {
 	(void)printf("seeds %llu..%llu\n", ull(from), ull(to));
-	for (uint64_t seed = from; seed <= to; seed++)
-		if (is_wanted(seed) && !run(seed, NULL) && stop)
-			return;
+	for (uint64_t seed = from; seed <= to && !(stop && failed > 0); seed++)
+		if (is_wanted(seed))
+			run(seed, NULL);
 }
 
 static void run_with(uint64_t seed, const char *settings)
@@ -191,10 +240,10 @@ static void run_with(uint64_t seed, const char *settings)
 	plan_draw(&plan, &(struct rng){seed});
 	(void)plan_set(&plan, settings);
 	(void)plan_set(&plan, set);
-	(void)run(seed, &plan);
+	run(seed, &plan);
 }
 
-static void run_quick(bool stop)
+static void run_kept_seeds(void)
 {
 	for (size_t i = 0; i < sizeof(kept_seeds) / sizeof(kept_seeds[0]); i++) {
 		struct sim_plan plan;
@@ -202,78 +251,68 @@ static void run_quick(bool stop)
 		plan_draw(&plan, &(struct rng){kept_seeds[i]});
 		plan.history = SIM_HISTORY_NONE;
 		(void)plan_set(&plan, set);
-		(void)run(kept_seeds[i], &plan);
+		run(kept_seeds[i], &plan);
 	}
 	for (size_t i = 0; i < sizeof(kept_rollback_seeds) / sizeof(kept_rollback_seeds[0]); i++)
-		(void)run(kept_rollback_seeds[i], NULL);
-	(void)run(5692, NULL); /* a large job lost the contents of a tree that another job had removed */
-	(void)run(10172, NULL); /* an older node that was just removed received the new version */
-	(void)run(15156, NULL); /* the simulator expected a name in a directory without history */
-	(void)run(4983, NULL);    /* the simulator sent the history in chunks that were too small */
-	(void)run(1849, NULL); /* cleanup in the same entry hid the version of another job */
-	(void)run(2000033, NULL); /* a simulated node did not connect again after a lost link */
-	(void)run(2000081, NULL); /* a directory without history showed later extended attributes */
+		run(kept_rollback_seeds[i], NULL);
+	run(5692, NULL);  /* a large job lost the contents of a tree that another job had removed */
+	run(10172, NULL); /* an older node that was just removed received the new version */
+	run(15156, NULL); /* the simulator expected a name in a directory without history */
+	run(4983, NULL);  /* the simulator sent the history in chunks that were too small */
+	run(1849, NULL);  /* cleanup in the same entry hid the version of another job */
+	run(2000033, NULL); /* a simulated node did not connect again after a lost link */
+	run(2000081, NULL); /* a directory without history showed later extended attributes */
 	/* A node reported a false difference, because two peers had entries of the same later term. */
 	run_with(4000680, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
-	(void)run(3017, NULL); /* a leader took the entries of a lost disk for those of the new one */
+	run(3017, NULL); /* a leader took the entries of a lost disk for those of the new one */
 	/* A former leader ignored a second leader of its term for ever. */
 	run_with(4001125, "clients=1,run_us=2500000,client_think_us=200000");
 	/* A node of the majority restarted with an empty state, and stayed diverged. */
 	run_with(4001239, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
 	/* A rolled-back leader ignored a follower that had seen a later read round. */
 	run_with(4001412, "clients=1,run_us=2500000,client_think_us=200000");
-	(void)run(3819, NULL); /* an UNLOCK of an ended session waited for ever after a late refusal */
-	(void)run(1293, NULL); /* after a failed write and a restart, a removed node kept its incarnation */
-	(void)run(4000926, NULL); /* a node that restarted below its difference never saw that it was alone */
-	(void)run(16846, NULL); /* a cancelled request for an exclusive lock succeeded when repeated */
-	(void)run(17680, NULL); /* the simulator did not destroy contents that no point had shown */
-	(void)run(7383, NULL); /* the simulator expected a mode that a directory had only between two points */
-	(void)run(12181, NULL); /* a name that came and went in one entry hid who had removed it before */
+	run(3819, NULL); /* an UNLOCK of an ended session waited for ever after a late refusal */
+	run(1293,
+	    NULL); /* after a failed write and a restart, a removed node kept its incarnation */
+	run(4000926,
+	    NULL); /* a node that restarted below its difference never saw that it was alone */
+	run(16846, NULL); /* a cancelled request for an exclusive lock succeeded when repeated */
+	run(17680, NULL); /* the simulator did not destroy contents that no point had shown */
+	run(7383,
+	    NULL); /* the simulator expected a mode that a directory had only between two points */
+	run(12181, NULL); /* a name that came and went in one entry hid who had removed it before */
 	/* The simulator blamed a scrub for a late request that was not committed yet. */
 	run_with(646, "spoil=300,check_step_bytes=2820");
 	run_with(2000313, "sorting=1"); /* these two remove names from sorted directories */
 	run_with(2000398, "sorting=1");
-	for (uint64_t seed = 1; seed <= SIM_HANDOVER_SEEDS; seed++) {
+}
+
+static void run_family(const struct family *f, uint64_t from, uint64_t count)
+{
+	for (uint64_t seed = from; seed < from + count; seed++) {
 		struct sim_plan plan;
 
 		plan_draw(&plan, &(struct rng){seed});
-		plan.handover_us = SIM_HANDOVER_US;
+		if (f->adjust != NULL && !f->adjust(&plan, seed))
+			continue;
 		(void)plan_set(&plan, set);
-		if (plan.mounts + plan.workstations > 0)
-			(void)run(seed, &plan);
+		run(seed, f->adjust != NULL ? &plan : NULL);
 	}
-	for (uint64_t seed = 1; seed <= SIM_TENTATIVE_SEEDS; seed++) {
-		struct sim_plan plan;
+}
 
-		plan_draw(&plan, &(struct rng){seed});
-		plan.tentative = seed % 4 == 0 ? 1 : 2;
-		(void)plan_set(&plan, set);
-		if (plan.mounts + plan.rights_every_us > 0)
-			(void)run(seed, &plan);
-	}
-	for (uint64_t seed = 1; seed <= SIM_SPOIL_SEEDS; seed++) {
-		struct sim_plan plan;
+static void run_suite(bool has_quick, bool has_rest)
+{
+	if (has_quick)
+		run_kept_seeds();
+	for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++) {
+		const struct family *f = &families[i];
+		const uint64_t quick = f->count / QUICK_SHARE;
 
-		plan_draw(&plan, &(struct rng){seed});
-		plan.spoil = 300;
-		(void)plan_set(&plan, set);
-		if (plan.nodes >= 3 && plan.fault_every_us > 0)
-			(void)run(seed, &plan);
+		if (has_quick)
+			run_family(f, f->first, quick);
+		if (has_rest)
+			run_family(f, f->first + quick, f->count - quick);
 	}
-	for (uint64_t seed = 1; seed <= SIM_DEPLOY_SEEDS; seed++)
-		run_with(seed, "deploys=1");
-	for (uint64_t seed = 1; seed <= SIM_FLEET_SEEDS; seed++) {
-		struct sim_plan plan;
-
-		plan_draw(&plan, &(struct rng){seed});
-		if (plan.errand_every_us != 0)
-			run_with(seed, "fleet=1");
-	}
-	run_range(1, SIM_QUICK_SEEDS, stop);
-	run_range(SIM_MOVES_SEED, SIM_MOVES_SEED + SIM_QUICK_MOVES, stop);
-	run_range(SIM_ANY_KEY_SEED, SIM_ANY_KEY_SEED + SIM_QUICK_ANY_KEY, stop);
-	run_range(SIM_WALKERS_SEED, SIM_WALKERS_SEED + SIM_QUICK_WALKERS, stop);
-	run_range(SIM_ROLLBACKS_SEED, SIM_ROLLBACKS_SEED + SIM_QUICK_ROLLBACKS, stop);
 }
 
 static int run_shrink(uint64_t seed)
@@ -284,7 +323,7 @@ static int run_shrink(uint64_t seed)
 	plan_draw(&plan, &r);
 	(void)plan_set(&plan, set);
 	if (shrink(seed, &plan)) {
-		(void)run(seed, &plan);
+		run(seed, &plan);
 		return 0;
 	}
 	(void)printf("seed %llu does not fail\n", ull(seed));
@@ -304,21 +343,26 @@ static void report(uint64_t wall_ns)
 
 static int usage(void)
 {
-	(void)fprintf(stderr, "usage: simulator [--seeds A..B | --shrink SEED] "
-	                      "[--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]\n");
+	(void)fprintf(stderr,
+	              "usage: simulator [--seeds A..B | --suite quick|rest|all | --shrink SEED] "
+	              "[--part I/N] [--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]\n");
 	return 2;
 }
 
 int main(int argc, char **argv)
 {
-	static const struct option options[] = {
-	        {"seeds", required_argument, NULL, 's'}, {"shrink", required_argument, NULL, 'k'},
-	        {"set", required_argument, NULL, 'p'},   {"only", required_argument, NULL, 'o'},
-	        {"verbose", no_argument, NULL, 'v'},     {"stop", no_argument, NULL, 'x'},
-	        {"quick", no_argument, NULL, 'q'},       {NULL, 0, NULL, 0}};
+	static const struct option options[] = {{"seeds", required_argument, NULL, 's'},
+	                                        {"shrink", required_argument, NULL, 'k'},
+	                                        {"set", required_argument, NULL, 'p'},
+	                                        {"only", required_argument, NULL, 'o'},
+	                                        {"verbose", no_argument, NULL, 'v'},
+	                                        {"stop", no_argument, NULL, 'x'},
+	                                        {"suite", required_argument, NULL, 'u'},
+	                                        {"part", required_argument, NULL, 'n'},
+	                                        {NULL, 0, NULL, 0}};
 	uint64_t from = 0, to = 0, smaller = 0, began = clock_mono_ns();
 	struct sim_plan plan;
-	bool stop = false;
+	const char *suite = "all";
 	char *end = "";
 	int o;
 
@@ -329,22 +373,31 @@ int main(int argc, char **argv)
 			to = strncmp(end, "..", 2) == 0 ? strtoull(end + 2, &end, 10) : 0;
 		} else if (o == 'k') {
 			smaller = strtoull(optarg, &end, 10);
+		} else if (o == 'n') {
+			part = strtoull(optarg, &end, 10);
+			parts = *end == '/' ? strtoull(end + 1, &end, 10) : 0;
+		} else if (o == 'u') {
+			suite = optarg;
 		}
-		if (o == '?' || *end != '\0' || (o == 's' && to < from) ||
+		if (o == '?' || part == 0 || part > parts || *end != '\0' ||
+		    (o == 's' && to < from) ||
 		    (o == 'o' && plan_find(&plan, only = optarg, strlen(optarg)) == NULL) ||
 		    (o == 'p' && !plan_set(&plan, set = optarg)))
 			return usage();
 		stop = stop || o == 'x';
 		verbose = verbose || o == 'v';
 	}
-	log_set_level(verbose ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR);
+	log_set_level(verbose ? LOG_LEVEL_INFO : LOG_LEVEL_OFF);
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	if (smaller > 0)
 		return run_shrink(smaller);
 	if (to > 0)
-		run_range(from, to, stop);
+		run_range(from, to);
+	else if (strcmp(suite, "quick") == 0 || strcmp(suite, "rest") == 0 ||
+	         strcmp(suite, "all") == 0)
+		run_suite(strcmp(suite, "rest") != 0, strcmp(suite, "quick") != 0);
 	else
-		run_quick(stop);
+		return usage();
 	report(clock_mono_ns() - began);
 	return failed > 0 ? 1 : 0;
 }

@@ -306,14 +306,14 @@ struct sim *sim_replay(struct sim *s, uint64_t until_us)
 
 	past->plan = s->given;
 	past->present = s;
-	log_set_level(LOG_LEVEL_ERROR);
+	log_set_level(LOG_LEVEL_OFF);
 	begin(past);
 	while (past->heap[0].at_us < until_us) {
 		past->now_us = past->heap[0].at_us;
 		take(past, take_first(past));
 	}
 	past->now_us = until_us;
-	log_set_level(s->verbose ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR);
+	log_set_level(s->verbose ? LOG_LEVEL_INFO : LOG_LEVEL_OFF);
 	return past;
 }
 

@@ -245,7 +245,7 @@ int main(void)
 
 	if (geteuid() != 0) {
 		(void)puts("needs root");
-		return 77; /* skipped: see scripts/test.sh */
+		return 77; /* skipped: see tests/run.py */
 	}
 	tcase_set_timeout(t, 60);
 	tcase_add_test(t, test_only_root_the_own_and_the_trusted_user_may_connect);
