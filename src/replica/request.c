@@ -378,7 +378,8 @@ static void handle_request(struct replica *r, struct replica_client *c,
 		rc = client_complete_origin(c, &q->origin);
 	if (rc == 0)
 		rc = check_role(r, c, q);
-	if ((rc == 0 || rc == -EOPNOTSUPP) && !q->local && settings_delays_request(r->settings))
+	if ((rc == 0 || rc == -EOPNOTSUPP) && !q->local &&
+	    settings_delays_request(r->settings, &q->op))
 		rc = RFS_EBUSYLIMIT;
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
 		lock_waits_await(r->lock_waits, c, q);

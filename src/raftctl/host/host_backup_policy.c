@@ -40,7 +40,7 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 	if (client == NULL)
 		return err->code;
 	client->timeout_ms = timeout_ms;
-	rc = ctl_do(client, &first, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO});
+	rc = ctl_do(client, &first, &(struct fs_op){.kind = FS_OP_RENEW}); /* gets the version */
 	if (rc == 0)
 		rc = client_protocol_version(client->client) >= FS_VERSION_0_3
 		             ? ctl_do(client, &call, op)

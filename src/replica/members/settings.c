@@ -104,10 +104,12 @@ int settings_check_version(const struct settings *st, uint32_t needed)
 	return -EOPNOTSUPP;
 }
 
-bool settings_delays_request(struct settings *st)
+bool settings_delays_request(struct settings *st, const struct fs_op *op)
 {
 	if (!core_leads(st->core) || !is_new_cluster(st))
 		return false;
+	if (fs_op_has(op->kind, FS_CACHEABLE) && fs_op_fits(op, FS_VERSION_MIN))
+		return false; /* a mount can start at once */
 	st->has_delayed_request = true;
 	return settings_check_version(st, FS_VERSION_0_2) != -EOPNOTSUPP;
 }

@@ -13,8 +13,8 @@
  * The history is on in a new cluster. After an upgrade it stays off, because it changes what a removal
  * means. A cluster is new if it has never had a file, and the leader has replica_opts.starts_history. Both
  * facts survive elections and restarts. A new cluster begins with protocol version 1, and a client that
- * saw this would take it for an old one. So requests wait until the history is on, and the leader of
- * a new cluster does not wait long for any member that is down. */
+ * saw this would take it for an old one. So all requests but reads of files wait until the history is
+ * on, and the leader of a new cluster does not wait long for any member that is down. */
 #ifndef RFS_REPLICA_SETTINGS_H
 #define RFS_REPLICA_SETTINGS_H
 
@@ -33,7 +33,7 @@ void settings_propose(struct settings *st);
 uint64_t settings_wake_ms(const struct settings *st);
 
 /* Whether a client must send its request again, because this leader is still starting a new cluster. */
-bool settings_delays_request(struct settings *st);
+bool settings_delays_request(struct settings *st, const struct fs_op *op);
 
 /* Whether this leader may propose a change of the protocol version `needed`. RFS_EBUSYLIMIT: not yet;
  * -EOPNOTSUPP: a member does not support the version, or may not. */
