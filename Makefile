@@ -406,7 +406,7 @@ test-upgrade: deps-test
 ## test-systemd: restart, kill and freeze a mount ROUNDS=100 times under a real systemd that reads it (needs root)
 test-systemd: deps-test
 	@scripts/deps.sh deb
-	@scripts/build-release.sh bc91218
+	@scripts/build-release.sh bc91218 71556b54
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py
 

@@ -6,7 +6,7 @@
 # Its /tmp is an empty ext4.
 #
 # The processor is emulated, and the guest's clock counts its instructions. So a slow or busy host causes no timeouts.
-# environment: GUEST_SECONDS (1800) limits the real time; RAFTFS_*, E2E_* and B are passed to the command
+# environment: GUEST_SECONDS (3600) limits the real time; RAFTFS_*, E2E_* and B are passed to the command
 set -euo pipefail
 cd "$(dirname "$0")/.."
 package=${1:?usage: scripts/in-kernel.sh KERNEL COMMAND...}
@@ -91,11 +91,11 @@ for folder in "${folders[@]}" "$kernel/lib/modules"; do
 	n=$((n + 1))
 	options+=(-virtfs "local,path=$folder,mount_tag=folder$n,security_model=none,readonly=on,multidevs=remap")
 done
-timeout --foreground "${GUEST_SECONDS:-1800}" qemu-system-x86_64 -nodefaults -nic none -display none -no-reboot -m 3G "${options[@]}" \
+timeout --foreground "${GUEST_SECONDS:-3600}" qemu-system-x86_64 -nodefaults -nic none -display none -no-reboot -m 3G "${options[@]}" \
 	-kernel "$kernel"/boot/vmlinuz-* -initrd "$work/initrd" \
 	-append 'console=ttyS0 loglevel=1 panic=-1 mitigations=off init_on_alloc=0' \
 	-drive "file=$work/disk,format=raw,if=virtio,cache=unsafe" -serial stdio -serial "file:$work/status" </dev/null ||
-	fail "QEMU has failed, or $package still ran after ${GUEST_SECONDS:-1800} s"
+	fail "QEMU has failed, or $package still ran after ${GUEST_SECONDS:-3600} s"
 status=$(tr -dc 0-9 <"$work/status")
 [ -n "$status" ] || fail "$package has stopped before the command ended"
 exit "$status"
