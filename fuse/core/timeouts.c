@@ -33,8 +33,8 @@ static bool kernel_ignores_failure(const struct request *r)
 
 static bool follows_timeout(const struct request *r, const struct last_timeout *t, uint64_t now)
 {
-	const bool continues_call = t->call_continues && (r->args.op.kind == FS_OP_LOOKUP ||
-	                                                  t->target == r->parent);
+	const bool continues_call =
+	        t->call_continues && (r->args.op.kind == FS_OP_LOOKUP || t->target == r->parent);
 
 	return r->caller != 0 && t->pid == r->caller && now - t->at_ms < PERIOD_MS &&
 	       t->target != 0 && (t->target == target_of(r) || continues_call);

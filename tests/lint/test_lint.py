@@ -306,7 +306,8 @@ class Ci(Repository):
         self.write("Makefile", "a:\n\t@printf 'FAILED t\\n    why\\n    repeat: run t\\n'; seq 99; false\n"
                                "b:\n\t@echo the cause; false\n")
         _, output = self.call("scripts/stages.sh", "a", "b N=1")
-        self.assertRegex(output, r"\nFAILED t\n    why\n    repeat: run t\n\nFAILED make b N=1\n    the cause\n.*\n    repeat: make b N=1\n")
+        self.assertRegex(output, r"\nFAILED t\n    why\n    repeat: run t\n\n"
+                                 r"FAILED make b N=1\n    the cause\n.*\n    repeat: make b N=1\n")
 
     def test_ci_fails_if_only_lint_or_only_test_fails(self):
         for failing in ("lint", "test", "test-rest", "nothing"):
