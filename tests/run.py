@@ -158,7 +158,7 @@ def run_sim(tier):
 
     def run_part(part):
         argv = [*simulator, *(["--seeds", seeds] if seeds else ["--suite", tier.suite]), "--part", f"{part}/{SIM_PARTS}"]
-        status, output = PROCESSES.run(["nice", "-n", "19", *argv])
+        status, output = PROCESSES.run(["nice", "-n", "5", *argv])
         counts.extend(map(int, re.findall(r"^sim: (\d+) passed", output, re.M)))
         failures = [Result(f"seed {seed}", "FAIL", message=message, repeat=f"{shlex.join(simulator)} {options}") for seed, message, options
                     in re.findall(r"^seed (\d+) FAILED (.*?)\n  replay: simulator ([^\n]*)", output, re.M | re.S)]
@@ -240,7 +240,8 @@ def main():
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: PROCESSES.stop())
 
-    # The simulator only computes and has no deadlines. So it runs beside the other tests, with the lowest priority.
+    # The simulator only computes and has no deadlines. So it runs beside the other tests, with a lower priority.
+    # With the lowest one, it would never end on a busy machine.
     began = time.monotonic()
     tiers = [Tier(name, args.suite) for name in dict.fromkeys(args.tiers or TIERS_OF_SUITE[args.suite])]
     threads = [threading.Thread(target=lambda is_sim=is_sim: [tier.run() for tier in tiers if (tier.name == "sim") == is_sim])
