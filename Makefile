@@ -500,7 +500,7 @@ $(B)/fuzz_%: $(B)/tests/fuzz/fuzz_%.o $(SUPPORT) $(LIB)
 ## lint: the layers; the links of the docs; clang-format, clang-tidy, flake8, mypy and shellcheck for files added after 908e144
 lint:
 	@scripts/deps.sh build lint
-	@status=0; for check in scripts/layers.sh scripts/check_docs.py scripts/lint.py tests/lint/test_*.py; do \
+	@status=0; for check in tests/lint/test_*.py scripts/layers.sh scripts/check_docs.py scripts/lint.py; do \
 		$$check || status=1; done; exit $$status
 
 ## tidy: make lint, and also banned calls and cppcheck

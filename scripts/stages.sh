@@ -11,6 +11,7 @@ cd "$(dirname "$0")/.." || exit 1
 unset MAKEFLAGS MFLAGS MAKELEVEL
 logs=$(mktemp -d) || exit 1
 trap 'rm -rf "$logs"' EXIT
+trap 'exit 130' INT
 passed=0 failed=0 cpu_total=0 failures=''
 table=$'result   time     cpu  stage\n'
 
@@ -30,6 +31,7 @@ run() { # STAGE NICENESS
 }
 
 run_background_stages() { # STAGE...
+	trap 'exit 130' INT
 	for stage; do
 		[[ $stage == *'&' ]] || continue
 		run "$stage" 5 >/dev/null # with 19, it would never end on a busy machine

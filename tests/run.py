@@ -4,7 +4,7 @@
 Environment:
   B, MODE, RAFTFS_BIN  the build directory, its mode, and the folder of the programs; the Makefile sets them
   E2E_JOBS             how many end-to-end tests run at the same time (default: 3 for each core, at most 12)
-  E2E_ONLY             a regular expression for the names of the end-to-end tests to run
+  E2E_ONLY             a regular expression for the names of the end-to-end tests to run, instead of those of the suite
   SIM_SEEDS            a..b: the seeds to run, instead of those of the suite
   EMULATOR             a program that runs the unit tests and the simulator of another architecture
   UNIT_EXCEPT          the programs with unit tests to leave out
@@ -172,7 +172,8 @@ def run_sim(tier):
 
 def run_e2e(tier):
     jobs = os.environ.get("E2E_JOBS") or str(min(3 * CORES, 12))
-    argv = ["/usr/bin/python3", "tests/e2e/run.py", "--suite", tier.suite, "-j", jobs, "-k", os.environ.get("E2E_ONLY", "")]
+    only = os.environ.get("E2E_ONLY", "")
+    argv = ["/usr/bin/python3", "tests/e2e/run.py", "--suite", "all" if only else tier.suite, "-j", jobs, "-k", only]
     process = PROCESSES.start([*argv, "--json"])
     other_lines = ""
     for line in process.stdout:
@@ -232,6 +233,8 @@ def main():
     args = parser.parse_args()
     for name in set(args.tiers) - set(TIERS):
         parser.error(f"there are no tests of the kind '{name}'; choose from {', '.join(TIERS)}")
+    if (seeds := os.environ.get("SIM_SEEDS")) and not ((m := re.fullmatch(r"(\d+)\.\.(\d+)", seeds)) and 0 < int(m[2]) >= int(m[1])):
+        parser.error(f"SIM_SEEDS must be a range such as 1..100, not '{seeds}'")
     os.chdir(Path(__file__).resolve().parent.parent)
     os.environ.setdefault("E2E_DISK", "memory")
     os.environ.setdefault("CK_DEFAULT_TIMEOUT", "120")

@@ -269,7 +269,7 @@ def run_child(function, directory, arguments, limit):
     code = 1
     try:
         os.setsid()
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        set_stop_signals(signal.SIG_DFL)
         signal.signal(signal.SIGINT, signal.default_int_handler)
         out = os.open(directory / "output", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
         os.dup2(out, 1)
@@ -293,6 +293,17 @@ def run_child(function, directory, arguments, limit):
         os._exit(code)
 
 
+def set_stop_signals(handler):
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, handler)
+
+
+def interrupt_once(*_):
+    """After Ctrl-C, the parent's SIGTERM follows at once. It must not interrupt the cleanup."""
+    set_stop_signals(lambda *_: None)
+    raise KeyboardInterrupt
+
+
 def work(tests, queue, results, is_alone):
     """The process of a runner. `queue` is a pipe with the numbers of the tests, and `results` a connection to the parent."""
     harness.LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
@@ -300,14 +311,14 @@ def work(tests, queue, results, is_alone):
         harness.LIBC.mount(None, b"/", None, MS_REC | MS_SLAVE, None)
     runner = Runner(results.send)
     try:
+        set_stop_signals(interrupt_once)
         while number := os.read(queue, 2):
             runner.run(*tests[int.from_bytes(number, "little")])
         runner.finish()
     except KeyboardInterrupt:
         pass
     finally:
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-            signal.signal(number, signal.SIG_IGN)
+        set_stop_signals(signal.SIG_IGN)
         runner.clean()
 
 
@@ -372,10 +383,15 @@ def main():
     args = parser.parse_args()
     if args.j < 1:
         parser.error("-j must be at least 1")
-    tests = collect(args.files, args.k)
+    try:
+        tests = collect(args.files, args.k)
+    except (re.error, ModuleNotFoundError) as error:
+        parser.error(f"wrong pattern or file: {error}")
     if args.suite != "all":
         chosen = quick.choose([name for name, _ in collect([], "")])
         tests = [test for test in tests if (test[0] in chosen) == (args.suite == "quick")]
+    if not tests:
+        parser.error(f"no test matches '{args.k}'")
     if args.list:
         print("\n".join(name for name, _ in tests))
         return 0

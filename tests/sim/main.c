@@ -399,5 +399,5 @@ int main(int argc, char **argv)
 	else
 		return usage();
 	report(clock_mono_ns() - began);
-	return failed > 0 ? 1 : 0;
+	return failed > 0 || (passed == 0 && parts == 1) ? 1 : 0;
 }
