@@ -3,9 +3,10 @@
 import hashlib
 import http.client
 import json
+import multiprocessing
 import os
 from base64 import b64decode
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 
 from etcd_api import api_cluster, http_request, prefix
 from etcd_grpc import Grpc
@@ -19,6 +20,11 @@ def grpc_of(cluster, id):
 
 def digests(pairs):
     return [(key, hashlib.md5(value).hexdigest()) for key, value in pairs]
+
+
+def digests_of_large_keys(port):
+    with Grpc(f"127.0.0.1:{port}") as etcd:
+        return digests(etcd.get(**prefix(b"/large/")))
 
 
 def put_all(etcd, values, at_once=1):
@@ -49,8 +55,9 @@ def test_long_lists_and_large_answers_have_one_revision_and_need_little_memory(e
     with api_cluster(env, 1) as cluster, grpc_of(cluster, 1) as etcd:
         check_pages_keep_their_revision(etcd)
         put_all(etcd, values)
-        with undisturbed(env, cluster, 60), ThreadPoolExecutor() as pool:
-            for answer in pool.map(lambda _: digests(etcd.get(**prefix(b"/large/"))), range(3)):
+        # Other processes parse the answers. Threads would hold Python's lock, and so delay the client whose latency is measured.
+        with undisturbed(env, cluster, 60), ProcessPoolExecutor(3, multiprocessing.get_context("spawn")) as pool:
+            for answer in pool.map(digests_of_large_keys, [cluster.api_ports[1]] * 3):
                 equal(answer, digests(values.items()), "one of several large answers at once")
 
         slow_reader = http.client.HTTPResponse(cluster.api(1).connect(http_request("kv/range", prefix(b"/large/"))))
