@@ -16,6 +16,7 @@
 #include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
+#include "rocks_abort.h"
 #include "rocks_files.h"
 #include "rocks_scrub.h"
 
@@ -50,6 +51,7 @@
 struct engine_rocks {
 	struct store_engine base;
 	char *dir;
+	char *abort_mark; /* see rocks_abort.h */
 	rocksdb_options_t *options;
 	struct db_guard *guard;
 	rocksdb_block_based_table_options_t *table;
@@ -132,7 +134,9 @@ static int get_pinned(const struct engine_rocks *r, const rocksdb_readoptions_t 
 	char *text = NULL;
 
 	unpin(pinned);
+	rocks_abort_watch(r->abort_mark);
 	*pinned = rocksdb_get_pinned(r->db, read, (const char *)key.p, key.len, &text);
+	rocks_abort_watch(NULL);
 	if (text != NULL)
 		return take_error(r, text, err);
 	if (*pinned == NULL)
@@ -202,6 +206,7 @@ static int write_table(const struct engine_rocks *r, const char *path, bool may_
 	struct table_file *f = table_file_create(path, &r->new_tables);
 	const uint8_t first_kind = scan->record->bytes[0];
 	size_t bytes = 0, n = 0;
+	int rc;
 
 	for (; scan->record != NULL; engine_scan_next(scan), n++) {
 		const struct engine_record *record = scan->record;
@@ -216,7 +221,12 @@ static int write_table(const struct engine_rocks *r, const char *path, bool may_
 		table_file_add(f, key.p, key.len, record->exists ? value.p : NULL, value.len);
 		bytes += value.len;
 	}
-	return take_error(r, table_file_finish(f), err);
+	rc = take_error(r, table_file_finish(f), err);
+	if (rc != RFS_ECORRUPT)
+		return rc;
+	if (err != NULL) /* only the new table is damaged, and not the database */
+		err->code = -EIO;
+	return -EIO;
 }
 
 static int ingest_tables(const struct engine_rocks *r, char *const *paths, size_t n,
@@ -226,7 +236,10 @@ static int ingest_tables(const struct engine_rocks *r, char *const *paths, size_
 	char *text = NULL;
 
 	rocksdb_ingestexternalfileoptions_set_move_files(o, 1);
+	db_guard_begin_ingestion(r->guard);
+	rocks_abort_watch(r->abort_mark);
 	rocksdb_ingest_external_file(r->db, (const char *const *)paths, n, o, &text);
+	rocks_abort_watch(NULL);
 	rocksdb_ingestexternalfileoptions_destroy(o);
 	if (text != NULL)
 		db_guard_note_failed_ingestion(r->guard);
@@ -369,10 +382,12 @@ static int rocks_cursor_next(struct engine_cursor *c, struct engine_bytes *key,
 	const uint64_t passed_before = count_passed_deletions(c);
 	char *text = NULL;
 
+	rocks_abort_watch(c->r->abort_mark);
 	if (c->started)
 		rocksdb_iter_next(c->it);
 	else
 		rocksdb_iter_seek(c->it, (const char *)c->from.p, c->from.len);
+	rocks_abort_watch(NULL);
 	c->started = true;
 	c->passed = count_passed_deletions(c) - passed_before;
 	if (!rocksdb_iter_valid(c->it)) {
@@ -410,6 +425,7 @@ static void free_all(struct engine_rocks *r)
 	rocksdb_options_destroy(r->options);
 	rocksdb_cache_destroy(r->cache);
 	db_guard_free(r->guard);
+	free(r->abort_mark);
 	free(r->dir);
 	free(r);
 }
@@ -504,6 +520,7 @@ static void set_options(struct engine_rocks *r)
 	 * sync of the Raft log would have to wait for it. */
 	rocksdb_options_set_bytes_per_sync(r->options, WRITEBACK_BYTES);
 	rocksdb_options_set_max_open_files(r->options, (int)files_of_store());
+	rocksdb_options_set_max_file_opening_threads(r->options, 1); /* see rocks_abort_watch() */
 	/* When an iterator is closed, let a background thread delete the obsolete table files. */
 	rocksdb_options_set_avoid_unnecessary_blocking_io(r->options, 1);
 	/* The file LOG stays empty. With a limit for its size, RocksDB 7.8 would write headers to
@@ -521,6 +538,7 @@ static struct engine_rocks *rocks_new(const char *dir)
 	struct engine_rocks *r = mem_zalloc(sizeof(*r));
 
 	r->dir = mem_strdup(dir);
+	r->abort_mark = rocks_abort_new_mark(dir);
 	r->cache = rocksdb_cache_create_lru(ENGINE_MEMORY_DEFAULT / 8);
 	r->table = rocksdb_block_based_options_create();
 	rocksdb_block_based_options_set_block_cache(r->table, r->cache);
@@ -583,11 +601,29 @@ static int leave_sequence_zero(const struct engine_rocks *r, struct rfs_err *err
 	return take_error(r, text, err);
 }
 
+static int open_database(struct engine_rocks *r, struct rfs_err *err)
+{
+	char *text = NULL;
+
+	r->guard = db_guard_new(r->options, rocks_abort_watch, r->abort_mark, &text);
+	rocks_abort_watch(r->abort_mark);
+	if (text == NULL)
+		r->db = r->read_only ? rocksdb_open_for_read_only(r->options, r->dir, 0, &text)
+		                     : rocksdb_open(r->options, r->dir, &text);
+	if (text != NULL && strstr(text, "not linked") != NULL) { /* a RocksDB built without LZ4 */
+		rocksdb_free(text);
+		text = NULL;
+		set_compression(r->options, rocksdb_no_compression, 0);
+		r->db = rocksdb_open(r->options, r->dir, &text);
+	}
+	rocks_abort_watch(NULL);
+	return take_error(r, text, err);
+}
+
 int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
                       struct rfs_err *err)
 {
 	struct engine_rocks *r;
-	char *text = NULL;
 	int rc = refuse_lost_current(dir, err);
 
 	if (rc == 0 && !read_only)
@@ -596,17 +632,11 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 		return rc;
 	r = rocks_new(dir);
 	r->read_only = read_only;
-	r->guard = db_guard_new(r->options, &text);
-	if (text == NULL)
-		r->db = read_only ? rocksdb_open_for_read_only(r->options, dir, 0, &text)
-		                  : rocksdb_open(r->options, dir, &text);
-	if (text != NULL && strstr(text, "not linked") != NULL) { /* a RocksDB built without LZ4 */
-		rocksdb_free(text);
-		text = NULL;
-		set_compression(r->options, rocksdb_no_compression, 0);
-		r->db = rocksdb_open(r->options, dir, &text);
-	}
-	rc = take_error(r, text, err);
+	if (!read_only)
+		rocks_abort_install();
+	rc = rocks_abort_check(r->abort_mark, err);
+	if (rc == 0)
+		rc = open_database(r, err);
 	if (rc == 0 && !read_only) /* a database that is only read has no compactions */
 		rc = leave_sequence_zero(r, err);
 	if (rc != 0) {

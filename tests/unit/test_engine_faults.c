@@ -1,13 +1,18 @@
-/* Lets each write, sync, link and rename of RocksDB fail in turn. The database must open afterwards,
- * and after ENOSPC or EDQUOT it must go on working. */
+/* Lets each read, write, sync, link and rename of RocksDB fail in turn, and corrupts each read and write.
+ * The database must open afterwards, and after ENOSPC or EDQUOT it must go on working. */
 #include "store_kit.h"
 
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdatomic.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
+#include "../../src/base/mem.h"
 
 #define WAIT_TICKS 2000
 #define TICK_US    10000
@@ -18,21 +23,30 @@ static atomic_int calls_left; /* the call that brings this to 0 fails */
 static atomic_int fault_errno;
 static atomic_bool in_background; /* count the calls of RocksDB's threads, not those of the test */
 
+static enum { FAIL_WRITE, FAIL_READ, CORRUPT_READ, CORRUPT_WRITE, ABORT_IN_READ } fault;
+static bool has_corrupted_manifest;
+
+static bool is_due(unsigned kind)
+{
+	return fault == kind && calls_left > 0 && in_background != (gettid() == getpid()) &&
+	       --calls_left == 0;
+}
+
 static bool must_fail(void)
 {
-	if (calls_left <= 0 || in_background == (gettid() == getpid()) || --calls_left != 0)
+	if (!is_due(FAIL_WRITE))
 		return false;
 	errno = fault_errno;
 	return true;
 }
 
 /* The test library writes to files too. */
-static bool is_database_file(int fd)
+static bool is_file(int fd, const char *part_of_path)
 {
 	char link[64], path[512] = "";
 
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	return readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, "/faulty/") != NULL;
+	return readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, part_of_path) != NULL;
 }
 
 /* These functions replace those of the C library, whose declarations use reserved names.
@@ -51,9 +65,40 @@ int fdatasync(int fd)
 
 ssize_t write(int fd, const void *bytes, size_t n)
 {
-	if (calls_left > 0 && is_database_file(fd) && must_fail())
+	const bool counts = calls_left > 0 && n > 0 && is_file(fd, "/faulty/");
+	ssize_t done;
+	char *copy;
+
+	if (counts && must_fail())
 		return -1;
-	return syscall(SYS_write, fd, bytes, n);
+	if (!counts || !is_due(CORRUPT_WRITE))
+		return syscall(SYS_write, fd, bytes, n);
+	has_corrupted_manifest = is_file(fd, "/MANIFEST");
+	copy = mem_dup(bytes, n);
+	copy[n > 8 ? 8 : 0] ^= 1; /* in a table, this is in the first block */
+	done = syscall(SYS_write, fd, copy, n);
+	free(copy);
+	return done;
+}
+
+ssize_t pread(int fd, void *bytes, size_t n, off_t at)
+{
+	const bool counts = calls_left > 0 && is_file(fd, "/faulty/");
+	const ssize_t done = syscall(SYS_pread64, fd, bytes, n, at);
+
+	if (counts && is_due(ABORT_IN_READ))
+		abort();
+	if (counts && done > 0 && is_due(CORRUPT_READ))
+		((char *)bytes)[done / 2] ^= 1;
+	if (!counts || !is_due(FAIL_READ))
+		return done;
+	errno = EIO;
+	return -1;
+}
+
+ssize_t pread64(int fd, void *bytes, size_t n, off_t at)
+{
+	return pread(fd, bytes, n, at);
 }
 
 int rename(const char *from, const char *to)
@@ -200,6 +245,91 @@ START_TEST(test_flushes_go_on_after_any_call_has_found_no_room)
 }
 END_TEST
 
+/* A damaged MANIFEST shows only at the next start. The database then does not open, or lacks the last
+ * flush; a node sees that in its log. */
+static void check_damaged_manifest(struct database *d)
+{
+	int rc;
+
+	engine_close(d->e);
+	rc = engine_rocks_open(&d->e, d->dir, false, NULL);
+	if (rc == 0) {
+		d->flushed--;
+		check_restart_and_remove(d);
+		return;
+	}
+	ck_assert_int_eq(rc, RFS_ECORRUPT);
+	kit_remove_dir(d->top);
+}
+
+START_TEST(test_no_failed_or_corrupted_read_or_write_of_a_flush_loses_a_record)
+{
+	struct database d;
+	bool has_hit = true;
+	int nth;
+
+	fault = (unsigned)_i;
+	for (nth = 1; has_hit; nth++) {
+		create_database(&d, EIO);
+		has_corrupted_manifest = false;
+		calls_left = nth;
+		(void)flush_next(&d);
+		has_hit = atomic_exchange(&calls_left, 0) == 0;
+		if (has_corrupted_manifest)
+			check_damaged_manifest(&d);
+		else
+			check_restart_and_remove(&d);
+	}
+	ck_assert_int_gt(nth, _i == CORRUPT_WRITE ? 3 : 10);
+}
+END_TEST
+
+enum place { IN_OPEN, IN_GET, IN_CURSOR, IN_COMPACTION, OUTSIDE };
+
+static void abort_at(struct database *d, enum place place)
+{
+	struct engine_bytes key, value;
+
+	(void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+	create_database(d, 0);
+	ck_assert_int_eq(flush_next(d), 0);
+	if (place == IN_OPEN)
+		engine_close(d->e);
+	fault = ABORT_IN_READ;
+	in_background = place == IN_COMPACTION;
+	calls_left = 1;
+	switch (place) {
+	case IN_OPEN: open_database(d); break;
+	case IN_GET: (void)d->e->vt->get(d->e, keys[0], &value, NULL); break;
+	case IN_CURSOR:
+		(void)d->e->vt->cursor_next(d->e->vt->cursor_open_all(d->e), &key, &value, NULL);
+		break;
+	case IN_COMPACTION: d->e->vt->reclaim(d->e); break;
+	case OUTSIDE: abort();
+	}
+}
+
+START_TEST(test_a_database_on_which_rocksdb_has_aborted_is_damaged)
+{
+	struct database *d =
+	        mmap(NULL, sizeof(*d), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	const pid_t child = fork();
+	int status;
+
+	if (child == 0) {
+		abort_at(d, (enum place)_i);
+		_exit(0);
+	}
+	ck_assert_int_eq(waitpid(child, &status, 0), child);
+	ck_assert(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+	ck_assert_int_eq(engine_rocks_open(&d->e, d->dir, false, NULL),
+	                 _i == OUTSIDE ? 0 : RFS_ECORRUPT);
+	if (_i == OUTSIDE)
+		engine_close(d->e);
+	kit_remove_dir(d->top);
+}
+END_TEST
+
 static int count_calls_of_a_flush(struct database *d)
 {
 	calls_left = INT_MAX;
@@ -253,6 +383,10 @@ int main(void)
 	tcase_add_loop_test(tc, test_flushes_go_on_after_any_call_has_found_no_room, 1, 3);
 	tcase_add_test(tc, test_database_opens_after_two_failed_flushes);
 	tcase_add_loop_test(tc, test_a_compaction_fails, 0, 4);
+	tcase_add_loop_test(tc, test_no_failed_or_corrupted_read_or_write_of_a_flush_loses_a_record,
+	                    FAIL_READ, CORRUPT_WRITE + 1);
+	tcase_add_loop_test(tc, test_a_database_on_which_rocksdb_has_aborted_is_damaged, IN_OPEN,
+	                    OUTSIDE + 1);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
 }

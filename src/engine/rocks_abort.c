@@ -1,0 +1,47 @@
+/* Notes in a file that RocksDB has aborted the process. */
+#include "rocks_abort.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../base/mem.h"
+
+static _Thread_local const char *volatile watched_mark;
+
+char *rocks_abort_new_mark(const char *dir)
+{
+	return mem_printf("%s/ABORTED", dir);
+}
+
+int rocks_abort_check(const char *mark, struct rfs_err *err)
+{
+	if (access(mark, F_OK) != 0)
+		return 0;
+	return rfs_err_set(err, RFS_ECORRUPT,
+	                   "the store is damaged: RocksDB has aborted on it (to try it again, "
+	                   "delete %s)",
+	                   mark);
+}
+
+/* A signal from another process, or a lack of memory, says nothing about the database. */
+static void on_abort(int number, siginfo_t *info, void *context)
+{
+	(void)context;
+	if (watched_mark != NULL && info->si_pid == getpid() && errno != ENOMEM)
+		(void)mknod(watched_mark, S_IFREG | 0600, 0);
+	(void)raise(number);
+}
+
+void rocks_abort_install(void)
+{
+	const struct sigaction action = {.sa_sigaction = on_abort,
+	                                 .sa_flags = (int)(SA_SIGINFO | SA_RESETHAND)};
+
+	(void)sigaction(SIGABRT, &action, NULL);
+}
+
+void rocks_abort_watch(const char *mark)
+{
+	watched_mark = mark;
+}
