@@ -89,6 +89,7 @@ static void hello_send(struct net_conn *c)
 	memcpy(h.address, c->self->address, sizeof(h.address));
 	memcpy(h.api_address, c->self->api_address, sizeof(h.api_address));
 	memcpy(h.client_name, c->self->client_name, sizeof(h.client_name));
+	memcpy(h.voter_proof, c->self->voter_proof, sizeof(h.voter_proof));
 	put_author(c, h.author);
 	if (c->self->enrollment != NULL)
 		wire_put(&c->out, FRAME_ENROLLMENT, c->self->enrollment);
@@ -138,8 +139,10 @@ static int check_cert_cluster(const struct net_conn *c, const struct cert_name *
 	        own->cluster, who->cluster);
 }
 
-static int check_client_cert(const struct net_conn *c, uint64_t node_id, struct rfs_err *err)
+static int check_client_cert(const struct net_conn *c, const struct wire_hello *h,
+                             struct rfs_err *err)
 {
+	const uint64_t node_id = h->node_id;
 	const struct cert_name *who;
 	char text[CERT_URI_MAX];
 	int rc;
@@ -151,8 +154,14 @@ static int check_client_cert(const struct net_conn *c, uint64_t node_id, struct 
 		return rfs_err_prefix(err, "the connecting program's certificate was rejected");
 	rc = tls_stream_admit(c->tls, c->self->tls, err);
 	if (rc != 0 && c->self->on_later_node != NULL &&
-	    tls_stream_is_later_node(c->tls, c->self->tls))
-		c->self->on_later_node(c->self->judge_ctx, who->node_id);
+	    tls_stream_is_later_node(c->tls, c->self->tls) &&
+	    c->self->on_later_node(c->self->judge_ctx, who->node_id))
+		return rc;
+	if (rc != 0 && dials_as_node(node_id, h->client_role) &&
+	    tls_stream_is_voter(c->tls, h->voter_proof)) {
+		*err = (struct rfs_err){0};
+		rc = 0;
+	}
 	if (rc == 0)
 		rc = check_cert_cluster(c, who, err);
 	if (rc != 0 || node_id == 0 || (who->role == CERT_NODE && who->node_id == node_id))
@@ -189,7 +198,7 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
 	int rc = check_owner(c, err);
 
 	if (rc == 0)
-		rc = check_client_cert(c, h->node_id, err);
+		rc = check_client_cert(c, h, err);
 	if (rc == 0)
 		rc = check_forwarding(h, err);
 	if (rc != 0)

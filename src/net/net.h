@@ -44,6 +44,7 @@ struct net_identity {
 	bool was_migrated;               /* of a node: see struct datadir */
 	char address[WIRE_TEXT_MAX];     /* where this node accepts connections */
 	char api_address[WIRE_TEXT_MAX]; /* address of this node's etcd API; "": none */
+	char voter_proof[WIRE_PROOF_MAX]; /* see struct wire_hello */
 	/* Set by a client that cannot reach the leader: the node at the other end must forward all
 	 * messages of the connection to the leader. */
 	bool forward;
@@ -74,8 +75,9 @@ struct net_identity {
 	 * net_peer. May be NULL. */
 	int (*judge_hello)(void *ctx, const struct wire_hello *h, const char *name,
 	                   struct rfs_err *err);
-	/* A connection was refused for which tls_stream_is_later_node() holds. May be NULL. */
-	void (*on_later_node)(void *ctx, uint64_t id);
+	/* The roster lacks a peer for which tls_stream_is_later_node() holds. Returns true to refuse the
+	 * peer even if it proves that it is a voter. May be NULL. */
+	bool (*on_later_node)(void *ctx, uint64_t id);
 	/* A host that joins or leaves sends `enrollment` instead of a hello. Its connection never
 	 * becomes ready; on_frame gets the answer and must close the connection. */
 	const struct wire_enrollment *enrollment;

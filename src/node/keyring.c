@@ -7,6 +7,9 @@
 #include "../tls/host_files.h"
 #include "../tls/managed.h"
 #include "../tls/token.h"
+#include "../tls/voter_proof.h"
+
+_Static_assert(WIRE_PROOF_MAX == ROSTER_PROOF_BYTES, "a proof must fit into a hello");
 
 /* ---- the roster and the connections ---- */
 
@@ -19,8 +22,12 @@ static void use_roster(void *ctx, const struct roster *r)
 {
 	struct node *n = ctx;
 	const struct node_peer *p;
+	const struct node_conn *c;
 
 	(void)tls_managed_take_roster(n->tls, r);
+	DL_FOREACH (n->conns, c) /* a node that has only shown a proof must now show it again */
+		if (c->peer_id != 0 && roster_find_key(r, net_conn_peer(c->net)->key) == NULL)
+			net_conn_close(c->net);
 	DL_FOREACH (n->peers, p)
 		peer_retry_now(n, p->id); /* the new roster may list its key */
 }
@@ -82,19 +89,21 @@ static int sign_cert(void *ctx, const struct authority *a, const struct roster_h
 
 static void load_authority_key(void *ctx, char key[ROSTER_PEM_BYTES])
 {
-	const struct node *n = ctx;
+	struct node *n = ctx;
 	struct rfs_err err = {0};
 	int rc = host_files_read_ca_key(n->config.tls.managed, key, &err);
 
+	voter_proof_make(key, get_own_key(n), n->identity.voter_proof);
 	if (rc != 0 && rc != -ENOENT)
 		log_warn("this node cannot sign certificates yet: %s", err.msg);
 }
 
 static void save_authority_key(void *ctx, const char *key)
 {
-	const struct node *n = ctx;
+	struct node *n = ctx;
 	struct rfs_err err = {0};
 
+	voter_proof_make(key, get_own_key(n), n->identity.voter_proof);
 	if (host_files_write(n->config.tls.managed, HOST_CA_KEY_FILE, key, &err) != 0)
 		log_error("cannot save the key of the authority: %s", err.msg);
 }

@@ -233,12 +233,14 @@ static int accept_node(void *ctx, uint64_t id, uint64_t incarnation, struct rfs_
 	return replica_accept_node(n->replica, id, incarnation, err);
 }
 
-static void on_later_node(void *ctx, uint64_t id)
+/* The only voter cannot have missed a change of the members. It has gone back, and must keep its roster. */
+static bool on_later_node(void *ctx, uint64_t id)
 {
 	struct node *n = ctx;
 
 	node_set_time(n);
 	replica_note_stranger(n->replica, id);
+	return replica_is_diverged(n->replica);
 }
 
 static void on_revocation_change(void *node)

@@ -24,6 +24,7 @@
 #define ROSTER_KEY_BYTES     128u  /* a public key: DER in base64 */
 #define ROSTER_HASH_BYTES    65u   /* a SHA-256 in hexadecimal */
 #define ROSTER_PEM_BYTES     1536u /* a certificate or a private key */
+#define ROSTER_PROOF_BYTES   160u  /* a signature in hexadecimal: see src/tls/voter_proof.h */
 #define ROSTER_ADDRESS_BYTES 256u
 #define ROSTER_GROUPS_BYTES  256u /* names of groups, with commas between them */
 #define ROSTER_CHAIN_MAX     8u   /* certificates in roster.chain */

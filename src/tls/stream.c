@@ -9,6 +9,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "tls_priv.h"
+#include "voter_proof.h"
 
 #define RECORD_BYTES_MAX 16384u
 #define STREAM_MAGIC     0x746c7373u
@@ -209,6 +210,19 @@ bool tls_stream_is_later_node(const struct tls_stream *s, const struct tls_conte
 {
 	return s->managed && s->peer_signed && s->peer.role == CERT_NODE &&
 	       s->peer.node_id > t->managed->roster.last_node_id;
+}
+
+/* The verified chain leads from the peer's certificate over the successors to the roster's authority. */
+bool tls_stream_is_voter(const struct tls_stream *s, const char *proof)
+{
+	STACK_OF(X509) *chain = SSL_get0_verified_chain(s->ssl);
+
+	if (!s->managed || !s->peer_signed || s->peer.role != CERT_NODE)
+		return false;
+	for (int i = 1; i < sk_X509_num(chain); i++)
+		if (voter_proof_is_valid(proof, s->peer_key, sk_X509_value(chain, i)))
+			return true;
+	return false;
 }
 
 const char *tls_stream_peer_key(const struct tls_stream *s)

@@ -16,7 +16,7 @@ static const struct field hello[] = {
 	[1] = FIELD(version_min), FIELD(version_max), FIELD(cluster), FIELD(node_id),
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
 	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address), FIELD(version_known),
-	[13] = FIELD(client_id), FIELD(author), FIELD(run),
+	[13] = FIELD(client_id), FIELD(author), FIELD(run), FIELD(voter_proof),
 };
 #undef STRUCT
 

@@ -25,6 +25,7 @@ struct raft_msg; /* raft/raft.h */
 #define WIRE_MEMBERS_MAX 32u
 #define WIRE_CLASSES_MAX 64u
 #define WIRE_PEM_MAX     1536u
+#define WIRE_PROOF_MAX   160u
 
 #define WIRE_AUTHOR_BYTES (ACCESS_NAME_BYTES_MAX + 1)
 
@@ -53,6 +54,8 @@ struct wire_hello {
 	/* The run of a node (src/replica/agreement/runs.h). As a client, a node that looks for its original
 	 * sends another random number. 0: another client, or a program older than version 4. */
 	uint64_t run;
+	/* Of a node that has the key of the authority (src/tls/voter_proof.h); otherwise "". */
+	char voter_proof[WIRE_PROOF_MAX];
 };
 
 /* Answers the first message of a connection. `code` not 0: the node closes the connection. */

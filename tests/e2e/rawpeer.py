@@ -78,8 +78,8 @@ def fields(payload):
     return found
 
 
-def hello(cluster=b"", node_id=0, incarnation=1, to_node=0, low=1, high=1):
-    return frame(HELLO, message(f1=low, f2=high, f3=cluster, f4=node_id, f5=incarnation, f6=to_node))
+def hello(cluster=b"", node_id=0, incarnation=1, to_node=0, low=1, high=1, **more):
+    return frame(HELLO, message(f1=low, f2=high, f3=cluster, f4=node_id, f5=incarnation, f6=to_node, **more))
 
 
 class Peer:

@@ -24,14 +24,14 @@ def is_signed_by(host, other):
     return openssl(host, "verify", "-CAfile", other.tls / "ca.pem", host.tls / "host.pem", code=None).returncode == 0
 
 
-def connect(host, cert, key):
-    """Connect to the node of `host` with this certificate, and send a hello."""
+def connect(host, cert, key, **hello):
+    """Connect to the node of `host` with this certificate, and send a hello with these fields."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.load_cert_chain(cert, key)
     peer = rawpeer.Peer(host.address)
     peer.socket = context.wrap_socket(peer.socket)
-    peer.send(rawpeer.hello())
+    peer.send(rawpeer.hello(**hello))
     peer.refusal = rawpeer.fields(peer.receive()[1]).get(6, b"").decode()
     return peer
 
@@ -163,6 +163,62 @@ def test_a_removed_member_is_refused_and_hosts_that_were_down_get_the_new_author
             equal(host.ctl("get", "color").strip(), "blue", f"the value on host {host.name}")
         wait_for(lambda: (sleeper.tls / "ca.key").read_text() == (a.tls / "ca.key").read_text(), 10, "the new key on a voter")
         wait_for(lambda: len({n["applied"] for n in json.loads(a.ctl("status", "--json"))["nodes"]}) == 1, 20, "all to catch up")
+
+
+@limit(120)
+def test_a_voter_that_was_off_forms_a_majority_with_voters_that_it_does_not_know(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        c.stop()
+        d, e = (cluster.host(name).join(a.invite()) for name in "de")
+        d.ctl("set", "color", "blue")
+        a.stop()
+        b.stop()
+        c.start()
+        d.ctl("--timeout", slow(15), "set", "color", "green")
+        equal(c.ctl("get", "color").strip(), "green", "the value on the host that was off")
+
+
+@limit(120)
+def test_a_voter_whose_peers_were_all_replaced_follows_the_new_ones_and_refuses_the_removed_ones(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        c.stop()
+        d, e, f = (cluster.host(name).join(a.invite()) for name in "def")
+        d.ctl("transfer", d.id)
+        for host in (f, a, b):  # c never knew f, which has the key of the authority that c trusts
+            d.ctl("member", "remove", host.id)
+            host.kill()
+        e.stop()
+        c.start()
+        d.ctl("--timeout", slow(15), "set", "color", "green")
+        wait_for(lambda: (c.tls / "ca.key").read_text() == (d.tls / "ca.key").read_text(), 10, "the new key on the host that was off")
+        for host in (a, f):
+            check("was revoked" in greet_as_voter(host, host, c).refusal, f"the removed voter {host.name} is accepted")
+
+
+def greet_as_voter(node, signer, host):
+    """Connect as `node`, with a proof that the key tls/ca.key of `signer` has signed."""
+    key = base64.b64encode(openssl(node, "pkey", "-in", node.tls / "host.key", "-pubout", "-outform", "DER").stdout)
+    (node.directory / "claim").write_bytes(b"raftfs voter " + key)
+    proof = openssl(node, "dgst", "-sha256", "-sign", signer.tls / "ca.key", node.directory / "claim").stdout.hex()
+    return connect(host, node.tls / "host.pem", node.tls / "host.key", node_id=node.id, high=99, f16=proof.encode())
+
+
+@limit(90)
+def test_only_a_proof_of_the_authority_admits_a_node_that_the_roster_lacks(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        c.stop()
+        d = cluster.host("d").join(a.invite())
+        for host in (d, a, b):
+            host.stop()
+        c.launch().wait_said("listens on")
+        check("was revoked" in connect(c, d.tls / "host.pem", d.tls / "host.key", node_id=d.id, high=99).refusal, "no proof is needed")
+        equal(greet_as_voter(d, a, c).refusal, "", "the refusal of a valid proof")
+        (b.tls / "ca.key").write_bytes((b.tls / "host.key").read_bytes())
+        check("was revoked" in greet_as_voter(d, b, c).refusal, "the signature of another key is accepted")
+        c.kill()
 
 
 def shorten_certificate(host, signer):
