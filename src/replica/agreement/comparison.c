@@ -443,6 +443,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		return;
 	if (peer->incarnation != incarnation)
 		begin_incarnation(cm, peer, incarnation);
+	rollback_check_log_end(&cm->rollback, from, m->last);
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);

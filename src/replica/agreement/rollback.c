@@ -47,6 +47,14 @@ static bool counts_lost_entries(const struct rollback *rb, raft_id id, struct ra
 	        raft_pos_is_older(last, acknowledged_by(rb, id, UINT64_MAX)));
 }
 
+void rollback_check_log_end(struct rollback *rb, raft_id id, struct raft_pos last)
+{
+	if (!counts_lost_entries(rb, id, last))
+		return;
+	remember_acknowledgements(rb, core_status(rb->core).commit);
+	(void)core_step(rb->core, (struct raft_event){.kind = RAFT_EV_PEER_FORGOT, .peer = id});
+}
+
 /* ---- this node ---- */
 
 static bool is_behind(const struct raft_status *st, const struct progress *remembered)
@@ -69,9 +77,6 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
 	const struct progress remembered = {m->your_term, m->your_held};
 
 	raise_progress(&peer->theirs, m->term, m->state.pos);
-	if (m->is_rolled_back && counts_lost_entries(rb, peer->id, m->last))
-		(void)core_step(rb->core,
-		                (struct raft_event){.kind = RAFT_EV_PEER_FORGOT, .peer = peer->id});
 	if (is_behind(&st, &remembered))
 		raise_progress(&peer->ours, remembered.term, remembered.held);
 	if (has_forgotten_commits(&st, m))

@@ -20,6 +20,10 @@ struct rollback {
 	uint64_t count; /* how often it has noticed that since its start */
 };
 
+/* Peer `id` says that its log ends at `last`. A leader stops counting what the peer has acknowledged beyond
+ * that. Call this before answering: an answer names only committed entries, so the peer would not notice
+ * that it has lost an entry that is committed later. */
+void rollback_check_log_end(struct rollback *rb, raft_id id, struct raft_pos last);
 /* Handle the message `m` of a peer that does not differ from this node. */
 void rollback_take_message(struct rollback *rb, struct peer_record *peer,
                            const struct wire_comparison *m);
