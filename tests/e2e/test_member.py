@@ -83,8 +83,7 @@ def test_an_unreachable_learner_does_not_affect_the_quorum(env):
         equal(cluster.members()[4], ("learner", "unreachable"), "the new member")
         cluster.kill(next(id for id in cluster.ids if id != cluster.leader_now()))
         cluster.ctl("set", "k", "v") # two of three voters are up
-        check("becomes a voter once" in text_of(cluster.ctl("member", "promote", "4")), "output of promote")
-        equal(json.loads(cluster.ctl("member", "promote", "4", "--json").stdout)["done"], True, "promote --json")
+        check("cannot reach it" in text_of(cluster.ctl("--timeout", slow(2), "member", "promote", "4", code=3)), "output of promote")
         equal(cluster.members()[4][0], "learner", "kind of a server that cannot catch up")
         cluster.ctl("member", "remove", "4")
 
@@ -96,8 +95,9 @@ def test_a_learner_becomes_a_voter_only_when_it_is_promoted(env):
         wait_for(lambda: facts_of(cluster, 4).get("applied", 0) >= cluster.last(), 10,
                  "the learner to have everything")
         equal(cluster.members()[4], ("learner", "follower"), "a learner that has caught up")
-        wait_for(lambda: "voter" in text_of(cluster.ctl("member", "promote", "4")), 5, "promote to succeed")
-        wait_for(lambda: 4 in voters(cluster), 10, "node 4 to be a voter")
+        equal(json.loads(cluster.ctl("member", "promote", "4", "--json").stdout)["done"], True, "promote --json")
+        check(4 in voters(cluster), "node 4 is no voter after its promotion")
+        check("a voter already" in text_of(cluster.ctl("member", "promote", "4")), "output of a second promote")
 
 
 def start_with_slow_elections(cluster):

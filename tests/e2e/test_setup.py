@@ -235,3 +235,17 @@ def test_leave_never_deletes_the_last_copy(env):
         b.ctl("check", kept)
         b.init("--restore", env.dir / "backup")
         equal(color(a.join(b.invitation)), "blue", "the color in the restored cluster")
+
+
+@limit(60)
+def test_a_host_that_has_joined_refuses_the_token_of_another_cluster_but_not_an_old_one_of_its_own(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        other = cluster.host("other").init()
+        first_command = b.args
+        a.ctl("member", "remove", c.id)  # this replaces the authority that the first token names
+        wait_for(lambda: (b.tls / "ca.key").read_text() == (a.tls / "ca.key").read_text() != (c.tls / "ca.key").read_text(), 10,
+                 "the new authority")
+        b.stop()
+        check("another cluster" in b.fail("join", *other.invitation, code=2), "the cause is not named")
+        b.launch(*first_command).wait_said("is mounted at")

@@ -127,7 +127,8 @@ static bool has_caught_up(const struct survey *s, const struct wire_admin *added
 		return false;
 	if (m->learner && m->promote)
 		return false;
-	return !st->conf_joint && st->conf_index <= st->commit && m->match >= st->conf_index;
+	return !st->conf_joint && st->conf_index <= st->commit &&
+	       (m->match >= st->conf_index || added->kind == WIRE_ADMIN_PROMOTE);
 }
 
 /* There is no time limit while the node makes progress. */
@@ -154,12 +155,38 @@ static int wait_for_node(struct ctl *ctl, const struct wire_admin *added)
 	if (!is_done)
 		return ctl_error(ctl, CTL_NO_ANSWER,
 		                 "node %" PRIu64
-		                 " was added, but has not caught up. Check that it runs, "
+		                 " is a member, but has not caught up. Check that it runs, "
 		                 "and that the other nodes can reach %s",
-		                 added->member, added->address);
-	if (!ctl->args.json)
+		                 added->member, added->address[0] != '\0' ? added->address : "it");
+	if (!ctl->args.json && added->kind == WIRE_ADMIN_ADD)
 		(void)printf("node %" PRIu64 " has caught up\n", added->member);
 	return CTL_DONE;
+}
+
+/* The leader would only note the promotion, and make it whenever the learner returns. */
+static int promote_member(struct ctl *ctl, const struct wire_admin *what)
+{
+	const uint64_t deadline_ms = clock_mono_ms() + ctl->timeout_ms;
+	bool is_missing;
+	int status;
+
+	do {
+		struct survey *s = ctl_survey(ctl, ctl->timeout_ms, POLL_MS);
+		const struct wire_status *st = tolerance_members(s);
+		const struct wire_member *m = survey_member_of(st, what->member);
+
+		is_missing = m != NULL && m->learner && !m->up && st->leader_id == st->node_id;
+		survey_end(s);
+		uv_sleep(is_missing ? POLL_MS : 0);
+	} while (is_missing && !ctl_interrupted() && clock_mono_ms() < deadline_ms);
+	if (is_missing)
+		return ctl_error(ctl, CTL_NO_ANSWER,
+		                 "node %" PRIu64 " was not promoted, because the leader cannot "
+		                 "reach it. Start it, or type 'raftctl doctor'",
+		                 what->member);
+	status = ctl_admin(ctl, NULL, what);
+	(void)fflush(stdout);
+	return status == CTL_DONE ? wait_for_node(ctl, what) : status;
 }
 
 static int add_member(struct ctl *ctl, struct wire_admin *what)
@@ -197,7 +224,7 @@ static int change_member(struct ctl *ctl, struct wire_admin *what)
 	if (status != CTL_DONE)
 		return status;
 	return what->kind == WIRE_ADMIN_REMOVE ? remove_member(ctl, what)
-	                                       : ctl_admin(ctl, NULL, what);
+	                                       : promote_member(ctl, what);
 }
 
 static int change_members(struct ctl *ctl, enum wire_admin_kind kind)
@@ -246,8 +273,8 @@ static const char details[] =
         "\n"
         "Clients can continue meanwhile. A new node starts as a learner, without a vote, and\n"
         "receives the data. It becomes a voter as soon as it has caught up. With --learner it\n"
-        "stays a learner until 'raftctl member promote NODE'. A leader that is removed first\n"
-        "transfers its leadership.\n"
+        "stays a learner until 'raftctl member promote NODE', which returns when the node\n"
+        "votes. A leader that is removed first transfers its leadership.\n"
         "\n"
         "In a cluster from 'raftctl init', remove also locks out the node's host, and a voter's\n"
         "removal makes all tokens invalid. The command says so, and asks on a terminal.\n"

@@ -5,9 +5,12 @@
 #include "../../client/tolerance.h"
 #include "../../client/uv/enroll.h"
 #include "../../model/when.h"
+#include "../../tls/authority.h"
+#include "../../tls/managed.h"
 #include "../../tls/token.h"
 #include "../admin/cmd_cert.h"
 #include "../core/confirm.h"
+#include "../core/survey.h"
 #include "host_address.h"
 #include "host_cluster.h"
 #include "host_command.h"
@@ -20,6 +23,7 @@
 #define UNATTENDED_WAIT_MS (600 * 1000ull)
 #define FIRST_NOTICE_MS    2000u
 #define NOTICE_EVERY_MS    60000u
+#define ASK_MS             2000u
 
 struct joining {
 	char contact[CTL_ADDRESS_BYTES], tls_dir[PATH_MAX], line[TOKEN_LINE_BYTES];
@@ -101,6 +105,47 @@ static int follow_token(struct host *h, const struct host *saved, void *ctx, str
 	return 0;
 }
 
+/* After `raftctl recover`, the contact may refuse a host that starts with its first command. */
+static bool may_be_own_token(const struct host *h, const struct joining *j, const struct token *t,
+                             const struct roster *r)
+{
+	char own[ROSTER_HASH_BYTES];
+
+	authority_fingerprint(r->authority, own);
+	if (strcmp(t->fingerprint, own) == 0)
+		return true;
+	return h->first_authority[0] != '\0' ? strcmp(t->fingerprint, h->first_authority) == 0
+	                                     : strcmp(h->origin + strlen("join "), j->contact) == 0;
+}
+
+/* A token of this cluster may name an earlier or a later authority. So only the contact can show that the
+ * token is for another cluster. If it does not answer, the host starts, because others may need it. */
+static int check_same_cluster(const struct host *h, void *ctx, struct rfs_err *err)
+{
+	struct ctl *client = ctl_new_second(h->ctl);
+	struct config_node *contact = &client->args.endpoints[client->args.n_endpoints++];
+	struct rfs_err why = {0};
+	struct joining *j = ctx;
+	char file[PATH_MAX];
+	struct token t;
+	bool is_other;
+
+	client->args.cluster = host_config_path(h, HOST_CLUSTER_FILE, file);
+	is_other = (j->token_file == NULL || read_token(j, &why) == 0) &&
+	           token_parse(&t, j->token, &why) == 0 && !host_is_revoked(h) &&
+	           config_parse_endpoint(j->contact, contact->host, &contact->port) == 0 &&
+	           ctl_open(client, &why) == 0 && tls_managed_roster(client->tls) != NULL &&
+	           !may_be_own_token(h, j, &t, tls_managed_roster(client->tls)) &&
+	           survey_refused(ctl_survey(client, ASK_MS, 0), &why) && why.code == RFS_EIDENTITY;
+	ctl_free_second(h->ctl, client);
+	if (!is_other)
+		return 0;
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "the token and %s belong to another cluster than this host, or to a "
+	                   "restored one. To join it, first type: raftctl leave --data-dir %s",
+	                   j->contact, h->data_dir);
+}
+
 static int explain_refusal(const struct host *h, const struct joining *j, struct rfs_err *err)
 {
 	const char *option = find_node_option(h);
@@ -129,6 +174,7 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 {
 	struct joining *j = ctx;
 	struct cert_name me;
+	struct token t;
 	raft_id id;
 
 	if (read_token(j, err) != 0)
@@ -152,6 +198,8 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 	if (enroll_join(&j->enroll, &me, err) != 0)
 		return explain_refusal(h, j, err);
 	h->id = host_has_node(h) ? me.node_id : 0;
+	if (token_parse(&t, j->token, NULL) == 0)
+		memcpy(h->first_authority, t.fingerprint, sizeof(h->first_authority));
 	memcpy(h->name, me.name, sizeof(h->name));
 	memcpy(h->cluster, me.cluster, sizeof(h->cluster));
 	host_print_step("received a certificate for %s from cluster %s", h->name, h->cluster);
@@ -271,6 +319,7 @@ static int join_host(struct host *h, struct rfs_err *err)
 	const struct host_setup setup = {
 	        .contact = j.contact,
 	        .follow_token = follow_token,
+	        .check_cluster = check_same_cluster,
 	        .create_keys = request_certificate,
 	        .withdraw = return_certificate,
 	        .add_node = add_node,

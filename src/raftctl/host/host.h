@@ -9,6 +9,7 @@
 #define RFS_RAFTCTL_HOST_HOST_H
 
 #include <limits.h>
+#include "../../roster/roster.h"
 #include "../core/ctl.h"
 #include "host_layout.h"
 
@@ -32,6 +33,7 @@ struct host {
 	char data_dir[HOST_DIR_BYTES], mount[HOST_DIR_BYTES]; /* absolute, without links */
 	char address[CTL_ADDRESS_BYTES];                      /* of the node; "": no node */
 	char name[CERT_WORD_MAX + 1], cluster[CERT_WORD_MAX + 1];
+	char first_authority[ROSTER_HASH_BYTES]; /* in the token of the join; "": not known */
 	raft_id id; /* the node's id; 0: no node, or the cluster has not chosen the id yet */
 	bool foreground;
 	bool created_data_dir, created_mount; /* these directories did not exist before */

@@ -276,6 +276,8 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 {
 	const struct host *h = a->host;
 
+	if (a->setup->check_cluster != NULL && a->setup->check_cluster(h, a->setup->ctx, err) != 0)
+		return err->code;
 	if (host_create_mount_point(h, err) != 0 || prepare_runner(a, err) != 0 ||
 	    (host_has_node(h) && h->runner->start(h, HOST_NODE, err) != 0) ||
 	    h->runner->start(h, HOST_MOUNT, err) != 0)
