@@ -3,6 +3,7 @@
  *   paths.h         the names of the files; sets a directory aside
  *   lock.h          keeps a second process out
  *   founder_ids.h   the first members of the cluster
+ *   left_out.h      the voters that a recovery has removed
  *   migration.h     replaces the files of the first release; src/legacy/ converts them
  *   backup_report.h what the daily backups of the host have achieved
  *   datadir.h       opens the directory for a node

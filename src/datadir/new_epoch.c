@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../base/clock.h"
 
 static int flush_store(struct store *s, struct rfs_err *err)
 {
@@ -21,22 +20,21 @@ static int flush_store(struct store *s, struct rfs_err *err)
 	return store_flush_end(flush, &durable, err);
 }
 
-int new_epoch_write(struct store *s, struct wal *wal, raft_term term, const struct raft_conf *conf,
+int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
                     struct rfs_err *err)
 {
-	uint64_t date_ns = clock_real_ns();
-	const struct raft_pos start = {store_choose_epoch(s, date_ns, clock_random_u64()), term};
+	const struct raft_pos start = {store_choose_epoch(s, e->date_ns, e->random), e->term};
 	uint8_t bytes[RAFT_CONF_BYTES_MAX];
 	struct raft_entry members = {.kind = RAFT_ENTRY_CONFIG,
 	                             .data = bytes,
-	                             .len = (uint32_t)raft_conf_encode(conf, bytes)};
-	int rc = store_begin_epoch(s, start, bytes, members.len, date_ns, err);
+	                             .len = (uint32_t)raft_conf_encode(e->conf, bytes)};
+	int rc = store_begin_epoch(s, start, bytes, members.len, e->date_ns, err);
 
 	if (rc == 0)
 		rc = flush_store(s, err);
 	if (rc != 0)
 		return rc;
-	wal_set_state(wal, term, 0, 1);
+	wal_set_state(wal, e->term, 0, 1);
 	rc = wal_write_queue(wal, err);
 	if (rc == 0)
 		rc = wal_reset(wal, store_applied(s), err);
@@ -44,7 +42,7 @@ int new_epoch_write(struct store *s, struct wal *wal, raft_term term, const stru
 		return rc;
 	/* The log repeats the members, because a node forgets the incarnations of former members
 	 * only when it commits a configuration. */
-	members.pos = (struct raft_pos){store_applied(s).index + 1, term};
+	members.pos = (struct raft_pos){store_applied(s).index + 1, e->term};
 	wal_append(wal, &members, 1, 1);
 	return wal_write_queue(wal, err);
 }

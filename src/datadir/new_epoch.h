@@ -6,11 +6,16 @@
 #include "../store/store.h"
 #include "../wal/wal.h"
 
-/* Begin a new epoch (store_begin_epoch()) with the members `conf`, in a `term` above all that the
- * log and the store know. Writes the store to disk, and replaces the log by one that follows it.
- * After an error or a crash, the store is either unchanged or in the new epoch; in the second case
- * raftd replaces the log when it starts. */
-int new_epoch_write(struct store *s, struct wal *wal, raft_term term, const struct raft_conf *conf,
+struct new_epoch {
+	raft_term term; /* above all that the log and the store know */
+	const struct raft_conf *conf;
+	uint64_t date_ns, random; /* see store_choose_epoch() */
+};
+
+/* Begin a new epoch (store_begin_epoch()). Writes the store to disk, and replaces the log by one that
+ * follows it. After an error or a crash, the store is either unchanged or in the new epoch; in the
+ * second case raftd replaces the log when it starts. */
+int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
                     struct rfs_err *err);
 
 /* raftd usually runs as a special user. If root runs raftctl, call `work` as the owner of the

@@ -14,6 +14,7 @@
 #define DATADIR_INCARNATIONS   "peers"    /* src/replica/members/incarnations.h */
 #define DATADIR_LINEAGE        "lineage"  /* src/replica/agreement/lineage_file.h */
 #define DATADIR_FOUNDERS       "founders" /* founder_ids.h */
+#define DATADIR_LEFT_OUT       "left-out" /* left_out.h */
 #define DATADIR_JOINS          "joins"    /* empty; the node was started to join a cluster */
 #define DATADIR_STARTS_HISTORY "starts-history" /* empty; see struct datadir */
 #define DATADIR_CLUSTER_FILE   "cluster.toml"   /* written by `raftd --join` */

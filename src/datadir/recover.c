@@ -7,10 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../base/clock.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
 #include "../wire/codec.h"
 #include "founder_ids.h"
+#include "left_out.h"
 #include "lock.h"
 #include "migration.h"
 #include "new_epoch.h"
@@ -195,6 +197,20 @@ void survivor_close(struct survivor *s)
 	free(s);
 }
 
+size_t survivor_get_other_voters(const struct survivor *s,
+                                 struct config_node nodes[CONFIG_NODES_MAX])
+{
+	size_t n = 0;
+
+	for (const struct raft_member *m = s->conf.members;
+	     m < s->conf.members + s->conf.n_members && n < CONFIG_NODES_MAX; m++) {
+		nodes[n] = (struct config_node){.id = m->id};
+		n += m->id != s->log.identity.node_id && raft_conf_is_voter(&s->conf, m->id) &&
+		     config_parse_endpoint(m->address, nodes[n].host, &nodes[n].port) == 0;
+	}
+	return n;
+}
+
 /* ---- the new voters ---- */
 
 bool survivor_keep_voter(struct survivor *s, raft_id id)
@@ -265,6 +281,28 @@ static int forget_lineage(const struct survivor *s, struct rfs_err *err)
 	                                     rfs_strerror(-errno));
 }
 
+static int note_left_out(const struct survivor *s, struct rfs_err *err)
+{
+	struct left_out list = {0};
+	const size_t n = survivor_get_other_voters(s, list.nodes);
+
+	for (size_t i = 0; i < n; i++)
+		if (!raft_conf_is_voter(&s->next, list.nodes[i].id))
+			list.nodes[list.n++] = list.nodes[i];
+	return list.n > 0 ? left_out_write(s->dir, &list, err) : 0;
+}
+
+static int begin_epoch(struct survivor *s, struct rfs_err *err)
+{
+	const struct new_epoch epoch = {s->log.term + STORE_RECOVERY_TERM_STEP, &s->next,
+	                                clock_real_ns(), clock_random_u64()};
+
+	if (replay_log(s->store, s->wal, s->log.last.index, err) != 0)
+		return rfs_err_prefix(err, "%s", s->dir);
+	return note_left_out(s, err) != 0 ? err->code
+	                                  : new_epoch_write(s->store, s->wal, &epoch, err);
+}
+
 static int change_data(void *survivor, struct rfs_err *err)
 {
 	struct survivor *s = survivor;
@@ -275,11 +313,8 @@ static int change_data(void *survivor, struct rfs_err *err)
 	rc = migration_run(s->dir, err);
 	if (rc == 0)
 		rc = open_data(s, err);
-	if (rc == 0 && replay_log(s->store, s->wal, s->log.last.index, err) != 0)
-		rc = rfs_err_prefix(err, "%s", s->dir);
 	if (rc == 0)
-		rc = new_epoch_write(s->store, s->wal, s->log.term + STORE_RECOVERY_TERM_STEP,
-		                     &s->next, err);
+		rc = begin_epoch(s, err);
 	close_data(s);
 	return rc == 0 ? forget_lineage(s, err) : rc;
 }

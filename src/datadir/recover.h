@@ -21,6 +21,10 @@ bool survivor_keep_voter(struct survivor *s, raft_id id);
 /* Find the addresses of the remaining voters. Error: RFS_ECONFIG: an address is unknown. */
 int survivor_find_addresses(struct survivor *s, struct rfs_err *err);
 
+/* Get the addresses of the other voters before the recovery. Returns their number. */
+size_t survivor_get_other_voters(const struct survivor *s,
+                                 struct config_node nodes[CONFIG_NODES_MAX]);
+
 struct survivor_voters {
 	raft_id ids[CONFIG_NODES_MAX];
 	size_t n;

@@ -252,10 +252,10 @@ static void on_revocation_change(void *node)
 	if (why == NULL)
 		log_info("the cluster accepts this node's certificate again");
 	else
-		log_error("%s, because node %llu was removed or replaced. It answers no reads any "
-		          "more, but its data is still in %s. To delete the data, run 'raftctl "
-		          "leave', "
-		          "and delete the directories that it names",
+		log_error("%s, because node %llu was removed, replaced, or left out by 'raftctl "
+		          "recover'. It answers no requests any more, but its data is still in %s. "
+		          "To delete the data, run 'raftctl leave', and delete the directories "
+		          "that it names",
 		          why, ull(n->id), n->dir.path);
 }
 

@@ -72,6 +72,7 @@ struct node_peer {
 	char api_address[WIRE_TEXT_MAX]; /* from its last hello; "": unknown */
 	struct net_conn *net;            /* NULL while waiting to connect again */
 	bool up, dirty;
+	bool is_refused; /* the last connection has ended with a refusal */
 	int logged_error; /* last logged error of connecting; 0: connected since then */
 	uint64_t down_ms; /* since when there is no connection */
 	bool member;      /* a cluster member; others are removed from n->peers at leave_ms */

@@ -238,8 +238,8 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 	struct node_peer *p = peer_of(c);
 	struct node *n = p->node;
 	bool was_up = p->up;
-	bool is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION;
 
+	p->is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION;
 	p->net = NULL;
 	p->up = p->dirty = false;
 	if (p->dropped) {
@@ -254,7 +254,7 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 		replica_note_refused_run(n->replica);
 	(void)uv_timer_start(
 	        &p->retry, on_retry,
-	        is_refused && !replica_has_untried_address(n->replica, p->id)
+	        p->is_refused && !replica_has_untried_address(n->replica, p->id)
 	                ? PEER_RETRY_REFUSED
 	                : net_retry_ms(&p->retry_span_ms, PEER_RETRY_MIN, PEER_RETRY_MAX),
 	        0);

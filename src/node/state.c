@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 #include "../base/check.h"
 #include "../base/clock.h"
+#include "../net/revocation.h"
 
 void node_set_time(struct node *n)
 {
@@ -15,7 +16,8 @@ bool node_is_ready(const struct node *n)
 {
 	struct raft_status st = raft_get_status(replica_raft(n->replica));
 
-	return !n->failed && !n->stopping && st.leader != 0 && !replica_refuses_reads(n->replica);
+	return !n->failed && !n->stopping && st.leader != 0 && !replica_refuses_reads(n->replica) &&
+	       revocation_reason(n->identity.revocation) == NULL;
 }
 
 bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)

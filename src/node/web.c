@@ -11,6 +11,7 @@
 #include "../base/mem.h"
 #include "../metrics/events.h"
 #include "../metrics/expo.h"
+#include "../net/revocation.h"
 
 #define SECOND_MS 1000u
 #define MARGIN_MS 5u /* wait a little longer: a timer may fire a millisecond early */
@@ -85,6 +86,7 @@ static void serve_health(const struct node *n, struct http_answer *a)
 
 static void serve_ready(struct node *n, struct http_answer *a)
 {
+	const char *why = revocation_reason(n->identity.revocation);
 	struct raft_status st;
 
 	if (node_is_ready(n)) {
@@ -93,7 +95,11 @@ static void serve_ready(struct node *n, struct http_answer *a)
 		return;
 	}
 	a->status = 503;
-	buf_printf(&a->body, "not ready: %s\n", replica_is_diverged(n->replica) ? DIVERGED : "no leader is known; a majority of the nodes must be up");
+	if (why == NULL)
+		why = replica_is_diverged(n->replica)
+		              ? DIVERGED
+		              : "no leader is known; a majority of the nodes must be up";
+	buf_printf(&a->body, "not ready: %s\n", why);
 }
 
 static void serve_page(struct node *n, struct http_answer *a)

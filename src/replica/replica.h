@@ -80,6 +80,8 @@ struct replica_shell {
 	void (*members_changed)(void *ctx, const struct raft_conf *conf);
 	/* The protocol version of the connection to node `id`; 0: there is no connection. */
 	uint32_t (*version_of)(void *ctx, raft_id id);
+	/* Whether the last attempt to connect to node `id` has ended with a refusal. May be NULL. */
+	bool (*is_refused)(void *ctx, raft_id id);
 	/* The protocol version of the cluster is now `version`: close connections to nodes that
 	 * have an older one. */
 	void (*version_raised)(void *ctx, uint32_t version);
@@ -193,8 +195,9 @@ void replica_note_stranger(struct replica *r, raft_id id);
 void replica_reached_node(struct replica *r, raft_id id);
 /* The connection to node `id` was lost, perhaps with messages that Raft must send again. */
 void replica_lost_node(struct replica *r, raft_id id);
-/* Whether the cluster has revoked this node's certificate. The node then counts as removed, and
- * rejects local reads. Its log cannot show this if it was down or cut off during its removal. */
+/* Whether the cluster has revoked this node's certificate. The node then counts as removed: it
+ * rejects local reads, and takes no part in Raft. Its log cannot show this if it was down or cut off
+ * during its removal. */
 void replica_set_revoked(struct replica *r, bool revoked);
 
 /* Add a client that has connected. `right` is the highest right that its certificate grants; `id`: see

@@ -72,6 +72,7 @@ struct replica {
 	struct lineage *lineage;
 	struct comparison *comparison;
 	struct events *events;
+	bool is_revoked;             /* see replica_set_revoked() */
 	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
 	struct registrar *registrar; /* NULL if `trust` is */
 	struct roster_requests *roster_requests;

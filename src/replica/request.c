@@ -107,6 +107,7 @@ void replica_lost_node(struct replica *r, raft_id id)
 void replica_set_revoked(struct replica *r, bool revoked)
 {
 	members_set_revoked(r->members, revoked);
+	r->is_revoked = revoked;
 }
 
 /* ---- addresses ---- */

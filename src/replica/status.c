@@ -39,6 +39,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->only_old = !m->learner && !raft_conf_stays_voter(conf, id);
 	m->only_new = !m->learner && conf->n_old > 0 && !is_old_voter(conf, id);
 	m->up = id == core_id(r->core) || sh->version_of(sh->ctx, id) != 0;
+	m->is_refused = !m->up && sh->is_refused != NULL && sh->is_refused(sh->ctx, id);
 	m->is_full = space_is_full_at(r->space, id);
 	snapshots_get_status(r->snapshots, m);
 	runs_get_status(r->runs, m);
@@ -187,6 +188,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->log_first = rs.base.index + 1;
 	st->log_bytes = wal_disk_bytes(core_wal(r->core));
 	st->last = rs.last.index;
+	st->last_term = rs.last.term;
 	st->durable = rs.durable;
 	st->commit = rs.commit;
 	st->earlier_commit = r->commit_marks[1];

@@ -108,6 +108,9 @@ void replica_propose(struct replica *r)
 	end_suspension(r);
 	if (core_is_inactive(r->core))
 		return;
+	/* A node that was left out may be recovered in turn. It must then lead, to make its own roster. */
+	comparison_set_left_out(r->comparison,
+	                        r->is_revoked && !trust_lists_former_voter(r->trust));
 	comparison_work(r->comparison);
 	replica_stop_serving(r);
 	repair_work(r->repair);

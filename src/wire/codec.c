@@ -110,6 +110,7 @@ static const struct field member[] = {
 	[24] = FIELD(run), FIELD(clone_at),
 	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new), FIELD(name), FIELD(is_full),
 	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes), FIELD(agrees), FIELD(differs),
+	[16] = FIELD(is_refused),
 };
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);
@@ -134,7 +135,7 @@ static const struct field status[] = {
 	[25] = FIELD(heartbeat_ms), FIELD(session_timeout_ms), FIELD(durable), FIELD(store_bytes),
 	[29] = FIELD(protocol_version), FIELD(protocol_version_max), FIELD(clients), FIELD(reads),
 	[33] = FIELD_ARRAY(commit_classes, n_commit_classes, number_fields), FIELD(disk_free),
-	[35] = FIELD(room), FIELD(date_ms), FIELD(run),
+	[35] = FIELD(room), FIELD(date_ms), FIELD(run), FIELD(last_term),
 	[40] = FIELD(leases.leases), FIELD(leases.objects), FIELD(leases.revocations),
 	[43] = FIELD(leases.wait_us_max), FIELD(leases.hits), FIELD(leases.misses),
 	[46] = FIELD(accepts_plain), FIELD(is_restricted),

@@ -222,6 +222,9 @@ struct wire_member {
 	uint64_t snapshot_sent, snapshot_bytes;
 	/* The result of the answering node's latest comparison with the member. Both false: unknown. */
 	bool agrees, differs;
+	/* The answering node has reached the member, but one of them refuses the other's certificate,
+	 * identity or protocol version. */
+	bool is_refused;
 };
 
 /* The copies of a host's daily backups at another site. Dates are in seconds since 1970. */
@@ -313,6 +316,7 @@ struct wire_status {
 	bool is_diverged;
 	bool is_rolled_back; /* the node has gone back in time, and has not caught up yet */
 	uint64_t rollbacks;  /* how often it has noticed that since its start */
+	uint64_t last_term;  /* of the entry `last`; 0: not known */
 };
 
 /* The numbers are part of the protocol. */

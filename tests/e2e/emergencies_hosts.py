@@ -13,7 +13,8 @@ LOST_SETTINGS = ["settings lost", "settings and their copies lost"]
 RIGHTS = ["no right", "revoked host with rights", "lost host with rights"]
 STUCK = ["paused node", "outgoing connections blocked", "left-out host returns"]
 BY_HAND = ["left-out node returns"]
-CAUSES = LOST_SETTINGS + RIGHTS + STUCK + BY_HAND
+SPLIT = ["two hosts recovered"]
+CAUSES = LOST_SETTINGS + RIGHTS + STUCK + SPLIT + BY_HAND
 
 
 # ---- settings ----
@@ -141,12 +142,30 @@ def left_out_hosts_return(night):
         restart(host)
     for host in others:
         host.wait_said("was revoked")
+    night.find(first, "a node still runs at its address")
     listed = []
     night.solve(others[0], working=first, hands={"^ls -d": listed.append})
     night.solve(others[1], working=first, hands={"^ls -d": nothing})
     backup = night.directory / "left-out"
     night.type(first, f"raftctl backup {backup} --from-data {listed[0].strip()}")
     check(re.search("only here", night.type(first, f"raftctl extract {backup} newer")), "the kept data lacks the newer file")
+
+
+@emergency("two hosts recovered")
+def two_hosts_recovered(night):
+    first, second = night.places
+    night.warnings = "two voters"
+    for host in night.places:
+        host.stop()
+        host.ctl("recover", host.data / "nodes" / str(host.id), "--yes-i-may-lose-data")
+    for host in night.places:  # each makes its own roster before it can meet the other one
+        host.start()
+        host.wait_said("renewed the certificate")
+        host.stop()
+    for host in night.places:
+        host.start()
+    night.find(first)
+    night.solve(second, working=first, true="you give up the data of this side", hands={"^raftctl doctor": nothing})
 
 
 # ---- by hand: three nodes on this machine, so doctor examines them all ----

@@ -5,6 +5,7 @@ A function with @emergency is one row of the table. The tests at the end run sev
 
 import glob
 import importlib
+import json
 import os
 import re
 import shlex
@@ -15,7 +16,7 @@ from pathlib import Path
 
 import emergencies_hosts
 from disks import MIB, SmallDisk
-from harness import FULL, TREE, Proc, check, detach, equal, limit, program, run, text_of, wait_for
+from harness import FULL, TREE, Proc, check, detach, equal, errno_of, limit, program, run, text_of, wait_for
 from managed import ManagedCluster
 from night import EMERGENCIES, Night, change_routes_to, emergency, ip_of, node_dir, nothing, restart, switch_off
 from on_call import Machine, read_table
@@ -275,6 +276,20 @@ def full_disks(night):
     night.solve(night.places[0], hands=make_room(night))
 
 
+@emergency("full quota")
+def full_quota(night):
+    host = night.places[0]
+    (host / "ballast").write_bytes(bytes(100000))
+    host.ctl("quota", "set", "/", "--bytes", 1 << 30)
+    host.ctl("quota", "set", "/", "--bytes", json.loads(host.ctl("quota", "get", "/", "--json"))["bytes"])
+    equal(errno_of((host / "more").write_text, "x"), "ENOSPC", "a write")
+    night.solve(host)
+    (host / "more").write_text("x")
+    host.ctl("quota", "remove", "/")
+    for name in ("ballast", "more"):
+        (host / name).unlink()
+
+
 @emergency("saved copy not stored")
 def saved_copy_not_stored(night):
     night.disk = night.web_disk
@@ -396,7 +411,7 @@ def hung_mount(night):
 ONE_HOST = ["running join", "interrupted join", "host stopped", "port in use", "damaged log", "damaged store", "bad cluster file",
             "node's data lost", "blocked port", "host lost for good", "data directory lost", "replaced host returns", "revoked certificate"]
 WHOLE_CLUSTER = ["majority down", "majority lost, one node survives", "all data lost", "one new address", "all addresses new"]
-DISKS = ["full disks", "saved copy not stored", "old backup", "no backup"]
+DISKS = ["full disks", "full quota", "saved copy not stored", "old backup", "no backup"]
 BY_HAND = ["node stopped", "wrong owner", "expired certificate", "certificate from the future", "saved copy too small", "dead mount",
            "hung mount"]
 ONLY_FULL = {"host stopped", "damaged store", "bad cluster file", "node's data lost", "data directory lost", "blocked port",
@@ -471,6 +486,12 @@ def test_hosts_with_limited_rights(env):
 def test_nodes_that_are_stuck_or_left_out(env):
     with ManagedCluster(env.dir, namespaces="abc", quick_end=True) as cluster:
         Night(env, cluster, cluster.grow(*"abc")).go_through(chosen(emergencies_hosts.STUCK))
+
+
+@limit(120)
+def test_two_hosts_that_were_recovered_apart(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        Night(env, cluster, cluster.grow(*"ab")).go_through(emergencies_hosts.SPLIT)
 
 
 @limit(120)

@@ -1,9 +1,12 @@
 """raftctl recover: when the majority of the nodes is lost forever, an operator can let the remaining nodes continue alone."""
 
 import json
+import re
 import shutil
 
-from harness import check, equal, limit, text_of, wait_for
+from harness import check, equal, errno_of, limit, text_of, wait_for
+from managed import ManagedCluster
+from test_metrics import get
 
 YES = "--yes-i-may-lose-data"
 
@@ -126,3 +129,53 @@ def test_kept_nodes_that_are_a_majority_do_not_elect_one_of_themselves(env):
         cluster.start(2, 3)
         cluster.wait_agreed(30)
         equal(cluster.ctl("get", "side").stdout.strip(), b"kept", "the data of the cluster")
+
+
+def test_recover_refuses_while_a_majority_runs(env):
+    with env.cluster() as cluster:
+        cluster.stop(1)
+        for words in ([], [YES], [YES, "--keep", "2,3"]):
+            told = text_of(cluster.ctl("recover", cluster.data(1), *words, code=1))
+            check("a majority of the voters runs" in told, told)
+        cluster.start(1)
+        cluster.ctl("set", "color", "blue")
+        cluster.wait_agreed()
+        cluster.stop(1, 2)
+        cluster.ctl("recover", cluster.data(1), YES)
+
+
+@limit(90)
+def test_hosts_that_know_that_they_were_left_out_acknowledge_nothing(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        a.stop()
+        b.ctl("set", "color", "blue")
+        node = a.data / "nodes" / str(a.id)
+        check("a majority of the voters runs" in a.ctl("recover", node, YES, code=1), "recover does not ask with TLS")
+        a.ctl("recover", node, YES, "--even-if-a-majority-runs")
+        a.start()
+        for host in (b, c):
+            host.wait_said("It answers no requests")
+        for host in (b, c):
+            check(errno_of((host / "color").write_text, "green") != "ok", f"the mount of {host.name} takes a write")
+            wait_for(lambda: re.findall(r"role: \S+ -> (\S+),", host.said())[-1:] in ([], ["follower"]), 5, f"node {host.id} to follow")
+            status, _, body = get(int(host.wait_said(r"web page at http://127.0.0.1:(\d+)")[1]), "/ready")
+            check(status == 503 and "was revoked" in body, f"/ready of {host.name}: {status} {body}")
+        a.ctl("set", "color", "white")
+
+
+@limit(90)
+def test_a_host_that_was_left_out_can_be_recovered_in_turn(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        a.stop()
+        b.ctl("set", "color", "blue")
+        a.ctl("recover", a.data / "nodes" / str(a.id), YES, "--even-if-a-majority-runs")
+        a.start()
+        for host in (b, c):
+            host.wait_said("It answers no requests")
+        for host in (a, b, c):
+            host.stop()
+        b.ctl("recover", b.data / "nodes" / str(b.id), YES)
+        b.start()
+        equal(b.ctl("get", "color").strip(), "blue", "the change that the first recovery has lost")

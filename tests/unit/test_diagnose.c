@@ -472,6 +472,40 @@ START_TEST(test_the_host_with_blocked_outgoing_connections_is_named)
 	ASSERT(!says("recover") && says("other nodes may have one") && !says("1 of 3 voters"));
 	set_nodes("+c-"); /* the sender may be the mount beside a stopped node */
 	expect_one_problem("no quorum", "on host2");
+	set_nodes("+cc");
+	expect_one_problem("no quorum", "on host2");
+	ASSERT(says("raftctl recover") && !insists_on("nft"));
+}
+END_TEST
+
+START_TEST(test_a_refusal_is_not_blamed_on_a_firewall)
+{
+	for (size_t i = 0; i < 2; i++)
+		survey.nodes[2].status.members[i] =
+		        (struct wire_member){.id = i + 1, .is_refused = true};
+	survey.nodes[1].status.members[2].up = false;
+	expect_one_problem("one of them refuses", "journalctl -t raftd -n 30  # on host3");
+	ASSERT(!says("nft"));
+}
+END_TEST
+
+START_TEST(test_recover_is_not_offered_on_a_node_with_a_later_term_but_an_older_log)
+{
+	set_nodes("++-");
+	for (size_t i = 0; i < 2; i++) {
+		struct wire_status *st = &survey.nodes[i].status;
+
+		st->members[st->n_members++] = (struct wire_member){.id = 4};
+		st->term = 9 - i;
+		st->last_term = 2 + i;
+	}
+	survey.nodes[survey.n] = survey.nodes[2];
+	survey.nodes[survey.n++].at.id = 4;
+	expect_one_problem("no quorum", "on host2");
+	ASSERT(!says("raftctl recover"));
+	survey.nodes[0].status.last_term = 4;
+	run();
+	ASSERT(says("raftctl recover"));
 }
 END_TEST
 
@@ -580,6 +614,9 @@ int main(void)
 	tcase_add_test(tc, test_a_node_that_answers_but_does_not_work_is_a_problem);
 	tcase_add_test(tc, test_any_missing_connections_are_a_problem);
 	tcase_add_test(tc, test_the_host_with_blocked_outgoing_connections_is_named);
+	tcase_add_test(tc, test_a_refusal_is_not_blamed_on_a_firewall);
+	tcase_add_test(tc,
+	               test_recover_is_not_offered_on_a_node_with_a_later_term_but_an_older_log);
 	tcase_add_test(tc, test_the_saved_sides_are_deleted_last_and_only_on_a_condition);
 	tcase_add_test(tc, test_a_stopped_node_that_has_diverged_is_started_first);
 	tcase_add_test(tc, test_a_newer_version_comes_from_packages_or_the_archive);

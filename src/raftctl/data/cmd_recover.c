@@ -7,6 +7,7 @@
 static const struct ctl_option options[] = {
         {"keep", "ID,...", "other surviving nodes that stay voters"},
         {RECOVER_YES, NULL, "make the change; otherwise only show what would change"},
+        {RECOVER_SPLIT, NULL, "do not ask the other nodes; this splits a cluster that works"},
         {NULL, NULL, NULL},
 };
 
@@ -22,6 +23,8 @@ static const char details[] =
         "stopped. All sessions and locks end. Versions and inode numbers jump to a number\n"
         "that grows with the date, so that none is used twice.\n"
         "\n"
+        "The command first asks the other voters, and refuses while a majority of them runs.\n"
+        "\n"
         "You may lose data: changes that only the lost nodes have are gone. Therefore:\n"
         "\n"
         "  1. Run the first command above on every surviving node. It changes nothing, and\n"
@@ -33,8 +36,8 @@ static const char details[] =
         "docs/operate/emergencies.md explains each step. If the members never changed, the command also\n"
         "needs the cluster file (--cluster FILE).\n"
         "\n"
-        "Exit codes: 0 done; 1 not done (not confirmed, damaged, no space); 2 wrong usage;\n"
-        "4 a node runs on this directory, or it belongs to another cluster.\n";
+        "Exit codes: 0 done; 1 not done (not confirmed, a majority runs, damaged, no space);\n"
+        "2 wrong usage; 4 a node runs on this directory, or it belongs to another cluster.\n";
 
 const struct ctl_command cmd_recover = {
         .name = "recover",

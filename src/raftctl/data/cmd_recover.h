@@ -1,7 +1,8 @@
-/* The option that confirms `raftctl recover`. */
+/* The options that confirm `raftctl recover`. */
 #ifndef RFS_RAFTCTL_DATA_CMD_RECOVER_H
 #define RFS_RAFTCTL_DATA_CMD_RECOVER_H
 
-#define RECOVER_YES "yes-i-may-lose-data"
+#define RECOVER_YES   "yes-i-may-lose-data"
+#define RECOVER_SPLIT "even-if-a-majority-runs"
 
 #endif

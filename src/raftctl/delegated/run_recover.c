@@ -3,10 +3,16 @@
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
+#include "../../client/tolerance.h"
 #include "../../datadir/recover.h"
 #include "../core/output.h"
+#include "../core/survey.h"
 #include "../data/cmd_recover.h"
+#include "../host/host.h"
 #include "run.h"
+
+#define ASK_MS 3000u
 
 /* ---- output ---- */
 
@@ -81,6 +87,58 @@ static void print_result_json(const char *dir, const struct survivor_plan *p, bo
 	ctl_json_print(o);
 }
 
+/* ---- the other nodes ---- */
+
+static bool is_of_cluster(const struct survey *s, const char *cluster)
+{
+	const struct wire_status *st = tolerance_members(s);
+
+	return st != NULL && strcmp(st->cluster, cluster) == 0;
+}
+
+/* A node that refuses this host runs, but does not say whether it has a majority. */
+static int judge_other_voters(const struct ctl *ctl, const struct survey *s,
+                              const struct survivor_plan *plan)
+{
+	const struct tolerance t = tolerance_of_survey(s);
+	size_t refusing = 0;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->err.code != RFS_EIDENTITY && n->err.code != RFS_EVERSION)
+			continue;
+		(void)ctl_error(ctl, CTL_DONE, "a node runs, but cannot be asked: %s", n->err.msg);
+		refusing++;
+	}
+	if (!(is_of_cluster(s, plan->cluster) && 2 * t.connected > t.voters) &&
+	    2 * refusing <= plan->before.n)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_NO,
+	                 "nothing was changed, because a majority of the voters runs without this "
+	                 "node. Recovering would lock them out. Start this node, and type 'raftctl "
+	                 "doctor'. To give up their data, first stop them; to split the cluster on "
+	                 "purpose, add --" RECOVER_SPLIT);
+}
+
+/* `file`: the cluster file, for its certificates; NULL: there is none. */
+static int check_majority_is_lost(struct ctl *ctl, const struct survivor *s,
+                                  const struct survivor_plan *plan, const char *file)
+{
+	struct ctl *ask = ctl_new_second(ctl);
+	struct rfs_err err = {0};
+	int status = CTL_DONE;
+
+	ask->args.cluster = file;
+	ask->args.n_endpoints = survivor_get_other_voters(s, ask->args.endpoints);
+	ask->timeout_ms = ASK_MS;
+	if (ask->args.n_endpoints > 0 && ctl_open(ask, &err) == 0)
+		status = judge_other_voters(ctl, ctl_survey(ask, ASK_MS, ASK_MS), plan);
+	if (err.code != 0)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "the other nodes were not asked whether they run: %s", err.msg);
+	ctl_free_second(ctl, ask);
+	return status;
+}
+
 /* ---- the command ---- */
 
 static enum ctl_exit exit_of(const struct rfs_err *err)
@@ -110,7 +168,7 @@ static int choose_voters(const struct ctl *ctl, struct survivor *s, struct rfs_e
 	return survivor_find_addresses(s, err);
 }
 
-static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s)
+static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, const char *file)
 {
 	bool sure = ctl_args_option(&ctl->args, RECOVER_YES) != NULL;
 	struct survivor_plan plan;
@@ -119,6 +177,9 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s)
 	if (choose_voters(ctl, s, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	survivor_get_plan(s, &plan);
+	if (ctl_args_option(&ctl->args, RECOVER_SPLIT) == NULL &&
+	    check_majority_is_lost(ctl, s, &plan, file) != CTL_DONE)
+		return CTL_NO;
 	if (!ctl->args.json)
 		print_plan(dir, &plan);
 	else if (!sure)
@@ -134,6 +195,14 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s)
 	else
 		print_next_steps(&plan);
 	return CTL_DONE;
+}
+
+/* A host from `raftctl init --foreground` has its cluster file beside the folder of its nodes. */
+static const char *find_file_of_host(const char *dir, char path[CONFIG_PATH_MAX])
+{
+	const int n = snprintf(path, CONFIG_PATH_MAX, "%s/../../" HOST_CLUSTER_FILE, dir);
+
+	return n < (int)CONFIG_PATH_MAX && access(path, R_OK) == 0 ? path : NULL;
 }
 
 int run_recover(struct ctl *ctl)
@@ -154,7 +223,7 @@ int run_recover(struct ctl *ctl)
 	if (config_absolute(ctl->args.operands[0], dir, &err) != 0 ||
 	    survivor_open(&s, dir, file, &err) != 0)
 		return ctl_error(ctl, exit_of(&err), "%s", err.msg);
-	status = recover_data(ctl, dir, s);
+	status = recover_data(ctl, dir, s, file != NULL ? path : find_file_of_host(dir, path));
 	survivor_close(s);
 	return status;
 }

@@ -168,6 +168,22 @@ void advise_returning(struct diagnosis *d)
 		            report_quote(f->host.data_dir).text, ull(f->host.id));
 }
 
+void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max)
+{
+	struct buf text = {0};
+
+	buf_printf(&text, "raftctl quota set /");
+	if (bytes_max != 0)
+		buf_printf(&text, " --bytes %llu", ull(bytes_max));
+	if (inodes_max != 0)
+		buf_printf(&text, " --inodes %llu", ull(inodes_max));
+	if (d->facts->has_record)
+		put_data_dir(&d->facts->host, &text);
+	else if (d->facts->cfg.path[0] != '\0')
+		buf_printf(&text, " --cluster %s", report_quote(d->facts->cfg.path).text);
+	add_step(d, &text, "as an admin; or delete files");
+}
+
 void advise_new_service(struct diagnosis *d)
 {
 	struct buf text = {0};

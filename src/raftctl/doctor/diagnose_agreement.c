@@ -7,6 +7,7 @@
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
 #include "../core/verdict.h"
+#include "../../datadir/paths.h"
 #include "advice.h"
 
 struct sides {
@@ -273,14 +274,39 @@ static const struct survey_node *find_main_diverged(const struct facts *f)
 	return found;
 }
 
+/* If both sides were recovered, doctor says the same on each, and only the administrator can choose. */
+static void report_outsider(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct wire_status *members = survey_membership(f->survey);
+
+	report_add(
+	        d->report, FINDING_PROBLEM,
+	        "'raftctl recover' has left out node %llu, but a node still runs at its address, "
+	        "and may belong to a second cluster",
+	        ull(f->outsider.id));
+	report_step(d->report, "raftctl doctor  # on %s", f->outsider.host);
+	report_only_if(d->report, "it says the same there, and you give up the data of this side");
+	if (f->has_record && members != NULL && members->n_members == 1)
+		advise_joining_again(d, true, false);
+	else
+		report_step(d->report,
+		            "# save this side with 'raftctl backup', stop its nodes, and "
+		            "add their hosts to the other side");
+	report_only_if(d->report, "that node has nothing to do with this cluster");
+	report_step(d->report, "rm %s/" DATADIR_LEFT_OUT, report_quote(f->nodes[0].data_dir).text);
+}
+
 void diagnose_agreement(struct diagnosis *d)
 {
 	const struct survey *s = d->facts->survey;
 	const struct survey_node *nodes[SURVEY_NODES_MAX], *first = find_main_diverged(d->facts);
 	const size_t n = ctl_sort_nodes(s, nodes);
 	const bool has_quorum = tolerance_of_survey(s).has_quorum;
-	bool is_well = first == NULL, has_compared = false;
+	bool is_well = first == NULL && d->facts->outsider.id == 0, has_compared = false;
 
+	if (d->facts->outsider.id != 0)
+		report_outsider(d);
 	if (first != NULL)
 		report_diverged(d, first);
 	for (size_t i = 0; i < n; i++) {

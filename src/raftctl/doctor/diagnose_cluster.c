@@ -85,6 +85,38 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	}
 }
 
+static bool is_refused(const struct survey_node *from, const struct survey_node *to)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
+
+	return m != NULL && m->is_refused;
+}
+
+/* Returns whether it has found two nodes that reach each other, but do not accept each other. */
+static bool check_refusals(struct diagnosis *d)
+{
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	const size_t n = ctl_sort_nodes(d->facts->survey, nodes);
+
+	for (size_t i = 0; i < n * n; i++) {
+		const struct survey_node *from = nodes[i / n], *to = nodes[i % n];
+
+		if (!has_data(from) || !has_data(to) || !is_refused(from, to))
+			continue;
+		report_add(d->report, FINDING_PROBLEM,
+		           "node %llu reaches node %llu at %s, but one of them refuses the other's "
+		           "certificate, data or version",
+		           ull(from->at.id), ull(to->at.id), to->address);
+		report_step(d->report,
+		            "journalctl -t raftd -n 30  # on %s; the line \"node %llu is not "
+		            "reachable\" has the reason",
+		            from->at.host, ull(to->at.id));
+		d->explains_no_quorum = true;
+		return true;
+	}
+	return false;
+}
+
 /* A leader also counts a follower as unreachable if the answers of that follower do not arrive. */
 static bool cannot_connect(const struct survey_node *from, const struct survey_node *to)
 {
@@ -138,24 +170,19 @@ static bool connects_to_none(const struct survey *s, const struct survey_node *f
 	return missed >= 2;
 }
 
-/* Whether this host reaches no other node, although one of them reaches this host. If only that node's
- * host refuses, the node may be stopped, and the sender may be its mount. */
+/* Whether this host reaches no other node, although one of them reaches this host. If that node's host
+ * refuses the connection, the node may be stopped, and the sender may be its mount. */
 static bool is_blocked_here(const struct facts *f)
 {
-	unsigned others = 0, refusing = 0;
-	bool sender_refuses = false;
-
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
 	     n++) {
 		if (n->hidden || facts_own_node(f, n->at.id) != NULL)
 			continue;
-		if (n->reachable || n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION)
+		if (n->reachable || n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION ||
+		    (n->at.id == f->heard_node && n->err.code == -ECONNREFUSED))
 			return false;
-		others++;
-		refusing += n->err.code == -ECONNREFUSED;
-		sender_refuses |= n->at.id == f->heard_node && n->err.code == -ECONNREFUSED;
 	}
-	return f->heard_node != 0 && (!sender_refuses || refusing == others);
+	return f->heard_node != 0;
 }
 
 static void report_blocked_node(struct diagnosis *d, const struct config_node *at)
@@ -210,7 +237,7 @@ void diagnose_ports(struct diagnosis *d)
 	size_t n = ctl_sort_nodes(f->survey, nodes), problems_before = d->report->n_problems;
 	bool has_quorum = tolerance_of_survey(f->survey).has_quorum, is_complete = true;
 
-	if (check_outgoing(d))
+	if (check_refusals(d) || check_outgoing(d))
 		return;
 	for (size_t i = 0; i < n; i++) {
 		const struct survey_node *to = nodes[i];
@@ -278,6 +305,11 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	if (may_have_moved && !f->survey->answered)
 		report_step(d->report, "nft list ruleset  # if those hosts run, this host may "
 		                       "block outgoing connections");
+	if (f->heard_node != 0) {
+		report_only_if(d->report, "node %llu runs: a program of its host sends to this one",
+		               ull(f->heard_node));
+		report_step(d->report, "nft list ruleset  # a firewall may reject the connections");
+	}
 	if (may_have_moved && f->has_record) {
 		report_only_if(d->report, "those hosts have new addresses");
 		advise_host_command(d, "move ADDRESS", "the new address of one of them");

@@ -13,10 +13,15 @@ struct other_voters {
 	struct buf ids;                   /* of those with data, such as "4,5"; ends with a NUL */
 };
 
+/* As in an election, the term of the last entry counts. Nodes before 0.4.0 report only their own term. */
 static bool is_newer(const struct wire_status *a, const struct wire_status *b)
 {
-	if (a->term != b->term)
-		return a->term > b->term;
+	const bool is_known = a->last_term != 0 && b->last_term != 0;
+	const uint64_t term_a = is_known ? a->last_term : a->term;
+	const uint64_t term_b = is_known ? b->last_term : b->term;
+
+	if (term_a != term_b)
+		return term_a > term_b;
 	return a->last != b->last ? a->last > b->last : a->node_id < b->node_id;
 }
 

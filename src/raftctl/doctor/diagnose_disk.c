@@ -113,12 +113,37 @@ static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
 	}
 }
 
+/* Writes fail before the last byte of a quota is used, so the last hundredth counts as full. */
+static void check_quota(struct diagnosis *d)
+{
+	const struct fs_quota *q = &d->facts->quota;
+	const bool lacks_bytes = q->bytes_max != 0 && q->bytes >= q->bytes_max - q->bytes_max / 100;
+	const bool lacks_inodes = q->inodes_max != 0 && q->inodes >= q->inodes_max;
+
+	if (!lacks_bytes && !lacks_inodes)
+		return;
+	report_add(d->report, FINDING_PROBLEM,
+	           "the quota of the cluster is full: %llu of %llu %s are used",
+	           ull(lacks_bytes ? q->bytes : q->inodes),
+	           ull(lacks_bytes ? q->bytes_max : q->inodes_max),
+	           lacks_bytes ? "bytes" : "inodes");
+	if (lacks_bytes && d->facts->cfg.quota_bytes != 0)
+		report_step(d->report,
+		            "editor %s  # raise quota_bytes on each host and restart its node, or "
+		            "delete files",
+		            report_quote(d->facts->cfg.path).text);
+	else
+		advise_quota(d, lacks_bytes ? 2 * q->bytes : q->bytes_max,
+		             lacks_inodes ? 2 * q->inodes : q->inodes_max);
+}
+
 void diagnose_disks(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
 
 	for (size_t i = 0; i < f->n_nodes; i++)
 		check_own_disk(d, &f->nodes[i]);
+	check_quota(d);
 	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
 		const struct survey_node *n = &f->survey->nodes[i];
 

@@ -148,6 +148,10 @@ struct facts {
 	size_t n_progress;
 	/* A silent node of another host that still sends to this host's node; 0: none. */
 	raft_id heard_node;
+	struct config_node
+	        outsider; /* a node that `recover` has left out, and that runs; id 0: none */
+	struct fs_quota
+	        quota; /* of the whole cluster, without its path; zeros: none, or not known */
 };
 
 void facts_free(struct facts *f); /* takes `f`, but not its survey */

@@ -10,6 +10,7 @@
 #include "../../client/tolerance.h"
 #include "../../tls/host_files.h"
 #include "../core/probe.h"
+#include "../keys/call.h"
 #include "../keys/own_rights.h"
 #include "../host/host_clone.h"
 
@@ -129,6 +130,23 @@ static void gather_rights(struct facts *f, struct ctl *connection, uint64_t time
 	}
 }
 
+static void gather_quota(struct facts *f, struct ctl *connection)
+{
+	struct ctl_call call = {0};
+	struct fs_quota q;
+	struct reader r;
+
+	if (f->survey == NULL || !tolerance_of_survey(f->survey).has_quorum)
+		return;
+	if (ctl_do(connection, &call, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}) != 0)
+		buf_clear(&call.data);
+	for (r = reader_of(call.data.data, call.data.len); fs_quota_next(&r, &q);)
+		if (q.path.len == 0)
+			f->quota = q;
+	f->quota.path = (struct fs_str){0};
+	ctl_call_end(&call);
+}
+
 void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 {
 	f->user = geteuid();
@@ -145,8 +163,10 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	gather_senders(f, timeout_ms);
 	if (f->has_record && host_has_node(&f->host) && f->survey != NULL)
 		f->has_original = host_has_original(&f->host, f->survey);
+	gather_left_out(f, connection, timeout_ms);
 	gather_certificates(f, timeout_ms);
 	gather_rights(f, connection, timeout_ms);
+	gather_quota(f, connection);
 	if (f->config_err.code == 0)
 		gather_mounts(f, timeout_ms);
 	gather_backups(f, timeout_ms);

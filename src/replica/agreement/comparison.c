@@ -44,6 +44,7 @@ struct comparison {
 	uint64_t replay_until_ms;
 	struct raft_pos recovered; /* see note_recovered_peer() */
 	uint64_t yield_until_ms;
+	bool is_left_out;
 };
 
 struct comparison *comparison_new(struct core *core, struct lineage_file *file,
@@ -197,7 +198,7 @@ static void decide(struct comparison *cm)
 		cm->records->is_diverged = is_diverged;
 		lineage_file_work(cm->file, true);
 	}
-	if (is_diverged)
+	if (is_diverged || cm->is_left_out)
 		a.term = RAFT_TERM_NEVER;
 	else if (cm->rollback.is_behind)
 		a = abstention_after_rollback(cm);
@@ -206,6 +207,11 @@ static void decide(struct comparison *cm)
 	if (memcmp(&a, &cm->abstention, sizeof(a)) != 0 &&
 	    core_step(cm->core, (struct raft_event){.kind = RAFT_EV_ABSTAIN, .abstention = a}) == 0)
 		cm->abstention = a;
+}
+
+void comparison_set_left_out(struct comparison *cm, bool is_left_out)
+{
+	cm->is_left_out = is_left_out;
 }
 
 /* A peer that has its state from a Raft snapshot may be unable to see a difference. So a node that may be in
@@ -217,6 +223,8 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 	const struct replica_shell *sh = core_shell(cm->core);
 	const struct peer_record *peer = find_peer(cm, id);
 
+	if (cm->is_left_out)
+		return false;
 	if (core_is_diverged(cm->core) || (is_in_doubt(cm) && (peer == NULL || !peer->agrees)))
 		return false;
 	if (peer != NULL && (peer->differs_at != 0 || link_of(cm, peer)->is_admitted))

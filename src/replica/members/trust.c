@@ -54,6 +54,17 @@ const struct roster *trust_in_use(const struct trust *t)
 	return t->keyring->roster(t->ctx);
 }
 
+bool trust_lists_former_voter(const struct trust *t)
+{
+	const struct roster *r = t != NULL ? trust_in_use(t) : NULL;
+
+	for (size_t i = 0; r != NULL && i < r->n_hosts; i++)
+		if (r->hosts[i].has_voted &&
+		    !raft_conf_is_member(core_conf(t->core), r->hosts[i].node_id))
+			return true;
+	return false;
+}
+
 bool trust_is_applied_old(const struct trust *t)
 {
 	return roster_is_newer(trust_in_use(t), t->applied.generation, t->applied.version);

@@ -26,6 +26,8 @@ const struct roster *trust_applied(const struct trust *t);
 uint64_t trust_applied_hash(const struct trust *t);
 /* The roster by which this node accepts connections. It may be newer than the applied one. */
 const struct roster *trust_in_use(const struct trust *t);
+/* Whether that roster still has a voter that is no member any more. `t` may be NULL. */
+bool trust_lists_former_voter(const struct trust *t);
 bool trust_is_applied_old(const struct trust *t);
 
 /* ---- the authority ---- */
