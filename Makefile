@@ -423,6 +423,12 @@ sim: deps-test
 	@$(MAKE) $(PARALLEL) $(SIM)
 	$(SIM) --seeds $(SEEDS)
 
+.PHONY: sim-fresh
+## sim-fresh: FRESH=2000 random seeds of each family of the simulator; FRESH=2000:rollbacks: of one family
+sim-fresh: deps-test
+	@$(MAKE) $(PARALLEL) $(SIM)
+	@B='$(B)' SIM_FRESH='$(or $(FRESH),2000)' tests/run.py sim
+
 ## heavy: programs that take long (git, fio, stress-ng, PostgreSQL, NFS; installed first), and large sizes
 heavy: deps-test
 	@scripts/deps.sh heavy
@@ -525,7 +531,7 @@ release-check:
 	@$(MAKE) $(PARALLEL) check-programs
 	@scripts/stages.sh test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' 'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-s3 test-web test-alarms \
-		test-archive-hosts test-deb 'tidy &' 'sim SEEDS=1..1000 &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
+		test-archive-hosts test-deb 'tidy &' 'sim-fresh FRESH=1000 &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
 		known-bugs 'bench BENCH=--quick' 'bench-scale SCALE=distance'
 
 .PHONY: man

@@ -6,6 +6,7 @@ Environment:
   E2E_JOBS             how many end-to-end tests run at the same time (default: 3 for each core, at most 12)
   E2E_ONLY             a regular expression for the names of the end-to-end tests to run, instead of those of the suite
   SIM_SEEDS            a..b: the seeds to run, instead of those of the suite
+  SIM_FRESH            N or N:FAMILY: run N seeds of each family from a random seed on, instead of those of the suite
   EMULATOR             a program that runs the unit tests and the simulator of another architecture
   UNIT_EXCEPT          the programs with unit tests to leave out
 """
@@ -153,11 +154,12 @@ def run_golden(tier):
 
 def run_sim(tier):
     """All seeds together count as one test that passes, but each seed that fails is one failure."""
-    simulator, seeds = [*EMULATOR, f"{B}/simulator"], os.environ.get("SIM_SEEDS")
+    simulator, seeds, fresh = [*EMULATOR, f"{B}/simulator"], os.environ.get("SIM_SEEDS"), os.environ.get("SIM_FRESH")
+    choice = ["--fresh", fresh] if fresh else ["--seeds", seeds] if seeds else ["--suite", tier.suite]
     counts = []
 
     def run_part(part):
-        argv = [*simulator, *(["--seeds", seeds] if seeds else ["--suite", tier.suite]), "--part", f"{part}/{SIM_PARTS}"]
+        argv = [*simulator, *choice, "--part", f"{part}/{SIM_PARTS}"]
         status, output = PROCESSES.run(["nice", "-n", "5", *argv])
         counts.extend(map(int, re.findall(r"^sim: (\d+) passed", output, re.M)))
         failures = [Result(f"seed {seed}", "FAIL", message=message, repeat=f"{shlex.join(simulator)} {options}") for seed, message, options

@@ -8,7 +8,7 @@
 # and for past_*, only seeds with editors. For handover_*, it turns handovers on. For kernel_*, it runs the seeds with walkers.
 # For tentative_*, it turns tentative entries on. For past_job_*, it runs the seeds with long jobs.
 # For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault. For deploy_*, it turns deployments on.
-# For fleet_*, it turns fleet tokens on.
+# For fleet_*, it turns fleet tokens on. For absence_*, it keeps a voter off. For recover_*, it recovers a node.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -46,6 +46,8 @@ list_attempts() { # NAME
 	[[ $name != lease_reader_* ]] || search+=' --only rights_every_us'
 	[[ $name != lease_prefetch_1_* ]] || search="--seeds 2000100..$((2000100 + cap)) --only mounts"
 	[[ $name != fleet_* ]] || search+=' --only errand_every_us --set fleet=1'
+	[[ $name != absence_* ]] || search+=' --only errand_every_us --set absence=1,switch_off=0,nodes=7,run_us=15000000'
+	[[ $name != recover_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only fork --set recover=1"
 	[[ $name != past_* ]] || search+=' --only editors'
 	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only burst"
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"

@@ -194,6 +194,28 @@ void node_start(struct sim_node *v)
 	node_end_turn(v);
 }
 
+bool node_change_data(struct sim_node *v, node_change_fn *change)
+{
+	const struct replica_opts opts = make_options(v);
+	const struct file_ops *f = opts.log.ops;
+	struct wal_recovered log;
+	struct store *store;
+	struct wal *wal;
+	bool has_changed;
+
+	power_on(v);
+	rfs_check(wal_open(&wal, DIR "/" DATADIR_LOG, &opts.log, &log, NULL) == 0);
+	rfs_check(place_open(v->place, &(struct store_opts){.version_max = node_version(v)}, &store,
+	                     NULL) == 0);
+	has_changed = change(v, store, wal, &log);
+	if (has_changed && f->unlink(f->ctx, DIR "/" DATADIR_LINEAGE) == 0)
+		rfs_check(f->sync_dir(f->ctx, DIR) == 0);
+	wal_close(wal);
+	place_crash(v->place, store);
+	memfs_power_off(v->disk);
+	return has_changed;
+}
+
 /* ---- the end ---- */
 
 static struct store *end_life(struct sim_node *v)

@@ -142,6 +142,9 @@ static void cause_something(struct sim *s)
 	                                    3400 * DAY_S};
 	struct cert_host *h = &s->certs->all[rng_below(&s->rng, s->certs->n)];
 
+	if (h == s->certs->absence.host ||
+	    (can_spare(h) && raft_conf_is_voter(&s->certs->conf, h->node->id) && absence_begin(h)))
+		return;
 	if (sim_chance(s, s->plan.skip_time))
 		skip_time(s, periods_s[rng_below(&s->rng, sizeof(periods_s) / sizeof(*periods_s))]);
 	else if (sim_chance(s, s->plan.lose_key))
@@ -154,8 +157,8 @@ static void cause_something(struct sim *s)
 
 /* ---- after the faults ---- */
 
-/* Whether the member `h` trusts no other member any more, because all that it knew were removed
- * while it was down. Then its user must remove it (docs/operate/certificates.md). */
+/* Whether the member `h` accepts no other member any more: all that it knew were removed while it
+ * was down, and the chain of authorities is broken. Then its user must remove it (docs/operate/certificates.md). */
 static bool is_stranded(const struct cert_host *h)
 {
 	const struct sim_certs *all = h->sim->certs;
@@ -163,7 +166,7 @@ static bool is_stranded(const struct cert_host *h)
 	if (!roster_is_newer(&all->roster, h->roster.generation, h->roster.version))
 		return false;
 	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
-		if (other != h && watch_is_member(other) && links_trusts(h, other))
+		if (other != h && watch_is_member(other) && links_accepts(h, other))
 			return false;
 	return all->conf.n_voters > 1 || !raft_conf_is_voter(&all->conf, h->node->id);
 }
@@ -203,6 +206,7 @@ static void tick(struct sim *s)
 	sim_post(s, TICK_US, SIM_CERTS_TIMER, 0);
 	links_dial(s);
 	watch_absences(s);
+	absence_work(s);
 	if (!s->calm && s->now_us >= all->errand_at_us) {
 		all->errand_at_us = s->now_us + rng_below(&s->rng, 2 * s->plan.errand_every_us);
 		cause_something(s);

@@ -4,6 +4,7 @@
  * reach nodes that trust it. Such a run has no other load.
  *
  *   certs.c          the start, the passing of time, and lost keys
+ *   certs_absence.c  a voter that is off for long, and is needed for a majority when it returns
  *   certs_errands.c  the commands that users type on the hosts, as sequences of requests
  *   certs_links.c    connections, which depend on the rosters at both ends, and their messages
  *   certs_keyring.c  the files of a host, and certificates without cryptography
@@ -110,6 +111,14 @@ struct sim_visit {
 	bool is_cut; /* the node has closed it; `client` is still to be freed */
 };
 
+struct sim_absence {
+	struct cert_host *host; /* NULL: no node has been switched off for long */
+	const struct sim_identity *identity;
+	unsigned stopped;     /* bit i: sim.nodes[i] is down while the host returns */
+	uint64_t deadline_us; /* for the election; 0: the host has not returned yet */
+	bool is_over;
+};
+
 struct sim_certs {
 	struct cert_host all[CERT_HOSTS_MAX];
 	unsigned n;
@@ -120,6 +129,7 @@ struct sim_certs {
 	uint64_t n_authorities, n_links, n_requests;
 	int64_t skipped_s; /* by how much all dates have jumped forward */
 	uint64_t errand_at_us, skip_at_us;
+	struct sim_absence absence;
 
 	struct sim_link links[SIM_NODES_MAX][SIM_NODES_MAX];
 	struct sim_visit admins[SIM_NODES_MAX][CERT_HOSTS_MAX];
@@ -150,6 +160,10 @@ void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell);
 /* Handle SIM_CERTS_TIMER or SIM_CERTS_TO_HOST. */
 void certs_take(struct sim *s, const struct sim_event *e);
 
+/* certs_absence.c */
+bool absence_begin(struct cert_host *h); /* false: the run has no absence, or has one already */
+void absence_work(struct sim *s);        /* call this regularly */
+
 /* certs_errands.c */
 void errand_begin(struct cert_host *h);          /* choose one that suits the idle host */
 void errand_remove(struct cert_host *h);         /* begin to remove the node of the idle host */
@@ -163,6 +177,9 @@ void links_dial(struct sim *s);
 bool links_is_open(const struct sim *s, unsigned from, unsigned to);
 /* Whether the roster of `h` lists the certificate of `other`. */
 bool links_trusts(const struct cert_host *h, const struct cert_host *other);
+/* Whether the node of `h` accepts a connection from that of `other`, perhaps by its proof. */
+bool links_accepts(const struct cert_host *h, const struct cert_host *other);
+void links_close_unlisted(struct sim_node *v);
 void links_disconnect(struct sim_node *v, const struct roster_host *h);
 void links_send(void *node, raft_id to, const struct wire_message *m);   /* of replica_shell */
 void links_answer(void *node, void *link, const struct wire_message *m); /* of replica_shell */
@@ -185,13 +202,16 @@ int64_t keyring_expiry_s(const struct cert_host *h);
 int64_t keyring_date_s(const struct cert_host *h);
 /* The number of an authority, from its certificate or its key; 0: `text` is empty. */
 uint64_t keyring_authority(const char *text);
+/* Whether `authority` is `ancestor`, or the chain of `r` leads from `ancestor` to it. */
+bool keyring_descends(const struct roster *r, uint64_t authority, uint64_t ancestor);
 
 /* watch_roster.c */
 /* Whether the newest committed roster lists the host, and whether its node is a member. */
 bool watch_is_listed(const struct cert_host *h);
 bool watch_is_member(const struct cert_host *h);
 bool watch_is_ephemeral(const struct cert_host *h);
-void watch_absences(struct sim *s); /* call this regularly */
+const char *watch_member_work(const struct cert_host *h); /* NULL: it is up to date */
+void watch_absences(struct sim *s);                       /* call this regularly */
 void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res);
 /* Check that `h` may begin to use the roster `r`, and that `signer` may sign for `h`. */

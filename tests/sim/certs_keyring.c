@@ -2,7 +2,8 @@
  *
  *   key of an authority           "AUTHORITY"
  *   certificate of an authority   "AUTHORITY EXPIRY"
- *   certificate of a host         "AUTHORITY EXPIRY KEY URI" */
+ *   certificate of a host         "AUTHORITY EXPIRY KEY URI"
+ *   certificate in the chain      "-----BEGIN NEXT-AUTHORITY AUTHORITY," */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,6 +73,30 @@ static int sign_cert(void *node, const struct authority *a, const struct roster_
 	               (long long)keyring_date_s(host_of(node)) + AUTHORITY_CERT_DAYS * DAY_S,
 	               h->key, uri);
 	return 0;
+}
+
+static int endorse(const struct authority *a, const char *next, char cert[ROSTER_PEM_BYTES],
+                   struct rfs_err *err)
+{
+	(void)err;
+	(void)snprintf(cert, ROSTER_PEM_BYTES, "-----BEGIN %llu %llu,",
+	               ull(keyring_authority(next)), ull(keyring_authority(a->key)));
+	return 0;
+}
+
+bool keyring_descends(const struct roster *r, uint64_t authority, uint64_t ancestor)
+{
+	char head[48];
+
+	while (authority != ancestor) {
+		const int n = snprintf(head, sizeof(head), "BEGIN %llu ", ull(authority));
+		const char *cert = strstr(r->chain, head);
+
+		if (cert == NULL)
+			return false;
+		authority = keyring_authority(cert + n);
+	}
+	return true;
 }
 
 static void load_authority_key(void *node, char key[ROSTER_PEM_BYTES])
@@ -157,6 +182,7 @@ static const struct roster *get_roster(void *node)
 static void use_roster(void *node, const struct roster *r)
 {
 	save_roster(host_of(node), r);
+	links_close_unlisted(node);
 }
 
 static bool is_connected(void *node, const struct roster_host *h)
@@ -185,6 +211,7 @@ const struct replica_keyring sim_keyring = {
         .authority_can_sign = can_sign,
         .authority_expiry_s = get_expiry_s,
         .sign = sign_cert,
+        .endorse = endorse,
         .load_authority_key = load_authority_key,
         .save_authority_key = save_authority_key,
 };

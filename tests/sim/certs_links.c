@@ -1,5 +1,5 @@
 /* The connections in a cluster that manages its certificates, and the messages about certificates.
- * As in src/tls/managed.h, a node accepts only the certificates that its roster lists. It checks
+ * As in src/tls/managed.h, a node accepts the certificates that its roster lists, and voters with a proof. It checks
  * that when a connection begins; later the replica must close the connection. */
 #include <stdlib.h>
 #include <string.h>
@@ -62,6 +62,27 @@ bool links_trusts(const struct cert_host *h, const struct cert_host *other)
 	return roster_lists(&h->roster, &other->cert.name, other->cert.key);
 }
 
+/* As in src/tls/voter_proof.h. */
+bool links_accepts(const struct cert_host *h, const struct cert_host *other)
+{
+	const uint64_t key = keyring_authority(other->authority_key);
+
+	return links_trusts(h, other) ||
+	       (key != 0 && other->cert.expiry_s > keyring_date_s(h) &&
+	        keyring_descends(&other->roster, other->cert.authority, key) &&
+	        keyring_descends(&other->roster, key, keyring_authority(h->roster.authority)));
+}
+
+/* As use_roster() in src/node/keyring.c. */
+void links_close_unlisted(struct sim_node *v)
+{
+	struct sim_certs *all = v->sim->certs;
+
+	for (unsigned from = 0; from < v->sim->plan.nodes; from++)
+		if (!links_trusts(&all->all[v->at], &all->all[from]))
+			all->links[from][v->at].number = 0;
+}
+
 bool links_is_open(const struct sim *s, unsigned from, unsigned to)
 {
 	const struct sim_link *l = &s->certs->links[from][to];
@@ -84,7 +105,7 @@ static bool can_link(const struct sim_node *a, const struct sim_node *b)
 	const struct sim *s = a->sim;
 	const struct cert_host *from = &s->certs->all[a->at], *to = &s->certs->all[b->at];
 
-	return !s->blocked[a->at][b->at] && links_trusts(from, to) && links_trusts(to, from);
+	return !s->blocked[a->at][b->at] && links_trusts(from, to) && links_accepts(to, from);
 }
 
 static void dial(struct sim_node *a, struct sim_node *b)

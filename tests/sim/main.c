@@ -1,10 +1,11 @@
-/* simulator [--seeds A..B | --suite quick|rest|all] [--part I/N] [--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]
+/* simulator [--seeds A..B | --suite quick|rest|all | --fresh N[:FAMILY]] [--part I/N] [--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]
  * simulator --shrink SEED [--set NAME=VALUE,…]
  *
  * Simulates a cluster for each seed, and checks it after every step.
  *
  * --suite    quick: the seeds that failed once, and the first seeds of each family. rest: the other seeds of
  *            the families. all: both, which is the default
+ * --fresh    N seeds of each family, or of one, from a random seed on
  * --part     only every Nth run, beginning with the Ith, so that N processes can share the runs
  * --only     skips the seeds of --seeds for which a setting is 0
  * --set      changes settings of the runs (struct sim_plan)
@@ -19,6 +20,7 @@
 #include "../../src/base/log.h"
 #include "sim.h"
 
+#define FRESH_MAX   500000
 #define QUICK_SHARE 10 /* the quick suite has the first tenth of each family */
 
 static bool add_handovers(struct sim_plan *plan, uint64_t seed)
@@ -41,6 +43,13 @@ static bool add_damage(struct sim_plan *plan, uint64_t seed)
 	return plan->nodes >= 3 && plan->fault_every_us > 0;
 }
 
+static bool add_recovery(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	plan->recover = 1;
+	return plan->fork != 0;
+}
+
 static bool add_deployments(struct sim_plan *plan, uint64_t seed)
 {
 	(void)seed;
@@ -53,23 +62,33 @@ static bool add_fleets(struct sim_plan *plan, uint64_t seed)
 	return plan->errand_every_us != 0 && plan_set(plan, "fleet=1");
 }
 
-/* Runs of one kind. The suites use the `count` seeds from `first` on. */
+static bool add_absence(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	return plan->errand_every_us != 0 && plan_set(plan, "absence=1,switch_off=0,nodes=7,run_us=15000000");
+}
+
+/* Runs of one kind. It has the seeds from `first` to before `end`, and the suites use `count` of them. */
 static const struct family {
-	uint64_t first, count;
+	const char *name;
+	uint64_t first, end, count;
 	/* Changes the plan that the seed has drawn. Returns false if the change would have no effect. */
 	bool (*adjust)(struct sim_plan *plan, uint64_t seed);
 } families[] = {
-        {1, 2000, NULL},
-        {SIM_MOVES_SEED, 151, NULL},
-        {SIM_ANY_KEY_SEED, 101, NULL},
-        {SIM_WALKERS_SEED, 61, NULL},
-        {SIM_ROLLBACKS_SEED, 101, NULL},
-        {1, 150, add_handovers},
-        {1, 200, add_tentative_entries},
-        {1, 150, add_damage},
-        {1, 150, add_deployments},
-        {1, 300, add_fleets},
+        {"plain", 1, SIM_MOVES_SEED, 2000, NULL},
+        {"moves", SIM_MOVES_SEED, SIM_ANY_KEY_SEED, 151, NULL},
+        {"keys", SIM_ANY_KEY_SEED, SIM_WALKERS_SEED, 101, NULL},
+        {"walkers", SIM_WALKERS_SEED, SIM_ROLLBACKS_SEED, 61, NULL},
+        {"rollbacks", SIM_ROLLBACKS_SEED, 1000000000, 101, NULL},
+        {"handovers", 1, SIM_MOVES_SEED, 150, add_handovers},
+        {"tentative", 1, SIM_MOVES_SEED, 200, add_tentative_entries},
+        {"damage", 1, SIM_MOVES_SEED, 150, add_damage},
+        {"deployments", 1, SIM_MOVES_SEED, 150, add_deployments},
+        {"fleets", 1, SIM_MOVES_SEED, 300, add_fleets},
+        {"absences", 1, SIM_MOVES_SEED, 600, add_absence},
+        {"recoveries", SIM_ROLLBACKS_SEED, 1000000000, 100, add_recovery},
 };
+#define N_FAMILIES (sizeof(families) / sizeof(families[0]))
 
 /* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
  * seed may no longer show its old error. Seed 1102: a node could not continue to receive a snapshot
@@ -103,10 +122,12 @@ static const uint64_t kept_seeds[] = {
  * a quorum. 4000393: a node forgot a difference after a restart. 4000291: a leader lacked committed entries,
  * and nobody reported it. 4000192: the rolled-back node with the newest log never began an election.
  * 4000348: after a rollback of its memory, a node trusted old messages and voted.
+ * 743700617: a leader committed an entry by an acknowledgement that it knew to be lost.
  * The other seeds have found errors of the simulator. */
 static const uint64_t kept_rollback_seeds[] = {
-        4000106, 4000052, 4000150, 4000623, 4000393, 4000291, 4000192, 4000134, 4000138,
-        4000161, 4000218, 4000348, 4000381, 4000454, 4000184, 4000791, 4000048, 4000609};
+        4000106, 4000052,   4000150,   4000623,   4000393,   4000291,   4000192,  4000134, 4000138,
+        4000161, 4000218,   4000348,   4000381,   4000454,   4000184,   4000791,  4000048, 4000609,
+        4000921, 743700174, 743700196, 743700273, 743700311, 743700617, 743700629};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
@@ -163,7 +184,8 @@ static const char *const total_names[] = {"steps",
                                           "states lost without a report",
                                           "clones",
                                           "connections accepted from clones",
-                                          "deployments"};
+                                          "deployments",
+                                          "returns of absent voters"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -283,6 +305,9 @@ static void run_kept_seeds(void)
 	run(12181, NULL); /* a name that came and went in one entry hid who had removed it before */
 	/* The simulator blamed a scrub for a late request that was not committed yet. */
 	run_with(646, "spoil=300,check_step_bytes=2820");
+	run(251530,
+	    NULL); /* the simulator looked for an acknowledged entry in a log that was cut since */
+	run(20769, NULL); /* two snapshots in tiny chunks took longer than the simulator allowed */
 	run_with(2000313, "sorting=1"); /* these two remove names from sorted directories */
 	run_with(2000398, "sorting=1");
 }
@@ -300,11 +325,15 @@ static void run_family(const struct family *f, uint64_t from, uint64_t count)
 	}
 }
 
-static void run_suite(bool has_quick, bool has_rest)
+/* Returns false if no suite has that name. */
+static bool run_suite(const char *name)
 {
+	const bool has_quick = strcmp(name, "quick") == 0 || strcmp(name, "all") == 0;
+	const bool has_rest = strcmp(name, "rest") == 0 || strcmp(name, "all") == 0;
+
 	if (has_quick)
 		run_kept_seeds();
-	for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++) {
+	for (size_t i = 0; i < N_FAMILIES; i++) {
 		const struct family *f = &families[i];
 		const uint64_t quick = f->count / QUICK_SHARE;
 
@@ -313,6 +342,24 @@ static void run_suite(bool has_quick, bool has_rest)
 		if (has_rest)
 			run_family(f, f->first + quick, f->count - quick);
 	}
+	return has_quick || has_rest;
+}
+
+/* `name` NULL: all families. Returns false if no family has that name. */
+static bool run_fresh(const char *name, uint64_t count)
+{
+	bool is_known = false;
+
+	for (const struct family *f = families; f < families + N_FAMILIES; f++) {
+		const uint64_t from = f->first + clock_random_u64() % (f->end - f->first - count);
+
+		if (name != NULL && strcmp(name, f->name) != 0)
+			continue;
+		is_known = true;
+		(void)printf("%s: seeds %llu..%llu\n", f->name, ull(from), ull(from + count - 1));
+		run_family(f, from, count);
+	}
+	return is_known;
 }
 
 static int run_shrink(uint64_t seed)
@@ -343,26 +390,28 @@ static void report(uint64_t wall_ns)
 
 static int usage(void)
 {
-	(void)fprintf(stderr,
-	              "usage: simulator [--seeds A..B | --suite quick|rest|all | --shrink SEED] "
-	              "[--part I/N] [--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]\n");
+	(void)fprintf(
+	        stderr,
+	        "usage: simulator [--seeds A..B | --suite quick|rest|all | --fresh N[:FAMILY] | "
+	        "--shrink SEED] "
+	        "[--part I/N] [--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]\nfamilies:");
+	for (size_t i = 0; i < N_FAMILIES; i++)
+		(void)fprintf(stderr, " %s", families[i].name);
+	(void)fprintf(stderr, "\n");
 	return 2;
 }
 
 int main(int argc, char **argv)
 {
-	static const struct option options[] = {{"seeds", required_argument, NULL, 's'},
-	                                        {"shrink", required_argument, NULL, 'k'},
-	                                        {"set", required_argument, NULL, 'p'},
-	                                        {"only", required_argument, NULL, 'o'},
-	                                        {"verbose", no_argument, NULL, 'v'},
-	                                        {"stop", no_argument, NULL, 'x'},
-	                                        {"suite", required_argument, NULL, 'u'},
-	                                        {"part", required_argument, NULL, 'n'},
-	                                        {NULL, 0, NULL, 0}};
-	uint64_t from = 0, to = 0, smaller = 0, began = clock_mono_ns();
+	static const struct option options[] = {
+	        {"seeds", required_argument, NULL, 's'}, {"shrink", required_argument, NULL, 'k'},
+	        {"set", required_argument, NULL, 'p'},   {"only", required_argument, NULL, 'o'},
+	        {"verbose", no_argument, NULL, 'v'},     {"stop", no_argument, NULL, 'x'},
+	        {"suite", required_argument, NULL, 'u'}, {"part", required_argument, NULL, 'n'},
+	        {"fresh", required_argument, NULL, 'f'}, {NULL, 0, NULL, 0}};
+	uint64_t from = 0, to = 0, smaller = 0, fresh = 0, began = clock_mono_ns();
 	struct sim_plan plan;
-	const char *suite = "all";
+	const char *suite = "all", *family = NULL;
 	char *end = "";
 	int o;
 
@@ -378,9 +427,13 @@ int main(int argc, char **argv)
 			parts = *end == '/' ? strtoull(end + 1, &end, 10) : 0;
 		} else if (o == 'u') {
 			suite = optarg;
+		} else if (o == 'f') {
+			fresh = strtoull(optarg, &end, 10);
+			family = *end == ':' ? end + 1 : NULL;
+			end += family != NULL ? strlen(end) : 0;
 		}
-		if (o == '?' || part == 0 || part > parts || *end != '\0' ||
-		    (o == 's' && to < from) ||
+		if (o == '?' || (o == 'f' && (fresh == 0 || fresh > FRESH_MAX)) || part == 0 ||
+		    part > parts || *end != '\0' || (o == 's' && to < from) ||
 		    (o == 'o' && plan_find(&plan, only = optarg, strlen(optarg)) == NULL) ||
 		    (o == 'p' && !plan_set(&plan, set = optarg)))
 			return usage();
@@ -393,10 +446,7 @@ int main(int argc, char **argv)
 		return run_shrink(smaller);
 	if (to > 0)
 		run_range(from, to);
-	else if (strcmp(suite, "quick") == 0 || strcmp(suite, "rest") == 0 ||
-	         strcmp(suite, "all") == 0)
-		run_suite(strcmp(suite, "rest") != 0, strcmp(suite, "quick") != 0);
-	else
+	else if (!(fresh > 0 ? run_fresh(family, fresh) : run_suite(suite)))
 		return usage();
 	report(clock_mono_ns() - began);
 	return failed > 0 || (passed == 0 && parts == 1) ? 1 : 0;

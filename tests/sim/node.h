@@ -143,6 +143,10 @@ void node_init(struct sim_node *v, struct sim *s, unsigned at);
 /* does nothing if the node is absent, or if the last start failed because of a damaged disk */
 void node_start(struct sim_node *v);
 void node_crash(struct sim_node *v, enum node_end end);
+/* Let a tool work on the data of a stopped node. If `change` returns true, the node forgets its lineage. */
+typedef bool node_change_fn(struct sim_node *v, struct store *store, struct wal *wal,
+                            const struct wal_recovered *log);
+bool node_change_data(struct sim_node *v, node_change_fn *change);
 void node_wipe(struct sim_node *v);
 void node_free(struct sim_node *v);
 

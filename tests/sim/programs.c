@@ -8,8 +8,9 @@
 #include "jobs.h"
 #include "watch.h"
 
-#define PATIENT_MS 4000u    /* the timeout of most requests */
-#define FAULT_US   2000000u /* the longest fault of a host */
+#define FORKED_LOCK_WAIT_US 20000000u
+#define PATIENT_MS          4000u    /* the timeout of most requests */
+#define FAULT_US            2000000u /* the longest fault of a host */
 
 const char *const sim_key_paths[SIM_KEYS] = {SIM_KEY_DIR "/0", SIM_KEY_DIR "/1", SIM_KEY_DIR "/2"};
 
@@ -189,6 +190,9 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 	if (waits && rng_permille(&s->rng, 400))
 		host_after(c->program->host, rng_below(&s->rng, 5 * s->plan.client_think_us),
 		           stop_waiting, c);
+	/* A fork can bring back a lock that its holder believes to be released. */
+	else if (waits && s->plan.fork > 0)
+		host_after(c->program->host, FORKED_LOCK_WAIT_US, stop_waiting, c);
 	return (struct fs_op){.kind = unlock ? FS_OP_UNLOCK : FS_OP_LOCK,
 	                      .ino = s->keys[c->key].ino,
 	                      .flags = waits ? FS_F_LOCK_WAIT : 0,

@@ -77,6 +77,8 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 			continue;
 		if (v->up)
 			node_crash(v, END_POWER);
+		if (s->plan.rollback != 0 && past->nodes[i].role == RAFT_LEADER)
+			with_memory &= ~(1u << i); /* see rollbacks.h */
 		take_snapshot(&past->nodes[i], (with_memory >> i & 1) != 0, &s->rollbacks->rng);
 		exchange_nodes(v, &past->nodes[i]);
 		sim_trace(s, "node %u: goes back to its %s at %.3f", i + 1,

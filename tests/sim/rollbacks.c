@@ -272,6 +272,8 @@ static bool cause_fault(struct sim *s)
 		return roll_back_followers(s);
 	if (s->plan.forge != 0)
 		return forge_state(s);
+	if (s->plan.recover != 0)
+		return recoveries_cause(s);
 	roll_back_any(s);
 	return true;
 }
@@ -287,6 +289,8 @@ void rollbacks_work(struct sim *s)
 		await_leader(s);
 	} else if (all->is_saving) {
 		await_saving(s);
+	} else if (s->calm && all->epoch_term != 0) {
+		recoveries_judge(s);
 	} else if (s->calm && s->is_forked) {
 		watch_forks_judge(s);
 	} else if (!s->calm && s->now_us >= all->next_us && all->n_faults < FAULTS_MAX &&

@@ -2,12 +2,15 @@
  * also their memory. A run has one of these settings (struct sim_plan):
  *
  *   rollback  Followers go back while their leader runs and reaches them. All invariants must hold.
+ *             None gets the memory of a leader: it would append entries before any message could
+ *             show it the rollback. That is a fork.
  *   fork      Any nodes go back, and the others may be away for long. The history can then fork. So the
  *             checks of watch.h end, and the nodes must agree or report their difference.
  *   forge     A node's state changes without a log entry, together with its digest. The checks are
  *             those of `fork`.
  *
  *   rollbacks.c        chooses the nodes and the moments
+ *   recoveries.c       `raftctl recover` instead of a rollback, if `fork` and `recover` are set
  *   replay.c           gets the earlier state of a node by repeating the run
  *   watch_rollbacks.c  checks the votes of rolled-back nodes, and that no run has a false alarm
  *   watch_forks.c      the checks after a fork */
@@ -35,6 +38,11 @@ struct rollback_node {
 	uint64_t away_until_us;         /* it is stopped or cut off until then; 0: it is not away */
 	const struct fork_state *state; /* of its store */
 	const struct fork_state *best;  /* its latest state, which a restart may have undone */
+	bool has_changed_side;          /* a restart has undone a forged state, or a fork */
+
+	/* with `recover` */
+	uint64_t heard_life, heard_us; /* when it has last heard the recovered node */
+	raft_term campaign_term;       /* of its last campaign */
 };
 
 struct sim_rollbacks {
@@ -47,6 +55,8 @@ struct sim_rollbacks {
 	bool is_saving;
 	bool kills_leader; /* as soon as it has reached them */
 	struct rollback_node nodes[SIM_NODES_MAX];
+
+	raft_term epoch_term; /* in which the recovered node has begun; 0: there is none */
 
 	struct fork_state *states; /* all that a node has had */
 	uint64_t quiet_since_us;   /* when the last fault has ended */
@@ -65,6 +75,12 @@ bool rollbacks_pauses_faults(const struct sim *s);
 bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to);
 /* Whether a rollback has ended the connection of a message to `v`. */
 bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m);
+
+/* recoveries.c */
+bool recoveries_cause(struct sim *s); /* returns false if that is not possible now */
+void recoveries_watch_received(const struct sim_node *v, const struct wire_comparison *m);
+void recoveries_watch_turn(struct sim_node *v);
+void recoveries_judge(struct sim *s); /* instead of watch_forks_judge() */
 
 /* replay.c */
 /* Put the nodes in the mask `nodes` back into their state at `at_us`. Those that ran then, and are in

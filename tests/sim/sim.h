@@ -101,6 +101,7 @@ struct sim_plan {
 	uint64_t clients, mounts;
 	uint64_t workstations, walkers;
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
+	uint64_t absence; /* 1: see certs_absence.c; no seed chooses this */
 	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
 	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */
@@ -170,6 +171,7 @@ struct sim_plan {
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t rollback, fork, forge; /* 1: see rollbacks.h; the first one that is set counts */
+	uint64_t recover; /* 1: `raftctl recover` takes the place of the rollbacks of `fork` */
 	uint64_t clone; /* 1: see clones.h; only without these three */
 	uint64_t move_every_us;  /* average time between two moves of nodes (moves.h) */
 	uint64_t fault_every_us; /* average time between two faults */
@@ -292,6 +294,7 @@ struct sim_totals {
 	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
 	uint64_t clones, clones_accepted;
 	uint64_t deployments;
+	uint64_t returns; /* of voters that a majority needs */
 };
 
 struct sim {

@@ -93,6 +93,8 @@ void watch_end(struct sim *s);
 /* The entry at `index` of a node's log. `index` can also be that of the entry just before the
  * log. */
 struct watch_entry *watch_entry_at(const struct sim_node *v, raft_index index);
+/* The entry that a message of `v` names. */
+struct watch_entry *watch_entry_of(const struct sim_node *v, struct raft_pos pos);
 /* Whether a log contains the entry `e`. `end` is the last entry of the log. */
 bool watch_contains(const struct watch_entry *end, const struct watch_entry *e);
 bool watch_is_durable(const struct sim_node *v, const struct watch_entry *e);

@@ -4,6 +4,7 @@
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
+#include "../../src/replica/replica_priv.h"
 #include "programs.h"
 #include "rollbacks.h"
 
@@ -69,6 +70,7 @@ static void record_state(struct sim_node *v, const struct fork_state *before)
 		sim_trace(v->sim, "node %u: has silently lost its state after entry %llu",
 		          v->at + 1, ull(n->best->key.pos.index));
 		v->sim->totals.overwritten++;
+		n->has_changed_side = true;
 	}
 	n->best = st;
 }
@@ -155,12 +157,28 @@ static bool has_reported(const struct sim_node *v)
 	return n_same > s->plan.nodes / 2;
 }
 
-/* Without entries, or after a restart that has undone some, a node cannot show which side it is on. */
+/* Without entries, or after a restart that has undone some, a node cannot show which side it is on. A
+ * difference that was found before such a restart lasts. */
 static bool shows_side(const struct sim_node *v)
 {
 	const struct rollback_node *n = find_record(v);
 
-	return n->state == n->best && n->state->key.pos.index != 0;
+	return n->state == n->best && n->state->key.pos.index != 0 && !n->has_changed_side;
+}
+
+/* After a Raft snapshot or a power cut, a node may know too little of its past to find an old state there. */
+static bool remembers_state_of(const struct sim_node *v, const struct sim_node *other)
+{
+	struct wire_fingerprint state;
+
+	lineage_get_fingerprint(other->replica->lineage, &state);
+	return lineage_compare(v->replica->lineage, &state) != LINEAGE_UNKNOWN;
+}
+
+static bool can_see_agreement(const struct sim_node *a, const struct sim_node *b)
+{
+	return is_same_side(find_record(a)->state, find_record(b)->state) &&
+	       (remembers_state_of(a, b) || remembers_state_of(b, a));
 }
 
 static bool has_majority(const struct sim_node *v)
@@ -169,8 +187,7 @@ static bool has_majority(const struct sim_node *v)
 	unsigned n_same = 0;
 
 	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
-		n_same +=
-		        shows_side(o) && is_same_side(find_record(v)->state, find_record(o)->state);
+		n_same += shows_side(o) && can_see_agreement(v, o);
 	return shows_side(v) && n_same > s->plan.nodes / 2;
 }
 

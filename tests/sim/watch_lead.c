@@ -166,7 +166,7 @@ void watch_message(struct sim_node *v, const struct raft_msg *m)
 	if (m->kind == RAFT_MSG_VOTE)
 		check_vote(v, m->term, v->id);
 	if (m->kind == RAFT_MSG_APPEND_RESP && !m->reject && m->pos.index > 0 &&
-	    !watch_is_durable(v, watch_entry_at(v, m->pos.index)))
+	    !watch_is_durable(v, watch_entry_of(v, m->pos)))
 		sim_fail(v->sim, "node %u acknowledges entry %llu, which is not on its disk",
 		         v->at + 1, ull(m->pos.index));
 }

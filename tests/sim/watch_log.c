@@ -17,14 +17,26 @@ static struct watch_entry *find(const struct sim_watch *w, raft_index index, raf
 	return e;
 }
 
-struct watch_entry *watch_entry_at(const struct sim_node *v, raft_index index)
+static struct watch_entry *find_appended(const struct sim_node *v, struct raft_pos pos)
 {
-	struct watch_entry *e = find(v->sim->watch, index, raft_term_at(v->raft, index));
+	struct watch_entry *e = find(v->sim->watch, pos.index, pos.term);
 
 	if (e == NULL)
 		sim_fail(v->sim, "node %u: its log has an entry %llu that no node has appended",
-		         v->at + 1, ull(index));
+		         v->at + 1, ull(pos.index));
 	return e;
+}
+
+struct watch_entry *watch_entry_at(const struct sim_node *v, raft_index index)
+{
+	return find_appended(v, (struct raft_pos){index, raft_term_at(v->raft, index)});
+}
+
+/* A message waits until the term is on disk, and the node may delete old entries meanwhile. */
+struct watch_entry *watch_entry_of(const struct sim_node *v, struct raft_pos pos)
+{
+	return pos.index < raft_get_status(v->raft).base.index ? find_appended(v, pos)
+	                                                       : watch_entry_at(v, pos.index);
 }
 
 bool watch_contains(const struct watch_entry *end, const struct watch_entry *e)
@@ -137,12 +149,14 @@ static const struct watch_entry *find_same(const struct sim_watch *w, const stru
 	return e != NULL ? find(w, e->pos.index, e->pos.term) : NULL;
 }
 
-/* For the invariants, a rollback is the loss of a disk. */
+/* For the invariants, a rollback is the loss of a disk. An earlier one may have lost more. */
 void watch_restored(struct sim_node *v, const struct sim_seen *now)
 {
 	v->seen.written = find_same(v->sim->watch, v->seen.written);
 	v->seen.durable = find_same(v->sim->watch, v->seen.durable);
-	v->seen.lost = now->durable;
+	v->seen.lost = now->durable == NULL || watch_contains(now->lost, now->durable)
+	                       ? now->lost
+	                       : now->durable;
 	v->lost_before = true;
 	watch_lead_restored(v);
 }

@@ -73,6 +73,7 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 		n->challenge = 0; /* the hello renews it */
 	if (m->wire.type != FRAME_COMPARISON)
 		return;
+	recoveries_watch_received(v, m->wire.comparison);
 	n->heard |= 1u << (m->from - 1);
 	if (all->leader != NULL && all->leader->id == m->from && n->challenge != 0 &&
 	    n->challenge == m->wire.comparison->echo)
@@ -84,6 +85,8 @@ void watch_rollbacks_turn(struct sim_node *v)
 	struct rollback_node *n = has_gone_back(v) ? &v->sim->rollbacks->nodes[v->at] : NULL;
 
 	check_alarms(v, replica_is_diverged(v->replica), false);
+	if (v->sim->rollbacks != NULL && v->sim->rollbacks->epoch_term != 0)
+		recoveries_watch_turn(v);
 	if (replica_is_diverged(v->replica) && raft_get_status(v->raft).role == RAFT_LEADER)
 		sim_fail(v->sim, "node %u leads, although it is diverged", v->at + 1);
 	if (n != NULL && n->forgotten != NULL && !n->is_unreached &&

@@ -260,7 +260,7 @@ static bool is_still_connected(const struct sim_node *v, const struct cert_host 
 	return c->client != NULL && c->life == v->life && !c->is_cut && c->identity == h->identity;
 }
 
-static const char *find_member_work(const struct cert_host *h)
+const char *watch_member_work(const struct cert_host *h)
 {
 	const struct sim_certs *all = h->sim->certs;
 	const struct sim_node *v = h->node;
@@ -297,7 +297,7 @@ static const char *find_host_work(const struct cert_host *h)
 	if (h->step != NULL)
 		return "has no final answer to its request";
 	if (watch_is_member(h))
-		return find_member_work(h);
+		return watch_member_work(h);
 	if (!watch_is_listed(h))
 		return NULL;
 	if (h->identity->must_go && !h->identity->undoes)

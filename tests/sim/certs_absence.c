@@ -1,0 +1,117 @@
+/* With `absence` in the plan, one voter stays off until the faults are over, while the members and the
+ * authority change. Then the voters that it knows go down, as far as a majority remains, and it returns.
+ * This majority must elect a leader in bounded time. */
+#include "../../src/raft/conf.h"
+#include "certs.h"
+
+#define SETTLE_US   5000000u /* for the last errands */
+#define ELECTION_US 5000000u
+
+bool absence_begin(struct cert_host *h)
+{
+	struct sim_absence *a = &h->sim->certs->absence;
+
+	if (h->sim->plan.absence == 0 || a->host != NULL || h->step != NULL)
+		return false;
+	sim_trace(h->sim, "node %u: stays off", h->at + 1);
+	*a = (struct sim_absence){.host = h, .identity = h->identity};
+	node_crash(h->node, END_POWER);
+	h->node->absent = true;
+	return true;
+}
+
+static const struct sim_node *find_working_leader(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (node_leads(v) &&
+		    raft_term_at(v->raft, raft_get_status(v->raft).commit) == v->seen.term)
+			return v;
+	return NULL;
+}
+
+/* Whether no errand runs, and all running voters have the whole log and the newest roster. */
+static bool is_settled(const struct sim *s)
+{
+	const struct sim_certs *all = s->certs;
+
+	for (const struct cert_host *h = all->all; h < all->all + all->n; h++) {
+		if (h->step != NULL)
+			return false;
+		if (watch_is_member(h) && h != all->absence.host && watch_member_work(h) != NULL)
+			return false;
+	}
+	return all->conf.n_old == 0 && find_working_leader(s) != NULL;
+}
+
+/* The voters that the absent one knows go down first. */
+static void stop_minority(struct sim *s)
+{
+	struct sim_certs *all = s->certs;
+	struct sim_absence *a = &all->absence;
+	unsigned left = (all->conf.n_voters - 1) / 2;
+
+	for (unsigned i = 0; i < 2 * s->plan.nodes && left > 0; i++) {
+		struct cert_host *h = &all->all[i < s->plan.nodes ? i : i - s->plan.nodes];
+
+		if (!h->node->up || !raft_conf_is_voter(&all->conf, h->node->id) ||
+		    (i < s->plan.nodes && !links_trusts(a->host, h)))
+			continue;
+		node_crash(h->node, END_POWER);
+		h->node->absent = true;
+		a->stopped |= 1u << h->at;
+		left--;
+	}
+}
+
+static void end_absence(struct sim *s)
+{
+	struct sim_absence *a = &s->certs->absence;
+
+	a->is_over = true;
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		if ((a->stopped >> v->at & 1) == 0)
+			continue;
+		v->absent = false;
+		sim_post(s, 1, SIM_RESTART, v->at);
+	}
+}
+
+/* If the chain of authorities does not reach back to the absent node, it must leave and join again. */
+static void let_return(struct sim *s)
+{
+	struct sim_certs *all = s->certs;
+	struct sim_absence *a = &all->absence;
+	struct sim_node *v = a->host->node;
+
+	if (is_settled(s) && raft_conf_is_voter(&all->conf, v->id) &&
+	    keyring_descends(&all->roster, keyring_authority(all->roster.authority),
+	                     keyring_authority(a->host->roster.authority))) {
+		stop_minority(s);
+		a->deadline_us = s->now_us + ELECTION_US;
+		s->totals.returns++;
+	}
+	v->absent = false;
+	node_start(v);
+	a->is_over = a->deadline_us == 0;
+}
+
+void absence_work(struct sim *s)
+{
+	struct sim_absence *a = &s->certs->absence;
+	const struct sim_node *leader;
+
+	if (a->host == NULL || a->is_over || !s->calm)
+		return;
+	if (a->deadline_us == 0) {
+		a->is_over = a->host->identity != a->identity || !a->host->node->absent;
+		if (!a->is_over && (is_settled(s) || s->now_us > s->plan.run_us + SETTLE_US))
+			let_return(s);
+		return;
+	}
+	leader = find_working_leader(s);
+	if (leader != NULL && raft_get_status(a->host->node->raft).leader == leader->id)
+		end_absence(s);
+	else if (s->now_us > a->deadline_us)
+		sim_fail(s, "a majority of the voters runs with node %u, but has no leader",
+		         a->host->at + 1);
+}

@@ -1,0 +1,105 @@
+/* Does `raftctl recover --keep` on one node, which keeps all others. They may be a majority with newer data.
+ *
+ * Kept nodes that do not hear the recovered one may elect one of themselves, and acknowledge changes that are
+ * lost later. The manual says so. These promises are checked:
+ *   - A kept node that hears the recovered one supports no candidate with the old data.
+ *   - In the end, all nodes have the state of the recovered one. */
+#include "../../src/base/check.h"
+#include "../../src/datadir/new_epoch.h"
+#include "../../src/datadir/replay.h"
+#include "../../src/raft/conf.h"
+#include "programs.h"
+#include "rollbacks.h"
+
+#define HEARS_US 1000000u /* after a message; a node's clock may be twice as fast */
+
+/* As in src/datadir/recover.c, the command refuses a node that has crashed while it installed a snapshot. */
+static bool continues_state(struct wal *wal, const struct wal_recovered *log,
+                            struct raft_pos applied)
+{
+	struct raft_entry e = {.pos = log->base};
+
+	return (applied.index == e.pos.index || wal_entry_at(wal, applied.index, &e)) &&
+	       e.pos.term == applied.term;
+}
+
+static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
+                        const struct wal_recovered *log)
+{
+	const struct new_epoch epoch = {.term = log->term + STORE_RECOVERY_TERM_STEP,
+	                                .conf = &v->conf_now,
+	                                .date_ns = node_date_us(v) * 1000,
+	                                .random = v->sim->seed};
+	struct rfs_err err = {0};
+
+	if (!continues_state(wal, log, store_applied(store)))
+		return false;
+	if (replay_log(store, wal, log->last.index, &err) != 0 ||
+	    new_epoch_write(store, wal, &epoch, &err) != 0)
+		sim_fail(v->sim, "node %u cannot be recovered: %s", v->at + 1, err.msg);
+	v->sim->rollbacks->epoch_term = epoch.term;
+	return true;
+}
+
+bool recoveries_cause(struct sim *s)
+{
+	struct sim_rollbacks *all = s->rollbacks;
+	struct sim_node *chosen = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
+	const bool is_late = rng_permille(&all->rng, 300);
+
+	if (s->is_forked || !chosen->up || chosen->dying || chosen->disk_faulty || chosen->full)
+		return false;
+	node_crash(chosen, END_KILL);
+	sim_post(s, rng_between(&all->rng, 1, is_late ? 3000000 : 10000), SIM_RESTART, chosen->at);
+	if (!node_change_data(chosen, begin_epoch))
+		return false;
+	sim_trace(s, "node %u: is recovered", chosen->at + 1);
+	s->is_forked = true;
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		if (!v->up)
+			continue;
+		node_crash(v, END_KILL);
+		sim_post(s, rng_between(&all->rng, 10000, 100000), SIM_RESTART, v->at);
+	}
+	return true;
+}
+
+/* ---- checks ---- */
+
+static bool is_in_epoch(const struct sim_node *v)
+{
+	return raft_get_status(v->raft).last.term >= v->sim->rollbacks->epoch_term;
+}
+
+void recoveries_watch_received(const struct sim_node *v, const struct wire_comparison *m)
+{
+	struct sim_rollbacks *all = v->sim->rollbacks;
+	struct rollback_node *n = &all->nodes[v->at];
+
+	if (all->epoch_term == 0 || m->state.pos.term < all->epoch_term || m->is_answer)
+		return;
+	n->heard_life = v->life;
+	n->heard_us = v->sim->now_us;
+}
+
+void recoveries_watch_turn(struct sim_node *v)
+{
+	struct rollback_node *n = &v->sim->rollbacks->nodes[v->at];
+	const struct raft_status st = raft_get_status(v->raft);
+	const bool campaigns = st.role == RAFT_CANDIDATE && st.term > n->campaign_term;
+
+	if (campaigns)
+		n->campaign_term = st.term;
+	if (campaigns && !is_in_epoch(v) && n->heard_life == v->life &&
+	    v->sim->now_us < n->heard_us + HEARS_US)
+		sim_fail(v->sim, "node %u campaigns, although it hears the recovered node",
+		         v->at + 1);
+}
+
+void recoveries_judge(struct sim *s)
+{
+	s->rollbacks->is_judged = true;
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		s->rollbacks->is_judged &=
+		        v->up && store_applied(v->store).term >= s->rollbacks->epoch_term;
+}
