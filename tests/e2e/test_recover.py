@@ -144,6 +144,15 @@ def test_recover_refuses_while_a_majority_runs(env):
         cluster.ctl("recover", cluster.data(1), YES)
 
 
+def test_recover_names_a_running_node_with_a_newer_log(env):
+    with env.cluster() as cluster:
+        cluster.stop(1)
+        cluster.ctl("set", "color", "blue")
+        cluster.stop(2)
+        told = text_of(cluster.ctl("recover", cluster.data(1), code=1))
+        check("node 3 runs, and has a newer log" in told, told)
+
+
 @limit(90)
 def test_hosts_that_know_that_they_were_left_out_acknowledge_nothing(env):
     with ManagedCluster(env.dir) as cluster:

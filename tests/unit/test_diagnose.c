@@ -206,6 +206,9 @@ START_TEST(test_a_running_command_gets_no_advice_but_to_wait)
 	f->host.state = HOST_UNFINISHED;
 	SET_TEXT(f->host.origin, "join host2:7001");
 	expect_one_problem("was interrupted", "next: raftctl join host2:7001 TOKEN");
+	f->is_revoked = true;
+	expect_one_problem("was interrupted", "next: raftctl leave");
+	f->is_revoked = false;
 	f->is_being_changed = true;
 	expect_one_problem("is still running", "next: raftctl doctor");
 	f->host.state = HOST_READY;
@@ -225,6 +228,7 @@ START_TEST(test_a_removed_host_leaves_only_with_proof)
 	set_nodes("+Lr");
 	expect_one_problem("cannot reach node 3", "recovered on host3, without this host");
 	ASSERT(says("stop node 2") && !insists_on("leave"));
+	ASSERT(says("you keep the data of this side") && says("--replace 3"));
 	set_nodes("+rr");
 	f->is_revoked = true;
 	expect_one_problem("has removed or replaced", "raftctl join");

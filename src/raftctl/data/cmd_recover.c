@@ -7,7 +7,7 @@
 static const struct ctl_option options[] = {
         {"keep", "ID,...", "other surviving nodes that stay voters"},
         {RECOVER_YES, NULL, "make the change; otherwise only show what would change"},
-        {RECOVER_SPLIT, NULL, "do not ask the other nodes; this splits a cluster that works"},
+        {RECOVER_SPLIT, NULL, "lock out the other nodes and their mounts, although they work"},
         {NULL, NULL, NULL},
 };
 

@@ -96,6 +96,24 @@ static bool is_of_cluster(const struct survey *s, const char *cluster)
 	return st != NULL && strcmp(st->cluster, cluster) == 0;
 }
 
+static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
+                                const struct survivor_plan *plan)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_status *st = &n->status;
+
+		if (n->reachable && !n->hidden && strcmp(st->cluster, plan->cluster) == 0 &&
+		    (st->last_term != plan->last.term ? st->last_term > plan->last.term
+		                                      : st->last > plan->last.index))
+			(void)ctl_error(
+			        ctl, CTL_DONE,
+			        "warning: node %" PRIu64
+			        " runs, and has a newer log (entry %" PRIu64 ", term %" PRIu64
+			        "). Recover that node instead, unless you give up its changes",
+			        st->node_id, st->last, st->last_term);
+	}
+}
+
 /* A node that refuses this host runs, but does not say whether it has a majority. */
 static int judge_other_voters(const struct ctl *ctl, const struct survey *s,
                               const struct survivor_plan *plan)
@@ -110,13 +128,15 @@ static int judge_other_voters(const struct ctl *ctl, const struct survey *s,
 		refusing++;
 	}
 	if (!(is_of_cluster(s, plan->cluster) && 2 * t.connected > t.voters) &&
-	    2 * refusing <= plan->before.n)
+	    2 * refusing <= plan->before.n) {
+		warn_of_newer_nodes(ctl, s, plan);
 		return CTL_DONE;
+	}
 	return ctl_error(ctl, CTL_NO,
 	                 "nothing was changed, because a majority of the voters runs without this "
-	                 "node. Recovering would lock them out. Start this node, and type 'raftctl "
-	                 "doctor'. To give up their data, first stop them; to split the cluster on "
-	                 "purpose, add --" RECOVER_SPLIT);
+	                 "node. Recovering would lock out these nodes and their mounts. Start this "
+	                 "node, and type 'raftctl doctor'. To give up their data, first stop them, "
+	                 "or add --" RECOVER_SPLIT);
 }
 
 /* `file`: the cluster file, for its certificates; NULL: there is none. */

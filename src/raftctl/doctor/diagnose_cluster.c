@@ -56,7 +56,17 @@ static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 {
 	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record)
 		return;
-	report_only_if(d->report, "the cluster was recovered on %s, without this host", n->at.host);
+	if (tolerance_of_survey(d->facts->survey).has_quorum && n->at.id != 0) {
+		report_only_if(d->report,
+		               "node %llu was recovered, and you keep the data of this side",
+		               ull(n->at.id));
+		report_step(d->report, "# on %s, type 'raftctl leave --force'", n->at.host);
+		advise_replacing_host(d, n->at.id);
+	}
+	report_only_if(d->report,
+	               "the cluster was recovered on %s, without this host, and you give up the "
+	               "data of this side",
+	               n->at.host);
 	advise_returning(d);
 }
 

@@ -28,7 +28,9 @@ static void report_unfinished_command(struct diagnosis *d)
 
 	report_add(d->report, FINDING_PROBLEM, "'raftctl %s' was interrupted",
 	           h->state == HOST_UNFINISHED ? h->origin : "leave");
-	if (h->state == HOST_UNFINISHED)
+	if (h->state == HOST_UNFINISHED && d->facts->is_revoked)
+		advise_joining_again(d, false, false);
+	else if (h->state == HOST_UNFINISHED)
 		advise_setup(d);
 	else
 		advise_host_command(d, "leave", NULL);

@@ -144,7 +144,7 @@ static int ask_user(const struct host *h, struct rfs_err *err)
 		        ctl_confirm(h->ctl, "this machine stops being the host %s", h->name), err);
 	return host_check_consent(
 	        ctl_confirm(h->ctl, "%s leaves cluster %s, and its data and keys are %s", h->name,
-	                    h->cluster, may_have_only_copy(h) ? "renamed" : "deleted"),
+	                    h->cluster, host_is_revoked(h) || may_have_only_copy(h) ? "renamed" : "deleted"),
 	        err);
 }
 
