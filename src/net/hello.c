@@ -158,7 +158,7 @@ static int check_client_cert(const struct net_conn *c, const struct wire_hello *
 	    c->self->on_later_node(c->self->judge_ctx, who->node_id))
 		return rc;
 	if (rc != 0 && dials_as_node(node_id, h->client_role) &&
-	    tls_stream_is_voter(c->tls, h->voter_proof)) {
+	    tls_stream_is_voter(c->tls, c->self->tls, h->voter_proof)) {
 		*err = (struct rfs_err){0};
 		rc = 0;
 	}

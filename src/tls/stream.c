@@ -212,14 +212,21 @@ bool tls_stream_is_later_node(const struct tls_stream *s, const struct tls_conte
 	       s->peer.node_id > t->managed->roster.last_node_id;
 }
 
-/* The verified chain leads from the peer's certificate over the successors to the roster's authority. */
-bool tls_stream_is_voter(const struct tls_stream *s, const char *proof)
+/* The verified chain leads from the peer's certificate over the successors to an authority. The roster
+ * may have got another one since the handshake. */
+bool tls_stream_is_voter(const struct tls_stream *s, const struct tls_context *t, const char *proof)
 {
 	STACK_OF(X509) *chain = SSL_get0_verified_chain(s->ssl);
+	bool is_present;
+	X509 *present;
 
-	if (!s->managed || !s->peer_signed || s->peer.role != CERT_NODE)
+	if (!s->managed || !s->peer_signed || s->peer.role != CERT_NODE || sk_X509_num(chain) < 2)
 		return false;
-	for (int i = 1; i < sk_X509_num(chain); i++)
+	present = tls_cert_of_pem(t->managed->roster.authority);
+	is_present = present != NULL &&
+	             X509_cmp(present, sk_X509_value(chain, sk_X509_num(chain) - 1)) == 0;
+	X509_free(present);
+	for (int i = 1; is_present && i < sk_X509_num(chain); i++)
 		if (voter_proof_is_valid(proof, s->peer_key, sk_X509_value(chain, i)))
 			return true;
 	return false;

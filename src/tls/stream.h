@@ -40,7 +40,8 @@ int tls_stream_admit(const struct tls_stream *s, const struct tls_context *t, st
 /* Whether the cluster's authority has signed the peer's certificate, for a node id after the roster's last. */
 bool tls_stream_is_later_node(const struct tls_stream *s, const struct tls_context *t);
 /* Whether the roster's authority, or one of its successors, has made `proof` for the peer (voter_proof.h). */
-bool tls_stream_is_voter(const struct tls_stream *s, const char *proof);
+bool tls_stream_is_voter(const struct tls_stream *s, const struct tls_context *t,
+                         const char *proof);
 /* The peer's public key as in roster.h; "" if the cluster does not manage certificates. */
 const char *tls_stream_peer_key(const struct tls_stream *s);
 

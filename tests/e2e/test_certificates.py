@@ -7,7 +7,7 @@ import ssl
 import threading
 
 import rawpeer
-from harness import check, equal, limit, run, slow, text_of, wait_for
+from harness import Skipped, check, equal, limit, run, slow, text_of, wait_for
 from load import Load
 from managed import ManagedCluster
 
@@ -24,15 +24,20 @@ def is_signed_by(host, other):
     return openssl(host, "verify", "-CAfile", other.tls / "ca.pem", host.tls / "host.pem", code=None).returncode == 0
 
 
-def connect(host, cert, key, **hello):
+def connect(host, cert, key, before_hello=lambda: None, **hello):
     """Connect to the node of `host` with this certificate, and send a hello with these fields."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.load_cert_chain(cert, key)
     peer = rawpeer.Peer(host.address)
     peer.socket = context.wrap_socket(peer.socket)
-    peer.send(rawpeer.hello(**hello))
-    peer.refusal = rawpeer.fields(peer.receive()[1]).get(6, b"").decode()
+    before_hello()
+    try:
+        peer.send(rawpeer.hello(**hello))
+        answer = peer.receive()
+    except ssl.SSLError:
+        answer = None
+    peer.refusal = answer and rawpeer.fields(answer[1]).get(6, b"").decode()  # None: the node has closed the connection
     return peer
 
 
@@ -197,12 +202,12 @@ def test_a_voter_whose_peers_were_all_replaced_follows_the_new_ones_and_refuses_
             check("was revoked" in greet_as_voter(host, host, c).refusal, f"the removed voter {host.name} is accepted")
 
 
-def greet_as_voter(node, signer, host):
+def greet_as_voter(node, signer, host, **how):
     """Connect as `node`, with a proof that the key tls/ca.key of `signer` has signed."""
     key = base64.b64encode(openssl(node, "pkey", "-in", node.tls / "host.key", "-pubout", "-outform", "DER").stdout)
     (node.directory / "claim").write_bytes(b"raftfs voter " + key)
     proof = openssl(node, "dgst", "-sha256", "-sign", signer.tls / "ca.key", node.directory / "claim").stdout.hex()
-    return connect(host, node.tls / "host.pem", node.tls / "host.key", node_id=node.id, high=99, f16=proof.encode())
+    return connect(host, node.tls / "host.pem", node.tls / "host.key", node_id=node.id, high=99, f16=proof.encode(), **how)
 
 
 @limit(90)
@@ -219,6 +224,21 @@ def test_only_a_proof_of_the_authority_admits_a_node_that_the_roster_lacks(env):
         (b.tls / "ca.key").write_bytes((b.tls / "host.key").read_bytes())
         check("was revoked" in greet_as_voter(d, b, c).refusal, "the signature of another key is accepted")
         c.kill()
+
+
+@limit(90)
+def test_a_voter_that_is_removed_between_its_handshake_and_its_hello_is_refused(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        c.stop()
+
+        def remove():
+            a.ctl("member", "remove", c.id)
+            wait_for(lambda: (a.tls / "ca.key").read_text() != (c.tls / "ca.key").read_text(), 10, "the new authority")
+        refusal = greet_as_voter(c, c, a, before_hello=remove).refusal
+        if refusal is None:
+            raise Skipped("the removal has taken longer than a node waits for a hello")
+        check("was revoked" in refusal, "the old proof is accepted")
 
 
 def shorten_certificate(host, signer):
