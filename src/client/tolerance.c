@@ -1,6 +1,8 @@
 /* Computes how many more failures the cluster survives. */
 #include "tolerance.h"
 
+#include "../store/store.h"
+
 /* A leader of an older release reports no earlier_commit. A node may then lack this many entries. */
 #define LAG_ENTRIES_MAX 10000u
 
@@ -15,6 +17,11 @@ const struct wire_status *tolerance_members(const struct survey *s)
 	return leader.claims ? &survey_answer_of(s, leader.id)->status : survey_membership(s);
 }
 
+bool tolerance_awaits_recovered_node(const struct wire_status *st)
+{
+	return st->last_term != 0 && store_has_recovery_between(st->last_term, st->term);
+}
+
 /* `m`: the node in the list of members, or NULL. `own`: its status, or NULL. */
 static bool is_in_contact(const struct survey_leader *leader, raft_id id,
                           const struct wire_member *m, const struct wire_status *own)
@@ -22,7 +29,7 @@ static bool is_in_contact(const struct survey_leader *leader, raft_id id,
 	if (leader->claims)
 		return m != NULL && m->up;
 	if (!leader->known)
-		return own != NULL;
+		return own != NULL && !tolerance_awaits_recovered_node(own);
 	return id == leader->id || (own != NULL && own->leader_id == leader->id);
 }
 

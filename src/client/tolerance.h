@@ -46,6 +46,8 @@ struct tolerance tolerance_without(const struct survey *s, raft_id id); /* after
 enum node_health tolerance_health_of(const struct survey *s, raft_id id);
 const char *node_health_name(enum node_health health); /* "ok", "disk full" */
 bool tolerance_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVERGED */
+/* Whether the node has heard of a recovery, and lacks its data. It then votes only for that data. */
+bool tolerance_awaits_recovered_node(const struct wire_status *st);
 /* The status whose list of members counts: the leader's, or else survey_membership(). */
 const struct wire_status *tolerance_members(const struct survey *s);
 

@@ -197,7 +197,7 @@ void raft_election_tick(struct raft *r)
 	 * are not sent yet. */
 	if (r->role == RAFT_CANDIDATE && !raft_state_is_durable(r))
 		return;
-	if (raft_may_stand(r) && r->term < RAFT_NUMBER_MAX)
+	if (raft_may_ask(r) && r->term < RAFT_NUMBER_MAX)
 		start_pre_vote(r);
 }
 

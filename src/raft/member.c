@@ -273,9 +273,14 @@ static bool means_former_self(const struct raft *r)
 
 bool raft_may_stand(const struct raft *r)
 {
+	return raft_may_ask(r) && !raft_abstains(r, r->term + 1, raft_log_last(&r->log));
+}
+
+bool raft_may_ask(const struct raft *r)
+{
 	if (r->stalled && raft_transfer_possible(r))
 		return false;
-	if (raft_abstains(r, r->term + 1, raft_log_last(&r->log)))
+	if (r->term < r->abstention.term)
 		return false;
 	if (r->removed_at > raft_conf_index(r) || means_former_self(r))
 		return false;

@@ -247,6 +247,8 @@ raft_index raft_member_removed_at(const struct raft *r, raft_id id);
 /* `peer` reports that the committed configuration of entry `index` does not contain this node. */
 void raft_member_told_removed(struct raft *r, raft_id peer, raft_index index);
 bool raft_may_stand(const struct raft *r); /* whether this node may start an election */
+/* Whether it may ask for pre-votes. It does so even if its log is too old: the answers say if it was removed. */
+bool raft_may_ask(const struct raft *r);
 void raft_learner_start(struct raft *r, struct raft_peer *p);
 void raft_learner_acked(struct raft *r, struct raft_peer *p);
 bool raft_learner_caught_up(const struct raft *r, const struct raft_peer *p);

@@ -131,6 +131,44 @@ def test_kept_nodes_that_are_a_majority_do_not_elect_one_of_themselves(env):
         equal(cluster.ctl("get", "side").stdout.strip(), b"kept", "the data of the cluster")
 
 
+@limit(60)
+def test_a_majority_that_was_left_out_stops_without_tls_too(env):
+    with env.cluster() as cluster:
+        cluster.stop(1)
+        cluster.ctl("set", "color", "blue")
+        cluster.ctl("recover", cluster.data(1), YES, "--even-if-a-majority-runs")
+        cluster.start(1)
+        for id in (2, 3):
+            wait_for(lambda id=id: "no member any more" in cluster.nodes[id].said(), 20, f"node {id} to learn that it is no member")
+        cluster.stop(1, 2, 3)
+        cluster.start(2, 3)
+        cluster.ctl("set", "color", "green", "--timeout", 2, code=3)
+
+
+@limit(60)
+def test_kept_nodes_wait_for_the_recovered_one_until_they_are_recovered(env):
+    with env.cluster() as cluster:
+        cluster.ctl("set", "color", "blue")
+        cluster.wait_agreed()
+        cluster.stop(1, 2, 3)
+        cluster.ctl("recover", cluster.data(1), "--keep", "2,3", YES)
+        settings = cluster.toml.read_text()
+        cluster.toml.write_text(settings.replace("min = 150, max = 300", "min = 50000, max = 60000"))  # so it never leads
+        cluster.start(1)
+        wait_for(lambda: 1 in cluster.status(), 10, "node 1 to answer")
+        cluster.toml.write_text(settings)
+        cluster.start(2, 3)
+        wait_for(lambda: [n["term"] > 1000000 for n in cluster.status().values()] == [True] * 3, 20, "all to hear of the recovery")
+        cluster.kill(1)
+        cluster.ctl("set", "color", "green", "--timeout", 2, code=3)
+        told = text_of(cluster.ctl("doctor", code=1))
+        check("node 2 waits for the node that was recovered" in told, told)
+        cluster.stop(2, 3)
+        cluster.ctl("recover", cluster.data(2), "--keep", "3", YES)
+        cluster.start(2, 3)
+        equal(cluster.ctl("get", "color").stdout.strip(), b"blue", "the data of the cluster")
+
+
 def test_recover_refuses_while_a_majority_runs(env):
     with env.cluster() as cluster:
         cluster.stop(1)

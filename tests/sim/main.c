@@ -308,6 +308,10 @@ static void run_kept_seeds(void)
 	run(251530,
 	    NULL); /* the simulator looked for an acknowledged entry in a log that was cut since */
 	run(20769, NULL); /* two snapshots in tiny chunks took longer than the simulator allowed */
+	/* Kept nodes learned the term of the recovered one, and then elected one of themselves. */
+	run_with(451564997, "recover=1");
+	run_with(451565059, "recover=1");
+	run_with(442470, "spoil=300"); /* the simulator took a damaged store for a snapshot */
 	run_with(2000313, "sorting=1"); /* these two remove names from sorted directories */
 	run_with(2000398, "sorting=1");
 }

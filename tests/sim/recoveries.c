@@ -1,8 +1,8 @@
 /* Does `raftctl recover --keep` on one node, which keeps all others. They may be a majority with newer data.
  *
- * Kept nodes that do not hear the recovered one may elect one of themselves, and acknowledge changes that are
+ * Kept nodes that have never heard the recovered one may elect one of themselves, and acknowledge changes that are
  * lost later. The manual says so. These promises are checked:
- *   - A kept node that hears the recovered one supports no candidate with the old data.
+ *   - A kept node that has heard the recovered one supports no candidate with the old data.
  *   - In the end, all nodes have the state of the recovered one. */
 #include "../../src/base/check.h"
 #include "../../src/datadir/new_epoch.h"
@@ -10,8 +10,6 @@
 #include "../../src/raft/conf.h"
 #include "programs.h"
 #include "rollbacks.h"
-
-#define HEARS_US 1000000u /* after a message; a node's clock may be twice as fast */
 
 /* As in src/datadir/recover.c, the command refuses a node that has crashed while it installed a snapshot. */
 static bool continues_state(struct wal *wal, const struct wal_recovered *log,
@@ -79,7 +77,6 @@ void recoveries_watch_received(const struct sim_node *v, const struct wire_compa
 	if (all->epoch_term == 0 || m->state.pos.term < all->epoch_term || m->is_answer)
 		return;
 	n->heard_life = v->life;
-	n->heard_us = v->sim->now_us;
 }
 
 void recoveries_watch_turn(struct sim_node *v)
@@ -90,9 +87,9 @@ void recoveries_watch_turn(struct sim_node *v)
 
 	if (campaigns)
 		n->campaign_term = st.term;
-	if (campaigns && !is_in_epoch(v) && n->heard_life == v->life &&
-	    v->sim->now_us < n->heard_us + HEARS_US)
-		sim_fail(v->sim, "node %u campaigns, although it hears the recovered node",
+	if (campaigns && !is_in_epoch(v) &&
+	    (n->heard_life == v->life || st.term >= v->sim->rollbacks->epoch_term))
+		sim_fail(v->sim, "node %u campaigns, although it has heard the recovered node",
 		         v->at + 1);
 }
 

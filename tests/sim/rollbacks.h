@@ -41,8 +41,8 @@ struct rollback_node {
 	bool has_changed_side;          /* a restart has undone a forged state, or a fork */
 
 	/* with `recover` */
-	uint64_t heard_life, heard_us; /* when it has last heard the recovered node */
-	raft_term campaign_term;       /* of its last campaign */
+	uint64_t heard_life;     /* in which it has last heard the recovered node */
+	raft_term campaign_term; /* of its last campaign */
 };
 
 struct sim_rollbacks {

@@ -105,7 +105,7 @@ void watch_started(struct sim_node *v)
 	struct rfs_err err = {0};
 	struct raft_status st;
 
-	if (seen->switching && applied != seen->flushed)
+	if (seen->switching && applied != seen->flushed && applied != 0)
 		watch_installed(v);
 	seen->switching = false;
 	if (v->spoiled && !replica_is_damaged(v->replica))

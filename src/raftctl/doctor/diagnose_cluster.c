@@ -332,7 +332,8 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 
 void diagnose_quorum(struct diagnosis *d)
 {
-	const struct tolerance t = tolerance_of_survey(d->facts->survey);
+	const struct survey *s = d->facts->survey;
+	const struct tolerance t = tolerance_of_survey(s);
 	bool is_healthy = t.has_quorum && t.working == t.voters;
 	struct report *r = d->report;
 	struct buf text = {0};
@@ -341,6 +342,10 @@ void diagnose_quorum(struct diagnosis *d)
 		buf_printf(&text, "this host reaches no quorum; the other nodes may have one");
 	else
 		tolerance_describe(&t, &text);
+	for (const struct survey_node *n = s->nodes; !t.has_quorum && n < s->nodes + s->n; n++)
+		if (has_data(n) && tolerance_awaits_recovered_node(&n->status))
+			buf_printf(&text, "; node %llu waits for the node that was recovered",
+			           ull(n->at.id));
 	if (!t.has_quorum && !d->explains_no_quorum) {
 		report_missing_majority(d, &text);
 	} else if (!t.takes_writes && r->n_problems == 0) {

@@ -259,7 +259,8 @@ void diagnose_lost_majority(struct diagnosis *d)
 	    !is_voter(f->survey, own->at.id))
 		return;
 	others = find_other_voters(f->survey, own->at.id);
-	if (!others.some_refuse && 2 * (others.with_data + 1) <= others.all + 1) {
+	if (!others.some_refuse && (2 * (others.with_data + 1) <= others.all + 1 ||
+	                            tolerance_awaits_recovered_node(&own->status))) {
 		report_only_if(d->report,
 		               "the data of those nodes is lost for good, and no other host "
 		               "has a leader");

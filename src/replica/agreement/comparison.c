@@ -10,7 +10,6 @@
 #define PERIOD_MS 250u
 #define HEARD_MS  1000u /* a peer's log counts as known for this time after its message */
 #define DOUBT_MS  2000u /* after a difference was found, a quorum has this time to agree */
-#define YIELD_MS  2000u /* after its message, only a recovered peer can be elected for this time */
 #define REPLAY_MS 5000u /* the longest wait for the entries that a node applies at its start */
 
 /* The exchange with one peer. The place in `links` is that of its struct peer_record. */
@@ -42,8 +41,7 @@ struct comparison {
 	/* Before the node has applied this entry again, it would look like a part of any lineage. */
 	raft_index replay_end;
 	uint64_t replay_until_ms;
-	struct raft_pos recovered; /* see note_recovered_peer() */
-	uint64_t yield_until_ms;
+	raft_term recovered_term; /* of a peer that was recovered after this node's last entry */
 	bool is_left_out;
 };
 
@@ -182,6 +180,21 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 	return a;
 }
 
+/* The nodes that `raftctl recover` has kept or left out may be a majority. They must not elect one of
+ * themselves, because that would continue the data that the operator has given up. A node's own term
+ * shows that it has heard of the recovery, also after a restart. */
+static void yield_to_recovery(const struct comparison *cm, struct raft_abstention *a)
+{
+	const struct raft_status st = core_status(cm->core);
+	const raft_term term = max_u64(st.term, cm->recovered_term);
+
+	if (!store_has_recovery_between(st.last.term, term))
+		return;
+	a->own_term = max_u64(a->own_term, term);
+	if (store_has_recovery_between(a->floor.term, term))
+		a->floor = (struct raft_pos){.term = term - STORE_RECOVERY_TERM_STEP / 2 + 1};
+}
+
 static void decide(struct comparison *cm)
 {
 	const bool is_diverged = has_diverged(cm);
@@ -202,8 +215,7 @@ static void decide(struct comparison *cm)
 		a.term = RAFT_TERM_NEVER;
 	else if (cm->rollback.is_behind)
 		a = abstention_after_rollback(cm);
-	if (core_now_ms(cm->core) < cm->yield_until_ms && raft_pos_is_older(a.floor, cm->recovered))
-		a.floor = cm->recovered;
+	yield_to_recovery(cm, &a);
 	if (memcmp(&a, &cm->abstention, sizeof(a)) != 0 &&
 	    core_step(cm->core, (struct raft_event){.kind = RAFT_EV_ABSTAIN, .abstention = a}) == 0)
 		cm->abstention = a;
@@ -425,19 +437,6 @@ static void begin_incarnation(struct comparison *cm, struct peer_record *peer, u
 	                (struct raft_event){.kind = RAFT_EV_PEER_FORGOT, .peer = peer->id});
 }
 
-/* The nodes that `raftctl recover` has kept may be a majority. They must not elect one of themselves,
- * because that would continue the data that the operator has given up. A node that was left out gets
- * only answers. It must ask for votes again, to learn that it is no member. */
-static void note_recovered_peer(struct comparison *cm, const struct link *link,
-                                const struct wire_comparison *m)
-{
-	if ((m->is_answer && link->is_admitted) ||
-	    !store_has_recovery_between(core_status(cm->core).last.term, m->state.pos.term))
-		return;
-	cm->recovered = m->state.pos;
-	cm->yield_until_ms = core_now_ms(cm->core) + YIELD_MS;
-}
-
 void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnation,
                         const struct wire_comparison *m)
 {
@@ -455,12 +454,12 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
-	if (differs_at == 0)
-		note_recovered_peer(cm, link, m);
-	else if (peer->differs_at == 0)
+	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);
-	else /* one of the two may have lost later entries in a restart */
+	else if (differs_at != 0) /* one of the two may have lost later entries in a restart */
 		peer->differs_at = min_u64(peer->differs_at, differs_at);
+	else if (store_has_recovery_between(core_status(cm->core).last.term, m->state.pos.term))
+		cm->recovered_term = max_u64(cm->recovered_term, m->state.pos.term);
 	if (m->echo == link->challenge) {
 		if (!link->has_checked)
 			link->first_term = m->term;
