@@ -266,7 +266,7 @@ static const struct field comparison[] = {
 	[6] = FIELD(last.term), FIELD(state.pos.index), FIELD(state.pos.term), FIELD(state.digest),
 	[10] = FIELD(state.term_id), FIELD(is_damaged), FIELD(is_rolled_back), FIELD(your_term),
 	[14] = FIELD(your_held.index), FIELD(your_held.term), FIELD(differs_at), FIELD(has_checked),
-	[18] = FIELD(confirms),
+	[18] = FIELD(confirms), FIELD(is_diverged),
 };
 #undef STRUCT
 

@@ -547,7 +547,7 @@ struct wire_comparison {
 	raft_term term;       /* the sender's; it is on disk */
 	struct raft_pos last; /* of the sender's log */
 	struct wire_fingerprint state;
-	bool is_damaged, is_rolled_back;
+	bool is_damaged, is_rolled_back, is_diverged;
 
 	/* What the sender remembers of the receiver: its term, and a committed entry on its disk. */
 	raft_term your_term;

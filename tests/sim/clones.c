@@ -131,6 +131,12 @@ void clones_node_killed(const struct sim_node *v)
 	}
 }
 
+void clones_link_lost(const struct sim_node *v, unsigned to)
+{
+	if (v->sim->clones != NULL)
+		find_acquaintance(v, to)->reached_life = 0;
+}
+
 /* `v` opens a connection to the process at the address of `to`. */
 static void reach_node(struct sim_node *v, const struct sim_node *to)
 {

@@ -15,6 +15,7 @@ void clones_work(struct sim *s); /* SIM_CLONES */
 /* Handle the hello before `m`, if it has one. Returns whether `v` takes the message. */
 bool clones_admit(struct sim_node *v, const struct sim_message *m);
 void clones_node_killed(const struct sim_node *v); /* its kernel closes its connections */
+void clones_link_lost(const struct sim_node *v, unsigned to); /* `v` will open it again */
 /* Why the clone is not ready for the end of the run, or NULL if it is. */
 const char *clones_find_work(const struct sim *s);
 

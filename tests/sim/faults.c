@@ -3,6 +3,8 @@
  * others stay the same. */
 #include <errno.h>
 #include <string.h>
+#include "../../src/raft/conf.h"
+#include "clones.h"
 #include "mount.h"
 #include "moves.h"
 #include "node.h"
@@ -100,6 +102,7 @@ static void lose_link(struct sim_node *v, raft_id peer)
 	node_begin_turn(v);
 	replica_lost_node(v->replica, peer);
 	moves_close_connection(v, (unsigned)peer - 1);
+	clones_link_lost(v, (unsigned)peer - 1);
 	net_reconnect(v, (unsigned)peer - 1);
 	node_end_turn(v);
 }
@@ -136,7 +139,10 @@ static void transfer(struct sim *s, struct sim_node *v, struct rng *r)
 
 static void change(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	(void)v;
+	/* During an upgrade, the admin adds no node of the old release: it may be too old by then. */
+	for (v = s->nodes; s->now_us >= s->plan.upgrade_us && v < s->nodes + s->plan.nodes; v++)
+		if (v->is_old && !raft_conf_is_member(&v->conf_now, v->id))
+			return;
 	operator_shuffle(s, r);
 }
 

@@ -123,11 +123,17 @@ static const uint64_t kept_seeds[] = {
  * and nobody reported it. 4000192: the rolled-back node with the newest log never began an election.
  * 4000348: after a rollback of its memory, a node trusted old messages and voted.
  * 743700617: a leader committed an entry by an acknowledgement that it knew to be lost.
+ * 252677346, 252678521, 252678979: a node went back to earlier voters, and asked only those.
+ * 252673230, 252674273, 252678101: a node would vote only for the log of a diverged one.
+ * 420790055, 252681626: a leader used a term again, so its follower never caught up.
  * The other seeds have found errors of the simulator. */
 static const uint64_t kept_rollback_seeds[] = {
         4000106, 4000052,   4000150,   4000623,   4000393,   4000291,   4000192,  4000134, 4000138,
         4000161, 4000218,   4000348,   4000381,   4000454,   4000184,   4000791,  4000048, 4000609,
-        4000921, 743700174, 743700196, 743700273, 743700311, 743700617, 743700629};
+        4000921, 743700174, 743700196, 743700273, 743700311, 743700617, 743700629,
+        252677346, 252678521, 252678979, 252673230, 252674273, 252678101, 420790055, 420789795, 252677387, 252679345,
+        252672023, 252672813, 252673031, 252674325, 252675569, 252678880, 252680686, 252680779,
+        252681626, 252682403};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
@@ -312,6 +318,8 @@ static void run_kept_seeds(void)
 	run_with(451564997, "recover=1");
 	run_with(451565059, "recover=1");
 	run_with(442470, "spoil=300"); /* the simulator took a damaged store for a snapshot */
+	run(1114689, NULL); /* the simulator added a node that the cluster's version had left behind */
+	run(3617223, NULL); /* a simulated kernel handled a rename only after a suspend */
 	run_with(2000313, "sorting=1"); /* these two remove names from sorted directories */
 	run_with(2000398, "sorting=1");
 }

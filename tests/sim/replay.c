@@ -66,6 +66,11 @@ static void dial_again(struct sim_node *from, const struct sim_node *to)
 	node_end_turn(from);
 }
 
+static bool is_only_voter(const struct sim_node *v)
+{
+	return v->conf_now.n_voters == 1 && v->conf_now.voters[0] == v->id;
+}
+
 void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigned with_memory)
 {
 	struct sim *past = sim_replay(s, at_us);
@@ -73,7 +78,8 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		struct sim_node *v = &s->nodes[i];
 
-		if ((nodes >> i & 1) == 0)
+		if ((nodes >> i & 1) == 0 ||
+		    (s->plan.rollback != 0 && is_only_voter(&past->nodes[i]))) /* see rollbacks.h */
 			continue;
 		if (v->up)
 			node_crash(v, END_POWER);

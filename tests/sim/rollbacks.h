@@ -2,8 +2,8 @@
  * also their memory. A run has one of these settings (struct sim_plan):
  *
  *   rollback  Followers go back while their leader runs and reaches them. All invariants must hold.
- *             None gets the memory of a leader: it would append entries before any message could
- *             show it the rollback. That is a fork.
+ *             None gets the memory of a leader, or goes back to being the only voter: it would
+ *             append entries before any message could show it the rollback. That is a fork.
  *   fork      Any nodes go back, and the others may be away for long. The history can then fork. So the
  *             checks of watch.h end, and the nodes must agree or report their difference.
  *   forge     A node's state changes without a log entry, together with its digest. The checks are

@@ -62,6 +62,8 @@ static void move_name(struct dcache *d, const struct thread *t)
 		return;
 	dcache_evict(d, to);
 	*to = *from;
+	if (t->jumped_us != t->walker->host->jumped_us) /* see handle_reply() */
+		to->name_until = 0;
 	*from = (struct dentry){0};
 }
 

@@ -166,13 +166,28 @@ static bool shows_side(const struct sim_node *v)
 	return n->state == n->best && n->state->key.pos.index != 0 && !n->has_changed_side;
 }
 
-/* After a Raft snapshot or a power cut, a node may know too little of its past to find an old state there. */
+static raft_index find_known_difference(const struct sim_node *v, const struct sim_node *other)
+{
+	const struct lineage_records *all = lineage_file_records(v->replica->lineage_file);
+
+	for (size_t i = 0; i < all->n_peers; i++)
+		if (all->peers[i].id == other->id)
+			return all->peers[i].differs_at;
+	return 0;
+}
+
+/* After a Raft snapshot or a power cut, a node may know too little of its past to find an old state there.
+ * Their logs may have differed, or their data before another rollback. Only equal digests refute that. */
 static bool remembers_state_of(const struct sim_node *v, const struct sim_node *other)
 {
+	const raft_index differs_at = find_known_difference(v, other);
 	struct wire_fingerprint state;
+	enum lineage_result result;
 
 	lineage_get_fingerprint(other->replica->lineage, &state);
-	return lineage_compare(v->replica->lineage, &state) != LINEAGE_UNKNOWN;
+	result = lineage_compare(v->replica->lineage, &state);
+	return differs_at == 0 ? result != LINEAGE_UNKNOWN
+	                       : result == LINEAGE_SAME && state.pos.index >= differs_at;
 }
 
 static bool can_see_agreement(const struct sim_node *a, const struct sim_node *b)
@@ -186,9 +201,38 @@ static bool has_majority(const struct sim_node *v)
 	const struct sim *s = v->sim;
 	unsigned n_same = 0;
 
-	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
-		n_same += shows_side(o) && can_see_agreement(v, o);
+	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++) {
+		const bool sees_agreement = can_see_agreement(v, o);
+
+		/* A difference that neither can refute spreads to all nodes with the state of `o`. */
+		if (!sees_agreement && find_known_difference(v, o) != 0 &&
+		    is_same_side(find_record(v)->state, find_record(o)->state))
+			return false;
+		n_same += shows_side(o) && sees_agreement;
+	}
 	return shows_side(v) && n_same > s->plan.nodes / 2;
+}
+
+static bool is_serving(const struct sim_node *v)
+{
+	return !replica_is_diverged(v->replica);
+}
+
+/* Whether a majority is on one side, and each of its nodes `counts`. A node that is far behind can be on
+ * both sides. */
+static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_node *v))
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		const struct fork_state *newest = find_record(v)->state;
+		unsigned n = 0;
+
+		for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
+			n += counts(o) &&
+			     (has_data_of(newest, find_record(o)->state) || is_hidden(v, o));
+		if (n > s->plan.nodes / 2)
+			return true;
+	}
+	return false;
 }
 
 /* Returns whether all nodes run and have reported their differences. */
@@ -222,17 +266,12 @@ static void rebuild_node(struct sim_node *v)
 void watch_forks_judge(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
-	unsigned n_diverged = 0, n_backed = 0;
 
 	if (all->is_split || !await_reports(s) || s->now_us < all->quiet_since_us + REPORT_US)
 		return;
-	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		n_backed += has_majority(v);
-		n_diverged += replica_is_diverged(v->replica);
-	}
-	all->is_split = s->plan.nodes - n_diverged <= s->plan.nodes / 2;
-	if (all->is_split && n_backed > s->plan.nodes / 2)
-		sim_fail(s, "%u nodes are diverged, but a majority agrees", n_diverged);
+	all->is_split = !has_side_of(s, is_serving);
+	if (all->is_split && has_side_of(s, has_majority))
+		sim_fail(s, "too many nodes are diverged, although a majority agrees");
 	if (!all->is_split && !programs_done(s))
 		return; /* the majority must work without the diverged nodes */
 	all->is_judged = true;

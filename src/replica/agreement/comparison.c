@@ -22,6 +22,7 @@ struct link {
 	struct raft_pos last;          /* in the latest one */
 	struct wire_fingerprint state; /* in the latest one */
 	raft_index differs_at;         /* in the latest one */
+	bool is_diverged;              /* in the latest one */
 	uint64_t heard_ms;
 };
 
@@ -152,28 +153,31 @@ static bool has_diverged(const struct comparison *cm)
 	        raft_conf_quorum(core_conf(cm->core), count_agreement, cm) == 0);
 }
 
-/* See rollback.h. A voter that differs has no log that this node could continue. */
+/* See rollback.h. A node that differs or has diverged has no log that this node could continue. The voters
+ * may have changed in the forgotten time, so a peer that remembers this node counts like one. */
 static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 {
 	const struct raft_conf *conf = core_conf(cm->core);
 	const raft_term own_term = rollback_own_term(&cm->rollback);
-	struct raft_abstention a = {.term = own_term, .own_term = own_term};
+	const struct raft_abstention never = {.term = RAFT_TERM_NEVER, .own_term = own_term};
+	struct raft_abstention a = {.term = own_term};
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
-	const size_t n = raft_conf_members(conf, ids);
 
-	for (size_t i = 0; i < n; i++) {
-		const struct peer_record *peer = find_peer(cm, ids[i]);
-		const struct link *link = peer != NULL ? link_of(cm, peer) : NULL;
+	for (size_t i = raft_conf_members(conf, ids); i-- > 0;)
+		if (ids[i] != core_id(cm->core) && raft_conf_is_voter(conf, ids[i]) &&
+		    find_peer(cm, ids[i]) == NULL)
+			return never;
+	for (size_t i = 0; i < cm->records->n_peers; i++) {
+		const struct peer_record *peer = &cm->records->peers[i];
+		const struct link *link = &cm->links[i];
 
-		if (ids[i] == core_id(cm->core) || !raft_conf_is_voter(conf, ids[i]) ||
-		    (peer != NULL && peer->differs_at != 0))
+		if (peer->differs_at != 0 ||
+		    (!raft_conf_is_voter(conf, peer->id) && peer->ours.term == 0))
 			continue;
-		if (link == NULL || !link->has_checked ||
-		    core_now_ms(cm->core) - link->heard_ms >= HEARD_MS)
-			return (struct raft_abstention){.term = RAFT_TERM_NEVER,
-			                                .own_term = own_term};
+		if (!link->has_checked || core_now_ms(cm->core) - link->heard_ms >= HEARD_MS)
+			return never;
 		a.term = max_u64(a.term, link->first_term);
-		if (raft_pos_is_older(a.floor, link->last))
+		if (!link->is_diverged && raft_pos_is_older(a.floor, link->last))
 			a.floor = link->last;
 	}
 	a.own_term = a.term; /* so that its own next election is late enough */
@@ -269,6 +273,7 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	                            .last = st.last,
 	                            .is_damaged = core_damage(cm->core) != NULL,
 	                            .is_rolled_back = cm->rollback.is_behind,
+	                            .is_diverged = core_is_diverged(cm->core),
 	                            .your_term = peer->theirs.term,
 	                            .your_held = peer->theirs.held,
 	                            .differs_at = peer->differs_at,
@@ -468,6 +473,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		link->last = m->last;
 		link->state = m->state;
 		link->differs_at = m->differs_at;
+		link->is_diverged = m->is_diverged;
 		link->heard_ms = core_now_ms(cm->core);
 		if (differs_at == 0)
 			take_agreement(cm, peer, m);

@@ -64,10 +64,22 @@ static bool is_behind(const struct raft_status *st, const struct progress *remem
 
 /* Only this leader commits entries in its term, so no peer can have applied more of them. Its log is
  * no evidence: the leader may have added other entries since it went back. */
-static bool has_forgotten_commits(const struct raft_status *st, const struct wire_comparison *m)
+static bool has_forgotten_commits(const struct raft_status *st, struct raft_pos applied)
 {
-	return st->role == RAFT_LEADER && m->term == st->term && m->state.pos.term == st->term &&
-	       m->state.pos.index > st->commit;
+	return st->role == RAFT_LEADER && applied.term == st->term && applied.index > st->commit;
+}
+
+/* Whether this node was remembered with an entry that its leader has committed, but no longer has. It
+ * would never catch up in this term. */
+static bool has_leader_gone_back(const struct rollback *rb, const struct wire_comparison *leaders)
+{
+	for (size_t i = 0; i < rb->records->n_peers; i++) {
+		const struct raft_pos held = rb->records->peers[i].ours.held;
+
+		if (held.term == leaders->term && held.index > leaders->last.index)
+			return true;
+	}
+	return false;
 }
 
 void rollback_take_message(struct rollback *rb, struct peer_record *peer,
@@ -79,8 +91,10 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
 	raise_progress(&peer->theirs, m->term, m->state.pos);
 	if (is_behind(&st, &remembered))
 		raise_progress(&peer->ours, remembered.term, remembered.held);
-	if (has_forgotten_commits(&st, m))
-		raise_progress(&peer->ours, st.term + 1, m->state.pos);
+	if (has_forgotten_commits(&st, peer->theirs.held))
+		raise_progress(&peer->ours, st.term + 1, peer->theirs.held);
+	if (peer->id == st.leader && m->term == st.term && has_leader_gone_back(rb, m))
+		raise_progress(&peer->ours, st.term + 1, (struct raft_pos){0});
 	rollback_work(rb);
 }
 
