@@ -1,8 +1,6 @@
 /* Computes how many more failures the cluster survives. */
 #include "tolerance.h"
 
-#include "../store/store.h"
-
 /* A leader of an older release reports no earlier_commit. A node may then lack this many entries. */
 #define LAG_ENTRIES_MAX 10000u
 
@@ -19,7 +17,7 @@ const struct wire_status *tolerance_members(const struct survey *s)
 
 bool tolerance_awaits_recovered_node(const struct wire_status *st)
 {
-	return st->last_term != 0 && store_has_recovery_between(st->last_term, st->term);
+	return st->last_term != 0 && raft_has_recovery_between(st->last_term, st->term);
 }
 
 /* `m`: the node in the list of members, or NULL. `own`: its status, or NULL. */

@@ -294,7 +294,7 @@ static int note_left_out(const struct survivor *s, struct rfs_err *err)
 
 static int begin_epoch(struct survivor *s, struct rfs_err *err)
 {
-	const struct new_epoch epoch = {s->log.term + STORE_RECOVERY_TERM_STEP, &s->next,
+	const struct new_epoch epoch = {s->log.term + RAFT_RECOVERY_TERM_STEP, &s->next,
 	                                clock_real_ns(), clock_random_u64()};
 
 	if (replay_log(s->store, s->wal, s->log.last.index, err) != 0)

@@ -2,6 +2,7 @@
 #ifndef RFS_ENTRY_ENTRY_H
 #define RFS_ENTRY_ENTRY_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,6 +16,15 @@ struct raft_pos {
 	raft_index index;
 	raft_term term;
 };
+
+/* A recovery raises the term by this number, because the other nodes may have reached terms that the
+ * recovered one does not know. Elections never come close to it. */
+#define RAFT_RECOVERY_TERM_STEP 1000000u
+
+static inline bool raft_has_recovery_between(raft_term before, raft_term after)
+{
+	return after >= before + RAFT_RECOVERY_TERM_STEP / 2;
+}
 
 enum raft_entry_kind {
 	RAFT_ENTRY_NOOP = 0,     /* first entry of a leader's term; no payload */

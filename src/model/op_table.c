@@ -279,7 +279,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	/* ---- the end of files that vanish, or that have no name ---- */
 
 	OP(FS_OP_REMOVE_OWNED, "remove-owned", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
-	   FS_CHANGES,
+	   FS_CHANGES | FS_URGENT,
 	   0,
 	   COMMON_ARGS(INODE(NONE, ino)))
 	OP(FS_OP_REMOVE_EXPIRED, "remove-expired", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,

@@ -185,15 +185,6 @@ void store_get_membership(const struct store *s, struct raft_pos *pos, const voi
 int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, struct rfs_err *err);
 uint32_t store_version(const struct store *s); /* the cluster's protocol version */
 
-/* A recovery raises the term by this number, because the other nodes may have reached terms that the
- * recovered one does not know. Elections never come close to it. */
-#define STORE_RECOVERY_TERM_STEP 1000000u
-
-static inline bool store_has_recovery_between(raft_term before, raft_term after)
-{
-	return after >= before + STORE_RECOVERY_TERM_STEP / 2;
-}
-
 /* The log index at which the last restore or recovery has continued; 0: there was none. */
 uint64_t store_epoch(struct store *s);
 /* A number for a new epoch: the date in steps of 10 microseconds. On average, a cluster uses less than

@@ -320,6 +320,8 @@ static void run_kept_seeds(void)
 	run_with(442470, "spoil=300"); /* the simulator took a damaged store for a snapshot */
 	run(1114689, NULL); /* the simulator added a node that the cluster's version had left behind */
 	run(3617223, NULL); /* a simulated kernel handled a rename only after a suspend */
+	run_with(56039, "spoil=300"); /* full disks refused the removal of an owned file for good */
+	run_with(57378, "spoil=300"); /* the simulator took an entry for younger than its stamp */
 	run_with(2000313, "sorting=1"); /* these two remove names from sorted directories */
 	run_with(2000398, "sorting=1");
 }

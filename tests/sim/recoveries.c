@@ -24,7 +24,7 @@ static bool continues_state(struct wal *wal, const struct wal_recovered *log,
 static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
                         const struct wal_recovered *log)
 {
-	const struct new_epoch epoch = {.term = log->term + STORE_RECOVERY_TERM_STEP,
+	const struct new_epoch epoch = {.term = log->term + RAFT_RECOVERY_TERM_STEP,
 	                                .conf = &v->conf_now,
 	                                .date_ns = node_date_us(v) * 1000,
 	                                .random = v->sim->seed};

@@ -192,11 +192,11 @@ static void yield_to_recovery(const struct comparison *cm, struct raft_abstentio
 	const struct raft_status st = core_status(cm->core);
 	const raft_term term = max_u64(st.term, cm->recovered_term);
 
-	if (!store_has_recovery_between(st.last.term, term))
+	if (!raft_has_recovery_between(st.last.term, term))
 		return;
 	a->own_term = max_u64(a->own_term, term);
-	if (store_has_recovery_between(a->floor.term, term))
-		a->floor = (struct raft_pos){.term = term - STORE_RECOVERY_TERM_STEP / 2 + 1};
+	if (raft_has_recovery_between(a->floor.term, term))
+		a->floor = (struct raft_pos){.term = term - RAFT_RECOVERY_TERM_STEP / 2 + 1};
 }
 
 static void decide(struct comparison *cm)
@@ -463,7 +463,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		begin_difference(cm, peer, differs_at);
 	else if (differs_at != 0) /* one of the two may have lost later entries in a restart */
 		peer->differs_at = min_u64(peer->differs_at, differs_at);
-	else if (store_has_recovery_between(core_status(cm->core).last.term, m->state.pos.term))
+	else if (raft_has_recovery_between(core_status(cm->core).last.term, m->state.pos.term))
 		cm->recovered_term = max_u64(cm->recovered_term, m->state.pos.term);
 	if (m->echo == link->challenge) {
 		if (!link->has_checked)

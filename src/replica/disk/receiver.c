@@ -325,7 +325,7 @@ static int keep_store_of_old_epoch(struct receiver *rv, struct raft_pos pos, str
 	struct store *store = core_store(rv->core);
 	const struct raft_pos applied = store_applied(store);
 
-	if (applied.index == 0 || !store_has_recovery_between(applied.term, pos.term))
+	if (applied.index == 0 || !raft_has_recovery_between(applied.term, pos.term))
 		return 0;
 	log_warn("the cluster was recovered from another node; this node keeps its old store as store.replaced-TIME");
 	return store_keep_when_replaced(store, err);
