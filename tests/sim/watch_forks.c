@@ -219,7 +219,7 @@ static bool is_serving(const struct sim_node *v)
 }
 
 /* Whether a majority is on one side, and each of its nodes `counts`. A node that is far behind can be on
- * both sides. */
+ * both sides, unless its log has shown a difference. */
 static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_node *v))
 {
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
@@ -227,7 +227,7 @@ static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_nod
 		unsigned n = 0;
 
 		for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
-			n += counts(o) &&
+			n += counts(o) && find_known_difference(v, o) == 0 &&
 			     (has_data_of(newest, find_record(o)->state) || is_hidden(v, o));
 		if (n > s->plan.nodes / 2)
 			return true;
