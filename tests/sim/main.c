@@ -319,6 +319,8 @@ static void run_kept_seeds(void)
 	run_with(451565059, "recover=1");
 	run_with(442470, "spoil=300"); /* the simulator took a damaged store for a snapshot */
 	run(1114689, NULL); /* the simulator added a node that the cluster's version had left behind */
+	run(1638852, NULL); /* a late hello moved a node back to an old address for good */
+	run(1644050, NULL); /* as 56039 */
 	run(3617223, NULL); /* a simulated kernel handled a rename only after a suspend */
 	run_with(56039, "spoil=300"); /* full disks refused the removal of an owned file for good */
 	run_with(57378, "spoil=300"); /* the simulator took an entry for younger than its stamp */

@@ -270,8 +270,8 @@ void addresses_receive(struct addresses *as, raft_id from, uint64_t incarnation,
 {
 	struct route *rt = get_route(as, from);
 
-	/* Only a hello changes an announced address: this message may be older than the last hello. */
-	if (rt->announced[0] == '\0')
+	/* This message may be older than the last hello, or the reverse. A connection decides that. */
+	if (rt->announced[0] == '\0' || (rt->is_connected && is_same(rt->dialed, m->own)))
 		(void)addresses_take_hello(as, from, incarnation, m->own);
 	if (speaks_for_member(as, from, incarnation) && is_same(rt->announced, m->own))
 		rt->is_configured = m->is_configured;
