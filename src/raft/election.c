@@ -12,6 +12,9 @@
 
 #include "../base/check.h"
 
+/* Nodes that start an election early do so an eighth of election_min_ms apart. */
+#define STAGGER_PART 8u
+
 void raft_election_reset_timer(struct raft *r)
 {
 	uint32_t spread = r->opts.election_max_ms - r->opts.election_min_ms;
@@ -257,6 +260,24 @@ static void note_vote(struct raft *r, const struct raft_msg *m, const char *refu
 	n->text = refused;
 }
 
+/* Node `asker` has noticed the leader's silence first, but its log is behind. This node could win, so
+ * it does not wait for the rest of its own timeout. Other voters can be in the same position. They
+ * start one after the other, in the order of their ids, so that they do not split the vote. */
+static void shorten_election_timer(struct raft *r, raft_id asker)
+{
+	uint64_t at_ms = r->now_ms;
+
+	for (size_t i = 0; i < r->n_peers; i++) {
+		raft_id id = r->peers[i].id;
+
+		if (id < r->opts.id && id != asker && id != r->leader &&
+		    raft_conf_is_voter(&r->conf, id))
+			at_ms += r->opts.election_min_ms / STAGGER_PART;
+	}
+	if (at_ms < r->elect_deadline_ms)
+		r->elect_deadline_ms = at_ms;
+}
+
 /* Answer a pre-vote. This changes neither the term nor the vote of this node. */
 static void recv_pre_vote(struct raft *r, const struct raft_msg *m)
 {
@@ -273,6 +294,8 @@ static void recv_pre_vote(struct raft *r, const struct raft_msg *m)
 		refused = "this voter abstains";
 	else if (log_is_behind(r, m->pos))
 		refused = "its log is behind";
+	if (r->leader != 0 && !raft_hears_from_leader(r) && log_is_behind(r, m->pos))
+		shorten_election_timer(r, m->from);
 	note_vote(r, m, refused);
 	resp = raft_send(r, RAFT_MSG_PRE_VOTE_RESP, m->from);
 	resp->reject = refused != NULL;

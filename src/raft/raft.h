@@ -383,6 +383,9 @@ struct raft_opts {
 	/* The leader sends a new commit index with the next entries, or without entries when its
 	 * last message to the peer is this old. Reads do not wait for this. */
 	uint32_t commit_delay_ms;
+	/* The leader holds back entries for a spare peer (replicate.c) until they have `spare_bytes`
+	 * together, or its last message to the peer is `spare_delay_ms` old. 0: it holds back none. */
+	uint32_t spare_bytes, spare_delay_ms;
 };
 
 /* What a node finds on disk when it starts: its log, its hard state and how far its state machine

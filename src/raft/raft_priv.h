@@ -52,6 +52,8 @@ struct raft_peer {
 	/* Time of the last APPEND without entries, which a peer answers at once. */
 	uint64_t asked_ms;
 	uint64_t heard_ms; /* time of the peer's last answer in this term */
+	/* The peer's last acknowledgement was quick, but no quorum needed it: see replicate.c. */
+	bool is_spare;
 
 	/* Replicating: the unacknowledged entries begin after the larger of `flight_from` and
 	 * `match`. `flight` is a ring of opts.inflight_msgs_max places. It holds the last index of

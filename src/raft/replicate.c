@@ -11,6 +11,11 @@
  * hint tells where to continue. A peer with a slow disk accepts the heartbeat and gets no entry
  * twice.
  *
+ * A commit needs only the fastest peers. A peer is spare if it answers quickly, but later than a
+ * quorum. The leader sends small entries to a spare peer in groups, which saves the peer most of its
+ * disk syncs. If a faster peer fails, a commit is late by at most raft_opts.spare_delay_ms. The spare
+ * peer then acknowledges first, and is no longer spare.
+ *
  * Only raft_leader_flush() sends messages. The other functions only prepare that. */
 #include "raft_priv.h"
 
@@ -20,7 +25,8 @@
 
 /* A peer may reject a probe, so a probe carries few entries. It carries some because the first
  * probe of a new leader is usually accepted, which then saves a round trip. */
-#define PROBE_BYTES_MAX 4096u
+#define PROBE_BYTES_MAX  4096u
+#define SPARE_QUICK_PART 4u /* a quick answer takes at most a quarter of spare_delay_ms */
 
 static raft_index last_index(const struct raft *r)
 {
@@ -59,6 +65,7 @@ void raft_leader_start_peer(struct raft *r, struct raft_peer *p)
 		p->flight = mem_calloc(r->opts.inflight_msgs_max, sizeof(*p->flight));
 	p->match = p->id == r->opts.id ? r->log.durable : 0;
 	p->round = 0;
+	p->is_spare = false;
 	p->heard_ms = r->now_ms;
 	p->sent_ms = r->now_ms;
 	p->asked_ms = r->now_ms;
@@ -141,6 +148,25 @@ void raft_leader_log_durable(struct raft *r)
 
 /* ---- answers ---- */
 
+/* Like peer_match(), but count all entries of the leader, even those that it is still syncing. A
+ * peer is not needed just because the leader's disk is slower. */
+static uint64_t match_or_own_last(const void *ctx, raft_id id)
+{
+	const struct raft *r = ctx;
+
+	return id == r->opts.id ? last_index(r) : peer_match(r, id);
+}
+
+/* Whether this acknowledgement makes the peer spare: it came quickly, but later than those of a
+ * quorum. A slow peer is never spare. The times of slow disks vary by milliseconds, so each commit
+ * should use whichever peers are fastest at that moment. */
+static bool shows_spare_peer(const struct raft *r, const struct raft_peer *p, raft_index index)
+{
+	return index + 1 >= p->next &&
+	       r->now_ms - p->sent_ms <= r->opts.spare_delay_ms / SPARE_QUICK_PART &&
+	       index <= raft_conf_quorum(&r->conf, match_or_own_last, r);
+}
+
 static void handle_accept(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
 {
 	if (m->pos.index < r->log.base.index)
@@ -152,6 +178,7 @@ static void handle_accept(struct raft *r, struct raft_peer *p, const struct raft
 			                   "does not contain");
 			return;
 		}
+		p->is_spare = shows_spare_peer(r, p, m->pos.index);
 		p->match = m->pos.index;
 	}
 	while (p->n_flight > 0 && p->flight[p->flight_head] <= p->match) {
@@ -227,6 +254,7 @@ void raft_leader_peer_forgot(struct raft *r, raft_id id)
 	if (r->role != RAFT_LEADER || p == NULL || id == r->opts.id)
 		return;
 	p->match = 0;
+	p->is_spare = false;
 	raft_leader_probe(r, p, last_index(r) + 1);
 }
 
@@ -292,6 +320,18 @@ static uint64_t commit_due(const struct raft *r, const struct raft_peer *p)
 	return p->sent_ms + r->opts.commit_delay_ms;
 }
 
+/* Whether the leader holds back unsent entries, to send them to a spare peer together with later
+ * ones. It holds back none if it must send a message anyway, or if a read or a leadership transfer
+ * may need them on the peer. */
+static bool holds_back_entries(const struct raft *r, const struct raft_peer *p)
+{
+	if (!p->is_spare || !p->replicating || p->next > last_index(r) || r->n_reads > 0 ||
+	    r->transfer != 0 || heartbeat_due(r, p) <= r->now_ms || commit_due(r, p) <= r->now_ms)
+		return false;
+	return r->now_ms < p->sent_ms + r->opts.spare_delay_ms &&
+	       raft_log_bytes(&r->log, p->next - 1, last_index(r)) < r->opts.spare_bytes;
+}
+
 /* The number of entries that the next message to `p` may contain. 0: send no entries now. */
 static size_t count_sendable(const struct raft *r, const struct raft_peer *p)
 {
@@ -300,7 +340,7 @@ static size_t count_sendable(const struct raft *r, const struct raft_peer *p)
 	raft_index end = last_index_for(r, p);
 	size_t n;
 
-	if (p->next > end)
+	if (p->next > end || holds_back_entries(r, p))
 		return 0;
 	if (!p->replicating) {
 		if (p->probe_sent)
@@ -408,6 +448,8 @@ uint64_t raft_leader_deadline(const struct raft *r)
 			due = heartbeat_due(r, p);
 		if (commit_due(r, p) < due)
 			due = commit_due(r, p);
+		if (holds_back_entries(r, p) && p->sent_ms + r->opts.spare_delay_ms < due)
+			due = p->sent_ms + r->opts.spare_delay_ms;
 	}
 	return raft_transfer_deadline(r) < due ? raft_transfer_deadline(r) : due;
 }

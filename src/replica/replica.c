@@ -11,7 +11,9 @@
 #define APPEND_BYTES    (1u << 20)
 #define INFLIGHT_BYTES  (8u << 20)
 #define INFLIGHT_MSGS   256u
-#define COMMIT_DELAY_MS 10u /* see raft_opts.commit_delay_ms */
+#define COMMIT_DELAY_MS 10u   /* see raft_opts.commit_delay_ms */
+#define SPARE_BYTES     4096u /* a sync of fewer bytes writes a whole disk block anyway */
+#define SPARE_DELAY_MS  5u
 #define LOG_CACHE_PART  16u /* the log's cache gets 1/16 of replica_opts.memory_bytes */
 #define FLUSH_ENTRIES   100000u
 #define LEASE_MS        1000u
@@ -240,6 +242,10 @@ static void set_default_sizes(struct replica_opts *o)
 		o->raft.inflight_msgs_max = INFLIGHT_MSGS;
 	if (o->raft.commit_delay_ms == 0)
 		o->raft.commit_delay_ms = COMMIT_DELAY_MS;
+	if (o->raft.spare_bytes == 0)
+		o->raft.spare_bytes = SPARE_BYTES;
+	if (o->raft.spare_delay_ms == 0)
+		o->raft.spare_delay_ms = SPARE_DELAY_MS;
 	if (o->log.cache_bytes == 0)
 		o->log.cache_bytes = o->memory_bytes / LOG_CACHE_PART;
 	if (o->flush_entries == 0)

@@ -98,6 +98,8 @@ static void cmd_nodes(struct script *s, const struct words *ws)
 	        .inflight_msgs_max = option(ws, "inflight_msgs", 64),
 	        .uncommitted_bytes_max = option(ws, "uncommitted_bytes", 64u << 20),
 	        .commit_delay_ms = option(ws, "commit_delay", 0),
+	        .spare_bytes = option(ws, "spare_bytes", 0),
+	        .spare_delay_ms = option(ws, "spare_delay", 0),
 	};
 	unsigned n = (unsigned)number(word(ws, 1)), joining;
 	raft_id ids[RAFT_MEMBERS_MAX];

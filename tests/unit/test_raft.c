@@ -838,6 +838,8 @@ START_TEST(test_raft_random_clusters_stay_safe_and_recover)
 	rng_state = (uint64_t)_i;
 	opts.seed = (uint64_t)_i;
 	opts.commit_delay_ms = _i % 2 == 0 ? 0 : 5;
+	opts.spare_delay_ms = (uint32_t)_i % 7 * 3;
+	opts.spare_bytes = 64;
 	cores_init(&c, 1 + (unsigned)_i % 6, &opts);
 	if (c.n >= 3 && _i % 3 == 0) { /* the last two wait to be added */
 		c.conf.n_voters = c.n - 2;

@@ -269,6 +269,8 @@ START_TEST(test_a_slow_follower_leads_only_on_request_and_not_for_long)
 	set_disk(slow, 15 * MS, 15 * MS);
 	run_for(10 * SECONDS);
 	ck_assert(status_of(slow).is_disk_slow);
+	writer.pause_us = MS; /* the first writes still wait for spare peers */
+	run_for(200 * MS);
 	writer.pause_us = NEVER;
 	run_for(2 * MS);
 	ck_assert_uint_le(time_next_write(), 2 * (FAST_US + 200));
