@@ -396,6 +396,7 @@ int program_start_client(struct program *p)
 	        .owner = p->config.owner,
 	        .read_local = p->options.read == READ_LOCAL,
 	        .cache_bytes = p->options.cache_bytes,
+	        .gathers = true,
 	        .prefetches = true,
 	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
 	        .fails_refused = p->options.id == 0 && p->inherited == NULL,

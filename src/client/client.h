@@ -67,6 +67,7 @@ struct client_opts {
 	 * neither (local_cache.h). */
 	uint64_t cache_bytes;
 	bool prefetches; /* fill the cache ahead of programs that walk a directory (prefetch.h) */
+	bool gathers;    /* let the changes of many writers share one message (gathering.h) */
 	bool is_reader;  /* the certificate has the role reader; the shell sets this */
 	/* Connect only to `nodes`: not to other members, and not through a node to the leader. */
 	bool only_given_nodes;

@@ -9,6 +9,7 @@
  *   renewal.h      renew the certificate of a host without a node
  *   presence.h     report the state of a mount to the nodes
  *   scouts.h       find nodes that have moved
+ *   gathering.h    let the changes of many writers share one message
  *   caching.h      keep a lease (lease.h), so that the cache (cache.h, prefetch.h) can answer reads
  *   local_cache.h  the cache of client_opts.read_local, which needs no lease
  *   lock.h         requests that wait for a lock

@@ -167,6 +167,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	} else {
 		if (reply->result.index > rt->nearest->index_seen)
 			rt->nearest->index_seen = reply->result.index;
+		if (rt->core->opts.gathers)
+			gathering_note_reply(&rt->gathering, r, client_now(rt->core));
 		finish_request(rt, r, &reply->result);
 	}
 }
@@ -264,7 +266,8 @@ static void retry_busy(struct route *rt)
 void route_work(struct route *rt)
 {
 	retry_busy(rt);
-	send_outbox(rt);
+	if (!gathering_holds(&rt->gathering, rt->requests->lists[REQ_OUTBOX], client_now(rt->core)))
+		send_outbox(rt);
 }
 
 uint64_t route_due(const struct route *rt)
@@ -273,6 +276,8 @@ uint64_t route_due(const struct route *rt)
 
 	if (rt->requests->lists[REQ_BUSY] != NULL)
 		due = client_earlier(due, rt->busy_at_ms);
+	if (rt->gathering.until_ms != 0)
+		due = client_earlier(due, rt->gathering.until_ms);
 	if (rt->stalled)
 		due = client_earlier(due, client_now(rt->core) + CLIENT_STALLED_MS);
 	return due;

@@ -6,6 +6,7 @@
 #include "caching.h"
 #include "local_cache.h"
 #include "chosen_node.h"
+#include "gathering.h"
 #include "nearest.h"
 
 struct route {
@@ -17,6 +18,7 @@ struct route {
 	struct session *session;
 	struct caching *caching;
 	struct local_cache *local_cache;
+	struct gathering gathering;
 	uint64_t busy_at_ms;
 	bool stalled; /* requests wait, because the send buffer of a connection is full */
 	uint32_t protocol_version; /* in the latest reply */

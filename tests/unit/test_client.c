@@ -1,5 +1,6 @@
 /* Tests the client library (src/client/) with nodes that misbehave: finding the leader, sending
  * changes again but executing them once, time limits, sessions, and errors. */
+#include "../../src/client/gathering.h"
 #include "client_kit.h"
 #include "../../src/base/mem.h"
 
@@ -579,6 +580,26 @@ END_TEST
 
 #define MANY 1000
 
+START_TEST(test_after_many_replies_a_single_change_waits_and_is_then_sent)
+{
+	struct got g[GATHERING_WRITERS_MIN];
+	uint64_t thawed_ms;
+
+	opts.gathers = true;
+	start(1, 3);
+	put_and_wait();
+	fake_node(f, 1)->frozen = true;
+	for (unsigned i = 0; i < GATHERING_WRITERS_MIN; i++)
+		(void)put(&g[i], LONG_MS);
+	RUN_UNTIL(fake_node(f, 1)->n_waiting >= GATHERING_WRITERS_MIN);
+	thawed_ms = uv_now(&loop);
+	fake_thaw(fake_node(f, 1));
+	RUN_UNTIL(n_callbacks == GATHERING_WRITERS_MIN + 1);
+	put_and_wait();
+	ck_assert_uint_ge(uv_now(&loop) - thawed_ms, GATHERING_WAIT_MS);
+}
+END_TEST
+
 START_TEST(test_a_thousand_in_flight_survive_a_change_of_leader)
 {
 	struct got *g = mem_calloc(MANY, sizeof(*g));
@@ -956,6 +977,7 @@ static void add_exactly_once(Suite *s)
 	tcase_add_test(t, test_the_client_reconnects_to_a_node_that_was_silent_for_long);
 	tcase_add_test(t, test_the_lowest_outstanding_number_rises_with_the_answers);
 	tcase_add_test(t, test_a_limit_reached_is_tried_again);
+	tcase_add_test(t, test_after_many_replies_a_single_change_waits_and_is_then_sent);
 	tcase_add_test(t, test_a_thousand_in_flight_survive_a_change_of_leader);
 	tcase_add_test(t, test_eighty_mebibytes_of_requests_are_sent_one_after_the_other);
 }

@@ -1,0 +1,30 @@
+/* Decides whether a client waits a moment before it sends changes.
+ *
+ * Most writers make their next change soon after a reply. If the client sent each change at once, the
+ * client and the leader would spend more time on messages and wake-ups than on the changes. So after
+ * many replies, the client waits until as many new changes are ready, but at most for GATHERING_WAIT_MS.
+ * With few writers it never waits. src/replica/requests/batching.h does the same for many clients. */
+#ifndef RFS_CLIENT_GATHERING_H
+#define RFS_CLIENT_GATHERING_H
+
+#include "request.h"
+
+#define GATHERING_WAIT_MS     4u
+#define GATHERING_WRITERS_MIN 12u
+/* So many changes or written bytes are sent at once. The nodes then work while the client gathers more. */
+#define GATHERING_CHANGES_MAX 24u
+#define GATHERING_BYTES_MAX   (128u << 10)
+
+/* Initialize it with zeros. */
+struct gathering {
+	unsigned expected;   /* replies that no sent change has followed yet */
+	uint64_t replied_ms; /* when the last of them arrived */
+	uint64_t until_ms;   /* the outbox waits until then; 0: it does not wait */
+};
+
+/* The request `r` has got its result. */
+void gathering_note_reply(struct gathering *g, const struct client_req *r, uint64_t now_ms);
+/* Whether the list `outbox` must wait. If so, ask again when it grows, and at g->until_ms. */
+bool gathering_holds(struct gathering *g, const struct client_req *outbox, uint64_t now_ms);
+
+#endif
