@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+#include "threads.h"
 
 /* A thread needs a moment to fall asleep after it has sent a request. */
 #define RUNNING_TRIES    200u
@@ -131,7 +132,8 @@ void caller_find_user(pid_t tid, struct requester *who)
 	const char *uids, *gids;
 	char status[1024];
 
-	if (!proc_read_file(tid, "status", status, sizeof(status)) ||
+	if (threads_ask_user(tid, who) ||
+	    !threads_read(tid, THREAD_STATUS, status, sizeof(status)) ||
 	    strstr(status, "\nKthread:\t1") != NULL)
 		return;
 	uids = strstr(status, "\nUid:");

@@ -114,7 +114,8 @@ static void end_old_lookup(struct crash_journal *j)
 
 ssize_t crash_journal_write(struct crash_journal *j, int device, const struct iovec *iov, int count)
 {
-	ssize_t n = writev(device, iov, count);
+	ssize_t n = count == 1 ? write(device, iov->iov_base, iov->iov_len)
+	                       : writev(device, iov, count);
 
 	if (n >= 0 || errno != ENOENT || j->n_old == 0)
 		return n;

@@ -22,6 +22,7 @@
  *   crash_journal.c    keeps lookups and the position of -o notify for the process after a crash
  *   processes.c        descriptors, ancestors and system calls of other processes
  *   caller.c           signals, groups and system call of the process that waits for a reply
+ *   threads.c          the user and name of that process, through descriptors that stay open
  *   linux_mount.h      the state of the shell
  *
  * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the mount

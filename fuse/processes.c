@@ -15,6 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include "caller.h"
+#include "threads.h"
 #include "../src/client/uv/local_source.h"
 
 #define ANCESTORS_MAX   64u
@@ -155,7 +156,7 @@ bool process_get_label(pid_t tid, struct thread_label *label)
 	char text[sizeof(label->name) + 1];
 
 	*label = (struct thread_label){.job = local_source_job(tid)};
-	if (label->job == 0 || !proc_read_file(tid, "comm", text, sizeof(text)))
+	if (label->job == 0 || !threads_read(tid, THREAD_COMM, text, sizeof(text)))
 		return false;
 	memcpy(label->name, text, strlen(text) - 1); /* without the newline */
 	return true;

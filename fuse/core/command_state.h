@@ -29,6 +29,8 @@ struct file_command {
 	pid_t writer;      /* the thread that ref.program was last read from; or 0 */
 	bool has_changed;  /* the contents were changed through this file */
 	bool is_temporary; /* it was created in the way of mkstemp(3), editors and databases */
+	pid_t locker;      /* the thread that has locked it last, and its label; or 0 */
+	struct thread_label lockers_label;
 };
 
 struct command_thread {

@@ -407,16 +407,31 @@ void commands_note_end(const struct request *r)
 		r->args.file->command.last_ms = mount_now_ms(r->mount);
 }
 
+/* A lock belongs to no command, but `lock list` names the program. A loop of locks asks only once. */
+static struct thread_label find_locker(const struct request *r)
+{
+	struct file_command unknown = {0},
+	                    *fc = r->args.file != NULL ? &r->args.file->command : &unknown;
+
+	if (fc->locker == 0 || fc->locker != r->caller) {
+		const struct command_thread t = find_thread(r->mount, r->caller, r->uid, false);
+
+		fc->locker = r->caller;
+		fc->lockers_label.job = t.label.job;
+		memcpy(fc->lockers_label.name, t.program, sizeof(t.program));
+	}
+	return fc->lockers_label;
+}
+
 bool commands_get_source(const struct request *r, struct change_source *source)
 {
 	const struct mount_processes *ask = &r->mount->shell->processes;
 
-	/* A lock belongs to no command, but `lock list` names the program. */
 	if (r->args.op.kind == FS_OP_LOCK) {
-		const struct command_thread t = find_thread(r->mount, r->caller, r->uid, false);
+		const struct thread_label label = find_locker(r);
 
-		*source = (struct change_source){.job = t.label.job};
-		memcpy(source->program, t.program, sizeof(source->program));
+		*source = (struct change_source){.job = label.job};
+		memcpy(source->program, label.name, sizeof(source->program));
 	} else if (r->command.owner != 0) {
 		*source = (struct change_source){r->command.job, .command = r->command.number};
 		memcpy(source->program, r->command.program, sizeof(source->program));

@@ -1,0 +1,88 @@
+/* A descriptor stays with its thread. So it fails, and is replaced, if another thread has got the same id. */
+#include "threads.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define KEPT_THREADS 128u
+#define KTHREADD_PID 2u /* the parent of the kernel's threads */
+
+/* From <linux/pidfd.h> of Linux 6.13. */
+struct thread_info {
+	uint64_t mask, cgroup;
+	uint32_t pid, tgid, ppid, ruid, rgid, euid, egid, suid, sgid, fsuid, fsgid, spare;
+};
+#define THREAD_GET_INFO     _IOWR(0xff, 11, struct thread_info)
+#define THREAD_INFO_IDS     3u /* PIDFD_INFO_PID and PIDFD_INFO_CREDS */
+#define THREAD_PIDFD_THREAD O_EXCL
+
+static struct kept_file {
+	pid_t tid; /* 0: `fd` is not open */
+	int fd;
+} kept[KEPT_THREADS][THREAD_FILES];
+
+/* Returns -1 if that file is not open. */
+static int find_kept(pid_t tid, enum thread_file which)
+{
+	const struct kept_file *k = &kept[(unsigned)tid % KEPT_THREADS][which];
+
+	return tid != 0 && k->tid == tid ? k->fd : -1;
+}
+
+static int open_again(pid_t tid, enum thread_file which)
+{
+	struct kept_file *k = &kept[(unsigned)tid % KEPT_THREADS][which];
+	char path[32];
+
+	if (k->tid != 0)
+		(void)close(k->fd);
+	(void)snprintf(path, sizeof(path),
+	               which == THREAD_STATUS ? "/proc/%d/status" : "/proc/%d/comm", (int)tid);
+	k->fd = which == THREAD_PIDFD ? (int)syscall(SYS_pidfd_open, tid, THREAD_PIDFD_THREAD)
+	                              : open(path, O_RDONLY | O_CLOEXEC);
+	k->tid = k->fd >= 0 ? tid : 0;
+	return k->fd;
+}
+
+static bool read_text(int fd, char *text, size_t size)
+{
+	const ssize_t n = fd >= 0 ? pread(fd, text, size - 1, 0) : 0;
+
+	text[n > 0 ? n : 0] = '\0';
+	return n > 0;
+}
+
+bool threads_read(pid_t tid, enum thread_file which, char *text, size_t size)
+{
+	return read_text(find_kept(tid, which), text, size) ||
+	       read_text(open_again(tid, which), text, size);
+}
+
+static bool ask_info(int fd, struct thread_info *info)
+{
+	*info = (struct thread_info){.mask = THREAD_INFO_IDS};
+	return fd >= 0 && ioctl(fd, THREAD_GET_INFO, info) == 0 &&
+	       (info->mask & THREAD_INFO_IDS) == THREAD_INFO_IDS;
+}
+
+bool threads_ask_user(pid_t tid, struct requester *who)
+{
+	static bool is_unsupported;
+	struct thread_info info;
+
+	if (is_unsupported || tid <= 0)
+		return false;
+	if (!ask_info(find_kept(tid, THREAD_PIDFD), &info) &&
+	    !ask_info(open_again(tid, THREAD_PIDFD), &info)) {
+		is_unsupported = errno == ENOTTY || errno == EINVAL || errno == ENOSYS;
+		return false;
+	}
+	if (info.ppid == KTHREADD_PID)
+		return false;
+	*who = (struct requester){info.fsuid, info.fsgid};
+	return true;
+}
