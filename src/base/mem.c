@@ -8,6 +8,8 @@
 #include <string.h>
 #include "check.h"
 
+#define CACHED_BLOCK_BYTES 1024u
+
 static void *check_allocated(void *p, size_t size)
 {
 	if (p == NULL)
@@ -20,9 +22,16 @@ void *mem_alloc(size_t size)
 	return check_allocated(malloc(size > 0 ? size : 1), size);
 }
 
+/* glibc's calloc() does not use its cache of small blocks, and takes a lock. */
 void *mem_zalloc(size_t size)
 {
-	return check_allocated(calloc(1, size > 0 ? size : 1), size);
+	void *p;
+
+	if (size > CACHED_BLOCK_BYTES)
+		return check_allocated(calloc(1, size), size);
+	p = mem_alloc(size);
+	explicit_bzero(p, size); /* the compiler would turn memset() into calloc() */
+	return p;
 }
 
 void *mem_calloc(size_t n, size_t size)

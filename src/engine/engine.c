@@ -35,7 +35,8 @@ static void free_cached(struct store_engine *e, struct engine_record *r)
 static bool is_cache_too_large(const struct store_engine *e)
 {
 	size_t others = e->current->bytes + e->frozen_bytes +
-	                e->table.n_buckets * sizeof(*e->table.buckets);
+	                e->table.n_buckets *
+	                        (sizeof(*e->table.buckets) + sizeof(*e->table.filters));
 
 	return e->cached_bytes > e->bytes_max / 8 && e->cached_bytes + others > e->bytes_max;
 }

@@ -25,12 +25,18 @@ struct engine_record *engine_record_new(struct engine_bytes key, const struct en
 	return r;
 }
 
-/* The buckets below n_buckets - round have been split, and use one more bit of the hash. */
-static struct engine_record **bucket_of(const struct record_table *t, struct engine_bytes key)
-{
-	size_t i = XXH3_64bits(key.p, key.len) & (2 * t->round - 1);
+struct place {
+	size_t bucket;
+	uint16_t bit; /* in its filter */
+};
 
-	return &t->buckets[i < t->n_buckets ? i : i - t->round];
+/* The buckets below n_buckets - round have been split, and use one more bit of the hash. */
+static struct place place_of(const struct record_table *t, struct engine_bytes key)
+{
+	const uint64_t hash = XXH3_64bits(key.p, key.len);
+	const size_t i = hash & (2 * t->round - 1);
+
+	return (struct place){i < t->n_buckets ? i : i - t->round, (uint16_t)(1u << (hash >> 60))};
 }
 
 static bool has_key(const struct engine_record *r, struct engine_bytes key)
@@ -38,14 +44,30 @@ static bool has_key(const struct engine_record *r, struct engine_bytes key)
 	return r->key_len == key.len && memcmp(r->bytes, key.p, key.len) == 0;
 }
 
-/* The pointer to the record of `key`, or else the NULL at the end of its bucket. */
-static struct engine_record **find_link(const struct record_table *t, struct engine_bytes key)
+/* The pointer to the record of `key`; NULL: there is none. */
+static struct engine_record **find_link(const struct record_table *t, struct place p,
+                                        struct engine_bytes key)
 {
-	struct engine_record **at = bucket_of(t, key);
+	struct engine_record **at = &t->buckets[p.bucket];
 
+	if ((t->filters[p.bucket] & p.bit) == 0)
+		return NULL;
 	while (*at != NULL && !has_key(*at, key))
 		at = &(*at)->same_bucket;
-	return at;
+	return *at != NULL ? at : NULL;
+}
+
+static void link_first(const struct record_table *t, struct place p, struct engine_record *r)
+{
+	r->same_bucket = t->buckets[p.bucket];
+	t->buckets[p.bucket] = r;
+	t->filters[p.bucket] |= p.bit;
+}
+
+static void clear_filter_if_empty(const struct record_table *t, size_t bucket)
+{
+	if (t->buckets[bucket] == NULL)
+		t->filters[bucket] = 0;
 }
 
 /* Add a bucket, and divide the records of the next unsplit bucket between the two. */
@@ -54,7 +76,9 @@ static void add_bucket(struct record_table *t)
 	struct engine_record **split, *r;
 
 	t->buckets = mem_grow(t->buckets, &t->cap, t->n_buckets + 1, sizeof(r));
+	t->filters = mem_grow(t->filters, &t->cap_filters, t->n_buckets + 1, sizeof(*t->filters));
 	t->buckets[t->n_buckets] = NULL;
+	t->filters[t->n_buckets] = t->filters[t->n_buckets - t->round] = 0;
 	split = &t->buckets[t->n_buckets - t->round];
 	r = *split;
 	*split = NULL;
@@ -66,18 +90,25 @@ static void add_bucket(struct record_table *t)
 	if (++t->n_buckets >= 2 * t->round)
 		t->round = t->n_buckets;
 	while (r != NULL) {
-		struct engine_record *next = r->same_bucket,
-		                     **bucket = bucket_of(t, engine_record_key(r));
+		struct engine_record *next = r->same_bucket;
 
-		r->same_bucket = *bucket;
-		*bucket = r;
+		link_first(t, place_of(t, engine_record_key(r)), r);
 		r = next;
 	}
 }
 
+/* A record that is used again then comes before those that are never read. */
 struct engine_record *record_table_find(const struct record_table *t, struct engine_bytes key)
 {
-	return t->n > 0 ? *find_link(t, key) : NULL;
+	const struct place p = place_of(t, key);
+	struct engine_record **at = t->n > 0 ? find_link(t, p, key) : NULL;
+	struct engine_record *r = at != NULL ? *at : NULL;
+
+	if (r != NULL && at != &t->buckets[p.bucket]) {
+		*at = r->same_bucket;
+		link_first(t, p, r);
+	}
+	return r;
 }
 
 /* Each pass requests the memory that the next pass reads, for all keys that are not found yet. */
@@ -89,7 +120,7 @@ void record_table_find_group(const struct record_table *t, const struct engine_b
 
 	rfs_check(n <= RECORD_GROUP_MAX && t->n > 0);
 	for (size_t i = 0; i < n; i++) {
-		buckets[i] = bucket_of(t, keys[i]);
+		buckets[i] = &t->buckets[place_of(t, keys[i]).bucket];
 		__builtin_prefetch(buckets[i]);
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -115,25 +146,31 @@ void record_table_find_group(const struct record_table *t, const struct engine_b
 
 struct engine_record *record_table_put(struct record_table *t, struct engine_record *r)
 {
-	struct engine_record **at, *old;
+	struct engine_record **at, *old = NULL;
+	struct place p;
 
 	if (t->n == t->n_buckets)
 		add_bucket(t);
-	at = find_link(t, engine_record_key(r));
-	old = *at;
-	r->same_bucket = old != NULL ? old->same_bucket : NULL;
-	*at = r;
+	p = place_of(t, engine_record_key(r));
+	at = find_link(t, p, engine_record_key(r));
+	if (at != NULL) {
+		old = *at;
+		*at = old->same_bucket;
+	}
+	link_first(t, p, r);
 	t->n += old == NULL;
 	return old;
 }
 
 bool record_table_remove(struct record_table *t, const struct engine_record *r)
 {
-	struct engine_record **at = find_link(t, engine_record_key(r));
+	const struct place p = place_of(t, engine_record_key(r));
+	struct engine_record **at = find_link(t, p, engine_record_key(r));
 
-	if (*at != r)
+	if (at == NULL || *at != r)
 		return false;
 	*at = r->same_bucket;
+	clear_filter_if_empty(t, p.bucket);
 	t->n--;
 	return true;
 }
@@ -143,7 +180,6 @@ void record_table_sweep(struct record_table *t, bool (*take)(void *ctx, struct e
 {
 	struct engine_record **at = &t->buckets[t->hand];
 
-	t->hand = (t->hand + 1) % t->n_buckets;
 	while (*at != NULL) {
 		struct engine_record *next = (*at)->same_bucket;
 
@@ -154,11 +190,14 @@ void record_table_sweep(struct record_table *t, bool (*take)(void *ctx, struct e
 			at = &(*at)->same_bucket;
 		}
 	}
+	clear_filter_if_empty(t, t->hand);
+	t->hand = (t->hand + 1) % t->n_buckets;
 }
 
 void record_table_free(struct record_table *t)
 {
 	rfs_check(t->n == 0);
 	free(t->buckets);
+	free(t->filters);
 	*t = (struct record_table){0};
 }

@@ -57,7 +57,10 @@ static inline size_t engine_record_bytes(const struct engine_record *r)
 /* Initialize it with zeros. */
 struct record_table {
 	struct engine_record **buckets;
-	size_t n, n_buckets, cap;
+	/* For each bucket, one bit of each key that it may have. These fit into the processor's cache, so a
+	 * search for an absent key rarely waits for the memory. */
+	uint16_t *filters;
+	size_t n, n_buckets, cap, cap_filters;
 	size_t round; /* the largest power of two that is at most n_buckets */
 	size_t hand;  /* the next bucket for record_table_sweep() */
 };
