@@ -24,6 +24,7 @@ static const struct field command[] = {
 	[16] = FIELD(origin.lacks_room),
 	[17] = FIELD(origin.source.job), FIELD(origin.source.command), FIELD(origin.source.program),
 	FIELD(origin.source.user),
+	[21] = FIELD(origin.wish.keep), FIELD(origin.wish.sample_s), FIELD(origin.wish.owner),
 };
 #undef STRUCT
 /* clang-format on */

@@ -26,6 +26,7 @@ struct store_origin {
 	/* The disks have no room for copies, so the history keeps old contents only for named points. */
 	bool lacks_room;
 	struct change_source source; /* since FS_VERSION_0_3 */
+	struct past_wish wish;       /* since FS_VERSION_0_4 */
 };
 
 /* A command, as a log entry contains it. */
@@ -47,7 +48,7 @@ void wire_put_command(struct buf *b, const struct store_cmd *c);
 void wire_put_encoded_command(struct buf *b, const struct store_cmd *c, const void *op_bytes,
                               uint32_t op_len);
 /* Append the fields from FS_VERSION_0_2 on to the payload of a log entry that lacks them. */
-#define WIRE_STAMP_BYTES_MAX 200u
+#define WIRE_STAMP_BYTES_MAX 220u
 void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into
  * `p`. Errors: RFS_ECORRUPT. */

@@ -415,7 +415,8 @@ struct fs_modes {
 #define FS_VERSION_RETIRED 2u /* the first release used this number; it is never negotiated */
 #define FS_VERSION_0_2     3u /* of raftfs 0.2.0 */
 #define FS_VERSION_0_3     4u /* of raftfs 0.3.0 */
-#define FS_VERSION_MAX     FS_VERSION_0_3
+#define FS_VERSION_0_4     5u /* of raftfs 0.4.0 */
+#define FS_VERSION_MAX     FS_VERSION_0_4
 /* A protocol version that adds only the flag FS_F_TEST, which does nothing. Tests use them to move a
  * running cluster to a newer version (src/config/config.c). */
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)
@@ -542,6 +543,10 @@ struct fs_op {
 		struct past_cursor cursor;
 		const void *points; /* PAST_DROP: 8 bytes each */
 		uint32_t points_len;
+		/* PAST_DROP: images that lose their contents, as struct past_cursor. If `from` is not 0,
+		 * it and `to` become past_status.lost_ns and lost_bytes. */
+		uint32_t images_len;
+		const void *images;
 	} past;
 	struct { /* for PAST_DRAIN PAST_FORGET SCRUB PAST_TRACE */
 		enum past_records records;

@@ -57,6 +57,7 @@ static const struct field fields[] = {
 	[113] = FIELD(etcd.mode), FIELD(etcd.is_large), FIELD(etcd.revision),
 	[116] = FIELD_STR(deploy.path), FIELD_STR(deploy.excluded), FIELD(deploy.fingerprint),
 	[119] = FIELD_DATA(deploy.steps, deploy.steps_len),
+	[120] = FIELD_DATA(past.images, past.images_len),
 };
 #undef STRUCT
 /* clang-format on */
@@ -70,9 +71,10 @@ static const struct {
         {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER | FS_F_ANY_KEY,
          116},
         {FS_VERSION_0_3, 0, 120},
-        {FS_VERSION_TEST, FS_F_TEST, 120},
+        {FS_VERSION_0_4, 0, 121},
+        {FS_VERSION_TEST, FS_F_TEST, 121},
 };
-_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 120,
+_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 121,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

@@ -369,7 +369,8 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_PAST_DROP, "history-drop", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
-	   ARGS(past, BYTES(DATA, past.points)))
+	   ARGS(past, BYTES(DATA, past.points), BYTES(DATA, past.images), NUMBER(past.from),
+	        NUMBER(past.to)))
 	OP(FS_OP_PAST_DRAIN, "history-drain", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES | FS_TIDIES,
 	   0,

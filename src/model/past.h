@@ -16,6 +16,7 @@
 #define PAST_NAME_BYTES_MAX  63u
 #define PAST_POINTS_MAX      65536u /* the leader drops the oldest points above this number */
 #define PAST_DROPPED_MAX     4096u  /* points in one PAST_DROP */
+#define PAST_EMPTIED_MAX     256u   /* images in one PAST_DROP */
 #define PAST_KEEP_S_DEFAULT  (30ull * 86400)
 #define PAST_KEEP_S_MAX      (100ull * 366 * 86400)
 #define PAST_BYTES_DEFAULT   (256ull << 20)
@@ -52,6 +53,36 @@ void past_put_author(struct buf *b, const struct past_stamp *stamp);
 
 /* The same with the name of the user, and the program, as far as they are known: "web1 (deploy) rsync". */
 void past_put_source(struct buf *b, const struct past_stamp *stamp);
+
+/* ---- what the leader wishes for a change ---- */
+
+/* Which points a change gets. The numbers are part of the log. */
+enum past_keep {
+	PAST_KEEP_UNKNOWN = 0, /* proposed before the version rose; like PAST_KEEP_CHANGE */
+	PAST_KEEP_NOTHING = 1, /* the change is *busy* */
+	/* A point before it, if it replaces a version of another command that is in no point. */
+	PAST_KEEP_VERSIONS = 2,
+	PAST_KEEP_TREE = 3,   /* a point before it */
+	PAST_KEEP_CHANGE = 4, /* a point before it, and one after it */
+};
+
+struct past_wish {
+	enum past_keep keep;
+	uint32_t sample_s; /* also make a point before it if the newest one is so old; 0: never */
+	uint64_t owner;    /* of its images and points */
+};
+
+/* An *owner* stands for one job of one *author*: a program of a user on a host. The arguments are hashes.
+ * The result is even, and its author is not 0. */
+static inline uint64_t past_owner_of(uint64_t author, uint64_t job)
+{
+	return (author >> 44 | 1u << 20) << 28 | job >> 37 << 1;
+}
+
+static inline uint64_t past_author_of(uint64_t owner)
+{
+	return owner >> 28;
+}
 
 /* ---- points ---- */
 

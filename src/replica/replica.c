@@ -434,7 +434,7 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->snapshots);
 	lingering_free(r->lingering);
 	writers_clear(&r->writers);
-	free(r->trimming);
+	trimming_free(r->trimming);
 	slow_disk_free(r->slow_disk);
 	space_free(r->space);
 	free(r->lock_waits);

@@ -25,7 +25,8 @@
  *              names: from an inode to its names; report: events; table_lookup: read the table of keys
  *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
  *              load: an inode as operations see it; old_chunks: delete them in steps
- *   past/      images: old values of records; points; keep: make both; drop; past_tree: read a point;
+ *   past/      images: old values of records; points; keep: make both; drop, contents: make room;
+ *              former/: the rules before protocol version 5; past_tree: read a point;
  *              changes: compare two; usage: what has the bytes; traces: find what to destroy
  *   keys/      files as keys: path, search, history, summary, missed, revisions, rewind, compaction;
  *              key_tree, listings: sorted keys for pages; naming: add or remove a name;

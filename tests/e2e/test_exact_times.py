@@ -13,7 +13,7 @@ def now():
     return "@%.6f" % time.time()
 
 
-def beat(path, times=60):
+def beat(path, times=150):
     """Write a file so often that most of its versions are not kept."""
     for n in range(times):
         path.write_text(str(n))

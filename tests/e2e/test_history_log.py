@@ -94,12 +94,12 @@ def test_a_large_tree_is_one_line_and_a_busy_file_says_so(env):
     os.close(writer)
     equal((done.returncode, done.stderr), (1, b""), "log into a closed pipe")
 
-    cluster.ctl("shell", data=b"".join(b"set busy %d\n" % n for n in range(100)))
+    cluster.ctl("shell", data=b"".join(b"set busy %d\n" % n for n in range(200)))
     cluster.ctl("snapshot", "create", "sample")  # a point at the last change
     cluster.ctl("set", "top/keep", "2")
     newest = json.loads(cluster.ctl("log", "busy", "--json", "-n", "1").stdout)[0]
     check(newest["sampled"] and "(busy: " in text_of(cluster.ctl("log", "busy", "-n", "1")), f"the log of a busy key: {newest}")
-    equal(cluster.ctl("get", "busy", "--at", newest["index"]).stdout, b"99", "the sample")
+    equal(cluster.ctl("get", "busy", "--at", newest["index"]).stdout, b"199", "the sample")
     said = text_of(cluster.ctl("get", "busy", "--at", newest["index"] - 1, code=1))
     check(f"not kept. The nearest points are {newest['from']} before it and {newest['index']} after it" in said, said)
 

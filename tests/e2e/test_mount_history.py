@@ -140,9 +140,9 @@ def test_indexes_times_and_the_listing(env):
         check(shell(env, 'readlink "$1"', past / "now").strip() != newest, "another process gets the point of the walk")
         check("later" in os.listdir(past / "now"), "a second walk gets the old point")
 
-        for n in range(100):
+        for n in range(200):
             (mount / "busy").write_text(str(n))
-            if n == 90:
+            if n == 190:
                 skipped = os.getxattr(mount / "busy", "user.raft.version").decode()
         equal(errno_of(os.stat, past / skipped / "busy"), "ENODATA", "stat of a version that was not kept")
         check_last_error(mount, '"busy"', f"at point {skipped}", "not kept")

@@ -205,7 +205,10 @@ def test_the_first_node_goes_back_to_when_it_was_alone(env):
         cluster.ctl("set", "conf", "today")
         cluster.kill(1)
         roll_back(cluster.data(1))
+        cluster.pause(2)
         cluster.start(1)
+        cluster.ctl("set", "conf", "other", "--endpoint", cluster.address(1))  # without a change, it might just catch up
+        cluster.resume(2)
         wait_for(lambda: "this node has diverged" in cluster.log(1).read_text(), 20, "node 1 to stop serving")
 
 

@@ -9,6 +9,7 @@
 # For tentative_*, it turns tentative entries on. For past_job_*, it runs the seeds with long jobs.
 # For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault. For deploy_*, it turns deployments on.
 # For fleet_*, it turns fleet tokens on. For absence_*, it keeps a voter off. For recover_*, it recovers a node.
+# For hog_*, it lets one program fill the history.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -50,6 +51,7 @@ list_attempts() { # NAME
 	[[ $name != recover_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only fork --set recover=1"
 	[[ $name != past_* ]] || search+=' --only editors'
 	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only burst"
+	[[ $name != hog_* ]] || search+=' --only editors --set hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0,upgrade_us=0'
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
 	[[ $name != deploy_* ]] || search+=' --set deploys=1'

@@ -25,7 +25,7 @@ static const struct copied_file *choose_in(struct sim *s, const struct tree_copy
 	for (unsigned tries = 0; tries < 12; tries++) {
 		const struct copied_file *f = &t->files[rng_below(&s->rng, t->n)];
 
-		if (strcmp(f->path, SECRET_NAME) != 0 &&
+		if (strcmp(f->path, SECRET_NAME) != 0 && strcmp(f->path, PERSON_FILE) != 0 &&
 		    (want == WANT_ANY || S_ISDIR(f->attr.mode) == (want == WANT_DIR)))
 			return f;
 	}
@@ -48,7 +48,8 @@ static struct fs_str choose_data(struct sim *s)
 	static const uint32_t small[] = {0, 5, 5, 40, 100, 700},
 	                      large[] = {3000, 5000, DATA_BYTES_MAX};
 	static char data[DATA_BYTES_MAX];
-	const uint32_t len = happens(s, 80) ? PICK(s, large) : PICK(s, small);
+	const uint32_t len =
+	        happens(s, s->plan.hog != 0 ? 400 : 80) ? PICK(s, large) : PICK(s, small);
 
 	memset(data, (int)rng_below(&s->rng, 256), len);
 	return (struct fs_str){data, len};

@@ -136,6 +136,8 @@ void editors_start(struct sim *s)
 		boot_editor(s, &s->editors->all[i], "editor", i, edit);
 	if (s->plan.secret_bytes != 0)
 		boot_editor(s, &s->editors->owner, "admin", 1, keep_secret);
+	if (s->plan.hog != 0)
+		boot_editor(s, &s->editors->person, "admin", 2, person_edit);
 }
 
 void editors_end(struct sim *s)
@@ -147,6 +149,8 @@ void editors_end(struct sim *s)
 		host_kill(s->editors->all[i].host);
 	if (s->plan.secret_bytes != 0)
 		host_kill(s->editors->owner.host);
+	if (s->plan.hog != 0)
+		host_kill(s->editors->person.host);
 }
 
 void editors_free(struct sim *s)

@@ -4,6 +4,7 @@
  *
  *   editors.c     their lives, the pauses, and the upgrade of the nodes
  *   editor_ops.c  chooses operations
+ *   person.c      a few changes that the editors must not displace from the history
  *   secrets.c     the admin writes a secret and destroys it; checks that no disk has it then */
 #ifndef RFS_SIM_EDITORS_H
 #define RFS_SIM_EDITORS_H
@@ -11,7 +12,9 @@
 #include "../../src/model/command.h"
 #include "host.h"
 
-#define SECRET_NAME "secret" /* in the root; editors leave this file alone */
+#define SECRET_NAME      "secret" /* in the root; editors leave this file alone */
+#define PERSON_FILE      "mine"   /* the same */
+#define PERSON_EDITS_MAX 6u
 
 struct sim_editor {
 	struct sim_host *host;
@@ -50,6 +53,13 @@ struct sim_editors {
 	bool only_machines; /* for now, only files that vanish by themselves are changed */
 	struct sim_secret secret;
 	struct buf steps;
+
+	struct sim_editor person;
+	struct person_edit {
+		uint64_t index;
+		unsigned letter; /* of its contents */
+	} edits[PERSON_EDITS_MAX];
+	unsigned n_edits, n_tries;
 };
 
 /* editors.c */
@@ -61,6 +71,10 @@ void editors_free(struct sim *s);
 struct fs_op editor_choose_change(struct sim *s);
 /* A change of the settings of the history, or of the names of points. Also for runs with users. */
 struct fs_op editor_choose_setting(struct sim *s);
+
+/* person.c */
+void person_edit(void *editor);
+void person_check(struct sim *s);
 
 /* secrets.c */
 /* The next request for the secret; FS_OP_NONE: none for now. */

@@ -22,6 +22,8 @@ void jobs_label(struct sim_host *h, struct client_req *r)
 	source.job = h->jobs[i].job;
 	source.command = h->jobs[i].number;
 	(void)snprintf(source.program, sizeof(source.program), "program%u", source.command % 2);
+	if (s->plan.hog != 0)
+		source = (struct change_source){source.job, source.command, "hog", "hog"};
 	client_set_source(r, &source);
 	client_set_uid(r, SIM_JOB_UID + source.command);
 }

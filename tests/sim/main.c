@@ -68,6 +68,15 @@ static bool add_absence(struct sim_plan *plan, uint64_t seed)
 	return plan->errand_every_us != 0 && plan_set(plan, "absence=1,switch_off=0,nodes=7,run_us=15000000");
 }
 
+#define HOG_SETTINGS "hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0"
+
+static bool add_hog(struct sim_plan *plan, uint64_t seed)
+{
+	plan->burst = seed % 3 * 11;
+	return plan->editors != 0 && plan->upgrade_us == 0 &&
+	       plan_set(plan, HOG_SETTINGS);
+}
+
 /* Runs of one kind. It has the seeds from `first` to before `end`, and the suites use `count` of them. */
 static const struct family {
 	const char *name;
@@ -86,6 +95,7 @@ static const struct family {
         {"deployments", 1, SIM_MOVES_SEED, 150, add_deployments},
         {"fleets", 1, SIM_MOVES_SEED, 300, add_fleets},
         {"absences", 1, SIM_MOVES_SEED, 600, add_absence},
+        {"hogs", 1, SIM_MOVES_SEED, 400, add_hog},
         {"recoveries", SIM_ROLLBACKS_SEED, 1000000000, 100, add_recovery},
 };
 #define N_FAMILIES (sizeof(families) / sizeof(families[0]))
@@ -322,6 +332,8 @@ static void run_kept_seeds(void)
 	run(1638852, NULL); /* a late hello moved a node back to an old address for good */
 	run(1644050, NULL); /* as 56039 */
 	run(3617223, NULL); /* a simulated kernel handled a rename only after a suspend */
+	run_with(307870, HOG_SETTINGS ",burst=11"); /* a change paid for each refusal by a full log */
+	run_with(216808, HOG_SETTINGS ",burst=11"); /* a removed tree gave an earlier time its names */
 	run_with(56039, "spoil=300"); /* full disks refused the removal of an owned file for good */
 	run_with(57378, "spoil=300"); /* the simulator took an entry for younger than its stamp */
 	run_with(2000313, "sorting=1"); /* these two remove names from sorted directories */

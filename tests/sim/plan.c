@@ -143,7 +143,7 @@ static void draw_jobs(struct sim_plan *p, uint64_t seed)
 
 	p->jobs = rng_permille(&r, 700) ? rng_between(&r, 2, SIM_JOBS_MAX) : 0;
 	if (p->upgrade_us != 0 && rng_permille(&r, 600))
-		p->old_version = FS_VERSION_0_2;
+		p->old_version = seed % 2 == 0 ? FS_VERSION_0_2 : FS_VERSION_0_3;
 	if (p->editors == 0 || p->jobs == 0 || !rng_permille(&r, 250))
 		return;
 	p->editors = 1;
@@ -323,6 +323,7 @@ static const char *const names[] = {"nodes",
                                     "walkers",
                                     "deploys",
                                     "absence",
+                                    "hog",
                                     "fleet",
                                     "scripts",
                                     "run_us",

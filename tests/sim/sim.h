@@ -102,6 +102,7 @@ struct sim_plan {
 	uint64_t workstations, walkers;
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
 	uint64_t absence; /* 1: see certs_absence.c; no seed chooses this */
+	uint64_t hog;     /* 1: see person.c; no seed chooses this */
 	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
 	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */

@@ -1,4 +1,4 @@
-/* Checks that a version is left out only if the job that wrote it has replaced it. A version is what a
+/* Checks that a version is left out only if the job that wrote it has replaced it, or a busy change. A version is what a
  * name shows: a file with its contents and attributes, or nothing after a removal. The check uses only the
  * copies of the tree and the sources in the log, and not what the store has noted. */
 #include "jobs.h"
@@ -58,7 +58,7 @@ static void check_name(struct past_watch *w, raft_index point, const struct copi
 	    find_version(w, made - 1, name)->cookie != name->cookie)
 		return;
 	if (job != 0 && job != w->entries[index].job &&
-	    !may_have_reached_limit(w, w->entries[index].job))
+	    (watch_past_has_wishes(w) || !may_have_reached_limit(w, w->entries[index].job)))
 		sim_fail(w->sim,
 		         "entry %llu replaces the version of '/%s' that another job has made in "
 		         "entry "
@@ -106,7 +106,8 @@ void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
 		check_source(w, &cmd->origin);
 		e->job = cmd->origin.source.job;
 	}
-	if (!watch_loads_was_full(w, before))
+	if (!watch_loads_was_full(w, before) &&
+	    (cmd == NULL || cmd->origin.wish.keep != PAST_KEEP_NOTHING))
 		check_versions(w);
 	e->cost = (w->status.n_points > before->n_points ? POINT_BYTES : 0) +
 	          (w->status.bytes > before->bytes ? w->status.bytes - before->bytes : 0);

@@ -1,5 +1,5 @@
-/* Follows what large jobs may change about the history (docs/internals/past.md, "Large jobs"). The sums of
- * the loads come from the store. The rules are repeated here. */
+/* Follows which contents the history may lose when it is too large. From FS_VERSION_0_4 on, a PAST_DROP
+ * names them. Before that, the sums of the loads come from the store, and their rules are repeated here. */
 #include <string.h>
 #include <sys/param.h>
 #include "../../src/base/units.h"
@@ -43,16 +43,40 @@ bool watch_loads_was_full(const struct past_watch *w, const struct past_status *
 {
 	uint64_t most = w->bytes_max + w->bytes_max / 4 + spared_bytes(w, w->loads);
 
+	if (watch_past_has_wishes(w))
+		return false;
 	for (const struct record_load *l = w->loads; l < w->loads + RECORD_LOADS; l++)
 		if (l->large_for >= w->bytes_max)
 			most += l->sheddable_bytes;
 	return before->bytes > most;
 }
 
+static void note_emptied(struct past_watch *w, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->past.images, op->past.images_len);
+
+	if (reader_left(&r) > 0 && !w->was_too_large && w->sim->plan.short_us == 0)
+		sim_fail(w->sim, "contents are removed, although the limits allow them to stay");
+	while (reader_left(&r) > 0) {
+		const struct past_cursor at = past_cursor_get(&r);
+		const uint64_t number = at.first >> 3; /* see store_journal_key() */
+		raft_index *emptied_at = tree_find_inode(&w->entries[at.point].tree, number) != NULL
+		                                 ? &w->inodes[number].emptied_at
+		                                 : &w->emptied_at;
+
+		*emptied_at = MAX(*emptied_at, at.point);
+	}
+}
+
 void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd)
 {
 	const struct record_load *now = w->sim->newest->past.loads;
 
+	if (cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP)
+		note_emptied(w, cmd->op);
+	w->was_too_large |= w->status.bytes > w->bytes_max;
+	if (watch_past_has_wishes(w))
+		return;
 	if (cmd != NULL)
 		w->entries[w->n_entries - 1].ino = cmd->op->ino;
 	for (size_t k = 0; cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP && k < RECORD_LOADS;
@@ -83,6 +107,8 @@ static bool is_snapshot(const struct store *store, uint64_t point)
 bool watch_loads_may_lack(const struct past_watch *w, const struct store *store, uint64_t point,
                           uint64_t ino)
 {
+	if (MAX(w->emptied_at, w->inodes[ino].emptied_at) >= point)
+		return !is_snapshot(store, point);
 	for (raft_index i = point + 1; i <= store_applied(store).index; i++) {
 		const struct copied_file *old = tree_find_inode(&w->entries[i - 1].tree, ino),
 		                         *now = tree_find_inode(&w->entries[i].tree, ino);

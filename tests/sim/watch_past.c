@@ -9,6 +9,7 @@
 #include "../../src/model/op_table.h"
 #include "../../src/model/restore.h"
 #include "../../src/store/records/state.h"
+#include "editors.h"
 
 static struct watched_inode *add_inode(struct past_watch *w, uint64_t ino)
 {
@@ -149,6 +150,8 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 		          ull(cmd->session), res->err);
 	if (cmd != NULL && cmd->origin.lacks_room)
 		s->past->omitted_at = index;
+	if (cmd != NULL)
+		watch_points_note_cost(s->past, cmd);
 	if (cmd != NULL && (res->err != 0 || res->index != index))
 		cmd = NULL;
 	add_entry(s->past, cmd != NULL ? cmd->op : NULL);
@@ -159,6 +162,8 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	watch_points_applied(s->past, cmd, res);
 	watch_jobs_applied(s->past, cmd, &before);
 	watch_loads_applied(s->past, cmd);
+	if (s->plan.hog != 0 && cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP)
+		person_check(s);
 }
 
 void watch_past_allow_destroying(struct sim *s, uint64_t ino)

@@ -35,13 +35,13 @@ struct watched_entry {
 struct watched_inode {
 	raft_index metadata_at; /* the last entry after which it had a name, and that mode */
 	raft_index destroyed_at;
+	raft_index emptied_at; /* the newest point at which a PAST_DROP has removed its contents */
 };
 
 struct watched_point {
 	struct store_point p;
 	uint64_t keep_s; /* the shortest setting since it was made */
 	bool is_excess;  /* the history has been too large, and it was this point's turn */
-	bool was_dense;  /* a sample that has followed another point of the same hour */
 };
 
 struct past_watch {
@@ -72,6 +72,7 @@ struct past_watch {
 	size_t n_points;
 	struct past_status status;
 	bool has_excess; /* the history is too large, and has a point that can be dropped */
+	uint64_t removable_bytes; /* the contents in points without a name */
 	struct {
 		char text[PAST_NAME_BYTES_MAX + 1];
 		uint64_t point; /* 0: a free place */
@@ -81,9 +82,19 @@ struct past_watch {
 	} last_change;
 	uint64_t saved_bytes; /* all that the history has ever grown by */
 	unsigned n_pauses;
+	uint64_t
+	        paid_ns; /* all changes together have paid their debt to the leader's budget then */
 
 	struct record_load loads[RECORD_LOADS]; /* watch_loads.c: before the newest entry */
+	raft_index emptied_at;                  /* like that of an inode, for chunks of any file */
+	bool was_too_large;
 };
+
+/* Whether the leader chooses the points. */
+static inline bool watch_past_has_wishes(const struct past_watch *w)
+{
+	return store_version(w->sim->newest) >= FS_VERSION_0_4;
+}
 
 /* ---- watch_past.c ---- */
 
@@ -101,6 +112,8 @@ uint64_t watch_past_any_point(const struct sim *s, struct rng *r); /* 0: there i
 /* Check the points after the newest entry. `cmd` is NULL unless the entry has executed it with success. */
 void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
                           const struct fs_result *res);
+void watch_points_note_cost(struct past_watch *w,
+                            const struct store_cmd *cmd); /* also if it fails */
 uint64_t watch_points_hash(const struct store *store);
 /* Why the history is not ready for the end of the run, or NULL if it is. */
 const char *watch_points_find_work(const struct sim *s);

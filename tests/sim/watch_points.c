@@ -11,14 +11,15 @@
 #include "watch_past.h"
 
 #define MINUTE_NS    (60 * NS_PER_S)
-#define HOUR_NS      (60 * MINUTE_NS)
-#define DAY_S        86400u
 #define NEWEST_BYTES 1024u /* a smaller newest point may stay in a history that is too large */
 /* A change may wait this long in the leader before it is appended to the log. */
 #define WAIT_S 3u
 /* With more pauses a file may be hot, and with more bytes the credit may be used up. */
 #define PAUSES_MAX      90u
 #define SAVED_BYTES_MAX (900u << 10)
+/* From FS_VERSION_0_4 on: the most seconds of debt that a change causes, and those that an author may have. */
+#define CHANGE_DEBT_S 160u
+#define AUTHOR_DEBT_S 8192u
 
 uint64_t watch_points_hash(const struct store *store)
 {
@@ -88,7 +89,15 @@ static bool is_at_human_pace(const struct past_watch *w, const struct store_cmd 
 	return cmd != NULL && cmd->session != 0 && w->last_change.index != 0 &&
 	       cmd->time_ns > w->last_change.date_ns + 2 * NS_PER_S &&
 	       cmd->steady_ns > w->last_change.steady_ns + 2 * NS_PER_S &&
-	       w->n_pauses < PAUSES_MAX && w->saved_bytes < SAVED_BYTES_MAX;
+	       (watch_past_has_wishes(w)
+	                ? w->paid_ns < cmd->steady_ns + AUTHOR_DEBT_S / 2 * NS_PER_S
+	                : w->n_pauses < PAUSES_MAX && w->saved_bytes < SAVED_BYTES_MAX);
+}
+
+void watch_points_note_cost(struct past_watch *w, const struct store_cmd *cmd)
+{
+	w->paid_ns = MAX(w->paid_ns, store_steady_ns(w->sim->newest)) +
+	             (cmd->session != 0 ? CHANGE_DEBT_S * NS_PER_S : 0);
 }
 
 static void check_change(struct past_watch *w, const struct store_cmd *cmd, enum difference how)
@@ -114,6 +123,11 @@ static void check_change(struct past_watch *w, const struct store_cmd *cmd, enum
 		         ull(index));
 	if (!is_full && how == BY_ANYONE && is_at_human_pace(w, cmd) && after.kind != PAST_CHANGE)
 		sim_fail(w->sim, "entry %llu is a change at human pace, but has no point",
+		         ull(index));
+	if (cmd != NULL &&
+	    ((cmd->origin.wish.keep == PAST_KEEP_CHANGE && after.kind != PAST_CHANGE) ||
+	     (cmd->origin.wish.keep == PAST_KEEP_TREE && before.until_index != index)))
+		sim_fail(w->sim, "entry %llu lacks a point that the leader has asked for",
 		         ull(index));
 	watch_past_saved(w, before.stamp.index);
 }
@@ -206,14 +220,6 @@ static bool may_be_older(const struct past_watch *w, raft_index index, uint64_t 
 	return (us + us / 10) / 1000000 + WAIT_S >= age_s;
 }
 
-static bool is_dense_sample(const struct past_watch *w, size_t i)
-{
-	const struct store_point *p = &w->points[i].p;
-
-	return p->kind == PAST_SAMPLE && i > 0 &&
-	       p->steady_ns / HOUR_NS == w->points[i - 1].p.steady_ns / HOUR_NS;
-}
-
 static void check_dropped(const struct past_watch *w, size_t i)
 {
 	const struct sim *s = w->sim;
@@ -221,8 +227,7 @@ static void check_dropped(const struct past_watch *w, size_t i)
 
 	w->sim->totals.dropped++;
 	if (w->mode == PAST_OFF || old->is_excess || s->totals.full > 0 || s->plan.short_us != 0 ||
-	    may_be_older(w, find_end(w, old->p.index), old->keep_s) ||
-	    (old->was_dense && may_be_older(w, find_end(w, old->p.index), DAY_S)))
+	    may_be_older(w, find_end(w, old->p.index), old->keep_s))
 		return;
 	sim_fail(w->sim, "point %llu is dropped, although the limits allow it to stay",
 	         ull(old->p.index));
@@ -244,6 +249,31 @@ static bool mark_excess(struct past_watch *w, bool only_samples)
 		bytes += p->p.bytes;
 	}
 	return bytes > 0;
+}
+
+static bool add_contents(void *watch, const struct store_listed *image)
+{
+	struct past_watch *w = watch;
+
+	for (size_t i = 0; i < w->n_points; i++)
+		if (w->points[i].p.index == image->at.point && !w->points[i].p.has_name)
+			w->removable_bytes +=
+			        image->has_contents && image->bytes >= 512 ? image->bytes : 0;
+	return true;
+}
+
+/* person.c checks whose points go. Names and attributes may exceed the limit, and the leader counts again
+ * only after a while. Returns whether more contents than that remain. */
+static bool mark_any_point(struct past_watch *w)
+{
+	w->removable_bytes = 0;
+	if (w->status.bytes <= w->bytes_max)
+		return false;
+	for (size_t i = 0; i < w->n_points; i++)
+		w->points[i].is_excess = true;
+	(void)store_list_images(w->sim->newest, &(struct past_cursor){0}, UINT64_MAX, add_contents,
+	                        w);
+	return w->removable_bytes > w->bytes_max + w->status.bytes / 4;
 }
 
 static void follow_points(struct past_watch *w)
@@ -275,8 +305,6 @@ static void follow_points(struct past_watch *w)
 	free(w->points);
 	w->points = now;
 	w->n_points = n;
-	for (size_t i = 0; i < n; i++)
-		now[i].was_dense |= is_dense_sample(w, i);
 }
 
 void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
@@ -298,8 +326,13 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 	w->saved_bytes += MAX(status.bytes, w->status.bytes) - w->status.bytes +
 	                  (status.n_points > w->status.n_points ? 512 : 0);
 	w->status = status;
-	w->has_excess = !status.is_dropping && (mark_excess(w, true) || mark_excess(w, false)) &&
-	                watch_loads_is_too_large(w);
+	if (status.is_dropping)
+		w->has_excess = false;
+	else if (watch_past_has_wishes(w))
+		w->has_excess = mark_excess(w, true) || mark_any_point(w);
+	else
+		w->has_excess = (mark_excess(w, true) || mark_excess(w, false)) &&
+		                watch_loads_is_too_large(w);
 }
 
 /* ---- the end of the run ---- */
@@ -321,8 +354,7 @@ const char *watch_points_find_work(const struct sim *s)
 
 		if (w->points[i].p.has_name)
 			continue;
-		if (ended_ns + w->keep_s * NS_PER_S >= now_ns &&
-		    (!is_dense_sample(w, i) || ended_ns + DAY_S * NS_PER_S >= now_ns))
+		if (ended_ns + w->keep_s * NS_PER_S >= now_ns)
 			continue;
 		return "has a point that is too old";
 	}

@@ -2,7 +2,7 @@
 #ifndef RFS_TESTS_PAST_KIT_H
 #define RFS_TESTS_PAST_KIT_H
 
-#include "../../src/store/past.h"
+#include "../../src/replica/expiry/retention.h"
 #include "rights_kit.h"
 
 #define SECOND_NS 1000000000ull
@@ -60,6 +60,31 @@ static inline void drop(uint64_t point)
 	drop_some(point);
 	while (store_past_status(k.s).is_dropping)
 		drop_some(0);
+}
+
+/* Drop points and contents as the leader does, until it finds none. */
+static inline void trim_to(uint64_t keep_s, uint64_t bytes_max)
+{
+	struct shares *shares = shares_new();
+
+	drop(0);
+	for (unsigned rounds = 0;; rounds++) {
+		const struct retention limits = {store_steady_ns(k.s), keep_s, bytes_max,
+		                                 32u << 20};
+		struct drop_order order = {0};
+		struct fs_op op;
+
+		ck_assert_uint_lt(rounds, 100000);
+		if (!retention_choose(k.s, shares, &limits, &order))
+			continue;
+		if (order.points.len + order.images.len == 0)
+			break;
+		op = drop_order_to_op(&order);
+		OK(administer(&op));
+		drop(0);
+		drop_order_free(&order);
+	}
+	shares_free(shares);
 }
 
 static inline int set_history(const char *dir, enum past_mode mode)

@@ -3,17 +3,39 @@
 #define RFS_TESTS_RIGHTS_KIT_H
 
 #include "../../src/model/txn.h"
+#include "../../src/replica/requests/budget.h"
 #include "../../src/store/access.h"
+#include "../../src/store/past.h"
 #include "store_kit.h"
 
 #define OK(call) ck_assert_int_eq((call), 0)
 
 static struct kit k;
 static struct store_origin as;
+static struct budget *budget;
 
 static inline uint64_t id_of(const char *name)
 {
 	return access_id_of_name(kit_str(name));
+}
+
+/* Choose the points as the leader does. */
+static inline int apply_as_leader(struct store_cmd *cmd)
+{
+	const uint64_t points_made = store_points_made(k.s);
+	int rc;
+
+	if (store_version(k.s) < FS_VERSION_0_4)
+		return kit_apply(&k, cmd);
+	if (budget == NULL)
+		budget = budget_new();
+	cmd->origin.wish =
+	        budget_choose(budget, &cmd->origin, cmd->session, cmd->op, cmd->steady_ns);
+	budget_settle(budget, true);
+	rc = kit_apply(&k, cmd);
+	if (store_points_made(k.s) != points_made)
+		budget_note_point(budget, &cmd->origin, cmd->session, cmd->steady_ns);
+	return rc;
 }
 
 static inline int run(const struct fs_op *op)
@@ -29,7 +51,7 @@ static inline int run(const struct fs_op *op)
 		cmd.session = k.session;
 		cmd.lowest = cmd.seq = ++k.seq;
 	}
-	return kit_apply(&k, &cmd);
+	return apply_as_leader(&cmd);
 }
 
 #define RUN(...) run(&(struct fs_op){__VA_ARGS__})
@@ -51,6 +73,8 @@ static inline void raise_version(void)
 
 static inline void open_as_admin(void)
 {
+	budget_free(budget);
+	budget = NULL;
 	kit_open_memory(&k);
 	raise_version();
 	become("admin");
@@ -59,8 +83,8 @@ static inline void open_as_admin(void)
 /* Apply a change with all rights, whoever the present caller is. */
 static inline int administer(const struct fs_op *op)
 {
-	return kit_apply(
-	        &k, &(struct store_cmd){.time_ns = k.time_ns, .steady_ns = k.time_ns, .op = op});
+	return apply_as_leader(
+	        &(struct store_cmd){.time_ns = k.time_ns, .steady_ns = k.time_ns, .op = op});
 }
 
 static inline int set_access(enum fs_access_how how, const char *who, enum access_level level,

@@ -273,10 +273,10 @@ static uint64_t measure_tree(unsigned n_files, uint64_t *seeks)
 START_TEST(test_the_work_is_linear_and_has_few_seeks)
 {
 	uint64_t seeks;
-	const uint64_t small = measure_tree(500, &seeks), big = measure_tree(4000, &seeks);
+	const uint64_t small = measure_tree(2000, &seeks), big = measure_tree(16000, &seeks);
 
 	ck_assert_uint_le(big, 9 * small);
-	ck_assert_uint_le(seeks, 4000 / 4);
+	ck_assert_uint_le(seeks, 16000 / 4);
 }
 END_TEST
 

@@ -1,6 +1,5 @@
 /* Which versions the history keeps if it knows the job of each change, and what that costs. */
 #include <xxhash.h>
-#include "../../src/replica/expiry/retention.h"
 #include "../../src/store/snapshot.h"
 #include "past_kit.h"
 
@@ -11,6 +10,8 @@
 #define JOB_POINTS     512u
 #define HOST_POINTS    2048u
 #define PROGRAM_POINTS 32u
+#define FILE_POINTS    128u /* before a file is busy */
+#define BUSY_POINTS    64u  /* that an author then gets for it */
 
 enum { PERSON = 1, SCRIPT, BUSY, RIVAL, FIRST_NEW_JOB };
 
@@ -147,22 +148,9 @@ static bool has_been(const char *path, const char *text)
 	return false;
 }
 
-/* Drop points as the leader does. */
 static void trim(uint64_t bytes_max)
 {
-	struct buf b = {0};
-
-	drop_some(0);
-	do {
-		buf_clear(&b);
-		retention_choose(
-		        k.s, &(struct retention){store_steady_ns(k.s), 30 * DAY_S, bytes_max}, &b);
-		OK(administer(
-		        &(struct fs_op){FS_OP_PAST_DROP, .past = {.points = b.data,
-		                                                  .points_len = (uint32_t)b.len}}));
-		drop(0);
-	} while (b.len > 0);
-	buf_free(&b);
+	trim_to(30 * DAY_S, bytes_max);
 }
 
 static void add_to_log(void *log, const struct past_change *c)
@@ -251,21 +239,77 @@ START_TEST(test_a_persons_version_of_a_busy_file_is_kept_for_good)
 }
 END_TEST
 
-/* With the same program and user, only the pace of the files tells the storm from the person. */
-START_TEST(test_a_storm_of_jobs_on_new_files_takes_no_version_of_its_host)
+START_TEST(test_a_storm_of_jobs_on_new_files_takes_no_version_of_another_program)
 {
 	make_dir("app");
 	for (unsigned i = 0; i < 10000; i++) {
 		k.session = k.seq = 0; /* each is a new client, whose files count as calm */
 		OK(RUN(FS_OP_SESSION_OPEN, .timeout_ms = 10000));
 		k.session = k.res.value;
-		(void)write_as("web1", next_job++, "sh", app_file(i), "x");
+		(void)write_as("web1", next_job++, "storm", app_file(i), "x");
 	}
 	ck_assert_uint_le(n_points(), 2 * HOST_POINTS + 2 * PROGRAM_POINTS);
 	(void)write_as("web1", PERSON, "sh", "conf", "good");
 	(void)write_as("web1", SCRIPT, "sh", "conf", "bad");
 	(void)write_as("web1", SCRIPT, "sh", "conf", "worse");
 	check_log("conf", "sh ~conf, sh ~conf, sh +conf, ");
+}
+END_TEST
+
+START_TEST(test_two_long_commands_keep_each_others_versions)
+{
+	struct store_origin first;
+
+	make_script_long();
+	first = as;
+	(void)start("web2", RIVAL, "rsync");
+	make_dir("app");
+	for (unsigned i = 0; i < 100; i++)
+		OK(put(app_file(i), "of rsync"));
+	as = first;
+	OK(put(app_file(99), "of cp"));
+	ck_assert(has_been(app_file(99), "of rsync"));
+}
+END_TEST
+
+START_TEST(test_slow_edits_are_kept_after_a_storm_of_the_same_program)
+{
+	make_dir("app");
+	for (unsigned i = 0; i < 10000; i++)
+		(void)write_as("web1", next_job++, "sh", app_file(i), "x");
+	for (unsigned i = 0; i < 3; i++) {
+		wait_s(1);
+		(void)write_as("web1", next_job++, "sh", "conf", app_file(i));
+	}
+	check_log("conf", "sh ~conf, sh ~conf, sh +conf, ");
+}
+END_TEST
+
+START_TEST(test_small_versions_of_protocol_4_outlast_large_ones)
+{
+	static char large[16000];
+	uint64_t good;
+
+	kit_close(&k);
+	kit_open_memory(&k);
+	k.pos = (struct raft_pos){1, 1};
+	OK(store_set_version(k.s, k.pos, FS_VERSION_0_3, &k.err));
+	become("admin");
+	OK(RUN(FS_OP_PAST_SET, .settings = {PAST_ON, .bytes_max = 1 << 20}));
+	good = write_as("web1", PERSON, "vim", "conf", "good");
+	(void)write_as("web1", PERSON, "vim", "conf", "bad");
+	memset(large, 'x', sizeof(large) - 1);
+	for (unsigned i = 0; i < 200; i++) {
+		wait_s(5);
+		if (i == 50) {
+			k.pos.index++;
+			OK(store_set_version(k.s, k.pos, FS_VERSION_0_4, &k.err));
+		}
+		(void)write_as("web1", next_job++, "dd", "big", large);
+		trim(1 << 20);
+	}
+	ck_assert(was(good, "conf", "good"));
+	ck_assert_uint_le(store_past_status(k.s).bytes, 1 << 20);
 }
 END_TEST
 
@@ -399,8 +443,7 @@ START_TEST(test_storms_of_new_jobs_are_bounded)
 		wait_ms(10);
 		(void)write_as(i < 5000 ? "web1" : "web2", next_job++, "sh", "status", "x");
 	}
-	ck_assert_uint_le(n_points(), 2 * (HOST_POINTS + PROGRAM_POINTS) + 50);
-	ck_assert_uint_le(n_precious_points(), 4 * PROGRAM_POINTS + 50);
+	ck_assert_uint_le(n_points(), FILE_POINTS + 2 * BUSY_POINTS + 10);
 	ck_assert_uint_lt(store_past_status(k.s).bytes, 2 << 20);
 }
 END_TEST
@@ -435,8 +478,7 @@ START_TEST(test_a_cron_job_does_not_displace_the_versions_of_people)
 		(void)write_as("web1", PERSON, "vim", "stamp", text);
 		trim(PAST_BYTES_DEFAULT);
 	}
-	ck_assert_uint_le(n_points(), 2 * 720 + 14 * 50 + 200);
-	ck_assert_uint_le(n_precious_points(), 14 * 20 + 200);
+	ck_assert_uint_le(n_precious_points(), HOST_POINTS);
 	trim(store_past_status(k.s).bytes / 2);
 	for (unsigned day = 0; day < 14; day++) {
 		(void)snprintf(text, sizeof(text), "day %u", day);
@@ -475,7 +517,7 @@ static struct store *copy_by_snapshot(const char *dir)
 }
 
 /* After each entry, the kit compares the digests of the restarted store and of its copy. */
-START_TEST(test_accounts_and_stamps_survive_a_restart_and_a_snapshot)
+START_TEST(test_stamps_survive_a_restart_and_a_snapshot)
 {
 	char base[256], dir[300];
 	struct record_past past;
@@ -530,6 +572,35 @@ START_TEST(test_protocol_3_writes_the_records_that_it_always_has)
 }
 END_TEST
 
+/* The release 0.3.0 gives these two numbers. */
+START_TEST(test_protocol_4_writes_the_records_that_it_always_has)
+{
+	const struct record_key key = record_past_key(RECORD_PAST, 0, 0, 0);
+	struct engine_bytes m;
+
+	kit_close(&k);
+	kit_open_memory(&k);
+	k.pos = (struct raft_pos){1, 1};
+	OK(store_set_version(k.s, k.pos, FS_VERSION_0_3, &k.err));
+	become("admin");
+	OK(RUN(FS_OP_PAST_SET, .settings = {PAST_ON, .bytes_max = PAST_BYTES_MIN}));
+	make_dir("app");
+	deploy("rsync", "first", NULL);
+	deploy("git", "second", fight_once);
+	wait_s(70);
+	deploy("cp", "third", write_status_in_new_job);
+	delete_path("app", FS_F_RECURSIVE);
+	for (unsigned i = 0; i < 100; i++) {
+		fight_once();
+		drop_some(0);
+	}
+	kit_commit(&k);
+	ck_assert_int_eq(engine_get(k.s->e, record_key_bytes(&key), &m, NULL), 1);
+	ck_assert_uint_eq(kit_digest(&k), 0x38b24da15640c124);
+	ck_assert_uint_eq(XXH3_64bits(m.p, m.len), 0x8e4343e37a257dda);
+}
+END_TEST
+
 START_TEST(test_jobs_go_on_while_the_history_is_turned_off_and_on)
 {
 	make_script_long();
@@ -564,7 +635,7 @@ int main(void)
 	tcase_add_test(tc, test_a_script_that_removes_its_new_files_at_once_keeps_them);
 	tcase_add_test(tc, test_a_terminal_does_not_run_out_of_points);
 	tcase_add_loop_test(tc, test_a_persons_version_of_a_busy_file_is_kept_for_good, 0, n_loads);
-	tcase_add_test(tc, test_a_storm_of_jobs_on_new_files_takes_no_version_of_its_host);
+	tcase_add_test(tc, test_a_storm_of_jobs_on_new_files_takes_no_version_of_another_program);
 	tcase_add_loop_test(tc, test_a_name_that_is_removed_and_made_again_has_both_changes, 0, 2);
 	tcase_add_test(tc, test_a_directory_and_its_files_have_their_own_commands);
 	tcase_add_test(tc, test_an_empty_directory_is_a_version);
@@ -577,8 +648,12 @@ int main(void)
 	tcase_add_test(tc, test_storms_of_new_jobs_are_bounded);
 	tcase_add_test(tc, test_a_job_that_rewrites_many_files_pays_for_their_bytes);
 	tcase_add_test(tc, test_a_cron_job_does_not_displace_the_versions_of_people);
-	tcase_add_test(tc, test_accounts_and_stamps_survive_a_restart_and_a_snapshot);
+	tcase_add_test(tc, test_stamps_survive_a_restart_and_a_snapshot);
 	tcase_add_test(tc, test_protocol_3_writes_the_records_that_it_always_has);
+	tcase_add_test(tc, test_two_long_commands_keep_each_others_versions);
+	tcase_add_test(tc, test_slow_edits_are_kept_after_a_storm_of_the_same_program);
+	tcase_add_test(tc, test_small_versions_of_protocol_4_outlast_large_ones);
+	tcase_add_test(tc, test_protocol_4_writes_the_records_that_it_always_has);
 	tcase_add_test(tc, test_jobs_go_on_while_the_history_is_turned_off_and_on);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);

@@ -1,6 +1,4 @@
-/* A job that needs most of the history loses its own contents, and other jobs lose nothing. */
-#include "../../src/replica/expiry/retention.h"
-#include "../../src/store/large_jobs.h"
+/* When the history is too large, those who use most of it lose theirs, and others lose nothing. */
 #include "past_kit.h"
 
 #define LIMIT (256u << 10)
@@ -10,7 +8,8 @@ static uint64_t old_conf; /* a point at which app/conf was "old" */
 static void begin_job(void)
 {
 	wait_s(5);
-	as.source = (struct change_source){.job = as.source.job + 1, .command = 1};
+	as.source.job++;
+	as.source.command = 1;
 }
 
 static const char *text_of_size(size_t size, char letter)
@@ -30,29 +29,9 @@ static const char *path_of(const char *dir, unsigned i)
 	return path;
 }
 
-/* Trim as the leader does. */
 static void trim(void)
 {
-	struct buf b = {0};
-
-	for (unsigned rounds = 0;; buf_clear(&b)) {
-		const uint64_t now_ns = k.time_ns;
-
-		ck_assert_uint_lt(rounds++, 10000);
-		if (store_past_must_shed(k.s, now_ns)) {
-			drop_some(0);
-			continue;
-		}
-		retention_choose(k.s,
-		                 &(struct retention){now_ns, PAST_KEEP_S_DEFAULT,
-		                                     LIMIT + store_past_spared_bytes(k.s, now_ns)},
-		                 &b);
-		if (b.len == 0)
-			break;
-		for (struct reader r = reader_of(b.data, b.len); reader_left(&r) > 0;)
-			drop(reader_u64(&r));
-	}
-	buf_free(&b);
+	trim_to(PAST_KEEP_S_DEFAULT, LIMIT);
 }
 
 static void note_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
@@ -148,7 +127,7 @@ START_TEST(test_a_large_job_loses_only_its_own_contents)
 		        k.res.err == RFS_ENOTKEPT);
 	ck_assert(files > 1000 || store_past_status(k.s).bytes <= LIMIT);
 	ck_assert(!store_past_status(k.s).is_full);
-	ck_assert_int_ne(store_past_status(k.s).lost_ns, 0);
+	ck_assert_int_eq(store_past_status(k.s).lost_ns != 0, files < 1000);
 	OK(RUN(FS_OP_PAST_SET, .settings.bytes_max = 2 * LIMIT));
 	ck_assert_int_eq(store_past_status(k.s).lost_ns, 0);
 }
@@ -185,19 +164,104 @@ static uint64_t fill_history(void)
 		middle = i == 50 ? k.pos.index : middle;
 		trim();
 	}
-	ck_assert_int_eq(get_at(old_conf, "app/conf"), -ESTALE);
+	ck_assert_uint_gt(store_past_status(k.s).bytes, LIMIT - 10000);
 	return middle;
 }
 
-START_TEST(test_a_job_that_fits_is_kept_in_a_full_history)
+/* ---- a busy program ---- */
+
+enum mix { ONE_JOB, CONNECTIONS, NEW_JOBS, OLD_SESSIONS, RENAMES, MIXES };
+
+static void run_program(const char *name)
+{
+	(void)snprintf(as.source.program, sizeof(as.source.program), "%s", name);
+}
+
+static void overwrite_busily(enum mix mix, unsigned count, size_t size)
+{
+	static uint32_t n;
+	const struct store_origin before = as;
+
+	for (unsigned i = 0; i < count; i++, n++) {
+		const uint64_t jobs[MIXES] = {1000, 1000 + n % 16, 1000 + n, 0, 1000};
+
+		if (mix == OLD_SESSIONS && n % 10 == 0)
+			become("admin");
+		as.source = (struct change_source){jobs[mix], n + 1, .program = "busy"};
+		k.time_ns += SECOND_NS / 100;
+		if (mix == RENAMES)
+			(void)RUN(FS_OP_DELETE, .path = kit_str(path_of("busy", n * 7 % 25)));
+		OK(put(path_of("busy", n * 7 % 25), text_of_size(size, 'b')));
+	}
+	as = before;
+}
+
+/* Each edit lets the program save all its files again. */
+START_TEST(test_a_busy_program_displaces_no_small_change)
+{
+	uint64_t edits[30];
+
+	for (unsigned i = 0; i < 30; i++) {
+		overwrite_busily((enum mix)(_i % MIXES), 200, _i < MIXES ? 9000 : 20);
+		begin_job();
+		run_program("vim");
+		edits[i] = edit("notes", text_of_size(1000, (char)('A' + i)));
+		finish_removals();
+	}
+	ck_assert(was(old_conf, "app/conf", "old"));
+	for (unsigned i = 0; i < 30; i++)
+		ck_assert_msg(was(edits[i], "notes", text_of_size(1000, (char)('A' + i))),
+		              "edit %u", i);
+	ck_assert_uint_le(store_past_status(k.s).bytes, 2 * LIMIT);
+}
+END_TEST
+
+/* Without TLS, all clients of etcd's API are one author. */
+START_TEST(test_busy_connections_displace_no_earlier_change_of_their_author)
+{
+	uint64_t good;
+
+	begin_job();
+	run_program("busy");
+	good = edit("port", text_of_size(1000, 'g'));
+	(void)edit("port", "wrong");
+	overwrite_busily(CONNECTIONS, 3000, 9000);
+	trim();
+	ck_assert(was(good, "port", text_of_size(1000, 'g')));
+	ck_assert_uint_le(store_past_status(k.s).bytes, LIMIT);
+}
+END_TEST
+
+START_TEST(test_many_slow_programs_lose_their_points_first)
+{
+	uint64_t edited = 0;
+
+	OK(RUN(FS_OP_PAST_SET, .settings.bytes_max = PAST_BYTES_DEFAULT));
+	for (unsigned i = 0; i < PAST_POINTS_MAX + 500; i++) {
+		as.source =
+		        (struct change_source){i + 1000, 1, .program = {'c', (char)('0' + i % 5)}};
+		edited = i == 100 ? (run_program("vim"), edit("notes", "mine")) : edited;
+		(void)edit(path_of("cron", i % 5000), "x");
+	}
+	trim_to(PAST_KEEP_S_DEFAULT, PAST_BYTES_DEFAULT);
+	ck_assert_uint_le(store_past_status(k.s).n_points, PAST_POINTS_MAX);
+	ck_assert(was(old_conf, "app/conf", "old") && was(edited, "notes", "mine"));
+}
+END_TEST
+
+/* ---- a large job in a full history ---- */
+
+START_TEST(test_a_job_that_fits_is_kept_if_another_program_uses_more)
 {
 	uint64_t before;
 
+	run_program("vim");
 	(void)fill_history();
-	before = fill("data", 16, 10000);
-	replace_all("data", 16, (enum way)_i);
+	run_program("rm");
+	before = fill("data", 10, 10000);
+	replace_all("data", 10, (enum way)_i);
 	finish_removals();
-	for (unsigned i = 0; i < 16; i++)
+	for (unsigned i = 0; i < 10; i++)
 		ck_assert(was(before, path_of("data", i), text_of_size(10000, 'a')));
 	ck_assert_uint_le(store_past_status(k.s).bytes, LIMIT);
 	ck_assert_int_eq(store_past_status(k.s).lost_ns, 0);
@@ -237,7 +301,10 @@ int main(void)
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_loop_test(tc, test_a_large_job_loses_only_its_own_contents, 0,
 	                    WAYS * sizeof(trees) / sizeof(trees[0]));
-	tcase_add_loop_test(tc, test_a_job_that_fits_is_kept_in_a_full_history, 0, WAYS);
+	tcase_add_loop_test(tc, test_a_busy_program_displaces_no_small_change, 0, 2 * MIXES);
+	tcase_add_test(tc, test_busy_connections_displace_no_earlier_change_of_their_author);
+	tcase_add_test(tc, test_many_slow_programs_lose_their_points_first);
+	tcase_add_loop_test(tc, test_a_job_that_fits_is_kept_if_another_program_uses_more, 0, WAYS);
 	tcase_add_loop_test(tc, test_a_job_displaces_no_points_before_it_turns_out_too_large, 0,
 	                    WAYS);
 	tcase_add_loop_test(tc, test_a_snapshot_keeps_the_contents_of_a_large_job, 0, WAYS);

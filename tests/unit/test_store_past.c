@@ -1,5 +1,4 @@
 /* Which points the state machine makes, what they keep, and which of them the leader drops. */
-#include "../../src/replica/expiry/retention.h"
 #include "past_kit.h"
 
 #define HOUR_S 3600ull
@@ -8,23 +7,6 @@
 static uint64_t n_points(void)
 {
 	return store_past_status(k.s).n_points;
-}
-
-/* Drop points as the leader does, until it finds none. */
-static void trim(uint64_t keep_s, uint64_t bytes_max)
-{
-	struct buf b = {0};
-
-	drop_some(0);
-	for (;; buf_clear(&b)) {
-		retention_choose(k.s, &(struct retention){store_steady_ns(k.s), keep_s, bytes_max},
-		                 &b);
-		if (b.len == 0)
-			break;
-		for (struct reader r = reader_of(b.data, b.len); reader_left(&r) > 0;)
-			drop(reader_u64(&r));
-	}
-	buf_free(&b);
 }
 
 struct listed {
@@ -96,8 +78,8 @@ START_TEST(test_a_busy_file_is_sampled_and_hides_no_other_change)
 		edited = k.pos.index;
 	}
 	ck_assert(was(edited, "conf", "mine"));
-	ck_assert_uint_lt(n_points(), 50);
-	ck_assert_uint_gt(log_of("heartbeat").n, 32 + 8);
+	ck_assert_uint_lt(n_points(), 128 + 20); /* the first changes, and then samples */
+	ck_assert_uint_gt(log_of("heartbeat").n, 128 + 8);
 	ck_assert_uint_eq(log_of("conf").n, 1);
 	ck_assert_uint_eq(log_of("conf").last.stamp.index, edited);
 }
@@ -215,7 +197,7 @@ START_TEST(test_a_point_is_too_old_when_its_successor_is)
 
 	wait_s(40 * DAY_S);
 	(void)edit("a", "3");
-	trim(30 * DAY_S, UINT64_MAX);
+	trim_to(30 * DAY_S, UINT64_MAX);
 	ck_assert_int_eq(get_at(first, "a"), -ESTALE);
 	ck_assert(was(second, "a", "2"));
 }
@@ -280,10 +262,10 @@ START_TEST(test_samples_go_first_and_names_stay)
 		OK(put("busy", large));
 	}
 	ck_assert_uint_gt(store_past_status(k.s).bytes, 100000);
-	trim(30 * DAY_S, 40000);
+	trim_to(30 * DAY_S, 40000);
 	ck_assert_uint_le(store_past_status(k.s).bytes, 40000);
 	ck_assert(was(named, "conf", "named"));
-	trim(30 * DAY_S, 0);
+	trim_to(30 * DAY_S, 0);
 	ck_assert_int_eq(get_at(named, "conf"), -ESTALE);
 	ck_assert(was(edited, "conf", "named") && was(edited, "other", "mine"));
 }

@@ -63,7 +63,7 @@ static const struct {
                  "or with its own mode of the history"},
         {RFS_ENOTKEPT,
          "not kept in the history, which has no contents of files above 1 MiB or of "
-         "commands that were too large for it, and follows the modes that 'raftctl history' shows"},
+         "programs that had filled it, and follows the modes that 'raftctl history' shows"},
         {RFS_EDESTROYED,
          "this value was destroyed with 'raftctl destroy' or 'raftctl history forget'"},
         {-EFBIG, "the value is too large"},

@@ -1,18 +1,16 @@
 /* The rules, of which the first one that finds a point counts:
  *
  *   1. Drop the points whose tree has ended before the time to keep.
- *   2. Of the samples that are older than a day, keep one for each hour.
- *   3. If the history is too large, drop samples, the oldest first. They hold the versions of busy files,
- *      which so cannot displace the changes of people.
- *   4. If it is still too large, drop the oldest points.
+ *   2. If the history is too large, drop samples, the oldest first. They hold only busy changes.
+ *   3. If it is still too large, take from those who use most of it (shares.h).
+ *   4. If they have nothing to give, drop the oldest points.
  *
  * Points with names are never dropped. */
 #include "retention.h"
 
+#include "../../base/minmax.h"
 #include "../../base/units.h"
 
-#define HOUR_NS   (3600 * NS_PER_S)
-#define RECENT_NS (24 * HOUR_NS)
 #define FEW_BYTES 1024u /* a newest point with less is not worth replacing */
 
 static bool has_room(const struct buf *out)
@@ -41,20 +39,6 @@ static void choose_old(const struct store *s, const struct retention *limits, st
 	}
 }
 
-static void choose_dense_samples(const struct store *s, uint64_t now_ns, struct buf *out)
-{
-	struct store_point p, next;
-	uint64_t hour = UINT64_MAX;
-
-	for (size_t i = 0; has_room(out) && store_get_point(s, i + 1, &next) &&
-	                   store_get_point(s, i, &p) && is_older(next.steady_ns, RECENT_NS, now_ns);
-	     i++) {
-		if (p.kind == PAST_SAMPLE && !p.has_name && p.steady_ns / HOUR_NS == hour)
-			buf_put_u64(out, p.index);
-		hour = p.steady_ns / HOUR_NS;
-	}
-}
-
 /* Choose points that have `bytes` together, and at least `count` of them. */
 static void choose_oldest(const struct store *s, bool only_samples, uint64_t bytes, uint64_t count,
                           struct buf *out)
@@ -74,17 +58,24 @@ static void choose_oldest(const struct store *s, bool only_samples, uint64_t byt
 	}
 }
 
-void retention_choose(const struct store *s, const struct retention *limits, struct buf *out)
+bool retention_choose(struct store *s, struct shares *shares, const struct retention *limits,
+                      struct drop_order *order)
 {
 	const struct past_status st = store_past_status(s);
-	const uint64_t bytes = st.bytes > limits->bytes_max ? st.bytes - limits->bytes_max : 0,
-	               count = st.n_points > PAST_POINTS_MAX ? st.n_points - PAST_POINTS_MAX : 0;
+	const uint64_t count = st.n_points - min_u64(st.n_points, PAST_POINTS_MAX);
+	uint64_t bytes = st.bytes - min_u64(st.bytes, limits->bytes_max);
+	enum shares_outcome outcome;
 
-	choose_old(s, limits, out);
-	if (out->len == 0)
-		choose_dense_samples(s, limits->now_ns, out);
-	if (out->len == 0)
-		choose_oldest(s, true, bytes, count, out);
-	if (out->len == 0)
-		choose_oldest(s, false, bytes, count, out);
+	choose_old(s, limits, &order->points);
+	if (order->points.len == 0)
+		choose_oldest(s, true, bytes, count, &order->points);
+	if (order->points.len > 0 || bytes + count == 0)
+		return true;
+	outcome = shares != NULL ? shares_choose(shares, s, limits->bytes_max, order)
+	                         : SHARES_UNOWNED;
+	if (outcome == SHARES_EXCUSED)
+		bytes -= min_u64(bytes, limits->excused_max);
+	if (outcome == SHARES_EXCUSED || outcome == SHARES_UNOWNED)
+		choose_oldest(s, false, bytes, count, &order->points);
+	return outcome != SHARES_SEARCHING;
 }

@@ -1,13 +1,17 @@
 /* Proposes PAST_DROP, one entry at a time. */
 #include "trimming.h"
 
+#include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../base/text.h"
 #include "../../store/large_jobs.h"
 #include "retention.h"
 
-#define CHECK_MS 1000u
-#define LOST_MS  2000u /* if an entry is not applied by then, propose another */
+#define CHECK_MS            1000u
+#define LOST_MS             2000u /* if an entry is not applied by then, propose another */
+#define STEP_MS             3u    /* between two steps of a search in the history */
+#define EXCUSED_BYTES_LEAST (32ull << 20)
 
 /* After the disks have become full: */
 #define WHOLE_MS   1000u /* the history stays for this time: a compaction needs space briefly */
@@ -23,7 +27,9 @@ struct trimming {
 	struct core *core;
 	struct changes *changes;
 	struct space *space;
+	struct shares *shares;
 	uint64_t due_ms, explain_at_ms;
+	bool is_searching;
 
 	bool is_full; /* space_is_exhausted() */
 	/* Of the moment at which `is_full` was set: */
@@ -37,7 +43,15 @@ struct trimming *trimming_new(struct core *core, struct changes *changes, struct
 	t->core = core;
 	t->changes = changes;
 	t->space = space;
+	t->shares = shares_new();
 	return t;
+}
+
+void trimming_free(struct trimming *t)
+{
+	if (t != NULL)
+		shares_free(t->shares);
+	free(t);
 }
 
 void trimming_note_applied(struct trimming *t, const struct fs_op *op)
@@ -124,11 +138,10 @@ void trimming_explain_refusal(struct trimming *t)
 
 /* ---- dropping ---- */
 
-static uint64_t choose_bytes_max(const struct trimming *t, const struct past_status *st)
+/* How much of `wanted` the disks allow. */
+static uint64_t limit_by_disks(const struct trimming *t, uint64_t wanted)
 {
 	const uint64_t of_disk = space_total_bytes(t->space) / PAST_DISK_PART,
-	               wanted = st->bytes_max + store_past_spared_bytes(core_store(t->core),
-	                                                                core_steady_ns(t->core)),
 	               usual = of_disk != 0 && of_disk < wanted ? of_disk : wanted,
 	               full_ms = t->is_full ? core_now_ms(t->core) - t->full_since_ms : 0;
 	uint64_t kept = space_reserve_bytes(t->space) / KEPT_PART;
@@ -138,25 +151,37 @@ static uint64_t choose_bytes_max(const struct trimming *t, const struct past_sta
 	return full_ms >= WHOLE_MS && kept < usual ? kept : usual;
 }
 
-/* A PAST_DROP without points continues to drop, or removes contents of a large job. */
+static struct retention choose_limits(const struct trimming *t, const struct past_status *st)
+{
+	const uint64_t now_ns = core_steady_ns(t->core),
+	               wanted =
+	                       st->bytes_max + store_past_spared_bytes(core_store(t->core), now_ns),
+	               bytes_max = limit_by_disks(t, wanted);
+
+	return (struct retention){now_ns, st->keep_s, bytes_max,
+	                          limit_by_disks(t, wanted + max_u64(wanted, EXCUSED_BYTES_LEAST)) -
+	                                  bytes_max};
+}
+
+/* A PAST_DROP without arguments continues to drop. Full disks leave no time to find the heaviest. */
 static bool propose_drop(struct trimming *t)
 {
-	const struct store *s = core_store(t->core);
+	struct store *s = core_store(t->core);
 	const struct past_status st = store_past_status(s);
-	const uint64_t now_ns = core_steady_ns(t->core);
-	const bool has_work = st.is_dropping || store_past_must_shed(s, now_ns);
-	struct buf points = {0};
+	const struct retention limits = choose_limits(t, &st);
+	const bool has_work = st.is_dropping || store_past_must_shed(s, limits.now_ns),
+	           knows_owners = store_version(s) >= FS_VERSION_0_4;
+	struct drop_order order = {0};
+	struct fs_op op;
 
-	if (!has_work && st.n_points > 0)
-		retention_choose(s,
-		                 &(struct retention){now_ns, st.keep_s, choose_bytes_max(t, &st)},
-		                 &points);
-	if (!has_work && points.len == 0)
+	t->is_searching = !has_work && st.n_points > 0 &&
+	                  !retention_choose(s, knows_owners && !t->is_full ? t->shares : NULL,
+	                                    &limits, &order);
+	if (!has_work && order.points.len + order.images.len == 0)
 		return false;
-	changes_add_own(t->changes, &(struct fs_op){FS_OP_PAST_DROP,
-	                                            .past = {.points = points.data,
-	                                                     .points_len = (uint32_t)points.len}});
-	buf_free(&points);
+	op = drop_order_to_op(&order);
+	changes_add_own(t->changes, &op);
+	drop_order_free(&order);
 	return true;
 }
 
@@ -168,13 +193,14 @@ void trimming_work(struct trimming *t)
 		return;
 	follow_disks(t);
 	if (may_propose(t))
-		t->due_ms = now + (propose_drop(t) ? LOST_MS
-		                   : t->is_full    ? CHECK_MS / 4
-		                                   : CHECK_MS);
+		t->due_ms = now + (propose_drop(t)   ? LOST_MS
+		                   : t->is_searching ? STEP_MS
+		                   : t->is_full      ? CHECK_MS / 4
+		                                     : CHECK_MS);
 }
 
 /* The periodic work of the replica is often enough for the checks. */
 uint64_t trimming_wake_ms(const struct trimming *t)
 {
-	return t->due_ms == 0 && may_propose(t) ? 0 : UINT64_MAX;
+	return (t->due_ms == 0 || t->is_searching) && may_propose(t) ? t->due_ms : UINT64_MAX;
 }

@@ -11,8 +11,8 @@
 
 struct trimming;
 
-/* Free the returned struct with free(). */
 struct trimming *trimming_new(struct core *core, struct changes *changes, struct space *space);
+void trimming_free(struct trimming *t);
 void trimming_note_applied(struct trimming *t, const struct fs_op *op);
 
 /* Whether the disks are full, but dropped points may soon have freed enough space. */

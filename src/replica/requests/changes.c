@@ -6,8 +6,10 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../store/past.h"
 #include "../../wire/codec.h"
 #include "batching.h"
+#include "budget.h"
 
 /* Memory for changes that wait for mounts or for other changes. The second half is reserved for
  * clients that use less than MODEST_CLIENT_BYTES of it, so that one client cannot stop the others. */
@@ -41,6 +43,8 @@ struct changes {
 	struct gate *gate;
 	struct grants *grants;
 	struct tentative *tentative;
+	struct budget *budget;
+	uint64_t points_made; /* see store_points_made() */
 
 	struct change *waiting; /* changes that may not be proposed yet, oldest first */
 	uint64_t waiting_bytes, wait_us_max;
@@ -78,6 +82,7 @@ struct changes *changes_new(struct core *core, struct gate *gate, struct grants 
 	ch->gate = gate;
 	ch->grants = grants;
 	ch->tentative = tentative;
+	ch->budget = budget_new();
 	return ch;
 }
 
@@ -111,6 +116,7 @@ void changes_free(struct changes *ch)
 	buf_free(&ch->bytes);
 	buf_free(&ch->refusal);
 	free(ch->entries);
+	budget_free(ch->budget);
 	free(ch);
 }
 
@@ -142,11 +148,24 @@ static bool is_up_to_date(const struct changes *ch)
 	return core_applied(ch->core) >= core_term_start(ch->core);
 }
 
+static struct past_wish choose_wish(struct changes *ch, const struct change *c,
+                                    const struct fs_op *op)
+{
+	const struct past_wish wish =
+	        budget_choose(ch->budget, &c->origin, c->ticket.session, op, core_now_ns(ch->core));
+
+	return store_has_too_many_points(core_store(ch->core))
+	               ? (struct past_wish){PAST_KEEP_NOTHING, .owner = wish.owner}
+	               : wish;
+}
+
 /* Complete the command at the end of ch->bytes. A new leader knows the steady time only when it has
  * applied the entries of earlier terms. */
-static void put_stamp(struct changes *ch, struct change *c)
+static void put_stamp(struct changes *ch, struct change *c, const struct fs_op *op)
 {
 	c->origin.lacks_room = ch->lacks_room;
+	if (store_version(core_store(ch->core)) >= FS_VERSION_0_4)
+		c->origin.wish = choose_wish(ch, c, op);
 	if (store_version(core_store(ch->core)) < FS_VERSION_0_3)
 		c->origin.source = (struct change_source){0};
 	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2)
@@ -155,9 +174,9 @@ static void put_stamp(struct changes *ch, struct change *c)
 }
 
 /* Like add_entry() for a command. */
-static void add_command(struct changes *ch, size_t start, struct change *c)
+static void add_command(struct changes *ch, size_t start, struct change *c, const struct fs_op *op)
 {
-	put_stamp(ch, c);
+	put_stamp(ch, c, op);
 	add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
 }
 
@@ -182,7 +201,7 @@ static void count_waiting(struct changes *ch, const struct change *c, int sign)
 static void add_or_wait(struct changes *ch, size_t start, struct change *c, const struct fs_op *op)
 {
 	if (gate_admit(ch->gate, &c->ticket, op)) {
-		add_command(ch, start, c);
+		add_command(ch, start, c, op);
 		return;
 	}
 	buf_put(&c->payload, ch->bytes.data + start, ch->bytes.len - start);
@@ -239,7 +258,7 @@ static void admit_waiting(struct changes *ch)
 			validate_entry(ch, c);
 		} else {
 			put_waiting_command(ch, c);
-			add_command(ch, start, c);
+			add_command(ch, start, c, c->op);
 		}
 		buf_free(&c->payload);
 	}
@@ -259,7 +278,7 @@ static void add_without_gate(struct changes *ch, struct change *c, const struct 
 
 	fs_op_drop_strings(&op);
 	wire_put_command(&ch->bytes, &cmd);
-	add_command(ch, start, c);
+	add_command(ch, start, c, &op);
 }
 
 static bool owns_file(struct store *s, const struct wire_request *r)
@@ -376,6 +395,7 @@ static void propose_next(struct changes *ch)
 	}
 	rc = core_step(ch->core, (struct raft_event){.kind = RAFT_EV_PROPOSE,
 	                                             .propose = {ch->entries, ch->n}});
+	budget_settle(ch->budget, rc == 0);
 	if (rc != 0) {
 		refuse_all(ch, &ch->next, rc);
 	} else {
@@ -408,12 +428,15 @@ static bool waits_for_more(struct changes *ch)
 static void propose_tentative(struct changes *ch, struct change *c, uint64_t void_at_ms)
 {
 	struct raft_entry e = {.kind = RAFT_ENTRY_TENTATIVE};
+	int rc;
 
 	put_waiting_command(ch, c);
-	put_stamp(ch, c);
+	put_stamp(ch, c, c->op);
 	e.data = ch->bytes.data;
 	e.len = (uint32_t)ch->bytes.len;
-	if (core_step(ch->core, (struct raft_event){RAFT_EV_PROPOSE, .propose = {&e, 1}}) == 0) {
+	rc = core_step(ch->core, (struct raft_event){RAFT_EV_PROPOSE, .propose = {&e, 1}});
+	budget_settle(ch->budget, rc == 0);
+	if (rc == 0) {
 		c->pos = core_out(ch->core)->append->pos;
 		c->void_at_ms = void_at_ms;
 		c->was_tentative = true;
@@ -486,6 +509,15 @@ static void explain_refusal(struct changes *ch, const struct change *c, const st
 		client_note_refused(c->client, op->kind);
 }
 
+static void charge_points(struct changes *ch, const struct change *c)
+{
+	const uint64_t made = store_points_made(core_store(ch->core));
+
+	if (made != ch->points_made)
+		budget_note_point(ch->budget, &c->origin, c->ticket.session, core_now_ns(ch->core));
+	ch->points_made = made;
+}
+
 bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct fs_op *op,
                           struct replica_client **c, struct wire_reply *reply)
 {
@@ -499,6 +531,7 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct 
 	DL_DELETE(ch->proposed, first);
 	ch->n_proposed--;
 	ch->applied_ns = core_now_ns(ch->core);
+	charge_points(ch, first);
 	*c = first->client;
 	reply->id = first->request;
 	if (reply->result.err == -EACCES && first->client != NULL)

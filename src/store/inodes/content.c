@@ -86,7 +86,7 @@ uint64_t store_content_tail(struct store *s, uint64_t content)
 
 void store_content_cut(struct store *s, struct store_content content, uint64_t ino, uint64_t from)
 {
-	const struct record_freeing f = {.next = from, .ino = ino, .zone = content.zone};
+	const struct record_freeing f = {from, ino, content.zone, store_keeps_past(s) ? s->notes->owner : 0};
 	struct record_key k = record_key(RECORD_FREEING, 0, content.number);
 
 	if (store_content_tail(s, content.number) == UINT64_MAX)

@@ -8,6 +8,7 @@
 #include "../records/notes.h"
 #include "pace.h"
 #include "quota.h"
+#include "zones.h"
 
 /* Size and blocks that stat(2) shows for every directory. */
 #define DIR_BYTES  4096u
@@ -85,7 +86,7 @@ void store_inode_init(struct store *s, struct store_inode *n, const struct store
 	n->author = s->author;
 	n->author_uid = store_author_uid(s);
 	n->source = s->source;
-	n->pace = store_keeps_past(s) ? store_pace_inherit(s, dir) : 0;
+	n->pace = store_keeps_past(s) && !store_has_wish(s) ? store_pace_inherit(s, dir) : 0;
 	n->content = n->attr.ino;
 	n->value_revision = s->pos.index;
 	n->value_version = 1;
@@ -133,6 +134,16 @@ static void set_source(struct store *s, struct store_inode *n, bool changes_name
 	n->source = s->source;
 }
 
+static void note_visible_change(struct store *s, struct store_inode *n)
+{
+	uint64_t last_point;
+
+	if (!store_has_wish(s))
+		store_pace_count(s, n);
+	else if (!s->trial && store_zone_history(s, n->zone, &last_point) != PAST_OFF)
+		s->notes->pace = PACE_CALM;
+}
+
 static void touch_inode(struct store *s, struct store_inode *n, bool content, bool changes_names)
 {
 	if (s->notes->is_visible) {
@@ -140,8 +151,10 @@ static void touch_inode(struct store *s, struct store_inode *n, bool content, bo
 		n->author = s->author;
 		n->author_uid = store_author_uid(s);
 		if (store_keeps_past(s))
-			store_pace_count(s, n);
+			note_visible_change(s, n);
 	}
+	if (store_has_wish(s))
+		n->remover = n->attr.nlink == 0 && store_keeps_past(s) ? s->notes->owner : 0;
 	if (n->attr.version != s->pos.index) {
 		s->notes->touched_ino = n->attr.ino;
 		s->notes->touched_version = n->attr.version;

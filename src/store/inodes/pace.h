@@ -1,4 +1,5 @@
-/* Tells the changes of people from those of machines, by how often an inode was changed before. */
+/* Tells the changes of people from those of machines, by how often an inode was changed before. Only log
+ * entries before FS_VERSION_0_4 use this (past/former/former.h). */
 #ifndef RFS_STORE_INODES_PACE_H
 #define RFS_STORE_INODES_PACE_H
 

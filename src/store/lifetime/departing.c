@@ -108,6 +108,11 @@ void store_departing_settle(struct store *s, struct store_inode *n)
 	}
 }
 
+uint64_t store_departing_oldest(const struct store *s)
+{
+	return s->departing->parts != NULL ? s->departing->parts->index : 0;
+}
+
 void store_departing_finish_some(struct store *s)
 {
 	const struct store_departing *d = s->departing->parts;

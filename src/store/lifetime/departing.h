@@ -15,6 +15,8 @@ bool store_departing_correct(const struct store *s, struct store_inode *n);
 /* Like store_departing_correct(). While a log entry is being applied, a departing file also becomes
  * a lingering file. */
 void store_departing_settle(struct store *s, struct store_inode *n);
+/* The entry of the oldest P record; 0: none. */
+uint64_t store_departing_oldest(const struct store *s);
 /* Make the files of the oldest P record lingering files. Call this only from a log entry. */
 void store_departing_finish_some(struct store *s);
 void store_departing_free_all(struct store *s);

@@ -13,7 +13,10 @@ void store_inode_free(struct store *s, struct store_inode *n)
 {
 	struct record_key k = record_key(RECORD_INODE, n->attr.ino, 0);
 	int64_t bytes = S_ISREG(n->attr.mode) ? (int64_t)n->attr.size : 0;
+	const uint64_t owner = s->notes->owner;
 
+	if (store_has_wish(s) && n->remover != 0)
+		s->notes->owner = n->remover;
 	if (S_ISREG(n->attr.mode)) {
 		store_file_clear(s, n);
 	} else if (S_ISDIR(n->attr.mode)) {
@@ -25,4 +28,5 @@ void store_inode_free(struct store *s, struct store_inode *n)
 	store_quota_count(s, n->quota, -1, -bytes);
 	store_state_del(s, &k);
 	store_note(s, RECORD_INODE, n->attr.ino, 0, n->is_unkept ? STORE_ZONE_ALWAYS : n->zone);
+	s->notes->owner = owner;
 }

@@ -3,6 +3,7 @@
 
 #include "../inodes/content.h"
 #include "../inodes/inode.h"
+#include "../records/notes.h"
 #include "../records/queue.h"
 #include "load.h"
 
@@ -23,11 +24,13 @@ static void subtract_blocks(struct store *s, uint64_t content, uint64_t ino, uin
 
 void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
 {
+	const uint64_t owner = s->notes->owner;
 	struct store_dropped gone;
 	struct record_freeing f;
 
 	if (store_content_find_queued(s, content, &f) != 1)
 		return;
+	s->notes->owner = f.owner;
 	store_content_drop(s, (struct store_content){content, f.zone}, f.next, UINT64_MAX, most,
 	                   &gone);
 	if (f.ino != 0)
@@ -36,6 +39,7 @@ void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
 		store_content_cut(s, (struct store_content){content, f.zone}, f.ino, gone.next);
 	else
 		store_content_dequeue(s, content);
+	s->notes->owner = owner;
 }
 
 void store_content_free_some(struct store *s, uint64_t most)

@@ -106,7 +106,8 @@ static void remove_tree_now(struct store *s, struct store_inode *top, struct sto
 
 #define JOB_DIGITS 16
 
-/* The history must know which job has removed a tree. So that job is the name in STORE_ASIDE. */
+/* The history must know which job has removed a tree. So that job is the name in STORE_ASIDE: its owner
+ * (model/past.h), or before FS_VERSION_0_4 its number. */
 static void set_aside(struct store *s, struct store_inode *n, uint64_t job)
 {
 	struct record_dentry d = {n->attr.ino, S_IFDIR >> 12, .name = fs_str_of("removed")};
@@ -152,7 +153,7 @@ void store_tree_remove(struct store *s, struct store_inode *top, const struct st
 	else if (names <= s->limits.tree_at_once)
 		remove_tree_now(s, top, &path);
 	else
-		set_aside(s, top, s->source.job);
+		set_aside(s, top, store_has_wish(s) ? s->notes->owner : s->source.job);
 }
 
 bool store_tree_is_aside(struct store *s, uint64_t parent)
@@ -212,6 +213,7 @@ static void empty_next_dir(struct store *s, uint64_t most, uint64_t *removed)
 	    store_inode_read(s, ino, STORE_FAILED, &dir) != 0)
 		return;
 	s->notes->tree_job = find_remover(s, ino);
+	s->notes->owner = store_has_wish(s) ? s->notes->tree_job & ~1ull : 0;
 	remove_names(s, &dir, most, removed);
 	(*removed)++;
 	if (dir.entries != 0) {
@@ -226,9 +228,11 @@ static void empty_next_dir(struct store *s, uint64_t most, uint64_t *removed)
 
 void store_tree_free_some(struct store *s, uint64_t most)
 {
+	const uint64_t owner = s->notes->owner;
 	uint64_t removed = 0;
 
 	while (s->trees->aside.n > 0 && removed < most && s->fail.code == 0)
 		empty_next_dir(s, most, &removed);
 	s->notes->tree_job = 0;
+	s->notes->owner = owner;
 }

@@ -41,6 +41,7 @@ static void apply_command(struct store *s, const struct store_cmd *cmd, struct f
 	s->seq = cmd->seq;
 	store_set_origin(s, &cmd->origin);
 	delete_leftovers(s, cmd->op);
+	s->notes->owner = store_has_wish(s) ? cmd->origin.wish.owner & ~1ull : 0;
 	res->err = store_session_enter(s, cmd, res, &ticket);
 	if (res->err != 1)
 		return;

@@ -5,11 +5,13 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../past/changes.h"
+#include "../past/contents.h"
 #include "../past/drop.h"
 #include "../past/gap.h"
 #include "../past/usage.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
+#include "../records/steady.h"
 #include "permit.h"
 
 #define LISTED_MAX 4096u
@@ -49,7 +51,7 @@ int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result 
 	store_settings_save(s);
 	if (was_on && !store_keeps_past(s))
 		end_history(s);
-	if (!was_on && store_keeps_past(s))
+	if (!was_on && store_keeps_past(s) && !store_has_wish(s))
 		s->past.credit = store_past_credit_max(s);
 	return 0;
 }
@@ -120,11 +122,20 @@ static void drop_listed(struct store *s, uint64_t index)
 
 int store_op_past_drop(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	struct reader r = reader_of(op->past.points, op->past.points_len);
+	struct reader r = reader_of(op->past.points, op->past.points_len),
+	              images = reader_of(op->past.images, op->past.images_len);
 
 	(void)res;
-	if (s->session != 0 || reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > PAST_DROPPED_MAX)
+	if (s->session != 0 || reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > PAST_DROPPED_MAX ||
+	    reader_left(&images) % PAST_CURSOR_BYTES != 0 ||
+	    reader_left(&images) / PAST_CURSOR_BYTES > PAST_EMPTIED_MAX)
 		return -EINVAL;
+	if (op->past.from != 0 && store_has_wish(s))
+		s->past.loss =
+		        (struct record_loss){op->past.from, op->past.to,
+		                             (uint64_t)store_timer_ns(s), s->settings.bytes_max};
+	while (reader_left(&images) > 0)
+		store_image_empty_listed(s, past_cursor_get(&images));
 	while (reader_left(&r) > 0)
 		drop_listed(s, reader_u64(&r));
 	store_past_drop_some(s);

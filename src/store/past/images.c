@@ -2,12 +2,14 @@
 #include "images.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 /* In the key of a j record, the position of the kind in this text follows the first number. */
 static const char journal_kinds[] = "CDINX";
 #define KIND_BITS 3u
 
 #define JOURNAL_VALUE_BYTES 10u /* about */
+#define SEEK_STEPS          8u  /* finding the list of a point costs as much as so many images */
 
 static struct record_key key_of_image(struct past_subject of, uint64_t point)
 {
@@ -76,11 +78,68 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 	return rc;
 }
 
+/* Continue with the list of one point. Returns true at its end. */
+/* Before FS_VERSION_0_4, images had no owners. Those of a point count for the change after it. */
+static struct store_listed describe_image(const struct store *s, const struct record_point *p,
+                                          struct past_cursor at, const struct record_journal *j)
+{
+	struct store_listed image = {at, j->load & ~1ull, j->bytes,
+	                             MAX(p->stamp.date_ns, p->until_date_ns),
+	                             j->load == 0 || (j->load & 1) != 0};
+
+	if (past_author_of(image.owner) == 0 && p + 1 < s->points->at + s->points->n)
+		image.owner = store_point_owner(p + 1);
+	return image;
+}
+
+static bool list_point(struct store *s, const struct record_point *p, struct past_cursor *next,
+                       uint64_t *left, store_listed_fn *each, void *ctx)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, next->point),
+	                        from = record_past_key(RECORD_JOURNAL, next->point, next->first,
+	                                               next->second);
+	struct store_listed image;
+	struct record_journal j;
+	struct store_walk w;
+
+	store_walk_open(s, &w, &prefix, &from);
+	while (*left > 0 && store_walk_next(s, &w) == 1) {
+		const struct past_cursor at = {next->point, w.key.second, w.key.third};
+
+		*next = (struct past_cursor){at.point, at.first, at.second + 1};
+		--*left;
+		if (record_get_journal(w.value, &j) != NULL)
+			continue;
+		image = describe_image(s, p, at, &j);
+		if (!each(ctx, &image))
+			*left = 0;
+	}
+	store_walk_close(&w);
+	return *left > 0;
+}
+
+bool store_list_images(struct store *s, struct past_cursor *next, uint64_t most,
+                       store_listed_fn *each, void *ctx)
+{
+	for (size_t i = store_points_before(s, next->point); i < s->points->n; i++) {
+		const struct record_point *p = &s->points->at[i];
+
+		if (p->bytes == 0)
+			continue;
+		if (p->stamp.index != next->point)
+			*next = (struct past_cursor){.point = p->stamp.index};
+		most -= MIN(most - 1, SEEK_STEPS);
+		if (!list_point(s, p, next, &most, each, ctx))
+			return false;
+	}
+	return true;
+}
+
 /* ---- writing ---- */
 
 struct record_load *store_load_of(struct store *s, uint64_t mark)
 {
-	for (size_t i = 0; mark > 1 && i < RECORD_LOADS; i++)
+	for (size_t i = 0; mark > 1 && s->version < FS_VERSION_0_4 && i < RECORD_LOADS; i++)
 		if (s->past.loads[i].id == mark >> 1)
 			return &s->past.loads[i];
 	return NULL;

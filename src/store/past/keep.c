@@ -1,87 +1,15 @@
-/* Makes the points and images of a log entry. For a change with a job, jobs.c chooses the points.
- *
- * A change without a job gets a point before and after it if it is at human pace. Three limits keep
- * machines from making such points: the pace of each inode (inodes/pace.c), the run of each session, and
- * the credit of the cluster. All of them are in records, so every node makes the same points.
- *
- * Any change gets a point before it if the newest one is a minute old. */
+/* Makes the points that the leader has asked for in a log entry, and the images of what the entry has
+ * changed. */
 #include "keep.h"
 
 #include <sys/param.h>
 #include "../../base/units.h"
-#include "../inodes/pace.h"
 #include "../inodes/zones.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
-#include "../sessions/session.h"
-#include "images.h"
-#include "jobs.h"
-#include "loads.h"
-
-#define SAMPLE_NS        (60 * NS_PER_S)
-#define RUN_MAX          64u  /* points of a session without a pause */
-#define SHORT_RUN        8u   /* so many of them may use the last credit */
-#define TURN_SEQS_MIN    32u  /* commands of a session between two turns that count */
-#define POINT_CREDIT     512u /* what a point costs, apart from its images */
-#define CREDIT_PER_S_MIN 100u
-
-/* ---- which changes get points ---- */
-
-static void add_credit(struct store *s, uint64_t now_ns)
-{
-	const uint64_t per_s = MAX(s->settings.bytes_max / s->settings.keep_s, CREDIT_PER_S_MIN),
-	               most = store_past_credit_max(s);
-	const uint64_t passed_s =
-	        now_ns > s->past.credit_ns ? (now_ns - s->past.credit_ns) / NS_PER_S : 0;
-
-	s->past.credit_ns += passed_s * NS_PER_S;
-	s->past.credit =
-	        passed_s > most / per_s ? most : MIN(s->past.credit + passed_s * per_s, most);
-}
-
-/* Count a change in its session's run. Returns its number in the run; RUN_MAX: it gets no point. A turn
- * between removing and other changes begins a new run, so that the tree before `rm -r` is kept. */
-static uint64_t count_in_run(struct store *s, bool removes, uint64_t now_ns)
-{
-	struct record_session *r = store_session_record(s, s->session);
-	const bool is_calm = s->notes->pace > PACE_QUICK;
-	bool has_paused, turns;
-	uint64_t number;
-
-	if (r == NULL)
-		return is_calm ? SHORT_RUN : RUN_MAX;
-	if (!is_calm && !removes)
-		return RUN_MAX;
-	has_paused = now_ns - r->run_ns >= STORE_PAUSE_NS;
-	turns = removes != (r->removes != 0);
-	if (has_paused || (turns && s->seq - r->turn_seq >= TURN_SEQS_MIN))
-		r->run = 0;
-	number = is_calm || r->run == 0 ? r->run : RUN_MAX;
-	if (number == RUN_MAX && !turns && now_ns - r->run_ns < STORE_PAUSE_NS / 4)
-		return number; /* most changes of a long run need not write the record */
-	r->run += number < RUN_MAX;
-	r->run_ns = now_ns;
-	r->removes = removes;
-	r->turn_seq = turns ? s->seq : r->turn_seq;
-	store_session_save(s, s->session, r);
-	return number;
-}
-
-/* The last three quarters of the credit are for changes that are most likely those of people. */
-static bool is_at_human_pace(struct store *s, const struct fs_op *op, uint64_t now_ns)
-{
-	uint64_t number;
-
-	if (s->notes->pace == PACE_HOT)
-		return false;
-	number = count_in_run(s, fs_op_has(op->kind, FS_REMOVES_NAME), now_ns);
-	if (number == RUN_MAX)
-		return false;
-	add_credit(s, now_ns);
-	if (number < SHORT_RUN && s->notes->pace != PACE_WARM)
-		return s->past.credit >= POINT_CREDIT;
-	return s->past.credit > store_past_credit_max(s) / 4 * 3;
-}
+#include "contents.h"
+#include "former/former.h"
+#include "former/loads.h"
 
 /* ---- images ---- */
 
@@ -173,8 +101,17 @@ static bool had_name_before_entry(struct store *s, const struct store_note *note
 	       record_get_dentry(old, &d) == NULL && d.ino != 0;
 }
 
-/* Returns whether the images of `point` have changed. `was_empty`: it had none before this entry, so the
- * database need not be searched. */
+/* Whether the name is new, and cannot have an image of the newest point. */
+static bool is_new_name(const struct store *s, const struct store_note *note)
+{
+	const struct engine_record *old = s->e->batch[note->change].old;
+
+	return note->kind == RECORD_DENTRY && s->points->lacks_removal && old != NULL &&
+	       !old->exists;
+}
+
+/* Returns whether the images of `point` have changed. `was_empty`: it had no image of this record before
+ * this entry, so the database need not be searched. */
 static bool save_image(struct store *s, const struct store_note *note, enum past_mode mode,
                        struct record_point *point, bool was_empty)
 {
@@ -205,7 +142,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	}
 	if (rc != 0 || has_later_image(s, of, point))
 		return false;
-	load = store_loads_find(s, note);
+	load = store_has_wish(s) ? NULL : store_loads_find(s, note);
 	image = (struct record_image){.first_change = s->pos.index};
 	rc = engine_get_before(s->e, note->change, &image.value, &s->fail);
 	if (rc < 0 || (rc == 0 ? !now->exists : !shape_image(s, of, omits, !now->exists, &image)))
@@ -220,6 +157,8 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	}
 	if (load != NULL)
 		store_loads_assign(s, load, of, &image);
+	else if (store_has_wish(s))
+		image.load = note->owner | (store_image_bare_bytes(of, &image) < image.value.len);
 	store_image_add(s, of, point, &image);
 	return true;
 }
@@ -246,10 +185,13 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 		struct record_point *point =
 		        mode == PAST_OFF ? store_point_at(s, last_point) : newest;
 
+		if (note->kind == RECORD_DENTRY && !s->e->batch[note->change].record->exists)
+			s->points->lacks_removal = false;
 		if (point != NULL && has_changed_since(s, note, point))
 			continue; /* that change has saved the image, so a busy file needs no search */
 		if (point == NULL || note->first >= point->next_ino ||
-		    !save_image(s, note, mode, point, point == newest && was_empty))
+		    !save_image(s, note, mode, point,
+		                point == newest && (was_empty || is_new_name(s, note))))
 			continue;
 		if (point == newest)
 			must_save_newest = true;
@@ -280,34 +222,47 @@ static void note_reused_names(struct store *s, const struct record_point *newest
 	}
 }
 
-static struct job_points choose_points(struct store *s, const struct fs_op *op, uint64_t now_ns)
+static struct job_points follow_wish(struct store *s, const struct record_point *newest)
+{
+	const struct past_wish *wish = &s->origin.wish;
+	const enum past_keep keep = wish->keep != PAST_KEEP_UNKNOWN ? wish->keep : PAST_KEEP_CHANGE;
+	const struct store_notes *notes = s->notes;
+
+	if (keep == PAST_KEEP_VERSIONS)
+		note_reused_names(s, newest);
+	return (struct job_points){.before = keep >= PAST_KEEP_TREE ||
+	                                     (keep == PAST_KEEP_VERSIONS &&
+	                                      MAX(notes->own_version, notes->of_other_job.version) >
+	                                              newest->stamp.index),
+	                           .after = keep >= PAST_KEEP_CHANGE,
+	                           .is_precious = keep != PAST_KEEP_NOTHING,
+	                           .sample_ns = wish->sample_s * NS_PER_S};
+}
+
+static struct job_points choose_points(struct store *s, const struct fs_op *op)
 {
 	const struct record_point *newest = &s->points->at[s->points->n - 1];
-	struct job_points points = {0};
 
-	if (s->version >= FS_VERSION_0_3) {
+	if (store_has_wish(s))
+		return follow_wish(s, newest);
+	if (store_past_is_full(s))
+		return (struct job_points){0};
+	if (s->version >= FS_VERSION_0_3)
 		note_reused_names(s, newest);
-		points = store_jobs_choose(s, newest);
-	}
-	if (s->source.job == 0 && is_at_human_pace(s, op, now_ns))
-		points.before = points.after = true;
-	return points;
+	return store_former_choose(s, op);
 }
 
 static void keep_visible_change(struct store *s, const struct fs_op *op)
 {
 	const struct record_stamp now = store_stamp_now(s);
-	const bool has_room = !store_past_is_full(s);
-	const struct job_points points =
-	        has_room ? choose_points(s, op, now.steady_ns) : (struct job_points){0};
+	const struct job_points points = choose_points(s, op);
 	const bool gets_before = s->past.pending.index != 0 && points.before;
 	const uint64_t bytes_before = s->past.bytes;
 	struct record_point *newest;
-	uint64_t bytes;
 	bool is_first;
 
-	if (gets_before || (s->past.pending.index != 0 && has_room &&
-	                    now.steady_ns - s->past.point_ns >= SAMPLE_NS))
+	if (gets_before || (s->past.pending.index != 0 && points.sample_ns != 0 &&
+	                    now.steady_ns - s->past.point_ns >= points.sample_ns))
 		store_point_add(s,
 		                points.after || s->past.has_precious != 0 ||
 		                                (points.before && points.is_precious)
@@ -321,17 +276,17 @@ static void keep_visible_change(struct store *s, const struct fs_op *op)
 		newest->until_date_ns = now.date_ns;
 		newest->until_steady_ns = now.steady_ns;
 	}
-	store_loads_note_change(s, op);
+	if (store_has_wish(s))
+		s->past.owner = s->notes->owner;
+	else
+		store_loads_note_change(s, op);
 	save_images(s, newest, is_first);
 	s->past.pending = now;
 	s->past.has_precious |= points.is_precious;
 	if (points.after)
 		store_point_add(s, PAST_CHANGE, now, s->m.next_ino);
-	bytes = MAX(s->past.bytes, bytes_before) - bytes_before;
-	if (points.after && s->source.job == 0)
-		s->past.credit -= MIN(s->past.credit, POINT_CREDIT + bytes);
-	else
-		store_jobs_charge(s, &points, bytes);
+	if (!store_has_wish(s))
+		store_former_charge(s, &points, MAX(s->past.bytes, bytes_before) - bytes_before);
 }
 
 void store_past_keep(struct store *s, const struct fs_op *op)
@@ -346,6 +301,6 @@ void store_past_keep(struct store *s, const struct fs_op *op)
 		keep_visible_change(s, op);
 	else if (s->notes->n > 0)
 		save_images(s, &all->at[all->n - 1], false);
-	if (op->kind == FS_OP_PAST_DROP)
+	if (op->kind == FS_OP_PAST_DROP && !store_has_wish(s))
 		store_loads_shed(s);
 }

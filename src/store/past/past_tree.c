@@ -144,6 +144,13 @@ static bool is_changed_later(struct past_tree *t, struct past_subject of)
 	       (image.first_change == 0 || image.first_change > t->between);
 }
 
+/* The names in a removed tree are freed without a new version of their directory. */
+static bool is_removed(struct past_tree *t, const struct fs_attr *attr)
+{
+	return attr->nlink == 0 ||
+	       (S_ISDIR(attr->mode) && store_past_dir_path(t, attr->ino) == -ENOENT);
+}
+
 /* Paths must lead through a directory in which names have changed before and after the index. So its
  * times need not be exact.
  *
@@ -171,7 +178,7 @@ int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode
 		out->n.is_unkept = true;
 	if (store_status(t->s) != 0)
 		return STORE_FAILED;
-	if (rc == 0 && now->nlink > 0 && now->version <= t->between)
+	if (rc == 0 && now->version <= t->between && !is_removed(t, now))
 		return 0;
 	out->is_busy = rc == 0 && S_ISDIR(old.mode) && now->mode == old.mode &&
 	               now->uid == old.uid && now->gid == old.gid;

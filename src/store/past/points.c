@@ -2,14 +2,17 @@
 #include "points.h"
 
 #include <string.h>
+#include <xxhash.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/units.h"
 #include "../access.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
-#include "load_limits.h"
+#include "../records/steady.h"
+#include "former/load_limits.h"
 
-#define POINT_BYTES 64u /* what a p record counts in the size of the history */
+#define LOSS_REPORT_NS (86400 * NS_PER_S)
 
 /* ---- searching ---- */
 
@@ -59,6 +62,13 @@ bool store_point_has_name(const struct store *s, uint64_t index)
 	return false;
 }
 
+uint64_t store_past_owner_at(const struct store *s, uint64_t index)
+{
+	const size_t i = store_points_before(s, index);
+
+	return i < s->points->n ? s->points->at[i].owner : s->past.owner;
+}
+
 /* ---- changing ---- */
 
 static struct record_key key_of_point(const struct record_point *p)
@@ -87,14 +97,17 @@ void store_point_add(struct store *s, enum past_point_kind kind, struct record_s
                      uint64_t next_ino)
 {
 	const struct record_point p = {stamp, kind, next_ino,
-	                               .last_zone = store_access_table(s)->last_zone};
+	                               .last_zone = store_access_table(s)->last_zone,
+	                               .owner = store_has_wish(s) ? s->past.owner : 0};
 	const struct record_key k = key_of_point(&p);
 
 	rfs_check(store_points_before(s, stamp.index) == s->points->n);
 	buf_clear(&s->rec);
 	record_put_point(&s->rec, append_point(s->points, &p));
 	(void)store_past_add(s, &k, &s->rec);
-	s->past.bytes += POINT_BYTES;
+	s->past.bytes += STORE_POINT_BYTES;
+	s->points->n_made++;
+	s->points->lacks_removal = true;
 	s->past.pending = (struct record_stamp){0};
 	s->past.has_precious = s->past.has_removal = 0;
 	s->past.point_ns = store_stamp_now(s).steady_ns;
@@ -122,7 +135,7 @@ void store_points_remove_dropped(struct store *s, size_t n)
 			continue;
 		}
 		store_past_put(s, &k, NULL);
-		s->past.bytes -= POINT_BYTES;
+		s->past.bytes -= STORE_POINT_BYTES;
 		all->n_dropped--;
 		n--;
 	}
@@ -142,12 +155,17 @@ void store_point_name_save(struct store *s, size_t i)
 
 /* ---- figures ---- */
 
+bool store_has_too_many_points(const struct store *s)
+{
+	return s->points->n > PAST_POINTS_MAX + PAST_POINTS_MAX / 4;
+}
+
 bool store_past_is_full(const struct store *s)
 {
 	const uint64_t most = s->settings.bytes_max + s->settings.bytes_max / 4;
 
 	return (s->past.bytes > most && s->past.bytes > most + store_loads_excused_bytes(s)) ||
-	       s->points->n > PAST_POINTS_MAX + PAST_POINTS_MAX / 4;
+	       store_has_too_many_points(s);
 }
 
 uint64_t store_past_credit_max(const struct store *s)
@@ -155,6 +173,25 @@ uint64_t store_past_credit_max(const struct store *s)
 	const uint64_t least = 4u << 20; /* so that a small history still follows each change */
 
 	return s->settings.bytes_max / 16 > least ? s->settings.bytes_max / 16 : least;
+}
+
+/* A higher limit ends the report. */
+static void report_loss(const struct store *s, struct past_status *st)
+{
+	const struct record_loss *loss = &s->past.loss;
+
+	if (s->version < FS_VERSION_0_4) {
+		store_loads_report(s, st);
+	} else if (loss->bytes_max >= s->settings.bytes_max &&
+	           (uint64_t)store_timer_ns(s) - loss->steady_ns < LOSS_REPORT_NS) {
+		st->lost_ns = (int64_t)loss->date_ns;
+		st->lost_bytes = loss->bytes;
+	}
+}
+
+uint64_t store_points_made(const struct store *s)
+{
+	return s->points->n_made;
 }
 
 struct past_status store_past_status(const struct store *s)
@@ -175,15 +212,27 @@ struct past_status store_past_status(const struct store *s)
 		return st;
 	st.oldest_index = oldest->stamp.index;
 	st.oldest_ns = (int64_t)oldest->stamp.date_ns;
-	st.is_sampling = s->past.credit < 1024;
-	st.is_full = store_past_is_full(s);
-	store_loads_report(s, &st);
+	st.is_sampling = s->version < FS_VERSION_0_4 && s->past.credit < 1024;
+	st.is_full =
+	        s->version < FS_VERSION_0_4 ? store_past_is_full(s) : store_has_too_many_points(s);
+	report_loss(s, &st);
 	return st;
 }
 
 bool store_is_unused(const struct store *s)
 {
 	return s->settings.mode == PAST_INHERIT && s->m.next_ino == FS_ROOT_INO + 1;
+}
+
+uint64_t store_point_owner(const struct record_point *p)
+{
+	const struct record_stamp *by = &p->stamp;
+	const uint64_t author[] = {by->author, by->author_uid, by->source.program},
+	               job[] = {by->source.job, by->session};
+
+	return p->owner != 0 ? p->owner
+	                     : past_owner_of(XXH3_64bits(author, sizeof(author)),
+	                                     XXH3_64bits(job, sizeof(job)));
 }
 
 bool store_get_point(const struct store *s, size_t i, struct store_point *out)
@@ -197,7 +246,8 @@ bool store_get_point(const struct store *s, size_t i, struct store_point *out)
 	                            .kind = (enum past_point_kind)p->kind,
 	                            .steady_ns = p->stamp.steady_ns,
 	                            .until_steady_ns = p->until_steady_ns,
-	                            .bytes = p->bytes + POINT_BYTES,
+	                            .bytes = p->bytes + STORE_POINT_BYTES,
+	                            .owner = store_point_owner(p),
 	                            .has_name = store_point_has_name(s, p->stamp.index),
 	                            .is_dropped = p->is_dropped != 0};
 	return true;

@@ -10,6 +10,8 @@ struct store_points {
 	struct record_point *at; /* sorted by index; a pointer is valid until the table changes */
 	size_t n, cap;
 	size_t n_dropped;
+	bool lacks_removal; /* no name is gone that the newest point may have an image of; false: not known */
+	uint64_t n_made;                                /* since the store was opened */
 	struct record_point_name names[PAST_NAMES_MAX]; /* by the number in their keys */
 };
 
@@ -20,6 +22,8 @@ struct record_point *store_point_at(const struct store *s, uint64_t index);
 /* The oldest point after the log index that is not dropped; NULL: none. */
 struct record_point *store_point_after(const struct store *s, uint64_t index);
 bool store_point_has_name(const struct store *s, uint64_t index);
+/* The owner of the change at `index`, or else of a later one. */
+uint64_t store_past_owner_at(const struct store *s, uint64_t index);
 
 /* Add a point after all others, with the inodes below `next_ino`. */
 void store_point_add(struct store *s, enum past_point_kind kind, struct record_stamp stamp,
@@ -33,7 +37,7 @@ void store_points_remove_dropped(struct store *s, size_t n);
 /* Write name number `i`, or delete it if it is empty. */
 void store_point_name_save(struct store *s, size_t i);
 
-/* Whether the history has so many bytes that it gets no more points. */
+/* For former/: whether the history is so large that it gets no more points, and the highest credit. */
 bool store_past_is_full(const struct store *s);
 uint64_t store_past_credit_max(const struct store *s);
 
@@ -43,5 +47,9 @@ void store_settings_save(struct store *s);
 void store_past_note_value(struct store *s, uint64_t bytes);
 
 store_record_fn store_settings_load, store_past_load, store_point_load, store_point_name_load;
+
+/* For a point from before FS_VERSION_0_4, the owner is derived from its stamp. Only the leader's choices
+ * may depend on that. */
+uint64_t store_point_owner(const struct record_point *p);
 
 #endif

@@ -32,7 +32,8 @@ void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t
 	                                            zone,
 	                                            is_touched ? notes->touched_version : 0,
 	                                            !notes->is_visible,
-	                                            notes->tree_job};
+	                                            notes->tree_job,
+	                                            notes->owner};
 }
 
 void store_note_replaced(struct store *s, uint64_t version, const struct record_source *source,

@@ -21,9 +21,9 @@ struct store_note {
 	size_t change; /* in the engine's open batch */
 	enum record_kind kind;
 	uint64_t first, second, zone;
-	uint64_t changed_at; /* an earlier entry that has changed the record; 0: not known */
-	bool is_cleanup;     /* the change completes an earlier one, or users do not see it */
-	uint64_t tree_job;   /* as in struct store_notes */
+	uint64_t changed_at;      /* an earlier entry that has changed the record; 0: not known */
+	bool is_cleanup;          /* the change completes an earlier one, or users do not see it */
+	uint64_t tree_job, owner; /* as in struct store_notes */
 };
 
 /* The newest version of another job that the entry has replaced. */
@@ -38,6 +38,7 @@ struct store_notes {
 	size_t n, cap;
 	enum store_pace pace;
 	bool is_visible;      /* an operation runs whose changes users see, and no cleanup */
+	uint64_t owner;       /* of the entry, or of the removal that it completes (model/past.h) */
 	uint64_t tree_job;    /* the job whose removed tree is being freed just now; 0: none */
 	uint64_t departed_at; /* the entry whose departing files this one finishes; 0: none */
 	uint64_t next_ino;    /* before the entry */
@@ -49,6 +50,12 @@ struct store_notes {
 static inline bool store_keeps_past(const struct store *s)
 {
 	return s->settings.mode == PAST_ON || s->settings.mode == PAST_METADATA;
+}
+
+/* Whether the leader has chosen the points of the present entry. Otherwise past/former/ does. */
+static inline bool store_has_wish(const struct store *s)
+{
+	return s->version >= FS_VERSION_0_4;
 }
 
 /* The size of the largest file whose contents `point` has; it may be PAST_NOW. */

@@ -41,10 +41,10 @@ const char *record_get_past(struct engine_bytes v, struct record_past *m)
 
 /* ---- p and s ---- */
 
-/* In a point's record, the source of the stamp follows all other numbers. */
+/* In a point's record, the source of the stamp follows all other numbers but the owner. */
 #define POINT_NUMBERS     NUMBERS_OF(struct record_point)
 #define POINT_STAMP_BYTES offsetof(struct record_stamp, source)
-#define POINT_REST_BYTES  (sizeof(struct record_point) - sizeof(struct record_stamp))
+#define POINT_REST_BYTES  (offsetof(struct record_point, owner) - sizeof(struct record_stamp))
 
 void record_put_point(struct buf *b, const struct record_point *p)
 {
@@ -55,6 +55,7 @@ void record_put_point(struct buf *b, const struct record_point *p)
 	memcpy(bytes + POINT_STAMP_BYTES, (const uint8_t *)p + sizeof(p->stamp), POINT_REST_BYTES);
 	memcpy(bytes + POINT_STAMP_BYTES + POINT_REST_BYTES, &p->stamp.source,
 	       sizeof(p->stamp.source));
+	v[POINT_NUMBERS - 1] = p->owner;
 	v[0] = 0; /* the index is in the key */
 	sparse_put(b, v, POINT_NUMBERS);
 }
@@ -70,6 +71,7 @@ const char *record_get_point(struct engine_bytes v, uint64_t index, struct recor
 	memcpy((uint8_t *)p + sizeof(p->stamp), bytes + POINT_STAMP_BYTES, POINT_REST_BYTES);
 	memcpy(&p->stamp.source, bytes + POINT_STAMP_BYTES + POINT_REST_BYTES,
 	       sizeof(p->stamp.source));
+	p->owner = numbers[POINT_NUMBERS - 1];
 	p->stamp.index = index;
 	if (r.bad || reader_left(&r) > 0)
 		return "wrong length";

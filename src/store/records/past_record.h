@@ -24,7 +24,7 @@ struct record_settings {
 	uint64_t large_from;
 };
 
-/* What a job or a host has done lately (past/jobs.c). The times are on the steady clock. */
+/* What a job or a host has done lately (past/former/jobs.c). The times are on the steady clock. */
 struct record_account {
 	uint64_t id;               /* 0: neither this place nor a later one is used */
 	uint64_t last_ns, changes; /* a job's last change, and its changes since a pause */
@@ -34,7 +34,7 @@ struct record_account {
 
 enum load_removal { LOAD_REMOVES_NAME = 1, LOAD_REMOVES_TREE = 2 };
 
-/* The images that one job has caused (past/loads.c). */
+/* The images that one job has caused (past/former/loads.c). */
 struct record_load {
 	uint64_t id; /* the log index of its first change; 0: this place is free */
 	uint64_t job, date_ns;
@@ -55,15 +55,28 @@ static inline uint64_t record_load_mark(const struct record_load *l, bool is_she
 	return l->id << 1 | is_sheddable;
 }
 
+/* The last very large job that has lost contents. */
+struct record_loss {
+	uint64_t date_ns, bytes;
+	uint64_t steady_ns, bytes_max; /* of the last loss, and the limit at that time */
+};
+
 /* Record m: the main record of the past. Like M, it is written at a commit, and is in no digest. */
 struct record_past {
-	uint64_t digest, bytes;      /* of all other records of the past */
-	uint64_t credit, credit_ns;  /* bytes that new points may use, and when they last grew */
+	uint64_t digest, bytes; /* of all other records of the past */
+	uint64_t credit;        /* past/former/: bytes that new points may use */
+	union {
+		uint64_t owner;     /* of the last change (model/past.h) */
+		uint64_t credit_ns; /* past/former/: when the credit last grew */
+	};
 	uint64_t point_ns;           /* when the newest point was made, on the steady clock */
 	struct record_stamp pending; /* the last change, if it is in no point yet; else all 0 */
 	/* 1: the changes that are in no point yet include a precious one, or a job's removal of a name. */
 	uint64_t has_precious, has_removal;
-	struct record_load loads[RECORD_LOADS];
+	union {
+		struct record_loss loss;
+		struct record_load loads[RECORD_LOADS]; /* past/former/, like the accounts */
+	};
 	struct record_account accounts[RECORD_ACCOUNTS];
 };
 /* What the past adds to the digest that nodes compare. */
@@ -83,6 +96,7 @@ struct record_point {
 	uint64_t bytes;     /* of its images and their j records */
 	uint64_t until_index, until_date_ns, until_steady_ns; /* the first later change; 0: none */
 	uint64_t is_dropped; /* 1: it cannot be read any more, and its images are being removed */
+	uint64_t owner;      /* of the change in `stamp` (model/past.h); 0: not known */
 };
 void record_put_point(struct buf *b, const struct record_point *p);
 const char *record_get_point(struct engine_bytes v, uint64_t index, struct record_point *p);
@@ -111,7 +125,8 @@ struct record_image {
 	struct record_stamp
 	        removal; /* of a name: its last removal before the next point, or all 0 */
 	uint64_t first_date_ns, first_command; /* of first_change, if it had a job; else 0 */
-	uint64_t load;                         /* record_load_mark(); 0: none */
+	/* Its owner (model/past.h) or record_load_mark(), plus 1 if it has contents to lose; 0: none. */
+	uint64_t load;
 	struct engine_bytes value;
 };
 void record_put_image(struct buf *b, const struct record_image *image);

@@ -160,7 +160,10 @@ struct store_inode {
 	uint64_t author, author_uid;
 	struct record_source source; /* of that change */
 	bool has_new_names; /* a directory: that command has changed only names in it, and has a job */
-	uint64_t pace;      /* how often it was changed lately: see inodes/pace.c */
+	union {
+		uint64_t remover; /* without a name: the owner (model/past.h) of its removal; else 0 */
+		uint64_t pace;    /* before FS_VERSION_0_4: see inodes/pace.c */
+	};
 	/* A small file's content, or a symlink's target: attr.size bytes. */
 	uint8_t data[STORE_INLINE_BYTES];
 };
@@ -219,7 +222,7 @@ struct record_session {
 	uint64_t caches;     /* 1: its client may have a lease */
 	uint64_t etcd_lease; /* not 0: the session has no client, but is this lease of etcd's API */
 	uint64_t caller;     /* id of the certificate that the session belongs to; 0: not known */
-	/* The latest changes of the session, while the history is on: see past/keep.c. */
+	/* The latest changes of the session, while the history is on: see past/former/. */
 	uint64_t run;      /* changes at human pace without a pause */
 	uint64_t run_ns;   /* about when it made the last one, on the steady clock */
 	uint64_t removes;  /* 1: they have removed names */
@@ -252,6 +255,7 @@ struct record_freeing {
 	uint64_t next;
 	uint64_t ino;  /* the truncated file that still uses the chunks before `next`; 0: none */
 	uint64_t zone; /* of the file */
+	uint64_t owner; /* of the images of these chunks (model/past.h) */
 };
 void record_put_freeing(struct buf *b, const struct record_freeing *f);
 const char *record_get_freeing(struct engine_bytes v, struct record_freeing *f);

@@ -3,9 +3,10 @@
 #include "loads.h"
 
 #include <sys/param.h>
-#include "../../base/units.h"
-#include "../large_jobs.h"
-#include "../records/steady.h"
+#include "../../../base/units.h"
+#include "../../large_jobs.h"
+#include "../../records/steady.h"
+#include "../contents.h"
 #include "load_limits.h"
 
 #define LIFE_NS                                                                                    \
@@ -163,24 +164,10 @@ struct record_load *store_loads_find(struct store *s, const struct store_note *n
 	return s->source.job != 0 ? open_own_load(s) : NULL;
 }
 
-/* The bytes of an image that stay without its contents. */
-static size_t bytes_without_contents(struct past_subject of, const struct record_image *image)
-{
-	struct store_inode n;
-	size_t head;
-
-	if (of.kind == RECORD_CHUNK || of.kind == RECORD_XATTRS)
-		return 0;
-	return of.kind == RECORD_INODE && image->state == IMAGE_KEPT &&
-	                       record_get_inode_head(image->value, of.first, &n, &head) == NULL
-	               ? head
-	               : image->value.len;
-}
-
 void store_loads_assign(struct store *s, struct record_load *l, struct past_subject of,
                         struct record_image *image)
 {
-	image->load = record_load_mark(l, bytes_without_contents(of, image) < image->value.len);
+	image->load = record_load_mark(l, store_image_bare_bytes(of, image) < image->value.len);
 	l->grown_ns = timer_ns(s);
 	l->total_bytes += image->value.len;
 	if (l->bytes + image->value.len > s->settings.bytes_max / 4 * 3)
@@ -188,39 +175,6 @@ void store_loads_assign(struct store *s, struct record_load *l, struct past_subj
 }
 
 /* ---- shedding ---- */
-
-/* A snapshot reads the first image from its point on. */
-static bool is_in_snapshot(struct store *s, struct past_subject of, uint64_t point)
-{
-	struct record_image image;
-	struct buf copy = {0};
-	uint64_t named = 0, first = 0;
-
-	for (size_t i = 0; i < PAST_NAMES_MAX; i++)
-		if (s->points->names[i].point <= point)
-			named = MAX(named, s->points->names[i].point);
-	if (named != 0 && of.first < store_point_at(s, named)->next_ino)
-		(void)store_image_seek(s, of, named, &image, &first, &copy);
-	buf_free(&copy);
-	return first == point;
-}
-
-static void shed_image(struct store *s, struct record_load *l, struct past_subject of,
-                       struct record_point *point)
-{
-	const bool stays = is_in_snapshot(s, of, point->stamp.index);
-	struct record_image image;
-
-	if (store_image_get(s, of, point->stamp.index, &image) != 1)
-		return;
-	if (!stays && image.state == IMAGE_KEPT) {
-		image.value.len = bytes_without_contents(of, &image);
-		image.state = IMAGE_NOT_KEPT;
-		l->has_lost = 1;
-	}
-	image.load = record_load_mark(l, false);
-	store_image_replace(s, of, point, &image);
-}
 
 /* Continue with the list of one point. Returns false if this entry must stop. */
 static bool shed_at_point(struct store *s, struct record_load *l, struct record_point *point,
@@ -242,7 +196,7 @@ static bool shed_at_point(struct store *s, struct record_load *l, struct record_
 		l->next.second = w.key.third + 1;
 		if (record_get_journal(w.value, &j) == NULL &&
 		    j.load == record_load_mark(l, true) && store_journal_subject(&w.key, &of)) {
-			shed_image(s, l, of, point);
+			l->has_lost |= store_image_empty(s, of, point);
 			*steps += STEPS_PER_IMAGE;
 		}
 		continues = ++*steps < (uint64_t)s->limits.past_steps * STEPS_PER_IMAGE &&

@@ -10,9 +10,9 @@
 #include "jobs.h"
 
 #include <sys/param.h>
-#include "../../base/units.h"
-#include "../records/notes.h"
-#include "../records/steady.h"
+#include "../../../base/units.h"
+#include "../../records/notes.h"
+#include "../../records/steady.h"
 
 #define FIRST_CHANGES 8u     /* a job with more changes is probably no single edit */
 #define EARLY_CHANGES 64u    /* so many get a point each */

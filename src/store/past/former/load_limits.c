@@ -4,9 +4,9 @@
 #include "load_limits.h"
 
 #include <sys/param.h>
-#include "../../base/units.h"
-#include "../large_jobs.h"
-#include "../records/steady.h"
+#include "../../../base/units.h"
+#include "../../large_jobs.h"
+#include "../../records/steady.h"
 
 #define FREEING_NS         (30 * NS_PER_S)  /* removed files are usually freed within this time */
 #define RECENT_NS          (600 * NS_PER_S) /* those that a mount has used stay longer */
@@ -52,6 +52,8 @@ uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
 	const struct record_load *l;
 	uint64_t rest = 0;
 
+	if (s->version >= FS_VERSION_0_4)
+		return 0;
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
 		if (store_load_is_large(s, l))
 			rest += l->bytes - l->sheddable_bytes;
@@ -85,7 +87,7 @@ size_t store_loads_find_sheddable(const struct store *s)
 
 bool store_past_must_shed(const struct store *s, uint64_t now_ns)
 {
-	return store_loads_find_sheddable(s) < RECORD_LOADS &&
+	return s->version < FS_VERSION_0_4 && store_loads_find_sheddable(s) < RECORD_LOADS &&
 	       s->past.bytes > s->settings.bytes_max + growing_bytes(s, now_ns);
 }
 

@@ -2,7 +2,7 @@
 #ifndef RFS_STORE_PAST_LOAD_LIMITS_H
 #define RFS_STORE_PAST_LOAD_LIMITS_H
 
-#include "../records/state.h"
+#include "../../records/state.h"
 
 #define LOAD_SMALL_PART 16u /* a load below this part of the limit displaces old points at once */
 

@@ -1,10 +1,10 @@
 /* Counts the images that each job causes, so that a job that needs most of the history loses its own
- * contents, and other jobs lose nothing (docs/internals/past.md, "Large jobs"). */
+ * contents, and other jobs lose nothing. */
 #ifndef RFS_STORE_PAST_LOADS_H
 #define RFS_STORE_PAST_LOADS_H
 
-#include "../records/notes.h"
-#include "images.h"
+#include "../../records/notes.h"
+#include "../images.h"
 
 /* Call this once for each visible change, before its images are saved. */
 void store_loads_note_change(struct store *s, const struct fs_op *op);

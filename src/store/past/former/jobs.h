@@ -1,10 +1,9 @@
-/* Decides which points a change needs if its job is known (docs/internals/past.md, "Which changes get
- * points"). Each job and each host has an account, so a program that makes too many points uses up only
- * its own credit. */
+/* Decides which points a change needs if its job is known. Each job and each host has an account, so a
+ * program that makes too many points uses up only its own credit. */
 #ifndef RFS_STORE_PAST_JOBS_H
 #define RFS_STORE_PAST_JOBS_H
 
-#include "points.h"
+#include "../points.h"
 
 /* The ids of three accounts. All 0: the change has no job. */
 struct job_payer {
@@ -14,7 +13,8 @@ struct job_payer {
 /* The points that the present entry gets, and the accounts that pay for them. */
 struct job_points {
 	bool before, after;
-	bool is_precious; /* the point that shows this change must not be a sample */
+	bool is_precious;   /* the point that shows this change must not be a sample */
+	uint64_t sample_ns; /* see past_wish.sample_s */
 	struct job_payer payer;
 	bool charges_program;
 };

@@ -1,0 +1,94 @@
+/* A change without a job gets a point before and after it if it is at human pace. Three limits keep
+ * machines from making such points: the pace of each inode, the run of each session, and the credit of the
+ * cluster. Any change gets a point before it if the newest one is a minute old. */
+#include "former.h"
+
+#include <sys/param.h>
+#include "../../../base/units.h"
+#include "../../inodes/pace.h"
+#include "../../records/notes.h"
+#include "../../records/steady.h"
+#include "../../sessions/session.h"
+
+#define SAMPLE_NS        (60 * NS_PER_S)
+#define RUN_MAX          64u  /* points of a session without a pause */
+#define SHORT_RUN        8u   /* so many of them may use the last credit */
+#define TURN_SEQS_MIN    32u  /* commands of a session between two turns that count */
+#define POINT_CREDIT     512u /* what a point costs, apart from its images */
+#define CREDIT_PER_S_MIN 100u
+
+static void add_credit(struct store *s, uint64_t now_ns)
+{
+	const uint64_t per_s = MAX(s->settings.bytes_max / s->settings.keep_s, CREDIT_PER_S_MIN),
+	               most = store_past_credit_max(s);
+	const uint64_t passed_s =
+	        now_ns > s->past.credit_ns ? (now_ns - s->past.credit_ns) / NS_PER_S : 0;
+
+	s->past.credit_ns += passed_s * NS_PER_S;
+	s->past.credit =
+	        passed_s > most / per_s ? most : MIN(s->past.credit + passed_s * per_s, most);
+}
+
+/* Count a change in its session's run. Returns its number in the run; RUN_MAX: it gets no point. A turn
+ * between removing and other changes begins a new run, so that the tree before `rm -r` is kept. */
+static uint64_t count_in_run(struct store *s, bool removes, uint64_t now_ns)
+{
+	struct record_session *r = store_session_record(s, s->session);
+	const bool is_calm = s->notes->pace > PACE_QUICK;
+	bool has_paused, turns;
+	uint64_t number;
+
+	if (r == NULL)
+		return is_calm ? SHORT_RUN : RUN_MAX;
+	if (!is_calm && !removes)
+		return RUN_MAX;
+	has_paused = now_ns - r->run_ns >= STORE_PAUSE_NS;
+	turns = removes != (r->removes != 0);
+	if (has_paused || (turns && s->seq - r->turn_seq >= TURN_SEQS_MIN))
+		r->run = 0;
+	number = is_calm || r->run == 0 ? r->run : RUN_MAX;
+	if (number == RUN_MAX && !turns && now_ns - r->run_ns < STORE_PAUSE_NS / 4)
+		return number; /* most changes of a long run need not write the record */
+	r->run += number < RUN_MAX;
+	r->run_ns = now_ns;
+	r->removes = removes;
+	r->turn_seq = turns ? s->seq : r->turn_seq;
+	store_session_save(s, s->session, r);
+	return number;
+}
+
+/* The last three quarters of the credit are for changes that are most likely those of people. */
+static bool is_at_human_pace(struct store *s, const struct fs_op *op, uint64_t now_ns)
+{
+	uint64_t number;
+
+	if (s->notes->pace == PACE_HOT)
+		return false;
+	number = count_in_run(s, fs_op_has(op->kind, FS_REMOVES_NAME), now_ns);
+	if (number == RUN_MAX)
+		return false;
+	add_credit(s, now_ns);
+	if (number < SHORT_RUN && s->notes->pace != PACE_WARM)
+		return s->past.credit >= POINT_CREDIT;
+	return s->past.credit > store_past_credit_max(s) / 4 * 3;
+}
+
+struct job_points store_former_choose(struct store *s, const struct fs_op *op)
+{
+	struct job_points points = {0};
+
+	if (s->version >= FS_VERSION_0_3)
+		points = store_jobs_choose(s, &s->points->at[s->points->n - 1]);
+	if (s->source.job == 0 && is_at_human_pace(s, op, (uint64_t)store_timer_ns(s)))
+		points.before = points.after = true;
+	points.sample_ns = SAMPLE_NS;
+	return points;
+}
+
+void store_former_charge(struct store *s, const struct job_points *points, uint64_t bytes)
+{
+	if (points->after && s->source.job == 0)
+		s->past.credit -= MIN(s->past.credit, POINT_CREDIT + bytes);
+	else
+		store_jobs_charge(s, points, bytes);
+}
