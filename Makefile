@@ -95,7 +95,7 @@ endif
 # ---- what is built from what ----
 
 MAINS    := src/raftd/main.c src/raftctl/main.c fuse/start/main.c
-LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c src/*/*/*.c fuse/*.c fuse/*/*.c))
+LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c src/*/*/*.c src/*/*/*/*.c fuse/*.c fuse/*/*.c))
 LIB_OBJ  := $(LIB_SRC:%.c=$(B)/%.o) $(patsubst %.cc,$(B)/%.o,$(wildcard vendor/*/*.cc)) $(B)/src/metrics/page.o
 LIB      := $(B)/libraftfs.a
 PROGRAMS := $(BIN)/raftd $(BIN)/raftctl $(BIN)/raftfs
@@ -487,6 +487,14 @@ bench: all
 	@$(MAKE) --no-print-directory $(B)/holders
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py $(BENCH)
 
+.PHONY: bench-release
+## bench-release: compare the speed of writes with the last release; fails if a row is a quarter worse
+bench-release: all
+	-@scripts/deps.sh bench
+	@scripts/build-release.sh 71556b54
+	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py --rounds 1 --repeats 3 \
+		--against "$${RAFTFS_RELEASES:-build/releases}/71556b54/bin" overwrite one_writer puts_with_history
+
 .PHONY: bench-scale
 ## bench-scale: 1,000 clients, a million files, and distant hosts (needs root); SCALE=files: only this part
 bench-scale: all
@@ -532,7 +540,7 @@ release-check:
 	@scripts/stages.sh test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' 'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-s3 test-web test-alarms \
 		test-archive-hosts test-deb 'tidy &' 'sim-fresh FRESH=1000 &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
-		known-bugs 'bench BENCH=--quick' 'bench-scale SCALE=distance'
+		known-bugs 'bench BENCH=--quick' bench-release 'bench-scale SCALE=distance'
 
 .PHONY: man
 ## man: write raftctl's commands and the mount's options into the manual, from their --help texts

@@ -28,6 +28,7 @@ from systems import Systems
 PARTS = {part.__name__: part for part in (*mount_rows.PARTS, *tree_rows.PARTS, *key_rows.PARTS)}
 GROUPS = {"mount": [part.__name__ for part in mount_rows.PARTS], "etcd": [part.__name__ for part in key_rows.WITH_ETCD],
           "trees": [part.__name__ for part in tree_rows.PARTS]}
+NOISE = 0.25
 
 
 def measure_parts(names, systems):
@@ -44,8 +45,10 @@ def measure_parts(names, systems):
 
 
 def compare_builds(names, old, repeats):
-    """Run each part with the programs in `old` and with today's, without etcd. The two builds take turns to go first."""
-    builds = old, harness.BIN
+    """Run each part with the programs in `old` and with today's, without etcd. The two builds take turns to go first.
+
+    Returns 1 if a row is worse than noise explains."""
+    builds, worse = (old, harness.BIN), []
     print(report.line("", *map(str, builds), "the second is") + "\n|---|---|---|---|")
     for name in names:
         runs = [], []
@@ -55,6 +58,10 @@ def compare_builds(names, old, repeats):
                 runs[i].append(list(PARTS[name](Systems(rivals=False))))
         for old_runs, new_runs in zip(zip(*runs[0]), zip(*runs[1])):
             print(report.change(old_runs, new_runs), flush=True)
+            if report.worsening(old_runs, new_runs) > NOISE:
+                worse.append(new_runs[0].name)
+    print("".join(f"More than {NOISE:.0%} worse: {name}\n" for name in worse), end="")
+    return 1 if worse else 0
 
 
 def serve(directory, systems):
@@ -70,6 +77,7 @@ def parse_arguments():
     parser.add_argument("parts", metavar="PART", nargs="*", help="measure only these: " + ", ".join([*GROUPS, *PARTS]))
     parser.add_argument("--quick", action="store_true", help="very short runs, which show only that the measurements work")
     parser.add_argument("--rounds", metavar="N", type=int, help="repeat each measurement N times (default: 3 or more)")
+    parser.add_argument("--longer", metavar="N", type=float, default=1, help="let each run take N times as long")
     parser.add_argument("--alone", action="store_true", help="do not start etcd")
     where = parser.add_mutually_exclusive_group()
     where.add_argument("--serve", metavar="DIR", type=Path, help="measure nothing; run the hosts in the new directory DIR until SIGTERM")
@@ -91,7 +99,7 @@ def main():
     for number in signal.SIGINT, signal.SIGTERM:  # unwind, so that no node and no mount is left
         signal.signal(number, lambda received, _: sys.exit(128 + received))
     names = [name for word in args.parts for name in GROUPS.get(word, [word])] or list(PARTS)
-    Effort.rounds, Effort.scale = (args.rounds or 1, 0.1) if args.quick else (args.rounds, 1)
+    Effort.rounds, Effort.scale = (args.rounds or 1, 0.1) if args.quick else (args.rounds, args.longer)
     systems = Systems(args.use and args.use.resolve(), rivals=not args.alone)
     if args.serve:
         return serve(args.serve.resolve(), systems)
@@ -101,7 +109,7 @@ def main():
     print(report.verdicts(rows), end="")
     if systems.problems:
         print("".join(f"Not measured: {problem}\n" for problem in sorted(set(systems.problems))) + "The documentation was not changed.")
-    elif args.parts in ([], ["mount"], ["trees"], ["etcd"]) and not (args.quick or args.rounds or args.alone or args.use):
+    elif args.parts in ([], ["mount"], ["trees"], ["etcd"]) and not (args.quick or args.rounds or args.alone or args.use or args.longer != 1):
         report.write_pages(harness.TREE, rows, *args.parts)
         if key_rows.curves:
             (harness.TREE / "docs/latency.svg").write_text(plot.svg(key_rows.curves))

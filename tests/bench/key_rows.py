@@ -4,12 +4,13 @@ import os
 import subprocess
 from contextlib import contextmanager
 from functools import partial
+from pathlib import Path
 
 import history
 from kit import HERE, Effort, compiled, harness, in_turn, new_cluster, result_of, usage_of
 from report import Row, Target
 
-SECONDS, FRESH_SECONDS, LISTED_KEYS = 2, 6, 50000
+SECONDS, NEW_CLUSTER_SECONDS, LISTED_KEYS = 2, 8, 50000
 CLIENTS = (1, 16, 32, 64, 256)
 # raftd raises its priority unless the user has chosen one, and etcd does not. So both, and their client, start with this one.
 SAME_PRIORITY = ["nice", "-n", "1"]
@@ -31,9 +32,15 @@ class Servers:
     def run(self, source, *args):
         return result_of(*SAME_PRIORITY, compiled(HERE / source), "-pids", ",".join(str(p.pid) for p in self.processes), *args)
 
-    def load(self, mode, size, clients, keys, seconds=SECONDS):
-        return self.run("etcdload.go", "-endpoints", self.leader(), "-mode", mode, "-vsize", size, "-concurrency", clients,
-                        "-clients", connections(clients), "-keys", keys, "-maxsec", seconds * Effort.scale, "-total", 10 ** 9)
+    def load(self, mode, size, clients, keys, seconds=SECONDS, links=None):
+        """`written` is what a node has written to its disk for each byte of the values."""
+        before = self.written_bytes()
+        result = self.run("etcdload.go", "-endpoints", self.leader(), "-mode", mode, "-vsize", size, "-concurrency", clients,
+                          "-clients", links or connections(clients), "-keys", keys, "-maxsec", seconds * Effort.scale, "-total", 10 ** 9)
+        return {**result, "written": (self.written_bytes() - before) / (result["ops_s"] * seconds * Effort.scale * size)}
+
+    def written_bytes(self):
+        return max(int(Path(f"/proc/{p.pid}/io").read_text().split("\nwrite_bytes:")[1].split()[0]) for p in self.processes)
 
     def first_list(self, keys):
         """Only the first list counts, because raftfs keeps the sorted names for later ones."""
@@ -48,8 +55,10 @@ class NoServers:
 
 
 @contextmanager
-def raftfs():
+def raftfs(has_history=True):
     with new_cluster(api=True, prefix=SAME_PRIORITY) as cluster:
+        if not has_history:
+            cluster.ctl("history", "off", "--yes")
         yield Servers(cluster.nodes.values(), lambda: f"127.0.0.1:{cluster.api_ports[cluster.wait_leader()]}")
 
 
@@ -89,17 +98,26 @@ def load_in_turn(systems, *args):
 
 
 def large_puts(systems):
-    for name, *args in ("put 1 KiB, 64 clients", 1024, 64, 1000), ("put 64 KiB, 16 clients, 200 keys", 65536, 16, 200):
-        a, b = load_in_turn(systems, "put", *args)
-        yield Row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"))
+    a, b = load_in_turn(systems, "put", 1024, 64, 1000)
+    yield Row("put 1 KiB, 64 clients", "/s", a["ops_s"], "etcd", b.get("ops_s"))
 
 
-def fresh_puts(systems):
-    """The runs are longer, so that they include the flushes of the new records. The keys of earlier runs stay."""
-    name = "put 16 B to new keys, 256 clients"
-    a, b = load_in_turn(systems, "put-fresh", 16, 256, 1, FRESH_SECONDS)
-    yield Row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"), target=Target(least=2.5))
-    yield Row(f"{name}: processor time of all nodes for one put", "µs", a["srv_cpu_us_op"], "etcd", b.get("srv_cpu_us_op"))
+def load_new(system, *args):
+    with system() as servers:
+        return servers.load(*args)
+
+
+def puts_with_history(systems):
+    """Each run has a new cluster, so it includes the first points of the history, and the flushes of new records."""
+    for name, least, *args in (("16 B, 1,000 keys, 256 clients", 3.0, "put", 16, 256, 1000),
+                               ("16 B to new keys, 256 clients", 2.5, "put-fresh", 16, 256, 1),
+                               ("4 KiB, 5,000 keys, 64 clients", 2.5, "put", 4096, 64, 5000),
+                               ("64 KiB, 200 keys, 16 clients", 2.0, "put", 65536, 16, 200)):
+        a, off, b = in_turn(*(partial(load_new, system, *args, NEW_CLUSTER_SECONDS, 16)
+                              for system in (raftfs, partial(raftfs, has_history=False), partial(etcd, systems))))
+        yield Row(f"put {name}, new cluster", "/s", a["ops_s"], "etcd", b.get("ops_s"), target=Target(least=least))
+        yield Row(f"put {name}, with the history", "/s", a["ops_s"], "without", off["ops_s"], ratio_only=True, target=Target(least=0.9))
+    yield Row("put 64 KiB: what a node writes to its disk for each", "KiB", 64 * a["written"], "the value", 64, target=Target(most=2.5))
 
 
 def gets(systems):
@@ -140,5 +158,5 @@ def fresh_keys(_):
     yield from history.fresh()
 
 
-WITH_ETCD = small_puts, large_puts, fresh_puts, gets, paged_list
+WITH_ETCD = small_puts, large_puts, puts_with_history, gets, paged_list
 PARTS = *WITH_ETCD, slow_puts, many_keys, fresh_keys

@@ -68,12 +68,17 @@ def table(lines):
     return "\n".join([line("", "raftfs", "compared with", "ratio"), "|---|---|---|---|", *lines])
 
 
+def worsening(old_runs, new_runs):
+    """By which part the median of a row is worse on the new build. It is negative if that build is better."""
+    growth = median(run.ours for run in new_runs) / median(run.ours for run in old_runs) - 1
+    return -growth if new_runs[0].unit.endswith("/s") else growth
+
+
 def change(old_runs, new_runs):
     """A line that compares the runs of one row on two builds: their medians, their ranges, and how much worse the new build is."""
     row = new_runs[0]
     old, new = ([run.ours for run in runs] for runs in (old_runs, new_runs))
-    growth = median(new) / median(old) - 1
-    worse = -growth if row.unit.endswith("/s") else growth
+    worse = worsening(old_runs, new_runs)
     return line(row.name, *(f"{row.amount(median(values))} ({min(values):,.0f} to {max(values):,.0f})" for values in (old, new)),
                 f"{abs(worse):.1%} {'worse' if worse > 0 else 'better'}")
 

@@ -85,6 +85,14 @@ def replace_all(host: Host, source: Path, files: int, size: int) -> Result:
     return {**result, "mib": int(memory.read_text()) / 1024, **waited.result()}
 
 
+def unpack_copy(source: Path) -> Result:
+    """What the local disk needs for the same files."""
+    with scratch() as disk:
+        subprocess.run(["tar", "cf", disk / "copy.tar", "-C", source, "."], check=True)
+        subprocess.run(SYNC, check=True)
+        return timed(["tar", "xf", disk / "copy.tar", "-C", disk], SYNC)
+
+
 def large_tree(systems: Systems) -> Iterator[Row]:
     files = int(10000 * Effort.scale)
     for size, name in (1 << 10, "1 KiB"), (26 << 10, "26 KiB"):
@@ -93,9 +101,11 @@ def large_tree(systems: Systems) -> Iterator[Row]:
             for create in runs:
                 create()
             results = [[run() for run in runs] for _ in range(Effort.rounds or 3)]
+            local = unpack_copy(disk / f"tree{files}")
         many, few = ({key: median(r[key] for r in column) for key in column[0]} for column in zip(*results))
         what = f"`raftctl deploy` that replaces {files:,} files of {name}"
         yield Row(what, "ms", many["ms"], f"{files // 10:,} files", few["ms"], target=Target(most=12))
+        yield Row(f"{what}, beside the local disk", "ms", many["ms"], "`tar x` and `sync` on ext4", local["ms"], target=Target(most=3))
         yield Row(f"{what}: its memory", "MiB", many["mib"], f"{files // 10:,} files", few["mib"], target=Target(most=12))
         yield Row(f"{what}: longest write of another client", "ms", many["waited"])
         if refused := sum(r["refused"] for pair in results for r in pair):

@@ -1,0 +1,45 @@
+"""Common writes have a budget of work, which does not depend on the machine's speed. tests/unit/test_store_work.c counts the records."""
+
+import json
+import signal
+from pathlib import Path
+
+from harness import Proc, check, equal, limit, wait_for
+
+
+def written_by(proc):
+    """The bytes that a process has written to files and connections."""
+    return int(Path(f"/proc/{proc.popen.pid}/io").read_text().split("wchar:")[1].split()[0])
+
+
+def test_a_mount_makes_few_system_calls_for_one_overwrite(env):
+    """The calls with which the mount polls do not count, because their number depends on timing."""
+    with env.cluster(n=1) as cluster:
+        mount, table = cluster.mount(), env.dir / "calls"
+        (mount / "file").write_text("first")
+        tracer = Proc("strace", ["strace", "-f", "-c", "-U", "calls", "-o", table, "-e", "trace=!read,/poll", "-p", mount.proc.popen.pid],
+                      env.dir / "strace.log")
+        wait_for(lambda: "attached" in tracer.said(), 10, "strace to begin")
+        for n in range(500):
+            (mount / "file").write_text(str(n))
+        tracer.signal(signal.SIGINT)
+        tracer.wait(10, "its table")
+        calls = int(table.read_text().split()[-2]) / 500
+        check(5 <= calls <= 17, f"one overwrite takes {calls:.1f} calls:\n{table.read_text()}")
+
+
+@limit(120)
+def test_busy_connections_write_each_byte_few_times_and_leave_the_past_of_others(env):
+    with env.cluster(n=1) as cluster:
+        cluster.ctl("history", "set", "--bytes", "4M", "--yes")
+        port = cluster.mount() / "port"
+        port.write_text("5432")
+        port.write_text("wrong")
+        before, puts = written_by(cluster.nodes[1]), 0
+        while puts < 4000:
+            puts += json.loads(cluster.ctl("bench", "put", "--size", "65536", "--keys", "50", "--connections", "16", "--concurrency", "16",
+                                           "--seconds", "2", "--json", seconds=60).stdout)["ops"]
+        times = (written_by(cluster.nodes[1]) - before) / puts / 65536
+        check(times <= 1.8, f"the node has written {times:.1f} bytes for each byte")
+        cluster.ctl("undo", "port")
+        equal(port.read_text(), "5432", "the file after the undo")
