@@ -331,6 +331,7 @@ static void run_kept_seeds(void)
 	run(1114689, NULL); /* the simulator added a node that the cluster's version had left behind */
 	run(1638852, NULL); /* a late hello moved a node back to an old address for good */
 	run(1644050, NULL); /* as 56039 */
+	run(322324, NULL); /* the leader's steady clock began behind its own commands */
 	run(3617223, NULL); /* a simulated kernel handled a rename only after a suspend */
 	run_with(307870, HOG_SETTINGS ",burst=11"); /* a change paid for each refusal by a full log */
 	run_with(216808, HOG_SETTINGS ",burst=11"); /* a removed tree gave an earlier time its names */

@@ -263,10 +263,12 @@ uint64_t core_steady_ns(const struct core *c)
 
 /* A node applies a command later than the leader has proposed it. So this node's steady clock is
  * never ahead of the leader's, and no file expires early if this node becomes the leader. The
- * leader ignores its own commands, because it would lose the duration of each commit. */
+ * leader ignores its own commands, because it would lose the duration of each commit. But the first one
+ * starts its clock, so later ones can be ahead. */
 void core_follow_steady_clock(struct core *c)
 {
-	if (c->steady.ns == 0 || !core_leads(c) || core_applied(c) < c->term_start)
+	if (c->steady.ns == 0 || !core_leads(c) || core_applied(c) < c->term_start ||
+	    store_steady_ns(c->store) > core_steady_ns(c))
 		read_steady_clock(c);
 }
 
