@@ -128,6 +128,8 @@ static void stage_files(void *deployer)
 
 	d->number = number_in(s, "app/a") + 1;
 	(void)survey_tree(d, s->newest, &d->fingerprint);
+	/* Damage in a last record with a sector of zeros looks like a torn write (wal-format.md). */
+	memset(data, 'x', sizeof(data));
 	put_le64(data, d->number);
 	buf_clear(&d->steps);
 	for (unsigned i = 0; i < N_FILES; i++)

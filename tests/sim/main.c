@@ -332,6 +332,8 @@ static void run_kept_seeds(void)
 	run(1638852, NULL); /* a late hello moved a node back to an old address for good */
 	run(1644050, NULL); /* as 56039 */
 	run(322324, NULL); /* the leader's steady clock began behind its own commands */
+	run_with(547472, "deploys=1"); /* damage that recovery cannot tell from a torn write */
+	run_with(548349, "deploys=1");
 	run(3617223, NULL); /* a simulated kernel handled a rename only after a suspend */
 	run_with(307870, HOG_SETTINGS ",burst=11"); /* a change paid for each refusal by a full log */
 	run_with(216808, HOG_SETTINGS ",burst=11"); /* a removed tree gave an earlier time its names */
