@@ -21,6 +21,7 @@
 #define SESSIONS_KEPT       2u    /* a change by one of the mount's 2 latest sessions is its own */
 #define HOLD_MS             2000u /* execve(2) waits at most this long for the notifier */
 #define QUESTION_TIMEOUT_MS 60000u
+#define REPLACING_NAME      ".raftfs-new"
 #define OPEN_FOR_EXEC       040 /* the kernel's __FMODE_EXEC, in the flags of an open request */
 
 /* A change of another mount that the notifier must repeat. `text`: its path, then the old path. */
@@ -489,8 +490,61 @@ static uint64_t kernel_ino(const struct notify *n, uint64_t ino)
 	return kernel_inodes_number(&n->mount->kernel_inodes, ino);
 }
 
-/* Add a change to the queue. `replaced`: the inode that a rename replaced, or 0. */
-static void add_change(struct notify *n, const struct wire_event *e, uint64_t replaced)
+/* A replacement arrives as a removal, and then a rename or a creation in the same log entry. Watchers must
+ * see only a rename. So this takes the removal out of the queue, and returns its inode; 0: there is none. */
+static uint64_t take_replaced(struct notify *n, const struct notify_message *next, uint64_t index,
+                              struct fs_str path)
+{
+	struct change *last = n->unsent != NULL ? n->queue->prev : NULL;
+	uint64_t ino;
+
+	if (last == NULL || last->index != index || last->message.kind != STORE_CHANGE_REMOVE ||
+	    last->message.parent != next->parent ||
+	    fs_str_cmp((struct fs_str){last->text, last->message.path_len}, path) != 0)
+		return 0;
+	if (next->kind != STORE_CHANGE_RENAME &&
+	    (next->kind != STORE_CHANGE_CREATE || S_ISDIR(next->mode) ||
+	     S_ISDIR(last->message.mode) || path.len + sizeof(REPLACING_NAME) > FS_PATH_BYTES_MAX))
+		return 0;
+	ino = last->message.ino;
+	n->unsent = n->unsent != last ? n->unsent : NULL;
+	n->n_queued--;
+	DL_DELETE(n->queue, last);
+	free(last);
+	return ino;
+}
+
+static struct fs_str last_name(const char *path, uint32_t len)
+{
+	const char *slash = len > 0 ? memrchr(path, '/', len) : NULL;
+	const char *name = slash != NULL ? slash + 1 : path;
+
+	return (struct fs_str){name, len - (uint32_t)(name - path)};
+}
+
+/* A new file that replaces another one seems to come from a temporary name beside it. */
+static void enqueue_event(struct notify *n, struct notify_message message, uint64_t index,
+                          struct fs_str path, struct fs_str old)
+{
+	char *temporary = NULL;
+
+	message.replaced = take_replaced(n, &message, index, path);
+	if (message.replaced != 0 && message.kind == STORE_CHANGE_CREATE) {
+		temporary = mem_printf("%.*s" REPLACING_NAME,
+		                       (int)(path.len - last_name(path.p, path.len).len), path.p);
+		old = fs_str_of(temporary);
+		message.kind = STORE_CHANGE_RENAME;
+		message.old_parent = message.parent;
+		message.old_path_len = old.len;
+	}
+	if (n->n_queued < NOTIFY_QUEUE_MAX)
+		enqueue_change(n, &message, index, path, old);
+	else
+		drop_change(n, index);
+	free(temporary);
+}
+
+static void add_change(struct notify *n, const struct wire_event *e)
 {
 	struct fs_str path = e->path, old = e->old_path;
 	bool has_path = convert_path(n, &path);
@@ -511,7 +565,6 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 	        .ino = kernel_ino(n, e->ino),
 	        .parent = lost_inodes_kernel_ino(n->mount, e->parent),
 	        .old_parent = lost_inodes_kernel_ino(n->mount, e->old_parent),
-	        .replaced = kernel_ino(n, replaced),
 	        .mode = e->mode,
 	        .path_len = path.len,
 	        .old_path_len = old.len,
@@ -527,10 +580,7 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 		message.path_len = old.len;
 		message.old_path_len = 0;
 	}
-	if (n->n_queued < NOTIFY_QUEUE_MAX)
-		enqueue_change(n, &message, e->index, path, old);
-	else
-		drop_change(n, e->index);
+	enqueue_event(n, message, e->index, path, old);
 	if (S_ISREG(e->mode) &&
 	    (message.kind == STORE_CHANGE_CREATE || message.kind == STORE_CHANGE_MODIFY))
 		await_close(n, e,
@@ -570,20 +620,9 @@ static bool is_own_session(struct notify *n, uint64_t session)
 	return session != 0 && (session == n->sessions[0] || session == n->sessions[1]);
 }
 
-/* A rename that replaces a file arrives as two events: the removal, and then the rename. Processes
- * that watch must see only the rename. */
-static bool is_replaced_by(const struct wire_event *removal, const struct wire_event *rename)
-{
-	return removal->kind == STORE_CHANGE_REMOVE && rename->kind == STORE_CHANGE_RENAME &&
-	       removal->index == rename->index && removal->parent == rename->parent &&
-	       removal->path.len == rename->path.len && removal->path.len > 0 &&
-	       memcmp(removal->path.p, rename->path.p, removal->path.len) == 0;
-}
-
 static void on_events(void *ctx, const struct wire_events *ev)
 {
 	struct notify *n = ctx;
-	uint64_t replaced = 0;
 
 	if (ev->went_back)
 		closes_clear(&n->closes);
@@ -595,14 +634,8 @@ static void on_events(void *ctx, const struct wire_events *ev)
 
 		if (e->kind == STORE_CHANGE_RENAME)
 			follow_rename(n, e);
-		if (is_own_session(n, e->session))
-			continue;
-		if (i + 1 < ev->n && is_replaced_by(e, &ev->events[i + 1])) {
-			replaced = e->ino;
-			continue;
-		}
-		add_change(n, e, replaced);
-		replaced = 0;
+		if (!is_own_session(n, e->session))
+			add_change(n, e);
 	}
 	/* Wait for the rest of a log entry: it may remove the directories of these changes. */
 	n->is_within_entry = ev->next_sub != 0;
@@ -613,14 +646,6 @@ static void on_events(void *ctx, const struct wire_events *ev)
 }
 
 /* ---- the expected change ---- */
-
-static struct fs_str last_name(const char *path, uint32_t len)
-{
-	const char *slash = len > 0 ? memrchr(path, '/', len) : NULL;
-	const char *name = slash != NULL ? slash + 1 : path;
-
-	return (struct fs_str){name, len - (uint32_t)(name - path)};
-}
 
 void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t size)
 {
