@@ -19,9 +19,14 @@ struct file_step {
 	uint64_t depth;    /* DEPLOY: the number of directories in the path */
 	uint32_t mode;     /* of a regular file, a directory or a symbolic link */
 	uint32_t uid, gid;
-	int64_t atime_ns, mtime_ns; /* IMPORT */
-	uint64_t ino;               /* a staged file */
-	struct fs_str data;         /* the contents, or the target of a link */
+	union {
+		int64_t atime_ns; /* IMPORT */
+		/* DEPLOY, from FS_VERSION_0_4 on: ETCD_BARE or ETCD_SLASH, if a new file is to be this key. */
+		uint64_t spelling;
+	};
+	int64_t mtime_ns;   /* IMPORT */
+	uint64_t ino;       /* a staged file */
+	struct fs_str data; /* the contents, or the target of a link */
 };
 
 void file_step_put(struct buf *b, const struct file_step *step);

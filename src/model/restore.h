@@ -15,7 +15,8 @@
 enum restore_kind {
 	/* Create `key` as a copy of the inode `old_ino` at `point`: type, contents, mode, owner, times
 	 * and extended attributes, but no owning session and no time to live. A directory is empty.
-	 * A file gets its old spelling. -EEXIST: etcd's API has its key in another place. */
+	 * A file gets its old spelling. -EEXIST: etcd's API has its key in another place.
+	 * From FS_VERSION_0_4 on, a regular file replaces the regular file `ino`, as by a rename. */
 	RESTORE_CREATE = 7,
 	/* The same in place, so that open files, locks and hard links stay. A directory keeps its names
 	 * and its mtime. -EINVAL: PAST_COMPARE would answer RESTORE_UNLIKE. */

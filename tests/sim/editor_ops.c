@@ -168,18 +168,20 @@ static struct fs_op change_several(struct sim *s)
 	return (struct fs_op){FS_OP_TXN, .txn = {steps->data, (uint32_t)steps->len}};
 }
 
-/* Bring a file of a point back: in place, or under its old path. */
+/* Bring a file of a point back: in place, in place of another file, or under its old path. */
 static struct fs_op restore_file(struct sim *s)
 {
 	const uint64_t point = watch_past_any_point(s, &s->rng);
 	const struct copied_file *old = choose_in(s, &s->past->entries[point].tree, WANT_ANY);
 	const struct fs_str path = fs_str_of(old->path);
-	const bool exists = tree_find_path(watch_past_present(s), path) != NULL;
+	const struct copied_file *now = tree_find_path(watch_past_present(s), path);
+	const bool updates = now != NULL && now->attr.ino == old->attr.ino;
 	struct buf *steps = &s->editors->steps;
 
 	buf_clear(steps);
-	restore_step_put(steps, &(struct restore_step){exists ? RESTORE_UPDATE : RESTORE_CREATE,
-	                                               path, .version = UINT64_MAX, .point = point,
+	restore_step_put(steps, &(struct restore_step){updates ? RESTORE_UPDATE : RESTORE_CREATE,
+	                                               path, .ino = now != NULL ? now->attr.ino : 0,
+	                                               .version = UINT64_MAX, .point = point,
 	                                               .old_ino = old->attr.ino});
 	return (struct fs_op){FS_OP_RESTORE, .txn = {steps->data, (uint32_t)steps->len}};
 }

@@ -142,6 +142,15 @@ bool store_plan_next(struct reader *plan, uint64_t depth, struct file_step *t)
 	return true;
 }
 
+enum etcd_spelling store_plan_spelling(const struct store *s, const struct file_step *t,
+                                       enum etcd_spelling of_dir)
+{
+	return s->version >= FS_VERSION_0_4 &&
+	                       (t->spelling == ETCD_BARE || t->spelling == ETCD_SLASH)
+	               ? (enum etcd_spelling)t->spelling
+	               : of_dir;
+}
+
 static int check_dir(struct checking *c, struct checked_dir dir);
 
 static int check_existing_dir(struct checking *c, const struct store_inode *n, uint64_t depth,
@@ -184,7 +193,8 @@ static int check_new_name(struct checking *c, struct checked_dir *dir, const str
 		return RFS_EPRECONDITION;
 	buf_put_u64(&dir->cookies, store_dir_cookie(c->s, t->key));
 	if (S_ISREG(t->mode))
-		return store_table_has(c->s, current_path(c), dir->spelling)
+		return store_table_has(c->s, current_path(c),
+		                       store_plan_spelling(c->s, t, dir->spelling))
 		               ? -EEXIST
 		               : check_staged(c, dir, t->ino);
 	c->more_inodes++;

@@ -11,5 +11,8 @@ bool store_plan_next(struct reader *plan, uint64_t depth, struct file_step *t);
  * Otherwise the outcome of the operation. */
 int store_deploy_check(struct store *s, const struct fs_op *op, struct reader plan,
                        struct fs_result *res);
+/* The spelling of the new file of a step. */
+enum etcd_spelling store_plan_spelling(const struct store *s, const struct file_step *t,
+                                       enum etcd_spelling of_dir);
 
 #endif

@@ -65,7 +65,8 @@ static void deploy_step(struct store *s, struct deploying *d, struct store_inode
 	    (slot.found && store_inode_load_entry(s, &slot, &n) != 0))
 		return;
 	if (t->kind == FILE_STEP_PUT && S_ISREG(t->mode)) {
-		slot.spelling = slot.found ? slot.spelling : dir->new_spelling;
+		slot.spelling =
+		        slot.found ? slot.spelling : store_plan_spelling(s, t, dir->new_spelling);
 		name_staged(s, d, dir, &slot, t, &n);
 		return;
 	}

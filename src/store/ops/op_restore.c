@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../inodes/inode.h"
 #include "../inodes/quota.h"
 #include "../inodes/zones.h"
@@ -15,7 +16,9 @@
 #include "../keys/revisions.h"
 #include "../keys/table.h"
 #include "../lifetime/load.h"
+#include "../names/dir.h"
 #include "../names/names.h"
+#include "../names/report.h"
 #include "../past/past_tree.h"
 #include "old_file.h"
 #include "op_create.h"
@@ -150,6 +153,37 @@ static int create_file(struct store *s, struct restoring *r, const struct loaded
 	return 0;
 }
 
+static int replace_file(struct store *s, const struct loaded_step *step)
+{
+	const struct store_old_file *old = &step->old;
+	struct store_inode dir, gone, n;
+	struct store_name name;
+	struct store_path p;
+	int rc = old->content_err;
+
+	if (rc != 0 || (rc = find_name(s, step->t.key, true, &p)) != 0 ||
+	    (rc = store_inode_load_entry(s, &p.slot, &gone)) != 0 ||
+	    (rc = check_unchanged(s, &step->t, &gone)) != 0 ||
+	    (rc = store_inode_load(s, p.dir, STORE_FAILED, &dir)) != 0)
+		return rc;
+	if (!S_ISREG(old->attr.mode) || !S_ISREG(gone.attr.mode) || gone.attr.nlink != 1 ||
+	    p.dir == store_paths_table(s))
+		return -EINVAL;
+	rc = store_quota_check(s, dir.quota, 0,
+	                       old->attr.size - min_u64(old->attr.size, gone.attr.size));
+	if (rc != 0 || (rc = copy_file(s, old, &dir, &n)) != 0)
+		return rc;
+	name = store_name_at(p.dir, &p.slot, p.name);
+	store_name_link(s, &n, &name);
+	store_dir_replace(s, &dir, &p.slot, p.name, &n);
+	store_inode_save(s, &dir);
+	store_key_replace(s, &gone, &n, &name);
+	(void)store_drop_name(s, &gone, &name, 0);
+	store_inode_save(s, &n);
+	store_report(s, STORE_CHANGE_CREATE, &n, &name);
+	return 0;
+}
+
 static int update_file(struct store *s, const struct loaded_step *step)
 {
 	const struct store_old_file *old = &step->old;
@@ -255,7 +289,9 @@ static int set_mtime(struct store *s, const struct restore_step *t)
 static int run_step(struct store *s, struct restoring *r, const struct loaded_step *step)
 {
 	switch (step->t.kind) {
-	case RESTORE_CREATE: return create_file(s, r, step);
+	case RESTORE_CREATE:
+		return step->t.ino != 0 && s->version >= FS_VERSION_0_4 ? replace_file(s, step)
+		                                                        : create_file(s, r, step);
 	case RESTORE_UPDATE: return update_file(s, step);
 	case RESTORE_REMOVE: return remove_file(s, &step->t);
 	case RESTORE_RENAME: return rename_file(s, r, &step->t);
