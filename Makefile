@@ -48,11 +48,11 @@ CFLAGS   := -std=c11 -pthread -fsigned-char $(WARN) $(MODE_FLAGS)
 CXXFLAGS := -std=c++17 -Wall -Wextra -Werror $(MODE_FLAGS)
 LDFLAGS  := -pthread $(MODE_FLAGS) -Wl,--as-needed $(EXTRA_LDFLAGS)
 LDLIBS   := -luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo \
-	    -lmicrohttpd -lnghttp2 -larchive -lssl -lcrypto -lm -lstdc++
+	    -lmicrohttpd -lnghttp2 -larchive -lzstd -lssl -lcrypto -lm -lstdc++
 # raftctl must start fast, so it has fewer libraries (src/raftctl/start/start.h). It needs only a
 # small part of libstdc++, which is copied into it; sanitizers need the shared library.
 HAS_STATIC_CXX := $(filter /%,$(shell $(CXX) -print-file-name=libstdc++.a 2>/dev/null))
-CTL_LIBS := $(filter-out -lrocksdb -larchive -lstdc++,$(LDLIBS)) \
+CTL_LIBS := $(filter-out -lrocksdb -larchive -lzstd -lstdc++,$(LDLIBS)) \
 	    $(if $(and $(filter release,$(MODE)),$(HAS_STATIC_CXX)),-l:libstdc++.a -static-libgcc,-lstdc++)
 TESTLIBS := -lcheck -lsubunit -lm -lrt
 # Each of more than a hundred test programs links the whole library. mold does that several times faster than ld.

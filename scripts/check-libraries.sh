@@ -43,6 +43,7 @@ check ncurses 6.4 curses.h NCURSES_VERSION
 check libmicrohttpd 0.9.75 microhttpd.h MHD_VERSION
 check nghttp2 1.52 nghttp2/nghttp2ver.h NGHTTP2_VERSION
 check libarchive 3.6 archive.h ARCHIVE_VERSION_ONLY_STRING
+check zstd 1.5 zstd.h 'ZSTD_VERSION_MAJOR ZSTD_VERSION_MINOR'
 check OpenSSL 3.0 openssl/opensslv.h OPENSSL_VERSION_STR
 
 [ $status = 0 ] || echo "Debian 12 and 13 have all libraries in versions that work; see vendor/README.md." >&2

@@ -67,18 +67,19 @@ may_include() { # FILE
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/keys" ;;
-	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/past" ;;
+	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
+	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/admin" ;;
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
-	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/data" ;;
-	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,past,data,deploy} ;;
+	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data" ;;
+	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,plan,past,data,deploy} ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
 	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/keys raftctl/data raftctl/host raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;
-	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,keys,data,deploy,host,start,delegated} ;;
+	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,keys,plan,data,deploy,host,start,delegated} ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
 	src/raftctl/*) echo "$RAFTCTL raftctl/start" ;;
 	fuse/start/*) echo "base model roster wire tls config client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl

@@ -122,8 +122,10 @@ def check_changes_of_one_file(ctl, mount):
     with open(mount / "app/conf", "rb", buffering=0) as opened:
         equal(opened.read(), b"six", "the file before the undo")
         ctl(f"undo {second}", "app/conf has changed since", "Nothing was changed", code=1)
-        equal(ctl.json("undo app/conf --dry-run"), {"done": False, "point": second, "atomic": True, "skipped": [],
-                                                    "steps": [{"action": "restore", "key": "app/conf"}]}, "the dry run")
+        plan = ctl.json("undo app/conf --dry-run")
+        check(plan.pop("by").endswith(" raftctl"), "the plan does not name the command's program")
+        equal(plan, {"done": False, "point": second, "atomic": True, "skipped": [], "lost": [], "locked": [], "warnings": [],
+                     "steps": [{"action": "restore", "key": "app/conf"}]}, "the dry run")
         ctl("undo app/conf", "restore  app/conf")
         equal(os.pread(opened.fileno(), 9, 0), b"two", "the open file after the undo")
     ctl(f"undo {third}", "nothing to change")
@@ -269,7 +271,7 @@ def test_a_large_change_asks_first_and_can_be_continued(env):
         code, said = answer_yes_after(cluster, lambda: ctl("set big/a/0 mine"), "revert", "big", "--to", "empty")
         check(code == 1 and "big/a/0 has changed while" in said and "Nothing was changed" in said, said)
         code, said = answer_yes_after(cluster, lambda: ctl("set big/b/new mine"), "revert", "big", "--to", "empty")
-        check(code == 1 and "big/b/new has changed while" in said and f"raftctl revert /big --to {empty}" in said, said)
+        check(code == 1 and "big/b/new has changed while" in said and f"raftctl revert big --to {empty}" in said, said)
         check("revert [" in said, f"a progress bar is missing in {said!r}")
         equal(ctl("get big/b/new"), "mine", "the new file")
         ctl("delete --recursive big")

@@ -95,6 +95,14 @@ JOBS = [
     "for f in conf other; do sed -i s/one/1/ $f; chmod 600 $f; done",
     "echo 1 > sub/a; mv sub moved; echo 2 > moved/deep/b",
     "cp -r $S/tree new; mv sub old; mv new sub; rm -r old",
+    "mv conf off; echo x > fresh; mv off conf",
+    "touch flag; sed -i s/one/1/ conf; rm flag",
+    "sed s/one/1/ conf > new && mv new conf",
+    "rm conf; echo new > conf",
+    "mv sub moved; sed -i s/one/1/ moved/a",
+    "mv conf sub; mv sub moved",
+    "mkdir new; cp conf new/f",
+    "chmod 600 other; mkdir new; mv conf new; rm -r new",
 ]
 
 BUSY_WRITER = """
@@ -173,7 +181,7 @@ def check_row(cluster, mount, key, line, has_terminal, variables):
     else:
         in_script(line if is_job else f"/bin/echo 1 > ../{key}.first\n{line}\n/bin/echo 1 > ../{key}.last", top, variables)
     if is_job:
-        hint = re.search(r"raftctl (undo --job \d+)", text_of(cluster.ctl("undo", key, "--dry-run", code=None)))
+        hint = re.search(r"raftctl (undo --job \d+)", text_of(cluster.ctl("undo", key, code=None)))
         check(hint, "undo does not name the job")
         said = text_of(cluster.ctl(*hint[1].split()))
     else:

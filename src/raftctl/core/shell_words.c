@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../../base/text.h"
 
 #define BLANKS " \t\r\n"
 
@@ -177,14 +178,32 @@ char *words_trim_line(char *line)
 	return line;
 }
 
-void words_quote(const char *text, char *word, size_t size)
+struct shell_word words_quote(const char *text)
 {
-	size_t n = 0;
+	const bool is_printable = text_is_printable(text) && text[0] != '\0';
+	struct shell_word word;
+	struct buf b = {0};
 
-	for (; *text != '\0' && n + 2 < size; text++) {
-		if (strchr(" !\"#$&'()*;<>?[\\]^`{|}~", *text) != NULL)
-			word[n++] = '\\';
-		word[n++] = *text;
-	}
-	word[n] = '\0';
+	buf_printf(&b, "%s", is_printable ? "" : "$'");
+	for (const unsigned char *c = (const unsigned char *)text; *c != '\0'; c++)
+		if (is_printable)
+			buf_printf(&b, "%s%c", strchr(" !\"#$&'()*;<>?[\\]^`{|}~", *c) ? "\\" : "",
+			           *c);
+		else
+			buf_printf(&b, *c < ' ' || *c > '~' || strchr("'\\!", *c) ? "\\%03o" : "%c",
+			           *c);
+	(void)snprintf(word.text, sizeof(word.text), "%s%s", (const char *)b.data,
+	               is_printable ? "" : "'");
+	buf_free(&b);
+	return word;
+}
+
+struct shell_word words_quote_key(const char *key)
+{
+	char *text = mem_printf(
+	        "%s%s", key[0] == '-' || key[strspn(key, "0123456789")] == '\0' ? "/" : "", key);
+	const struct shell_word word = words_quote(text);
+
+	free(text);
+	return word;
 }

@@ -19,8 +19,15 @@ struct words {
  * an error, or if the line has no words, nothing needs to be freed. */
 int words_split(struct words *w, const char *line, struct rfs_err *err);
 void words_free(struct words *w);
-/* Write `text` as one word for the POSIX shell. It is cut off if `size` is too small. */
-void words_quote(const char *text, char *word, size_t size);
+
+/* Use words_quote(name).text for each name in a command that raftctl prints. */
+struct shell_word {
+	char text[4 * 4096 + 8]; /* has room for any key and any path */
+};
+/* `text` as one word for the shell. Only unprintable bytes need bash, zsh or a shell of POSIX.1-2024. */
+struct shell_word words_quote(const char *text);
+/* The same for a key, which must not look like an option or a number. "" becomes "/". */
+struct shell_word words_quote_key(const char *key);
 
 /* Check that `n` bytes of a script or a transaction are neither UTF-16 nor binary. Error: -EINVAL. */
 int words_check_encoding(const char *text, size_t n, struct rfs_err *err);

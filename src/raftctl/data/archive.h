@@ -22,6 +22,7 @@
 #include "../core/ctl.h"
 #include "../../base/progress.h"
 #include "../keys/value.h"
+#include "../plan/plan.h"
 
 /* One run of `raftctl export` or `raftctl import`. */
 struct copying {
@@ -32,6 +33,7 @@ struct copying {
 	 * NULL: all files */
 	const char *only;
 	struct archive *archive;          /* the open tar file */
+	int write_error;                  /* export: the errno of a failed write to it */
 	struct archive_name *first_names; /* see archive_link() */
 	struct read_ahead *ahead;         /* export */
 	struct buf key;                   /* of the file that is being copied */
@@ -40,6 +42,7 @@ struct copying {
 	int top_fd;       /* export: the directory x->path; -1: not open */
 	bool made_top;    /* this run has created the directory that it copies to */
 	struct progress progress;
+	struct plan plan; /* import and deploy */
 	/* How much was copied. */
 	uint64_t files, directories, links, others, bytes, skipped;
 	uint64_t missing; /* see archive_missing() */
@@ -89,9 +92,12 @@ struct archive_importer {
 	/* Whether to leave out a file or directory without reading it. May be NULL. */
 	bool (*skips)(void *ctx, struct archive_entry *e);
 	void *ctx;
+	/* Not 0: `add` changes nothing yet, and refuses larger files without reading them. A tar file is then
+	 * read once, and only into memory. */
+	uint64_t bytes_max;
 };
-/* Call im->add() for each file of the open directory or tar file `fd`. A tar file is checked
- * completely before the first call. */
+/* Call im->add() for each file of the open directory or tar file `fd`. Without im->bytes_max, a tar file is
+ * checked completely before the first call. */
 int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd);
 int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd);
 
@@ -139,6 +145,8 @@ enum archive_key_kind {
 int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t ino);
 enum archive_key_kind archive_key_kind(struct archive_entry *e);
 bool archive_is_key_xattr(const char *name); /* archive_describe_key() has added it */
+/* ETCD_BARE or ETCD_SLASH, if the file was exactly such a key; otherwise ETCD_EITHER. */
+enum etcd_spelling archive_exact_spelling(struct archive_entry *e);
 /* Whether the key also answers to its spelling if the copy loses that attribute. */
 bool archive_has_loose_spelling(struct archive_entry *e);
 /* Store the current file through the API. *ino is its file; 0: archive_missing() was called. */

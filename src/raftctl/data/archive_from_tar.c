@@ -1,7 +1,7 @@
-/* Reads the files of an import from a tar file.
+/* Reads the files of an import or a deployment from a tar file.
  *
- * The checksum of a compressed file is at its end, and nothing wrong may be stored before. So the
- * file is read three times: to check the compression, to check the tar format, and to import it. */
+ * The checksum of a compressed file is at its end, and nothing wrong may be stored before. So an import
+ * reads the file twice. */
 #include "archive.h"
 
 #include <errno.h>
@@ -17,152 +17,123 @@
 
 struct tar_source {
 	struct copying *x;
-	int fd; /* a regular file */
-	off_t start, at;
+	int fd;
+	FILE *saved; /* gets a copy of a pipe; or NULL */
+	enum { TAR_BEGINS, TAR_PLAIN, TAR_IN_GZIP, TAR_AFTER_GZIP } state;
+	int64_t passed,
+	        data_end; /* bytes that libarchive has got; the same up to the last one that is not 0 */
 	uint8_t block[BLOCK_BYTES], inflated[BLOCK_BYTES];
-	struct inflate_state gzip;
+	struct inflate_state gzip; /* its input is the unread part of `block`, in all states */
 };
 
 static int cannot_use_tmp(const struct copying *x)
 {
-	return ctl_error(x->ctl, CTL_NO, "cannot write to /tmp: %s", rfs_strerror(-errno));
+	return ctl_error(x->ctl, CTL_NO, "cannot write to $TMPDIR or /tmp: %s",
+	                 rfs_strerror(-errno));
 }
 
-/* Copy a pipe to `to`. While this waits for the pipe, the session stays alive. */
-static int save_pipe(struct tar_source *t, int fd, FILE *to)
+/* Read until `wanted` bytes are there, or the input ends. While this waits, the session stays alive. */
+static int fill_block(struct tar_source *t, struct archive *a, uint32_t wanted)
 {
-	ssize_t n;
+	struct inflate_state *z = &t->gzip;
+	ssize_t n = 1;
 
-	while ((n = ctl_read(t->x->ctl, fd, t->block, sizeof(t->block))) > 0)
-		if (fwrite(t->block, 1, (size_t)n, to) != (size_t)n)
-			return cannot_use_tmp(t->x);
-	if (n < 0)
-		return ctl_error(t->x->ctl, CTL_NO, "%s: %s: %s", t->x->ctl->args.command->name,
-		                 t->x->path, rfs_strerror((int)n));
-	if (ftello(to) == 0)
-		return ctl_error(t->x->ctl, CTL_NO, "%s: the input is empty", t->x->path);
-	return fflush(to) == 0 ? CTL_DONE : cannot_use_tmp(t->x);
-}
+	if (z->avail_in >= wanted)
+		return ARCHIVE_OK;
+	z->next_in = memmove(t->block, z->next_in, z->avail_in);
+	for (; n > 0 && z->avail_in < wanted; z->avail_in += (uint32_t)n) {
+		uint8_t *to = t->block + z->avail_in;
 
-/* Read the next bytes of the file into t->block. Returns what read(2) returns. */
-static ssize_t read_block(struct tar_source *t)
-{
-	ssize_t n;
-
-	(void)uv_run(t->x->ctl->loop, UV_RUN_NOWAIT); /* keeps the session alive */
-	if (ctl_interrupted()) {
-		errno = EINTR;
-		return -1;
+		n = ctl_interrupted() ? -EINTR
+		                      : ctl_read(t->x->ctl, t->fd, to, BLOCK_BYTES - z->avail_in);
+		if (n < 0 ||
+		    (t->saved != NULL && fwrite(to, 1, (size_t)n, t->saved) != (size_t)n)) {
+			archive_set_error(a, n < 0 ? (int)-n : errno,
+			                  n < 0 ? "cannot be read"
+			                        : "cannot be copied to $TMPDIR or /tmp");
+			return ARCHIVE_FATAL;
+		}
 	}
-	n = pread(t->fd, t->block, sizeof(t->block), t->at);
-	t->at += n > 0 ? n : 0;
-	return n;
+	return ARCHIVE_OK;
+}
+
+static la_ssize_t refuse_input(struct archive *a, const char *why)
+{
+	archive_set_error(a, EILSEQ, "%s", why);
+	return ARCHIVE_FATAL;
+}
+
+/* libarchive ignores the checksums of gzip, so it gets such data inflated. Zeros may follow the last member. */
+static la_ssize_t read_inflated(struct archive *a, struct tar_source *t, const void **bytes)
+{
+	struct inflate_state *z = &t->gzip;
+
+	while (fill_block(t, a, 2) == ARCHIVE_OK) {
+		const uint32_t n = z->avail_in;
+
+		if (t->state != TAR_PLAIN && t->state != TAR_IN_GZIP && n >= 2 &&
+		    memcmp(z->next_in, "\x1f\x8b", 2) == 0) {
+			isal_inflate_reset(z);
+			z->crc_flag = ISAL_GZIP;
+			t->state = TAR_IN_GZIP;
+		}
+		if (t->state == TAR_IN_GZIP) {
+			*bytes = z->next_out = t->inflated;
+			z->avail_out = BLOCK_BYTES;
+			if (isal_inflate(z) != ISAL_DECOMP_OK ||
+			    (n == 0 && z->avail_out == BLOCK_BYTES &&
+			     z->block_state != ISAL_BLOCK_FINISH))
+				return refuse_input(a,
+				                    "the compressed data is damaged or incomplete");
+			t->state =
+			        z->block_state == ISAL_BLOCK_FINISH ? TAR_AFTER_GZIP : TAR_IN_GZIP;
+			if (z->avail_out < BLOCK_BYTES)
+				return BLOCK_BYTES - z->avail_out;
+		} else if (t->state == TAR_AFTER_GZIP && n > 0) {
+			if (*z->next_in++ != 0)
+				return refuse_input(a, "other data follows the compressed data");
+			z->avail_in--;
+		} else if (t->state == TAR_BEGINS && n == 0) {
+			return refuse_input(a, "the input is empty");
+		} else {
+			t->state = t->state == TAR_BEGINS ? TAR_PLAIN : t->state;
+			*bytes = z->next_in;
+			z->avail_in = 0;
+			return n;
+		}
+	}
+	return ARCHIVE_FATAL;
 }
 
 static la_ssize_t read_for_libarchive(struct archive *a, void *source, const void **bytes)
 {
 	struct tar_source *t = source;
-	ssize_t n = read_block(t);
+	const la_ssize_t n = read_inflated(a, t, bytes);
+	la_ssize_t end = n;
 
-	*bytes = t->block;
-	if (n < 0)
-		archive_set_error(a, errno, "cannot be read");
+	while (end > 0 && ((const uint8_t *)*bytes)[end - 1] == 0)
+		end--;
+	t->data_end = end > 0 ? t->passed + end : t->data_end;
+	t->passed += n > 0 ? n : 0;
 	return n;
 }
 
-/* Begin to read the file from its start. `format` chooses what libarchive expects in it. */
-static int open_pass(struct tar_source *t, int (*format)(struct archive *))
+/* With some kinds of compression, libarchive takes whatever it cannot read for the end. */
+static int check_end(struct tar_source *t)
 {
-	struct copying *x = t->x;
-
-	(void)archive_free(x->archive);
-	x->archive = archive_read_new();
-	(void)archive_read_support_filter_all(x->archive);
-	(void)format(x->archive);
-	t->at = t->start;
-	return archive_read_open(x->archive, t, NULL, read_for_libarchive, NULL) == ARCHIVE_OK
-	               ? CTL_DONE
-	               : archive_failed(x);
-}
-
-/* ---- checks ---- */
-
-/* Check one member of a gzip file, whose first `n` bytes are in t->block. Then t->at is its end. */
-static bool inflate_member(struct tar_source *t, ssize_t n)
-{
-	struct inflate_state *z = &t->gzip;
-
-	isal_inflate_init(z);
-	z->crc_flag = ISAL_GZIP;
-	for (; n > 0; n = read_block(t)) {
-		z->next_in = t->block;
-		z->avail_in = (uint32_t)n;
-		do {
-			z->next_out = t->inflated;
-			z->avail_out = sizeof(t->inflated);
-			if (isal_inflate(z) != ISAL_DECOMP_OK)
-				return false;
-			if (z->block_state == ISAL_BLOCK_FINISH) {
-				t->at -= z->avail_in;
-				return true;
-			}
-		} while (z->avail_in > 0 || z->avail_out == 0);
-	}
-	return false;
-}
-
-/* libarchive ignores the checksums of gzip. */
-static int check_gzip(struct tar_source *t)
-{
-	ssize_t n;
-
-	t->at = t->start;
-	while ((n = read_block(t)) >= 2 && t->block[0] == 0x1f && t->block[1] == 0x8b)
-		if (!inflate_member(t, n))
-			return ctl_error(t->x->ctl, CTL_NO, "%s: %s", t->x->path,
-			                 ctl_interrupted()
-			                         ? "interrupted"
-			                         : "the compressed data is damaged or incomplete");
-	return n >= 0 ? CTL_DONE
-	              : ctl_error(t->x->ctl, CTL_NO, "%s: %s", t->x->path, rfs_strerror(-errno));
-}
-
-/* A tar reader stops at the end marker, and so before the last checksum. This reads to the end. */
-static int check_compression(struct tar_source *t)
-{
-	int status = open_pass(t, archive_read_support_format_raw);
 	struct archive *a = t->x->archive;
-	struct archive_entry *e;
-	la_ssize_t n;
+	const int64_t used = archive_filter_bytes(a, -1);
+	const void *bytes;
+	la_ssize_t n = 1;
 
-	if (status != CTL_DONE || archive_filter_code(a, 0) == ARCHIVE_FILTER_NONE)
-		return status;
-	if (archive_filter_code(a, 0) == ARCHIVE_FILTER_GZIP)
-		return check_gzip(t);
-	n = archive_read_next_header(a, &e) == ARCHIVE_OK ? 1 : -1;
-	while (n > 0)
-		n = archive_read_data(a, t->inflated, sizeof(t->inflated));
-	return n == 0 ? CTL_DONE : archive_failed(t->x);
-}
-
-static int check_format(struct tar_source *t, const struct archive_importer *im)
-{
-	int status = open_pass(t, archive_read_support_format_tar), rc;
-	struct archive *a = t->x->archive;
-	struct archive_entry *e;
-
-	if (status != CTL_DONE)
-		return status;
-	while ((rc = archive_read_next_header(a, &e)) != ARCHIVE_EOF) {
-		if (!archive_is_fine(t->x, rc))
-			return archive_failed(t->x);
-		if (im->preview != NULL && (status = im->preview(im->ctx, e)) != CTL_DONE)
-			return status;
-	}
 	if (archive_filter_bytes(a, 0) == archive_read_header_position(a))
 		return ctl_error(t->x->ctl, CTL_NO, "%s: the end of the tar file is missing",
 		                 t->x->path);
-	return CTL_DONE;
+	while (n > 0 && t->data_end <= used)
+		n = read_for_libarchive(a, t, &bytes);
+	if (n > 0)
+		(void)refuse_input(a, "other data follows the compressed data");
+	return n == 0 ? CTL_DONE : archive_failed(t->x);
 }
 
 /* ---- files ---- */
@@ -221,15 +192,19 @@ static void drop_twin_xattrs(struct archive_entry *e)
 }
 
 /* The contents of a file are first copied to a temporary file, which can have holes. A small one is
- * in memory. */
+ * in memory, and so are those of a deployment. */
 static int import_regular(struct copying *x, const struct archive_importer *im,
                           struct archive_entry *e)
 {
-	FILE *f = archive_entry_size(e) <= FS_WRITE_BYTES_MAX
-	                  ? fdopen(memfd_create("import", MFD_CLOEXEC), "w+")
-	                  : tmpfile();
+	const uint64_t size = (uint64_t)archive_entry_size(e);
+	FILE *f;
 	int status;
 
+	if (im->bytes_max != 0 && size > im->bytes_max)
+		return im->add(im->ctx, e, -1);
+	f = size <= FS_WRITE_BYTES_MAX || im->bytes_max != 0
+	            ? fdopen(memfd_create("import", MFD_CLOEXEC), "w+")
+	            : ctl_temporary_file();
 	if (f == NULL)
 		return cannot_use_tmp(x);
 	if (archive_read_data_into_fd(x->archive, fileno(f)) != ARCHIVE_OK)
@@ -262,50 +237,74 @@ static int import_next(struct copying *x, const struct archive_importer *im,
 	               : im->add(im->ctx, e, -1);
 }
 
-static int import_all(struct tar_source *t, const struct archive_importer *im)
+/* Tar files that are joined count as one. So libarchive reads to the very end, and checks the last checksum. */
+static int read_pass(struct tar_source *t, const struct archive_importer *im, bool only_checks)
 {
-	int status = check_compression(t), rc;
+	struct copying *x = t->x;
+	struct archive *a = archive_read_new();
 	struct archive_entry *e;
+	int status = CTL_DONE, rc;
 
-	if (status == CTL_DONE)
-		status = check_format(t, im);
-	if (status == CTL_DONE && im->preview != NULL)
-		status = im->confirm(im->ctx);
-	if (status == CTL_DONE)
-		status = open_pass(t, archive_read_support_format_tar);
-	while (status == CTL_DONE &&
-	       (rc = archive_read_next_header(t->x->archive, &e)) != ARCHIVE_EOF)
-		status =
-		        archive_is_fine(t->x, rc) ? import_next(t->x, im, e) : archive_failed(t->x);
-	return status;
+	(void)archive_free(x->archive);
+	x->archive = a;
+	t->state = TAR_BEGINS;
+	t->passed = t->data_end = 0;
+	isal_inflate_init(&t->gzip);
+	t->gzip.next_in = t->block;
+	(void)archive_read_support_filter_all(a);
+	(void)archive_read_support_format_tar(a);
+	if (archive_read_set_format_option(a, "tar", "read_concatenated_archives", "1") !=
+	            ARCHIVE_OK ||
+	    archive_read_open(a, t, NULL, read_for_libarchive, NULL) != ARCHIVE_OK)
+		return archive_failed(x);
+	while (status == CTL_DONE && (rc = archive_read_next_header(a, &e)) != ARCHIVE_EOF)
+		if (!archive_is_fine(x, rc))
+			status = archive_failed(x);
+		else if (!only_checks)
+			status = import_next(x, im, e);
+		else if (im->preview != NULL)
+			status = im->preview(im->ctx, e);
+	return status == CTL_DONE ? check_end(t) : status;
+}
+
+/* Read the whole file, ask the user, and go back to its start. */
+static int check_first(struct tar_source *t, const struct archive_importer *im, FILE **copy)
+{
+	struct stat st;
+	const bool is_file = fstat(t->fd, &st) == 0 && S_ISREG(st.st_mode);
+	const off_t start = is_file ? lseek(t->fd, 0, SEEK_CUR) : 0;
+	int status;
+
+	if (!is_file && (t->saved = *copy = ctl_temporary_file()) == NULL)
+		return cannot_use_tmp(t->x);
+	if ((status = read_pass(t, im, true)) != CTL_DONE)
+		return status;
+	t->saved = NULL;
+	t->fd = is_file ? t->fd : fileno(*copy);
+	if ((!is_file && fflush(*copy) != 0) || lseek(t->fd, start, SEEK_SET) != start)
+		return cannot_use_tmp(t->x);
+	return im->preview != NULL ? im->confirm(im->ctx) : CTL_DONE;
 }
 
 int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd)
 {
-	struct tar_source *t = mem_zalloc(sizeof(*t));
-	FILE *saved = NULL;
-	struct stat st;
-	int status = CTL_DONE;
+	struct tar_source *t;
+	FILE *copy = NULL;
+	int status;
 
+	if (isatty(fd))
+		return ctl_error(x->ctl, CTL_USAGE, "%s: a tar file cannot come from a terminal",
+		                 x->path);
+	t = mem_zalloc(sizeof(*t));
 	t->x = x;
 	t->fd = fd;
-	if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
-		t->start = lseek(fd, 0, SEEK_CUR);
-	} else if (isatty(fd)) {
-		status = ctl_error(x->ctl, CTL_USAGE, "%s: a tar file cannot come from a terminal",
-		                   x->path);
-	} else if ((saved = tmpfile()) != NULL) {
-		t->fd = fileno(saved);
-		status = save_pipe(t, fd, saved);
-	} else {
-		status = cannot_use_tmp(x);
-	}
+	status = im->bytes_max == 0 ? check_first(t, im, &copy) : CTL_DONE;
 	if (status == CTL_DONE)
-		status = import_all(t, im);
+		status = read_pass(t, im, false);
 	(void)archive_free(x->archive);
 	x->archive = NULL;
-	if (saved != NULL)
-		(void)fclose(saved);
+	if (copy != NULL)
+		(void)fclose(copy);
 	free(t);
 	return status;
 }

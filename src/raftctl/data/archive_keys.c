@@ -69,6 +69,13 @@ static bool has_spelling(struct archive_entry *e, const char *wanted)
 	return value != NULL && len == strlen(wanted) && memcmp(value, wanted, len) == 0;
 }
 
+enum etcd_spelling archive_exact_spelling(struct archive_entry *e)
+{
+	return has_spelling(e, "bare")    ? ETCD_BARE
+	       : has_spelling(e, "slash") ? ETCD_SLASH
+	                                  : ETCD_EITHER;
+}
+
 bool archive_has_loose_spelling(struct archive_entry *e)
 {
 	return has_spelling(e, "either-slash");
@@ -103,8 +110,7 @@ enum archive_key_kind archive_key_kind(struct archive_entry *e)
 	if (archive_has_loose_spelling(e))
 		return archive_entry_size(e) <= FS_WRITE_BYTES_MAX ? ARCHIVE_TREE_KEY
 		                                                   : ARCHIVE_ORDINARY;
-	return has_spelling(e, "bare") || has_spelling(e, "slash") ? ARCHIVE_TREE_KEY
-	                                                           : ARCHIVE_ORDINARY;
+	return archive_exact_spelling(e) != ETCD_EITHER ? ARCHIVE_TREE_KEY : ARCHIVE_ORDINARY;
 }
 
 /* Get the key of `e`. If a copy has lost its attributes, the file's name has the key, unless that is

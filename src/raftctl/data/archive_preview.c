@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
-#include "../core/confirm.h"
 #include "../keys/failure.h"
 #include "../keys/pipeline.h"
 
@@ -61,6 +60,9 @@ static int compare_with_old(void *asked_file, struct ctl_call *call)
 		note_affected(&f->preview->replaced, f->key);
 	else if (S_ISDIR(old->mode) && S_ISDIR(st->st_mode) && differs)
 		note_affected(&f->preview->changed_dirs, f->key);
+	if (!S_ISDIR(old->mode) && !S_ISDIR(st->st_mode))
+		(void)plan_add(&f->preview->x->plan, f->key, old,
+		               PLAN_TAKES_NAME | (is_same_file(old, st) ? 0 : PLAN_ENDS_CONTENTS));
 	return 0;
 }
 
@@ -96,9 +98,10 @@ int archive_preview_confirm(struct archive_preview *p)
 		           dirs->n == 1 ? "directory" : "directories",
 		           (const char *)dirs->keys.data);
 	if (text.len > 0)
-		status = ctl_confirm(p->x->ctl, "the import %s", (const char *)text.data);
+		plan_warn(&p->x->plan, "the import %s", (const char *)text.data);
 	buf_free(&text);
-	return status;
+	status = plan_show(&p->x->plan);
+	return status == CTL_DONE ? plan_confirm(&p->x->plan, false) : status;
 }
 
 struct archive_preview *archive_preview_new(struct copying *x)

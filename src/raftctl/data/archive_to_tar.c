@@ -1,9 +1,15 @@
 /* Writes the files of an export to a tar file. */
 #include "archive.h"
 
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <unistd.h>
+#include <zstd.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
 #include "../keys/value.h"
 
 /* ---- names ---- */
@@ -65,11 +71,76 @@ int archive_choose_kind(struct copying *x)
 
 /* ---- writing ---- */
 
-static int add_compression(struct copying *x)
+/* libarchive ignores errors of close(2), and writes no checksum for zstd. */
+struct tar_output {
+	FILE *file;
+	ZSTD_CCtx *zstd; /* or NULL */
+	int *error;      /* archive_write_close() may not report that of the callback */
+};
+
+static int fail_output(struct archive *a, struct tar_output *out)
+{
+	*out->error = errno != 0 ? errno : EIO;
+	archive_set_error(a, *out->error, "cannot be written");
+	return ARCHIVE_FATAL;
+}
+
+static bool put_output(struct tar_output *out, ZSTD_inBuffer in, ZSTD_EndDirective mode)
+{
+	uint8_t bytes[16384];
+	size_t left;
+
+	if (out->zstd == NULL)
+		return fwrite(in.src, 1, in.size, out->file) == in.size;
+	do {
+		ZSTD_outBuffer packed = {bytes, sizeof(bytes), 0};
+
+		left = ZSTD_compressStream2(out->zstd, &packed, &in, mode);
+		if (ZSTD_isError(left) || fwrite(bytes, 1, packed.pos, out->file) != packed.pos)
+			return false;
+	} while (mode == ZSTD_e_end ? left > 0 : in.pos < in.size);
+	return true;
+}
+
+static la_ssize_t write_output(struct archive *a, void *out, const void *p, size_t n)
+{
+	return put_output(out, (ZSTD_inBuffer){p, n, 0}, ZSTD_e_continue) ? (la_ssize_t)n
+	                                                                  : fail_output(a, out);
+}
+
+static int close_output(struct archive *a, void *output)
+{
+	struct tar_output *out = output;
+	int rc = put_output(out, (ZSTD_inBuffer){"", 0, 0}, ZSTD_e_end) ? ARCHIVE_OK
+	                                                                : fail_output(a, out);
+
+	if (fclose(out->file) != 0)
+		rc = fail_output(a, out);
+	(void)ZSTD_freeCCtx(out->zstd);
+	free(out);
+	return rc;
+}
+
+static int open_output(struct copying *x)
 {
 	const struct ending *ending = find_ending(x->path);
+	const int filter = ending != NULL ? ending->filter : ARCHIVE_FILTER_NONE;
+	struct tar_output out = {.error = &x->write_error};
 
-	return ending != NULL ? archive_write_add_filter(x->archive, ending->filter) : ARCHIVE_OK;
+	if (filter != ARCHIVE_FILTER_ZSTD &&
+	    archive_write_add_filter(x->archive, filter) < ARCHIVE_WARN)
+		return ARCHIVE_FATAL;
+	out.file =
+	        strcmp(x->path, "-") == 0 ? fdopen(dup(STDOUT_FILENO), "w") : fopen(x->path, "we");
+	if (out.file == NULL)
+		return fail_output(x->archive, &out);
+	if (filter == ARCHIVE_FILTER_ZSTD) {
+		out.zstd = ZSTD_createCCtx();
+		rfs_check(out.zstd != NULL);
+		(void)ZSTD_CCtx_setParameter(out.zstd, ZSTD_c_checksumFlag, 1);
+	}
+	return archive_write_open(x->archive, mem_dup(&out, sizeof(out)), NULL, write_output,
+	                          close_output);
 }
 
 static int write_header(struct copying *x, struct archive_entry *e)
@@ -89,13 +160,10 @@ static bool is_plain_directory(struct archive_entry *e)
 static int open_tar(struct copying *x, struct archive_entry *top)
 {
 	x->archive = archive_write_new();
-	if (add_compression(x) < ARCHIVE_WARN)
-		return archive_failed(x);
 	/* Always use the pax format, which keeps fractions of seconds in the times of files. */
 	(void)archive_write_set_format_pax(x->archive);
 	(void)archive_write_set_bytes_in_last_block(x->archive, 1);
-	if (archive_write_open_filename(x->archive, strcmp(x->path, "-") == 0 ? NULL : x->path) !=
-	    ARCHIVE_OK)
+	if (open_output(x) != ARCHIVE_OK)
 		return archive_failed(x);
 	/* tar applies an entry "." to the directory in which it unpacks, so write none needlessly. */
 	return is_plain_directory(top) ? CTL_DONE : write_header(x, top);
@@ -143,7 +211,9 @@ static int leave_in_tar(struct copying *x, struct archive_entry *dir)
 static int close_tar(struct copying *x, struct archive_entry *top)
 {
 	(void)top;
-	return archive_write_close(x->archive) == ARCHIVE_OK ? CTL_DONE : archive_failed(x);
+	return archive_write_close(x->archive) == ARCHIVE_OK && x->write_error == 0
+	               ? CTL_DONE
+	               : archive_failed(x);
 }
 
 const struct archive_sink archive_to_tar = {open_tar, add_to_tar, leave_in_tar, close_tar};

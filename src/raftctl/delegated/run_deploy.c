@@ -1,75 +1,13 @@
 /* Runs 'raftctl deploy': its options, its questions, and the order of its stages. */
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../core/confirm.h"
+#include "../../base/mem.h"
 #include "../deploy/deploy.h"
-#include "../keys/mount_path.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
 #include "run.h"
-
-/* What follows the directory `dir` in `path`; NULL: `path` is not below it. */
-static const char *part_below(const char *path, const char *dir)
-{
-	size_t n = strlen(dir);
-
-	if (n == 0)
-		return path;
-	n -= dir[n - 1] == '/';
-	return strncmp(path, dir, n) == 0 && path[n] == '/' && path[n + 1] != '\0' ? path + n + 1
-	                                                                           : NULL;
-}
-
-/* A path on this host, in the source or in a mount, is a natural mistake. `pattern` lacks its last slash. */
-static int refuse_local_path(const struct deploy *d, const char *given, struct fs_str pattern)
-{
-	const char *meant = part_below(given, d->x->path);
-	int status = CTL_DONE;
-	struct mount_path p;
-
-	if (mount_path_begin(&p, d->ctl, given) && meant == NULL && pattern.p[0] == '/' &&
-	    mount_path_finish(&p, &(struct rfs_err){0}) == 0)
-		meant = part_below(p.key, archive_key(d->x));
-	if (meant != NULL && strncmp(meant, pattern.p + 1, pattern.len - 1) != 0)
-		status = ctl_error(
-		        d->ctl, CTL_USAGE,
-		        "--exclude %s: patterns are relative to the deployed directory. Write /%s",
-		        given, meant);
-	mount_path_end(&p);
-	return status;
-}
-
-/* A pattern that could never match would protect nothing. */
-static int take_patterns(struct deploy *d)
-{
-	const char *given;
-
-	buf_put(&d->excluded, ".git", sizeof(".git"));
-	for (size_t i = 0; (given = ctl_args_repeated(&d->ctl->args, "exclude", i)) != NULL; i++) {
-		const char *pattern = given + (strncmp(given, "./", 2) == 0);
-		struct fs_str path = fs_str_of(pattern);
-
-		path.len -= path.len > 0 && pattern[path.len - 1] == '/';
-		if (fs_path_check(path) != 0 || strstr(pattern, "**") != NULL ||
-		    strstr(pattern, "[:") != NULL || strpbrk(pattern, "\\{") != NULL)
-			return ctl_usage_error(
-			        d->ctl,
-			        "--exclude needs a name or a path, whose only special "
-			        "parts are *, ? and [a-z]",
-			        given);
-		if (refuse_local_path(d, given, path) != CTL_DONE)
-			return CTL_USAGE;
-		buf_put(&d->excluded, pattern, strlen(pattern) + 1);
-	}
-	return d->excluded.len <= DEPLOY_EXCLUDED_BYTES_MAX
-	               ? CTL_DONE
-	               : ctl_error(d->ctl, CTL_USAGE,
-	                           "the patterns of --exclude can have %u bytes together",
-	                           DEPLOY_EXCLUDED_BYTES_MAX);
-}
 
 static int ask_cluster(struct deploy *d)
 {
@@ -86,26 +24,6 @@ static int ask_cluster(struct deploy *d)
 	return rc == 0 ? CTL_DONE : deploy_failed(d, d->root, rc);
 }
 
-/* `--exclude app/cache` is a natural way to mean the key app/cache. */
-static int refuse_keys_as_patterns(const struct deploy *d)
-{
-	const struct fs_str excluded = {(const char *)d->excluded.data, (uint32_t)d->excluded.len};
-
-	for (size_t i = 0; i < d->n_steps; i++) {
-		const struct deploy_name *name = d->steps[i];
-
-		if (name->depth > d->top->depth && name->action == DEPLOY_REMOVE &&
-		    deploy_excludes(excluded, fs_str_of(name->key), S_ISDIR(name->old.mode),
-		                    &(uint64_t){0}))
-			return ctl_error(
-			        d->ctl, CTL_USAGE,
-			        "--exclude would not protect %s, because patterns are relative "
-			        "to the deployed directory. Leave out %s/",
-			        name->key, d->top->key);
-	}
-	return CTL_DONE;
-}
-
 static uint64_t count_old_files(const struct deploy_name *name, bool only_removed)
 {
 	uint64_t n = name->old.mode != 0 && !S_ISDIR(name->old.mode) && name->kept == NULL &&
@@ -116,28 +34,47 @@ static uint64_t count_old_files(const struct deploy_name *name, bool only_remove
 	return n;
 }
 
-static int confirm_removals(const struct deploy *d)
+/* The most files that --max-remove allows, of `all`. Returns false if its value is wrong. */
+static bool find_max_remove(const struct deploy *d, uint64_t all, uint64_t *most)
+{
+	const char *given = ctl_args_option(&d->ctl->args, "max-remove");
+	const size_t len = given != NULL ? strlen(given) : 0;
+	char *number;
+	bool is_valid;
+
+	*most = UINT64_MAX;
+	if (len == 0 || given[len - 1] != '%')
+		return given == NULL || text_to_number(given, most);
+	number = mem_strndup(given, len - 1);
+	is_valid = text_to_number(number, most) && *most <= 100;
+	*most = all * *most / 100;
+	free(number);
+	return is_valid;
+}
+
+static int check_removals(const struct deploy *d, bool is_dry)
 {
 	const uint64_t all = count_old_files(d->top, false),
 	               removed = count_old_files(d->top, true);
-	int tty;
+	uint64_t most;
 
+	if (find_max_remove(d, all, &most) && removed > most)
+		return ctl_error(d->ctl, CTL_NO,
+		                 "this would remove %" PRIu64 " of the %" PRIu64
+		                 " files in %s/, which is "
+		                 "more than --max-remove allows. Nothing was changed",
+		                 removed, all, d->top->key);
 	if (removed <= all / 2)
 		return CTL_DONE;
-	if (d->x->is_tar && d->x->directories + d->n_wanted == 0 &&
+	if (!is_dry && d->x->is_tar && d->x->directories + d->n_wanted == 0 &&
 	    ctl_args_option(&d->ctl->args, "yes") == NULL)
 		return ctl_error(d->ctl, CTL_NO,
 		                 "the tar file is empty, as after an error of tar. To remove all "
 		                 "files in %s/, add --yes",
 		                 d->top->key);
-	/* Standard input was the source, so the answer must come from the terminal itself. */
-	if (strcmp(d->x->path, "-") == 0 && d->ctl->shell == NULL &&
-	    (tty = open("/dev/tty", O_RDONLY | O_CLOEXEC)) >= 0) {
-		(void)dup2(tty, STDIN_FILENO);
-		(void)close(tty);
-	}
-	return ctl_confirm(d->ctl, "this removes %" PRIu64 " of the %" PRIu64 " files in %s/",
-	                   removed, all, d->top->key);
+	plan_warn(&d->x->plan, "this removes %" PRIu64 " of the %" PRIu64 " files in %s/", removed,
+	          all, d->top->key);
+	return CTL_DONE;
 }
 
 static int deploy_stages(struct deploy *d, int fd)
@@ -147,11 +84,17 @@ static int deploy_stages(struct deploy *d, int fd)
 	int status = ctl_modes_take(d->ctl, &modes);
 
 	d->owner = modes.more;
-	if (status != CTL_DONE || (status = take_patterns(d)) != CTL_DONE ||
+	if (!is_dry && ctl_args_option(&d->ctl->args, "names-only") != NULL)
+		return ctl_usage_error(d->ctl, "--names-only needs --dry-run", NULL);
+	if (status == CTL_DONE && !find_max_remove(d, 0, &(uint64_t){0}))
+		return ctl_usage_error(
+		        d->ctl, "--max-remove must be a number of files, or a share such as 20%",
+		        ctl_args_option(&d->ctl->args, "max-remove"));
+	if (status != CTL_DONE || (status = deploy_take_patterns(d)) != CTL_DONE ||
 	    (status = ask_cluster(d)) != CTL_DONE || (status = deploy_read_target(d)) != CTL_DONE ||
 	    (status = deploy_read_source(d, fd)) != CTL_DONE ||
 	    (status = deploy_plan(d)) != CTL_DONE ||
-	    (status = refuse_keys_as_patterns(d)) != CTL_DONE)
+	    (status = deploy_check_patterns(d)) != CTL_DONE)
 		return status;
 	if (d->x->missing > 0)
 		return ctl_error(d->ctl, CTL_NO, "nothing was deployed");
@@ -160,14 +103,18 @@ static int deploy_stages(struct deploy *d, int fd)
 		                "deploy copies no ACLs and no set-ID bits of files; the source has "
 		                "%" PRIu64,
 		                d->n_stripped);
-	if (!is_dry && d->n_steps > 0 && (status = confirm_removals(d)) == CTL_DONE)
+	if ((status = check_removals(d, is_dry)) != CTL_DONE ||
+	    (status = plan_show(&d->x->plan)) != CTL_DONE)
+		return status;
+	if (!is_dry && d->n_steps > 0 && (status = plan_confirm(&d->x->plan, false)) == CTL_DONE)
 		status = deploy_send(d);
 	return status == CTL_DONE ? deploy_report(d, is_dry) : status;
 }
 
 static int deploy_files(struct copying *x)
 {
-	struct deploy d = {x->ctl, x, .root = deploy_child(NULL, FS_STR(""))};
+	struct deploy d = {x->ctl, x, .source = x->is_tar ? NULL : realpath(x->path, NULL),
+	                   .root = deploy_child(NULL, FS_STR(""))};
 	int fd, status = archive_open_source(x, &fd);
 
 	if (status == CTL_DONE) {
@@ -177,7 +124,10 @@ static int deploy_files(struct copying *x)
 	deploy_free_names(d.root);
 	own_rights_free(&d.rights);
 	buf_free(&d.excluded);
+	json_decref(d.unmatched);
+	free(d.source);
 	free(d.steps);
+	plan_free(&x->plan);
 	return status;
 }
 

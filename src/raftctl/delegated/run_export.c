@@ -43,6 +43,7 @@ int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *)
 	    (status = refuse_copy_into_itself(x, key, copy != archive_export)) != CTL_DONE)
 		return status;
 	x->top_fd = -1;
+	x->plan = (struct plan){ctl, .has_used_stdin = strcmp(x->path, "-") == 0};
 	buf_printf(&x->key, "%s", key);
 	x->root_len = x->key.len;
 	here = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -82,6 +83,8 @@ static void print_counts(const struct copying *x)
 		                  "directories", (json_int_t)x->directories, "links",
 		                  (json_int_t)x->links, "others", (json_int_t)x->others, "bytes",
 		                  (json_int_t)x->bytes, "skipped", (json_int_t)x->skipped));
+		if (strcmp(x->ctl->args.command->name, "import") == 0)
+			plan_put_json(&x->plan, o);
 		ctl_json_print(o);
 		return;
 	}
@@ -162,5 +165,6 @@ int run_import(struct ctl *ctl)
 		status = copy_files(&x, key, archive_import);
 	if (status == CTL_DONE)
 		print_counts(&x);
+	plan_free(&x.plan);
 	return status;
 }

@@ -4,6 +4,10 @@
 static const struct ctl_option options[] = {
         {"dry-run", NULL, "only show the differences, as 'raftctl diff' does"},
         {"exclude", "PATTERN", "neither copy nor remove these names; can be repeated"},
+        {"exclude-from", "FILE",
+         "read such patterns from a file, one in each line; can be repeated"},
+        {"max-remove", "N|N%", "fail if more files would be removed"},
+        {"names-only", NULL, "with --dry-run: show no contents, which may be secret"},
         {"owner", "USER[:GROUP]", "give all files this user and group"},
         CTL_OPTION_YES,
         {0},
@@ -23,10 +27,12 @@ static const char details[] =
         "A PATTERN matches the last names of a path, with *, ? and [a-z]. With a slash in front,\n"
         "it matches from the top of the deployed directory; with one at the end, only\n"
         "directories. The name .git, owned files and files with a time to live are always left\n"
-        "alone. On a terminal, the command asks before it removes most of the files.\n"
+        "alone. On a terminal, the command asks before it removes most of the files, a locked\n"
+        "file, or contents that the history will not keep.\n"
         "\n"
         "A deployment can change 25,000 names and send 512 MiB. With --json: an object with\n"
-        "differs, done, changed, created, removed, index, and the list changes.\n"
+        "differs, done, changed, created, removed, index, and the lists changes, lost, locked,\n"
+        "warnings and unmatched.\n"
         "\n"
         "Exit codes: 0 done, or nothing differs; 1 nothing was changed, because of an error; 2\n"
         "wrong usage; 3 no answer from a majority in time; 4 permission denied; 5 --dry-run has\n"

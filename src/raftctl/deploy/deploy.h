@@ -1,8 +1,9 @@
 /* `raftctl deploy` (model/deploy.h) describes the cluster's directory and the source in one tree of names:
  *
+ *   patterns.c knows which names are excluded
  *   target.c   adds what the cluster has
  *   source.c   adds what the source has, and keeps the contents that differ
- *   plan.c     decides what happens to each name
+ *   plan.c     decides what happens to each name, and tells plan/plan.h
  *   send.c     sends the contents and the plan
  *   report.c   prints the differences and the result
  *
@@ -40,9 +41,10 @@ struct deploy_name {
 	const struct deploy_name *kept;
 
 	struct fs_attr wanted; /* mode, uid, gid and size; mode 0: the source lacks this name */
-	bool keeps_inode;      /* the old file has the wanted type and contents */
-	struct buf data;       /* the contents or link target, unless the old file has them */
-	size_t compared;       /* bytes of `data` */
+	enum etcd_spelling spelling; /* see archive_exact_spelling() */
+	bool keeps_inode;            /* the old file has the wanted type and contents */
+	struct buf data;             /* the contents or link target, unless the old file has them */
+	size_t compared;             /* bytes of `data` */
 
 	enum deploy_action action;
 	bool has_step; /* this name or one below it has an action */
@@ -53,7 +55,10 @@ struct deploy_name {
 struct deploy {
 	struct ctl *ctl;
 	struct copying *x;
-	struct buf excluded; /* as for deploy_excludes() */
+	struct buf excluded;                         /* as for deploy_excludes() */
+	bool has_matched[DEPLOY_EXCLUDED_BYTES_MAX]; /* the pattern that begins at this byte */
+	json_t *unmatched;                           /* the other patterns; NULL: none */
+	char *source;                                /* its real path; NULL: it is no directory */
 	struct fs_modes owner;
 	struct own_rights rights;
 	struct past_status history;
@@ -83,13 +88,19 @@ struct deploy {
 /* Find a name in `dir`, or add it. `dir` NULL: make a root. */
 struct deploy_name *deploy_child(struct deploy_name *dir, struct fs_str text);
 void deploy_free_names(struct deploy_name *name);
-/* Whether a pattern matches `key`, which is below the deployed directory. */
-bool deploy_is_excluded(const struct deploy *d, struct fs_str key, bool is_dir);
 /* Refuse a name that is too deep or too long, or whose `number` in its tree is too high. */
 int deploy_check_name(struct deploy *d, const struct deploy_name *name, uint64_t number);
 int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what);
 /* Explain the error of an operation that has changed nothing. */
 int deploy_failed(struct deploy *d, const struct deploy_name *name, int code);
+
+/* ---- patterns.c ---- */
+
+int deploy_take_patterns(struct deploy *d);
+/* Whether a pattern matches `key`, which is below the deployed directory. */
+bool deploy_is_excluded(struct deploy *d, struct fs_str key, bool is_dir);
+/* Call this after deploy_plan(). */
+int deploy_check_patterns(struct deploy *d);
 
 /* ---- the stages ---- */
 

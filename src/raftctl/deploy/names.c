@@ -40,15 +40,6 @@ void deploy_free_names(struct deploy_name *name)
 	free(name);
 }
 
-bool deploy_is_excluded(const struct deploy *d, struct fs_str key, bool is_dir)
-{
-	const uint32_t skipped = d->x->root_len > 0 ? (uint32_t)d->x->root_len + 1 : 0;
-
-	return deploy_excludes(
-	        (struct fs_str){(const char *)d->excluded.data, (uint32_t)d->excluded.len},
-	        (struct fs_str){key.p + skipped, key.len - skipped}, is_dir, &(uint64_t){0});
-}
-
 int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what)
 {
 	(void)progress_end(&d->x->progress);

@@ -46,6 +46,13 @@ static int check_action(const struct deploy *d, const struct deploy_name *name)
 		                 deploy_spares(&name->kept->old)
 		                         ? "is owned by a running program or has a time to live"
 		                         : "is excluded");
+	if (name->spelling != ETCD_EITHER && name->action == DEPLOY_CREATE &&
+	    client_protocol_version(d->ctl->client) < FS_VERSION_0_4)
+		return ctl_error(
+		        d->ctl, CTL_NO,
+		        "cannot create %s as a key of etcd's API before protocol version %u. "
+		        "Nothing was changed. Use 'raftctl import'",
+		        name->key, FS_VERSION_0_4);
 	if (removes && access_find_ino(d->rights.table, name->old.ino) != NULL)
 		return ctl_error(
 		        d->ctl, CTL_NO,
@@ -73,6 +80,10 @@ static int plan_name(struct deploy *d, struct deploy_name *name)
 	d->steps = mem_grow(d->steps, &d->cap_steps, first + 1, sizeof(struct deploy_name *));
 	d->steps[d->n_steps++] = name;
 	status = check_action(d, name);
+	if ((name->action == DEPLOY_REMOVE || name->action == DEPLOY_REPLACE) &&
+	    !S_ISDIR(name->old.mode))
+		(void)plan_add(&d->x->plan, name->key, &name->old,
+		               PLAN_ENDS_CONTENTS | PLAN_TAKES_NAME);
 	HASH_SORT(name->children, compare_names);
 	DEPLOY_EACH_CHILD (child, name)
 		if (status == CTL_DONE)

@@ -5,7 +5,6 @@
 #include <unistd.h>
 #include "../keys/point.h"
 #include "../past/listing.h"
-#include "../past/modes.h"
 #include "../past/patch.h"
 #include "deploy.h"
 
@@ -30,15 +29,21 @@ static int report_name(struct deploy *d, const struct deploy_name *name, bool is
 	const struct past_line line = line_of(name);
 	struct past_patch patch = {0};
 	struct rfs_err err = {0};
-	int rc = is_dry ? past_patch_make(d->ctl, &line, true, &name->data, &patch, &err) : 0;
+	const bool has_diff = is_dry && ctl_args_option(&d->ctl->args, "names-only") == NULL;
+	int rc = has_diff ? past_patch_make(d->ctl, &line, true, &name->data, &patch, &err) : 0;
 
 	if (rc == 0 && list != NULL) {
 		json_t *o = past_line_json(&line);
 
-		if (is_dry)
+		if (has_diff)
 			ctl_json_set_bytes(o, "diff", patch.text.data, patch.text.len);
 		(void)json_array_append_new(list, o);
 	} else if (rc == 0) {
+		if (is_dry && !has_diff) {
+			buf_printf(&patch.text, "%-10s ", past_verb_name(line.verb));
+			past_line_put_path(&patch.text, &line);
+			buf_put_u8(&patch.text, '\n');
+		}
 		rc = past_print(d->ctl, &patch.text, isatty(STDOUT_FILENO));
 	}
 	buf_free(&patch.text);
@@ -47,35 +52,18 @@ static int report_name(struct deploy *d, const struct deploy_name *name, bool is
 	return rc == 0 ? CTL_DONE : rc == -EPIPE ? DEPLOY_DIFFERS : deploy_failed(d, name, rc);
 }
 
-/* Whether the history keeps all that an undo needs. Otherwise this says why not. */
-static bool check_undo(const struct deploy *d)
+static bool can_undo(const struct deploy *d)
 {
-	uint64_t bytes = 0;
-
-	for (size_t i = 0; i < d->n_steps && d->history.mode != PAST_OFF; i++) {
-		const struct deploy_name *name = d->steps[i];
-		const uint64_t size =
-		        name->keeps_inode || S_ISDIR(name->old.mode) ? 0 : name->old.size;
-		const char *why =
-		        past_find_loss(d->ctl, d->rights.table, d->history.mode, name->key, size);
-
-		bytes += size;
-		if (why == NULL && (d->history.is_full || bytes > d->history.bytes_max / 4 * 3))
-			why = "the old files are more than the history can hold";
-		if (why != NULL && name->action != DEPLOY_NOTHING) {
-			(void)ctl_error(d->ctl, CTL_DONE, "%s, so undo cannot bring back %s", why,
-			                name->key);
+	for (size_t i = 0; i < d->x->plan.n; i++)
+		if (d->x->plan.files[i].loss != NULL)
 			return false;
-		}
-	}
-	return d->n_steps > 0 && d->history.mode != PAST_OFF;
+	return d->history.mode != PAST_OFF;
 }
 
 static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 {
 	const uint64_t changed = d->counts[DEPLOY_REPLACE] + d->counts[DEPLOY_RIGHTS],
 	               created = d->counts[DEPLOY_CREATE], removed = d->counts[DEPLOY_REMOVE];
-	const bool can_undo = check_undo(d);
 	FILE *out = is_dry ? stderr : stdout; /* the output of a dry run is a patch */
 
 	if (list != NULL) {
@@ -85,6 +73,10 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 		                      "changes", list);
 
 		ctl_json_set_nonzero(o, "index", d->index);
+		plan_put_json(&d->x->plan, o);
+		(void)json_object_set_new(o, "unmatched",
+		                          d->unmatched != NULL ? json_incref(d->unmatched)
+		                                               : json_array());
 		ctl_json_print(o);
 	} else if (d->n_steps == 0) {
 		(void)fputs("nothing to change\n", out);
@@ -92,7 +84,7 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 		(void)fprintf(out,
 		              "%s%" PRIu64 " changed, %" PRIu64 " created, %" PRIu64 " removed",
 		              is_dry ? "dry run: " : "", changed, created, removed);
-		if (can_undo && !is_dry)
+		if (!is_dry && can_undo(d))
 			(void)fprintf(out, "; undo with: raftctl undo %" PRIu64, d->index);
 		(void)fputc('\n', out);
 	}

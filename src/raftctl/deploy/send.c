@@ -97,7 +97,8 @@ static void put_plan_of_dir(struct sending *s, struct deploy_name *dir);
 
 static void put_plan_step(struct sending *s, struct deploy_name *name, enum file_step_kind kind)
 {
-	struct file_step t = {kind, fs_str_of(name->text), name->depth - 1, .ino = name->staged};
+	struct file_step t = {kind, fs_str_of(name->text), name->depth - 1,
+	                      .spelling = name->spelling, .ino = name->staged};
 
 	if (kind == FILE_STEP_PUT && S_ISLNK(name->wanted.mode))
 		t.data = (struct fs_str){(const char *)name->data.data, (uint32_t)name->data.len};

@@ -234,6 +234,8 @@ static int add_entry(void *deploy, struct archive_entry *e, int fd)
 		status = refuse_entry(d, e, "it is both a directory and a file");
 	if (status == CTL_DONE && (name != d->top || name->old.mode == 0))
 		status = want_name(d, name, mode);
+	if (status == CTL_DONE && S_ISREG(mode))
+		name->spelling = archive_exact_spelling(e);
 	if (status == CTL_DONE && !S_ISDIR(mode))
 		status = want_contents(d, name, &data);
 	if (status == CTL_DONE)
@@ -244,7 +246,8 @@ static int add_entry(void *deploy, struct archive_entry *e, int fd)
 
 int deploy_read_source(struct deploy *d, int fd)
 {
-	const struct archive_importer reader = {.add = add_entry, .skips = is_left_out, .ctx = d};
+	const struct archive_importer reader = {
+	        .add = add_entry, .skips = is_left_out, .ctx = d, .bytes_max = DEPLOY_BYTES_MAX};
 	int status;
 
 	progress_begin(&d->x->progress, "reading", 0, true);

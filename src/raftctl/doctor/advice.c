@@ -20,7 +20,7 @@ static void add_step(struct diagnosis *d, struct buf *text, const char *comment)
 static void put_data_dir(const struct host *h, struct buf *text)
 {
 	if (strcmp(h->data_dir, HOST_DEFAULT_DATA_DIR) != 0)
-		buf_printf(text, " --data-dir %s", report_quote(h->data_dir).text);
+		buf_printf(text, " --data-dir %s", words_quote(h->data_dir).text);
 }
 
 void advise_host_command(struct diagnosis *d, const char *command, const char *comment)
@@ -42,9 +42,9 @@ static void put_setup_options(const struct host *h, bool is_set_up, struct buf *
 	if (is_set_up)
 		return;
 	if (strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
-		buf_printf(text, " --mount %s", report_quote(h->mount).text);
+		buf_printf(text, " --mount %s", words_quote(h->mount).text);
 	if (host_has_node(h))
-		buf_printf(text, " --listen %s", report_quote(h->address).text);
+		buf_printf(text, " --listen %s", words_quote(h->address).text);
 }
 
 void advise_setup(struct diagnosis *d)
@@ -56,10 +56,10 @@ void advise_setup(struct diagnosis *d)
 	struct buf text = {0};
 
 	if (has_joined)
-		buf_printf(&text, "raftctl join %s TOKEN", report_quote(h->origin + 5).text);
+		buf_printf(&text, "raftctl join %s TOKEN", words_quote(h->origin + 5).text);
 	else if (backup != NULL && !(is_ready && h->foreground))
 		buf_printf(&text, "raftctl init --restore %s",
-		           report_quote(backup + strlen(" --restore ")).text);
+		           words_quote(backup + strlen(" --restore ")).text);
 	else
 		buf_printf(&text, "raftctl init");
 	put_setup_options(h, is_ready, &text);
@@ -79,7 +79,7 @@ static void put_role_and_groups(const struct facts *f, struct buf *text)
 		const struct fs_str name = f->rights->members[i].group;
 
 		(void)snprintf(group, sizeof(group), "%.*s", (int)name.len, name.p);
-		buf_printf(text, " --group %s", report_quote(group).text);
+		buf_printf(text, " --group %s", words_quote(group).text);
 	}
 }
 
@@ -87,7 +87,7 @@ static void put_role_and_groups(const struct facts *f, struct buf *text)
 static void advise_same_token(struct diagnosis *d, bool is_listed)
 {
 	const struct facts *f = d->facts;
-	const struct report_word name = report_quote(f->host.name);
+	const struct shell_word name = words_quote(f->host.name);
 	struct buf text = {0};
 
 	if (host_has_node(&f->host)) {
@@ -110,7 +110,7 @@ static void advise_same_token(struct diagnosis *d, bool is_listed)
 static void advise_same_rules(struct diagnosis *d)
 {
 	const struct access_table *t = d->facts->rights;
-	const struct report_word name = report_quote(d->facts->host.name);
+	const struct shell_word name = words_quote(d->facts->host.name);
 	char path[PATH_MAX];
 
 	for (size_t i = 0; t != NULL && i < t->n_rules; i++) {
@@ -123,7 +123,7 @@ static void advise_same_rules(struct diagnosis *d)
 			            "raftctl access %s cert:%s %s%s%s  # " ADVICE_ON_WORKING_HOST,
 			            grants ? "grant" : "revoke", name.text,
 			            grants ? access_level_name(rule->level) : "", grants ? " " : "",
-			            report_quote(rule->path.len > 0 ? path + 1 : path).text);
+			            words_quote(rule->path.len > 0 ? path + 1 : path).text);
 	}
 }
 
@@ -140,7 +140,7 @@ void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 		buf_printf(&text, " --replace %llu", ull(h->id));
 	put_setup_options(h, false, &text);
 	if (h->name[0] != '\0' && strcmp(h->name, d->facts->hostname) != 0)
-		buf_printf(&text, " --name %s", report_quote(h->name).text);
+		buf_printf(&text, " --name %s", words_quote(h->name).text);
 	add_step(d, &text, NULL);
 	advise_same_rules(d);
 }
@@ -165,7 +165,7 @@ void advise_returning(struct diagnosis *d)
 	if (host_has_node(&f->host))
 		report_step(d->report,
 		            "ls -d %s/" HOST_NODES_DIR ".left-*/%llu  # " ADVICE_OLD_DATA,
-		            report_quote(f->host.data_dir).text, ull(f->host.id));
+		            words_quote(f->host.data_dir).text, ull(f->host.id));
 }
 
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max)
@@ -180,7 +180,7 @@ void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max)
 	if (d->facts->has_record)
 		put_data_dir(&d->facts->host, &text);
 	else if (d->facts->cfg.path[0] != '\0')
-		buf_printf(&text, " --cluster %s", report_quote(d->facts->cfg.path).text);
+		buf_printf(&text, " --cluster %s", words_quote(d->facts->cfg.path).text);
 	add_step(d, &text, "as an admin; or delete files");
 }
 
@@ -203,13 +203,13 @@ void advise_doctor_on(struct diagnosis *d, const struct survey_node *n)
 
 void advise_sudo(struct diagnosis *d, const char *cluster_file)
 {
-	report_step(d->report, "sudo raftctl doctor --cluster %s", report_quote(cluster_file).text);
+	report_step(d->report, "sudo raftctl doctor --cluster %s", words_quote(cluster_file).text);
 }
 
 void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *program)
 {
 	if (d->facts->has_services && unit->name[0] != '\0')
-		report_step(d->report, "journalctl -n 30 -u %s", report_quote(unit->name).text);
+		report_step(d->report, "journalctl -n 30 -u %s", words_quote(unit->name).text);
 	else if (d->facts->has_record)
 		report_step(d->report, "# read the output of 'raftctl --foreground'");
 	else
@@ -222,13 +222,13 @@ void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *
 static void put_user(const struct node_facts *node, struct buf *text)
 {
 	if (node->user_name[0] != '\0')
-		buf_printf(text, "runuser -u %s -- ", report_quote(node->user_name).text);
+		buf_printf(text, "runuser -u %s -- ", words_quote(node->user_name).text);
 }
 
 static void put_raftd(const struct facts *f, const struct node_facts *node, struct buf *text)
 {
 	put_user(node, text);
-	buf_printf(text, "raftd --cluster %s --id %llu", report_quote(f->cfg.path).text,
+	buf_printf(text, "raftd --cluster %s --id %llu", words_quote(f->cfg.path).text,
 	           ull(node->at.id));
 }
 
@@ -320,8 +320,8 @@ void advise_recover_command(struct diagnosis *d, const struct node_facts *node, 
 
 	advise_node_stop(d, node);
 	put_user(node, &text);
-	buf_printf(&text, "raftctl recover %s", report_quote(node->data_dir).text);
-	buf_printf(&text, " --cluster %s%s%s", report_quote(f->cfg.path).text,
+	buf_printf(&text, "raftctl recover %s", words_quote(node->data_dir).text);
+	buf_printf(&text, " --cluster %s%s%s", words_quote(f->cfg.path).text,
 	           kept[0] != '\0' ? " --keep " : "", kept);
 	add_step(d, &text, "shows what may be lost, and the option that confirms it");
 	advise_node_resume(d, node);

@@ -15,7 +15,7 @@ struct sides {
 	/* The leader of the majority; without one, a node that differs; NULL: no such node answers. */
 	const struct survey_node *other;
 	bool has_majority;
-	struct report_word dir; /* for the copies */
+	struct shell_word dir; /* for the copies */
 };
 
 static bool says_differs(const struct survey_node *from, raft_id id)
@@ -69,14 +69,14 @@ static void advise_saving(struct diagnosis *d, const struct node_facts *node,
 	report_step(r, "mkdir -p -m 700 %s", dir);
 	advise_node_stop(d, node);
 	report_step(r, "raftctl backup %s/node%llu.backup --with-history --from-data %s", dir, id,
-	            report_quote(node->data_dir).text);
+	            words_quote(node->data_dir).text);
 	advise_node_resume(d, node);
 	if (!sides->has_majority) {
 		report_step(r, "raftctl extract %s/node%llu.backup --list", dir, id);
 		return;
 	}
 	report_step(r, "raftctl backup %s/majority.backup --with-history --cluster %s", dir,
-	            report_quote(d->facts->cfg.path).text);
+	            words_quote(d->facts->cfg.path).text);
 	report_step(r, "rm -rf %s/node%llu %s/majority  # of an earlier comparison", dir, id, dir);
 	report_step(r, "raftctl extract %s/node%llu.backup --to %s/node%llu", dir, id, dir, id);
 	report_step(r, "raftctl extract %s/majority.backup --to %s/majority", dir, dir);
@@ -139,7 +139,7 @@ static void advise_keeping_diverged(struct diagnosis *d, const struct node_facts
 		        d->report,
 		        "raftctl backup %s/majority-last.backup --with-history --without-majority "
 		        "--cluster %s  # has the changes since the first backup, too",
-		        sides->dir.text, report_quote(d->facts->cfg.path).text);
+		        sides->dir.text, words_quote(d->facts->cfg.path).text);
 	}
 	advise_recover_command(d, node, (const char *)kept.data);
 	if (has_working_side)
@@ -158,7 +158,7 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	/* The log of a diverged node does not grow, so each report names the same directory. */
 	(void)snprintf(dir, sizeof(dir), "%s.sides-%llu", node->data_dir,
 	               ull(sides->diverged->status.last));
-	sides->dir = report_quote(dir);
+	sides->dir = words_quote(dir);
 	advise_saving(d, node, sides);
 	is_any_missing = !sides->has_majority && advise_starting_others(d);
 	if (!sides->has_majority && !is_any_missing && sides->other != NULL &&
@@ -294,7 +294,7 @@ static void report_outsider(struct diagnosis *d)
 		            "# save this side with 'raftctl backup', stop its nodes, and "
 		            "add their hosts to the other side");
 	report_only_if(d->report, "that node has nothing to do with this cluster");
-	report_step(d->report, "rm %s/" DATADIR_LEFT_OUT, report_quote(f->nodes[0].data_dir).text);
+	report_step(d->report, "rm %s/" DATADIR_LEFT_OUT, words_quote(f->nodes[0].data_dir).text);
 }
 
 void diagnose_agreement(struct diagnosis *d)

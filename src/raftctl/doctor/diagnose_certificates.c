@@ -17,7 +17,7 @@ static bool is_service(const struct facts *f)
 
 static void report_file_fault(struct report *r, const struct file_fault *fault)
 {
-	const struct report_word path = report_quote(fault->path);
+	const struct shell_word path = words_quote(fault->path);
 
 	switch (fault->kind) {
 	case FILE_WRITABLE_BY_ALL:
@@ -51,15 +51,15 @@ static void advise_certificate_by_hand(struct diagnosis *d, const struct identit
 	}
 	if (who->expiry_s != 0 || who->begins_s != 0) /* raftctl overwrites no file */
 		report_step(r, "for f in %s %s; do mv --backup=numbered \"$f\" \"$f.old\"; done",
-		            report_quote(who->files.cert).text, report_quote(who->files.key).text);
+		            words_quote(who->files.cert).text, words_quote(who->files.key).text);
 	if (node == NULL) {
 		report_step(r, "raftctl cert %s DIR NAME  # %s", cert_role_name(who->role), hint);
 		return;
 	}
 	report_step(r, "raftctl cert node DIR %llu  # %s", ull(who->node_id), hint);
 	if (node->user != d->facts->user)
-		report_step(r, "chown %u %s %s", node->user, report_quote(who->files.cert).text,
-		            report_quote(who->files.key).text);
+		report_step(r, "chown %u %s %s", node->user, words_quote(who->files.cert).text,
+		            words_quote(who->files.key).text);
 	if (!node->lock.is_held)
 		advise_node_start(d, node);
 	else
@@ -72,7 +72,7 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	struct report *r = d->report;
 
 	if (is_service(f) && who->err.code == 0) {
-		report_step(r, "raftctl cert renew %s", report_quote(f->cfg.tls.managed).text);
+		report_step(r, "raftctl cert renew %s", words_quote(f->cfg.tls.managed).text);
 	} else if (!facts_is_managed(f)) {
 		advise_certificate_by_hand(d, who);
 	} else if (who->err.code == 0) {
@@ -87,7 +87,7 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 		advise_new_service(d);
 	} else {
 		report_step(r, "ls -l %s  # if you have a copy of the file, put it back",
-		            report_quote(f->cfg.tls.managed).text);
+		            words_quote(f->cfg.tls.managed).text);
 		report_only_if(r, "the file is lost for good, and the other hosts have a leader");
 		advise_joining_again(d, true, true);
 	}
@@ -162,7 +162,7 @@ static bool check_identity(struct diagnosis *d, const struct identity_facts *who
 		else
 			report_step(r,
 			            "chown -h %u %s  # the user also needs access to its directory",
-			            who->user, report_quote(who->unreadable).text);
+			            who->user, words_quote(who->unreadable).text);
 		return true;
 	}
 	if (who->begins_s > d->facts->now_s) {
@@ -195,7 +195,7 @@ static void check_trust(const struct facts *f, struct report *r)
 		report_step(
 		        r,
 		        "editor %s  # remove mode = \"optional\" when all hosts have certificates",
-		        report_quote(f->cfg.path).text);
+		        words_quote(f->cfg.path).text);
 	}
 }
 

@@ -18,7 +18,7 @@ static void advise_fresh_host(struct diagnosis *d)
 	            "raftctl token  # on a host whose node works; prints ADDRESS and TOKEN");
 	buf_printf(&join, "join ADDRESS TOKEN --name NAME%s", h->foreground ? " --foreground" : "");
 	if (strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
-		buf_printf(&join, " --mount %s", report_quote(h->mount).text);
+		buf_printf(&join, " --mount %s", words_quote(h->mount).text);
 	advise_host_command(d, (const char *)join.data, "with a NAME that no other host has");
 	buf_free(&join);
 }
@@ -35,7 +35,7 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 	} else {
 		report_step(r, "# stop the raftd of node %llu on this host", ull(node->at.id));
 		report_step(r, "mv %s %s.clone  # the original has the data",
-		            report_quote(node->data_dir).text, report_quote(node->data_dir).text);
+		            words_quote(node->data_dir).text, words_quote(node->data_dir).text);
 	}
 	report_only_if(r, "this host is to replace the other machine, and that one stays off");
 	if (f->has_record)

@@ -76,7 +76,7 @@ static void advise_without_majority(struct diagnosis *d, const struct node_facts
 		if (!n->hidden && n->at.id != node->at.id)
 			advise_doctor_on(d, n);
 	report_step(d->report, "ls -l %s  # if its disk is not mounted, mount it",
-	            report_quote(node->data_dir).text);
+	            words_quote(node->data_dir).text);
 	if (others->with_data > 0 || others->some_refuse)
 		return;
 	report_only_if(d->report, "the data of all nodes is lost for good");
@@ -161,7 +161,7 @@ static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
 		        d->report,
 		        "mv %s/store %s/store.damaged-$(date -u +%%Y%%m%%dT%%H%%M%%SZ)  # the node "
 		        "builds a new one from its log",
-		        report_quote(node->data_dir).text, report_quote(node->data_dir).text);
+		        words_quote(node->data_dir).text, words_quote(node->data_dir).text);
 	advise_node_start(d, node);
 	report_step(d->report, "raftctl doctor  # again, when the node runs");
 	d->explains_no_quorum = true;
@@ -220,7 +220,7 @@ static void report_replaced_store(struct diagnosis *d, const struct survey_node 
 	}
 	report_step(d->report, "dmesg | tail -n 30  # shows errors of the disk");
 	report_step(d->report, "rm -r %s  # deletes the damaged store",
-	            report_quote(st->set_aside).text);
+	            words_quote(st->set_aside).text);
 }
 
 void diagnose_stores(struct diagnosis *d)

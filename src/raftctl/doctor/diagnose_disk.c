@@ -34,7 +34,7 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	report_step(d->report,
 	            "df -h --output=target,avail,iavail %s  # delete other files on this disk, or "
 	            "enlarge it. Delete nothing in this directory",
-	            report_quote(node->data_dir).text);
+	            words_quote(node->data_dir).text);
 	d->explains_stopped_node |= is_full && node->lock.failure.code == -ENOSPC;
 	return is_full;
 }
@@ -131,7 +131,7 @@ static void check_quota(struct diagnosis *d)
 		report_step(d->report,
 		            "editor %s  # raise quota_bytes on each host and restart its node, or "
 		            "delete files",
-		            report_quote(d->facts->cfg.path).text);
+		            words_quote(d->facts->cfg.path).text);
 	else
 		advise_quota(d, lacks_bytes ? 2 * q->bytes : q->bytes_max,
 		             lacks_inodes ? 2 * q->inodes : q->inodes_max);

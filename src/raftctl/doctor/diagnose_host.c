@@ -19,7 +19,7 @@ static void report_unreadable_record(struct diagnosis *d)
 		advise_sudo(d, f->record_dir);
 	else
 		report_step(d->report, "ls -l %s/" HOST_RECORD_FILE,
-		            report_quote(f->record_dir).text);
+		            words_quote(f->record_dir).text);
 }
 
 static void report_unfinished_command(struct diagnosis *d)
@@ -46,7 +46,7 @@ static void report_lost_keys(struct diagnosis *d)
 	else
 		report_add(d->report, FINDING_PROBLEM, "%s", f->config_err.msg);
 	report_step(d->report, "ls -lR %s  # if its disk is not mounted, mount it",
-	            report_quote(f->host.data_dir).text);
+	            words_quote(f->host.data_dir).text);
 	report_only_if(d->report, "the files are lost for good, and the other hosts have a leader");
 	advise_joining_again(d, true, true);
 	if (host_has_node(&f->host)) {
@@ -82,13 +82,13 @@ static void report_bad_cluster_file(struct diagnosis *d)
 	if (f->config_path[0] != '\0' && f->config_err.code == -EACCES)
 		advise_sudo(d, f->config_path);
 	else if (f->config_path[0] != '\0')
-		report_step(r, "editor %s", report_quote(f->config_path).text);
+		report_step(r, "editor %s", words_quote(f->config_path).text);
 	else if (f->has_record)
 		report_step(r,
 		            "editor %s/" HOST_CLUSTER_FILE
 		            "  # copy the file of another host. This "
 		            "host has the node id %llu (0: none), and the address \"%s\"",
-		            report_quote(f->record_dir).text, ull(f->host.id), f->host.address);
+		            words_quote(f->record_dir).text, ull(f->host.id), f->host.address);
 	else
 		report_step(
 		        r, "raftctl doctor --cluster FILE  # or --data-dir DIR. If a file that you "
@@ -99,7 +99,7 @@ static void report_bad_cluster_file(struct diagnosis *d)
 
 static void report_no_host(struct diagnosis *d)
 {
-	const struct report_word dir = report_quote(d->facts->config_path);
+	const struct shell_word dir = words_quote(d->facts->config_path);
 
 	report_add(d->report, FINDING_PROBLEM,
 	           "this host is not set up: %s has no " HOST_CLUSTER_FILE, d->facts->config_path);

@@ -10,13 +10,12 @@ static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_fact
 	const struct facts *f = d->facts;
 
 	if (m->is_in_fstab)
-		report_step(d->report, "mount %s", report_quote(m->path).text);
+		report_step(d->report, "mount %s", words_quote(m->path).text);
 	else
 		report_step(d->report, "raftfs %s%s%s%s%s  # add your mount options",
-		            report_quote(m->path).text, f->cfg.path[0] != '\0' ? " --cluster " : "",
-		            report_quote(f->cfg.path).text,
-		            m->subdir[0] != '\0' ? " -o subdir=" : "",
-		            report_quote(m->subdir).text);
+		            words_quote(m->path).text, f->cfg.path[0] != '\0' ? " --cluster " : "",
+		            words_quote(f->cfg.path).text,
+		            m->subdir[0] != '\0' ? " -o subdir=" : "", words_quote(m->subdir).text);
 }
 
 /* A new raftfs mounts on top of a dead one. Unmounting would show programs an empty directory. */
@@ -26,7 +25,7 @@ static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
 		advise_mounting_by_hand(d, m);
 	else if (d->facts->has_services)
 		report_step(d->report, "systemctl restart %s",
-		            report_quote(d->facts->mount_unit.name).text);
+		            words_quote(d->facts->mount_unit.name).text);
 }
 
 static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *m)
@@ -57,18 +56,18 @@ static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 		report_step(d->report,
 		            "raftfs %s --take-over --cluster %s -o read=available,saved=%s,"
 		            "saved_max=%llu%s%s  # add your other mount options",
-		            report_quote(m->path).text, report_quote(f->cfg.path).text,
-		            report_quote(facts_mount_value(m, "saved", value)).text, ull(mib),
-		            m->subdir[0] != '\0' ? ",subdir=" : "", report_quote(m->subdir).text);
+		            words_quote(m->path).text, words_quote(f->cfg.path).text,
+		            words_quote(facts_mount_value(m, "saved", value)).text, ull(mib),
+		            m->subdir[0] != '\0' ? ",subdir=" : "", words_quote(m->subdir).text);
 	} else if (f->has_services) {
 		report_step(d->report,
 		            "systemctl edit %s  # in [Service], add: "
 		            "Environment=MORE_OPTIONS=saved_max=%llu",
-		            report_quote(f->mount_unit.name).text, ull(mib));
+		            words_quote(f->mount_unit.name).text, ull(mib));
 		advise_host_command(d, "upgrade", NULL);
 	} else {
 		report_step(d->report, "du -ah %s | sort -h | tail  # move large files elsewhere",
-		            report_quote(m->path).text);
+		            words_quote(m->path).text);
 	}
 }
 
@@ -83,7 +82,7 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 		report_add(r, FINDING_PROBLEM, "the saved copy of %s is out of date on disk: %s",
 		           m->path, error);
 		report_step(r, "df -h %s  # if the disk is full, delete other files on it",
-		            report_quote(dir).text);
+		            words_quote(dir).text);
 	} else if (strstr(facts_mount_value(m, "saved_lacks", lacks), "saved_max=") != NULL) {
 		report_add(r, FINDING_PROBLEM,
 		           "the saved copy of %s lacks %s. Without a quorum, they cannot be read",
@@ -127,7 +126,7 @@ static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *
 		report_step(d->report, DIAGNOSE_AGAIN);
 	else
 		report_step(d->report, "cat %s/.raft/status  # shows which nodes the mount reaches",
-		            report_quote(m->path).text);
+		            words_quote(m->path).text);
 }
 
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
@@ -149,7 +148,7 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 	else
 		report_step(d->report,
 		            "raftfs %s --take-over  # if that fails, unmount and mount again",
-		            report_quote(m->path).text);
+		            words_quote(m->path).text);
 }
 
 static void report_ended_mount(struct diagnosis *d, const struct mount_facts *m)
@@ -194,7 +193,7 @@ static void report_unsafe_mount(struct diagnosis *d, const struct unsafe_mount *
 	report_step(d->report,
 	            "mount -i -o remount,bind,nosuid,nodev %s  # also add nosuid,nodev to its line "
 	            "in /etc/fstab, or to its unit",
-	            report_quote(m->path).text);
+	            words_quote(m->path).text);
 }
 
 void diagnose_mounts(struct diagnosis *d)

@@ -10,7 +10,7 @@
 void diagnose_running_unit(struct diagnosis *d, const struct unit_facts *unit,
                            enum finding_result if_wrong)
 {
-	const struct report_word name = report_quote(unit->name);
+	const struct shell_word name = words_quote(unit->name);
 	struct report *r = d->report;
 
 	if (unit->err.code != 0) {
@@ -54,7 +54,7 @@ static void report_running_node(struct diagnosis *d, const struct node_facts *no
 
 static void report_wrong_owner(struct diagnosis *d, const struct node_facts *node, bool works)
 {
-	const struct report_word top = report_quote(d->facts->host.data_dir);
+	const struct shell_word top = words_quote(d->facts->host.data_dir);
 	struct report *r = d->report;
 
 	report_add(r, FINDING_PROBLEM, "%s does not belong to the user %s, who runs node %llu",
@@ -66,7 +66,7 @@ static void report_wrong_owner(struct diagnosis *d, const struct node_facts *nod
 		            "chown -h %u %s && chown -R %u %s/" HOST_NODES_DIR " %s/" HOST_TLS_DIR,
 		            node->user, top.text, node->user, top.text, top.text);
 	else
-		report_step(r, "chown -R %u %s", node->user, report_quote(node->data_dir).text);
+		report_step(r, "chown -R %u %s", node->user, words_quote(node->data_dir).text);
 	if (!works)
 		advise_node_start(d, node);
 }
@@ -88,7 +88,7 @@ static void report_lost_address(struct diagnosis *d, const struct node_facts *no
 	} else {
 		report_only_if(r, "this host has a new address");
 		report_step(r, "editor %s  # change the addresses, also for the other hosts",
-		            report_quote(d->facts->cfg.path).text);
+		            words_quote(d->facts->cfg.path).text);
 		advise_node_start(d, node);
 	}
 	d->explains_all = true;
@@ -115,7 +115,7 @@ static void report_failure(struct diagnosis *d, const struct node_facts *node)
 	else if (failure->code == RFS_EVERSION)
 		report_step(r, ADVICE_INSTALL);
 	else if (failure->code == RFS_ECONFIG)
-		report_step(r, "editor %s", report_quote(d->facts->cfg.path).text);
+		report_step(r, "editor %s", words_quote(d->facts->cfg.path).text);
 	else
 		advise_log(d, &node->unit, "raftd");
 	advise_node_start(d, node);

@@ -19,7 +19,7 @@ static bool may_read_in(const struct facts *f, const char *subdir)
 
 static void report_closed_mount(struct diagnosis *d, const struct mount_facts *m)
 {
-	const struct report_word name = report_quote(d->facts->cert_name);
+	const struct shell_word name = words_quote(d->facts->cert_name);
 	struct report *r = d->report;
 
 	report_add(r, FINDING_PROBLEM, "the certificate %s has no right for anything in %s",
@@ -33,7 +33,7 @@ static void report_closed_mount(struct diagnosis *d, const struct mount_facts *m
 	}
 	report_step(r, "raftctl access grant %s%s read %s  # " ADVICE_ON_WORKING_HOST,
 	            facts_is_managed(d->facts) ? "cert:" : "", name.text,
-	            m->subdir[0] != '\0' ? report_quote(m->subdir).text : "DIRECTORY");
+	            m->subdir[0] != '\0' ? words_quote(m->subdir).text : "DIRECTORY");
 }
 
 void diagnose_rights(struct diagnosis *d)

@@ -7,7 +7,6 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/text.h"
-#include "../core/shell_words.h"
 
 #define STEP_INDENT 23
 
@@ -136,12 +135,4 @@ void report_clear(struct report *r)
 	json_decref(r->findings);
 	json_decref(r->condition);
 	*r = (struct report){0};
-}
-
-struct report_word report_quote(const char *text)
-{
-	struct report_word word;
-
-	words_quote(text, word.text, sizeof(word.text));
-	return word;
 }

@@ -4,6 +4,7 @@
 
 #include <limits.h>
 #include <jansson.h>
+#include "../core/shell_words.h"
 #include "../../base/buf.h"
 
 enum finding_result {
@@ -34,11 +35,5 @@ void report_only_if(struct report *r, const char *fmt, ...) __attribute__((forma
 void report_put_text(const struct report *r, struct buf *out);
 json_t *report_to_json(const struct report *r); /* the caller frees the result */
 void report_clear(struct report *r);
-
-/* A text, quoted for a shell if necessary. Use report_quote(path).text as an argument of a call. */
-struct report_word {
-	char text[2 * PATH_MAX];
-};
-struct report_word report_quote(const char *text);
 
 #endif

@@ -11,6 +11,7 @@
 #include "../admin/cmd_cert.h"
 #include "../core/confirm.h"
 #include "../core/survey.h"
+#include "../core/shell_words.h"
 #include "host_address.h"
 #include "host_cluster.h"
 #include "host_command.h"
@@ -143,7 +144,7 @@ static int check_same_cluster(const struct host *h, void *ctx, struct rfs_err *e
 	return rfs_err_set(err, RFS_ECONFIG,
 	                   "the token and %s belong to another cluster than this host, or to a "
 	                   "restored one. To join it, first type: raftctl leave --data-dir %s",
-	                   j->contact, h->data_dir);
+	                   j->contact, words_quote(h->data_dir).text);
 }
 
 static int explain_refusal(const struct host *h, const struct joining *j, struct rfs_err *err)

@@ -12,6 +12,7 @@
 #include "host_options.h"
 #include "host_record.h"
 #include "host_services.h"
+#include "../core/shell_words.h"
 
 static int check_host(struct host *h, enum host_loss loss, struct rfs_err *err)
 {
@@ -25,7 +26,7 @@ static int check_host(struct host *h, enum host_loss loss, struct rfs_err *err)
 		return rfs_err_set(err, -EEXIST,
 		                   HOST_ETC_DIR " now belongs to the host in %s. First type: "
 		                                "raftctl leave --force --data-dir %s",
-		                   other.data_dir, other.data_dir);
+		                   other.data_dir, words_quote(other.data_dir).text);
 	if (loss == HOST_LOST_ALL)
 		return mount != NULL ? host_resolve_dir("--mount", mount, h->mount, err) : 0;
 	for (const struct ctl_option *o = h->ctl->args.command->options; o->name != NULL; o++)

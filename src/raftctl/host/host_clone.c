@@ -11,6 +11,7 @@
 #include "host_cluster.h"
 #include "host_mount_point.h"
 #include "host_original.h"
+#include "../core/shell_words.h"
 
 #define ASK_MS   2000u /* less than --timeout: a host must be able to leave a dead cluster quickly */
 #define GRACE_MS 700u
@@ -72,7 +73,8 @@ int host_refuse_clone(const struct host *h, struct rfs_err *err)
 	        err, -ENOTUNIQ,
 	        "%s. Nothing was changed. To make this a fresh host, type: raftctl leave "
 	        "--clone%s%s",
-	        why, is_default ? "" : " --data-dir ", is_default ? "" : h->data_dir);
+	        why, is_default ? "" : " --data-dir ",
+	        is_default ? "" : words_quote(h->data_dir).text);
 }
 
 static bool confirm_original(const struct host *h, enum host_original found)

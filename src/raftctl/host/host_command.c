@@ -135,12 +135,10 @@ int host_open_ready(struct host *h, struct rfs_err *err)
 void host_print_start_command(const struct host *h)
 {
 	const bool has_joined = strncmp(h->origin, "join ", 5) == 0;
-	char contact[2 * HOST_DIR_BYTES], dir[2 * HOST_DIR_BYTES];
 
-	words_quote(has_joined ? h->origin + 5 : "", contact, sizeof(contact));
-	words_quote(h->data_dir, dir, sizeof(dir));
-	host_print_step("to start this host, type: raftctl %s%s%s%s --foreground --data-dir %s%s",
-	                has_joined ? "join " : "init", contact, has_joined ? " TOKEN" : "",
-	                host_has_node(h) ? "" : " --mount-only", dir,
-	                has_joined ? "  # any word serves as TOKEN" : "");
+	host_print_step(
+	        "to start this host, type: raftctl %s%s%s%s --foreground --data-dir %s%s",
+	        has_joined ? "join " : "init", has_joined ? words_quote(h->origin + 5).text : "",
+	        has_joined ? " TOKEN" : "", host_has_node(h) ? "" : " --mount-only",
+	        words_quote(h->data_dir).text, has_joined ? "  # any word serves as TOKEN" : "");
 }

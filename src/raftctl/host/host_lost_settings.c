@@ -12,6 +12,7 @@
 #include "../../tls/issue.h"
 #include "host_options.h"
 #include "host_record.h"
+#include "../core/shell_words.h"
 
 #define FILE_BYTES_MAX (1u << 20)
 #define MOUNT_UNITS    HOST_UNITS_DIR "/" HOST_MOUNT_UNIT
@@ -221,5 +222,5 @@ int host_check_no_loss(const char *data_dir, struct rfs_err *err)
 	return rfs_err_set(err, -EEXIST,
 	                   "%s has the host %s of cluster %s, which has lost its settings. To get "
 	                   "them back, type: raftctl reconfigure --data-dir %s",
-	                   h.data_dir, h.name, h.cluster, h.data_dir);
+	                   h.data_dir, h.name, h.cluster, words_quote(h.data_dir).text);
 }

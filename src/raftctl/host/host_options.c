@@ -9,6 +9,7 @@
 #include "host_address.h"
 #include "host_foreground.h"
 #include "host_services.h"
+#include "../core/shell_words.h"
 
 /* These characters need no quotes in the cluster file, in a unit and in mount options. */
 #define PATH_PUNCTUATION "/._-+@=~"
@@ -157,11 +158,12 @@ int host_compare_options(const struct host *h, const struct host *saved, struct 
 		        err, RFS_ECONFIG,
 		        "this host already has a node of cluster %s, at %s. Omit --listen, "
 		        "or first type: raftctl move --listen %s --data-dir %s",
-		        saved->cluster, saved->address, h->address, saved->data_dir);
+		        saved->cluster, saved->address, h->address,
+		        words_quote(saved->data_dir).text);
 	return rfs_err_set(
 	        err, RFS_ECONFIG,
 	        "this host already belongs to cluster %s: 'raftctl %s' has set it up%s%s. "
 	        "To start over, first type: raftctl leave --data-dir %s",
 	        saved->cluster, saved->origin, option != NULL ? " with another value for " : "",
-	        option != NULL ? option : "", saved->data_dir);
+	        option != NULL ? option : "", words_quote(saved->data_dir).text);
 }

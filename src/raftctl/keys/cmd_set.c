@@ -8,6 +8,7 @@
 #include "condition.h"
 #include "take_key.h"
 #include "value.h"
+#include "../core/shell_words.h"
 
 static int store_file(struct ctl *ctl, const struct ctl_put *put, const char *file,
                       struct fs_result *result, struct rfs_err *err)
@@ -44,7 +45,7 @@ static int check_source(const struct ctl *ctl, const char *key, const char *valu
 		return ctl_error(ctl, CTL_USAGE,
 		                 "%s: the value is too long for the command line. Use: raftctl set "
 		                 "%s --file FILE",
-		                 key, key);
+		                 key, words_quote_key(key).text);
 	return CTL_DONE;
 }
 

@@ -4,6 +4,7 @@
 #include "value.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,19 @@
 
 #define SPARSE_BYTES_MIN 65536 /* smaller files are stored without looking for holes */
 #define DISCARD_MS       1000u /* timeout for deleting a temporary file in the cluster */
+
+/* tmpfile(3) ignores TMPDIR. */
+FILE *ctl_temporary_file(void)
+{
+	const char *dir = getenv("TMPDIR");
+	char *path = mem_printf("%s/raftctl-XXXXXX", dir != NULL && dir[0] != '\0' ? dir : "/tmp");
+	const int fd = mkostemp(path, O_CLOEXEC);
+
+	if (fd >= 0)
+		(void)unlink(path);
+	free(path);
+	return fd >= 0 ? fdopen(fd, "w+") : NULL;
+}
 
 static int set_local_error(struct rfs_err *err, const char *what)
 {
@@ -121,7 +135,7 @@ int ctl_value_finish(struct ctl *ctl, struct ctl_call *get, struct ctl_value *v,
 	if (get->data.len != FS_READ_BYTES_MAX)
 		return RFS_EPROTO;
 	errno = 0;
-	v->file = tmpfile();
+	v->file = ctl_temporary_file();
 	if (v->file == NULL || fwrite(get->data.data, 1, get->data.len, v->file) != get->data.len)
 		rc = set_local_error(err, "temporary file");
 	else

@@ -52,4 +52,7 @@ int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_
 /* Copy `fd` to the empty file `ino`, in several steps. `err`: as above. */
 int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *err);
 
+/* A file without a name in $TMPDIR or /tmp. NULL: see errno. */
+FILE *ctl_temporary_file(void);
+
 #endif

@@ -12,6 +12,7 @@
 #include "../../datadir/paths.h"
 #include "../core/output.h"
 #include "../core/survey.h"
+#include "../core/shell_words.h"
 #include "../process/process.h"
 #include "local_host.h"
 #include "node_settings.h"
@@ -122,7 +123,7 @@ static int restart_changed(struct start *s, const struct config_node *node, cons
 		                 ": a setting in %s has changed that must be the same on all "
 		                 "nodes: %s. Stop all nodes, then start them again. To stop them: "
 		                 "raftctl --cluster %s cluster stop",
-		                 node->id, s->c->file, changed, s->c->file);
+		                 node->id, s->c->file, changed, words_quote(s->c->file).text);
 	(void)fprintf(s->notes, "node %" PRIu64 " is restarted, because %s has changed: %s\n",
 	              node->id, s->c->file, changed);
 	(void)fflush(s->notes);

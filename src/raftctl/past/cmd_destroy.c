@@ -9,6 +9,7 @@
 #include "../../base/log.h"
 #include "../core/confirm.h"
 #include "../core/survey.h"
+#include "../core/shell_words.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
@@ -164,20 +165,12 @@ static void print_paths(FILE *to, const struct forget_paths *paths, const char *
 		(void)fprintf(to, "  and %zu more, which --json lists\n", paths->n - SHOWN_MAX);
 }
 
-/* Print the command for each file, with the key quoted for a shell. */
 static void print_suspects(FILE *to, const struct forget *f)
 {
 	if (f->suspects.n > 0)
 		(void)fputs("These files may be copies, and stay. To destroy them too:\n", to);
-	for (size_t i = 0; i < f->suspects.n && i < SHOWN_MAX; i++) {
-		struct buf key = {0};
-
-		for (const char *c = f->suspects.at[i]; *c != '\0'; c++)
-			buf_printf(&key, "%s%c", *c == '\'' ? "'\\'" : "", *c);
-		text_print(to, "  raftctl destroy '%s%.*s'\n", key.data[0] == '-' ? "/" : "",
-		           (int)key.len, (const char *)key.data);
-		buf_free(&key);
-	}
+	for (size_t i = 0; i < f->suspects.n && i < SHOWN_MAX; i++)
+		text_print(to, "  raftctl destroy %s\n", words_quote_key(f->suspects.at[i]).text);
 	if (f->suspects.n > SHOWN_MAX)
 		(void)fprintf(to, "  and %zu more, which --json lists\n",
 		              f->suspects.n - SHOWN_MAX);

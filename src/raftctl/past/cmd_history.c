@@ -7,6 +7,7 @@
 #include "../../base/progress.h"
 #include "../../base/units.h"
 #include "../core/confirm.h"
+#include "../core/shell_words.h"
 #include "../keys/call.h"
 #include "../keys/condition.h"
 #include "../keys/list_dir.h"
@@ -255,7 +256,7 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 		        ctl, CTL_DONE,
 		        "%s: its older versions stay in the history. To delete them: raftctl "
 		        "history forget --recursive %s",
-		        dir, dir);
+		        dir, words_quote_key(dir).text);
 	if (mode == PAST_ON || mode == PAST_METADATA)
 		warn_if_overruled(ctl, dir);
 	return CTL_DONE;

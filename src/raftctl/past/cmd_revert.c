@@ -5,6 +5,7 @@
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
 #include "../core/confirm.h"
+#include "../core/shell_words.h"
 #include "../keys/mount_path.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
@@ -181,7 +182,8 @@ static int revert_run(struct ctl *ctl)
 		return status;
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
-	again = mem_printf("raftctl revert /%s --to %" PRIu64, key, exact_index_of(point));
+	again = mem_printf("raftctl revert %s --to %" PRIu64, words_quote_key(key).text,
+	                   exact_index_of(point));
 	status = undo_begin(&u, ctl);
 	u.again = again;
 	if (status == CTL_DONE)

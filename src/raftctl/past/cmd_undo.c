@@ -5,10 +5,15 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/mem.h"
+#include "../../client/uv/local_source.h"
 #include "../../model/key_table.h"
+#include "../core/confirm.h"
+#include "../core/shell_words.h"
+#include "../keys/failure.h"
+#include "../keys/pipeline.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
-#include "found.h"
+#include "own_undos.h"
 #include "undo.h"
 
 #define SEARCH_ENDED 1
@@ -21,10 +26,13 @@ struct request {
 	struct past_spans *spans;
 	const char *key; /* NULL: undo all of `part` */
 	bool is_job;
-	uint64_t cut_index;     /* only the changes after it are taken back; 0: all */
-	struct past_found part; /* the changes to undo */
-	struct past_found all;  /* with a key: the whole command */
-	const char *left_key;   /* one of `all` that is not taken back, or NULL */
+	char *who;
+	uint64_t cut_index;      /* only the changes after it are taken back; 0: all */
+	struct past_found part;  /* the changes to undo */
+	struct past_found all;   /* with a key: the whole command */
+	struct past_found undos; /* with a job: see past_find_undos_of_job() */
+	bool is_of_job;          /* the command is one of several */
+	const char *left_key;    /* one of `all` that is not taken back, or NULL */
 };
 
 /* ---- finding the command ---- */
@@ -35,11 +43,32 @@ static int take_newest(const struct past_group *g, void *found)
 	return SEARCH_ENDED;
 }
 
+/* After an interrupted undo, the same command continues it. Sets r->u.number. */
+static int find_interrupted(struct request *r, const char *key)
+{
+	bool is_newest;
+
+	if (r->u.history.n_names == 0 ||
+	    (r->u.number = past_find_unfinished(r->u.ctl, key, &is_newest)) == 0)
+		return CTL_DONE;
+	(void)progress_end(&r->u.progress);
+	if (is_newest)
+		return ctl_error(r->u.ctl, CTL_DONE,
+		                 "continuing the interrupted undo of command %" PRIu64,
+		                 r->u.number);
+	return ctl_error(
+	        r->u.ctl, CTL_NO,
+	        "an undo was interrupted here, and other commands have followed. For one of those, "
+	        "give its number from 'raftctl log', or delete the snapshot whose name begins with "
+	        "unfinished-undo. To continue the undo: raftctl undo %" PRIu64,
+	        r->u.number);
+}
+
 static int find_by_key(struct request *r, const char *key)
 {
 	struct ctl *ctl = r->u.ctl;
-	const int rc = past_read_groups(ctl, &(struct past_query){key, .to = PAST_NOW}, take_newest,
-	                                &r->part);
+	const struct past_query q = {key, .to = r->u.number != 0 ? r->u.number : PAST_NOW};
+	const int rc = past_read_groups(ctl, &q, take_newest, &r->part);
 	const struct past_stamp change = r->part.stamp;
 	int status = CTL_DONE;
 
@@ -100,8 +129,10 @@ static int widen_to_job(struct request *r)
 	status = rc == 0 ? past_find_choice(ctl, &job, &span, "", &r->part)
 	                 : ctl_past_failed(ctl, "history", rc, false);
 	r->part.number = number;
+	r->part.stamp.job = job.job; /* its changes may cancel out */
 	free(job.commands);
-	if (status != CTL_DONE)
+	if (status != CTL_DONE ||
+	    (status = past_find_undos_of_job(ctl, &r->part, &r->undos)) != CTL_DONE)
 		return status;
 	return ctl_error(ctl, CTL_DONE, "the job has run %zu command%s, from %s to %s", job.n,
 	                 job.n == 1 ? "" : "s", ctl_local_date(span.first_ns, first),
@@ -198,7 +229,7 @@ static void print_notices(struct request *r, bool is_by_key)
 		        "this command has changed more than %s, such as %s. To take back all "
 		        "of it: raftctl undo %" PRIu64,
 		        r->key, r->left_key, r->all.number);
-	if (!is_part_of_job(r))
+	if (!r->is_of_job)
 		return;
 	(void)ctl_error(ctl, CTL_DONE,
 	                "command %" PRIu64
@@ -220,7 +251,7 @@ static int check_unshared(const struct request *r)
 			        "another command has changed %s in between, and undo does not "
 			        "overwrite that. 'raftctl log %s' shows the changes, and 'raftctl "
 			        "revert' takes back all of them. Nothing was changed",
-			        g->lines[i].path, g->lines[i].path);
+			        g->lines[i].path, words_quote_key(g->lines[i].path).text);
 	return CTL_DONE;
 }
 
@@ -239,21 +270,64 @@ static void note_then(struct undo_name *now, uint64_t point, const struct fs_att
 		                  then->gid != attr->gid;
 }
 
-static int add_line(struct undo *u, const struct past_line *line)
+/* `now`: the present attributes; NULL: not known. A line has those of a directory only from a later point. */
+static int add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
+                    bool is_of_undo)
 {
 	struct undo_name *name = NULL;
-	int status = undo_add_key(u, line->path, PAST_NOW, &name);
+	int status = undo_add_known_key(u, line->path, PAST_NOW, now, &name);
 
-	if (name != NULL)
+	if (name != NULL) {
 		note_then(name, line->to, &line->after);
-	if (status != CTL_DONE || line->before.ino == 0)
+		name->is_moved_back |= is_of_undo && line->verb == PAST_RENAMED;
+	}
+	if (status != CTL_DONE || (line->before.ino == 0 && !is_of_undo))
 		return status;
-	return undo_add_key(u, line->old_path, line->from, &name);
+	return undo_add_known_key(u, line->old_path, line->from,
+	                          is_of_undo || S_ISDIR(line->before.mode) ? NULL : &line->before,
+	                          &name);
 }
 
-static const struct undo_name *find_present(const struct undo *u, const char *key)
+struct present_key {
+	struct fs_attr attr;
+	bool is_known;
+};
+
+static int take_present(void *present_key, struct ctl_call *call)
 {
-	const struct undo_name *name = u->now.root;
+	struct present_key *key = present_key;
+	const int rc = call->result.err;
+
+	key->is_known = rc == -ENOENT || (rc == 0 && call->result.has_attr);
+	key->attr = rc == 0 ? call->result.attr : (struct fs_attr){0};
+	return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
+}
+
+/* A large command must not cost a round trip for each name. add_line() repeats a question that has failed. */
+static int add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
+{
+	struct present_key *keys = mem_calloc(g->n + 1, sizeof(*keys));
+	struct pipeline p = {.ctl = u->ctl};
+	int rc = 0, status;
+
+	for (size_t i = 0; rc == 0 && i < g->n; i++)
+		if (g->lines[i].path[0] != '\0' && strcmp(g->lines[i].path, KEY_TABLE_NAME) != 0)
+			rc = pipeline_send(
+			        &p,
+			        &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(g->lines[i].path)},
+			        take_present, &keys[i]);
+	rc = pipeline_drain(&p);
+	status = rc == 0 ? CTL_DONE : undo_failed(u, u->now.root, rc, false);
+	for (size_t i = 0; status == CTL_DONE && i < g->n; i++)
+		status = add_line(u, &g->lines[i], keys[i].is_known ? &keys[i].attr : NULL,
+		                  is_of_undo);
+	free(keys);
+	return status;
+}
+
+static const struct undo_name *find_in(const struct undo_tree *t, const char *key)
+{
+	const struct undo_name *name = t->root;
 	struct fs_str rest = fs_str_of(key), part;
 	char text[FS_NAME_BYTES_MAX + 1];
 
@@ -264,19 +338,36 @@ static const struct undo_name *find_present(const struct undo *u, const char *ke
 	return name;
 }
 
+static int compare_with_line(const void *path, const void *line)
+{
+	return strcmp(path, ((const struct past_line *)line)->path);
+}
+
 /* An undo must not bring back a file that somebody has removed after the change. */
-static void note_lost_files(struct undo *u, const struct past_found *g)
+static void note_lost_files(struct undo *u, const struct past_found *g,
+                            const struct past_found *undos)
 {
 	for (const struct past_line *line = g->lines; line < g->lines + g->n; line++) {
 		struct undo_file *before = undo_find_file(&u->old, line->before.ino),
 		                 *after = undo_find_file(&u->old, line->after.ino);
 
-		if (line->after.ino == 0 || find_present(u, line->path) != NULL)
+		if (line->after.ino == 0 || find_in(&u->now, line->path) != NULL ||
+		    (undos->n > 0 && bsearch(line->path, undos->lines, undos->n, sizeof(*line),
+		                             compare_with_line) != NULL))
 			continue;
 		if (before != NULL)
 			before->lost_key = line->path;
 		if (after != NULL)
 			after->lost_key = line->path;
+	}
+	for (size_t i = 0; i < undos->n; i++) {
+		const struct past_line *line = &undos->lines[i];
+		const bool is_last = i + 1 == undos->n || strcmp(line[1].path, line->path) != 0;
+		const struct undo_name *old = find_in(&u->old, line->path);
+
+		if (is_last && old != NULL && line->after.ino != 0 &&
+		    find_in(&u->now, line->path) == NULL)
+			old->file->lost_key = line->path;
 	}
 }
 
@@ -319,9 +410,9 @@ static bool is_moved(const struct undo_name *name)
  * the command may also have changed these. */
 static int list_present(struct undo *u, struct undo_name *name, bool lists_moved)
 {
-	const bool lists =
-	        name->file->twin == NULL || (lists_moved && name->parent != NULL &&
-	                                     (is_moved(name) || name->parent->is_listed));
+	const bool lists = name->file->twin == NULL ||
+	                   (lists_moved && name->parent != NULL &&
+	                    (name->is_moved_back || is_moved(name) || name->parent->is_listed));
 	int status = CTL_DONE;
 
 	if (undo_is_dir(name) && !name->is_frame && lists &&
@@ -358,7 +449,7 @@ static int add_partners(struct request *r)
 				is_added[i] = undo_find_file(&u->now, line->before.ino) != NULL ||
 				              undo_find_file(&u->old, line->after.ino) != NULL;
 				has_grown |= is_added[i];
-				status = is_added[i] ? add_line(u, line) : CTL_DONE;
+				status = is_added[i] ? add_line(u, line, NULL, false) : CTL_DONE;
 			} else if (line->verb == PAST_RENAMED || line->verb == PAST_MOVED_AWAY) {
 				(void)progress_end(&u->progress);
 				status = ctl_error(u->ctl, CTL_NO,
@@ -378,18 +469,46 @@ static int add_partners(struct request *r)
 
 /* ---- the command ---- */
 
+/* Name the author, and let a terminal choose between the command and its job. */
+static int choose_extent(struct request *r)
+{
+	const struct past_found *g = &r->part;
+	const char *me = local_source_of_raftctl()->user;
+	char date[CTL_DATE_BYTES], *text;
+
+	(void)progress_end(&r->u.progress);
+	r->u.who = r->who = mem_strdup(g->who);
+	text = mem_printf("command %" PRIu64 " was run by %s at %s", g->number, g->who,
+	                  ctl_local_date(g->stamp.date_ns, date));
+	if (g->user[0] != '\0' && strcmp(g->user, me) != 0)
+		plan_warn(&r->u.plan, "%s", text);
+	else
+		(void)ctl_error(r->u.ctl, CTL_DONE, "%s", text);
+	free(text);
+	r->is_of_job = is_part_of_job(r);
+	if (r->is_of_job && plan_can_ask(&r->u.plan) &&
+	    ctl_user_agrees(r->u.ctl, "It was part of a script or loop. Take back all of that, not "
+	                              "only this command?")) {
+		r->is_job = true;
+		r->is_of_job = false;
+		r->key = NULL;
+		r->cut_index = 0;
+	}
+	return r->is_job ? widen_to_job(r) : CTL_DONE;
+}
+
 static int undo_found(struct request *r, bool is_by_key)
 {
 	struct undo *u = &r->u;
 	const struct past_found *g = &r->part;
-	int status = CTL_DONE;
+	int status = choose_extent(r);
 	char again[48];
 
-	for (size_t i = 0; status == CTL_DONE && i < g->n; i++)
-		status = add_line(u, &g->lines[i]);
+	if (status == CTL_DONE && (status = add_lines(u, g, false)) == CTL_DONE)
+		status = add_lines(u, &r->undos, true);
 	if (status == CTL_DONE && r->key != NULL)
 		status = add_partners(r);
-	note_lost_files(u, g);
+	note_lost_files(u, g, &r->undos);
 	if (status == CTL_DONE)
 		status = list_present(u, u->now.root, g->has_inner_changes);
 	if (status == CTL_DONE)
@@ -402,6 +521,7 @@ static int undo_found(struct request *r, bool is_by_key)
 	(void)snprintf(again, sizeof(again), "raftctl undo %s%" PRIu64, r->is_job ? "--job " : "",
 	               g->number);
 	u->again = again;
+	u->number = u->number != 0 ? u->number : g->number;
 	status = undo_run(u, g->from);
 	u->again = NULL;
 	return status;
@@ -417,8 +537,6 @@ static int undo_number(struct request *r, const char *text, uint64_t number)
 		                 "%s: 'raftctl log' has no change with this number%s%s", text,
 		                 r->is_job ? "" : ". For the key with this name, write /",
 		                 r->is_job ? "" : text);
-	if (status == CTL_DONE && r->is_job)
-		status = widen_to_job(r);
 	return status == CTL_DONE ? undo_found(r, false) : status;
 }
 
@@ -427,7 +545,9 @@ static int undo_key(struct request *r, const char *text, const char *key)
 	int status;
 
 	r->key = key[0] != '\0' ? key : NULL;
-	status = find_by_key(r, key);
+	status = find_interrupted(r, key);
+	if (status == CTL_DONE)
+		status = find_by_key(r, key);
 	if (status == CTL_DONE)
 		status = cut_at_other_change(r, key);
 	if (status == CTL_DONE && r->part.n == 0)
@@ -466,6 +586,8 @@ static int undo_command(struct ctl *ctl)
 	undo_end(&r.u);
 	past_found_free(&r.part);
 	past_found_free(&r.all);
+	past_found_free(&r.undos);
+	free(r.who);
 	past_spans_free(r.spans);
 	return status;
 }
@@ -488,7 +610,7 @@ static const char details[] =
         "with a slash: /1207.\n"
         "\n"
         "A job is all commands of one terminal, script or service up to a pause of 2 s. If the\n"
-        "command was part of one, undo says so, and --job takes back all of it.\n"
+        "command was part of one, a terminal gets the choice, and --job takes back all of it.\n"
         "\n"
         "The command refuses to overwrite what has changed since. An undo is a new change, so a\n"
         "second 'raftctl undo KEY' takes the first one back. To go further back, give the\n"
@@ -496,7 +618,7 @@ static const char details[] =
         "live are not brought back.\n"
         "\n"
         "An undo is atomic up to 1,024 steps and 4 MiB. A larger one asks first and makes a\n"
-        "snapshot; after an interruption, continue it with 'raftctl undo INDEX'.\n"
+        "snapshot; after an interruption, repeat the command.\n"
         "\n"
         "Exit codes: 0 done; 1 not done, or not completely; 2 wrong usage; 3 no answer from a\n"
         "majority in time; 4 permission denied.\n";

@@ -42,6 +42,8 @@ void past_found_set(struct past_found *found, const struct past_group *g)
 	                             mem_dup(g->lines, g->n_lines * sizeof(*g->lines)),
 	                             g->n_lines,
 	                             .has_inner_changes = g->has_inner_changes};
+	(void)snprintf(found->user, sizeof(found->user), "%.*s", (int)s->user.len,
+	               s->user.len > 0 ? s->user.p : "");
 	for (struct past_line *line = found->lines; line < found->lines + found->n; line++) {
 		line->path = mem_strdup(line->path);
 		line->old_path = mem_strdup(line->old_path);

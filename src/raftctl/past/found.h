@@ -13,7 +13,8 @@ struct past_found {
 	struct past_line *lines; /* with their own strings, but without `other` */
 	size_t n;                /* 0: nothing was found */
 	bool has_inner_changes;
-	struct past_span span; /* only with a job */
+	char user[SOURCE_USER_BYTES]; /* "": not known */
+	struct past_span span;        /* only with a job */
 };
 
 void past_found_set(struct past_found *found, const struct past_group *g);

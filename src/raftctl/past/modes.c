@@ -1,10 +1,8 @@
 /* Names the directories whose changes `log` and `diff` cannot show. */
 #include "modes.h"
 
-#include "../../model/key_table.h"
 #include "../keys/failure.h"
 #include "../keys/own_rights.h"
-#include "../keys/point.h"
 
 const struct access_dir *past_find_off_dir(const struct access_table *t, const char *key)
 {
@@ -14,39 +12,6 @@ const struct access_dir *past_find_off_dir(const struct access_table *t, const c
 	while (dir != NULL && dir->history != PAST_OFF)
 		dir = dir->parent;
 	return dir;
-}
-
-static enum past_mode find_mode(const struct access_table *t, enum past_mode mode,
-                                struct fs_str path)
-{
-	struct fs_str in_table;
-	const bool is_in_table = key_table_has_path(path, &in_table);
-	uint32_t len = 0;
-
-	for (const struct access_dir *d = t->dirs; d < t->dirs + t->n_dirs && mode != PAST_OFF;
-	     d++) {
-		if (d->history == PAST_INHERIT || (d->path.len < len && d->history != PAST_OFF) ||
-		    !(is_in_table ? key_table_is_within(in_table, d->path)
-		                  : key_path_is_within(path, d->path)))
-			continue;
-		mode = d->history;
-		len = d->path.len;
-	}
-	return mode;
-}
-
-const char *past_find_loss(const struct ctl *ctl, const struct access_table *t, enum past_mode mode,
-                           const char *key, uint64_t bytes)
-{
-	if (ctl_is_too_large_to_keep(ctl, bytes))
-		return ctl->keeps_large ? "the history does not keep files above 1.5 MiB"
-		                        : "the history does not keep files above 1 MiB";
-	mode = find_mode(t, mode, fs_str_of(key));
-	if (mode == PAST_OFF)
-		return "the history is off in this directory";
-	return mode == PAST_METADATA && bytes > 0
-	               ? "the history keeps only metadata in this directory"
-	               : NULL;
 }
 
 int past_report_off_dirs(struct ctl *ctl, const char *key)

@@ -11,6 +11,7 @@
 #include "../../model/restore.h"
 #include "../keys/list_dir.h"
 #include "../keys/own_rights.h"
+#include "../plan/plan.h"
 
 /* An inode in one of the trees. */
 struct undo_file {
@@ -42,9 +43,10 @@ struct undo_name {
 	bool is_touched; /* the plan changes a name in this directory */
 	bool is_skipped; /* old tree: it cannot come back, so what has its name now stays */
 	/* Only in the present tree: */
-	bool is_changed; /* after the change that is undone, so no step may touch it */
-	bool is_placed;  /* it has its old name, or has been removed, at this place of the plan */
-	unsigned aside;  /* the number in its temporary name; 0: none */
+	bool is_changed;    /* after the change that is undone, so no step may touch it */
+	bool is_moved_back; /* by an earlier undo of a part of the job */
+	bool is_placed; /* it has its old name, or has been removed, at this place of the plan */
+	unsigned aside; /* the number in its temporary name; 0: none */
 	/* What had this name after the undone change, if the nodes must compare it with `file`. */
 	uint64_t then_point, then_ino;
 	UT_hash_handle hh;
@@ -63,13 +65,16 @@ struct undo_step {
 	struct undo_file *old;  /* or NULL */
 	bool is_link;           /* it counts against RESTORE_LINKS_MAX */
 	bool is_implied;        /* by another step, so the text output omits it */
-	const char *loss; /* why the present contents cannot come back after this step; or NULL */
-	bool needs_force; /* the reason is their size or the mode of their directory */
+	bool replaces;          /* RESTORE_UPDATE: with a new file */
+	bool loses_contents;    /* the present ones cannot come back after this step */
 };
 
 struct undo {
 	struct ctl *ctl;
 	const char *again; /* the command that continues after an interruption */
+	uint64_t number;   /* of the command that an undo takes back; else 0 */
+	const char *who;   /* has run that command */
+	struct plan plan;
 	struct own_rights rights;
 	struct past_status history;
 	struct ctl_dir borders; /* their paths */
@@ -95,6 +100,9 @@ void undo_end(struct undo *u);
 /* Add `key` as it was at `point` to the old tree, or with PAST_NOW to the present one. The directories
  * above it are added as frames. *out NULL: there is no such key. */
 int undo_add_key(struct undo *u, const char *key, uint64_t point, struct undo_name **out);
+/* The same without a question for the key itself, if its attributes are `known`. ino 0: it does not exist. */
+int undo_add_known_key(struct undo *u, const char *key, uint64_t point, const struct fs_attr *known,
+                       struct undo_name **out);
 /* The same for the keys of the table that are `key` or below it. Adds their number to *n. */
 int undo_add_table_keys(struct undo *u, const char *key, uint64_t point, size_t *n);
 /* Add the names in a directory of a tree. */
@@ -130,8 +138,6 @@ static inline bool undo_vanishes(const struct undo_file *f)
 
 int undo_match(struct undo *u);
 void undo_plan(struct undo *u);
-/* Set `loss` and `needs_force` in the steps. `has_snapshot`: a snapshot will be made before them. */
-void undo_find_losses(struct undo *u, bool has_snapshot);
 /* Match, plan, ask the user if necessary, send the steps, and print the result. Uses the options
  * UNDO_OPTIONS. `point`: for --json. */
 int undo_run(struct undo *u, uint64_t point);

@@ -7,6 +7,8 @@
  *   5. Set the times of the directories. */
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
+#include "../keys/point.h"
 #include "undo.h"
 
 /* The path of a present name at this place of the plan. The caller frees it. */
@@ -121,6 +123,18 @@ static void create_name(struct undo *u, struct undo_name *old)
 	add_step(u, step);
 }
 
+/* A file that was replaced is replaced again, because a program may run from it. Hard links must stay one file. */
+static bool must_replace(const struct undo *u, const struct undo_name *old, const char *key)
+{
+	const struct fs_attr *then = &old->file->attr, *now = &old->match->file->attr;
+
+	return then->ino != now->ino && S_ISREG(then->mode) && old->file->n_names == 1 &&
+	       now->nlink == 1 && !key_table_has_path(fs_str_of(key), &(struct fs_str){0}) &&
+	       !ctl_is_too_large_to_keep(u->ctl, then->size) &&
+	       old->file->verdict.bytes >= then->size &&
+	       client_protocol_version(u->ctl->client) >= FS_VERSION_0_4;
+}
+
 static void place_names(struct undo *u, struct undo_name *dir)
 {
 	UNDO_EACH_CHILD (old, dir) {
@@ -138,9 +152,13 @@ static void place_names(struct undo *u, struct undo_name *dir)
 		if (now != NULL)
 			now->is_placed = true;
 		if (!undo_is_dir(old) && needs_update(old) && old->file->source == NULL) {
+			char *key = undo_path(old);
+			const bool replaces = must_replace(u, old, key);
+
 			old->file->source = old;
-			add_step(u, (struct undo_step){RESTORE_UPDATE, undo_path(old), .name = now,
-			                               .old = old->file});
+			dir->is_touched |= replaces;
+			add_step(u, (struct undo_step){RESTORE_UPDATE, key, .name = now,
+			                               .old = old->file, .replaces = replaces});
 		}
 		place_names(u, old);
 	}

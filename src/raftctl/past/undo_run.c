@@ -4,18 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../core/confirm.h"
+#include "../core/shell_words.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
+#include "own_undos.h"
 #include "undo.h"
 
 /* A plan that is not atomic anyway is sent in small parts, because other clients wait for each one. */
 #define PART_STEPS   64u
 #define PART_BYTES   (1u << 20)
-#define LINES_MAX    20u /* of a list for people, except with --dry-run */
 #define NOTHING_DONE "Nothing was changed"
 
 struct run {
@@ -45,7 +44,7 @@ static int fail_changed(const struct run *r, const char *key)
 		return ctl_error(r->u->ctl, CTL_NO,
 		                 "%s has changed since, and undo does not overwrite that. "
 		                 "'raftctl log %s' shows the later changes",
-		                 shown_key(key), key);
+		                 shown_key(key), words_quote_key(key).text);
 	return ctl_error(r->u->ctl, CTL_NO, "%s has changed while revert was running",
 	                 shown_key(key));
 }
@@ -105,59 +104,67 @@ static int report_skips(const struct run *r)
 		n_missing += u->skips[i].why != 0;
 	fails = n_missing > 0 && !has_option(r, "skip-missing");
 	for (const struct undo_skip *s = u->skips; s < u->skips + u->n_skips; s++)
-		if ((!fails || s->why != 0) && (n_shown++ < LINES_MAX || r->is_dry))
+		if ((!fails || s->why != 0) && (n_shown++ < PLAN_LINES_MAX || r->is_dry))
 			(void)ctl_error(u->ctl, CTL_DONE, "%s %s: %s",
 			                fails ? "cannot restore" : "skips", shown_key(s->key),
 			                reason_of(s->why));
-	if (n_shown > LINES_MAX && !r->is_dry)
+	if (n_shown > PLAN_LINES_MAX && !r->is_dry)
 		(void)ctl_error(u->ctl, CTL_DONE, "and %zu more; --dry-run lists all",
-		                n_shown - LINES_MAX);
+		                n_shown - PLAN_LINES_MAX);
 	return fails ? ctl_error(u->ctl, CTL_NO,
 	                         NOTHING_DONE ". To restore the rest, add --skip-missing")
 	             : CTL_DONE;
 }
 
-/* Returns the number of files whose present contents will be lost. */
-static size_t report_losses(const struct run *r, bool *needs_force)
+/* The nodes do not say whether an update changes the contents or only attributes. If they could not read
+ * the old contents, these are the present ones. */
+static unsigned find_effects(const struct undo_step *step)
 {
-	const struct undo *u = r->u;
-	size_t n = 0;
+	const struct undo_file *f = step->name->file, *old = step->old;
 
-	for (const struct undo_step *s = u->steps; s < u->steps + u->n_steps; s++) {
-		*needs_force |= s->needs_force;
-		if (s->loss != NULL && (n++ < LINES_MAX || r->is_dry))
-			(void)ctl_error(u->ctl, CTL_DONE,
-			                "%s, so the present contents of %s will be lost for good",
-			                s->loss, s->key);
-	}
-	if (n > LINES_MAX && !r->is_dry)
-		(void)ctl_error(u->ctl, CTL_DONE, "and those of %zu more; --dry-run lists all",
-		                n - LINES_MAX);
-	return n;
+	if (S_ISDIR(f->attr.mode))
+		return 0;
+	if (step->kind == RESTORE_REMOVE)
+		return PLAN_TAKES_NAME |
+		       (f->twin == NULL && f->n_names >= f->attr.nlink ? PLAN_ENDS_CONTENTS : 0);
+	if (step->kind != RESTORE_UPDATE)
+		return 0;
+	if (step->replaces)
+		return PLAN_TAKES_NAME | PLAN_ENDS_CONTENTS;
+	return old->attr.size != f->attr.size || (old->attr.mtime_ns != f->attr.mtime_ns &&
+	                                          old->verdict.bytes >= old->attr.size)
+	               ? PLAN_ENDS_CONTENTS
+	               : 0;
 }
 
-/* A script needs --force only for a plan that is not atomic or loses large files. */
+/* A script needs --force only for a plan that is not atomic, or that surely loses contents. */
 static int confirm(const struct run *r)
 {
-	struct ctl *ctl = r->u->ctl;
-	bool needs_force = !r->is_atomic;
-	size_t n_lost;
+	struct undo *u = r->u;
+	struct plan *plan = &u->plan;
+	int status;
 
 	if (!r->is_atomic)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "these %zu steps are too much for one transaction, so the %s is "
-		                "not atomic: "
-		                "other clients will see it half done",
-		                r->u->n_steps, r->command);
-	undo_find_losses(r->u, !r->is_atomic && !ctl_is_limited(ctl) &&
-	                               r->u->history.n_names < PAST_NAMES_MAX);
-	n_lost = report_losses(r, &needs_force);
-	if ((!needs_force && n_lost == 0) || r->is_dry || has_option(r, "force"))
-		return CTL_DONE;
-	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
-		return needs_force ? ctl_error(ctl, CTL_NO, NOTHING_DONE ". To go on, add --force")
-		                   : CTL_DONE;
-	return ctl_user_agrees(ctl, "Continue?") ? CTL_DONE : ctl_error(ctl, CTL_NO, NOTHING_DONE);
+		plan_warn(plan,
+		          "these %zu steps are too much for one transaction, so the %s is "
+		          "not atomic: other clients will see it half done",
+		          u->n_steps, r->command);
+	plan->has_snapshot =
+	        !r->is_atomic && !ctl_is_limited(u->ctl) && u->history.n_names < PAST_NAMES_MAX;
+	for (const struct undo_step *step = u->steps; step < u->steps + u->n_steps; step++) {
+		char *key = find_effects(step) != 0 ? undo_path(step->name) : NULL;
+
+		if (key != NULL)
+			(void)plan_add(plan, key, &step->name->file->attr, find_effects(step));
+		free(key);
+	}
+	status = plan_show(plan);
+	for (size_t i = 0, n = 0; i < u->n_steps; i++)
+		u->steps[i].loses_contents =
+		        find_effects(&u->steps[i]) != 0 && plan->files[n++].loss != NULL;
+	return status == CTL_DONE && u->n_steps > 0
+	               ? plan_confirm(plan, !r->is_atomic || plan->has_sure_loss)
+	               : status;
 }
 
 static int make_snapshot(struct run *r)
@@ -198,7 +205,7 @@ static int make_snapshot(struct run *r)
 static void put_step(struct buf *b, const struct undo_step *step)
 {
 	const struct undo_file *f = step->name->file;
-	struct restore_step t = {step->kind, fs_str_of(step->key),
+	struct restore_step t = {step->replaces ? RESTORE_CREATE : step->kind, fs_str_of(step->key),
 	                         fs_str_of(step->from != NULL ? step->from : ""),
 	                         .version = f->version};
 
@@ -329,6 +336,8 @@ static int send_steps(struct run *r, struct buf *b)
 	const bool catches = ctl_catch_interrupts(r->u->ctl);
 	int status = CTL_DONE;
 
+	if (!r->is_atomic && r->u->number != 0)
+		past_mark_unfinished(r->u->ctl, r->u->number);
 	progress_begin(&r->u->progress, r->command, r->u->n_steps, false);
 	while (status == CTL_DONE && r->n_done < r->u->n_steps) {
 		status = ctl_interrupted() ? explain_failure(r, &r->u->steps[r->n_done], -EINTR)
@@ -337,6 +346,8 @@ static int send_steps(struct run *r, struct buf *b)
 			progress_set(&r->u->progress, r->n_done);
 	}
 	(void)progress_end(&r->u->progress);
+	if (status == CTL_DONE && r->u->number != 0 && (!r->is_atomic || r->u->history.n_names > 0))
+		past_unmark_unfinished(r->u->ctl, r->u->number);
 	if (catches)
 		ctl_release_interrupts(r->u->ctl);
 	return status;
@@ -366,7 +377,7 @@ static void print_json(const struct run *r, uint64_t point)
 		ctl_json_set_bytes(o, "key", s->key, strlen(s->key));
 		if (s->from != NULL)
 			ctl_json_set_bytes(o, "from", s->from, strlen(s->from));
-		if (s->loss != NULL)
+		if (s->loses_contents)
 			(void)json_object_set_new(o, "loses_contents", json_true());
 		(void)json_array_append_new(steps, o);
 	}
@@ -381,6 +392,9 @@ static void print_json(const struct run *r, uint64_t point)
 	o = json_pack("{s:b, s:I, s:b, s:o, s:o}", "done", !r->is_dry, "point", (json_int_t)point,
 	              "atomic", r->is_atomic, "steps", steps, "skipped", skipped);
 	ctl_json_set_nonzero(o, "index", r->index);
+	plan_put_json(&r->u->plan, o);
+	if (r->u->who != NULL)
+		ctl_json_set_bytes(o, "by", r->u->who, strlen(r->u->who));
 	if (r->snapshot[0] != '\0')
 		(void)json_object_set_new(o, "snapshot", json_string(r->snapshot));
 	ctl_json_print(o);
@@ -392,12 +406,12 @@ static void print_text(const struct run *r)
 	size_t n_lines = 0;
 
 	for (const struct undo_step *s = r->u->steps; s < r->u->steps + n; s++)
-		if (!s->is_implied && (n_lines++ < LINES_MAX || r->is_dry))
+		if (!s->is_implied && (n_lines++ < PLAN_LINES_MAX || r->is_dry))
 			text_print(stdout, "%-8s %s%s%s%s\n", action_of(s),
 			           s->from != NULL ? s->from : "", s->from != NULL ? " -> " : "",
 			           s->key, undo_is_dir(s->name) ? "/" : "");
-	if (n_lines > LINES_MAX && !r->is_dry)
-		(void)printf("and %zu more\n", n_lines - LINES_MAX);
+	if (n_lines > PLAN_LINES_MAX && !r->is_dry)
+		(void)printf("and %zu more\n", n_lines - PLAN_LINES_MAX);
 	if (n == 0)
 		(void)puts("nothing to change");
 	else if (r->is_dry)

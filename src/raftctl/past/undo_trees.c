@@ -149,6 +149,12 @@ static int resolve_at(struct undo *u, uint64_t point, const char *key, size_t le
 
 int undo_add_key(struct undo *u, const char *key, uint64_t point, struct undo_name **out)
 {
+	return undo_add_known_key(u, key, point, NULL, out);
+}
+
+int undo_add_known_key(struct undo *u, const char *key, uint64_t point, const struct fs_attr *known,
+                       struct undo_name **out)
+{
 	struct undo_name *name = point == PAST_NOW ? u->now.root : u->old.root;
 	struct fs_str rest = fs_str_of(key), part;
 	char text[FS_NAME_BYTES_MAX + 1];
@@ -161,14 +167,16 @@ int undo_add_key(struct undo *u, const char *key, uint64_t point, struct undo_na
 	}
 	while (rc == 0 && key_table_path_next(fs_str_of(key), &rest, &part)) {
 		const size_t len = (size_t)(part.p - key) + part.len;
-		struct undo_name *known;
+		struct undo_name *above;
 
 		(void)snprintf(text, sizeof(text), "%.*s", (int)part.len, part.p);
-		known = undo_find_name(name, text);
-		if (!undo_is_dir(name))
+		above = undo_find_name(name, text);
+		if (!undo_is_dir(name) || (known != NULL && key[len] == '\0' && known->ino == 0))
 			rc = -ENOENT;
-		else if (known != NULL && key[len] != '\0')
-			name = known;
+		else if (above != NULL && key[len] != '\0')
+			name = above;
+		else if (known != NULL && key[len] == '\0')
+			name = add_name(u, name, text, known, point, false);
 		else if ((rc = resolve_at(u, point, key, len, &attr)) == 0)
 			name = add_name(u, name, text, &attr, point, key[len] != '\0');
 	}
@@ -314,7 +322,7 @@ int undo_begin(struct undo *u, struct ctl *ctl)
 	const struct fs_attr root = {.ino = FS_ROOT_INO, .mode = S_IFDIR};
 	int rc;
 
-	*u = (struct undo){.ctl = ctl};
+	*u = (struct undo){.ctl = ctl, .plan = {ctl, .needs_no_room = true}};
 	if ((rc = ctl_need_history(ctl, &u->history)) != CTL_DONE)
 		return rc;
 	if ((rc = read_borders(u)) != 0)
@@ -360,6 +368,7 @@ void undo_end(struct undo *u)
 		free(u->skips[i].key);
 	free(u->steps);
 	free(u->skips);
+	plan_free(&u->plan);
 	ctl_dir_free(&u->borders);
 	own_rights_free(&u->rights);
 }

@@ -4,10 +4,13 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../base/mem.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
+#include "../core/shell_words.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
@@ -196,11 +199,14 @@ static void warn_about_other_rules(struct rights *r, const struct change *c,
 
 	if (c->how == FS_ACCESS_GRANT && !subject_is_everyone(c->who.id) && all != NULL &&
 	    all->level >= c->level) {
+		char *path = mem_printf("/%.*s", (int)all->path.len, all->path.p);
+
 		rights_warn(
 		        r,
 		        "the rule has no effect while everyone may %s /%s. To end that: raftctl "
-		        "access revoke everyone /%.*s",
-		        access_level_name(all->level), c->path, (int)all->path.len, all->path.p);
+		        "access revoke everyone %s",
+		        access_level_name(all->level), c->path, words_quote(path).text);
+		free(path);
 		return;
 	}
 	if (warn_about_kept_right(r, c, c->who.id, fs_str_of(c->who.name), dir))

@@ -1,0 +1,242 @@
+/* Reads the patterns of --exclude and --exclude-from, and refuses those that would not protect what the
+ * user has meant. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/mem.h"
+#include "../core/shell_words.h"
+#include "../keys/mount_path.h"
+#include "deploy.h"
+
+#define FILE_BYTES_MAX (1u << 20)
+#define BLANKS         " \t"
+
+/* ---- paths of this host, which are a natural mistake ---- */
+
+/* What follows the source directory in `path`, however both are spelled; NULL: `path` is not below it. */
+static const char *part_below_source(const struct deploy *d, const char *path)
+{
+	const char *below = NULL;
+	struct stat source, st;
+
+	if (d->x->is_tar || stat(d->x->path, &source) != 0)
+		return NULL;
+	for (const char *slash = strchr(path, '/'); slash != NULL && slash[1] != '\0';
+	     slash = strchr(slash + 1, '/')) {
+		char *dir = mem_strndup(path, (size_t)(slash - path));
+
+		if (stat(dir, &st) == 0 && st.st_dev == source.st_dev && st.st_ino == source.st_ino)
+			below = slash + 1;
+		free(dir);
+	}
+	return below;
+}
+
+static int refuse_pattern(const struct deploy *d, const char *given, const char *meant)
+{
+	char *pattern = mem_printf("/%s", meant);
+	const int status =
+	        ctl_error(d->ctl, CTL_USAGE,
+	                  "--exclude %s: patterns are relative to the deployed directory. Write %s",
+	                  given, words_quote(pattern).text);
+
+	free(pattern);
+	return status;
+}
+
+/* `pattern` lacks its last slash. */
+static int refuse_local_path(const struct deploy *d, const char *given, struct fs_str pattern)
+{
+	const char *meant = part_below_source(d, given);
+	const size_t top = d->x->root_len;
+	int status = CTL_DONE;
+	struct mount_path p;
+
+	if (mount_path_begin(&p, d->ctl, given) && meant == NULL && pattern.p[0] == '/' &&
+	    mount_path_finish(&p, &(struct rfs_err){0}) == 0 &&
+	    access_path_is_below(fs_str_of(p.key), fs_str_of(archive_key(d->x))))
+		meant = p.key + top + (top > 0);
+	if (meant != NULL && strncmp(meant, pattern.p + 1, pattern.len - 1) != 0)
+		status = refuse_pattern(d, given, meant);
+	mount_path_end(&p);
+	return status;
+}
+
+/* ---- reading ---- */
+
+/* Why a pattern could never match, or not as it does for other programs; NULL: it is fine. */
+static const char *find_fault(const char *pattern, struct fs_str path)
+{
+	if (!text_is_printable(pattern))
+		return "cannot have control characters or invalid UTF-8; use ? for such a byte";
+	if (fs_path_check(path) != 0 || strstr(pattern, "**") != NULL ||
+	    strstr(pattern, "[:") != NULL || strpbrk(pattern, "\\{") != NULL)
+		return "needs a name or a path, whose only special parts are *, ? and [a-z]";
+	return NULL;
+}
+
+static int add_pattern(struct deploy *d, const char *given, const char *place)
+{
+	const char *pattern = given + (strncmp(given, "./", 2) == 0), *fault;
+	struct fs_str path = fs_str_of(pattern);
+
+	path.len -= path.len > 0 && pattern[path.len - 1] == '/';
+	if ((fault = find_fault(pattern, path)) != NULL)
+		return ctl_error(d->ctl, CTL_USAGE, "%s %s: '%s'", place, fault, given);
+	if (refuse_local_path(d, given, path) != CTL_DONE)
+		return CTL_USAGE;
+	buf_put(&d->excluded, pattern, strlen(pattern) + 1);
+	return d->excluded.len <= DEPLOY_EXCLUDED_BYTES_MAX
+	               ? CTL_DONE
+	               : ctl_error(d->ctl, CTL_USAGE,
+	                           "the patterns of --exclude can have %u bytes together",
+	                           DEPLOY_EXCLUDED_BYTES_MAX);
+}
+
+/* Git and rsync give some lines a meaning, and a shell would remove quotes. A pattern would then match nothing. */
+static int add_line(struct deploy *d, char *line, const char *place)
+{
+	size_t len;
+
+	line = words_trim_line(line);
+	line += strspn(line, BLANKS);
+	for (len = strlen(line); len > 0 && strchr(BLANKS, line[len - 1]) != NULL; len--)
+		line[len - 1] = '\0';
+	if (len == 0 || line[0] == '#' || line[0] == ';')
+		return CTL_DONE;
+	if (strchr("!\"'", line[0]) != NULL || (strchr("+-", line[0]) != NULL && line[1] == ' ') ||
+	    strstr(line, " #") != NULL || strstr(line, "\xc2\xa0") != NULL)
+		return ctl_error(
+		        d->ctl, CTL_USAGE,
+		        "%s must be one pattern, without quotes, a sign in front, a comment "
+		        "behind, or no-break spaces: '%s'",
+		        place, line);
+	return add_pattern(d, line, place);
+}
+
+static int read_whole(struct deploy *d, const char *path, struct buf *text, struct rfs_err *err)
+{
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n = fd >= 0 ? 1 : -errno;
+
+	while (n > 0 && text->len <= FILE_BYTES_MAX)
+		if ((n = ctl_read(d->ctl, fd, buf_reserve(text, 4096), 4096)) > 0)
+			text->len += (size_t)n;
+	if (fd >= 0)
+		(void)close(fd);
+	if (n != 0)
+		return rfs_err_set(err, -EIO, "%s", rfs_strerror(n < 0 ? (int)n : -EFBIG));
+	*buf_reserve(text, 1) = '\0';
+	return words_check_encoding((const char *)text->data, text->len, err);
+}
+
+static int add_file(struct deploy *d, const char *path)
+{
+	struct rfs_err err = {0};
+	struct buf text = {0};
+	int status = read_whole(d, path, &text, &err) == 0
+	                     ? CTL_DONE
+	                     : ctl_error(d->ctl, CTL_USAGE, "--exclude-from %s: %s", path, err.msg);
+	char *line = (char *)text.data;
+
+	for (unsigned number = 1; status == CTL_DONE && *line != '\0'; number++) {
+		char *end = line + strcspn(line, "\r\n"),
+		     *place = mem_printf("%s: line %u", path, number);
+		const size_t gap = strncmp(end, "\r\n", 2) == 0 ? 2 : *end != '\0';
+
+		*end = '\0';
+		status = add_line(d, line, place);
+		line = end + gap;
+		free(place);
+	}
+	buf_free(&text);
+	return status;
+}
+
+int deploy_take_patterns(struct deploy *d)
+{
+	const struct ctl_args *args = &d->ctl->args;
+	int status = CTL_DONE;
+	const char *given;
+
+	buf_put(&d->excluded, ".git", sizeof(".git"));
+	for (size_t i = 0;
+	     status == CTL_DONE && (given = ctl_args_repeated(args, "exclude", i)) != NULL; i++)
+		status = add_pattern(d, given, "--exclude");
+	for (size_t i = 0;
+	     status == CTL_DONE && (given = ctl_args_repeated(args, "exclude-from", i)) != NULL;
+	     i++)
+		status = add_file(d, given);
+	return status;
+}
+
+/* ---- matching ---- */
+
+static bool matches(const char *pattern, struct fs_str path, bool is_dir)
+{
+	return deploy_excludes((struct fs_str){pattern, (uint32_t)strlen(pattern) + 1}, path,
+	                       is_dir, &(uint64_t){0});
+}
+
+bool deploy_is_excluded(struct deploy *d, struct fs_str key, bool is_dir)
+{
+	const uint32_t skipped = d->x->root_len > 0 ? (uint32_t)d->x->root_len + 1 : 0;
+	const char *all = (const char *)d->excluded.data;
+	bool is_excluded = false;
+
+	for (size_t at = 0; at < d->excluded.len; at += strlen(all + at) + 1)
+		if (matches(all + at, (struct fs_str){key.p + skipped, key.len - skipped}, is_dir))
+			is_excluded = d->has_matched[at] = true;
+	return is_excluded;
+}
+
+/* `--exclude app/cache` is a natural way to mean the key app/cache. */
+static int refuse_key_as_pattern(const struct deploy *d, const char *pattern, bool has_matched)
+{
+	const bool is_suspect = !has_matched && strchr("*?[", pattern[0]) == NULL;
+
+	for (size_t i = 0; i < d->n_steps; i++) {
+		const struct deploy_name *name = d->steps[i];
+
+		if (name->depth > d->top->depth && (is_suspect || name->action == DEPLOY_REMOVE) &&
+		    matches(pattern, fs_str_of(name->key), S_ISDIR(name->old.mode)))
+			return ctl_error(
+			        d->ctl, CTL_USAGE,
+			        "--exclude would not protect %s, because patterns are relative "
+			        "to the deployed directory. Leave out %s/",
+			        name->key, d->top->key);
+	}
+	return CTL_DONE;
+}
+
+/* So is `--exclude conf/cache` for the source /srv/conf. */
+static int check_unmatched(const struct deploy *d, const char *pattern, const char *source)
+{
+	const char *first = pattern + (pattern[0] == '/');
+	const size_t len = strlen(source);
+
+	if (strncmp(first, source, len) == 0 && first[len] == '/' && first[len + 1] != '\0')
+		return refuse_pattern(d, pattern, first + len + 1);
+	return ctl_error(d->ctl, CTL_DONE, "--exclude %s matches nothing", pattern);
+}
+
+int deploy_check_patterns(struct deploy *d)
+{
+	const char *all = (const char *)d->excluded.data;
+	int status = CTL_DONE;
+
+	for (size_t at = sizeof(".git"); status == CTL_DONE && at < d->excluded.len;
+	     at += strlen(all + at) + 1) {
+		status = refuse_key_as_pattern(d, all + at, d->has_matched[at]);
+		if (status == CTL_DONE && !d->has_matched[at]) {
+			status = check_unmatched(d, all + at,
+			                         d->source != NULL ? basename(d->source) : "/");
+			d->unmatched = d->unmatched != NULL ? d->unmatched : json_array();
+			(void)json_array_append_new(d->unmatched, json_string(all + at));
+		}
+	}
+	return status;
+}

@@ -1,0 +1,233 @@
+/* The history does not say which command was an undo. But only an undo gives a file an older mtime. */
+#include "own_undos.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+#include "../../client/uv/local_source.h"
+#include "../keys/call.h"
+#include "../keys/point.h"
+
+#define MARK_PREFIX "unfinished-undo-"
+
+/* ---- undos of a job's commands ---- */
+
+struct job_change {
+	uint64_t from; /* before the job's first change of a name */
+	bool was_made; /* by one of the job's commands */
+};
+
+struct job_name {
+	struct job_change change;
+	UT_hash_handle hh;
+	char path[];
+};
+
+struct undo_search {
+	const struct past_found *job;
+	struct job_name *names;
+	uint64_t job_end; /* the point after the job */
+	struct past_found *out;
+	size_t cap;
+};
+
+static void note_name(struct undo_search *s, const char *path, uint64_t from, bool was_made)
+{
+	struct job_name *name;
+
+	HASH_FIND_STR(s->names, path, name);
+	if (name == NULL) {
+		name = mem_zalloc(sizeof(*name) + strlen(path) + 1);
+		memcpy(name->path, path, strlen(path));
+		HASH_ADD_STR(s->names, path, name);
+	}
+	name->change.from = from;
+	name->change.was_made |= was_made;
+}
+
+static int note_command(const struct past_group *g, void *search)
+{
+	struct undo_search *s = search;
+
+	for (size_t i = 0; i < g->n_lines && g->stamp.job == s->job->stamp.job; i++) {
+		note_name(s, g->lines[i].path, g->lines[i].from, g->lines[i].before.ino == 0);
+		s->job_end = g->to > s->job_end ? g->to : s->job_end;
+		note_name(s, g->lines[i].old_path, g->lines[i].from, false);
+	}
+	return 0;
+}
+
+/* What the job has done to `path` and to the directories above it. from 0: nothing. */
+static struct job_change find_change(const struct undo_search *s, const char *path)
+{
+	struct job_change all = {0};
+	struct job_name *name;
+
+	for (size_t len = strlen(path); len > 0; len--) {
+		if (path[len] != '\0' && path[len] != '/')
+			continue;
+		HASH_FIND(hh, s->names, path, len, name);
+		if (name != NULL && (all.from == 0 || name->change.from < all.from))
+			all.from = name->change.from;
+		all.was_made |= name != NULL && name->change.was_made;
+	}
+	return all;
+}
+
+static bool is_undo(const struct undo_search *s, const struct past_group *g)
+{
+	bool is = fs_str_cmp(g->stamp.program, FS_STR("raftctl")) == 0;
+
+	for (const struct past_line *line = g->lines; is && line < g->lines + g->n_lines; line++) {
+		const struct job_change change = find_change(s, line->path);
+
+		is = change.from != 0 &&
+		     (line->after.ino == 0 ? change.was_made
+		                           : line->after.mtime_ns <= s->job->span.last_ns);
+	}
+	return is;
+}
+
+static int take_undo(const struct past_group *g, void *search)
+{
+	struct undo_search *s = search;
+	struct past_found *out = s->out;
+
+	if (g->first_index <= s->job->span.last || !is_undo(s, g))
+		return 0;
+	out->lines = mem_grow(out->lines, &s->cap, out->n + g->n_lines, sizeof(*out->lines));
+	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines; line++) {
+		/* The undo has not looked at the names in a directory that it has moved back. */
+		const bool is_moved_dir = line->verb == PAST_RENAMED && S_ISDIR(line->after.mode);
+
+		out->lines[out->n++] =
+		        (struct past_line){line->verb,
+		                           mem_strdup(line->path),
+		                           mem_strdup(line->path),
+		                           .from = find_change(s, line->path).from,
+		                           .to = is_moved_dir ? s->job_end : line->to,
+		                           .after = line->after};
+	}
+	return 0;
+}
+
+static int compare_lines(const void *first, const void *second)
+{
+	const struct past_line *a = first, *b = second;
+	const int order = strcmp(a->path, b->path);
+
+	return order != 0 ? order : (a->to > b->to) - (a->to < b->to);
+}
+
+int past_find_undos_of_job(struct ctl *ctl, const struct past_found *job, struct past_found *out)
+{
+	struct undo_search s = {job, .out = out};
+	int rc = past_read_groups(
+	        ctl, &(struct past_query){"", job->span.first - 1, .to = job->span.last},
+	        note_command, &s);
+	struct job_name *name = s.names, *next;
+
+	if (rc == 0)
+		rc = past_read_groups(ctl, &(struct past_query){"", job->span.last, .to = PAST_NOW},
+		                      take_undo, &s);
+	if (out->n > 0)
+		qsort(out->lines, out->n, sizeof(*out->lines), compare_lines);
+	HASH_CLEAR(hh, s.names);
+	for (; name != NULL; name = next) {
+		next = name->hh.next;
+		free(name);
+	}
+	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, "history", rc, false);
+}
+
+/* ---- marks ---- */
+
+struct mark {
+	uint64_t number;  /* of the command that is taken back */
+	uint32_t command; /* of the undo */
+};
+
+static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
+{
+	char *name = mem_printf(MARK_PREFIX "%" PRIu64 "-%" PRIx32, mark.number, mark.command);
+	struct ctl_call call = {0};
+
+	(void)ctl_do(ctl, &call, &(struct fs_op){kind, .past.name = fs_str_of(name)});
+	ctl_call_end(&call);
+	free(name);
+}
+
+struct marks {
+	struct mark at[PAST_NAMES_MAX];
+	size_t n;
+	uint64_t oldest; /* point */
+
+	uint64_t found;
+	bool is_newest;
+};
+
+static void read_marks(struct ctl *ctl, struct marks *all)
+{
+	struct ctl_call call = {0};
+	const int rc = ctl_do(ctl, &call, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
+	struct reader r = reader_of(call.data.data, call.data.len);
+	const bool has_list = rc == 0 && past_status_next(&r, &(struct past_status){0});
+	struct past_point p;
+
+	*all = (struct marks){.oldest = PAST_NOW, .is_newest = true};
+	while (has_list && all->n < PAST_NAMES_MAX && past_point_next(&r, &p)) {
+		char *name = mem_strndup(p.name.p, p.name.len), *end = name;
+		const uint64_t number = strncmp(name, MARK_PREFIX, strlen(MARK_PREFIX)) == 0
+		                                ? strtoull(name + strlen(MARK_PREFIX), &end, 10)
+		                                : 0;
+
+		if (number != 0 && *end == '-') {
+			all->at[all->n++] =
+			        (struct mark){number, (uint32_t)strtoul(end + 1, NULL, 16)};
+			all->oldest = p.stamp.index < all->oldest ? p.stamp.index : all->oldest;
+		}
+		free(name);
+	}
+	ctl_call_end(&call);
+}
+
+void past_mark_unfinished(struct ctl *ctl, uint64_t number)
+{
+	change_mark(ctl, FS_OP_PAST_NAME,
+	            (struct mark){number, local_source_of_raftctl()->command});
+}
+
+void past_unmark_unfinished(struct ctl *ctl, uint64_t number)
+{
+	struct marks all;
+
+	read_marks(ctl, &all);
+	for (size_t i = 0; i < all.n; i++)
+		if (all.at[i].number == number)
+			change_mark(ctl, FS_OP_PAST_UNNAME, all.at[i]);
+}
+
+static int find_marked(const struct past_group *g, void *marks)
+{
+	struct marks *all = marks;
+
+	for (size_t i = 0; i < all->n; i++)
+		all->found =
+		        all->at[i].command == g->stamp.command ? all->at[i].number : all->found;
+	all->is_newest &= all->found != 0;
+	return all->found != 0;
+}
+
+uint64_t past_find_unfinished(struct ctl *ctl, const char *key, bool *is_newest)
+{
+	struct marks all;
+
+	read_marks(ctl, &all);
+	if (all.n > 0)
+		(void)past_read_groups(ctl, &(struct past_query){key, all.oldest, .to = PAST_NOW},
+		                       find_marked, &all);
+	*is_newest = all.is_newest;
+	return all.found;
+}

@@ -1,0 +1,181 @@
+/* Shows the risks of a plan, and asks the user. */
+#include "plan.h"
+
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+#include "../core/confirm.h"
+#include "../keys/failure.h"
+#include "../keys/lock_list.h"
+
+static bool has_option(const struct plan *plan, const char *name)
+{
+	for (const struct ctl_option *o = plan->ctl->args.command->options; o->name != NULL; o++)
+		if (strcmp(o->name, name) == 0)
+			return ctl_args_option(&plan->ctl->args, name) != NULL;
+	return false;
+}
+
+size_t plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects)
+{
+	plan->files = mem_grow(plan->files, &plan->cap, plan->n + 1, sizeof(*plan->files));
+	plan->files[plan->n] =
+	        (struct plan_file){mem_strdup(key), present->ino, present->size, effects,
+	                           .vanishes = present->owner != 0 || present->ttl_s != 0};
+	return plan->n++;
+}
+
+/* Returns the new element of the list. */
+static json_t *add_element(json_t **list, const char *member, const char *text)
+{
+	json_t *o = json_object();
+
+	if (*list == NULL)
+		*list = json_array();
+	ctl_json_set_bytes(o, member, text, strlen(text));
+	(void)json_array_append_new(*list, o);
+	return o;
+}
+
+void plan_warn(struct plan *plan, const char *fmt, ...)
+{
+	char *text;
+	va_list ap;
+
+	va_start(ap, fmt);
+	rfs_check(vasprintf(&text, fmt, ap) >= 0);
+	va_end(ap);
+	(void)ctl_error(plan->ctl, CTL_DONE, "%s", text);
+	(void)add_element(&plan->warnings, "text", text);
+	plan->must_ask = true;
+	free(text);
+}
+
+/* ---- lists ---- */
+
+static bool shows_line(struct plan *plan, size_t *n)
+{
+	plan->must_ask = true;
+	return (*n)++ < PLAN_LINES_MAX || has_option(plan, "dry-run");
+}
+
+static void end_lines(const struct plan *plan, size_t n)
+{
+	if (n > PLAN_LINES_MAX && !has_option(plan, "dry-run"))
+		(void)ctl_error(plan->ctl, CTL_DONE, "and %zu more; --json lists all",
+		                n - PLAN_LINES_MAX);
+}
+
+static void show_losses(struct plan *plan)
+{
+	size_t n = 0;
+
+	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++)
+		if (f->loss != NULL && shows_line(plan, &n))
+			(void)ctl_error(plan->ctl, CTL_DONE,
+			                "%s, so the present contents of %s will be lost for good",
+			                f->loss, f->key);
+	end_lines(plan, n);
+}
+
+static int compare_with_lock(const void *file, const void *named_lock)
+{
+	const uint64_t a = ((const struct plan_file *)file)->ino,
+	               b = ((const struct named_lock *)named_lock)->lock.ino;
+
+	return (a > b) - (a < b);
+}
+
+static int show_locks(struct plan *plan)
+{
+	struct lock_list locks = {.ctl = plan->ctl};
+	const int rc = lock_list_get(&locks, 0);
+	size_t n = 0;
+
+	for (const struct plan_file *f = plan->files; locks.n > 0 && f < plan->files + plan->n;
+	     f++) {
+		if ((f->effects & PLAN_TAKES_NAME) == 0 ||
+		    bsearch(f, locks.at, locks.n, sizeof(*locks.at), compare_with_lock) == NULL)
+			continue;
+		(void)add_element(&plan->locked, "key", f->key);
+		if (shows_line(plan, &n))
+			(void)ctl_error(
+			        plan->ctl, CTL_DONE,
+			        "%s is locked. The lock stays with the old file, so a second "
+			        "program can get one under this name",
+			        f->key);
+	}
+	end_lines(plan, n);
+	lock_list_free(&locks);
+	return rc;
+}
+
+int plan_show(struct plan *plan)
+{
+	int rc = plan->n > 0 ? plan_find_losses(plan) : 0;
+
+	show_losses(plan);
+	if (rc == 0 && plan->n > 0)
+		rc = show_locks(plan);
+	return rc == 0 ? CTL_DONE : ctl_failed(plan->ctl, plan->ctl->args.command->name, rc, false);
+}
+
+/* ---- the question ---- */
+
+static bool is_decided(const struct plan *plan)
+{
+	return has_option(plan, "yes") || has_option(plan, "force") || has_option(plan, "dry-run");
+}
+
+bool plan_can_ask(const struct plan *plan)
+{
+	return !is_decided(plan) && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+}
+
+int plan_confirm(const struct plan *plan, bool needs_force)
+{
+	const bool reopens = plan->must_ask && plan->has_used_stdin && plan->ctl->shell == NULL;
+	const int tty = reopens ? open("/dev/tty", O_RDONLY | O_CLOEXEC) : -1;
+
+	if (tty >= 0) {
+		(void)dup2(tty, STDIN_FILENO);
+		(void)close(tty);
+	}
+	if (!plan_can_ask(plan))
+		return needs_force && !is_decided(plan)
+		               ? ctl_error(plan->ctl, CTL_NO,
+		                           "nothing was changed. To go on, add --force")
+		               : CTL_DONE;
+	return !plan->must_ask || ctl_user_agrees(plan->ctl, "Continue?")
+	               ? CTL_DONE
+	               : ctl_error(plan->ctl, CTL_NO, "nothing was changed");
+}
+
+void plan_put_json(const struct plan *plan, json_t *o)
+{
+	json_t *lost = json_array();
+
+	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++)
+		if (f->loss != NULL)
+			(void)json_object_set_new(add_element(&lost, "key", f->key), "reason",
+			                          json_string(f->loss));
+	(void)json_object_set_new(o, "lost", lost);
+	(void)json_object_set_new(o, "locked",
+	                          plan->locked != NULL ? json_incref(plan->locked) : json_array());
+	(void)json_object_set_new(
+	        o, "warnings", plan->warnings != NULL ? json_incref(plan->warnings) : json_array());
+}
+
+void plan_free(struct plan *plan)
+{
+	for (size_t i = 0; i < plan->n; i++)
+		free(plan->files[i].key);
+	free(plan->files);
+	json_decref(plan->locked);
+	json_decref(plan->warnings);
+	*plan = (struct plan){.ctl = plan->ctl};
+}
