@@ -180,7 +180,7 @@ char *words_trim_line(char *line)
 
 struct shell_word words_quote(const char *text)
 {
-	const bool is_printable = text_is_printable(text) && text[0] != '\0';
+	const bool is_printable = text_is_printable(text);
 	struct shell_word word;
 	struct buf b = {0};
 
