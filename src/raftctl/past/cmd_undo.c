@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 #include "../../base/mem.h"
 #include "../../client/uv/local_source.h"
 #include "../../model/key_table.h"
@@ -482,7 +483,7 @@ static int choose_extent(struct request *r)
 	                  ctl_local_date(g->stamp.date_ns, date));
 	if (g->user[0] != '\0' && strcmp(g->user, me) != 0)
 		plan_warn(&r->u.plan, "%s", text);
-	else
+	else if (isatty(STDERR_FILENO))
 		(void)ctl_error(r->u.ctl, CTL_DONE, "%s", text);
 	free(text);
 	r->is_of_job = is_part_of_job(r);
