@@ -21,7 +21,7 @@ struct file_step {
 	uint32_t uid, gid;
 	union {
 		int64_t atime_ns; /* IMPORT */
-		/* DEPLOY, from FS_VERSION_0_4 on: ETCD_BARE or ETCD_SLASH, if a new file is to be this key. */
+		/* DEPLOY, from FS_VERSION_0_4 on: ETCD_BARE or ETCD_SLASH makes a new file that key. */
 		uint64_t spelling;
 	};
 	int64_t mtime_ns;   /* IMPORT */

@@ -1,4 +1,4 @@
-/* When the history is too large, those who use most of it lose theirs, and others lose nothing. */
+/* When the history is too large, the heaviest authors lose versions, and others lose nothing. */
 #include "past_kit.h"
 
 #define LIMIT (256u << 10)

@@ -10,7 +10,7 @@
 int past_find_undos_of_job(struct ctl *ctl, const struct past_found *job, struct past_found *out);
 
 /* While an undo of several parts runs, a snapshot has the number of the command that it takes back, and
- * identifies the undo itself. A caller who may not make snapshots leaves no such mark. */
+ * identifies the undo itself. Only the undo of an admin leaves this mark. */
 void past_mark_unfinished(struct ctl *ctl, uint64_t number);
 void past_unmark_unfinished(struct ctl *ctl, uint64_t number);
 /* The number that an undo with changes at or below `key` has not finished taking back; 0: there is none.

@@ -67,7 +67,7 @@ static const char *find_shortage(const struct plan *plan, const struct past_stat
 	                                        : why;
 }
 
-/* Who has turned the whole history off expects no way back, and gets no warning. */
+/* If the whole history is off, users expect no way back, so there is no warning. */
 int plan_find_losses(struct plan *plan)
 {
 	struct plan_file *const end = plan->files + plan->n;

@@ -2,7 +2,7 @@
  *
  *   1. Drop the points whose tree has ended before the time to keep.
  *   2. If the history is too large, drop samples, the oldest first. They hold only busy changes.
- *   3. If it is still too large, take from those who use most of it (shares.h).
+ *   3. If it is still too large, take from the authors with the largest shares (shares.h).
  *   4. If they have nothing to give, drop the oldest points.
  *
  * Points with names are never dropped. */

@@ -12,7 +12,7 @@ struct retention {
 };
 
 /* Fill the empty `order`, if anything must go. No point may be in the process of being dropped. Without
- * `shares`, the oldest points go, whoever has made them. Returns false if it must be called again soon. */
+ * `shares`, the oldest points of any author go. Returns false if it must be called again soon. */
 bool retention_choose(struct store *s, struct shares *shares, const struct retention *limits,
                       struct drop_order *order);
 

@@ -37,7 +37,7 @@ struct shares {
 	uint64_t last_weight;       /* at the previous call */
 	uint64_t changed;           /* by so much since it was counted */
 	uint64_t heavy_weight;      /* of the groups so far */
-	uint64_t heavy_contents;    /* what is left of their contents */
+	uint64_t heavy_contents;    /* their remaining contents */
 	bool has_taken, is_unowned; /* from the present group; it has no known author */
 
 	uint64_t lost_job, lost_bytes; /* the contents that one very large job has lost so far */

@@ -1,4 +1,4 @@
-/* When the history is too large, those who use most of it lose theirs first (docs/internals/past.md,
+/* When the history is too large, the heaviest authors lose their versions first (docs/internals/past.md,
  * "Dropping").
  *
  * The leader adds up the images and points of each author and job, in small steps. It then takes from one
