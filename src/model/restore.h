@@ -4,10 +4,14 @@
 #ifndef RFS_MODEL_RESTORE_H
 #define RFS_MODEL_RESTORE_H
 
-#include "txn.h"
+#include "deploy.h"
 
 /* Limits of one operation, besides FS_TXN_STEPS_MAX. Above them: -E2BIG. */
 #define RESTORE_BYTES_MAX (4u << 20) /* old contents and extended attributes that it reads */
+/* The limits with RESTORE_STAGED. They allow to take back a deployment, except one with large contents,
+ * because each node reads those into its memory. */
+#define RESTORE_STAGED_STEPS_MAX (3 * DEPLOY_CHANGES_MAX)
+#define RESTORE_STAGED_BYTES_MAX (64u << 20)
 /* Steps RESTORE_LINK, and steps RESTORE_RENAME of directories and of files with several names. */
 #define RESTORE_LINKS_MAX 63u
 
@@ -25,6 +29,9 @@ enum restore_kind {
 	RESTORE_RENAME = 10, /* move `from` to `key` */
 	RESTORE_LINK = 11, /* give the file `from`, or without it the inode `ino`, the name `key` */
 	RESTORE_MTIME = 12, /* set the mtime of the directory `key` */
+	/* From FS_VERSION_0_4 on, as the only step: run the steps in the staged file `ino`, which has at
+	 * most DEPLOY_PLAN_BYTES_MAX. This number continues those of enum file_step_kind. */
+	RESTORE_STAGED = 17,
 };
 
 struct restore_step {

@@ -85,7 +85,7 @@ def test_the_undo_of_a_revert_is_exact(env):
             shell(mount, "mv w/p/x w/y; rm w/y/a; echo new > w/y/b; echo new > w/y/d; rmdir w/p")
             ctl("delete --recursive w/y/gone")
             states = [files()]
-            equal(ctl.json(f"revert w --to s{n} --force")["atomic"], n == 1, "whether the revert is atomic")
+            check(ctl.json(f"revert w --to s{n} --force")["atomic"], "the revert is not atomic")
             states.append(files())
             for i in range(3):
                 ctl("undo w --force")

@@ -181,13 +181,34 @@ def test_a_deployment_brings_a_key_of_the_api_back(env):
 
 
 @limit(120)
+def test_the_undo_of_a_large_deployment_is_one_step(env):
+    with env.cluster(n=1) as cluster:
+        for text in "good" * 1000, "bad":
+            cluster.ctl("deploy", make_tree(env.dir / "source", {f"{n % 7}/{n}": text for n in range(1500)}), "app")
+        cluster.ctl("quota", "set", "/", "--bytes", "3000000")
+        check("Nothing was changed" in text_of(cluster.ctl("undo", "app", code=1)), "a failed undo has changed something")
+        check(b"good" not in cluster.ctl("show", "app/").stdout, "a failed undo has restored files")
+        check(b"undo" not in cluster.ctl("snapshot", "list").stdout, "a failed undo has left a snapshot")
+        cluster.ctl("quota", "remove", "/")
+        done = json.loads(cluster.ctl("undo", "app", "--json").stdout)
+        check(done["atomic"] and "snapshot" not in done, "the undo is not atomic")
+        files = [path for path in (cluster.mount() / "app").glob("*/*") if path.read_text() == "good" * 1000]
+        equal(len(files), 1500, "the number of good files")
+        equal({int(os.getxattr(path, "user.raft.version")) for path in files}, {done["index"]}, "the versions of the files")
+
+
+@limit(120)
 def test_an_interrupted_undo_is_continued_by_the_same_command(env):
     with env.cluster(n=1) as cluster:
-        for text in "good" * 25, "bad":
-            cluster.ctl("deploy", make_tree(env.dir / "source", {str(n): text for n in range(1100)}), "app")
+        app = make_tree(cluster.mount() / "app", {"linked": ""})
+        for n in range(65):  # one atomic step cannot restore so many hard links
+            os.link(app / "linked", app / f"link{n}")
+        cluster.ctl("import", make_tree(env.dir / "source", {str(n): "good" * 25 for n in range(1100)}), "app")
+        (env.dir / "source/linked").touch()
+        cluster.ctl("deploy", make_tree(env.dir / "source", {str(n): "bad" for n in range(1100)}), "app")
         cluster.ctl("quota", "set", "/", "--bytes", "70000")
         said = text_of(cluster.ctl("undo", "app", "--force", code=1))
-        check(re.search(r"[1-9]\d* of 1100 steps are done", said), f"the undo did not stop midway: {said}")
+        check(re.search(r"[1-9]\d* of 11\d\d steps are done", said), f"the undo did not stop midway: {said}")
         cluster.ctl("quota", "remove", "/")
         cluster.ctl("set", "other", "x")
         check("was interrupted" in text_of(cluster.ctl("undo", "/", code=1)), "undo takes a later command for the interrupted one")

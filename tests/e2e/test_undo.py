@@ -253,9 +253,13 @@ def test_a_large_change_asks_first_and_can_be_continued(env):
     with env.cluster(1) as cluster:
         ctl, mount = with_history(cluster), cluster.mount()
         ctl("set big/keep x")
+        for i in range(65):  # one atomic step cannot restore so many hard links
+            os.link(mount / "big/keep", mount / f"big/link{i}")
         empty = ctl.json("snapshot create empty")["point"]
         for part in "ab":
             set_many(ctl, [f"big/{part}/{i}" for i in range(520)])
+        for i in range(65):
+            os.rename(mount / f"big/link{i}", mount / f"big/moved{i}")
         before = describe(mount / "big")
         removal = ctl.json("delete --recursive big")["index"]
         ctl("undo big", "not atomic", "add --force", code=1)
@@ -265,7 +269,7 @@ def test_a_large_change_asks_first_and_can_be_continued(env):
         snapshot = re.search(r"the snapshot (before-undo-\S+) has", said)[1]
         equal(ctl(f"ls --at {snapshot}"), "", "the tree of the snapshot")
         ctl("quota remove /")
-        ctl(f"undo {removal}")
+        ctl(f"undo {removal} --force")
         equal(describe(mount / "big"), before, "the tree after the continued undo")
 
         code, said = answer_yes_after(cluster, lambda: ctl("set big/a/0 mine"), "revert", "big", "--to", "empty")

@@ -102,6 +102,38 @@ static int restore(enum restore_kind kind, const char *key, uint64_t old_ino)
 	return rc;
 }
 
+static int remove_by_staged_step(const char *key)
+{
+	struct buf step = {0}, b = {0};
+	int rc;
+
+	restore_step_put(
+	        &step, &(struct restore_step){RESTORE_REMOVE, kit_str(key), .version = UINT64_MAX});
+	file_step_put(&b,
+	              &(struct file_step){FILE_STEP_PUT, FS_STR("own/plan"), .mode = S_IFREG,
+	                                  .data = {(const char *)step.data, (uint32_t)step.len}});
+	OK(RUN(FS_OP_STAGE, .txn = {b.data, (uint32_t)b.len}));
+	buf_clear(&b);
+	restore_step_put(&b,
+	                 &(struct restore_step){RESTORE_STAGED, FS_STR(""), .ino = k.res.attr.ino});
+	rc = RUN(FS_OP_RESTORE, .txn = {b.data, (uint32_t)b.len});
+	buf_free(&step);
+	buf_free(&b);
+	return rc;
+}
+
+START_TEST(test_staged_steps_of_a_restore_need_the_same_rights)
+{
+	OK(put("own/file", ""));
+	OK(grant("web", ACCESS_WRITE, "own"));
+	become("web");
+	FAILS(remove_by_staged_step("app/conf"), -EACCES);
+	OK(remove_by_staged_step("own/file"));
+	FAILS(get("own/file"), -ENOENT);
+	OK(get("app/conf"));
+}
+END_TEST
+
 START_TEST(test_the_rules_follow_a_rename)
 {
 	OK(move("app", "keys", "app", "private", 0));
@@ -345,6 +377,7 @@ int main(void)
 
 	tcase_add_checked_fixture(t, open_kit, close_kit);
 	tcase_set_timeout(t, 60);
+	tcase_add_test(t, test_staged_steps_of_a_restore_need_the_same_rights);
 	tcase_add_test(t, test_the_rules_follow_a_rename);
 	tcase_add_test(t, test_an_exchange_moves_the_rules_of_both_directories);
 	tcase_add_test(t, test_no_move_gives_a_right_or_invites_a_copy);

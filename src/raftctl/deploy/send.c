@@ -2,21 +2,17 @@
  * the inode numbers ascend, and other clients never wait for more than one. */
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/param.h>
 #include "../../base/mem.h"
 #include "../keys/failure.h"
-#include "../keys/pipeline.h"
+#include "../keys/staging.h"
 #include "deploy.h"
-
-/* Of a file in one step. A multiple of the store's chunks, so that none is written twice. */
-#define PIECE_BYTES (FS_WRITE_BYTES_MAX - (16u << 10))
 
 struct sending {
 	struct deploy *d;
 	struct buf steps;
 	struct deploy_name **names; /* one for each of these steps */
 	size_t n, cap;
-	struct deploy_name plan_file; /* for a plan that is too large for one operation */
+	uint64_t staged_plan; /* if the plan is too large for one operation */
 };
 
 static void add_step(struct sending *s, struct deploy_name *name, struct file_step t)
@@ -58,26 +54,20 @@ static int flush_staged(struct sending *s)
 	return 0;
 }
 
-/* A further piece needs the number of its file, and gets an operation of its own. */
 static int stage_file(struct sending *s, struct deploy_name *name)
 {
-	const struct buf *data = &name->data;
-	struct file_step t = {
-	        FILE_STEP_PUT, fs_str_of(name->key),
-	        .data = {(const char *)data->data, (uint32_t)MIN(data->len, PIECE_BYTES)}};
-	int rc = 0;
+	const struct fs_attr *a = &name->wanted;
+	const struct file_step t = {
+	        FILE_STEP_PUT,   fs_str_of(name->key),
+	        .mode = a->mode, .uid = a->uid,
+	        .gid = a->gid,   .data = {(const char *)name->data.data, (uint32_t)name->data.len}};
+	const bool is_large = t.data.len > STAGING_PIECE_BYTES;
+	int rc = is_large || !file_step_fits(&s->steps, s->n, &t) ? flush_staged(s) : 0;
 
-	if (!file_step_fits(&s->steps, s->n, &t) && (rc = flush_staged(s)) != 0)
-		return rc;
-	add_step(s, name, t);
-	for (size_t at = t.data.len; data->len > PIECE_BYTES; at += t.data.len) {
-		if ((rc = flush_staged(s)) != 0 || at == data->len)
-			break;
-		t = (struct file_step){FILE_STEP_APPEND, t.key, .ino = name->staged,
-		                       .data = {(const char *)data->data + at,
-		                                (uint32_t)MIN(data->len - at, PIECE_BYTES)}};
+	if (rc == 0 && !is_large)
 		add_step(s, name, t);
-	}
+	else if (rc == 0 && (rc = ctl_stage(s->d->ctl, t, &name->staged)) == 0)
+		progress_set(&s->d->x->progress, s->d->x->progress.done + t.data.len);
 	return rc;
 }
 
@@ -124,16 +114,14 @@ static void put_plan_of_dir(struct sending *s, struct deploy_name *dir)
 
 static int stage_plan(struct sending *s)
 {
-	struct sending other = {.d = s->d};
-	int rc;
+	char *key = mem_printf("%s/plan", s->d->top->key);
+	const int rc = ctl_stage(
+	        s->d->ctl,
+	        (struct file_step){FILE_STEP_PUT, fs_str_of(key), .mode = S_IFREG,
+	                           .data = {(const char *)s->steps.data, (uint32_t)s->steps.len}},
+	        &s->staged_plan);
 
-	s->plan_file = (struct deploy_name){.key = mem_printf("%s/plan", s->d->top->key),
-	                                    .wanted.mode = S_IFREG,
-	                                    .data = s->steps};
-	rc = stage_file(&other, &s->plan_file);
-	buf_free(&other.steps);
-	free(other.names);
-	free(s->plan_file.key);
+	free(key);
 	return rc;
 }
 
@@ -152,7 +140,7 @@ static int send_plan(struct sending *s)
 		return deploy_refuse_size(d, DEPLOY_PLAN_BYTES_MAX >> 20, "MiB of names and links");
 	if (s->steps.len > FS_WRITE_BYTES_MAX) {
 		rc = stage_plan(s);
-		op.ino = s->plan_file.staged;
+		op.ino = s->staged_plan;
 	} else {
 		op.deploy.steps = s->steps.data;
 		op.deploy.steps_len = (uint32_t)s->steps.len;
@@ -174,31 +162,6 @@ static int send_plan(struct sending *s)
 
 /* ---- the whole ---- */
 
-static int take_release(void *ctx, struct ctl_call *call)
-{
-	(void)ctx;
-	return call->result.err == -ENOENT ? 0 : call->result.err;
-}
-
-static void release_file(struct pipeline *p, const struct deploy_name *name)
-{
-	if (name->staged != 0)
-		(void)pipeline_send(p, &(struct fs_op){FS_OP_RELEASE, .ino = name->staged},
-		                    take_release, NULL);
-}
-
-/* The end of a session frees its staged files, but a shell keeps its session. */
-static void release_staged(struct sending *s)
-{
-	struct pipeline p = {.ctl = s->d->ctl};
-
-	ctl_forget_interrupt();
-	for (size_t i = 0; s->d->index == 0 && i < s->d->n_steps; i++)
-		release_file(&p, s->d->steps[i]);
-	release_file(&p, &s->plan_file);
-	(void)pipeline_drain(&p);
-}
-
 int deploy_send(struct deploy *d)
 {
 	const bool catches = ctl_catch_interrupts(d->ctl);
@@ -209,7 +172,10 @@ int deploy_send(struct deploy *d)
 	rc = stage_files(&s);
 	status = rc == 0 ? send_plan(&s) : deploy_failed(d, d->top, rc);
 	if (d->ctl->shell != NULL)
-		release_staged(&s);
+		ctl_forget_interrupt();
+	for (size_t i = 0; d->index == 0 && status != CTL_NO_ANSWER && i < d->n_steps; i++)
+		ctl_unstage(d->ctl, d->steps[i]->staged);
+	ctl_unstage(d->ctl, s.staged_plan);
 	if (catches)
 		ctl_release_interrupts(d->ctl);
 	buf_free(&s.steps);

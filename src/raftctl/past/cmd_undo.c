@@ -618,7 +618,7 @@ static const char details[] =
         "numbers, the newest first, or use 'raftctl revert'. Owned files and files with a time to\n"
         "live are not brought back.\n"
         "\n"
-        "An undo is atomic up to 1,024 steps and 4 MiB. A larger one asks first and makes a\n"
+        "An undo is atomic up to 75,000 steps and 64 MiB. A larger one asks first and makes a\n"
         "snapshot; after an interruption, repeat the command.\n"
         "\n"
         "Exit codes: 0 done; 1 not done, or not completely; 2 wrong usage; 3 no answer from a\n"

@@ -199,13 +199,14 @@ void past_mark_unfinished(struct ctl *ctl, uint64_t number)
 	            (struct mark){number, local_source_of_raftctl()->command});
 }
 
-void past_unmark_unfinished(struct ctl *ctl, uint64_t number)
+void past_unmark_unfinished(struct ctl *ctl, uint64_t number, bool only_own)
 {
 	struct marks all;
 
 	read_marks(ctl, &all);
 	for (size_t i = 0; i < all.n; i++)
-		if (all.at[i].number == number)
+		if (all.at[i].number == number &&
+		    (!only_own || all.at[i].command == local_source_of_raftctl()->command))
 			change_mark(ctl, FS_OP_PAST_UNNAME, all.at[i]);
 }
 

@@ -9,10 +9,11 @@
  * point before the job. The lines are sorted by strcmp(), and the last undo of a name is last. */
 int past_find_undos_of_job(struct ctl *ctl, const struct past_found *job, struct past_found *out);
 
-/* While an undo of several parts runs, a snapshot has the number of the command that it takes back, and
+/* While a large undo runs, a snapshot has the number of the command that it takes back, and
  * identifies the undo itself. Only the undo of an admin leaves this mark. */
 void past_mark_unfinished(struct ctl *ctl, uint64_t number);
-void past_unmark_unfinished(struct ctl *ctl, uint64_t number);
+/* Remove the marks of all undos of this command, or only that of this process. */
+void past_unmark_unfinished(struct ctl *ctl, uint64_t number, bool only_own);
 /* The number that an undo with changes at or below `key` has not finished taking back; 0: there is none.
  * *is_newest: no other command has changed them since. */
 uint64_t past_find_unfinished(struct ctl *ctl, const char *key, bool *is_newest);

@@ -9,18 +9,28 @@
 #include "../core/shell_words.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
+#include "../keys/staging.h"
 #include "own_undos.h"
 #include "undo.h"
 
-/* A plan that is not atomic anyway is sent in small parts, because other clients wait for each one. */
-#define PART_STEPS   64u
-#define PART_BYTES   (1u << 20)
 #define NOTHING_DONE "Nothing was changed"
+
+/* What one operation may have. */
+struct part_limits {
+	size_t steps, old_bytes, encoded_bytes;
+};
+
+static const struct part_limits direct = {FS_TXN_STEPS_MAX, RESTORE_BYTES_MAX, FS_WRITE_BYTES_MAX};
+static const struct part_limits staged = {RESTORE_STAGED_STEPS_MAX, RESTORE_STAGED_BYTES_MAX,
+                                          DEPLOY_PLAN_BYTES_MAX};
+/* A plan that is not atomic anyway is sent in small parts, because other clients wait for each one. */
+static const struct part_limits small = {64, 1u << 20, FS_WRITE_BYTES_MAX};
 
 struct run {
 	struct undo *u;
 	const char *command;
 	bool is_dry, is_atomic;
+	const struct part_limits *limits;
 	size_t n_done;
 	uint64_t index;                         /* of the last part */
 	char snapshot[PAST_NAME_BYTES_MAX + 1]; /* "": none was made */
@@ -226,12 +236,10 @@ static void put_step(struct buf *b, const struct undo_step *step)
 /* Encode the next steps, as far as they fit. Returns their number. */
 static size_t put_part(const struct run *r, struct buf *b)
 {
-	const size_t steps_max = r->is_atomic ? FS_TXN_STEPS_MAX : PART_STEPS,
-	             bytes_max = r->is_atomic ? RESTORE_BYTES_MAX : PART_BYTES;
 	size_t n = 0, bytes = 0, links = 0;
 
 	buf_clear(b);
-	for (; n < steps_max && r->n_done + n < r->u->n_steps; n++) {
+	for (; n < r->limits->steps && r->n_done + n < r->u->n_steps; n++) {
 		const struct undo_step *step = &r->u->steps[r->n_done + n];
 		const size_t len = b->len;
 
@@ -239,8 +247,8 @@ static size_t put_part(const struct run *r, struct buf *b)
 			bytes += step->old->verdict.bytes;
 		links += step->is_link;
 		put_step(b, step);
-		if (n > 0 && (bytes > bytes_max || links > RESTORE_LINKS_MAX ||
-		              b->len > FS_WRITE_BYTES_MAX)) {
+		if (n > 0 && (bytes > r->limits->old_bytes || links > RESTORE_LINKS_MAX ||
+		              b->len > r->limits->encoded_bytes)) {
 			b->len = len;
 			break;
 		}
@@ -308,14 +316,33 @@ static bool falls_back_to_copy(struct undo_step *step, int code)
 	return true;
 }
 
+/* Replace the steps in `b` by one that names a staged file with them. */
+static int stage_steps(const struct run *r, struct buf *b, uint64_t *ino)
+{
+	const int rc = ctl_stage(
+	        r->u->ctl,
+	        (struct file_step){FILE_STEP_PUT, fs_str_of(r->u->steps[r->u->n_steps / 2].key),
+	                           .mode = S_IFREG,
+	                           .data = {(const char *)b->data, (uint32_t)b->len}},
+	        ino);
+
+	buf_clear(b);
+	restore_step_put(b, &(struct restore_step){RESTORE_STAGED, FS_STR(""), .ino = *ino});
+	return rc;
+}
+
 static int send_part(struct run *r, struct buf *b)
 {
 	const size_t n = put_part(r, b);
 	struct undo_step *steps = r->u->steps + r->n_done, *failed;
 	struct ctl_call call = {0};
-	const int rc = ctl_do(r->u->ctl, &call,
-	                      &(struct fs_op){FS_OP_RESTORE, .txn = {b->data, (uint32_t)b->len}});
+	uint64_t ino = 0;
+	int rc = r->limits == &staged ? stage_steps(r, b, &ino) : 0;
 
+	if (rc == 0)
+		rc = ctl_do(r->u->ctl, &call,
+		            &(struct fs_op){FS_OP_RESTORE, .txn = {b->data, (uint32_t)b->len}});
+	ctl_unstage(r->u->ctl, ino);
 	failed = steps + (call.result.value - 1 < n ? call.result.value - 1 : 0);
 	r->index = call.result.index;
 	ctl_call_end(&call);
@@ -334,9 +361,11 @@ static int send_part(struct run *r, struct buf *b)
 static int send_steps(struct run *r, struct buf *b)
 {
 	const bool catches = ctl_catch_interrupts(r->u->ctl);
+	/* A user may also interrupt the wait for one large step, and cannot know whether it was made. */
+	const bool marks = r->limits != &direct && r->u->number != 0;
 	int status = CTL_DONE;
 
-	if (!r->is_atomic && r->u->number != 0)
+	if (marks)
 		past_mark_unfinished(r->u->ctl, r->u->number);
 	progress_begin(&r->u->progress, r->command, r->u->n_steps, false);
 	while (status == CTL_DONE && r->n_done < r->u->n_steps) {
@@ -346,8 +375,10 @@ static int send_steps(struct run *r, struct buf *b)
 			progress_set(&r->u->progress, r->n_done);
 	}
 	(void)progress_end(&r->u->progress);
-	if (status == CTL_DONE && r->u->number != 0 && (!r->is_atomic || r->u->history.n_names > 0))
-		past_unmark_unfinished(r->u->ctl, r->u->number);
+	if (status == CTL_DONE && r->u->number != 0 && (marks || r->u->history.n_names > 0))
+		past_unmark_unfinished(r->u->ctl, r->u->number, false);
+	else if (marks && r->n_done == 0 && status != CTL_NO_ANSWER && !ctl_interrupted())
+		past_unmark_unfinished(r->u->ctl, r->u->number, true);
 	if (catches)
 		ctl_release_interrupts(r->u->ctl);
 	return status;
@@ -363,7 +394,8 @@ static const char *action_of(const struct undo_step *step)
 	case RESTORE_REMOVE: return "remove";
 	case RESTORE_RENAME: return "rename";
 	case RESTORE_LINK: return "link";
-	case RESTORE_MTIME: break;
+	case RESTORE_MTIME:
+	case RESTORE_STAGED: break;
 	}
 	return "mtime";
 }
@@ -423,7 +455,7 @@ static void print_text(const struct run *r)
 
 int undo_run(struct undo *u, uint64_t point)
 {
-	struct run r = {u, u->ctl->args.command->name, .is_atomic = true};
+	struct run r = {u, u->ctl->args.command->name, .limits = &direct};
 	struct buf b = {0};
 	int status = undo_match(u);
 
@@ -435,7 +467,11 @@ int undo_run(struct undo *u, uint64_t point)
 		status = check_step(&r, &u->steps[i]);
 	if (status != CTL_DONE)
 		return ctl_error(u->ctl, (enum ctl_exit)status, NOTHING_DONE);
+	if (put_part(&r, &b) < u->n_steps &&
+	    client_protocol_version(u->ctl->client) >= FS_VERSION_0_4)
+		r.limits = &staged;
 	r.is_atomic = put_part(&r, &b) == u->n_steps;
+	r.limits = r.is_atomic ? r.limits : &small;
 	status = report_skips(&r);
 	if (status == CTL_DONE)
 		status = confirm(&r);

@@ -257,7 +257,9 @@ static void touch_restore(struct store *s, struct footprint *f, const struct fs_
 	struct restore_step t;
 
 	while (f->n <= ITEMS_MAX && restore_step_next(&r, &t)) {
-		if (etcd_path_of(t.key).len == 0)
+		if (t.kind == RESTORE_STAGED)
+			footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+		else if (etcd_path_of(t.key).len == 0)
 			touch_inode(f, FS_ROOT_INO);
 		else if (t.kind == RESTORE_UPDATE || t.kind == RESTORE_MTIME)
 			touch_put(s, f, t.key);

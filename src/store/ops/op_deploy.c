@@ -3,7 +3,6 @@
 #include "op_deploy.h"
 
 #include <errno.h>
-#include "../inodes/file.h"
 #include "../inodes/inode.h"
 #include "../inodes/quota.h"
 #include "../keys/naming.h"
@@ -102,17 +101,9 @@ static void deploy_dir(struct store *s, struct deploying *d, struct store_inode 
 
 static int load_plan(struct store *s, const struct fs_op *op, struct buf *plan)
 {
-	struct store_inode n;
-
-	if (op->ino == 0) {
-		buf_put(plan, op->deploy.steps, op->deploy.steps_len);
-		return 0;
-	}
-	if (store_load_staged(s, op->ino, &n) != 0)
-		return RFS_EPRECONDITION;
-	if (n.attr.size > DEPLOY_PLAN_BYTES_MAX)
-		return -E2BIG;
-	store_file_read(s, &n, 0, n.attr.size, plan);
+	if (op->ino != 0)
+		return store_read_staged_plan(s, op->ino, plan);
+	buf_put(plan, op->deploy.steps, op->deploy.steps_len);
 	return 0;
 }
 

@@ -151,6 +151,18 @@ int store_load_staged(struct store *s, uint64_t ino, struct store_inode *n)
 	               : RFS_EPRECONDITION;
 }
 
+int store_read_staged_plan(struct store *s, uint64_t ino, struct buf *plan)
+{
+	struct store_inode n;
+
+	if (store_load_staged(s, ino, &n) != 0)
+		return RFS_EPRECONDITION;
+	if (n.attr.size > DEPLOY_PLAN_BYTES_MAX)
+		return -E2BIG;
+	store_file_read(s, &n, 0, n.attr.size, plan);
+	return 0;
+}
+
 static int append_to_staged(struct store *s, const struct file_step *t, struct store_inode *n)
 {
 	int rc = store_load_staged(s, t->ino, n);

@@ -14,5 +14,7 @@ void store_step_init_inode(struct store *s, const struct file_step *t,
 void store_step_set_rights(struct store *s, const struct file_step *t, struct store_inode *n);
 /* Read a staged file of the command's session. RFS_EPRECONDITION: `ino` is none. */
 int store_load_staged(struct store *s, uint64_t ino, struct store_inode *n);
+/* Append the contents of such a file to `plan`. -E2BIG: it has more than DEPLOY_PLAN_BYTES_MAX. */
+int store_read_staged_plan(struct store *s, uint64_t ino, struct buf *plan);
 
 #endif

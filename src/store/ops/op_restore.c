@@ -22,6 +22,7 @@
 #include "../past/past_tree.h"
 #include "old_file.h"
 #include "op_create.h"
+#include "op_files.h"
 #include "op_rename.h"
 #include "permit.h"
 #include "trial.h"
@@ -40,6 +41,8 @@ struct restoring {
 	struct loaded_step *steps;
 	size_t n, cap;
 	unsigned n_links;
+	bool is_staged;
+	struct buf staged; /* the steps point into it */
 	struct fs_result *res;
 };
 
@@ -297,6 +300,7 @@ static int run_step(struct store *s, struct restoring *r, const struct loaded_st
 	case RESTORE_RENAME: return rename_file(s, r, &step->t);
 	case RESTORE_LINK: return link_file(s, r, &step->t);
 	case RESTORE_MTIME: return set_mtime(s, &step->t);
+	case RESTORE_STAGED: break;
 	}
 	return -EINVAL;
 }
@@ -318,12 +322,16 @@ static int load_steps(struct store *s, const struct fs_op *op, struct restoring 
 {
 	struct reader in = reader_of(op->txn.steps, op->txn.steps_len);
 	struct restore_step t;
+	const size_t steps_max = r->is_staged ? RESTORE_STAGED_STEPS_MAX : FS_TXN_STEPS_MAX,
+	             bytes_max = r->is_staged ? RESTORE_STAGED_BYTES_MAX : RESTORE_BYTES_MAX;
 	size_t bytes = 0;
 
 	while (restore_step_next(&in, &t)) {
 		struct loaded_step *step;
 		int rc = 0;
 
+		if (t.kind == RESTORE_STAGED)
+			return -EINVAL;
 		r->steps = mem_grow(r->steps, &r->cap, r->n + 1, sizeof(*r->steps));
 		step = &r->steps[r->n++];
 		*step = (struct loaded_step){.t = t};
@@ -334,16 +342,34 @@ static int load_steps(struct store *s, const struct fs_op *op, struct restoring 
 			return store_refuse(
 			        s, (struct access_refusal){ACCESS_READ, .ino = t.old_ino}, r->res);
 		bytes += store_old_file_bytes(&step->old);
-		if (rc != 0 || bytes > RESTORE_BYTES_MAX || r->n > FS_TXN_STEPS_MAX)
+		if (rc != 0 || bytes > bytes_max || r->n > steps_max)
 			return rc != 0 ? rc : -E2BIG;
 	}
 	return in.bad || r->n == 0 ? -EINVAL : 0;
 }
 
+static int find_steps(struct store *s, struct fs_op op, struct restoring *r)
+{
+	struct reader in = reader_of(op.txn.steps, op.txn.steps_len);
+	struct restore_step t;
+	int rc;
+
+	r->is_staged = s->version >= FS_VERSION_0_4 && restore_step_next(&in, &t) &&
+	               t.kind == RESTORE_STAGED && reader_left(&in) == 0;
+	if (!r->is_staged)
+		return load_steps(s, &op, r);
+	if ((rc = store_read_staged_plan(s, t.ino, &r->staged)) != 0)
+		return rc;
+	op.txn.steps = r->staged.data;
+	op.txn.steps_len = (uint32_t)r->staged.len;
+	rc = store_permit(s, &op, r->res);
+	return rc != 0 ? rc : load_steps(s, &op, r);
+}
+
 int store_op_restore(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct restoring r = {.res = res};
-	int rc = op->txn.steps_len <= FS_WRITE_BYTES_MAX ? load_steps(s, op, &r) : -E2BIG;
+	int rc = op->txn.steps_len <= FS_WRITE_BYTES_MAX ? find_steps(s, *op, &r) : -E2BIG;
 
 	if (rc == 0)
 		rc = store_try(s, run_steps, &r);
@@ -352,6 +378,7 @@ int store_op_restore(struct store *s, const struct fs_op *op, struct fs_result *
 	while (r.n > 0)
 		store_old_file_free(&r.steps[--r.n].old);
 	free(r.steps);
+	buf_free(&r.staged);
 	return rc;
 }
 
