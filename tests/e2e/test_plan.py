@@ -180,6 +180,18 @@ def test_a_deployment_brings_a_key_of_the_api_back(env):
         equal(os.getxattr(cluster.mount() / "registry/prices", "user.raft.spelling"), b"slash", "the spelling of the key")
 
 
+def test_undo_needs_only_the_room_of_its_result_and_replaces_links_one_by_one(env):
+    with env.cluster(n=1) as cluster:
+        for name, files in ("old", {"a": "x" * 9000, "z": ""}), ("new", {"a": "", "z": "x" * 9000}):
+            for link in "bc":
+                (make_tree(env.dir / name, files) / link).symlink_to(name)
+            cluster.ctl("deploy", env.dir / name, "app")
+        cluster.ctl("quota", "set", "app", "--bytes", "10000")
+        steps = json.loads(cluster.ctl("undo", "app", "--json").stdout)["steps"]
+        equal([(s["action"], s["key"][-1]) for s in steps if s["key"][-1] in "bc"],
+              [(action, link) for link in "bc" for action in ("remove", "create")], "the steps for the links")
+
+
 @limit(120)
 def test_the_undo_of_a_large_deployment_is_one_step(env):
     with env.cluster(n=1) as cluster:

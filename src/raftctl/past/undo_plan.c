@@ -64,6 +64,10 @@ static bool remove_unmatched(struct undo *u, struct undo_name *now, bool is_in_w
 		return true;
 	if (now->match != NULL ? now->match->is_skipped : rival != NULL && rival->is_skipped)
 		return now->is_placed;
+	/* Watchers see a rename only if the new link follows the removal at once: see place_names(). */
+	if (!is_last && now->match == NULL && S_ISLNK(now->file->attr.mode) && rival != NULL &&
+	    S_ISLNK(rival->file->attr.mode))
+		return false;
 	is_in_way = now->match == NULL && (is_in_way || rival != NULL);
 	UNDO_EACH_CHILD (child, now)
 		is_empty &= remove_unmatched(u, child, is_in_way, is_last);
@@ -142,6 +146,8 @@ static void place_names(struct undo *u, struct undo_name *dir)
 
 		if (old->is_skipped && now == NULL)
 			continue;
+		if (there != NULL && there->match == NULL && S_ISLNK(there->file->attr.mode))
+			(void)remove_unmatched(u, there, true, true);
 		if (there != NULL && there != now && !there->is_placed)
 			rename_present(u, there, false);
 		if (now == NULL)

@@ -156,9 +156,10 @@ static int confirm(const struct run *r)
 
 	if (!r->is_atomic)
 		plan_warn(plan,
-		          "these %zu steps are too much for one transaction, so the %s is "
+		          "this %s has too many steps, bytes or hard links for one transaction, so "
+		          "it is "
 		          "not atomic: other clients will see it half done",
-		          u->n_steps, r->command);
+		          r->command);
 	plan->has_snapshot =
 	        !r->is_atomic && !ctl_is_limited(u->ctl) && u->history.n_names < PAST_NAMES_MAX;
 	for (const struct undo_step *step = u->steps; step < u->steps + u->n_steps; step++) {

@@ -41,6 +41,7 @@ struct restoring {
 	struct loaded_step *steps;
 	size_t n, cap;
 	unsigned n_links;
+	struct record_quota *quotas_after; /* the trial */
 	bool is_staged;
 	struct buf staged; /* the steps point into it */
 	struct fs_result *res;
@@ -80,6 +81,12 @@ static int find_name(struct store *s, struct fs_str path, bool exists, struct st
 	return p->slot.found == exists && !fs_path_next(&p->rest, &(struct fs_str){0})
 	               ? 0
 	               : RFS_EPRECONDITION;
+}
+
+/* From FS_VERSION_0_4 on, only the result of all steps must fit into the quota of a directory. */
+static int check_quota(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes)
+{
+	return store_quota_check(s, s->version >= FS_VERSION_0_4 ? 0 : id, inodes, bytes);
 }
 
 /* ---- steps ---- */
@@ -123,7 +130,7 @@ static int create_in_table(struct store *s, struct restoring *r, const struct lo
 	if (p.slot.full)
 		return -ENOSPC;
 	if ((rc = store_table_load_home(s, path, &home)) != 0 ||
-	    (rc = store_quota_check(s, home.quota, 1, old->attr.size)) != 0 ||
+	    (rc = check_quota(s, home.quota, 1, old->attr.size)) != 0 ||
 	    (rc = copy_file(s, old, &home, &n)) != 0)
 		return rc;
 	store_table_add(s, path, old->spelling, &n);
@@ -142,8 +149,7 @@ static int create_file(struct store *s, struct restoring *r, const struct loaded
 		return create_in_table(s, r, step, name);
 	if (rc != 0 || (rc = find_name(s, step->t.key, false, &p)) != 0 ||
 	    (rc = store_inode_load(s, p.dir, STORE_FAILED, &dir)) != 0 ||
-	    (rc = store_quota_check(s, dir.quota, 1,
-	                            S_ISREG(old->attr.mode) ? old->attr.size : 0)) != 0)
+	    (rc = check_quota(s, dir.quota, 1, S_ISREG(old->attr.mode) ? old->attr.size : 0)) != 0)
 		return rc;
 	if (p.slot.full)
 		return -ENOSPC;
@@ -172,8 +178,7 @@ static int replace_file(struct store *s, const struct loaded_step *step)
 	if (!S_ISREG(old->attr.mode) || !S_ISREG(gone.attr.mode) || gone.attr.nlink != 1 ||
 	    p.dir == store_paths_table(s))
 		return -EINVAL;
-	rc = store_quota_check(s, dir.quota, 0,
-	                       old->attr.size - min_u64(old->attr.size, gone.attr.size));
+	rc = check_quota(s, dir.quota, 0, old->attr.size - min_u64(old->attr.size, gone.attr.size));
 	if (rc != 0 || (rc = copy_file(s, old, &dir, &n)) != 0)
 		return rc;
 	name = store_name_at(p.dir, &p.slot, p.name);
@@ -205,8 +210,7 @@ static int update_file(struct store *s, const struct loaded_step *step)
 		const uint64_t more =
 		        old->attr.size > n.attr.size ? old->attr.size - n.attr.size : 0;
 
-		if ((rc = old->content_err) != 0 ||
-		    (rc = store_quota_check(s, n.quota, 0, more)) != 0)
+		if ((rc = old->content_err) != 0 || (rc = check_quota(s, n.quota, 0, more)) != 0)
 			return rc;
 		store_value_begin(s, &n);
 		store_old_file_put_content(s, old, &n);
@@ -318,6 +322,30 @@ static int run_steps(struct store *s, void *restoring)
 	return rc;
 }
 
+static int try_steps(struct store *s, void *restoring)
+{
+	struct restoring *r = restoring;
+	const int rc = run_steps(s, r);
+
+	r->quotas_after =
+	        mem_dup(s->quotas->at, (s->quotas->id_max + 1) * sizeof(*r->quotas_after));
+	return rc;
+}
+
+static int check_growth(const struct store *s, const struct record_quota *after)
+{
+	int rc = 0;
+
+	for (uint32_t id = 1; rc == 0 && id <= s->quotas->id_max; id++) {
+		const struct record_quota *q = &s->quotas->at[id];
+
+		rc = store_quota_check_tree(s, id,
+		                            after[id].inodes - min_u64(after[id].inodes, q->inodes),
+		                            after[id].bytes - min_u64(after[id].bytes, q->bytes));
+	}
+	return rc;
+}
+
 static int load_steps(struct store *s, const struct fs_op *op, struct restoring *r)
 {
 	struct reader in = reader_of(op->txn.steps, op->txn.steps_len);
@@ -372,12 +400,15 @@ int store_op_restore(struct store *s, const struct fs_op *op, struct fs_result *
 	int rc = op->txn.steps_len <= FS_WRITE_BYTES_MAX ? find_steps(s, *op, &r) : -E2BIG;
 
 	if (rc == 0)
-		rc = store_try(s, run_steps, &r);
+		rc = store_try(s, try_steps, &r);
+	if (rc == 0 && s->version >= FS_VERSION_0_4)
+		rc = check_growth(s, r.quotas_after);
 	if (rc == 0)
 		rc = run_steps(s, &r);
 	while (r.n > 0)
 		store_old_file_free(&r.steps[--r.n].old);
 	free(r.steps);
+	free(r.quotas_after);
 	buf_free(&r.staged);
 	return rc;
 }
