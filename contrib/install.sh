@@ -60,12 +60,22 @@ copy_files() {
 	trap - EXIT
 }
 
+# The programs also run without the services, so these are only warnings. `raftctl init` and `join` refuse.
+check_versions() {
+	has_systemd || return 0
+	found=$(systemctl --version | awk 'NR == 1 { print $2 + 0 }')
+	[ "$found" -ge 246 ] || warn "the services need systemd 246 or newer, but this host has $found. Give init or join the option --foreground"
+	uname -r | awk -F. '{ exit $1 * 1000 + $2 < 5003 }' ||
+		warn "the services need Linux 5.3 or newer, but this host has $(uname -r). Give init or join the option --foreground"
+}
+
 install_all() {
 	[ -f bin/raftctl ] || fail "$PWD is not an unpacked archive of raftfs"
 	version=$(bin/raftctl --version) || fail "the programs of this archive do not run on this host ($(uname -m))"
 	for file in /usr/bin/raftctl /usr/bin/raftd; do
 		[ ! -e $file ] || grep -Fxqs $file "$manifest" || fail "$file belongs to another installation. First remove its package"
 	done
+	check_versions
 	create_user
 	copy_files
 	ln -sf "$prefix/bin/raftfs" /sbin/mount.raftfs || warn "without /sbin/mount.raftfs, /etc/fstab cannot mount raftfs"

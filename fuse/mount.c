@@ -10,7 +10,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 #include "available/available.h"
-#include "caller.h"
+#include "proc/caller.h"
 #include "core/core.h"
 #include "core/kernel_cache.h"
 #include "core/ops.h"
@@ -24,7 +24,7 @@
 #include "mountpoint.h"
 #include "notify/notify.h"
 #include "shell.h"
-#include "submounts.h"
+#include "proc/submounts.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
 #include "../src/base/mem.h"

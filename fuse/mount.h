@@ -18,11 +18,8 @@
  *   device.c           reads requests from /dev/fuse, and writes replies
  *   reply_deadline.c   takes the timeouts out of a reply that is written too late
  *   page_cache.c       sends the messages that change the kernel's pages
- *   submounts.c        finds file systems that are mounted inside the mount
  *   crash_journal.c    keeps lookups and the position of -o notify for the process after a crash
- *   processes.c        descriptors, ancestors and system calls of other processes
- *   caller.c           signals, groups and system call of the process that waits for a reply
- *   threads.c          the user and name of that process, through descriptors that stay open
+ *   proc/              asks /proc about other processes; see proc/files.h
  *   linux_mount.h      the state of the shell
  *
  * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the mount

@@ -12,54 +12,42 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../src/base/mountinfo.h"
 #include "../src/base/subprocess.h"
 
 #define DEAD_STACK_MAX 16 /* unmount at most so many dead mounts at one path */
 
-/* A line of /proc/self/mountinfo. */
-struct mount_row {
-	int parent_id;
-	char path[MOUNTPOINT_PATH_MAX]; /* with the kernel's escapes */
-};
-
-/* Returns false if the mount with this id is not a mount of raftfs. */
-static bool find_raftfs_row(int id, struct mount_row *row)
+/* Returns NULL if the mount with this id is not a mount of raftfs. */
+static const struct mountinfo_row *find_raftfs_row(const struct mountinfo *table, int id)
 {
-	FILE *f = fopen("/proc/self/mountinfo", "re");
-	char *line = NULL, *rest;
-	size_t size = 0;
-	bool found = false;
+	const struct mountinfo_row *row = mountinfo_find(table, id);
 
-	while (!found && f != NULL && getline(&line, &size, f) > 0) {
-		if (strtol(line, &rest, 10) != id || strstr(line, " - fuse.raftfs ") == NULL)
-			continue;
-		row->parent_id = (int)strtol(rest, &rest, 10);
-		found = sscanf(rest, "%*s %*s %4095s", row->path) == 1;
-	}
-	free(line);
-	if (f != NULL)
-		(void)fclose(f);
-	return found;
+	return row != NULL && strcmp(row->type, "fuse.raftfs") == 0 ? row : NULL;
 }
 
 /* Whether the topmost mount at `path` is a mount of raftfs. */
 static bool is_raftfs_mount(const char *path)
 {
-	struct mount_row row;
+	struct mountinfo table = mountinfo_read_own();
 	struct statx x;
+	const bool is = statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &x) == 0 &&
+	                (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 &&
+	                find_raftfs_row(&table, mountpoint_id(path)) != NULL;
 
-	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &x) == 0 &&
-	       (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 &&
-	       find_raftfs_row(mountpoint_id(path), &row);
+	mountinfo_free(&table);
+	return is;
 }
 
 int mountpoint_covered_id(const char *path)
 {
-	struct mount_row top, below;
+	struct mountinfo table = mountinfo_read_own();
+	const struct mountinfo_row *top = find_raftfs_row(&table, mountpoint_id(path));
+	const int id = top != NULL ? (int)strtol(top->parent_id, NULL, 10) : -1;
+	const struct mountinfo_row *below = find_raftfs_row(&table, id);
+	const bool covers = top != NULL && below != NULL && strcmp(top->path, below->path) == 0;
 
-	if (!find_raftfs_row(mountpoint_id(path), &top) || !find_raftfs_row(top.parent_id, &below))
-		return -1;
-	return strcmp(top.path, below.path) == 0 ? top.parent_id : -1;
+	mountinfo_free(&table);
+	return covers ? id : -1;
 }
 
 int mountpoint_id(const char *path)

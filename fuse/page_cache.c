@@ -7,7 +7,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 #include <uv.h>
-#include "processes.h"
+#include "proc/processes.h"
 
 /* `missing`: so many more bytes belong to the message, but the kernel cannot read them. */
 static bool notify(int fd, enum fuse_notify_code code, void *body, size_t len, size_t missing)

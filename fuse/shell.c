@@ -3,15 +3,15 @@
 
 #include <unistd.h>
 #include "available/available.h"
-#include "caller.h"
+#include "proc/caller.h"
 #include "core/core.h"
 #include "core/pages.h"
 #include "device.h"
 #include "fuse_protocol.h"
 #include "page_cache.h"
-#include "processes.h"
+#include "proc/processes.h"
 #include "reply_deadline.h"
-#include "submounts.h"
+#include "proc/submounts.h"
 #include "../src/base/clock.h"
 #include "../src/client/uv/local_source.h"
 
@@ -88,10 +88,9 @@ static bool is_exiting(const struct mount *m, pid_t tid)
 	return caller_is_exiting(tid);
 }
 
-static enum process_answer reads_at_offset(const struct mount *m, pid_t tid)
+static enum process_answer reads_at_offset(const struct mount *m, pid_t tid, uint64_t ino)
 {
-	(void)m;
-	return process_reads_at_offset(tid);
+	return process_reads_at_offset(tid, view_shown_ino(&m->view, ino));
 }
 
 static bool opens_by_handle(const struct mount *m, pid_t tid)

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Turn the archive raftfs-VERSION-linux-ARCH.tar.gz into the container image OUTDIR/raftfs-VERSION-linux-ARCH.oci.tar.
-# usage: scripts/dist-image.sh ARCHIVE OUTDIR      (downloads three packages from this Debian's sources)
+# usage: scripts/dist-image.sh ARCHIVE OUTDIR      (downloads four packages from this Debian's sources)
 #
 # The result is an OCI image layout with one layer. No program of the image runs here, so this needs neither root
 # nor an emulator.
@@ -9,7 +9,7 @@ umask 022
 tree=$(realpath "$(dirname "$0")/..")
 
 # raftctl runs sh, diff and age. The other applets are for admins and health checks; `busybox NAME` runs the rest.
-PACKAGES=(busybox age libc6)
+PACKAGES=(busybox age libc6 tzdata)
 APPLETS=(sh diff cat chmod chown cp date df env find grep head id kill ln ls mkdir mv ps rm sed sleep stat tail tar test umount vi)
 OCI=application/vnd.oci.image
 
@@ -62,6 +62,8 @@ add_tools() (
 	ln -s lib "$root/lib64"
 	find . -type f \( -name 'ld-linux*' -o -name libc.so.6 -o -name libresolv.so.2 \) -exec cp -t "$root/lib" {} +
 	find . -type f \( -path '*/bin/busybox' -o -path '*/bin/age*' \) -exec cp -t "$root/bin" {} +
+	cp -a usr/share/zoneinfo "$root/usr/share/"
+	rm -rf "$root"/usr/share/zoneinfo/{right,posix,localtime}
 	for applet in "${APPLETS[@]}"; do
 		ln -s busybox "$root/bin/$applet"
 	done

@@ -27,7 +27,7 @@ may_include() { # FILE
 	src/engine/*) echo "base engine rocksdb" ;;
 	src/store/records/*) echo "$STORE" ;;
 	src/store/snapshot/*) echo "$STORE store/snapshot" ;;
-	src/store/sessions/*) echo "$STORE store/sessions" ;;
+	src/store/sessions/*) echo "$STORE" store/{inodes,sessions} ;;
 	src/store/inodes/*) echo "$STORE store/inodes" ;;
 	src/store/names/*) echo "$STORE" store/{inodes,names} ;;
 	src/store/lifetime/*) echo "$STORE" store/{inodes,names,lifetime} ;;

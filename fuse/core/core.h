@@ -26,7 +26,7 @@ struct mount_setup {
 	pid_t pid;                        /* of raftfs itself, and its user and group */
 	uid_t uid;
 	gid_t gid;
-	bool kernel_drops_names; /* see fuse/submounts.h */
+	bool kernel_drops_names; /* see fuse/proc/submounts.h */
 	uint64_t tick_ms; /* the step of mount_kernel.now_ms(); 0: see kernel_cache.tick_ms */
 };
 

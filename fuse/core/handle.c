@@ -174,11 +174,13 @@ enum process_answer file_is_held_after_close(const struct mount *m, const struct
 	/* A process that has inherited the file is younger than the file. */
 	last = newest_pid > 0 ? m->shell->processes.newest(m) : 0;
 	n = last - newest_pid;
+	if (last == 0)
+		return PROCESS_UNKNOWN;
 	if (n >= 0 && n <= PROCESSES_MAX)
 		return is_held_in_range(m, f, newest_pid + 1, 1, n, tid) ? PROCESS_YES : closer;
 	/* The ids have wrapped around, or are too many. Search the first and the latest ones. */
 	if (is_held_in_range(m, f, newest_pid + 1, 1, PROCESSES_MAX, tid) ||
 	    is_held_in_range(m, f, last, -1, PROCESSES_MAX, tid))
 		return PROCESS_YES;
-	return closer;
+	return PROCESS_UNKNOWN;
 }

@@ -33,6 +33,7 @@ struct held_lock {
 	pid_t pid;         /* the thread that last took the lock */
 	struct file *file; /* the open file through which the lock was last taken */
 	uint64_t token;    /* token of the lock; 0: unknown, because the reply was lost */
+	bool was_awaited;  /* its request has had FS_F_LOCK_WAIT */
 	struct held_lock *prev, *next; /* in inode->locks */
 };
 

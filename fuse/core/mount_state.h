@@ -58,6 +58,7 @@ struct request_args {
 	bool default_needs_owner; /* has_default counts only for the mount's owner and root */
 	bool moves_directory;     /* a rename that may concern a directory; see kernel_cache.c */
 	bool skips_cache;         /* the answer must come from a node */
+	bool needs_leader;        /* and be current, even with read=local */
 	struct file *file;        /* the open file that the request uses; NULL: none */
 	uint64_t ino;             /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
@@ -176,11 +177,12 @@ struct last_lookup {
 	bool is_removed; /* this mount has removed the inode since; see owned.h */
 };
 
-/* The file that a thread's open(2) with O_CREAT has found; see ops_name.c. */
+/* The file that a thread's open(2) has found at the leader, before the kernel repeats the call. */
 #define MOUNT_FOUND_FILES 32u
+#define REPEATED_OPEN_MS  1000u /* the kernel repeats an open(2) within this time after ESTALE */
 struct found_file {
 	pid_t pid;
-	uint64_t name; /* object_of_name() */
+	uint64_t name; /* object_of_name(); 0: only the repeated open(2) itself is left */
 	uint64_t ino, at_ms;
 };
 

@@ -56,16 +56,67 @@ static bool lacks_right(const struct fs_attr *attr, int flags)
 	return opens_for_change(flags) && ops_lacks_level(attr, ACCESS_WRITE);
 }
 
+/* See check_name(). */
+static void repeat_open(struct request *r)
+{
+	if (r->args.needs_leader)
+		r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] =
+		        (struct found_file){.pid = r->caller, .at_ms = mount_now_ms(r->mount)};
+	request_reply_code(r, ESTALE);
+}
+
 static void open_checked_done(struct request *r, const struct fs_result *res)
 {
 	if (!in_use_may_open(r->mount, r->caller, &res->attr)) {
-		request_reply_code(r, ESTALE);
+		repeat_open(r);
 	} else if (lacks_right(&res->attr, r->args.open_flags)) {
 		failures_note_refusal(r, "open", ACCESS_WRITE);
 		request_reply_code(r, EACCES);
 	} else {
 		reply_with_handle(r->mount, request_take(r), &res->attr, r->args.open_flags);
 	}
+}
+
+static void name_checked_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err == 0 && without_alias(res->attr.ino) == without_alias(r->args.ino)) {
+		open_checked_done(r, res);
+	} else if (res->err == 0 || res->err == -ENOENT || res->err == -ESTALE) {
+		repeat_open(r);
+	} else {
+		request_reply_code(r, reply_errno(res->err, true));
+	}
+}
+
+/* With read=local, the file may have lost its name before open(2) began. So ask the leader. After ESTALE,
+ * the kernel repeats the call only once, and its lookups are then new enough. Without a leader, nothing
+ * can be written, but O_RDWR must still allow reading. Returns false if there is nothing to ask. */
+static bool check_name(struct mount *m, fuse_req_t req, struct request_args a, bool is_by_name)
+{
+	const pid_t tid = fuse_req_ctx(req)->pid;
+	struct found_file *found = &m->found[(unsigned)tid % MOUNT_FOUND_FILES];
+	char name[FS_NAME_BYTES_MAX + 1];
+	struct client_info info;
+	uint64_t parent;
+
+	if (found->pid == tid && found->name == 0) {
+		found->pid = 0;
+		if (mount_now_ms(m) - found->at_ms < REPEATED_OPEN_MS)
+			return false;
+	}
+	if (m->options->read != READ_LOCAL || !opens_for_change(a.open_flags))
+		return false;
+	client_get_info(m->client, &info);
+	if (!info.connected && (a.open_flags & (O_ACCMODE | O_TRUNC | O_APPEND)) == O_RDWR)
+		return false;
+	a.skips_cache = a.needs_leader = true;
+	if (is_by_name && (parent = inode_get_name(&m->inodes, a.ino, name)) != 0) {
+		a.op = (struct fs_op){.kind = FS_OP_LOOKUP, .entry = {parent, fs_str_of(name)}};
+		a.done = name_checked_done;
+		a.handles_errors = true;
+	}
+	request_start(m, req, &a);
+	return true;
 }
 
 /* A truncation needs the attributes at the time of open(2). */
@@ -118,6 +169,8 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		open_past_file(m, req, a);
 	else if (m->stale && opens_for_change(fi->flags))
 		(void)fuse_reply_err(req, EROFS);
+	else if (check_name(m, req, a, l != NULL))
+		return;
 	else if (!is_good_for_open(m, l, fi->flags))
 		request_start(m, req, &a);
 	else

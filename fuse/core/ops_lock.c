@@ -69,6 +69,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
 		l->token = res->err == 0 ? res->value : bytes ? l->token : 0;
 		l->pid = r->caller;
+		l->was_awaited = (op->flags & FS_F_LOCK_WAIT) != 0;
 		reading_end(r->mount, &r->args.file->reading);
 		reading_note_lock(r->mount, r->caller);
 	} else if (l != NULL && !bytes && res->err == -EAGAIN) {

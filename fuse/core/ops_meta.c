@@ -28,8 +28,6 @@
 #include "truncation.h"
 #include "virtual.h"
 
-#define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
-
 /* Reply with ESTALE if the inode was removed: the nodes keep it, but only for processes that
  * already use it. If only a subtree is mounted, the cluster's root is also ESTALE. */
 static void lookup_dots_done(struct request *r, const struct fs_result *res)
@@ -87,6 +85,9 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0) {
 		ops_reply_lookup(r, &res->attr);
 	} else {
+		if (m->found[(unsigned)r->caller % MOUNT_FOUND_FILES].name ==
+		    0) /* no open(2) follows */
+			m->found[(unsigned)r->caller % MOUNT_FOUND_FILES].pid = 0;
 		if (drops_name)
 			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));
 		request_reply_code(r, reply_errno(res->err, false));
@@ -101,7 +102,7 @@ static uint64_t take_found_file(struct mount *m, pid_t pid, uint64_t parent, str
 
 	if (pid == 0 || f->pid != pid || f->name != object_of_name(parent, name))
 		return 0;
-	f->pid = 0;
+	f->name = 0;
 	return mount_now_ms(m) - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
 }
 
@@ -302,8 +303,14 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 		request_start(m, req, &a);
 }
 
+/* With read=local, the path may have led to a removed file. After ESTALE, the kernel looks it up again. */
 static void setattr_done(struct request *r, const struct fs_result *res)
 {
+	if (r->mount->options->read == READ_LOCAL && file_is_gone(r->mount, &res->attr) &&
+	    ops_last_lookup(r->mount, r->caller, r->args.ino) != NULL) {
+		request_reply_code(r, ESTALE);
+		return;
+	}
 	redundant_note_setattr(r, &res->attr);
 	reply_attr_done(r, res);
 }

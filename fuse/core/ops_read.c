@@ -1,7 +1,10 @@
 /* Reading files: for read(2), and for the kernel's pages. */
 #include "ops.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include "handle.h"
+#include "locks.h"
 #include "pages.h"
 #include "past_inodes.h"
 #include "request.h"
@@ -27,7 +30,7 @@ static void right_checked_done(struct request *r, const struct fs_result *res);
 static struct read_call call_of(fuse_req_t req, const struct request_args *a)
 {
 	return (struct read_call){mount_of(req), &a->file->reading, fuse_req_ctx(req)->pid,
-	                          a->offset, a->size};
+	                          a->offset,     a->size,           a->ino};
 }
 
 static void take_step(fuse_req_t req, struct request_args a, enum read_step step,
@@ -95,6 +98,48 @@ static void pages_done(struct request *r, const struct fs_result *res)
 	                     res->data_len < r->args.size ? res->data_len : r->args.size);
 }
 
+static void read_pages(fuse_req_t req, struct request_args a)
+{
+	a.kind = REQUEST_PAGES;
+	a.op = read_op(a.ino, a.offset, a.size);
+	a.op.flags = pages_read_flags(mount_of(req));
+	a.done = pages_done;
+	a.handles_errors = false;
+	request_start(mount_of(req), req, &a);
+}
+
+static const struct held_lock *find_lock_of_bytes(const struct inode *i)
+{
+	const struct held_lock *l = i->locks;
+
+	while (l != NULL && (!l->bytes || l->lost))
+		l = l->next;
+	return l;
+}
+
+/* An error here is SIGBUS. LMDB needs that, because it waits for its only lock. SQLite never waits, and
+ * gets ENOLCK from its next lock before it changes anything. */
+static void mapped_done(struct request *r, const struct fs_result *res)
+{
+	const struct held_lock *l = find_lock_of_bytes(r->inode);
+
+	if (res->err != 0 && l != NULL && l->was_awaited)
+		request_reply_code(r, EIO);
+	else
+		read_pages(request_take(r), r->args);
+}
+
+/* A program may lock a file first, then map it, and never lock again. The nodes must know of the mapping
+ * before it has a page, because they allow it on one host only. */
+static bool maps_locked_file(const struct mount *m, const struct file *f)
+{
+	if (m->resumed != NULL)
+		return m->resumed->op_kind == FS_OP_LOCK_MAP;
+	return find_lock_of_bytes(f->inode) != NULL && (f->flags & O_ACCMODE) == O_RDWR &&
+	       (f->inode->pages == NULL || !f->inode->pages->is_writable) &&
+	       client_protocol_version(m->client) >= FS_VERSION_0_4;
+}
+
 /* The kernel names a lock owner only in the requests of direct I/O. */
 void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
@@ -114,11 +159,12 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse
 		request_start(c.mount, req, &a);
 	} else if (fi->lock_owner != 0) {
 		take_step(req, a, reading_begin(&c, a.file->inode->kernel_size), &reply);
-	} else {
-		a.kind = REQUEST_PAGES;
-		a.op = read_op(ino, a.offset, size);
-		a.op.flags = pages_read_flags(c.mount);
-		a.done = pages_done;
+	} else if (maps_locked_file(c.mount, a.file)) {
+		a.op = (struct fs_op){.kind = FS_OP_LOCK_MAP, .ino = ino};
+		a.done = mapped_done;
+		a.handles_errors = true;
 		request_start(c.mount, req, &a);
+	} else {
+		read_pages(req, a);
 	}
 }

@@ -29,7 +29,7 @@ struct read_call {
 	struct mount *mount;
 	struct reading *reading;
 	pid_t tid;
-	uint64_t offset, size;
+	uint64_t offset, size, ino;
 };
 
 enum read_step {

@@ -291,8 +291,11 @@ static bool end_if_interrupted(struct request *r)
 	}
 	switch (read_signals(r->mount, r->caller)) {
 	case CALLER_CONTINUES: return false;
-	case CALLER_STOPS:
-	case CALLER_UNKNOWN: request_fail(r, sent ? RFS_EUNKNOWN : -EINTR); return true;
+	case CALLER_UNKNOWN: /* the signal may be harmless, so wait for the result */
+		if (sent)
+			return false;
+		/* fall through */
+	case CALLER_STOPS: request_fail(r, sent ? RFS_EUNKNOWN : -EINTR); return true;
 	case CALLER_KILLED: request_fail(r, -EINTR); return true;
 	}
 	return false;
@@ -527,6 +530,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	client_allow_caching(r->sent);
+	if (r->args.needs_leader)
+		client_ask_leader(r->sent);
 	if (r->is_change && r->uid != REQUESTER_UNKNOWN)
 		client_set_uid(r->sent, r->uid);
 	if (commands_get_source(r, &source))

@@ -67,8 +67,8 @@ struct mount_processes {
 	/* The others concern a thread that waits for a reply. */
 	enum caller_signals (*signals)(const struct mount *m, pid_t tid);
 	bool (*is_exiting)(const struct mount *m, pid_t tid); /* it is inside exit(2) */
-	/* in pread(2) or a relative */
-	enum process_answer (*reads_at_offset)(const struct mount *m, pid_t tid);
+	/* It reads the inode in another way than with read(2) or a relative. */
+	enum process_answer (*reads_at_offset)(const struct mount *m, pid_t tid, uint64_t ino);
 	bool (*opens_by_handle)(const struct mount *m, pid_t tid); /* in open_by_handle_at(2) */
 	/* The length that it has passed to copy_file_range(2); 0: unknown. */
 	uint64_t (*copy_length)(const struct mount *m, pid_t tid);

@@ -112,8 +112,7 @@ struct fs_op truncation_op(const struct mount *m, const struct file *f)
 	                   .attr = {.valid = FS_SET_SIZE | (t->mtime_was_set ? FS_SET_MTIME : 0),
 	                            .mtime_ns = t->mtime_ns}};
 
-	/* With read=local, the attributes at open(2) may already have been old. */
-	if (has_new_operations(m) && m->options->read != READ_LOCAL) {
+	if (has_new_operations(m)) {
 		op.flags |= FS_F_DEFERRED;
 		op.version = t->version;
 		op.attr.size = t->size;

@@ -16,7 +16,7 @@
 #include <sys/syscall.h>
 #include <sys/xattr.h>
 #include <unistd.h>
-#include "watched.h"
+#include "../proc/watched.h"
 #include "../../src/base/buf.h"
 #include "../../src/base/clock.h"
 

@@ -11,7 +11,7 @@
  *                                  ^                                             |
  *                                  +---------- the calls, as FUSE requests ------+
  *
- * Before each change the notifier checks whether a process watches it (watched.c). Then it reads an
+ * Before each change the notifier checks whether a process watches it (proc/watched.c). Then it reads an
  * extended attribute of the mount's root, by which the mount learns which calls to expect. This
  * also proves that the calls will reach this mount, and no other file system. If the notifier asks
  * for another change, the mount refuses it (EPERM), so the notifier cannot change the cluster.
@@ -29,7 +29,7 @@
  *   - whether the contents or the attributes of a file changed: both are IN_MODIFY and
  *     IN_CLOSE_WRITE.
  *
- * Files: notify.c the queue of changes and the child process; notifier.c and watched.c run in that
+ * Files: notify.c the queue of changes and the child process; notifier.c runs in that
  * process; calls.c answers its calls; closes.c waits for writers. Thread: the loop's. */
 #ifndef RFS_FUSE_NOTIFY_NOTIFY_H
 #define RFS_FUSE_NOTIFY_NOTIFY_H

@@ -19,6 +19,7 @@
 #include "../notify/notifier.h"
 #include "../../src/base/inherited.h"
 #include "../../src/base/log.h"
+#include "../../src/base/time_zone.h"
 #include "../../src/raftctl/delegated/delegated.h"
 
 static void start_signals(struct program *p)
@@ -191,6 +192,8 @@ int main(int argc, char **argv)
 		options_print_help();
 	} else if (p.options.version) {
 		(void)puts("raftfs " RAFTFS_VERSION);
+	} else if (time_zone_check(&err) != 0) {
+		status = print_error(&err, EXIT_USAGE);
 	} else if (p.options.check) {
 		status = check_configuration(&p);
 	} else {

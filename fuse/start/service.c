@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../memory_file.h"
 #include "../mountpoint.h"
+#include "../proc/processes.h"
 #include "../../src/base/log.h"
 #include "../../src/base/service_manager.h"
 
@@ -166,22 +167,9 @@ void service_become_ready(const struct standby_owner *owner, const struct mount 
 bool service_includes(pid_t pid)
 {
 	const char *own = getenv(INVOCATION);
-	char path[64], *variable = NULL;
-	bool found = false;
-	size_t size = 0;
-	FILE *f;
 
-	if (own == NULL || !service_manager_can_store())
-		return true;
-	(void)snprintf(path, sizeof(path), "/proc/%d/environ", (int)pid);
-	f = fopen(path, "re");
-	while (!found && f != NULL && getdelim(&variable, &size, '\0', f) > 0)
-		found = strncmp(variable, INVOCATION "=", sizeof(INVOCATION)) == 0 &&
-		        strcmp(variable + sizeof(INVOCATION), own) == 0;
-	free(variable);
-	if (f != NULL)
-		(void)fclose(f);
-	return found;
+	return own == NULL || !service_manager_can_store() ||
+	       process_has_variable(pid, INVOCATION, own);
 }
 
 void service_end(const char *mountpoint)

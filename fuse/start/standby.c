@@ -21,14 +21,17 @@
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/service_manager.h"
 #include "../../src/base/subprocess.h"
 
 #define TICK_MS             500
+#define STOPPED_TICKS_MAX   4u
 #define NEXT_RAFTFS_MS      1000u  /* until the standby becomes a stand-in */
 #define GIVE_UP_MS          30000u /* for a stand-in, and for a raftfs to start serving */
 #define WATCHDOG_DEFAULT_MS 15000u /* as in raftfs@.service */
 #define WATCHDOG_OFF_MS     (UINT64_C(1) << 40)
-#define WATCHDOG_GRACE_MS   1000u /* systemd acts first if it can, and logs the reason */
+#define ALIVE_SIGNAL        SIGUSR2 /* from raftfs to its standby, at each tick */
+#define DEATH_SIGNAL        SIGCONT /* from the kernel; it also wakes a stopped standby */
 
 /* The environment of a stand-in. Its own standby inherits the deadline. */
 #define LIST_VARIABLE     "RAFTFS_STAND_IN_FDS"
@@ -86,7 +89,8 @@ void standby_inherit_watchdog(uint64_t ms)
 		set_number("WATCHDOG_USEC", (ms != 0 ? ms : WATCHDOG_DEFAULT_MS) * 1000, true);
 }
 
-/* Each call replaces the earlier time. Unlike alarm(2), this also ends a stopped process. */
+/* For the time without a standby. Each call replaces the earlier time; 0: never. Unlike alarm(2), this also
+ * ends a stopped process. */
 static void kill_self_after(uint64_t ms)
 {
 	static timer_t timer;
@@ -101,28 +105,43 @@ static void kill_self_after(uint64_t ms)
 	(void)timer_settime(timer, 0, &when, NULL);
 }
 
-static void feed_watchdog(void)
-{
-	kill_self_after(standby_watchdog_ms() + WATCHDOG_GRACE_MS);
-}
-
 static void (*on_standby_lost)(void);
+
+/* Returns false if the standby has ended. One that stays stopped is killed; after a pause of the host, it
+ * continues a moment after this process. */
+static bool check_standby(void)
+{
+	static unsigned stopped_ticks;
+	siginfo_t stop = {0};
+
+	(void)waitid(P_PID, (id_t)standby_pid, &stop, WSTOPPED | WNOHANG | WNOWAIT);
+	stopped_ticks = stop.si_pid != 0 ? stopped_ticks + 1 : 0;
+	if (stopped_ticks > STOPPED_TICKS_MAX)
+		(void)kill(standby_pid, SIGKILL);
+	return waitpid(standby_pid, NULL, WNOHANG) == 0 && kill(standby_pid, ALIVE_SIGNAL) == 0;
+}
 
 static void on_tick(uv_timer_t *tick)
 {
+	static uint64_t last_ms, paused_ms;
+	const uint64_t now_ms = clock_mono_ms();
+
 	(void)tick;
-	feed_watchdog();
-	if (clock_mono_ms() > number_in(DEADLINE_VARIABLE, UINT64_MAX)) {
+	paused_ms +=
+	        last_ms != 0 && now_ms - last_ms > 2 * (uint64_t)TICK_MS ? now_ms - last_ms : 0;
+	last_ms = now_ms;
+	if (now_ms - paused_ms > number_in(DEADLINE_VARIABLE, UINT64_MAX)) {
 		log_error(
 		        "the service has not started another raftfs; calls in the mount now fail");
 		standby_stop();
 		_exit(EXIT_FAILURE);
 	}
-	if (standby_pid != 0 && waitpid(standby_pid, NULL, WNOHANG) != 0) {
+	if (standby_pid != 0 && !check_standby()) {
 		log_warn("the standby has died; starting another one");
 		standby_pid = 0;
 		on_standby_lost();
 	}
+	kill_self_after(standby_pid != 0 ? 0 : standby_watchdog_ms() + TICK_MS);
 }
 
 void standby_watch(uv_loop_t *loop, void (*on_lost)(void))
@@ -141,7 +160,6 @@ void standby_watch(uv_loop_t *loop, void (*on_lost)(void))
 
 static bool wait_until_readable(int fd)
 {
-	feed_watchdog();
 	return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, TICK_MS) > 0;
 }
 
@@ -153,22 +171,38 @@ static void abort_connection(const char *mountpoint, int mount_id)
 		(void)umount2(mountpoint, MNT_FORCE);
 }
 
-/* Returns false if only the main thread of raftfs ends, which makes the blocked SIGUSR2 pending. The
- * thread in page_cache_remove() cannot be killed while it waits for a page that raftfs was to read. */
+/* All signals are blocked. */
+static bool take_signal(int number)
+{
+	sigset_t set;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, number);
+	return sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
+}
+
+/* Returns false if only the main thread of raftfs ends. The thread in page_cache_remove() cannot be killed
+ * while it waits for a page that raftfs was to read. */
 static bool wait_for_end(int raftfs, const char *mountpoint)
 {
-	const uint64_t limit_ms = standby_watchdog_ms() < WATCHDOG_DEFAULT_MS
-	                                  ? standby_watchdog_ms()
-	                                  : WATCHDOG_DEFAULT_MS;
+	const uint64_t limit_ms = standby_watchdog_ms();
 	const int mount_id = mountpoint_id(mountpoint);
-	uint64_t dying_ms = 0;
-	sigset_t pending;
+	uint64_t silent_ms = 0, dying_ms = 0;
 
-	(void)prctl(PR_SET_PDEATHSIG, SIGUSR2);
+	(void)prctl(PR_SET_PDEATHSIG, DEATH_SIGNAL);
 	while (!wait_until_readable(raftfs)) {
-		if (sigpending(&pending) == 0 && sigismember(&pending, SIGUSR2) == 1)
+		silent_ms += TICK_MS;
+		if (take_signal(DEATH_SIGNAL) || dying_ms > 0)
 			dying_ms += TICK_MS;
-		if (dying_ms > limit_ms) {
+		if (take_signal(ALIVE_SIGNAL))
+			silent_ms = dying_ms = 0;
+		if (silent_ms > limit_ms && silent_ms <= limit_ms + TICK_MS) {
+			log_error("watchdog timeout: raftfs has hung for %llu s; killing it",
+			          ull(limit_ms / 1000));
+			(void)syscall(SYS_pidfd_send_signal, raftfs, SIGKILL, NULL, 0);
+		}
+		if (dying_ms >
+		    TICK_MS + (limit_ms < WATCHDOG_DEFAULT_MS ? limit_ms : WATCHDOG_DEFAULT_MS)) {
 			abort_connection(mountpoint, mount_id);
 			return false;
 		}
@@ -304,6 +338,8 @@ int standby_start(const struct standby_owner *owner, const int *fds, size_t n)
 	standby_stop();
 	rc = spawn_standby(owner, list, LIST_KEPT + n);
 	(void)close(list[LIST_RAFTFS]);
+	if (rc == 0)
+		service_manager_notify("WATCHDOG_USEC=0");
 	return rc;
 }
 

@@ -8,7 +8,8 @@
  *   - If none connects within a second, the standby executes raftfs itself. This *stand-in* serves the
  *     mount until the next raftfs connects, and then ends as in a restart.
  *   - A stand-in gives up after 30 s, because the service may have been stopped.
- *   - A timer of the kernel kills a raftfs or a standby that hangs or is stopped.
+ *   - The standby kills a raftfs that hangs or is stopped, and raftfs replaces a stopped standby. The standby
+ *     counts its own ticks. A clock, such as that of systemd's watchdog, also counts while the host is paused.
  *   - If a thread of a killed raftfs waits for the mount, the standby aborts the connection.
  *
  * If any step fails, the last descriptor of /dev/fuse is closed, so calls fail instead of waiting.
@@ -40,7 +41,7 @@ void standby_stop(void);
  * If that raftfs still runs, it ends first. Blocks. */
 void standby_take(const char *mountpoint, int *fds, size_t n);
 
-/* From now on, the kernel kills this process if its event loop stops for longer than the service's
+/* From now on, this process is killed if its event loop stops for longer than the service's
  * watchdog allows. `on_lost` is called when the standby has died. */
 void standby_watch(uv_loop_t *loop, void (*on_lost)(void));
 

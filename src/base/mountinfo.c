@@ -67,6 +67,14 @@ struct mountinfo mountinfo_read_own(void)
 	return table;
 }
 
+const struct mountinfo_row *mountinfo_find(const struct mountinfo *table, int id)
+{
+	for (size_t i = 0; i < table->n; i++)
+		if (strtol(table->rows[i].id, NULL, 10) == id)
+			return &table->rows[i];
+	return NULL;
+}
+
 void mountinfo_free(struct mountinfo *table)
 {
 	while (table->n > 0)

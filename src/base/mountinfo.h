@@ -20,6 +20,7 @@ struct mountinfo {
 /* Read the rest of `f`. If `f` is NULL, the table is empty. */
 struct mountinfo mountinfo_read(FILE *f);
 struct mountinfo mountinfo_read_own(void); /* of this process; empty without /proc */
+const struct mountinfo_row *mountinfo_find(const struct mountinfo *table, int id); /* or NULL */
 void mountinfo_free(struct mountinfo *table);
 
 #endif

@@ -210,6 +210,11 @@ void client_allow_caching(struct client_req *r)
 	r->may_cache = true;
 }
 
+void client_ask_leader(struct client_req *r)
+{
+	r->needs_leader = true;
+}
+
 void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
 {
 	if (c->caching.lease != NULL)

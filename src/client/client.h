@@ -143,6 +143,8 @@ uint64_t client_lease_until_ms(const struct client *c);
 /* Let a request that was just submitted use the lease and fill the cache. Its reply then does not
  * prove that the cluster still has a quorum. */
 void client_allow_caching(struct client_req *r);
+/* Let the leader answer a read that was just submitted, even with client_opts.read_local. */
+void client_ask_leader(struct client_req *r);
 
 /* Call `cb` whenever the cache drops an object (model/object.h). `is_revoked`: a change of the object
  * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next. */

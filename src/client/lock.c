@@ -52,10 +52,13 @@ void lock_queued(struct session *s, struct client_req *r, struct link *l, uint64
 
 /* A node has neither the lock nor the request for it any more. If this client has sent LOCK_CANCEL,
  * the reply to that decides how the request ends. Otherwise the lock was granted, and released or
- * broken since: the request succeeds, and later writes with its token fail. */
+ * broken since: the request succeeds, and later writes with its token fail. But a lock of bytes may also
+ * have been refused because of a mapping, which no token protects. */
 void lock_gone(struct client_req *r)
 {
-	const struct fs_result res = {.value = r->waits_for, .index = r->waits_for};
+	const struct fs_result res = {.err = (r->op->flags & FS_F_LOCK_BYTES) != 0 ? -ENOLCK : 0,
+	                              .value = r->waits_for,
+	                              .index = r->waits_for};
 
 	r->waits_at = NULL;
 	if (r->cancel == NULL)

@@ -5,7 +5,7 @@
 
 bool nearest_answers(const struct nearest *n, const struct client_req *r)
 {
-	return n->core->opts.read_local && !fs_op_is_write(r->op->kind) &&
+	return n->core->opts.read_local && !r->needs_leader && !fs_op_is_write(r->op->kind) &&
 	       !fs_op_has(r->op->kind, FS_NEVER_STALE);
 }
 

@@ -52,10 +52,11 @@ struct client_req {
 	bool sent;           /* at least once */
 	/* The nodes that have this request and have not answered it, as bits (1 << link.slot). */
 	uint32_t open_mask;
-	bool may_cache;   /* client_allow_caching() */
-	bool passed_on;   /* sent to the leader, because the chosen node refused it or is silent */
-	bool maybe;       /* the change may have taken effect: a node had it and sent no result */
-	raft_id maybe_at; /* that node; 0: there are several */
+	bool may_cache;    /* client_allow_caching() */
+	bool needs_leader; /* client_ask_leader() */
+	bool passed_on;    /* sent to the leader, because the chosen node refused it or is silent */
+	bool maybe;        /* the change may have taken effect: a node had it and sent no result */
+	raft_id maybe_at;  /* that node; 0: there are several */
 
 	/* For a lock request that waits: the index of its log entry; otherwise 0. */
 	uint64_t waits_for;

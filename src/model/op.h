@@ -199,6 +199,9 @@ enum fs_op_kind {
 	/* Replace the cluster's settings for backups by write.data, which the nodes do not interpret.
 	 * -E2BIG: more than FS_BACKUP_POLICY_BYTES_MAX bytes. */
 	FS_OP_BACKUP_POLICY_SET = 50,
+	/* The client has mapped the file `ino` after it has locked bytes; see FS_F_MAPPED. -ENOLCK: another
+	 * session has done the same first. */
+	FS_OP_LOCK_MAP = 51,
 
 	/* ---- reads ---- */
 
@@ -336,7 +339,8 @@ enum fs_op_flag {
 	FS_F_DEFERRED = 1u << 21,
 	/* WRITE: the data consists of groups (FS_GROUP_SIZE), and the file does not grow. Returns
 	 * the file's previous version. LOCK of bytes: the client has a writable mapping of the file.
-	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. */
+	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. From
+	 * FS_VERSION_0_4 on, so does a request that has waited. */
 	FS_F_MAPPED = 1u << 22,
 	FS_F_EACH = 1u << 27, /* for PAST_CHANGES and READDIR */
 	/* RENAME: the session that owns the replaced file becomes the owner of the moved one, which

@@ -254,6 +254,10 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_CHANGES | FS_URGENT,
 	   FS_F_LOCK_UNDO,
 	   ARGS(lock_seq, INODE(NONE, ino), NUMBER(lock_seq)))
+	OP(FS_OP_LOCK_MAP, "lock-map", FS_VERSION_0_4, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   COMMON_ARGS(INODE(WRITE, ino)))
 	OP(FS_OP_LOCK_BREAK, "lock-break", 1, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,

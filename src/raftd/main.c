@@ -12,6 +12,7 @@
 #include "../base/log.h"
 #include "../base/service_manager.h"
 #include "../base/text.h"
+#include "../base/time_zone.h"
 #include "../config/config.h"
 #include "../datadir/paths.h"
 #include "../node/node.h"
@@ -443,7 +444,7 @@ int main(int argc, char **argv)
 		return rc;
 	(void)snprintf(name, sizeof(name), "raftd %llu", (unsigned long long)args.id);
 	log_set_name(name);
-	if (find_config(&config, &args, &err) != 0 ||
+	if (time_zone_check(&err) != 0 || find_config(&config, &args, &err) != 0 ||
 	    config_tls_node(&config, args.id, &tls, &err) != 0) {
 		log_error("%s", err.msg);
 		return EXIT_USAGE;

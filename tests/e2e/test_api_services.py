@@ -174,6 +174,8 @@ def test_waiters_keep_their_places_without_a_leader(env):
             observers = [each.observe(b"e") for each in (client, over_json, OverGrpc(impatient))]
             equal([observe()["kv"]["lease"] for observe in observers], [1, 1, 1], "the first leader")
             equal([api.send(path, verb="GET") for path in ("/livez", "/readyz")], [(200, b"ok\n")] * 2, "the probes")
+            equal(api.send("/readyz?verbose&exclude=data_corruption", verb="GET"),
+                  (200, b"[+]serializable_read ok\n[+]linearizable_read ok\nok\n"), "the verbose probe")
 
             others = set(cluster.ids) - {node}
             cluster.kill(*others)

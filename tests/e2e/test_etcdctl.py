@@ -165,7 +165,11 @@ def test_without_tls_on_tcp_and_on_the_unix_socket(env):
               [(id, "3.5.24", True, True, None) for id in urls], "the status of the nodes")
         equal((tcp("alarm", "list"), tcp("alarm", "disarm")), ("", ""), "the alarms")
         equal(tcp("defrag", "--cluster").count("Finished defragmenting"), 3, "the number of defragmented nodes")
-        Etcdctl(env.dir, urls[cluster.wait_leader()]).fails("raftctl transfer", "move-leader", follower)
+        leader = cluster.wait_leader()
+        target = next(id for id in urls if id != leader)
+        Etcdctl(env.dir, urls[leader]).fails("bad leader transferee", "move-leader", 99)
+        Etcdctl(env.dir, urls[leader])("move-leader", target)
+        equal(cluster.wait_leader(), target, "the leader after move-leader")
 
         # A node without a majority is not healthy, but its data can be saved.
         cluster.kill(*(id for id in cluster.ids if id != follower))

@@ -188,6 +188,32 @@ def test_a_node_that_lags_behind_serves_a_revision_of_the_others(env):
             equal(pair(answer["kvs"][0]), (b"k", b"%d" % i), "the value at the leader's revision")
 
 
+def test_a_follower_answers_with_what_it_has_acknowledged(env):
+    with api_cluster(env, 3) as cluster, connect(cluster, cluster.wait_leader() % 3 + 1) as etcd:
+        w = Watches(etcd)
+        w.create(key=b"k")
+        for i in range(20):
+            put = etcd.put(b"k")
+            if i % 2 == 0:
+                check(revision(etcd.call("Maintenance/Status")) >= put, "the status is older than the put")
+            equal((len(w.until_progress().get(0, [])), w.revision >= put), (1, True), "the events before the progress, and its revision")
+        check("compacted" in str(w.ask(create_request={"key": b"k", "start_revision": -1}).get("cancel_reason")), "a negative revision")
+
+
+@limit(60)
+def test_a_watch_gets_all_events_of_a_change_that_fits_into_the_backlog(env):
+    (env.dir / "source").mkdir()
+    for i in range(28):
+        (env.dir / "source" / str(i)).write_bytes(b"x" * MIB)
+    with api_cluster(env, 1, f"[api]\nevents_bytes = {32 * MIB}\n") as cluster, connect(cluster, 1) as etcd:
+        w = Watches(etcd)
+        w.create(**prefix(b"app/"), fragment=True)
+        for _ in range(8):
+            etcd.put(b"other", bytes(MIB))
+        cluster.ctl("deploy", env.dir / "source", "app")
+        equal([len(e["kv"]["value"]) for e in w.until_progress().get(0, [])], [MIB] * 28, "the sizes of the values")
+
+
 @limit(60)
 def test_a_watch_of_a_slow_reader_ends_alone(env):
     with api_cluster(env, 1, f"[api]\nevents_bytes = {8 * MIB}\n") as cluster, connect(cluster, 1) as etcd, connect(cluster, 1) as slow:

@@ -207,7 +207,8 @@ def test_each_log_entry_names_the_certificate_and_the_user(env):
         before = len(logged_commands(cluster))
         equal(as_user(m.path, (ANN, ANN, []), changes), "None", "the user's changes")
         mknod, unlink, setattr, write, release, put, lock, unlock, setxattr, remove_owned = 4, 6, 9, 10, 11, 12, 14, 15, 18, 27
-        wanted = {mknod, unlink, setattr, write, release, lock, unlock, setxattr, remove_owned}
+        lock_map = 51
+        wanted = {mknod, unlink, setattr, write, release, lock, lock_map, unlock, setxattr, remove_owned}
         wait_for(lambda: {c[5][1] for c in logged_commands(cluster)[before:]} >= wanted, 5, "all changes to be in the log")
         logged = logged_commands(cluster)[before:]
         check(any(c[5][1] == write and c[5].get(2, 0) & 1 << 22 for c in logged), "the mapped page was not written back")

@@ -6,6 +6,7 @@ import fcntl
 import os
 import signal
 import socket
+import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -93,15 +94,20 @@ def test_a_stand_in_follows_a_crash_and_a_hang_while_the_manager_reads_no_messag
             container.proc.kill()
 
 
-def test_a_lost_standby_is_replaced_and_calls_fail_if_both_processes_hang(env):
+def test_a_lost_standby_is_replaced_and_a_pause_of_both_processes_ends_none(env):
     with service(env, WATCHDOG_USEC=str(int(slow(2) * 1e6))) as m:
         os.kill(standby_of(m.proc.pid), signal.SIGKILL)
         wait_for(lambda: "starting another one" in m.proc.said(), 5, "raftfs to notice")
-        for pid in (standby_of(m.proc.pid), m.proc.pid):
-            os.kill(pid, signal.SIGSTOP)
-        wait_for(lambda: errno_of(os.listdir, m.path) == "ENOTCONN", 10, "calls to fail")
-        m.start()
-        equal(((m / "flag").read_text(), mounts_at(m.path)), ("on", 2), "the file, and the mounts")
+        standby = standby_of(m.proc.pid)
+        os.kill(standby, signal.SIGSTOP)
+        wait_for(lambda: has_ended(standby), 10, "raftfs to kill its stopped standby")
+        with (m / "flag").open() as held:
+            both = (m.proc.pid, standby_of(m.proc.pid))
+            for number, seconds in (signal.SIGSTOP, slow(2) + 2), (signal.SIGCONT, 1):
+                for pid in both:
+                    os.kill(pid, number)
+                time.sleep(seconds)
+            equal((held.read(), has_ended(m.proc.pid)), ("on", False), "the open file, and whether raftfs has ended")
 
 
 def test_calls_fail_if_a_thread_of_a_killed_raftfs_does_not_end(env):

@@ -55,6 +55,7 @@ list_attempts() { # NAME
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
 	[[ $name != deploy_* ]] || search+=' --set deploys=1'
+	[[ $name != maps_* ]] || search+=' --set maps=1'
 	[[ $name != tentative_* ]] || search+=' --only mounts --set tentative=2'
 	[[ ! $name =~ ^(rollback|fork|forge|clone)_ ]] || search="--seeds 4000000..$((4000000 + cap)) --only ${name%%_*}"
 	echo "$search"

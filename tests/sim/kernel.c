@@ -204,8 +204,9 @@ static bool is_exiting(const struct mount *m, pid_t tid)
 	return p != NULL && p->is_exiting;
 }
 
-static enum process_answer never_reads_at_offset(const struct mount *m, pid_t tid)
+static enum process_answer never_reads_at_offset(const struct mount *m, pid_t tid, uint64_t ino)
 {
+	(void)ino;
 	(void)m;
 	(void)tid;
 	return PROCESS_NO;

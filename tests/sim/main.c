@@ -56,6 +56,12 @@ static bool add_deployments(struct sim_plan *plan, uint64_t seed)
 	return plan_set(plan, "deploys=1");
 }
 
+static bool add_mappings(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	return plan_set(plan, "maps=1");
+}
+
 static bool add_fleets(struct sim_plan *plan, uint64_t seed)
 {
 	(void)seed;
@@ -93,6 +99,7 @@ static const struct family {
         {"tentative", 1, SIM_MOVES_SEED, 200, add_tentative_entries},
         {"damage", 1, SIM_MOVES_SEED, 150, add_damage},
         {"deployments", 1, SIM_MOVES_SEED, 150, add_deployments},
+        {"mappings", 1, SIM_MOVES_SEED, 40, add_mappings},
         {"fleets", 1, SIM_MOVES_SEED, 300, add_fleets},
         {"absences", 1, SIM_MOVES_SEED, 600, add_absence},
         {"hogs", 1, SIM_MOVES_SEED, 400, add_hog},

@@ -260,11 +260,11 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_rollbacks(p, seed);
 }
 
-static void settle_deploys(struct sim_plan *p)
+static void settle_single_loads(struct sim_plan *p)
 {
 	if (p->errand_every_us + p->rollback + p->fork + p->forge + p->clone != 0)
-		p->deploys = 0;
-	if (p->deploys == 0)
+		p->deploys = p->maps = 0;
+	if (p->deploys + p->maps == 0)
 		return;
 	p->clients = p->mounts = p->workstations = p->walkers = p->editors = 0;
 	p->rights_every_us = p->first_version = 0;
@@ -274,7 +274,7 @@ static void settle_deploys(struct sim_plan *p)
 void plan_settle(struct sim_plan *p)
 {
 	settle_rollbacks(p);
-	settle_deploys(p);
+	settle_single_loads(p);
 	if (p->tentative > 1 && p->mounts > 0) {
 		p->mounts = 4;
 		p->clients = 3;
@@ -322,6 +322,7 @@ static const char *const names[] = {"nodes",
                                     "workstations",
                                     "walkers",
                                     "deploys",
+                                    "maps",
                                     "absence",
                                     "hog",
                                     "fleet",

@@ -422,6 +422,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_REMOVEXATTR:
 	case FS_OP_WRITE:
 	case FS_OP_FALLOCATE:
+	case FS_OP_LOCK_MAP:
 	case FS_OP_LOCK: need_file(t, op->ino, ACCESS_WRITE); break;
 	case FS_OP_COPY:
 		need_file(t, op->ino, ACCESS_WRITE);

@@ -17,6 +17,7 @@
  *   walkers.h   threads that use the names and attributes in the kernel's cache
  *   users.h     clients with limited rights, and an admin who changes these
  *   deployer.h  a client that deploys a tree again and again, and one that reads it
+ *   mappers.h   clients that lock and map one file
  *   editors.h   clients that change a tree with a history, and an admin who limits it
  *   jobs.h      the jobs and commands of changes
  *   watch_past.h  compares the history with copies of the tree
@@ -101,6 +102,7 @@ struct sim_plan {
 	uint64_t clients, mounts;
 	uint64_t workstations, walkers;
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
+	uint64_t maps;    /* 1: the same for mappers.h */
 	uint64_t absence; /* 1: see certs_absence.c; no seed chooses this */
 	uint64_t hog;     /* 1: see person.c; no seed chooses this */
 	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
@@ -330,6 +332,7 @@ struct sim {
 	struct workstations *workstations;
 	struct sim_walker *walkers;
 	struct sim_deployer *deployer;
+	struct sim_mapper *mappers;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];

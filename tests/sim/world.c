@@ -9,6 +9,7 @@
 #include "certs.h"
 #include "clones.h"
 #include "deployer.h"
+#include "mappers.h"
 #include "editors.h"
 #include "mount.h"
 #include "node.h"
@@ -131,6 +132,7 @@ void sim_free(struct sim *s)
 	users_free(s);
 	editors_free(s);
 	deployer_free(s);
+	mappers_free(s);
 	watch_past_free(s);
 	mounts_free(s);
 	hosts_free(s);
@@ -255,6 +257,7 @@ static void begin(struct sim *s)
 	users_start(s);
 	editors_start(s);
 	deployer_start(s);
+	mappers_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
 }
@@ -277,6 +280,7 @@ static void run(struct sim *s)
 			users_end(s);
 			editors_end(s);
 			deployer_end(s);
+			mappers_end(s);
 			faults_end(s);
 			continue;
 		}

@@ -98,6 +98,11 @@ void client_allow_caching(struct client_req *r)
 	(void)r;
 }
 
+void client_ask_leader(struct client_req *r)
+{
+	(void)r;
+}
+
 void client_set_uid(struct client_req *r, uint32_t uid)
 {
 	(void)r;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "../../fuse/processes.h"
+#include "../../fuse/proc/processes.h"
 #include "../../fuse/reply_deadline.h"
 #include "../../src/base/clock.h"
 

@@ -62,6 +62,7 @@ static const struct need needs[] = {
         {FS_OP_TXN, "txn.steps", "file", ACCESS_WRITE, FS_TXN_DELETE},
         {FS_OP_LOCK, "ino", "file", .level = ACCESS_WRITE},
         {FS_OP_UNLOCK, "ino", "file", .level = ACCESS_NONE},
+        {FS_OP_LOCK_MAP, "ino", "file", .level = ACCESS_WRITE},
         {FS_OP_LOCK_CANCEL, "ino", "file", .level = ACCESS_NONE},
         {FS_OP_LOCK_BREAK, "path", "file", .level = ACCESS_WRITE},
         {FS_OP_LOCK_RESERVE, "ino", "file", .level = ACCESS_WRITE},

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
-#include "../../fuse/notify/watched.h"
+#include "../../fuse/proc/watched.h"
 #include "store_kit.h"
 
 #define DEV 0x2fu

@@ -42,6 +42,9 @@ struct api {
 	struct budget answers;  /* large messages of streams, and the send queues of connections */
 	struct budget medium_reads, large_reads, changes; /* their results */
 	void (*begin_method)(struct exchange *x);         /* method_begin(), except in tests */
+	/* The highest log index in the leader's answers to this node's calls. A request that this node answers
+	 * from its own state first waits until it has applied what was acknowledged before the request. */
+	raft_index acknowledged;
 
 	struct api_listener *tcp, *local; /* NULL: none */
 	struct api_conns *conns;

@@ -556,3 +556,16 @@ size_t exchange_read(struct exchange *x, void *out, size_t bytes_max)
 	}
 	return n;
 }
+
+unsigned exchange_query_bit(const char *name, const char *value)
+{
+	if (strcmp(name, "exclude") != 0)
+		return strcmp(name, "verbose") == 0 ? QUERY_VERBOSE
+		       : strcmp(name, "serializable") == 0 && strcmp(value, "true") == 0
+		               ? QUERY_SERIALIZABLE
+		               : 0;
+	return strcmp(value, "data_corruption") == 0     ? QUERY_CORRUPTION_CHECK
+	       : strcmp(value, "serializable_read") == 0 ? QUERY_SERIALIZABLE_CHECK
+	       : strcmp(value, "linearizable_read") == 0 ? QUERY_LINEARIZABLE_CHECK
+	                                                 : 0;
+}

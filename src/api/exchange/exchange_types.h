@@ -9,14 +9,26 @@
 
 struct exchange;
 
+/* The parameters in a URL that the API knows, as bits. */
+enum exchange_query {
+	QUERY_SERIALIZABLE = 1,
+	QUERY_VERBOSE = 2,
+	/* The checks of /readyz, in exclude=. */
+	QUERY_CORRUPTION_CHECK = 4,
+	QUERY_SERIALIZABLE_CHECK = 8,
+	QUERY_LINEARIZABLE_CHECK = 16,
+};
+/* The bit for one parameter; 0: there is none. */
+unsigned exchange_query_bit(const char *name, const char *value);
+
 /* What the headers of the request say. */
 struct exchange_head {
 	struct api *api;
 	const struct api_rights *rights;
 	struct api_client *client;
-	bool is_grpc;         /* false: JSON */
-	bool needs_leader;    /* the metadata "hasleader: true" */
-	bool is_serializable; /* the URL has the parameter "serializable=true" */
+	bool is_grpc;      /* false: JSON */
+	bool needs_leader; /* the metadata "hasleader: true" */
+	unsigned query;    /* enum exchange_query */
 	/* Valid only during method_begin(). A path of gRPC is like "/etcdserverpb.KV/Put". */
 	const char *verb, *path;
 };

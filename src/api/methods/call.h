@@ -49,6 +49,7 @@ struct call {
 	uint64_t id; /* of the read */
 	enum call_state state;
 	bool is_stream;
+	bool is_local;      /* its method has not run yet, and will wait for api.acknowledged */
 	bool is_confirmed;  /* the read needs no majority any more, and runs when it has its turn */
 	uint32_t bytes_max; /* of the read's result; 0: the read only gets its confirmation */
 	uint64_t queued_ms;
@@ -116,9 +117,15 @@ bool call_begin_stream(struct call *c);
 /* Begin the answer, and write its header. End it with emit_end_answer(). */
 struct emitter *call_begin_answer(struct call *c, raft_index revision);
 
+enum call_kind {
+	CALL_PLAIN,
+	CALL_STREAM, /* with gRPC, the method runs before the client's first message */
+	CALL_LOCAL,  /* the method answers from the state of this node */
+};
+
 /* Create a call that runs `method` when the request has arrived; for a stream, it runs at once. The
  * call frees itself when the exchange is closed. */
-void call_start(struct exchange *x, call_fn method, bool is_stream);
+void call_start(struct exchange *x, call_fn method, enum call_kind kind);
 
 /* ---- for api.c ---- */
 

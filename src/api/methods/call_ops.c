@@ -164,7 +164,7 @@ static void on_leader_result(void *call, const struct fs_result *result)
 {
 	struct call *c = call;
 
-	c->api->calls->changed = MAX(c->api->calls->changed, result->index);
+	c->api->acknowledged = MAX(c->api->acknowledged, result->index);
 	call_set_result(c, result);
 }
 
@@ -254,7 +254,7 @@ void call_read(struct call *c, call_fn next)
 	call_set_state(c, CALL_MUST_READ);
 	c->then = next;
 	c->deadline_ms = clock_mono_ms() + c->timeout_ms;
-	c->min_index = c->serializable ? c->api->calls->changed : 0;
+	c->min_index = c->serializable ? c->api->acknowledged : 0;
 }
 
 static bool may_send_read(struct calls *all, const struct call *c)
@@ -384,6 +384,11 @@ void call_try_read(struct call *c)
 
 	if (!may_send_read(all, c))
 		return;
+	if (c->is_local) {
+		c->is_local = false;
+		call_make_runnable(c);
+		return;
+	}
 	use_account(c, &c->client->medium_reads);
 	c->is_confirmed = c->serializable;
 	if (c->is_confirmed)

@@ -18,8 +18,6 @@ struct calls {
 	/* The clients for the local replica and for the leader are created at their first use. */
 	struct replica_client *replica;
 	struct client *leader;
-	/* The latest change through this node's API. Serializable reads include it. */
-	raft_index changed;
 	raft_index awaited; /* a read waits until this index is applied; 0: none */
 	uint64_t large_read_id, large_read_deadline_ms; /* deadline 0: no large read runs */
 };

@@ -109,7 +109,11 @@ static void receive_request(struct calls *all, struct call *c)
 		return;
 	if (exchange_receive(c->exchange, &message)) {
 		c->body = body_of(c->format, message.p, message.len, &c->error);
-		call_set_state(c, CALL_RUNNABLE);
+		call_set_state(c, c->is_local ? CALL_MUST_READ : CALL_RUNNABLE);
+		if (c->is_local) {
+			c->min_index = c->api->acknowledged;
+			c->deadline_ms = clock_mono_ms() + c->timeout_ms;
+		}
 		call_move_to_queue(c, message.len > BUDGET_FREE_BYTES ? &all->ready_large
 		                                                      : &all->ready);
 	} else if (exchange_input_ended(c->exchange)) {
@@ -213,8 +217,9 @@ static void on_client_ready(void *call)
 		call_wake(c);
 }
 
-void call_start(struct exchange *x, call_fn method, bool is_stream)
+void call_start(struct exchange *x, call_fn method, enum call_kind kind)
 {
+	const bool is_stream = kind == CALL_STREAM;
 	static const struct exchange_handler handler = {on_client_ready, free_call};
 	const struct exchange_head *head = exchange_head(x);
 	const enum api_format format = head->is_grpc ? API_PROTOBUF : API_JSON;
@@ -227,6 +232,7 @@ void call_start(struct exchange *x, call_fn method, bool is_stream)
 	                   .timeout_ms = CALL_TIMEOUT_MS,
 	                   .state = is_stream ? CALL_RUNNABLE : CALL_RECEIVING,
 	                   .is_stream = is_stream,
+	                   .is_local = kind == CALL_LOCAL,
 	                   .then = method,
 	                   .client = head->client,
 	                   .memory = {.ctx = c, .account = &head->client->changes},
@@ -240,7 +246,8 @@ void call_start(struct exchange *x, call_fn method, bool is_stream)
 static void run_call(struct calls *all, struct call *c)
 {
 	c->state = CALL_ENDED; /* an operation changes this state */
-	c->then(c);
+	if (!c->is_local || call_check_result(c))
+		c->then(c);
 	body_release(&c->body);
 	if (c->exchange == NULL) {
 		free_call(c);

@@ -22,35 +22,65 @@ static void answer_health(struct call *c)
 
 void method_health(struct call *c)
 {
-	if (exchange_head(c->exchange)->is_serializable)
+	if ((exchange_head(c->exchange)->query & QUERY_SERIALIZABLE) != 0)
 		answer_health(c);
 	else
 		read_with_majority(c, answer_health);
 }
 
-/* A node that cannot serve its own data closes its connections, so any answer proves that it can. */
-void method_live(struct call *c)
+/* c->awaited has the checks. A node with damaged data closes its connections, so only the majority can fail. */
+static void answer_checks(struct call *c)
 {
-	exchange_set_http_status(c->exchange, MHD_HTTP_OK, true);
-	buf_printf(&c->answer.text.bytes, "ok\n");
-}
-
-static void answer_ready(struct call *c)
-{
+	const bool has_failed = c->result.err != 0;
+	struct buf *text = &c->answer.text.bytes;
 	struct api_error why = {0};
 
-	if (c->result.err == 0) {
-		method_live(c);
-		return;
+	if (has_failed || (exchange_head(c->exchange)->query & QUERY_VERBOSE) != 0)
+		buf_printf(
+		        text, "%s%s%s",
+		        (c->awaited & QUERY_CORRUPTION_CHECK) != 0 ? "[+]data_corruption ok\n" : "",
+		        (c->awaited & QUERY_SERIALIZABLE_CHECK) != 0 ? "[+]serializable_read ok\n"
+		                                                     : "",
+		        (c->awaited & QUERY_LINEARIZABLE_CHECK) != 0 && !has_failed
+		                ? "[+]linearizable_read ok\n"
+		                : "");
+	exchange_set_http_status(c->exchange,
+	                         has_failed ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK, true);
+	if (has_failed) {
+		api_error_translate(&why, c->result.err);
+		buf_printf(text, "[-]linearizable_read failed: %s\n", why.text);
+	} else {
+		buf_printf(text, "ok\n");
 	}
-	api_error_translate(&why, c->result.err);
-	exchange_set_http_status(c->exchange, MHD_HTTP_SERVICE_UNAVAILABLE, true);
-	buf_printf(&c->answer.text.bytes, "[-]linearizable_read failed: %s\n", why.text);
+}
+
+static void run_checks(struct call *c, unsigned checks)
+{
+	c->awaited = checks & ~exchange_head(c->exchange)->query;
+	if ((c->awaited & QUERY_LINEARIZABLE_CHECK) != 0)
+		read_with_majority(c, answer_checks);
+	else
+		answer_checks(c);
+}
+
+void method_live(struct call *c)
+{
+	run_checks(c, QUERY_SERIALIZABLE_CHECK);
+}
+
+void method_not_corrupt(struct call *c)
+{
+	run_checks(c, QUERY_CORRUPTION_CHECK);
+}
+
+void method_has_majority(struct call *c)
+{
+	run_checks(c, QUERY_LINEARIZABLE_CHECK);
 }
 
 void method_ready(struct call *c)
 {
-	read_with_majority(c, answer_ready);
+	run_checks(c, QUERY_CORRUPTION_CHECK | QUERY_SERIALIZABLE_CHECK | QUERY_LINEARIZABLE_CHECK);
 }
 
 /* ---- grpc.health.v1.Health ---- */

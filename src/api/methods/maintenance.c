@@ -1,11 +1,12 @@
-/* The methods for alarms, hashes and defragmentation. */
+/* The methods for alarms, hashes, defragmentation and the choice of the leader. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include "../../base/log.h"
+#include "../../store/history.h"
 #include "methods.h"
 
-#define RECLAIM_POLL_MS 20u
+#define POLL_MS 20u
 
 /* ---- alarms ---- */
 
@@ -91,7 +92,7 @@ static void emit_hash(struct emitter *e, uint32_t hash)
 }
 
 /* The digest covers all replicated records, and does not depend on compactions. */
-static void answer_hash(struct call *c)
+static struct emitter *begin_hash(struct call *c)
 {
 	const raft_index applied = api_applied(c->api);
 	const raft_index index = c->awaited != 0 ? c->awaited : applied;
@@ -99,18 +100,37 @@ static void answer_hash(struct call *c)
 	uint64_t digest;
 
 	if (!call_check_result(c))
-		return;
+		return NULL;
 	if (!replica_find_digest(c->api->opts.replica, index, &digest)) {
 		api_error_translate(&c->error, index > applied ? -ERANGE : -ESTALE);
-		return;
+		return NULL;
 	}
 	e = call_begin_answer(c, applied);
 	emit_hash(e, (uint32_t)(digest ^ digest >> 32));
+	return e;
+}
+
+void method_hash(struct call *c)
+{
+	struct emitter *e;
+
+	(void)body_next(&c->body);
+	if (call_check_admin(c, "a hash of all data") && (e = begin_hash(c)) != NULL)
+		emit_end_answer(e);
+}
+
+static void answer_hash_kv(struct call *c)
+{
+	const raft_index compacted = store_history_compacted(api_store(c->api), c->rights.caller);
+	struct emitter *e = begin_hash(c);
+
+	if (e == NULL)
+		return;
+	emit_number(e, 3, "compact_revision", compacted != 0 ? compacted : (uint64_t)-1);
 	emit_end_answer(e);
 }
 
-/* Also serves the method Hash, whose messages have a subset of the fields. */
-void method_hash(struct call *c)
+void method_hash_kv(struct call *c)
 {
 	const int64_t revision = body_number(body_next(&c->body), 1, "revision");
 
@@ -118,9 +138,9 @@ void method_hash(struct call *c)
 		return;
 	c->awaited = revision > 0 ? (raft_index)revision : 0;
 	if (c->awaited > api_applied(c->api)) /* another node may have applied it already */
-		call_read(c, answer_hash);
+		call_read(c, answer_hash_kv);
 	else
-		answer_hash(c);
+		answer_hash_kv(c);
 }
 
 /* ---- defragmentation ---- */
@@ -128,7 +148,7 @@ void method_hash(struct call *c)
 static void await_reclaim(struct call *c)
 {
 	if (replica_reclaims_ended(c->api->opts.replica) < c->awaited)
-		call_wait(c, RECLAIM_POLL_MS, await_reclaim);
+		call_wait(c, POLL_MS, await_reclaim);
 	else
 		emit_end_answer(call_begin_answer(c, api_applied(c->api)));
 }
@@ -141,4 +161,39 @@ void method_defragment(struct call *c)
 	log_info("etcd's API: compacting the database at the request of a client");
 	c->awaited = replica_reclaim(c->api->opts.replica);
 	await_reclaim(c);
+}
+
+/* ---- the leader ---- */
+
+static void await_leader(struct call *c)
+{
+	struct wire_status st = {0};
+
+	replica_get_status(c->api->opts.replica, &st);
+	if (st.leader_id == c->awaited) {
+		emit_begin_answer(&c->answer.text); /* etcd sends no header here */
+		emit_end_answer(&c->answer.text);
+	} else if (c->timeout_ms < POLL_MS) {
+		api_error_translate(&c->error, RFS_EUNKNOWN);
+	} else {
+		c->timeout_ms -= POLL_MS;
+		call_wait(c, POLL_MS, await_leader);
+	}
+}
+
+void method_move_leader(struct call *c)
+{
+	int rc;
+
+	c->awaited = (raft_id)body_number(body_next(&c->body), 1, "targetID");
+	if (!call_check_admin(c, "moving the leader"))
+		return;
+	rc = replica_transfer(c->api->opts.replica, c->awaited != 0 ? c->awaited : UINT64_MAX);
+	if (rc == 0)
+		await_leader(c);
+	else
+		api_error_set(&c->error, API_PRECONDITION, "%s",
+		              rc == RFS_ENOTLEADER ? "etcdserver: not leader"
+		              : rc == -EBUSY ? "raftfs: the leadership is already being transferred"
+		                             : "etcdserver: bad leader transferee");
 }

@@ -11,7 +11,7 @@ struct route {
 	const char *path;      /* for JSON; NULL: none */
 	const char *grpc_path; /* after GRPC_PREFIX, unless it begins with a slash; NULL: none */
 	call_fn method;        /* NULL: the end of the table */
-	bool is_stream;        /* with gRPC, the method runs before the client's first message */
+	enum call_kind kind;
 };
 
 static const struct route get_routes[] = {
@@ -20,9 +20,9 @@ static const struct route get_routes[] = {
         {"/livez", NULL, .method = method_live},
         {"/livez/serializable_read", NULL, .method = method_live},
         {"/readyz", NULL, .method = method_ready},
-        {"/readyz/data_corruption", NULL, .method = method_live},
+        {"/readyz/data_corruption", NULL, .method = method_not_corrupt},
         {"/readyz/serializable_read", NULL, .method = method_live},
-        {"/readyz/linearizable_read", NULL, .method = method_ready},
+        {"/readyz/linearizable_read", NULL, .method = method_has_majority},
         {0},
 };
 
@@ -34,9 +34,9 @@ static const struct route post_routes[] = {
         {"kv/deleterange", "KV/DeleteRange", .method = method_delete_range},
         {"kv/txn", "KV/Txn", .method = method_txn},
         {"kv/compaction", "KV/Compact", .method = method_compact},
-        {"watch", "Watch/Watch", .method = method_watch, .is_stream = true},
+        {"watch", "Watch/Watch", .method = method_watch, CALL_STREAM},
         {"lease/grant", "Lease/LeaseGrant", .method = method_grant},
-        {"lease/keepalive", "Lease/LeaseKeepAlive", .method = method_keep_alive, .is_stream = true},
+        {"lease/keepalive", "Lease/LeaseKeepAlive", .method = method_keep_alive, CALL_STREAM},
         {"lease/revoke", "Lease/LeaseRevoke", .method = method_revoke},
         {"kv/lease/revoke", NULL, .method = method_revoke},
         {"lease/timetolive", "Lease/LeaseTimeToLive", .method = method_time_to_live},
@@ -50,15 +50,17 @@ static const struct route post_routes[] = {
         {"election/leader", "/v3electionpb.Election/Leader", .method = method_leader},
         {"election/observe", "/v3electionpb.Election/Observe", .method = method_observe},
         {"election/resign", "/v3electionpb.Election/Resign", .method = method_resign},
-        {"maintenance/status", "Maintenance/Status", .method = method_status},
-        {"maintenance/alarm", "Maintenance/Alarm", .method = method_alarm},
-        {"maintenance/hash", "Maintenance/Hash", .method = method_hash},
-        {"maintenance/hashkv", "Maintenance/HashKV", .method = method_hash},
-        {"maintenance/defragment", "Maintenance/Defragment", .method = method_defragment},
-        {"maintenance/snapshot", "Maintenance/Snapshot", .method = method_snapshot},
-        {"cluster/member/list", "Cluster/MemberList", .method = method_members},
+        {"maintenance/status", "Maintenance/Status", .method = method_status, CALL_LOCAL},
+        {"maintenance/alarm", "Maintenance/Alarm", .method = method_alarm, CALL_LOCAL},
+        {"maintenance/hash", "Maintenance/Hash", .method = method_hash, CALL_LOCAL},
+        {"maintenance/hashkv", "Maintenance/HashKV", .method = method_hash_kv, CALL_LOCAL},
+        {"maintenance/defragment", "Maintenance/Defragment", .method = method_defragment,
+         CALL_LOCAL},
+        {"maintenance/snapshot", "Maintenance/Snapshot", .method = method_snapshot, CALL_LOCAL},
+        {"maintenance/transfer-leadership", "Maintenance/MoveLeader", .method = method_move_leader},
+        {"cluster/member/list", "Cluster/MemberList", .method = method_members, CALL_LOCAL},
         {"auth/authenticate", "Auth/Authenticate", .method = method_authenticate},
-        {"auth/status", "Auth/AuthStatus", .method = method_auth_status},
+        {"auth/status", "Auth/AuthStatus", .method = method_auth_status, CALL_LOCAL},
         {NULL, "/grpc.health.v1.Health/Check", .method = method_health_check},
         {NULL, "/grpc.health.v1.Health/Watch", .method = method_health_watch},
         {0},
@@ -80,15 +82,15 @@ static void refuse_verb(struct call *c)
 	answer_with_status(c, MHD_HTTP_METHOD_NOT_ALLOWED);
 }
 
-static call_fn find_route(const struct route *routes, const char *path, bool is_right_verb)
+static struct route find_route(const struct route *routes, const char *path, bool is_right_verb)
 {
 	for (const struct route *r = routes; r->method != NULL; r++)
 		if (r->path != NULL && strcmp(path, r->path) == 0)
-			return is_right_verb ? r->method : refuse_verb;
-	return refuse_path;
+			return is_right_verb ? *r : (struct route){.method = refuse_verb};
+	return (struct route){.method = refuse_path};
 }
 
-static call_fn find_json_method(const char *verb, const char *path)
+static struct route find_json_route(const char *verb, const char *path)
 {
 	for (const char *const *prefix = post_prefixes; *prefix != NULL; prefix++) {
 		size_t n = strlen(*prefix);
@@ -132,14 +134,15 @@ static void refuse_without_leader(struct exchange *x)
 
 static void begin_json_method(struct exchange *x, const struct exchange_head *head)
 {
-	const call_fn method = find_json_method(head->verb, head->path);
+	const struct route route = find_json_route(head->verb, head->path);
+	const call_fn method = route.method;
 
 	if (method == method_lock || method == method_campaign)
 		exchange_may_wait_long(x);
 	if (method == refuse_path && unserved_is_known(head->path))
 		refuse_method(x);
 	else
-		call_start(x, method, false);
+		call_start(x, method, route.kind == CALL_STREAM ? CALL_PLAIN : route.kind);
 }
 
 void method_begin(struct exchange *x)
@@ -154,5 +157,5 @@ void method_begin(struct exchange *x)
 	else if (head->needs_leader && !api_knows_leader(head->api))
 		refuse_without_leader(x);
 	else
-		call_start(x, route->method, route->is_stream);
+		call_start(x, route->method, route->kind);
 }

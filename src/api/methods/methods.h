@@ -43,13 +43,17 @@ void method_auth_status(struct call *c);
 void method_health(struct call *c);
 void method_live(struct call *c);
 void method_ready(struct call *c);
+void method_not_corrupt(struct call *c);
+void method_has_majority(struct call *c);
 void method_health_check(struct call *c);
 void method_health_watch(struct call *c);
 
 /* maintenance.c */
 void method_alarm(struct call *c);
 void method_hash(struct call *c);
+void method_hash_kv(struct call *c);
 void method_defragment(struct call *c);
+void method_move_leader(struct call *c);
 
 /* backups.c */
 void method_snapshot(struct call *c);

@@ -40,6 +40,7 @@ struct stream {
 	struct request *requests; /* received, and not executed yet */
 	uint64_t barrier;         /* they wait for this number; 0: they need not wait */
 	uint64_t barrier_deadline_ms;
+	raft_index acknowledged; /* they also wait for this; see struct api */
 
 	struct watch *watches; /* by id */
 	struct watch *lagging; /* those that may have events to send, in the order of their turns */
@@ -201,6 +202,7 @@ static void add_request(struct stream *s, struct body *b)
 	copy = mem_dup(&r, sizeof(r));
 	s->ctx->watches_bytes += sizeof(r);
 	DL_APPEND(s->requests, copy);
+	s->acknowledged = s->ctx->api->acknowledged;
 }
 
 static void drop_first_request(struct stream *s)
@@ -264,6 +266,8 @@ static const char *check_watch(const struct stream *s, const struct watch *w)
 {
 	if (w == NULL)
 		return NODE_IS_FULL;
+	if (w->starts_negative)
+		return "etcdserver: mvcc: required revision has been compacted";
 	if (fs_str_cmp(w->range.end, FS_STR("\0")) > 0 &&
 	    fs_str_cmp(w->range.key, w->range.end) >= 0)
 		return "mvcc: watcher range is empty";
@@ -450,7 +454,7 @@ static bool take_step(struct stream *s)
 			end_as_full(s);
 	} else if (!exchange_can_send(s->exchange)) {
 		return false;
-	} else if (s->requests != NULL && s->barrier == 0) {
+	} else if (s->requests != NULL && s->barrier == 0 && s->ctx->applied >= s->acknowledged) {
 		execute_first_request(s);
 	} else if (s->requests == NULL && !is_json(s) && receive_requests(s)) {
 		return true;
@@ -500,7 +504,7 @@ bool stream_examine(struct stream *s, const struct watch_changes *changes)
 	struct watch *w, *next;
 
 	if (s->has_ended || s->watches == NULL)
-		return false;
+		return !s->has_ended && s->requests != NULL;
 	HASH_ITER (hh, s->watches, w, next) {
 		if (watch_is_permitted(w, view)) {
 			watch_skip_if_unaffected(w, changes);
@@ -512,7 +516,7 @@ bool stream_examine(struct stream *s, const struct watch_changes *changes)
 		send_message(s);
 		remove_watch(s, w);
 	}
-	return s->lagging != NULL || s->watches == NULL;
+	return s->lagging != NULL || s->watches == NULL || s->requests != NULL;
 }
 
 struct stream *stream_new(struct stream_context *ctx, struct exchange *x)

@@ -15,7 +15,6 @@ static const struct {
         {"/MemberRemove", "/member/remove", "use 'raftctl leave' or 'raftctl member remove'"},
         {"/MemberUpdate", "/member/update", "use 'raftctl move' on the member's host"},
         {"/MemberPromote", "/member/promote", "use 'raftctl member promote'"},
-        {"/MoveLeader", "/transfer-leadership", "use 'raftctl transfer'"},
         {"/Downgrade", "/downgrade", "'raftctl upgrade --help' explains how versions change"},
 };
 

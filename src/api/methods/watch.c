@@ -46,6 +46,7 @@ struct watch *watch_parse(struct body_message m, enum etcd_dialect dialect)
 	w->progress_notify = body_flag(m, 4, "progress_notify");
 	w->fragment = body_flag(m, 8, "fragment");
 	w->index = w->start = start > 0 ? (raft_index)start : 0;
+	w->starts_negative = start < 0;
 	parse_filters(w, body_list(m, 5, "filters"));
 	return w;
 }

@@ -13,7 +13,7 @@
 struct watch {
 	int64_t id;
 	struct etcd_range range; /* points into `bounds` */
-	bool no_put, no_delete, prev_kv, progress_notify, fragment;
+	bool no_put, no_delete, prev_kv, progress_notify, fragment, starts_negative;
 	raft_index start;     /* the start_revision of the request; 0: none */
 	raft_index index;     /* events before this log index are already sent, or not wanted */
 	raft_index compacted; /* not 0: the watch starts before this compacted revision */

@@ -183,16 +183,24 @@ static enum MHD_Result receive_body(struct http_request *r, const char *data, si
 	return suspend_request(r);
 }
 
+static enum MHD_Result take_parameter(void *head, enum MHD_ValueKind kind, const char *name,
+                                      const char *value)
+{
+	(void)kind;
+	((struct exchange_head *)head)->query |=
+	        exchange_query_bit(name, value != NULL ? value : "");
+	return MHD_YES;
+}
+
 static enum MHD_Result begin_request(struct http_request *r, const char *verb, const char *path)
 {
-	const char *serializable =
-	        MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, "serializable");
 	struct api_conn *conn = find_conn(r);
 
 	if (conn == NULL)
 		return MHD_NO;
 	api_conn_set_request(conn, r);
-	r->x.head.is_serializable = serializable != NULL && strcmp(serializable, "true") == 0;
+	(void)MHD_get_connection_values(r->connection, MHD_GET_ARGUMENT_KIND, take_parameter,
+	                                &r->x.head);
 	exchange_end_input(&r->x);
 	exchange_begin(&r->x, conn, api_conn_client(conn), verb, path);
 	if (r->x.is_stream || r->x.is_aborted)

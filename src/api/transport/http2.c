@@ -157,7 +157,7 @@ static void begin_request(struct http2 *h, int32_t id)
 		return;
 	}
 	s = new_stream(h, id);
-	s->x.head.is_serializable = head->is_serializable;
+	s->x.head.query = head->query;
 	s->omits_body = strcmp(head->verb, "HEAD") == 0;
 	if (head->is_grpc)
 		begin_grpc(s, head);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include "../exchange/exchange_types.h"
 #include "../../base/text.h"
 #include "../exchange/grpc.h"
 
@@ -18,13 +19,28 @@ static void copy_if_it_fits(char *to, size_t size, const char *value, size_t len
 	to[len] = '\0';
 }
 
+static unsigned parse_query(const char *text)
+{
+	unsigned query = 0;
+
+	for (size_t len; *text != '\0'; text += len) {
+		char name[64] = "", *value = name;
+
+		len = strcspn(++text, "&");
+		copy_if_it_fits(name, sizeof(name), text, len);
+		(void)strsep(&value, "=");
+		query |= exchange_query_bit(name, value != NULL ? value : "");
+	}
+	return query;
+}
+
 static void read_header(struct http2_head *head, const char *name, const char *value)
 {
 	if (strcmp(name, ":method") == 0) {
 		copy_if_it_fits(head->verb, sizeof(head->verb), value, strlen(value));
 	} else if (strcmp(name, ":path") == 0) {
 		copy_if_it_fits(head->path, sizeof(head->path), value, strcspn(value, "?"));
-		head->is_serializable = strstr(value, "serializable=true") != NULL;
+		head->query = parse_query(value + strcspn(value, "?"));
 	} else if (strcmp(name, "content-type") == 0) {
 		head->is_grpc = grpc_is_content_type(value);
 	} else if (strcmp(name, "grpc-timeout") == 0) {

@@ -11,7 +11,7 @@
 struct http2_head {
 	char verb[16], path[128]; /* "": longer than any that the API knows */
 	bool is_grpc, needs_leader, has_origin;
-	bool is_serializable;
+	unsigned query; /* enum exchange_query */
 	bool has_timeout, has_bad_timeout;
 	uint64_t timeout_ms, content_length;
 	size_t bytes;

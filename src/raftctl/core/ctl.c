@@ -12,6 +12,7 @@
 #include "../../base/check.h"
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
+#include "../../base/time_zone.h"
 #include "../../client/uv/local_source.h"
 #include "../../client/uv/client_uv.h"
 #include "../../tls/host_files.h"
@@ -295,6 +296,8 @@ int ctl_run(struct ctl *ctl)
 		                 "%s needs the program raftfs, in the directory of raftctl or in "
 		                 "$PATH: %s",
 		                 command->name, ctl->not_delegated.msg);
+	if (time_zone_check(&err) != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	ctl->timeout_ms = ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
 	if (!command->offline && ctl->client == NULL && ctl_open(ctl, &err) != 0)
 		status = ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);

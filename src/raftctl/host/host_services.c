@@ -6,11 +6,14 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../process/process.h"
 
 #define OUTPUT_BYTES 300
+#define SYSTEMD_MIN  "246" /* also in install.sh */
+#define LINUX_MIN    "5.3"
 
 /* ---- systemctl ---- */
 
@@ -90,6 +93,27 @@ static bool is_hidden_from_node(const char *dir)
 	return false;
 }
 
+/* With an older systemd, which lacks RestartKillSignal=, a restart unmounts. The standby needs pidfd_open(2). */
+static int check_versions(struct rfs_err *err)
+{
+	char version[OUTPUT_BYTES];
+	struct utsname kernel;
+
+	if (read_systemctl("--version", NULL, NULL, version, err) != 0)
+		return err->code;
+	if (strverscmp(version, "systemd " SYSTEMD_MIN) < 0)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the services need systemd " SYSTEMD_MIN
+		                   " or newer, but this host has %s. Add the option --foreground",
+		                   version);
+	if (uname(&kernel) == 0 && strverscmp(kernel.release, LINUX_MIN) < 0)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the services need Linux " LINUX_MIN
+		                   " or newer, but this host has %s. Add the option --foreground",
+		                   kernel.release);
+	return 0;
+}
+
 int host_check_services(const struct host *h, struct rfs_err *err)
 {
 	char unit[HOST_UNIT_BYTES];
@@ -98,6 +122,8 @@ int host_check_services(const struct host *h, struct rfs_err *err)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "systemd does not run on this host. Add the option --foreground");
+	if (check_versions(err) != 0)
+		return err->code;
 	if (!host_name_unit(h, HOST_MOUNT, unit))
 		return rfs_err_set(err, RFS_ECONFIG, "--mount: the path is too long for systemd");
 	if (run_systemctl("cat", HOST_MOUNT_UNIT ".service", err) != 0 ||

@@ -16,9 +16,8 @@
 #define SMALL_EVENTS_MAX 40000u
 #define SMALL_BYTES_MAX  (8u << 20)
 
-#define ENTRY_BYTES_MAX (8u << 20) /* large values of one log entry */
-#define PART_BYTES      4096u      /* of one record */
-/* Save about this much, but always whole log entries. After a crash, the log restores the events
+#define PART_BYTES 4096u /* of one record */
+/* Save about this much, in whole log entries. After a crash, the log restores the events
  * since the last flush. After a clean stop there are only the saved ones. */
 #define FLUSH_SAVES_BYTES (256u << 10)
 #define STOP_SAVES_BYTES  (16u << 20)
@@ -245,7 +244,12 @@ static bool is_over_limits(const struct store_history *h)
 static void evict_over_limits(struct store_history *h)
 {
 	while (is_over_limits(h)) {
-		const bool has_mostly_large = h->large_bytes > h->bytes;
+		/* Watches have had no chance to send the newest entry, so all older events go first. */
+		const raft_index newest = index_of(h, h->end - 1);
+		const bool has_mostly_large =
+		        h->large_bytes > 0 &&
+		        (index_of(h, h->first) == newest ||
+		         (h->large_bytes > h->bytes && index_of(h, h->first_large) != newest));
 
 		if (!may_evict(h, has_mostly_large ? h->first_large : h->first))
 			break;
@@ -316,7 +320,7 @@ bool store_history_wants(struct store *s, uint64_t value_bytes)
 		return false;
 	h->entry_bytes = (h->entry == s->pos.index ? h->entry_bytes : 0) + value_bytes;
 	h->entry = s->pos.index;
-	return h->entry_bytes <= ENTRY_BYTES_MAX;
+	return h->entry_bytes <= h->bytes_max;
 }
 
 void store_history_add(struct store *s, const struct history_event *e)
@@ -528,16 +532,19 @@ static void load_summary_entry(struct summary *sum, const struct history_event *
  * `end` (exclusive) take about `bytes_max` at most. */
 static raft_index choose_saved_start(const struct store_history *h, size_t end, size_t bytes_max)
 {
+	raft_index last = 0; /* the entry that has reached the limit */
 	size_t bytes = 0;
 
-	while (end-- > h->first && index_of(h, end) > h->start) {
+	while (end-- > h->first && index_of(h, end) >= MAX(h->start, last)) {
 		const struct history_event e = decode_event(h->events[end]);
 
 		bytes += sizeof(e) + e.key.path.len + e.key.value.len + e.prev.value.len;
 		if (bytes >= bytes_max)
-			return index_of(h, end);
+			last = index_of(h, end);
+		if (bytes >= bytes_max + STOP_SAVES_BYTES)
+			return last + 1;
 	}
-	return h->start;
+	return MAX(h->start, last);
 }
 
 /* These records are not part of the digest, so they go directly to the engine. */

@@ -54,6 +54,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_LOCK: return store_op_lock(s, op, res);
 	case FS_OP_UNLOCK: return store_op_unlock(s, op, res);
 	case FS_OP_LOCK_CANCEL: return store_op_lock_cancel(s, op, res);
+	case FS_OP_LOCK_MAP: return store_op_lock_map(s, op, res);
 	case FS_OP_LOCK_BREAK: return store_op_lock_break(s, op, res);
 	case FS_OP_LOCK_RESERVE: return store_op_lock_reserve(s, op, res);
 	case FS_OP_SETXATTR: return store_op_setxattr(s, op, res);

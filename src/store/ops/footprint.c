@@ -484,6 +484,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_RELEASE:
 	case FS_OP_STAGE:
 	case FS_OP_LOCK_CANCEL:
+	case FS_OP_LOCK_MAP:
 	case FS_OP_LOCK_RESERVE:
 	case FS_OP_TRIM:
 	case FS_OP_FREE:

@@ -1,5 +1,5 @@
-/* The operations LOCK, UNLOCK, LOCK_CANCEL, LOCK_BREAK, LOCK_RESERVE, LOCK_TEST, LOCK_AWAIT and
- * LOCK_LIST. */
+/* The operations LOCK, UNLOCK, LOCK_CANCEL, LOCK_BREAK, LOCK_RESERVE, LOCK_MAP, LOCK_TEST,
+ * LOCK_AWAIT and LOCK_LIST. */
 #include "op_lock.h"
 
 #include <errno.h>
@@ -160,34 +160,6 @@ void store_each_session_with_reservations(const struct store *s,
 			each(ctx, h->session);
 }
 
-/* ---- locks that protect a shared mapping: see FS_F_MAPPED ---- */
-
-/* Whether a session other than the one of `ask` has locked bytes while it maps the file. */
-static bool is_mapped_by_other(const struct lock_file *f, const struct store_inode *n,
-                               const struct record_lock *ask)
-{
-	const struct lock *l;
-
-	if (n->mapped_by == 0 || n->mapped_by == ask->session ||
-	    (ask->flags & RECORD_LOCK_BYTES) == 0)
-		return false;
-	DL_FOREACH (f->held, l) {
-		if (l->r.session == n->mapped_by && (l->r.flags & RECORD_LOCK_BYTES) != 0)
-			return true;
-	}
-	return false;
-}
-
-static void note_mapping(struct store *s, const struct fs_op *op, struct store_inode *n)
-{
-	uint64_t mapped_by = (op->flags & FS_F_MAPPED) != 0 ? s->session : 0;
-
-	if ((op->flags & FS_F_LOCK_BYTES) == 0 || n->mapped_by == mapped_by)
-		return;
-	n->mapped_by = mapped_by;
-	store_inode_save_quietly(s, n);
-}
-
 /* ---- changes ---- */
 
 static void note_requester(const struct store *s, struct record_lock *r)
@@ -233,14 +205,20 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	ask.seq = s->seq;
 	note_requester(s, &ask);
 	f = lock_file_get(s, op->ino);
-	if (is_mapped_by_other(f, &n, &ask) && lock_blocker(f, &ask) == NULL)
-		return -ENOLCK;
+	if ((op->flags & FS_F_MAPPED) != 0)
+		ask.flags |= RECORD_LOCK_MAPS;
 	/* A claim does not wait behind the requests that have waited for its reservation. */
 	rc = lock_ask(s, f, &ask, (op->flags & FS_F_LOCK_WAIT) != 0 && !replaces, res);
-	if (rc == 0)
-		note_mapping(s, op, &n);
 	lock_file_trim(s, f);
 	return rc;
+}
+
+int store_op_lock_map(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct lock_file *f = lock_file_find(s, op->ino);
+
+	(void)res;
+	return f != NULL ? lock_map(s, f, s->session) : 0;
 }
 
 int store_op_unlock(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -369,14 +347,13 @@ int store_op_lock_test(struct store *s, const struct fs_op *op, struct fs_result
 	const struct lock_file *f = lock_file_find(s, op->ino);
 	const struct lock *l;
 	struct record_lock ask;
-	struct store_inode n;
 	int rc = decode_lock(op, op->lock_session, &ask);
 
 	(void)res;
 	/* A lock can exist longer than its file, whose zone is then unknown. */
 	if (rc != 0 || f == NULL || store_level_of_inode(s, s->view, op->ino) < ACCESS_READ)
 		return rc;
-	if (store_inode_load(s, op->ino, -ESTALE, &n) == 0 && is_mapped_by_other(f, &n, &ask))
+	if (lock_is_mapped_by_other(s, f, &ask))
 		return -ENOLCK;
 	l = lock_blocker(f, &ask);
 	if (l != NULL)
@@ -384,8 +361,8 @@ int store_op_lock_test(struct store *s, const struct fs_op *op, struct fs_result
 	return 0;
 }
 
-/* RFS_EWAITING: the request for a lock still waits. 0: its owner has a lock on the file. Locks may
- * have been merged since, so res->value is the highest token of the owner's locks there. */
+/* RFS_EWAITING: the request for a lock still waits. 0: its owner has got a lock on the file since. Locks may
+ * have been merged, so res->value is the highest token of the owner's locks there. */
 int store_op_lock_await(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	const struct lock_file *f = lock_file_find(s, op->ino);
@@ -409,7 +386,7 @@ int store_op_lock_await(struct store *s, const struct fs_op *op, struct fs_resul
 		if (lock_same_owner(&l->r, &of) && l->r.token > res->value)
 			res->value = l->r.token;
 	}
-	return res->value != 0 ? 0 : -ENOENT;
+	return res->value != 0 && res->value >= op->lock_token ? 0 : -ENOENT;
 }
 
 static void put_requester(struct store *s, const struct record_lock *r)

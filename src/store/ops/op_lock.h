@@ -4,8 +4,9 @@
 
 #include "op_fn.h"
 
-store_op_fn store_op_lock_reserve, store_op_lock, store_op_unlock, store_op_lock_cancel,
-        store_op_lock_break, store_op_lock_test, store_op_lock_await, store_op_lock_list;
+store_op_fn store_op_lock_reserve, store_op_lock, store_op_unlock, store_op_lock_map,
+        store_op_lock_cancel, store_op_lock_break, store_op_lock_test, store_op_lock_await,
+        store_op_lock_list;
 
 /* For a command with the flag FS_F_FENCED: whether its session still has the lock that the command
  * names; if it names none, whether its session is op->lock_session. */

@@ -268,6 +268,7 @@ enum record_lock_flag {
 	RECORD_LOCK_JUMPS = 1u << 3,  /* waits only for held locks, not for earlier requests */
 	/* made by FS_OP_LOCK_RESERVE; `since` is the token under which the lock stayed */
 	RECORD_LOCK_RESERVED = 1u << 4,
+	RECORD_LOCK_MAPS = 1u << 5, /* the request has FS_F_MAPPED; only while it waits */
 };
 
 /* A lock that was split off from another lock of the same owner has this bit in its id. */

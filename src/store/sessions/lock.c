@@ -16,6 +16,8 @@
  * part of its locks of the other mode. A flock(2) lock is converted as in Linux: at once if no lock
  * conflicts; otherwise the old lock is released first.
  *
+ * A request that no lock blocks can still be refused: see find_refusal(). That is decided at the grant.
+ *
  * All nodes must grant the same locks. A decision depends only on the records of one inode, except
  * for -EDEADLK and the exception above. Those two are decided when the request arrives; its record
  * keeps the exception. So when a session ends, its inodes can be processed in any order. */
@@ -25,6 +27,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "../../base/mem.h"
+#include "../inodes/inode.h"
 
 #define MODE  ((uint64_t)RECORD_LOCK_SHARED)
 #define SPACE ((uint64_t)RECORD_LOCK_BYTES)
@@ -120,6 +123,53 @@ static bool owner_holds_locks(const struct store *s, const struct record_lock *a
 			return true;
 	}
 	return false;
+}
+
+/* ---- locks that protect a shared mapping: see FS_F_MAPPED ---- */
+
+static bool has_locked_bytes(const struct lock_file *f, uint64_t session)
+{
+	const struct lock *l;
+
+	DL_FOREACH (f->held, l) {
+		if (l->r.session == session && (l->r.flags & SPACE) != 0)
+			return true;
+	}
+	return false;
+}
+
+bool lock_is_mapped_by_other(struct store *s, const struct lock_file *f,
+                             const struct record_lock *ask)
+{
+	struct store_inode n;
+
+	return (ask->flags & SPACE) != 0 && f->held != NULL &&
+	       store_inode_read(s, f->ino, -ESTALE, &n) == 0 && n.mapped_by != ask->session &&
+	       has_locked_bytes(f, n.mapped_by);
+}
+
+static void note_mapping(struct store *s, const struct lock_file *f, const struct record_lock *r)
+{
+	const uint64_t mapped_by = (r->flags & RECORD_LOCK_MAPS) != 0 ? r->session : 0;
+	struct store_inode n;
+
+	if ((r->flags & SPACE) == 0 || store_inode_read(s, f->ino, -ESTALE, &n) != 0 ||
+	    n.mapped_by == mapped_by)
+		return;
+	n.mapped_by = mapped_by;
+	store_inode_save_quietly(s, &n);
+}
+
+int lock_map(struct store *s, const struct lock_file *f, uint64_t session)
+{
+	const struct record_lock r = {.session = session, .flags = SPACE | RECORD_LOCK_MAPS};
+
+	if (!has_locked_bytes(f, session))
+		return 0;
+	if (lock_is_mapped_by_other(s, f, &r))
+		return -ENOLCK;
+	note_mapping(s, f, &r);
+	return 0;
 }
 
 /* ---- deadlocks ---- */
@@ -267,7 +317,7 @@ static void grant_lock(struct store *s, struct lock_file *f, struct record_lock 
 	r->token = s->pos.index;
 	if (r->since == 0)
 		r->since = own != NULL ? own->r.since : s->pos.index;
-	r->flags &= ~(uint64_t)(RECORD_LOCK_WAITS | RECORD_LOCK_JUMPS);
+	r->flags &= ~(uint64_t)(RECORD_LOCK_WAITS | RECORD_LOCK_JUMPS | RECORD_LOCK_MAPS);
 	merge_locks_of_owner(s, f, r);
 	lock_add(s, f, r->asked, r);
 }
@@ -298,6 +348,36 @@ static bool can_be_granted(const struct lock_file *f, const struct lock *l)
 	return lock_blocker(f, &l->r) == NULL;
 }
 
+/* The rules besides conflicts. A process already holds a claimed lock, so the limits do not apply to it. */
+static int find_refusal(struct store *s, const struct lock_file *f, const struct record_lock *ask)
+{
+	const struct lock_holder *h = lock_holder_find(s, ask->session);
+	const bool is_claim = ask->since != 0 && s->version >= FS_VERSION_0_2;
+
+	if (lock_is_mapped_by_other(s, f, ask) && lock_blocker(f, ask) == NULL)
+		return -ENOLCK;
+	if (is_claim || find_covering(f, ask) != NULL)
+		return 0;
+	return (h != NULL && h->n >= STORE_LOCKS_SESSION_MAX) || f->n_held >= STORE_LOCKS_INODE_MAX
+	               ? -ENOLCK
+	               : 0;
+}
+
+/* While the request has waited, its session may have mapped the file under another lock. */
+static void end_wait(struct store *s, struct lock_file *f, struct lock *l)
+{
+	struct record_lock r = l->r;
+	int rc = 0;
+
+	lock_remove(s, f, l);
+	if (s->version >= FS_VERSION_0_4 && (rc = find_refusal(s, f, &r)) == 0 &&
+	    ((r.flags & RECORD_LOCK_MAPS) != 0 || !has_locked_bytes(f, r.session)))
+		note_mapping(s, f, &r);
+	if (rc == 0)
+		grant_lock(s, f, &r);
+	report_end_of_wait(s, f, &r, rc);
+}
+
 /* A lock or a request in the range from byte `first` to byte `last` has ended or changed. Grant the
  * waiting requests that have become possible, in their order. Only requests that overlap with this
  * range need to be checked. A grant can make further requests possible, when it changes a lock of
@@ -311,16 +391,14 @@ static void grant_waiting(struct store *s, struct lock_file *f, uint64_t first, 
 	do {
 		again = false;
 		DL_FOREACH_SAFE (f->waiting, l, next) {
-			struct record_lock r = l->r;
+			const struct record_lock r = l->r;
 
 			if (r.first > last || r.last < first)
 				continue;
 			s->locks->settled++;
 			if (!can_be_granted(f, l))
 				continue;
-			lock_remove(s, f, l);
-			grant_lock(s, f, &r);
-			report_end_of_wait(s, f, &r, 0);
+			end_wait(s, f, l);
 			first = r.first < first ? r.first : first;
 			last = r.last > last ? r.last : last;
 			again = true;
@@ -332,20 +410,19 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
              struct fs_result *res)
 {
 	const struct lock *covering = find_covering(f, ask);
-	const struct lock_holder *h = lock_holder_find(s, ask->session);
-	/* A process already holds a claimed lock, so the limits do not apply to it. */
-	bool is_claim = ask->since != 0 && s->version >= FS_VERSION_0_2;
+	const int refusal = find_refusal(s, f, ask);
 	struct lock *own;
 
+	if (refusal != 0)
+		return refusal;
 	if (covering != NULL) {
+		note_mapping(s, f, ask);
 		res->value = covering->r.token;
 		return 0;
 	}
-	if (!is_claim &&
-	    ((h != NULL && h->n >= STORE_LOCKS_SESSION_MAX) || f->n_held >= STORE_LOCKS_INODE_MAX))
-		return -ENOLCK;
 	if (lock_blocker(f, ask) == NULL &&
 	    (!wait || !is_queued_behind(f, ask, NULL) || owner_holds_locks(s, ask))) {
+		note_mapping(s, f, ask);
 		grant_lock(s, f, ask);
 		grant_waiting(s, f, ask->first, ask->last);
 		res->value = ask->token;
@@ -363,6 +440,8 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
 	if (!wait)
 		return -EAGAIN;
 	ask->flags |= RECORD_LOCK_WAITS;
+	if (s->version < FS_VERSION_0_4)
+		ask->flags &= ~(uint64_t)RECORD_LOCK_MAPS;
 	if (owner_holds_locks(s, ask))
 		ask->flags |= RECORD_LOCK_JUMPS;
 	lock_add(s, f, ask->asked, ask);

@@ -10,6 +10,11 @@ bool lock_same_owner(const struct record_lock *a, const struct record_lock *b);
  * NULL: there is none. */
 const struct lock *lock_blocker(const struct lock_file *f, const struct record_lock *ask);
 
+/* Whether a session other than the one of `ask` has locked bytes while it maps the file. */
+bool lock_is_mapped_by_other(struct store *s, const struct lock_file *f,
+                             const struct record_lock *ask);
+int lock_map(struct store *s, const struct lock_file *f, uint64_t session); /* FS_OP_LOCK_MAP */
+
 /* Grant the request `ask`. If that is impossible and `wait` is set, let the request wait. Returns
  * 0, RFS_EWAITING, -EAGAIN, -EDEADLK or -ENOLCK, as the operation LOCK does. If a flock(2) lock
  * cannot be converted at once, the old lock is released, even if the result is -EAGAIN. */

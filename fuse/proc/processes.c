@@ -1,5 +1,4 @@
-/* Reads /proc. It avoids /proc/PID/stat of arbitrary processes: some kernels lock that file while the process closes its
- * descriptors in execve(2), where it waits for this mount. */
+/* Implements processes.h. */
 #include "processes.h"
 
 #include <ctype.h>
@@ -8,15 +7,18 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
-#include <signal.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 #include "caller.h"
+#include "files.h"
 #include "threads.h"
-#include "../src/client/uv/local_source.h"
+#include "../../src/base/mountinfo.h"
+#include "../../src/client/uv/local_source.h"
 
 #define ANCESTORS_MAX   64u
 #define HANDLING_CPU_NS 5000000u /* a thousand times what the handling of a reply needs */
@@ -24,26 +26,25 @@
 #define STAT_FLAGS_AFTER_NAME 7u    /* the place of the flags in /proc/PID/stat */
 #define PF_FORKNOEXEC         0x40u /* one of these flags */
 
+/* /proc shows these numbers for programs of i386 and arm. */
+#define READ_OF_32_BITS  3
+#define READV_OF_32_BITS 145
+
 /* ---- descriptors ---- */
 
 /* Get "major:minor" of a mount in the namespace of `tid`. */
 static bool find_device(pid_t tid, uint64_t mount_id, char device[32])
 {
-	char path[48], *line = NULL, *rest;
-	bool found = false;
-	size_t cap = 0;
-	FILE *f;
+	FILE *f = proc_open_stream(tid, "mountinfo");
+	struct mountinfo table = mountinfo_read(f);
+	const struct mountinfo_row *row = mountinfo_find(&table, (int)mount_id);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/mountinfo", (int)tid);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return false;
-	while (!found && getline(&line, &cap, f) > 0)
-		found = strtoull(line, &rest, 10) == mount_id &&
-		        sscanf(rest, "%*s %31s", device) == 1;
-	free(line);
-	(void)fclose(f);
-	return found;
+	if (row != NULL)
+		(void)snprintf(device, 32, "%s", row->device);
+	mountinfo_free(&table);
+	if (f != NULL)
+		(void)fclose(f);
+	return row != NULL;
 }
 
 static bool is_same_file_system(pid_t tid, uint64_t mount_id, uint64_t our_id)
@@ -78,15 +79,13 @@ enum process_answer process_has_descriptor(pid_t tid, const struct descriptor *d
 {
 	enum process_answer answer = PROCESS_NO;
 	const struct dirent *entry;
-	char path[48];
-	DIR *dir;
+	const int fd = d->mount_id >= 0 ? proc_open(tid, "fdinfo") : -1;
+	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
 
-	if (tid <= 0 || d->mount_id < 0)
-		return PROCESS_UNKNOWN;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", (int)tid);
-	dir = opendir(path);
+	if (dir == NULL && fd >= 0)
+		(void)close(fd);
 	if (dir == NULL)
-		return errno == ENOENT || errno == ESRCH ? PROCESS_NO : PROCESS_UNKNOWN;
+		return proc_has_ended(tid) ? PROCESS_NO : PROCESS_UNKNOWN;
 	while (answer == PROCESS_NO && (entry = readdir(dir)) != NULL) {
 		if (*budget == 0) {
 			answer = PROCESS_UNKNOWN;
@@ -136,29 +135,47 @@ enum process_answer process_descends_from(pid_t tid, pid_t other)
 	return PROCESS_UNKNOWN;
 }
 
-/* Each open(2) with O_TRUNC calls this, so the file stays open. */
+/* lxcfs replaces loadavg by the host's, and a kernel may lack ns_last_pid. */
+static int open_newest(void)
+{
+	static const char *const paths[] = {"/proc/sys/kernel/ns_last_pid", "/proc/loadavg"};
+	struct statfs fs;
+
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+		const int fd = open(paths[i], O_RDONLY | O_CLOEXEC);
+
+		if (fd >= 0 && fstatfs(fd, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC)
+			return fd;
+		if (fd >= 0)
+			(void)close(fd);
+	}
+	return -1;
+}
+
+/* Each open(2) with O_TRUNC calls this, so the file stays open. Both files end with the id. */
 pid_t process_newest(void)
 {
 	static int fd = -1;
-	char text[128] = "";
-	const char *last;
+	char text[128] = " ";
 
 	if (fd < 0)
-		fd = open("/proc/loadavg", O_RDONLY | O_CLOEXEC);
-	last = pread(fd, text, sizeof(text) - 1, 0) > 0 ? strrchr(text, ' ') : NULL;
-	return last != NULL ? (pid_t)strtol(last, NULL, 10) : 0;
+		fd = open_newest();
+	return pread(fd, text + 1, sizeof(text) - 2, 0) > 0
+	               ? (pid_t)strtol(strrchr(text, ' '), NULL, 10)
+	               : 0;
 }
 
 /* ---- programs ---- */
 
 bool process_get_label(pid_t tid, struct thread_label *label)
 {
-	char text[sizeof(label->name) + 1];
+	const char *text;
 
 	*label = (struct thread_label){.job = local_source_job(tid)};
-	if (label->job == 0 || !threads_read(tid, THREAD_COMM, text, sizeof(text)))
+	if (label->job == 0 || (text = threads_read(tid, THREAD_COMM)) == NULL)
 		return false;
-	memcpy(label->name, text, strlen(text) - 1); /* without the newline */
+	(void)snprintf(label->name, sizeof(label->name), "%.*s", (int)strlen(text) - 1,
+	               text); /* without the newline */
 	return true;
 }
 
@@ -180,16 +197,32 @@ static bool may_be_shell(pid_t pid)
 bool process_is_worker(pid_t pid)
 {
 	char text[4096];
-	const char *at;
+	const char *at = threads_read(pid, THREAD_STATUS);
 
-	if (!proc_read_file(pid, "status", text, sizeof(text)) ||
-	    proc_number(text, "\nThreads:", 10) != 1 || may_be_shell(pid) ||
+	if (at == NULL || proc_number(at, "\nThreads:", 10) != 1 || may_be_shell(pid) ||
 	    !proc_read_file(pid, "stat", text, sizeof(text)))
 		return false;
 	at = strrchr(text, ')');
 	for (unsigned i = 0; i < STAT_FLAGS_AFTER_NAME && at != NULL; i++)
 		at = strchr(at + 1, ' ');
 	return at != NULL && (strtoul(at, NULL, 10) & PF_FORKNOEXEC) != 0;
+}
+
+bool process_has_variable(pid_t pid, const char *name, const char *value)
+{
+	FILE *f = proc_open_stream(pid, "environ");
+	const size_t len = strlen(name);
+	char *line = NULL;
+	bool found = false;
+	size_t size = 0;
+
+	while (!found && f != NULL && getdelim(&line, &size, '\0', f) > 0)
+		found = strncmp(line, name, len) == 0 && line[len] == '=' &&
+		        strcmp(line + len + 1, value) == 0;
+	free(line);
+	if (f != NULL)
+		(void)fclose(f);
+	return found;
 }
 
 /* ---- system calls ---- */
@@ -212,7 +245,7 @@ bool process_has_handled_reply(pid_t tid, uint64_t *cpu_ns)
 	char text[256];
 
 	if (!proc_read_file(tid, "status", text, sizeof(text))) /* /proc may also hide the thread */
-		return kill(tid, 0) != 0 && errno == ESRCH;
+		return proc_has_ended(tid);
 	state = strstr(text, field);
 	return (state != NULL && strspn(state + strlen(field), "STtZX") > 0) ||
 	       has_run_since(tid, cpu_ns);
@@ -225,13 +258,37 @@ long process_await_sleep(pid_t tid)
 	return caller_await_system_call(tid, args);
 }
 
-enum process_answer process_reads_at_offset(pid_t tid)
+/* The descriptor that a system call reads at its current position; -1: the call does not do that. */
+static int64_t find_read_descriptor(long number, const uint64_t args[CALLER_ARGS])
 {
-	long number = process_await_sleep(tid);
+	switch (number) {
+	case SYS_read:
+	case SYS_readv:
+	case READ_OF_32_BITS:
+	case READV_OF_32_BITS: return (int32_t)args[0];
+	case SYS_splice:
+	case SYS_copy_file_range: return args[1] == 0 ? (int32_t)args[0] : -1;
+	case SYS_sendfile: return args[2] == 0 ? (int32_t)args[1] : -1;
+	default: return -1;
+	}
+}
 
-	if (number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2)
+/* After an asynchronous read has begun, its thread may wait in read(2) for something else. */
+enum process_answer process_reads_at_offset(pid_t tid, uint64_t ino)
+{
+	uint64_t args[CALLER_ARGS] = {0};
+	const long number = caller_await_system_call(tid, args);
+	const int64_t fd = find_read_descriptor(number, args);
+	char name[32], text[512];
+
+	if (number < 0)
+		return number == CALLER_OUTSIDE ? PROCESS_YES : PROCESS_UNKNOWN;
+	(void)snprintf(name, sizeof(name), "fdinfo/%d", (int)fd);
+	if (fd < 0 || !proc_read_file(tid, name, text, sizeof(text)))
 		return PROCESS_YES;
-	return number < 0 ? PROCESS_UNKNOWN : PROCESS_NO;
+	return strstr(text, "\nino:") == NULL || proc_number(text, "\nino:", 10) == ino
+	               ? PROCESS_NO
+	               : PROCESS_YES;
 }
 
 bool process_opens_by_handle(pid_t tid)

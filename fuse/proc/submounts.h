@@ -6,7 +6,7 @@
 #ifndef RFS_FUSE_SUBMOUNTS_H
 #define RFS_FUSE_SUBMOUNTS_H
 
-#include "linux_mount.h"
+#include "../linux_mount.h"
 
 /* Whether this kernel may drop names. Linux 6.12 does, and Linux 7.3 does not. */
 bool submounts_kernel_drops_names(void);

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <sys/utsname.h>
 #include <unistd.h>
-#include "../src/base/clock.h"
-#include "../src/base/mountinfo.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/mountinfo.h"
 
 #define SCAN_VALID_MS 100u /* many lookups fail together, and need only one scan */
 
@@ -22,7 +22,7 @@ bool submounts_kernel_drops_names(void)
 /* ---- mount tables ---- */
 
 /* Whether the table `f` begins with a mount that is not in `seen` yet. Adds that mount. Each mount belongs to
- * one namespace, so this recognizes the tables that were read. /proc/PID/ns/mnt can block: see caller.h. */
+ * one namespace, so this recognizes the tables that were read. /proc/PID/ns/mnt can block: see files.h. */
 static bool is_new_table(FILE *f, struct buf *seen)
 {
 	char start[16] = "";
@@ -85,12 +85,10 @@ static void scan_process(struct linux_mount *m, const char *pid, struct buf *see
 static void find_own_device(struct linux_mount *m)
 {
 	struct mountinfo t = mountinfo_read_own();
+	const struct mountinfo_row *own = mountinfo_find(&t, m->mount_id);
 
-	for (size_t i = 0; i < t.n; i++) {
-		if (strtol(t.rows[i].id, NULL, 10) == m->mount_id)
-			(void)snprintf(m->submounts.device, sizeof(m->submounts.device), "%s",
-			               t.rows[i].device);
-	}
+	if (own != NULL)
+		(void)snprintf(m->submounts.device, sizeof(m->submounts.device), "%s", own->device);
 	mountinfo_free(&t);
 }
 

@@ -3,12 +3,13 @@
 #ifndef RFS_FUSE_THREADS_H
 #define RFS_FUSE_THREADS_H
 
-#include "core/shell.h"
+#include "../core/shell.h"
 
 enum thread_file { THREAD_STATUS, THREAD_COMM, THREAD_PIDFD, THREAD_FILES };
 
-/* Read the beginning of that file in /proc/TID. False: it cannot be read. */
-bool threads_read(pid_t tid, enum thread_file which, char *text, size_t size);
+/* The whole of that file in /proc/TID, until the next call. The line of the groups alone can have 700 KB.
+ * NULL: it cannot be read. */
+const char *threads_read(pid_t tid, enum thread_file which);
 /* Get the ids for file access without /proc. False: Linux is older than 6.13, or `tid` may belong to the
  * kernel. */
 bool threads_ask_user(pid_t tid, struct requester *who);

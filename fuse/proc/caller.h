@@ -1,9 +1,4 @@
-/* Facts from /proc about a thread that waits for a reply: its signals, groups and system call.
- *
- * While execve(2) closes the files of a process, it waits for the mount and holds a lock. Depending on the
- * kernel, that lock blocks the readers of these files in /proc/PID/: stat, syscall, environ, maps, and the
- * links in ns/ and fd/. So the mount's event loop reads only comm, status, statm, schedstat, mountinfo and fdinfo/
- * of an arbitrary process. It reads the others only for a request that cannot come from that part of execve(2). */
+/* Facts from /proc about a thread that waits for a reply: its signals, groups and system call. */
 #ifndef RFS_FUSE_CALLER_H
 #define RFS_FUSE_CALLER_H
 
@@ -11,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
-#include "core/shell.h"
+#include "../core/shell.h"
 
 /* Find out which unblocked signals are pending for thread `tid`, which waits for a reply. */
 enum caller_signals caller_read_signals(pid_t tid);
@@ -21,7 +16,8 @@ bool caller_is_exiting(pid_t tid);
 
 /* Returns the number of the thread's system call as soon as the thread sleeps, and its first
  * arguments. -1: unknown. */
-#define CALLER_ARGS 5u
+#define CALLER_OUTSIDE (-2) /* in no system call, such as a thread of io_uring */
+#define CALLER_ARGS    5u
 long caller_await_system_call(pid_t tid, uint64_t args[CALLER_ARGS]);
 /* The length that the thread has passed to copy_file_range(2); 0: unknown. */
 uint64_t caller_copy_length(pid_t tid);
@@ -34,10 +30,5 @@ void caller_find_user(pid_t tid, struct requester *who);
 bool caller_is_always_visible(void);
 /* Append the thread's supplementary groups as an array of uint32_t. False: they are unknown. */
 bool caller_get_groups(pid_t tid, struct buf *gids);
-
-/* Read the beginning of /proc/PID/`name`. False: the file is empty or cannot be read. */
-bool proc_read_file(pid_t pid, const char *name, char *text, size_t size);
-/* The number after the word `field`; 0: the text does not contain it. */
-uint64_t proc_number(const char *text, const char *field, int base);
 
 #endif

@@ -1,7 +1,6 @@
 /* Reads the signals, groups and system call of a thread from /proc. */
 #include "caller.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,6 +11,7 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+#include "files.h"
 #include "threads.h"
 
 /* A thread needs a moment to fall asleep after it has sent a request. */
@@ -23,29 +23,6 @@
 static uint64_t signal_bit(int signal_number)
 {
 	return 1ull << (signal_number - 1);
-}
-
-bool proc_read_file(pid_t pid, const char *name, char *text, size_t size)
-{
-	char path[64];
-	ssize_t n;
-	int fd;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	n = read(fd, text, size - 1);
-	(void)close(fd);
-	text[n > 0 ? n : 0] = '\0';
-	return n > 0;
-}
-
-uint64_t proc_number(const char *text, const char *field, int base)
-{
-	const char *at = strstr(text, field);
-
-	return at != NULL ? strtoull(at + strlen(field), NULL, base) : 0;
 }
 
 /* An exiting thread gives up its memory before it closes its files. */
@@ -60,15 +37,14 @@ enum caller_signals caller_read_signals(pid_t tid)
 {
 	const uint64_t stop =
 	        signal_bit(SIGINT) | signal_bit(SIGQUIT) | signal_bit(SIGTERM) | signal_bit(SIGHUP);
-	char status[4096];
+	const char *status = threads_read(tid, THREAD_STATUS);
 	uint64_t pending;
 
-	if (tid <= 0 || !proc_read_file(tid, "status", status, sizeof(status)) ||
-	    strstr(status, "SigPnd:") == NULL)
+	if (status == NULL || strstr(status, "\nSigPnd:") == NULL)
 		return CALLER_UNKNOWN;
 	/* In these masks of signals, bit n - 1 stands for signal n. */
-	pending = (proc_number(status, "SigPnd:", 16) | proc_number(status, "ShdPnd:", 16)) &
-	          ~proc_number(status, "SigBlk:", 16);
+	pending = (proc_number(status, "\nSigPnd:", 16) | proc_number(status, "\nShdPnd:", 16)) &
+	          ~proc_number(status, "\nSigBlk:", 16);
 	/* A pending signal that will end the process appears in /proc as SIGKILL. */
 	if ((pending & signal_bit(SIGKILL)) != 0)
 		return CALLER_KILLED;
@@ -78,7 +54,7 @@ enum caller_signals caller_read_signals(pid_t tid)
 long caller_await_system_call(pid_t tid, uint64_t args[CALLER_ARGS])
 {
 	const struct timespec pause = {.tv_nsec = RUNNING_PAUSE_NS};
-	char text[192], *at;
+	char text[256], *at;
 	long number;
 
 	for (unsigned i = 0; i < RUNNING_TRIES; i++) {
@@ -91,7 +67,8 @@ long caller_await_system_call(pid_t tid, uint64_t args[CALLER_ARGS])
 		number = strtol(text, &at, 10);
 		for (unsigned k = 0; k < CALLER_ARGS; k++)
 			args[k] = strtoull(at, &at, 16);
-		return number;
+		/* The line ends with the instruction pointer, which is 0 for threads of the kernel. */
+		return number >= 0 && strstr(at, " 0x0\n") == NULL ? number : CALLER_OUTSIDE;
 	}
 	return -1;
 }
@@ -129,11 +106,9 @@ static uint32_t id_for_files(const char *line)
 /* A thread of the kernel, such as its NFS server, shows root while it acts for another user. */
 void caller_find_user(pid_t tid, struct requester *who)
 {
-	const char *uids, *gids;
-	char status[1024];
+	const char *status, *uids, *gids;
 
-	if (threads_ask_user(tid, who) ||
-	    !threads_read(tid, THREAD_STATUS, status, sizeof(status)) ||
+	if (threads_ask_user(tid, who) || (status = threads_read(tid, THREAD_STATUS)) == NULL ||
 	    strstr(status, "\nKthread:\t1") != NULL)
 		return;
 	uids = strstr(status, "\nUid:");
@@ -150,34 +125,19 @@ bool caller_is_always_visible(void)
 	       st.st_ino == HOST_PID_NAMESPACE_INO;
 }
 
-static void parse_groups(const char *text, struct buf *gids)
-{
-	for (char *end;; text = end) {
-		uint32_t gid = (uint32_t)strtoul(text, &end, 10);
-
-		if (end == text)
-			return;
-		buf_put(gids, &gid, sizeof(gid));
-	}
-}
-
-/* The line of the groups can have 700 KB, so proc_read_file() does not fit. */
 bool caller_get_groups(pid_t tid, struct buf *gids)
 {
-	char path[64], *line = NULL;
-	bool is_found = false;
-	size_t size = 0;
-	FILE *f;
+	const char *status = threads_read(tid, THREAD_STATUS);
+	const char *text = status != NULL ? strstr(status, "\nGroups:") : NULL;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)tid);
-	f = fopen(path, "re");
-	if (f == NULL)
+	if (text == NULL)
 		return false;
-	while (!is_found && getline(&line, &size, f) > 0)
-		is_found = strncmp(line, "Groups:", strlen("Groups:")) == 0;
-	if (is_found)
-		parse_groups(line + strlen("Groups:"), gids);
-	free(line);
-	(void)fclose(f);
-	return is_found;
+	text += strlen("\nGroups:");
+	for (char *end;; text = end) { /* the next line begins with a letter */
+		const uint32_t gid = (uint32_t)strtoul(text, &end, 10);
+
+		if (end == text)
+			return true;
+		buf_put(gids, &gid, sizeof(gid));
+	}
 }

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
-#include "core/shell.h"
+#include "../core/shell.h"
 
 /* All that /proc shows about the open file behind a descriptor. */
 struct descriptor {
@@ -28,6 +28,9 @@ bool process_get_ids(pid_t tid, pid_t *process, pid_t *parent);
 bool process_get_label(pid_t tid, struct thread_label *label);
 bool process_is_worker(pid_t pid);
 
+/* Whether the process was started with this variable. False if that is unknown. */
+bool process_has_variable(pid_t pid, const char *name, const char *value);
+
 /* The parent of the process of `tid`; 0: unknown. */
 pid_t process_parent(pid_t tid);
 
@@ -39,11 +42,12 @@ pid_t process_newest(void);
 bool process_has_handled_reply(pid_t tid, uint64_t *cpu_ns);
 
 /* Wait some milliseconds at most, until `tid` sleeps or has ended. Returns the number of the system
- * call in which it sleeps; -1: none, or unknown. */
+ * call in which it sleeps; negative: none, or unknown. */
 long process_await_sleep(pid_t tid);
 
-/* Whether `tid`, which waits for a reply, has called pread(2) or one of its relatives. */
-enum process_answer process_reads_at_offset(pid_t tid);
+/* For `tid`, which reads the file with the shown number `ino`. No: it has called read(2), or reads at the
+ * file's position in a similar way. Yes: it does anything else. */
+enum process_answer process_reads_at_offset(pid_t tid, uint64_t ino);
 
 /* Whether `tid`, which waits for a reply, has called open_by_handle_at(2). */
 bool process_opens_by_handle(pid_t tid);

@@ -3,10 +3,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include "files.h"
 
 #define KEPT_THREADS 128u
 #define KTHREADD_PID 2u /* the parent of the kernel's threads */
@@ -36,30 +36,35 @@ static int find_kept(pid_t tid, enum thread_file which)
 static int open_again(pid_t tid, enum thread_file which)
 {
 	struct kept_file *k = &kept[(unsigned)tid % KEPT_THREADS][which];
-	char path[32];
 
 	if (k->tid != 0)
 		(void)close(k->fd);
-	(void)snprintf(path, sizeof(path),
-	               which == THREAD_STATUS ? "/proc/%d/status" : "/proc/%d/comm", (int)tid);
 	k->fd = which == THREAD_PIDFD ? (int)syscall(SYS_pidfd_open, tid, THREAD_PIDFD_THREAD)
-	                              : open(path, O_RDONLY | O_CLOEXEC);
+	                              : proc_open(tid, which == THREAD_STATUS ? "status" : "comm");
 	k->tid = k->fd >= 0 ? tid : 0;
 	return k->fd;
 }
 
-static bool read_text(int fd, char *text, size_t size)
+/* One read(2) gives a consistent text, so it is repeated until the buffer is large enough. */
+static const char *read_text(int fd)
 {
-	const ssize_t n = fd >= 0 ? pread(fd, text, size - 1, 0) : 0;
+	static struct buf text;
+	ssize_t n = 0;
 
-	text[n > 0 ? n : 0] = '\0';
-	return n > 0;
+	for (size_t size = 4096; fd >= 0; size *= 4)
+		if ((n = pread(fd, buf_reserve(&text, size), size, 0)) < (ssize_t)size)
+			break;
+	if (n <= 0)
+		return NULL;
+	text.data[n] = '\0';
+	return (const char *)text.data;
 }
 
-bool threads_read(pid_t tid, enum thread_file which, char *text, size_t size)
+const char *threads_read(pid_t tid, enum thread_file which)
 {
-	return read_text(find_kept(tid, which), text, size) ||
-	       read_text(open_again(tid, which), text, size);
+	const char *text = read_text(find_kept(tid, which));
+
+	return text != NULL ? text : read_text(open_again(tid, which));
 }
 
 static bool ask_info(int fd, struct thread_info *info)

@@ -1,0 +1,29 @@
+/* Reads the files in /proc/PID/. This folder has all questions of the mount about other processes. Each can
+ * be answered with "unknown", and its caller then chooses what keeps the guarantees.
+ *
+ * /proc may hide a process (hidepid=), or belong to another PID namespace, whose numbers mean other
+ * processes. In a container, lxcfs replaces some files outside /proc/PID/ by those of the host.
+ *
+ * While execve(2) closes the files of a process, it waits for the mount and holds a lock. Depending on the
+ * kernel, that lock blocks the readers of these files in /proc/PID/: stat, syscall, environ, maps, and the
+ * links in ns/ and fd/. So the mount's event loop reads only comm, status, statm, schedstat, mountinfo and fdinfo/
+ * of an arbitrary process. It reads the others only for a request that cannot come from that part of execve(2). */
+#ifndef RFS_FUSE_PROC_FILES_H
+#define RFS_FUSE_PROC_FILES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <sys/types.h>
+
+/* Open /proc/PID/`name` for reading. Returns -1 and sets errno if the process is not visible. */
+int proc_open(pid_t pid, const char *name);
+FILE *proc_open_stream(pid_t pid, const char *name); /* the same, or NULL */
+/* Read the beginning of such a file. False: it is empty or cannot be read. */
+bool proc_read_file(pid_t pid, const char *name, char *text, size_t size);
+/* The number after the word `field`; 0: the text does not contain it. */
+uint64_t proc_number(const char *text, const char *field, int base);
+/* Whether there is certainly no thread with this id. This needs no /proc. */
+bool proc_has_ended(pid_t tid);
+
+#endif

@@ -1,0 +1,141 @@
+/* Each round: try an exclusive lock, or else wait for a shared one; map the file; work; unlock. */
+#include "mappers.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../src/base/mem.h"
+#include "tree_copy.h"
+
+#define N_MAPPERS  3u
+#define TIMEOUT_MS 2000u
+
+struct sim_mapper {
+	struct sim_host *host;
+	uint64_t ino;
+	uint64_t session; /* in which it works with the mapping; 0: it does not work */
+};
+
+static void begin_round(void *mapper);
+
+static void submit(struct sim_mapper *m, enum fs_op_kind kind, uint32_t flags, client_cb next)
+{
+	(void)client_submit(m->host->client, &(struct fs_op){kind, flags, .ino = m->ino},
+	                    TIMEOUT_MS, next, m);
+}
+
+static void on_unlocked(void *mapper, const struct fs_result *res)
+{
+	struct sim_mapper *m = mapper;
+
+	if (res->err != 0)
+		submit(m, FS_OP_UNLOCK, FS_F_LOCK_BYTES, on_unlocked);
+	else
+		host_after(m->host, rng_below(&m->host->sim->rng, 20000), begin_round, m);
+}
+
+static void end_round(void *mapper)
+{
+	struct sim_mapper *m = mapper;
+
+	m->session = 0;
+	submit(m, FS_OP_UNLOCK, FS_F_LOCK_BYTES, on_unlocked);
+}
+
+static bool holds_lock(struct sim *s, uint64_t session)
+{
+	const struct fs_result res =
+	        tree_read(s, s->newest, &(struct fs_op){FS_OP_LOCK_LIST, .list.bytes_max = 4096});
+	struct reader r = reader_of(res.data, res.data_len);
+	struct fs_lock l;
+
+	while (fs_lock_next(&r, &l))
+		if (l.session == session && (l.flags & FS_F_LOCK_WAIT) == 0)
+			return true;
+	return false;
+}
+
+static void on_mapped(void *mapper, const struct fs_result *res)
+{
+	struct sim_mapper *m = mapper;
+	struct sim *s = m->host->sim;
+
+	m->session = res->err == 0 ? client_session(m->host->client) : 0;
+	for (const struct sim_mapper *other = s->mappers; other < s->mappers + N_MAPPERS; other++)
+		if (other != m && holds_lock(s, other->session) && holds_lock(s, m->session))
+			sim_fail(s, "%s and %s have both mapped and locked a file", m->host->name,
+			         other->host->name);
+	host_after(m->host, rng_below(&s->rng, 20000), end_round, m);
+}
+
+static void on_shared(void *mapper, const struct fs_result *res)
+{
+	if (res->err == 0)
+		submit(mapper, FS_OP_LOCK_MAP, 0, on_mapped);
+	else
+		end_round(mapper);
+}
+
+/* A host may already have the mapping when it begins to wait. */
+static void on_tried(void *mapper, const struct fs_result *res)
+{
+	struct sim_mapper *m = mapper;
+	const uint32_t shared = FS_F_LOCK_BYTES | FS_F_LOCK_SHARED;
+
+	m->host->sim->totals.waits += res->err == -EAGAIN;
+	if (res->err == 0)
+		submit(m, FS_OP_LOCK, shared | FS_F_MAPPED, on_mapped);
+	else if (res->err != -EAGAIN)
+		end_round(m);
+	else if (rng_permille(&m->host->sim->rng, 500))
+		submit(m, FS_OP_LOCK, shared | FS_F_LOCK_WAIT | FS_F_MAPPED, on_mapped);
+	else
+		submit(m, FS_OP_LOCK, shared | FS_F_LOCK_WAIT, on_shared);
+}
+
+static void on_created(void *mapper, const struct fs_result *res)
+{
+	struct sim_mapper *m = mapper;
+
+	m->ino = res->err == 0 && client_protocol_version(m->host->client) >= FS_VERSION_0_4
+	                 ? res->attr.ino
+	                 : 0;
+	host_after(m->host, 1000, begin_round, m);
+}
+
+static void begin_round(void *mapper)
+{
+	struct sim_mapper *m = mapper;
+
+	if (m->ino != 0)
+		submit(m, FS_OP_LOCK, FS_F_LOCK_BYTES, on_tried);
+	else
+		(void)client_submit(m->host->client,
+		                    &(struct fs_op){FS_OP_PUT, .put.path = FS_STR("lock.mdb")},
+		                    TIMEOUT_MS, on_created, m);
+}
+
+void mappers_start(struct sim *s)
+{
+	if (s->plan.maps == 0)
+		return;
+	s->mappers = mem_calloc(N_MAPPERS, sizeof(*s->mappers));
+	for (unsigned i = 0; i < N_MAPPERS; i++) {
+		struct sim_mapper *m = &s->mappers[i];
+
+		m->host = host_new(s, "mapper", i, 1000);
+		host_boot(m->host, &(struct client_opts){.session_timeout_ms =
+		                                                 (uint32_t)s->plan.session_ms});
+		host_after(m->host, 1000, begin_round, m);
+	}
+}
+
+void mappers_end(struct sim *s)
+{
+	for (unsigned i = 0; s->mappers != NULL && i < N_MAPPERS; i++)
+		host_kill(s->mappers[i].host);
+}
+
+void mappers_free(struct sim *s)
+{
+	free(s->mappers);
+}
