@@ -228,9 +228,9 @@ struct client_req *available_read(struct available *a, const struct fs_op *op, u
 
 	if (a->local != NULL)
 		return client_submit(a->local, op, timeout_ms, cb, ctx);
-	/* A host that all nodes refuse must not keep reading, even if no revocation is proved. */
+	/* A host that its own nodes refuse must not keep reading, even if no revocation is proved. */
 	client_get_info(a->settings.client, &info);
-	if (info.refused == RFS_EIDENTITY)
+	if (info.refused == RFS_EIDENTITY && !info.finds_only_strangers)
 		*res = (struct fs_result){.err = RFS_ENOQUORUM};
 	else
 		copy_read(saver_copy(a->saver), op, res);
@@ -239,6 +239,11 @@ struct client_req *available_read(struct available *a, const struct fs_op *op, u
 		res->data_len = (uint32_t)space->len;
 	}
 	return NULL;
+}
+
+bool available_has_saved_files(const struct available *a)
+{
+	return a->saver != NULL && saver_copy(a->saver)->root != 0;
 }
 
 void available_put_status(const struct available *a, struct buf *b)

@@ -69,6 +69,7 @@ bool available_knows_root(const struct available *a); /* a quorum has confirmed 
 /* The previous process had no quorum. Become stale at once, unless a quorum has answered this one. */
 void available_assume_stale(struct available *a, time_t since_s);
 bool available_has_copy(const struct available *a); /* if not, the source is the local node */
+bool available_has_saved_files(const struct available *a);
 
 enum available_route available_route(const struct available *a, const struct fs_op *op);
 

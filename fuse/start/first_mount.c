@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "predecessor.h"
+#include "../available/available.h"
 #include "../daemon.h"
 #include "../probe.h"
 #include "../../src/base/clock.h"
@@ -124,7 +125,8 @@ static bool is_refused_after_mounting(const struct program *p)
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	return p->available != NULL && p->options.id == 0 && info.refused != 0;
+	return p->available != NULL && p->options.id == 0 && info.refused != 0 &&
+	       !(info.finds_only_strangers && available_has_saved_files(p->available));
 }
 
 /* A host without any right still gets its mount, because it often joins before it gets rights. */

@@ -6,6 +6,8 @@
 #ifndef RFS_BASE_ERR_H
 #define RFS_BASE_ERR_H
 
+#include <stdbool.h>
+
 enum rfs_code {
 	RFS_ECORRUPT = -1000, /* data from disk or network has a wrong checksum or format */
 	RFS_EPROTO = -1001,   /* a peer violated the protocol */
@@ -30,6 +32,8 @@ enum rfs_code {
 /* An error code and its message. `msg` is "" while `code` is 0. */
 struct rfs_err {
 	int code;
+	/* With RFS_EIDENTITY: the other end has no certificate that this program trusts. */
+	bool is_stranger;
 	char msg[512];
 };
 

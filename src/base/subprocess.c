@@ -5,6 +5,10 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -91,6 +95,21 @@ int subprocess_exec(const char *path, char *const argv[], char *const env[])
 {
 	(void)execvpe(path, argv, env);
 	return -errno;
+}
+
+bool subprocess_is_in_path(const char *program)
+{
+	const char *dirs = getenv("PATH"); // NOLINT(concurrency-mt-unsafe)
+	char path[PATH_MAX];
+
+	for (size_t n; dirs != NULL && dirs[0] != '\0'; dirs += n + (dirs[n] == ':')) {
+		n = strcspn(dirs, ":");
+		if (snprintf(path, sizeof(path), "%.*s/%s", (int)n, dirs, program) <
+		            (int)sizeof(path) &&
+		    access(path, X_OK) == 0)
+			return true;
+	}
+	return false;
 }
 
 int subprocess_exit_code(int status)

@@ -30,6 +30,8 @@ pid_t subprocess_fork_helper(int *channel);
 /* Replace this process by a program. If that fails, it sets errno and returns -errno. */
 int subprocess_exec(const char *path, char *const argv[], char *const env[]);
 
+bool subprocess_is_in_path(const char *program);
+
 /* Convert a status of waitpid(2) as a shell does: to the exit code, or 128 plus the signal. */
 int subprocess_exit_code(int status);
 /* Wait for the end of a child, and return that code or -errno. A negative `pid` is returned as it is. */

@@ -55,7 +55,7 @@ bool backup_status_is_overdue(const struct wire_status *st)
 	       backup_status_age_s(st, r->good_s) > BACKUP_OVERDUE_S;
 }
 
-bool backup_status_is_failing(const struct wire_status *st, struct buf *why)
+static bool is_failing(const struct wire_status *st, struct buf *why)
 {
 	const struct wire_backup_report *r = &st->backup;
 	const uint64_t enabled_s = trusted_date_s(st, r->enabled_s);
@@ -105,7 +105,7 @@ bool backup_status_has_recent_copy(const struct survey *s)
 	return n != NULL && is_recent_date(&n->status, n->status.backup.copy.good_s);
 }
 
-bool backup_status_is_copy_failing(const struct wire_status *st, struct buf *why)
+static bool is_copy_failing(const struct wire_status *st, struct buf *why)
 {
 	const struct wire_copy_report *r = &st->backup.copy;
 
@@ -119,4 +119,55 @@ bool backup_status_is_copy_failing(const struct wire_status *st, struct buf *why
 	else
 		return false;
 	return true;
+}
+
+/* ---- findings ---- */
+
+bool backup_status_is_misdated(const struct wire_status *st, uint64_t date_s)
+{
+	return date_s > st->date_ms / 1000 + BACKUP_CLOCK_SLACK_S;
+}
+
+static bool has_foreign(const struct wire_backup_report *r, struct buf *text)
+{
+	const bool is_remote = r->copy.enabled_s != 0 && r->copy.foreign > 0;
+	const uint64_t n = is_remote ? r->copy.foreign : r->foreign;
+
+	if (r->enabled_s == 0 || n == 0)
+		return false;
+	buf_printf(text,
+	           "%s has %" PRIu64 " backup%s of other clusters. If one of them was "
+	           "lost and is not restored yet, restore it. Otherwise move its backups away",
+	           is_remote ? r->copy.target : "the directory of the backups", n,
+	           n == 1 ? "" : "s");
+	return true;
+}
+
+bool backup_status_finds(const struct wire_status *st, enum backup_finding what, struct buf *text)
+{
+	switch (what) {
+	case BACKUP_FAILS: return is_failing(st, text);
+	case BACKUP_COPY_FAILS: return is_copy_failing(st, text);
+	case BACKUP_FOREIGN: return has_foreign(&st->backup, text);
+	case BACKUP_MISDATED:
+		if (st->backup.enabled_s == 0 || !backup_status_is_misdated(st, st->backup.good_s))
+			break;
+		buf_printf(text,
+		           "the last backup has a date in the future, so a clock was or is wrong");
+		return true;
+	case BACKUP_FINDINGS: break;
+	}
+	return false;
+}
+
+const char *backup_finding_summary(enum backup_finding what)
+{
+	static const char *const summaries[BACKUP_FINDINGS] = {
+	        [BACKUP_FAILS] = "The daily backup fails",
+	        [BACKUP_MISDATED] = "The last backup has a date in the future",
+	        [BACKUP_COPY_FAILS] = "Copying the daily backup fails",
+	        [BACKUP_FOREIGN] = "Backups of other clusters were found",
+	};
+
+	return summaries[what];
 }

@@ -12,18 +12,28 @@
 const struct survey_node *backup_status_newest(const struct survey *s);
 /* Whether a host whose node answers has made a good backup within BACKUP_OVERDUE_S. */
 bool backup_status_is_recent(const struct survey *s);
-/* Whether the daily backups of this node's host are on, but fail or do not run. If so, append the
- * reason to `why`. */
-bool backup_status_is_failing(const struct wire_status *st, struct buf *why);
-/* Whether they are on, and the host has made no good backup within BACKUP_OVERDUE_S. */
+/* Whether the daily backups of this node's host are on, and it has made no good backup within BACKUP_OVERDUE_S. */
 bool backup_status_is_overdue(const struct wire_status *st);
 
 /* Of the hosts that copy their backups to another site, the one with the newest copy, or else any.
  * NULL: no node that answers is on such a host. */
 const struct survey_node *backup_status_newest_copy(const struct survey *s);
-/* Like backup_status_is_recent() and backup_status_is_failing(), for the copies. */
-bool backup_status_has_recent_copy(const struct survey *s);
-bool backup_status_is_copy_failing(const struct wire_status *st, struct buf *why);
+bool backup_status_has_recent_copy(const struct survey *s); /* like backup_status_is_recent() */
+
+/* What can be wrong with the backups of a host. Status, the page and `doctor` all report these. */
+enum backup_finding {
+	BACKUP_FAILS, /* or does not run */
+	BACKUP_MISDATED,
+	BACKUP_COPY_FAILS,
+	BACKUP_FOREIGN, /* other clusters have backups in the same place */
+	BACKUP_FINDINGS
+};
+/* Whether the finding holds for this node's host. If so, append the details to `text`. */
+bool backup_status_finds(const struct wire_status *st, enum backup_finding what, struct buf *text);
+/* A sentence without details, so without a path or an error. */
+const char *backup_finding_summary(enum backup_finding what);
+/* Whether a date of a backup or a copy is in the future. */
+bool backup_status_is_misdated(const struct wire_status *st, uint64_t date_s);
 
 uint64_t backup_status_age_s(const struct wire_status *st, uint64_t date_s); /* 0: in the future */
 void backup_status_put_age(struct buf *text, uint64_t s); /* "5 min", "30 hours" or "3 days" */

@@ -379,6 +379,10 @@ void client_get_info(const struct client *c, struct client_info *info)
 	info->passed_on = c->chosen.passed_on;
 	memcpy(info->passed_on_why, c->chosen.passed_on_why, sizeof(info->passed_on_why));
 	info->refused = links_refused(&c->links);
+	info->finds_only_strangers = info->refused != 0;
+	for (size_t i = 0; i < c->links.n; i++)
+		if (c->links.nodes[i]->refused != 0 && !c->links.nodes[i]->is_stranger)
+			info->finds_only_strangers = false;
 	memcpy(info->last_error, info->refused != 0 ? c->links.refusal : c->core.last_error,
 	       sizeof(info->last_error));
 	info->is_revoked = c->core.revoked != NULL;

@@ -337,6 +337,7 @@ bool link_disconnected(struct link *l, const struct rfs_err *why)
 	links_dial_others(ls);
 	l->tried = true;
 	l->refused = is_permanent_refusal(why->code) ? why->code : 0;
+	l->is_stranger = why->is_stranger;
 	if (l->refused != 0) {
 		memcpy(ls->refusal, ls->conn_error, sizeof(ls->refusal));
 		wait_ms = CLIENT_REDIAL_ALIEN_MS;

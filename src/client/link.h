@@ -28,8 +28,9 @@ struct link {
 	bool was_up;              /* at least once */
 	bool complained;          /* the log already says that this node refuses the client */
 	bool named_cluster;       /* the client knew its cluster when it began to connect */
-	bool tried;  /* the last connection has ended or failed, and none is ready now */
-	int refused; /* RFS_EIDENTITY or RFS_EVERSION: the node refuses this client */
+	bool tried;       /* the last connection has ended or failed, and none is ready now */
+	int refused;      /* RFS_EIDENTITY or RFS_EVERSION: the node refuses this client */
+	bool is_stranger; /* see struct rfs_err */
 	uint64_t dial_at_ms, dialed_ms; /* time of the next and of the last attempt to connect */
 	uint64_t down_ms;               /* time when the connection was lost */
 	uint32_t retry_span_ms;         /* see retry_ms() */

@@ -14,6 +14,7 @@ static const struct field report[] = {
 	[1] = FIELD(enabled_s), FIELD(good_s), FIELD(file), FIELD(is_encrypted),
 	[5] = FIELD(without_majority), FIELD(tried_s), FIELD(error),
 	[8] = FIELD(copy.enabled_s), FIELD(copy.good_s), FIELD(copy.target), FIELD(copy.error),
+	[12] = FIELD(copy.foreign), FIELD(foreign),
 };
 #undef STRUCT
 /* clang-format on */

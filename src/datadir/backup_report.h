@@ -7,9 +7,6 @@
 
 #include "../wire/codec.h"
 
-/* A date of a backup that is later than the clock by more than this comes from a wrong clock. */
-#define BACKUP_CLOCK_SLACK_S 3600u
-
 /* If the file is missing or damaged, the report is all zero. */
 void backup_report_read(const char *dir, struct wire_backup_report *r);
 /* Replace the file atomically. Unless `running` is NULL, *running gets a file descriptor, or -1.

@@ -124,6 +124,9 @@ void conn_fail(struct net_conn *c, int code, const char *fmt, ...)
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	(void)rfs_err_set(&err, code, "%s: %s", c->peer.name, text);
+	/* A dialled node can only refuse this program after the handshake. */
+	err.is_stranger =
+	        code == RFS_EIDENTITY && c->state == CONN_HANDSHAKE && c->listener == NULL;
 	conn_end(c, &err);
 }
 

@@ -5,6 +5,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
+#include "../base/subprocess.h"
 #include "../datadir/backup_report.h"
 #include "../datadir/lock.h"
 
@@ -115,6 +116,7 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 static void read_backup_report(void *ctx, struct wire_backup_report *report)
 {
 	backup_report_read(((struct node *)ctx)->dir.path, report);
+	report->lacks_age = report->enabled_s != 0 && !subprocess_is_in_path("age");
 }
 
 /* ---- events of the replica ---- */

@@ -224,7 +224,7 @@ static void put_verdict(const struct survey *s, json_t *o)
 static json_t *backups(const struct survey *s)
 {
 	const struct survey_node *newest = backup_status_newest(s);
-	json_t *o, *failing = json_array();
+	json_t *o, *failing = json_array(), *findings = json_array();
 	bool is_enabled = false;
 	struct buf why = {0};
 
@@ -232,12 +232,19 @@ static json_t *backups(const struct survey *s)
 		if (!n->reachable || n->hidden)
 			continue;
 		is_enabled |= n->status.backup.enabled_s != 0;
-		if (backup_status_is_failing(&n->status, &why))
-			(void)json_array_append_new(failing, integer(n->at.id));
+		for (enum backup_finding what = 0; what < BACKUP_FINDINGS; what++) {
+			if (!backup_status_finds(&n->status, what, &why))
+				continue;
+			(void)json_array_append_new(
+			        findings, json_pack("{s:o, s:s}", "node", integer(n->at.id), "text",
+			                            backup_finding_summary(what)));
+			if (what == BACKUP_FAILS)
+				(void)json_array_append_new(failing, integer(n->at.id));
+		}
 	}
 	buf_free(&why);
-	o = json_pack("{s:b, s:b, s:o}", "enabled", is_enabled, "recent",
-	              backup_status_is_recent(s), "failing", failing);
+	o = json_pack("{s:b, s:b, s:o, s:o}", "enabled", is_enabled, "recent",
+	              backup_status_is_recent(s), "failing", failing, "findings", findings);
 	if (newest != NULL) {
 		set(o, "node", newest->at.id);
 		set(o, "age_seconds",

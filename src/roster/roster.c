@@ -44,7 +44,7 @@ static const struct field roster[] = {
 	[1] = FIELD(generation), FIELD(version), FIELD(authority), FIELD(last_node_id),
 	[5] = FIELD_POINTER(hosts, n_hosts, host_fields),
 	[6] = FIELD_ARRAY(tokens, n_tokens, token_fields),
-	[7] = FIELD(chain),
+	[7] = FIELD(chain), FIELD(cluster_id),
 };
 #undef STRUCT
 static const struct fields roster_fields = FIELDS(roster, struct roster);
@@ -112,7 +112,8 @@ void roster_encode(const struct roster *r, struct buf *out)
 
 void roster_encode_nodes(const struct roster *r, struct buf *out)
 {
-	struct roster nodes = {.generation = r->generation, .version = r->version};
+	struct roster nodes = {
+	        .generation = r->generation, .version = r->version, .cluster_id = r->cluster_id};
 
 	memcpy(nodes.authority, r->authority, sizeof(nodes.authority));
 	for (size_t i = 0; i < r->n_hosts; i++)

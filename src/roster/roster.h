@@ -100,6 +100,9 @@ struct roster {
 	 * signs the key of the next one. The newest is first. Nodes send them in the TLS handshake. */
 	char chain[ROSTER_CHAIN_BYTES];
 	uint64_t last_node_id;
+	/* Random; it tells apart clusters to which `init` was given the same name. 0: the name itself is
+	 * random, or a release before 0.4 has created the cluster. */
+	uint32_t cluster_id;
 	struct roster_host *hosts;
 	size_t n_hosts;
 	struct roster_token tokens[ROSTER_TOKENS_MAX];

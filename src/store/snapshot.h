@@ -43,7 +43,8 @@ struct store_snapshot;
  * owner uses the store. */
 int store_snapshot_open(struct store *s, size_t chunk_bytes, struct store_snapshot **out,
                         struct rfs_err *err);
-/* Leave out the past (model/past.h). Call this before the first chunk is read. */
+/* Leave out the past (model/past.h), and the contents of files without a name. The digest in the chunks
+ * may then differ from that of the store. Call this before the first chunk is read. */
 void store_snapshot_omit_past(struct store_snapshot *sn);
 /* Commit the open batch, and save the newest events of keys (history.h) as a flush does. */
 void store_save_events(struct store *s);

@@ -227,12 +227,16 @@ struct wire_member {
 	bool is_refused;
 };
 
+/* A date of a backup that is later than the clock by more than this comes from a wrong clock. */
+#define BACKUP_CLOCK_SLACK_S 3600u
+
 /* The copies of a host's daily backups at another site. Dates are in seconds since 1970. */
 struct wire_copy_report {
 	uint64_t enabled_s; /* when the target was set; 0: the host makes no copies */
 	uint64_t good_s;    /* when the backup of the last checked copy began; 0: there is none */
 	char target[WIRE_TEXT_MAX];
 	char error[WIRE_TEXT_MAX]; /* why the last attempt has failed; "": it has not */
+	uint64_t foreign;          /* backups there of other clusters */
 };
 
 /* The daily backups of a node's host. Dates are in seconds since 1970. */
@@ -243,6 +247,8 @@ struct wire_backup_report {
 	bool is_encrypted, without_majority;
 	uint64_t tried_s;              /* when the last attempt began */
 	char error[2 * WIRE_TEXT_MAX]; /* why it has failed; "": it has not */
+	uint64_t foreign;              /* as for the copies */
+	bool lacks_age;                /* the node finds no program age */
 	struct wire_copy_report copy;
 };
 

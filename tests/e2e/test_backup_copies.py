@@ -97,7 +97,7 @@ def test_a_cluster_is_restored_from_the_copy(env):
     (key, public), far, (port,) = new_key(env, "key"), env.dir / "far" / "my site", free_ports(1)
     config = define_remote(env, type="alias", remote=far.parent)
     with ManagedCluster(env.dir, quick_end=True) as cluster:
-        a = cluster.host("a").init("--cluster-name", "c", "--metrics", f"127.0.0.1:{port}")
+        a = cluster.host("a").init("--metrics", f"127.0.0.1:{port}")
         check_refusals(a, config, public)
         a.env = {"RCLONE_CONFIG": str(config)}
         a.ctl("backups", "on", "--copy-to", "far:my site")
@@ -105,9 +105,11 @@ def test_a_cluster_is_restored_from_the_copy(env):
         says(a.ctl("status"), "backup copy: none yet")
         says(a.ctl("backups", "on", "--no-encryption", code=2), "only encrypted backups leave")
 
-        kept = ["notes", *(f"20030101T000000Z-{rest}" for rest in ("c@a.backup.age", "c@a.backup.keep", "c@b.backup.partial.upload")),
-                "20010101T000000Z-c@ab.backup", "20010101T000000Z-other@a.backup"]
-        for name in [*kept, "20020101T000000Z-c@a.backup.age", "20040101T000000Z-c@a.backup.age.partial.upload"]:
+        c = json.loads(a.ctl("status", "--json"))["cluster"]  # a random name needs no id, so the copies are named as in 0.3
+        kept = ["notes", *(f"20030101T000000Z-{c}@{rest}" for rest in ("a.backup.age", "a.backup.keep", "b.backup.partial.upload")),
+                f"20010101T000000Z-{c}@ab.backup", "20010101T000000Z-other@a.backup"]
+        for name in [*kept, f"20020101T000000Z-{c}@a.backup.age", f"20040101T000000Z-{c}@a.backup.age.partial.upload",
+                     f"20050101T000000Z-{c}@a.backup.age.partial.upload.1f2e3d4c.partial"]:
             (far / name).write_text("old")
         a.ctl("set", "color", "blue")
         made = back_up(a)
@@ -120,6 +122,7 @@ def test_a_cluster_is_restored_from_the_copy(env):
 
         a.kill()
         shutil.rmtree(a.data)
+        (far / kept[-1]).unlink()
         b = cluster.host("b").init("--restore", "far:my site", "--identity", key, "--rclone-config", config)
         equal((b / "color").read_text(), "blue", "the restored file")
         says(b.said(), ", encrypted; the newest 2")

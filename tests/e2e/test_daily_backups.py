@@ -203,6 +203,7 @@ def test_a_file_is_extracted_from_last_nights_encrypted_backup(env):
         equal(b.ctl("extract", "latest", "color")[:4], "blue", "a file on the host that has left")
 
         c = cluster.host("c")
+        (directory / "20010101T000000Z-other@a.backup").unlink()
         says(c.fail("init", "--restore", directory, code=2), "is encrypted")
         equal((c.init("--restore", directory, "--identity", key) / "color").read_text(), "blue", "the restored file")
         says(c.said(), "warning: the new backups are not encrypted")

@@ -165,7 +165,7 @@ START_TEST(test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exist
 	set_nodes("cL+");
 	own->lock.is_held = true;
 	expect_one_problem("ends after each start", "journalctl");
-	own->lock.failure = (struct rfs_err){-EIO, "fsync"};
+	own->lock.failure = (struct rfs_err){-EIO, .msg = "fsync"};
 	expect_one_problem("has failed: fsync", "dmesg");
 	ASSERT(says("raftctl rebuild") && !insists_on("rebuild"));
 	own->lock.failure.code = RFS_ECORRUPT;

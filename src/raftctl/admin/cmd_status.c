@@ -169,16 +169,22 @@ static void print_json(const struct ctl *ctl, const struct survey *s,
 	ctl_json_print(o);
 }
 
-static bool has_failing_backups(const struct survey *s)
+static void judge_backups(const struct survey *s, struct verdict *v)
 {
-	struct buf why = {0};
-	bool fails = false;
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		for (enum backup_finding what = 0; what < BACKUP_FINDINGS; what++) {
+			struct buf details = {0}, text = {0};
 
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		fails |= n->reachable && (backup_status_is_failing(&n->status, &why) ||
-		                          backup_status_is_copy_failing(&n->status, &why));
-	buf_free(&why);
-	return fails;
+			if (!n->reachable || n->hidden ||
+			    !backup_status_finds(&n->status, what, &details))
+				continue;
+			buf_printf(&text, "backup%s: node %" PRIu64 ": ",
+			           what == BACKUP_COPY_FAILS ? " copy" : "", n->status.node_id);
+			text_put_escaped(&text, details.data, details.len);
+			verdict_add_warning(v, &text, what != BACKUP_FOREIGN);
+			buf_free(&details);
+		}
+	}
 }
 
 static int status_run(struct ctl *ctl)
@@ -193,7 +199,7 @@ static int status_run(struct ctl *ctl)
 	mount_list_fetch(ctl, s, &mounts);
 	verdict_begin(&v, s);
 	host_table_judge_mounts(s, &mounts, &v);
-	v.needs_doctor |= has_failing_backups(s);
+	judge_backups(s, &v);
 	(ctl->args.json ? print_json : print_text)(ctl, s, &mounts, &v);
 	verdict_end(&v);
 	free(mounts.at);

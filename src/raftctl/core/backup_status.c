@@ -3,13 +3,8 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include "../../datadir/backup_report.h"
+#include "../../base/text.h"
 #include "output.h"
-
-bool backup_status_is_misdated(const struct wire_status *st)
-{
-	return st->backup.good_s > st->date_ms / 1000 + BACKUP_CLOCK_SLACK_S;
-}
 
 /* ---- as text ---- */
 
@@ -25,7 +20,7 @@ void backup_status_describe(const struct survey *s, struct buf *text)
 	if (newest != NULL) {
 		const struct wire_status *st = &newest->status;
 
-		if (backup_status_is_misdated(st)) {
+		if (backup_status_is_misdated(st, st->backup.good_s)) {
 			buf_printf(text, "of unknown age, because its date is in the future");
 		} else {
 			backup_status_put_age(text, backup_status_age_s(st, st->backup.good_s));
@@ -54,7 +49,7 @@ bool backup_status_describe_copy(const struct survey *s, struct buf *text)
 	r = &n->status.backup.copy;
 	if (r->good_s == 0) {
 		buf_printf(text, "none yet");
-	} else if (r->good_s > n->status.date_ms / 1000 + BACKUP_CLOCK_SLACK_S) {
+	} else if (backup_status_is_misdated(&n->status, r->good_s)) {
 		buf_printf(text, "of unknown age, because its date is in the future");
 	} else {
 		backup_status_put_age(text, backup_status_age_s(&n->status, r->good_s));
@@ -64,31 +59,15 @@ bool backup_status_describe_copy(const struct survey *s, struct buf *text)
 	return true;
 }
 
-static void print_failures(const struct survey *s, const char *topic,
-                           bool (*is_failing)(const struct wire_status *st, struct buf *why))
-{
-	struct buf why = {0};
-
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		buf_clear(&why);
-		if (n->reachable && !n->hidden && is_failing(&n->status, &why))
-			text_print(stdout, "%s: node %" PRIu64 ": %s\n", topic, n->status.node_id,
-			           (const char *)why.data);
-	}
-	buf_free(&why);
-}
-
 void backup_status_print(const struct survey *s)
 {
 	struct buf text = {0};
 
 	backup_status_describe(s, &text);
 	text_print(stdout, "backup: %s\n", (const char *)text.data);
-	print_failures(s, "backup", backup_status_is_failing);
 	buf_clear(&text);
 	if (backup_status_describe_copy(s, &text))
 		text_print(stdout, "backup copy: %s\n", (const char *)text.data);
-	print_failures(s, "backup copy", backup_status_is_copy_failing);
 	buf_free(&text);
 }
 
@@ -130,7 +109,7 @@ static json_t *copy_json(const struct wire_status *st)
 	                             : json_null(),
 	              "error");
 	ctl_json_set_bytes(o, "target", r->target, strlen(r->target));
-	if (backup_status_is_copy_failing(st, &why))
+	if (backup_status_finds(st, BACKUP_COPY_FAILS, &why))
 		ctl_json_set_bytes(o, "error", why.data, why.len);
 	buf_free(&why);
 	return o;

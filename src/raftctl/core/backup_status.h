@@ -5,9 +5,6 @@
 #include <jansson.h>
 #include "../../client/backup_status.h"
 
-/* Whether the last good backup of this node's host has a date in the future. */
-bool backup_status_is_misdated(const struct wire_status *st);
-
 /* Append the age and the place of the newest backup, or why there is none. */
 void backup_status_describe(const struct survey *s, struct buf *text);
 /* The same for the newest copy at another site. Returns false if no host makes copies. */

@@ -334,6 +334,16 @@ bool ctl_catch_interrupts(struct ctl *ctl)
 	return !already;
 }
 
+void ctl_catch_stop_signals(struct ctl *ctl)
+{
+	const struct sigaction act = {.sa_handler = on_interrupt};
+
+	(void)ctl_catch_interrupts(ctl);
+	(void)sigaction(SIGTERM, &act, NULL);
+	if (signal(SIGHUP, SIG_IGN) != SIG_IGN)
+		(void)sigaction(SIGHUP, &act, NULL);
+}
+
 void ctl_release_interrupts(struct ctl *ctl)
 {
 	ctl->catches_interrupts = false;

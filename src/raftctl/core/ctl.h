@@ -90,6 +90,8 @@ int ctl_run(struct ctl *ctl);
 /* From now on Ctrl-C interrupts the command instead of ending the program: ctl_interrupted()
  * becomes true, and ctl_wait() returns -EINTR. Returns false if Ctrl-C was already caught. */
 bool ctl_catch_interrupts(struct ctl *ctl);
+/* The same, also for SIGTERM and SIGHUP. Under nohup(1), SIGHUP stays ignored. */
+void ctl_catch_stop_signals(struct ctl *ctl);
 void ctl_release_interrupts(struct ctl *ctl); /* Ctrl-C ends the program again */
 bool ctl_interrupted(void);
 void ctl_interrupt(void); /* has the effect of Ctrl-C; a signal handler may call it */

@@ -6,18 +6,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../../base/text.h"
 #include "../../datadir/backup_report.h"
 
-#define DATE_FORMAT  "%Y%m%dT%H%M%SZ-"
-#define DATE_SHAPE   "00000000T000000Z-"
-#define NO_MAJORITY  ".no-majority"
-#define BACKUP       ".backup"
-#define ENCRYPTED    ".age"
-#define RANDOM_BYTES 7u /* see fsdir_new_file() */
+#define DATE_FORMAT "%Y%m%dT%H%M%SZ-"
+#define DATE_SHAPE  "00000000T000000Z-"
+#define NO_MAJORITY ".no-majority"
+#define BACKUP      ".backup"
+#define ENCRYPTED   ".age"
 
 /* ---- names ---- */
 
@@ -32,31 +33,34 @@ void backup_name_format(struct backup_name *name, const char *maker, uint64_t da
 	               name->is_encrypted ? ENCRYPTED : "");
 }
 
-/* If the first *len bytes of `text` end with `suffix` and `more` other bytes, subtract both. */
-static bool cut_suffix(const char *text, size_t *len, const char *suffix, size_t more)
+/* If *text begins with `prefix`, move it past that. */
+static bool skip_prefix(const char **text, const char *prefix)
 {
-	const size_t n = strlen(suffix) + more;
-	const bool has_it = *len >= n && memcmp(text + *len - n, suffix, n - more) == 0;
+	const bool has_it = strncmp(*text, prefix, strlen(prefix)) == 0;
 
-	*len -= has_it ? n : 0;
+	*text += has_it ? strlen(prefix) : 0;
 	return has_it;
 }
 
 static bool parse_name(const char *text, const char *maker, struct backup_name *name)
 {
-	size_t len;
+	const char *end = NULL, *rest;
 
 	(void)snprintf(name->text, sizeof(name->text), "%s", text);
 	for (const char *shape = DATE_SHAPE; *shape != '\0'; shape++, text++)
 		if (*shape == '0' ? *text < '0' || *text > '9' : *text != *shape)
 			return false;
-	len = strlen(text);
-	name->is_partial = cut_suffix(text, &len, BACKUP_PARTIAL, RANDOM_BYTES);
-	name->is_encrypted = cut_suffix(text, &len, ENCRYPTED, 0);
-	if (!cut_suffix(text, &len, BACKUP, 0))
+	for (const char *at = text; (at = strstr(at, BACKUP)) != NULL; at++)
+		end = at;
+	if (end == NULL)
 		return false;
-	name->without_majority = cut_suffix(text, &len, NO_MAJORITY, 0);
-	return maker == NULL || (len == strlen(maker) && memcmp(text, maker, len) == 0);
+	rest = end + strlen(BACKUP);
+	name->is_encrypted = skip_prefix(&rest, ENCRYPTED);
+	name->is_partial = skip_prefix(&rest, BACKUP_PARTIAL);
+	name->without_majority = strstr(text, NO_MAJORITY BACKUP) != NULL;
+	end -= name->without_majority ? strlen(NO_MAJORITY) : 0;
+	return (name->is_partial || rest[0] == '\0') &&
+	       (maker == NULL || (skip_prefix(&text, maker) && text == end));
 }
 
 bool backup_name_is_of(const struct backup_name *name, const char *maker)
@@ -66,12 +70,19 @@ bool backup_name_is_of(const struct backup_name *name, const char *maker)
 	return parse_name(name->text, maker, &parsed);
 }
 
-bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b)
+static bool share_cluster_name(const struct backup_name *a, const struct backup_name *b)
 {
 	const char *of_a = a->text + strlen(DATE_SHAPE), *of_b = b->text + strlen(DATE_SHAPE);
 	const size_t n = strcspn(of_a, "@");
 
 	return n == strcspn(of_b, "@") && memcmp(of_a, of_b, n) == 0;
+}
+
+bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b)
+{
+	const char *id_a = strchrnul(a->text, '~'), *id_b = strchrnul(b->text, '~');
+
+	return share_cluster_name(a, b) && strncmp(id_a, id_b, strcspn(id_a, ".") + 1) == 0;
 }
 
 int backup_name_compare_dates(const void *a, const void *b)
@@ -84,9 +95,10 @@ int backup_name_compare_dates(const void *a, const void *b)
 
 /* ---- listing ---- */
 
-static void add_name(struct backup_list *list, const char *text, const char *maker, bool is_partial)
+static void add_name(struct backup_list *list, const char *text, uint64_t bytes, const char *maker,
+                     bool is_partial)
 {
-	struct backup_name name = {0}, present = {0};
+	struct backup_name name = {.bytes = bytes}, present = {0};
 
 	if (!parse_name(text, maker, &name) || name.is_partial != is_partial)
 		return;
@@ -107,9 +119,14 @@ void backup_list_parse(struct backup_list *list, const char *lines, const char *
 {
 	char *copy = mem_strdup(lines), *rest = copy;
 
-	for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
-		if (strlen(line) <= NAME_MAX && strchr(line, '/') == NULL)
-			add_name(list, line, maker, is_partial);
+	for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		const char *name = strsep(&line, ";");
+		uint64_t bytes = 0;
+
+		if (line != NULL && text_to_number(line, &bytes) && strlen(name) <= NAME_MAX &&
+		    strchr(name, '/') == NULL)
+			add_name(list, name, bytes, maker, is_partial);
+	}
 	free(copy);
 	sort_by_dates(list);
 }
@@ -119,11 +136,14 @@ static int list_names(const char *dir, const char *maker, bool is_partial, struc
 {
 	DIR *d = opendir(dir);
 	const struct dirent *entry;
+	struct stat st;
 
 	if (d == NULL)
 		return rfs_err_set(err, -errno, "%s: %s", dir, rfs_strerror(-errno));
 	while ((entry = readdir(d)) != NULL)
-		add_name(list, entry->d_name, maker, is_partial);
+		add_name(list, entry->d_name,
+		         fstatat(dirfd(d), entry->d_name, &st, 0) == 0 ? (uint64_t)st.st_size : 0,
+		         maker, is_partial);
 	(void)closedir(d);
 	sort_by_dates(list);
 	return 0;
@@ -135,7 +155,26 @@ int backup_dir_list(const char *dir, const char *maker, struct backup_list *list
 	return list_names(dir, maker, false, list, err);
 }
 
+size_t backup_list_count_foreign(const struct backup_list *list, const struct backup_name *own)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		n += !backup_names_share_cluster(&list->at[i], own);
+	return n;
+}
+
 /* ---- deleting ---- */
+
+void backup_list_select_maker(struct backup_list *list, const char *maker)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		if (backup_name_is_of(&list->at[i], maker))
+			list->at[n++] = list->at[i];
+	list->n = n;
+}
 
 void backup_list_select_expired(struct backup_list *list, const struct backup_name *made,
                                 uint64_t keep)

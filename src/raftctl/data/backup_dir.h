@@ -1,9 +1,9 @@
 /* A directory of daily backups. Several hosts and clusters may share one. A backup has the name
  *
- *   20261226T031500Z-CLUSTER@HOST[.no-majority].backup[.age]
+ *   20261226T031500Z-CLUSTER@HOST[~ID][.no-majority].backup[.age]
  *
- * CLUSTER@HOST is its maker. The date is that of the maker's clock, so only backup_order.h knows
- * which backup has the newest data. */
+ * CLUSTER@HOST~ID is its maker, where ID is roster.cluster_id. The date is that of the maker's clock, so
+ * only backup_order.h knows which backup has the newest data. */
 #ifndef RFS_RAFTCTL_DATA_BACKUP_DIR_H
 #define RFS_RAFTCTL_DATA_BACKUP_DIR_H
 
@@ -13,7 +13,7 @@
 #include <stdint.h>
 #include "../../base/err.h"
 
-/* An unfinished backup has its final name, this text, and random characters. */
+/* An unfinished backup has its final name, this text, and any other characters. */
 #define BACKUP_PARTIAL ".partial"
 
 struct backup_name {
@@ -22,6 +22,7 @@ struct backup_name {
 	bool is_future; /* the date is later than the clock of this host */
 	bool has_index; /* backup_order.h has found `index`, the log index of the backup */
 	uint64_t index;
+	uint64_t bytes; /* 0: not known */
 };
 bool backup_name_is_of(const struct backup_name *name, const char *maker);
 bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b);
@@ -38,9 +39,13 @@ struct backup_list {
 /* List the finished backups of `maker`, or all if it is NULL. `list` is all zero at first. */
 int backup_dir_list(const char *dir, const char *maker, struct backup_list *list,
                     struct rfs_err *err);
-/* The same for the names in `lines`. With `is_partial`, list the unfinished backups instead. */
+/* The same for `lines` of the form NAME;BYTES. With `is_partial`, list the unfinished backups instead. */
 void backup_list_parse(struct backup_list *list, const char *lines, const char *maker,
                        bool is_partial);
+/* Count the backups in `list` that other clusters than that of `own` have made. */
+size_t backup_list_count_foreign(const struct backup_list *list, const struct backup_name *own);
+/* Reduce `list` to the backups of `maker`. */
+void backup_list_select_maker(struct backup_list *list, const char *maker);
 /* Reduce `list`, which has the newest first, to the backups that must go so that `keep` remain. The
  * new backup `made` always remains, and so does the newest one that a majority has confirmed. */
 void backup_list_select_expired(struct backup_list *list, const struct backup_name *made,

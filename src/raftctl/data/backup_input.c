@@ -9,13 +9,16 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
+#include "../../base/progress.h"
 #include "../../datadir/scratch.h"
+#include "../core/confirm.h"
 #include "age.h"
 #include "backup_order.h"
 #include "backup_plan.h"
 #include "backup_remote.h"
 
 #define DOWNLOAD_TIMEOUT_MS 30000u
+#define ONLY_FILE           "backup"
 
 /* The directory for a host without settings, which has left its cluster or is being restored. */
 static void find_dir_without_settings(const struct ctl *ctl, char dir[PATH_MAX])
@@ -72,26 +75,96 @@ static int read_identity(struct identity *key, struct rfs_err *err)
 	return key->fd < 0 ? err->code : 0;
 }
 
+/* ---- choosing a cluster ---- */
+
+static void select_cluster(struct backup_list *list, struct backup_name of)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		if (backup_names_share_cluster(&list->at[i], &of))
+			list->at[n++] = list->at[i];
+	list->n = n;
+}
+
+/* Move the latest backup of each cluster to `latest`, and say what each cluster has. */
+static void list_clusters(const struct ctl *ctl, const char *dir, const struct backup_list *list,
+                          struct backup_list *latest)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		size_t earlier = 0, n = 0, oldest = i;
+		char size[32], *path;
+
+		for (size_t j = 0; j < list->n; j++) {
+			if (!backup_names_share_cluster(&list->at[j], &list->at[i]))
+				continue;
+			earlier += j < i;
+			oldest = j;
+			n++;
+		}
+		if (earlier > 0)
+			continue;
+		latest->at = mem_grow(latest->at, &latest->cap, latest->n + 1, sizeof(*latest->at));
+		latest->at[latest->n++] = list->at[i];
+		path = backup_remote_path(dir, list->at[i].text);
+		progress_format_bytes(list->at[i].bytes, size, sizeof(size));
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "cluster %zu: %zu backup%s since %.4s-%.2s-%.2s; the last has %s: %s",
+		        latest->n, n, n == 1 ? "" : "s", list->at[oldest].text,
+		        list->at[oldest].text + 4, list->at[oldest].text + 6, size, path);
+		free(path);
+	}
+}
+
+/* Reduce `list`, which is not empty, to one cluster. After a loss, the latest backup is often that of a
+ * new and empty cluster. So the date only decides for commands that change nothing. */
+static int choose_cluster(struct ctl *ctl, const char *dir, struct backup_list *list,
+                          struct rfs_err *err)
+{
+	const char *command = ctl->args.command->name;
+	const bool restores = strcmp(command, "init") == 0 || strcmp(command, "restore") == 0;
+	const bool can_ask = isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	struct backup_list latest = {0};
+	size_t chosen = 0;
+
+	if (backup_list_count_foreign(list, list->at) == 0)
+		return 0;
+	(void)ctl_error(
+	        ctl, CTL_DONE, "warning: %s has backups of several clusters%s", dir,
+	        restores ? ""
+	                 : ", and the date decides between them. To use another backup, name it");
+	list_clusters(ctl, dir, list, &latest);
+	for (; restores && chosen < latest.n; chosen++) {
+		char question[96];
+
+		(void)snprintf(question, sizeof(question), "Restore cluster %zu?%s", chosen + 1,
+		               chosen + 1 < latest.n ? " Type n for the next one." : "");
+		if (can_ask && !ctl_interrupted() && ctl_user_agrees(ctl, question))
+			break;
+	}
+	if (chosen < latest.n)
+		select_cluster(list, latest.at[chosen]);
+	free(latest.at);
+	return chosen < latest.n ? 0
+	                         : rfs_err_set(err, RFS_ECONFIG,
+	                                       "choose one of these clusters: name its last backup "
+	                                       "in place of the directory");
+}
+
+/* ---- choosing a backup ---- */
+
 /* Say so if the name of another backup suggests that it is newer than the first of the list. */
 static void explain_choice(const struct ctl *ctl, const struct backup_list *list)
 {
-	const struct backup_name *chosen = list->at, *last = chosen, *foreign = NULL;
+	const struct backup_name *chosen = list->at, *last = chosen;
 
-	for (size_t i = 1; i < list->n; i++) {
+	for (size_t i = 1; i < list->n; i++)
 		if (strcmp(list->at[i].text, last->text) > 0)
 			last = &list->at[i];
-		if (foreign == NULL && !backup_names_share_cluster(&list->at[i], chosen))
-			foreign = &list->at[i];
-	}
-	if (foreign != NULL)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "warning: the directory has backups of several clusters, and the "
-		                "date decides "
-		                "between them. To use %s, name it",
-		                foreign->text);
 	if (last == chosen)
 		return;
-	if (last->has_index && chosen->has_index && backup_names_share_cluster(last, chosen))
+	if (last->has_index && chosen->has_index)
 		(void)ctl_error(
 		        ctl, CTL_DONE,
 		        "%s has a later date, but no newer data. A clock was wrong, or that backup "
@@ -117,42 +190,45 @@ static int choose_newest(const struct ctl *ctl, const char *dir, struct backup_l
 	return 0;
 }
 
-static int find_newest(const struct ctl *ctl, const char *dir, struct identity *key,
-                       char path[PATH_MAX], struct rfs_err *err)
+static int find_newest(struct ctl *ctl, const char *dir, struct identity *key,
+                       struct backup_input *in, struct rfs_err *err)
 {
 	struct backup_list list = {0};
 	int rc = backup_dir_list(dir, NULL, &list, err);
 
 	if (rc == 0 && list.n == 0)
 		return rfs_err_set(err, -ENOENT, "the directory %s contains no daily backup", dir);
-	if (rc == 0)
+	if (rc == 0 && (rc = choose_cluster(ctl, dir, &list, err)) == 0)
 		rc = choose_newest(ctl, dir, &list, key, err);
-	if (rc == 0 && snprintf(path, PATH_MAX, "%s/%s", dir, list.at[0].text) >= PATH_MAX)
+	in->has_older = list.n > 1;
+	if (rc == 0 && snprintf(in->path, PATH_MAX, "%s/%s", dir, list.at[0].text) >= PATH_MAX)
 		rc = rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
 	if (rc == 0)
-		(void)ctl_error(ctl, CTL_DONE, "reading %s", path);
+		(void)ctl_error(ctl, CTL_DONE, "reading %s", in->path);
 	free(list.at);
 	return rc;
 }
 
 /* Find the file for `name`: see BACKUP_INPUT_HELP. */
-static int find_backup(const struct ctl *ctl, const char *name, struct identity *key,
-                       char path[PATH_MAX], struct rfs_err *err)
+static int find_backup(struct ctl *ctl, const char *name, struct identity *key,
+                       struct backup_input *in, struct rfs_err *err)
 {
 	char dir[PATH_MAX];
 	struct stat st;
 	const int rc = stat(name, &st) == 0 ? 0 : -errno;
 
 	if (rc == 0 && !S_ISDIR(st.st_mode)) {
-		(void)snprintf(path, PATH_MAX, "%s", name);
+		(void)snprintf(in->path, PATH_MAX, "%s", name);
 		return 0;
 	}
 	if (rc == 0)
-		return find_newest(ctl, name, key, path, err);
+		return find_newest(ctl, name, key, in, err);
 	if (strcmp(name, "latest") != 0)
 		return rfs_err_set(err, rc, "%s: %s", name, rfs_strerror(rc));
-	return find_own_dir(ctl, dir, err) == 0 ? find_newest(ctl, dir, key, path, err) : err->code;
+	return find_own_dir(ctl, dir, err) == 0 ? find_newest(ctl, dir, key, in, err) : err->code;
 }
+
+/* ---- opening ---- */
 
 static int start_decrypting(struct backup_input *in, int fd, struct identity *key,
                             struct rfs_err *err)
@@ -190,13 +266,15 @@ static int open_file(struct backup_input *in, const char *path, struct identity 
 	return rc;
 }
 
-/* The remote to which this host copies its backups needs no --rclone-config. */
-static int download_backups(const struct ctl *ctl, const char *remote, const char *dir,
+/* If `remote` is a file, its copy is ONLY_FILE, and `list` stays empty. The remote to which this host
+ * copies its backups needs no --rclone-config. */
+static int download_backups(struct ctl *ctl, const char *remote, const char *dir,
                             struct backup_list *list, struct rfs_err *err)
 {
 	struct rclone r = {ctl_args_option(&ctl->args, "rclone-config"),
 	                   .timeout_ms = DOWNLOAD_TIMEOUT_MS};
 	struct backup_plan own = {0};
+	int rc;
 
 	if (r.config == NULL && load_own_plan(ctl, &own, NULL) == 0 &&
 	    strncmp(remote, own.target.remote, strcspn(remote, ":") + 1) == 0)
@@ -204,13 +282,27 @@ static int download_backups(const struct ctl *ctl, const char *remote, const cha
 	if (r.config != NULL && access(r.config, R_OK) != 0)
 		return rfs_err_set(err, RFS_ECONFIG, "--rclone-config %s: %s", r.config,
 		                   rfs_strerror(-errno));
-	if (backup_remote_fetch(&r, remote, dir, list, err) != 0)
+	rc = backup_remote_list(&r, remote, list, err);
+	if (rc == -ENOTDIR) {
+		char *to = mem_printf("%s/" ONLY_FILE, dir);
+
+		rc = backup_remote_download(&r, remote, to, err);
+		free(to);
+	} else if (rc == 0 && list->n == 0) {
+		rc = rfs_err_set(err, -ENOENT, "there is no daily backup");
+	} else if (rc == 0) {
+		if (choose_cluster(ctl, remote, list, err) != 0)
+			return err->code;
+		rc = backup_remote_download_newest(&r, remote, list, dir, err);
+	}
+	if (rc != 0)
 		return rfs_err_prefix(err, "%s is no local file, and cannot be downloaded", remote);
+	*err = (struct rfs_err){0};
 	return 0;
 }
 
 /* The download has no name once it is open. */
-static int open_remote(struct backup_input *in, const struct ctl *ctl, const char *remote,
+static int open_remote(struct backup_input *in, struct ctl *ctl, const char *remote,
                        struct identity *key, struct rfs_err *err)
 {
 	struct backup_list list = {0};
@@ -225,8 +317,8 @@ static int open_remote(struct backup_input *in, const struct ctl *ctl, const cha
 	if (rc == 0) {
 		char *shown = list.n > 0 ? backup_remote_path(remote, list.at[0].text)
 		                         : mem_strdup(remote);
-		char *path = mem_printf("%s/%s", dir.path,
-		                        list.n > 0 ? list.at[0].text : BACKUP_REMOTE_FILE);
+		char *path =
+		        mem_printf("%s/%s", dir.path, list.n > 0 ? list.at[0].text : ONLY_FILE);
 
 		(void)snprintf(in->path, sizeof(in->path), "%s", shown);
 		(void)ctl_error(ctl, CTL_DONE, "reading %s", shown);
@@ -234,12 +326,13 @@ static int open_remote(struct backup_input *in, const struct ctl *ctl, const cha
 		free(path);
 		free(shown);
 	}
+	in->has_older = list.n > 1;
 	scratch_remove(&dir);
 	free(list.at);
 	return rc;
 }
 
-int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char *name,
+int backup_input_open(struct backup_input *in, struct ctl *ctl, const char *name,
                       struct rfs_err *err)
 {
 	struct identity key = {.path = ctl_args_option(&ctl->args, "identity"), .fd = -1};
@@ -248,7 +341,7 @@ int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char
 	*in = (struct backup_input){0};
 	if (rclone_is_remote(name))
 		rc = open_remote(in, ctl, name, &key, err);
-	else if ((rc = find_backup(ctl, name, &key, in->path, err)) == 0)
+	else if ((rc = find_backup(ctl, name, &key, in, err)) == 0)
 		rc = open_file(in, in->path, &key, err);
 	if (key.fd >= 0)
 		(void)close(key.fd);
@@ -258,8 +351,15 @@ int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char
 int backup_input_close(struct backup_input *in, int rc, struct rfs_err *err)
 {
 	(void)fclose(in->file);
-	if (in->age_err.code == 0)
-		return rc;
-	*err = in->age_err;
-	return rfs_err_prefix(err, "%s", in->path);
+	if (in->age_err.code != 0) {
+		*err = in->age_err;
+		rc = rfs_err_prefix(err, "%s", in->path);
+	}
+	if (rc == RFS_ECORRUPT && in->has_older) {
+		const struct rfs_err why = *err;
+
+		(void)rfs_err_set(err, rc, "%s. To use an older backup of this directory, name it",
+		                  why.msg);
+	}
+	return rc;
 }

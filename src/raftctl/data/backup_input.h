@@ -23,13 +23,14 @@ struct backup_input {
 	char path[PATH_MAX];
 	FILE *file; /* the plain text */
 	bool is_encrypted;
+	bool has_older; /* the directory has more backups */
 	struct rfs_err age_err;
 };
 
 /* Find and open `name` (see BACKUP_INPUT_HELP), with the key of --identity. Prints the path if it is
- * not `name`. `in` must not move until it is closed.
- * Errors: RFS_ECONFIG: the key or age is missing; -errno. */
-int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char *name,
+ * not `name`. For `init` and `restore`, only the user chooses between several clusters. `in` must not
+ * move until it is closed. Errors: RFS_ECONFIG: the key, age or that choice is missing; -errno. */
+int backup_input_open(struct backup_input *in, struct ctl *ctl, const char *name,
                       struct rfs_err *err);
 /* Close the backup, and return `rc`, the result of reading it. If decrypting it has failed, return
  * that error instead, because it is the cause. */

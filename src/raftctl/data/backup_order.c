@@ -83,7 +83,7 @@ void backup_order_sort(const char *dir, struct backup_list *list, int key)
 }
 
 /* No earlier backup of a cluster has a higher index than one that a majority has just confirmed.
- * Such a backup is from an earlier cluster of the same name, and must not stay the newest. */
+ * Such a backup is from an earlier cluster with the same name and no id, and must not stay the newest. */
 static int demote_earlier_cluster(const char *dir, const char *maker,
                                   const struct backup_name *made, struct rfs_err *err)
 {

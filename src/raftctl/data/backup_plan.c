@@ -51,6 +51,7 @@ static bool parse_target(struct backup_target *to, json_t *root)
 	const char *remote = "", *config = "";
 
 	to->allows_plain = json_is_true(json_object_get(root, "copy_unencrypted"));
+	to->is_write_once = json_is_true(json_object_get(root, "write_once"));
 	return json_unpack(root, "{s?s, s?s}", "copy_to", &remote, "rclone_config", &config) == 0 &&
 	       (remote[0] == '\0' || rclone_check_remote(remote, NULL) == 0) &&
 	       copy_text(to->remote, sizeof(to->remote), remote) &&
@@ -69,6 +70,7 @@ static bool parse_plan(struct backup_plan *plan, json_t *root)
 		return false;
 	plan->enabled_s = (uint64_t)enabled_s;
 	plan->keep = (uint64_t)keep;
+	plan->with_history = json_is_true(json_object_get(root, "with_history"));
 	memcpy(plan->dir, dir, strlen(dir) + 1);
 	/* Older releases do not write these two fields, but only a user sets another value. */
 	plan->has_own_keep =
@@ -101,11 +103,12 @@ char *backup_plan_format(const struct backup_plan *plan)
 {
 	const struct backup_target *to = &plan->target;
 	const uint64_t keep = plan->has_own_keep ? plan->keep : BACKUP_DEFAULT_KEEP;
-	json_t *root = json_pack("{s:I, s:s, s:I, s:b, s:b, s:s, s:s, s:b}", "enabled_since",
-	                         (json_int_t)plan->enabled_s, "directory", plan->dir, "keep",
-	                         (json_int_t)keep, "own_keep", plan->has_own_keep, "own_keys",
-	                         plan->has_own_keys, "copy_to", to->remote, "rclone_config",
-	                         to->config, "copy_unencrypted", to->allows_plain);
+	json_t *root = json_pack(
+	        "{s:I, s:s, s:I, s:b, s:b, s:s, s:s, s:b, s:b, s:b}", "enabled_since",
+	        (json_int_t)plan->enabled_s, "directory", plan->dir, "keep", (json_int_t)keep,
+	        "own_keep", plan->has_own_keep, "own_keys", plan->has_own_keys, "copy_to",
+	        to->remote, "rclone_config", to->config, "copy_unencrypted", to->allows_plain,
+	        "write_once", to->is_write_once, "with_history", plan->with_history);
 
 	return format_with_keys(root, plan->has_own_keys ? &plan->recipients : &(struct buf){0});
 }

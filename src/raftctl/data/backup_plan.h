@@ -20,6 +20,7 @@ struct backup_target {
 	char remote[BACKUP_TARGET_BYTES]; /* NAME:PATH of rclone; "": nowhere */
 	char config[BACKUP_DIR_BYTES];    /* the file in which rclone finds NAME */
 	bool allows_plain;                /* also copy backups that are not encrypted */
+	bool is_write_once;               /* never rename or delete a file there */
 };
 
 struct backup_plan {
@@ -29,6 +30,7 @@ struct backup_plan {
 	struct buf recipients; /* see age.h; empty: no encryption */
 	/* Whether `keep` and `recipients` were set for this host. Otherwise the policy decides. */
 	bool has_own_keep, has_own_keys;
+	bool with_history;
 	struct backup_target target;
 };
 

@@ -7,22 +7,36 @@
 
 char *backup_remote_path(const char *remote, const char *name); /* the caller frees it */
 
-/* Copy the file `path` to `name`. The copy gets this name only after it was read back and compared.
- * First deletes the unfinished copies of `maker`. */
-int backup_remote_send(const struct rclone *r, const char *remote, const char *maker,
-                       const char *path, const struct backup_name *name, struct rfs_err *err);
-/* Delete the copies of `maker` with the oldest dates: see backup_list_select_expired(). */
-int backup_remote_expire(const struct rclone *r, const char *remote, const char *maker,
-                         const struct backup_name *made, uint64_t keep, struct rfs_err *err);
-/* Check that a file can be created and deleted. *is_local: it has appeared at PATH on this host. */
-int backup_remote_probe(const struct rclone *r, const char *remote, const char *maker,
-                        bool *is_local, struct rfs_err *err);
+/* List the finished backups. `list` is all zero at first. Errors: those of rclone_run(); -ENOTDIR:
+ * `remote` is a file. */
+int backup_remote_list(const struct rclone *r, const char *remote, struct backup_list *list,
+                       struct rfs_err *err);
+/* Delete the files of `list`, or the unfinished copies of `maker`. */
+int backup_remote_delete(const struct rclone *r, const char *remote, const struct backup_list *list,
+                         struct rfs_err *err);
+int backup_remote_delete_partial(const struct rclone *r, const char *remote, const char *maker,
+                                 struct rfs_err *err);
 
-/* Download into the directory `dir`. If `remote` is a file, the copy is BACKUP_REMOTE_FILE, and `list`
- * stays empty. Otherwise `list` gets all backups, and those that may have the newest data are
- * downloaded: the last one that a majority has confirmed, and all later ones. */
-#define BACKUP_REMOTE_FILE "backup"
-int backup_remote_fetch(const struct rclone *r, const char *remote, const char *dir,
-                        struct backup_list *list, struct rfs_err *err);
+/* Copy the file `path` to `name`, read the copy back, and compare it. With `may_rename`, the copy gets
+ * its name only then. */
+int backup_remote_send(const struct rclone *r, const char *remote, const char *path,
+                       const struct backup_name *name, bool may_rename, struct rfs_err *err);
+
+struct backup_remote_traits {
+	bool is_local; /* a file has appeared at PATH on this host */
+	bool deletes;
+};
+/* Create an empty file, and try to delete it. An error means that it cannot be created or listed. */
+int backup_remote_probe(const struct rclone *r, const char *remote,
+                        struct backup_remote_traits *traits, struct rfs_err *err);
+
+/* Download the file `from` to the file `to`. */
+int backup_remote_download(const struct rclone *r, const char *from, const char *to,
+                           struct rfs_err *err);
+/* Download those backups of `list` into `dir` that may have the newest data: the last one that a
+ * majority has confirmed, and all later ones. */
+int backup_remote_download_newest(const struct rclone *r, const char *remote,
+                                  const struct backup_list *list, const char *dir,
+                                  struct rfs_err *err);
 
 #endif

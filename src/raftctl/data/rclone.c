@@ -1,6 +1,7 @@
 /* Runs rclone with a time limit, and explains its errors. */
 #include "rclone.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -22,6 +23,7 @@
 #define POLL_MS             200
 #define PIECE_BYTES         65536u
 #define MESSAGES_BYTES      16384u
+#define WORD_BYTES_MAX      20u
 #define TEXT_BYTES_MAX      (64u << 20)
 
 enum { EXIT_NO_DIRECTORY = 3, EXIT_NO_FILE = 4, EXIT_NOT_STARTED = 127 };
@@ -49,14 +51,36 @@ int rclone_check_remote(const char *remote, struct rfs_err *err)
 
 /* ---- the process ---- */
 
-/* The caller frees the array, but not the strings. */
-static char **choose_variables(const struct rclone *r)
+/* Variables of rclone that change what it prints or selects, and not how it reaches a remote. */
+static bool changes_output(const char *name)
 {
-	char **chosen = NULL;
-	size_t n = 0, cap = 0;
+	static const char *const prefixes[] = {
+	        "ABSOLUTE",    "COUNT",    "CSV",        "DIRS_ONLY", "DISCARD",  "DRY_RUN",
+	        "DUMP",        "EXCLUDE",  "FILES_FROM", "FILTER",    "HEAD=",    "INCLUDE",
+	        "INTERACTIVE", "LOG_",     "MAX_AGE",    "MAX_DEPTH", "MAX_SIZE", "MIN_",
+	        "OFFSET",      "PROGRESS", "RECURSIVE",  "SEPARATOR", "STATS",    "TAIL"};
 
+	for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+		if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
+			return true;
+	return false;
+}
+
+/* The caller frees the array, but not the strings. Older versions of rclone ignore an unknown variable,
+ * but refuse an unknown option. */
+static char **choose_variables(const struct rclone *r, const struct rclone_call *call)
+{
+	static char in_place[] = "RCLONE_INPLACE=true"; /* upload without a temporary name */
+	static char has_bucket[] = "RCLONE_S3_NO_CHECK_BUCKET=true";
+	size_t n = 0, cap = 0;
+	char **chosen = mem_grow(NULL, &cap, 2, sizeof(*chosen));
+
+	chosen[n++] = in_place;
+	if (strcmp(call->verb, "mkdir") != 0)
+		chosen[n++] = has_bucket;
 	for (char **v = environ;; v++) {
-		if (*v != NULL && r->ignores_variables && strncmp(*v, "RCLONE_", 7) == 0)
+		if (*v != NULL && strncmp(*v, "RCLONE_", 7) == 0 &&
+		    (r->ignores_variables || changes_output(*v + 7)))
 			continue;
 		chosen = mem_grow(chosen, &cap, n + 1, sizeof(*chosen));
 		chosen[n++] = *v;
@@ -68,7 +92,9 @@ static char **choose_variables(const struct rclone *r)
 static pid_t start_rclone(const struct rclone *r, const struct rclone_call *call, int output,
                           int messages)
 {
-	char *limit = mem_printf("%" PRIu64 "ms", r->timeout_ms), **variables = choose_variables(r);
+	char *limit = mem_printf("%" PRIu64 "ms", r->timeout_ms),
+	     **variables = choose_variables(r, call);
+	char config[PATH_MAX];
 	const char *argv[16] = {"rclone",       "--ask-password=false",
 	                        "--retries=2",  "--low-level-retries=2",
 	                        "--contimeout", limit,
@@ -78,9 +104,10 @@ static pid_t start_rclone(const struct rclone *r, const struct rclone_call *call
 
 	while (*arg != NULL)
 		arg++;
-	if (r->config != NULL) {
+	if (r->config !=
+	    NULL) { /* when rclone 1.60 saves a token, it would replace a symbolic link */
 		*arg++ = "--config";
-		*arg++ = r->config;
+		*arg++ = realpath(r->config, config) != NULL ? config : r->config;
 	}
 	*arg++ = call->verb;
 	*arg++ = call->operand;
@@ -122,7 +149,60 @@ static int pass_output(const struct rclone *r, const struct rclone_call *call, i
 	                   limit_ms / 1000);
 }
 
-static int explain_exit(const char *verb, int code, int messages, struct rfs_err *err)
+/* Whether `word` is part of a value in rclone's file, or the file cannot be read. */
+static bool may_be_setting(const struct rclone *r, const char *word)
+{
+	FILE *f = r->config != NULL ? fopen(r->config, "re") : NULL;
+	bool is_found = r->config != NULL && f == NULL;
+	char *line = NULL;
+	size_t size = 0;
+
+	while (f != NULL && !is_found && getline(&line, &size, f) > 0)
+		is_found = strstr(strchrnul(line, '='), word) != NULL;
+	free(line);
+	if (f != NULL)
+		(void)fclose(f);
+	return is_found;
+}
+
+/* A word of a sentence, such as "quota", "QuotaExceeded:" or "507", and not a key, a path or a URL. */
+static bool is_plain_word(const struct rclone *r, char *word)
+{
+	const size_t n = strcspn(word, ":,."), digits = strspn(word, "0123456789");
+	const char end = word[n];
+	bool is_plain = n > 0 && n <= WORD_BYTES_MAX && (end == '\0' || word[n + 1] == '\0');
+
+	if (digits > 0)
+		return is_plain && digits == n && n <= 3;
+	for (size_t i = 0; i < n; i++)
+		is_plain &= isalpha((unsigned char)word[i]) != 0;
+	word[n] = '\0';
+	is_plain = is_plain && (n <= 4 || !may_be_setting(r, word));
+	word[n] = end;
+	return is_plain;
+}
+
+/* Append the last line of `messages`, with "..." for the other words. */
+static void put_plain_words(const struct rclone *r, char *messages, struct buf *text)
+{
+	char *last = messages, *rest;
+	bool is_gap = true;
+
+	for (char *line = strtok_r(messages, "\n", &rest); line != NULL;
+	     line = strtok_r(NULL, "\n", &rest))
+		last = line;
+	for (char *word = strtok_r(last, " ", &rest); word != NULL;
+	     word = strtok_r(NULL, " ", &rest)) {
+		const bool is_plain = is_plain_word(r, word);
+
+		if (is_plain || !is_gap)
+			buf_printf(text, " %s", is_plain ? word : "...");
+		is_gap = !is_plain;
+	}
+}
+
+static int explain_exit(const struct rclone *r, const char *verb, int code, int messages,
+                        struct rfs_err *err)
 {
 	static const char *const causes[] = {
 	        "didn't find section in config file",
@@ -149,7 +229,9 @@ static int explain_exit(const char *verb, int code, int messages, struct rfs_err
 	        "not a directory",
 	        "timeout",
 	};
+	const off_t from = lseek(messages, 0, SEEK_END) - (off_t)(MESSAGES_BYTES - 1);
 	char text[MESSAGES_BYTES] = "";
+	struct buf words = {0};
 
 	if (code == EXIT_NOT_STARTED)
 		return rfs_err_set(
@@ -157,15 +239,16 @@ static int explain_exit(const char *verb, int code, int messages, struct rfs_err
 		        "cannot start the program rclone. To install it: apt install rclone");
 	if (code == EXIT_NO_DIRECTORY || code == EXIT_NO_FILE)
 		return rfs_err_set(err, -ENOENT, "rclone finds no such file or directory");
-	if (pread(messages, text, sizeof(text) - 1, 0) > 0)
+	if (pread(messages, text, sizeof(text) - 1, from > 0 ? from : 0) > 0)
 		for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
 			if (strcasestr(text, causes[i]) != NULL)
 				return rfs_err_set(err, -EIO, "'rclone %s' has failed: %s", verb,
 				                   causes[i]);
-	return rfs_err_set(
-	        err, -EIO,
-	        "'rclone %s' has failed with exit code %d. To see its messages, run rclone by hand",
-	        verb, code);
+	put_plain_words(r, text, &words);
+	(void)rfs_err_set(err, -EIO, "'rclone %s' has failed with exit code %d%s%s", verb, code,
+	                  words.len > 0 ? ":" : "", words.len > 0 ? (const char *)words.data : "");
+	buf_free(&words);
+	return -EIO;
 }
 
 int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rfs_err *err)
@@ -185,7 +268,7 @@ int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rf
 		code = subprocess_wait(pid);
 	}
 	if (rc == 0 && code != 0)
-		rc = explain_exit(call->verb, code, messages, err);
+		rc = explain_exit(r, call->verb, code, messages, err);
 	(void)close(ends[0]);
 	(void)close(messages);
 	return rc;
@@ -200,12 +283,14 @@ static int append_output(void *ctx, const void *p, size_t n, struct rfs_err *err
 	                                   : rfs_err_set(err, -EIO, "rclone lists too many files");
 }
 
-int rclone_read(const struct rclone *r, const char *verb, const char *operand, struct buf *text,
+int rclone_read(const struct rclone *r, struct rclone_call call, struct buf *text,
                 struct rfs_err *err)
 {
-	const struct rclone_call call = {verb, operand, .on_output = append_output, .ctx = text};
-	const int rc = rclone_run(r, &call, err);
+	int rc;
 
+	call.on_output = append_output;
+	call.ctx = text;
+	rc = rclone_run(r, &call, err);
 	*buf_reserve(text, 1) = '\0';
 	return rc;
 }

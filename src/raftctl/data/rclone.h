@@ -1,5 +1,5 @@
-/* Runs the program rclone(1). Only rclone reads the credentials. Its messages may quote them, so an
- * error never contains more of a message than a known phrase such as "connection refused". */
+/* Runs the program rclone(1). Its messages may quote credentials. So an error contains a known phrase
+ * such as "connection refused", or else only the plain words of rclone's last message. */
 #ifndef RFS_RAFTCTL_DATA_RCLONE_H
 #define RFS_RAFTCTL_DATA_RCLONE_H
 
@@ -35,7 +35,7 @@ struct rclone_call {
  * Errors: -ENOENT: no such file or directory; -ENOEXEC: no rclone; -EINTR; -EIO; those of on_output(). */
 int rclone_run(const struct rclone *r, const struct rclone_call *call, struct rfs_err *err);
 /* The same, and append the output to `text`, which then ends with a NUL, also after an error. */
-int rclone_read(const struct rclone *r, const char *verb, const char *operand, struct buf *text,
+int rclone_read(const struct rclone *r, struct rclone_call call, struct buf *text,
                 struct rfs_err *err);
 
 #endif

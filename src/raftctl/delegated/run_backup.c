@@ -61,6 +61,8 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 
 	if (status != CTL_DONE)
 		return status;
+	if (strcmp(to.path, "-") != 0) /* so that the unfinished file is removed */
+		ctl_catch_stop_signals(ctl);
 	if (backup_source_copy(&from, ctl, &to, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "no backup was made: %s", err.msg);
 	if (strcmp(to.path, "-") != 0)

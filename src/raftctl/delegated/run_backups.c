@@ -3,8 +3,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include "../../base/mem.h"
 #include "../../base/progress.h"
 #include "../core/output.h"
 #include "../data/backup_order.h"
@@ -24,6 +22,8 @@ static void print_settings(const struct host *h, const struct backup_plan *plan)
 
 	host_print_step("daily backups: %s\ndirectory: %s\nkeep: %" PRIu64,
 	                plan->enabled_s != 0 ? "on" : "off", plan->dir, plan->keep);
+	if (plan->with_history)
+		host_print_step("with the history");
 	if (plan->recipients.len == 0)
 		host_print_step("not encrypted");
 	for (size_t at = 0, len; at < plan->recipients.len; at += len + 1) {
@@ -36,7 +36,9 @@ static void print_settings(const struct host *h, const struct backup_plan *plan)
 		                ctl_local_date((int64_t)(report.tried_s * 1000000000u), date),
 		                report.error);
 	if (plan->target.remote[0] != '\0')
-		host_print_step("copied to: %s%s\nrclone's file: %s", plan->target.remote,
+		host_print_step("copied to: %s%s%s\nrclone's file: %s", plan->target.remote,
+		                plan->target.is_write_once ? ", which must delete old copies itself"
+		                                           : "",
 		                plan->target.allows_plain ? ", also without encryption" : "",
 		                plan->target.config);
 	if (report.copy.error[0] != '\0')
@@ -58,14 +60,10 @@ static void print_policy(const struct backup_plan *plan, const struct backup_pol
 static void print_files(const struct backup_plan *plan, const struct backup_list *list)
 {
 	for (size_t i = list->n; i-- > 0;) {
-		char *path = mem_printf("%s/%s", plan->dir, list->at[i].text), size[32];
-		struct stat st;
+		char size[32];
 
-		if (stat(path, &st) == 0) {
-			progress_format_bytes((uint64_t)st.st_size, size, sizeof(size));
-			host_print_step("%10s  %s", size, path);
-		}
-		free(path);
+		progress_format_bytes(list->at[i].bytes, size, sizeof(size));
+		host_print_step("%10s  %s/%s", size, plan->dir, list->at[i].text);
 	}
 }
 
@@ -100,8 +98,8 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 			host_print_step("the cluster's settings are not known");
 	}
 	buf_free(&policy.recipients);
-	if (rc == 0)
-		rc = backup_dir_list(plan.dir, host_backup_maker(h, maker), &list, err);
+	if (rc == 0 && (rc = host_backup_maker(h, maker, err)) == 0)
+		rc = backup_dir_list(plan.dir, maker, &list, err);
 	if (!only_warnings) {
 		backup_order_sort(plan.dir, &list, -1);
 		print_files(&plan, &list);
@@ -158,6 +156,8 @@ int run_backups(struct ctl *ctl)
 		return ctl_usage_error(ctl, "only 'backups on' changes the settings", NULL);
 	if (has_option(ctl, "encrypt-to") && has_option(ctl, "no-encryption"))
 		return ctl_usage_error(ctl, "use either --encrypt-to or --no-encryption", NULL);
+	if (has_option(ctl, "with-history") && has_option(ctl, "no-history"))
+		return ctl_usage_error(ctl, "use either --with-history or --no-history", NULL);
 	if (has_option(ctl, "copy-to") && has_option(ctl, "no-copy"))
 		return ctl_usage_error(ctl, "use either --copy-to or --no-copy", NULL);
 	if (has_option(ctl, "for-cluster") && !has_option(ctl, "encrypt-to") &&

@@ -95,7 +95,7 @@ static int check_failed(const struct ctl *ctl, const struct rfs_err *err)
 	                 "check: %s", err->msg);
 }
 
-static int check_backup(const struct ctl *ctl, const char *name)
+static int check_backup(struct ctl *ctl, const char *name)
 {
 	struct backup_input in;
 	struct backup_info info = {0};

@@ -105,7 +105,7 @@ static int extract_key(struct ctl *ctl, char *key)
 	return export_files(ctl, to, key, slash + 1);
 }
 
-static int open_backup(const struct ctl *ctl, struct backup_view **view, struct rfs_err *err)
+static int open_backup(struct ctl *ctl, struct backup_view **view, struct rfs_err *err)
 {
 	struct backup_input in;
 

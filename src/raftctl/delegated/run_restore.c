@@ -89,7 +89,9 @@ int run_restore(struct ctl *ctl)
 	            datadir_restore(r.dir, in.file, in.path, &r.config, r.node->id, &r.info, &err),
 	            &err) != 0)
 		return ctl_error(ctl,
-		                 in.is_encrypted && (in.file == NULL || in.age_err.code != 0)
+		                 (err.code == RFS_ECONFIG && in.has_older) ||
+		                                 (in.is_encrypted &&
+		                                  (in.file == NULL || in.age_err.code != 0))
 		                         ? ctl_exit_of(err.code)
 		                         : CTL_NO,
 		                 "nothing was restored: %s", err.msg);

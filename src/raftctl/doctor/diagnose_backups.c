@@ -3,25 +3,31 @@
 #include "../core/backup_status.h"
 #include "advice.h"
 
-static void report_failing_host(struct diagnosis *d, const struct survey_node *n, const char *why)
+/* Returns whether it is a problem, and not only a warning. */
+static bool report_finding(struct diagnosis *d, const struct survey_node *n,
+                           enum backup_finding what, const char *details)
 {
 	const struct facts *f = d->facts;
-	bool is_urgent = !backup_status_is_recent(f->survey) && !d->explains_no_quorum;
+	const bool has_recent = what == BACKUP_COPY_FAILS ? backup_status_has_recent_copy(f->survey)
+	                                                  : backup_status_is_recent(f->survey);
+	const bool is_urgent = !has_recent && !d->explains_no_quorum;
 
 	report_add(d->report, is_urgent ? FINDING_PROBLEM : FINDING_WARNING, "node %llu: %s",
-	           ull(n->at.id), why);
-	if (!f->has_record || facts_own_node(f, n->at.id) == NULL) {
+	           ull(n->at.id), details);
+	if (facts_own_node(f, n->at.id) == NULL) {
 		advise_doctor_on(d, n);
-		return;
-	}
-	if (n->status.backup.error[0] == '\0')
+	} else if (what == BACKUP_COPY_FAILS || what == BACKUP_FOREIGN ||
+	           n->status.backup.error[0] != '\0') {
+		advise_host_command(d, "backups now", "after you have removed that cause");
+	} else {
 		advise_host_command(d, "backups on", NULL);
-	advise_host_command(d, "backups now",
-	                    n->status.backup.error[0] != '\0' ? "after you have removed that cause"
-	                                                      : NULL);
+		advise_host_command(d, "backups now", NULL);
+	}
+	return is_urgent;
 }
 
-static void check_own_backups(struct diagnosis *d, const struct wire_backup_report *own)
+/* Returns whether all is well. */
+static bool check_own_backups(struct diagnosis *d, const struct wire_backup_report *own)
 {
 	const struct facts *f = d->facts;
 
@@ -32,7 +38,10 @@ static void check_own_backups(struct diagnosis *d, const struct wire_backup_repo
 		report_add(d->report, FINDING_WARNING, "the last backup no longer exists: %s",
 		           own->file);
 		advise_host_command(d, "backups now", NULL);
+	} else {
+		return true;
 	}
+	return false;
 }
 
 /* Whether all hosts with a node are known to make no backups. */
@@ -44,63 +53,43 @@ static bool are_all_off(const struct survey *s)
 	return true;
 }
 
-static void check_copies(struct diagnosis *d)
-{
-	const struct survey *s = d->facts->survey;
-	const bool is_urgent = !backup_status_has_recent_copy(s) && !d->explains_no_quorum;
-	struct buf text = {0};
-	bool fails = false;
-
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (!n->reachable || n->hidden || !backup_status_is_copy_failing(&n->status, &text))
-			continue;
-		report_add(d->report, is_urgent ? FINDING_PROBLEM : FINDING_WARNING,
-		           "node %llu: %s", ull(n->at.id), (const char *)text.data);
-		if (facts_own_node(d->facts, n->at.id) == NULL)
-			advise_doctor_on(d, n);
-		else
-			advise_host_command(d, "backups now", "after you have removed the cause");
-		buf_clear(&text);
-		fails = true;
-	}
-	if (!(fails && is_urgent) && backup_status_describe_copy(s, &text))
-		report_add(d->report, FINDING_OK, "the last copy of a backup: %s",
-		           (const char *)text.data);
-	buf_free(&text);
-}
-
 void diagnose_backups(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
 	const struct survey_node *own = facts_answer_of(f, f->host.id);
 	struct report *r = d->report;
-	size_t before = r->n_problems + r->n_warnings;
+	bool is_backup_bad = false, is_copy_bad = false;
 	struct buf text = {0};
 
 	if (!f->has_record || !f->survey->answered)
 		return;
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
 	     n++) {
-		buf_clear(&text);
-		if (n->reachable && !n->hidden && backup_status_is_failing(&n->status, &text))
-			report_failing_host(d, n, (const char *)text.data);
-		else if (n->reachable && !n->hidden && n->status.backup.enabled_s != 0 &&
-		         backup_status_is_misdated(&n->status))
-			report_failing_host(d, n,
-			                    "the last backup has a date in the future, so a clock "
-			                    "was or is wrong");
-		else if (n == own)
-			check_own_backups(d, &n->status.backup);
+		for (enum backup_finding what = 0; what < BACKUP_FINDINGS; what++) {
+			bool is_urgent;
+
+			buf_clear(&text);
+			if (!n->reachable || n->hidden ||
+			    !backup_status_finds(&n->status, what, &text))
+				continue;
+			is_urgent = report_finding(d, n, what, (const char *)text.data);
+			is_backup_bad |= what == BACKUP_FAILS || what == BACKUP_MISDATED;
+			is_copy_bad |= what == BACKUP_COPY_FAILS && is_urgent;
+		}
 	}
+	if (own != NULL && !is_backup_bad)
+		is_backup_bad = !check_own_backups(d, &own->status.backup);
 	buf_clear(&text);
 	backup_status_describe(f->survey, &text);
 	if (own != NULL && are_all_off(f->survey)) {
 		report_add(r, FINDING_WARNING, "no host makes backups");
 		advise_host_command(d, "backups on", NULL);
 		advise_host_command(d, "backups now", NULL);
-	} else if (r->n_problems + r->n_warnings == before) {
+	} else if (!is_backup_bad) {
 		report_add(r, FINDING_OK, "the last backup: %s", (const char *)text.data);
 	}
+	buf_clear(&text);
+	if (!is_copy_bad && backup_status_describe_copy(f->survey, &text))
+		report_add(r, FINDING_OK, "the last copy of a backup: %s", (const char *)text.data);
 	buf_free(&text);
-	check_copies(d);
 }

@@ -189,6 +189,10 @@ static void report_revocation(struct diagnosis *d)
 static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 {
 	report_add(d->report, FINDING_PROBLEM, "the other nodes refuse this host: %s", by->err.msg);
+	if (d->facts->has_record && !host_has_node(&d->facts->host))
+		report_step(
+		        d->report,
+		        "# if the cluster was restored, only type its 'raftctl join' command here");
 	report_step(d->report, "raftctl cert list  # on %s", by->at.host);
 	report_only_if(d->report, "the cluster works there, and the list lacks this host (%s)",
 	               d->facts->host.name);

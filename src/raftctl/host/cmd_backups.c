@@ -7,11 +7,14 @@
 static const struct ctl_option options[] = {
         HOST_BACKUP_OPTIONS,
         {"no-encryption", NULL, "stop encrypting the backups"},
+        {"with-history", NULL, "include the history and its snapshots in this host's backups"},
+        {"no-history", NULL, "leave them out again"},
         {"for-cluster", NULL, "set the keys or the number to keep for all hosts"},
         {"follow-cluster", NULL, "drop this host's own keys and number to keep"},
         {"copy-to", "NAME:PATH", "copy each backup of this host to this remote of rclone"},
         RCLONE_OPTION_CONFIG,
         {"copy-unencrypted", NULL, "also copy backups that are not encrypted"},
+        {"write-once", NULL, "never rename or delete a copy; the remote removes old ones"},
         {"no-copy", NULL, "stop copying the backups; the copies stay"},
         CTL_OPTION_YES,
         {0},
@@ -38,7 +41,11 @@ static const char details[] =
         "that lacks its own setting, also to new ones. All other options are for this host.\n"
         "\n"
         "For --copy-to, first define NAME with 'rclone config'. Each copy is read back and\n"
-        "compared. If that fails, the local backup stays, and 'now' exits with 1.\n"
+        "compared. If that fails, the local backup stays, and 'now' exits with 1. A remote\n"
+        "that forbids deleting gets --write-once by itself.\n"
+        "\n"
+        "With --with-history, a backup also has old and removed values. 'raftctl destroy' does\n"
+        "not reach the backups and copies that exist already.\n"
         "\n"
         "'on' refuses a directory or a key that would not work at night. If the new settings\n"
         "delete backups or drop a key, it says so, and asks on a terminal.\n"

@@ -11,6 +11,19 @@
 #include "host_options.h"
 #include "host_setup.h"
 
+static int choose_cluster_id(const char *dir, struct rfs_err *err)
+{
+	struct roster r;
+	int rc = host_files_read_roster(dir, &r, err);
+
+	if (rc != 0)
+		return rc;
+	r.cluster_id = (uint32_t)clock_random_u64() | 1;
+	rc = host_files_write_roster(dir, &r, err);
+	roster_free(&r);
+	return rc;
+}
+
 static int create_authority(struct host *h, void *ctx, struct rfs_err *err)
 {
 	struct roster_host first = {.node_id = h->id != 0 ? h->id : 1};
@@ -24,7 +37,8 @@ static int create_authority(struct host *h, void *ctx, struct rfs_err *err)
 		return rfs_err_set(err, RFS_ECONFIG, "--listen: the address is too long");
 	/* A run that was killed may have left keys. No node has used them. */
 	(void)fsdir_remove_tree(host_data_path(h, HOST_TLS_DIR, dir));
-	if (host_files_create_cluster(dir, h->cluster, &first, err) != 0)
+	if (host_files_create_cluster(dir, h->cluster, &first, err) != 0 ||
+	    (host_option(h, "cluster-name") != NULL && choose_cluster_id(dir, err) != 0))
 		return err->code;
 	host_print_step("created the certificate authority of cluster %s, and a certificate for %s",
 	                h->cluster, h->name);

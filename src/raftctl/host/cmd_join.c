@@ -1,11 +1,13 @@
 /* The command 'raftctl join': adds this host to a cluster. */
 #include <errno.h>
 #include <string.h>
+#include "../../base/fsdir.h"
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
 #include "../../client/uv/enroll.h"
 #include "../../model/when.h"
 #include "../../tls/authority.h"
+#include "../../tls/host_files.h"
 #include "../../tls/managed.h"
 #include "../../tls/token.h"
 #include "../admin/cmd_cert.h"
@@ -33,6 +35,7 @@ struct joining {
 	const char *replaced; /* the argument of --replace, or NULL */
 	const char *token_file; /* NULL: an unread token comes from standard input */
 	uint64_t wait_ms, notice_at_ms;
+	char key_pem[ROSTER_PEM_BYTES]; /* the token is already bound to this key; or "" */
 };
 
 /* A file may have more than the token, such as the command that `raftctl token` has printed. */
@@ -121,12 +124,11 @@ static bool may_be_own_token(const struct host *h, const struct joining *j, cons
 
 /* A token of this cluster may name an earlier or a later authority. So only the contact can show that the
  * token is for another cluster. If it does not answer, the host starts, because others may need it. */
-static int check_same_cluster(const struct host *h, void *ctx, struct rfs_err *err)
+static bool is_for_other_cluster(const struct host *h, struct joining *j, bool *is_silent)
 {
 	struct ctl *client = ctl_new_second(h->ctl);
 	struct config_node *contact = &client->args.endpoints[client->args.n_endpoints++];
 	struct rfs_err why = {0};
-	struct joining *j = ctx;
 	char file[PATH_MAX];
 	struct token t;
 	bool is_other;
@@ -136,11 +138,30 @@ static int check_same_cluster(const struct host *h, void *ctx, struct rfs_err *e
 	           token_parse(&t, j->token, &why) == 0 && !host_is_revoked(h) &&
 	           config_parse_endpoint(j->contact, contact->host, &contact->port) == 0 &&
 	           ctl_open(client, &why) == 0 && tls_managed_roster(client->tls) != NULL &&
-	           !may_be_own_token(h, j, &t, tls_managed_roster(client->tls)) &&
-	           survey_refused(ctl_survey(client, ASK_MS, 0), &why) && why.code == RFS_EIDENTITY;
+	           !may_be_own_token(h, j, &t, tls_managed_roster(client->tls));
+	if (is_other) {
+		const struct survey *s = ctl_survey(client, ASK_MS, 0);
+		const bool is_refused = survey_refused(s, &why);
+
+		*is_silent = !is_refused && !s->answered;
+		is_other = is_refused && why.code == RFS_EIDENTITY;
+	}
 	ctl_free_second(h->ctl, client);
-	if (!is_other)
+	return is_other;
+}
+
+static int check_same_cluster(const struct host *h, void *ctx, struct rfs_err *err)
+{
+	const struct joining *j = ctx;
+	bool is_silent = false;
+
+	if (!is_for_other_cluster(h, ctx, &is_silent)) {
+		if (is_silent)
+			host_print_step("warning: %s does not answer, so the token was not used, "
+			                "and this host stays in its old cluster",
+			                j->contact);
 		return 0;
+	}
 	return rfs_err_set(err, RFS_ECONFIG,
 	                   "the token and %s belong to another cluster than this host, or to a "
 	                   "restored one. To join it, first type: raftctl leave --data-dir %s",
@@ -171,6 +192,43 @@ static int join_on_retry(void *ctx, uint64_t waited_ms, const char *why, struct 
 	return host_check_interrupt(err);
 }
 
+static bool does_cluster_answer(const struct host *h)
+{
+	struct rfs_err ignored = {0};
+	struct ctl *client = host_connect(h, &ignored);
+	const bool answers = client == NULL || ctl_survey(client, ASK_MS, 0)->answered;
+
+	if (client != NULL)
+		ctl_free_second(h->ctl, client);
+	return answers;
+}
+
+/* The token is used before anything is changed, because the saved copy may be all that the host has. */
+static int change_cluster(struct host *h, const struct host *saved, void *ctx, struct rfs_err *err)
+{
+	char key[ROSTER_KEY_BYTES], cert[ROSTER_PEM_BYTES];
+	struct joining *j = ctx;
+	struct roster r;
+
+	if (read_token(j, &(struct rfs_err){0}) != 0 || find_node_option(h) != NULL ||
+	    !(h->is_mount_only || token_is_mount_only(j->token)) ||
+	    !is_for_other_cluster(saved, j, &(bool){false}) || does_cluster_answer(saved))
+		return 0;
+	if (host_option(h, "name") == NULL)
+		memcpy(h->name, saved->name, sizeof(h->name));
+	j->enroll = (struct enroll_opts){.contact = j->contact,
+	                                 .token = j->token,
+	                                 .name = h->name,
+	                                 .timeout_ms = j->wait_ms,
+	                                 .on_retry = join_on_retry,
+	                                 .ctx = j};
+	if (authority_create_key(j->key_pem, key, err) != 0 ||
+	    enroll_key(&j->enroll, j->key_pem, cert, &r, err) != 0)
+		return err->code;
+	roster_free(&r);
+	return 1;
+}
+
 static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 {
 	struct joining *j = ctx;
@@ -196,6 +254,10 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "the new node needs another id than the node that it replaces. Omit --id");
+	if (j->key_pem[0] != '\0' &&
+	    (fsdir_make(j->tls_dir, err) != 0 ||
+	     host_files_write(j->tls_dir, HOST_KEY_FILE, j->key_pem, err) != 0))
+		return err->code;
 	if (enroll_join(&j->enroll, &me, err) != 0)
 		return explain_refusal(h, j, err);
 	h->id = host_has_node(h) ? me.node_id : 0;
@@ -320,6 +382,7 @@ static int join_host(struct host *h, struct rfs_err *err)
 	const struct host_setup setup = {
 	        .contact = j.contact,
 	        .follow_token = follow_token,
+	        .change_cluster = change_cluster,
 	        .check_cluster = check_same_cluster,
 	        .create_keys = request_certificate,
 	        .withdraw = return_certificate,
@@ -391,7 +454,9 @@ static const char details[] =
         "the old one.\n"
         "\n"
         "If a step fails, the steps before it are undone. Repeating the command is safe: on a\n"
-        "host that is set up, it only starts the node and the mount.\n"
+        "host that is set up, it only starts the node and the mount. But a host without a node\n"
+        "changes to the cluster of the token if its own cluster does not answer, as after a "
+        "restore.\n"
         "\n"
         "Exit codes: 0 done; 1 failed; 2 wrong usage; 3 no answer in time; 4 the token was\n"
         "refused, or permission denied.\n";

@@ -8,6 +8,8 @@
 #include "../../base/mem.h"
 #include "../../datadir/lock.h"
 #include "../data/age.h"
+#include "../core/node_names.h"
+#include "host_cluster.h"
 #include "host_services.h"
 
 #define SYSTEMD_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -42,68 +44,86 @@ int host_backups_prepare_dir(const struct host *h, const char *dir, struct rfs_e
 
 /* ---- the programs ---- */
 
-/* Returns the $PATH of the service, which the caller frees. */
-static char *find_path_of_service(void)
+/* These two append variables to `text`, each with a NUL. They append nothing if they do not know them. */
+
+static void find_variables_of_service(struct buf *text)
 {
-	char settings[HOST_PROPERTY_BYTES], *rest = settings;
+	char settings[HOST_PROPERTY_BYTES] = "", *rest = settings;
 	struct rfs_err ignored = {0};
 
+	(void)host_get_unit_property(HOST_BACKUP_SERVICE, "EnvironmentFiles", settings, &ignored);
+	if (settings[0] != '\0')
+		return;
 	(void)host_get_unit_property(HOST_BACKUP_SERVICE, "Environment", settings, &ignored);
 	for (const char *word; (word = strsep(&rest, " ")) != NULL;)
-		if (strncmp(word, "PATH=", 5) == 0)
-			return mem_strdup(word + 5);
-	return mem_strdup(SYSTEMD_PATH);
+		if (strchr(word, '=') != NULL)
+			buf_put(text, word, strlen(word) + 1);
+	buf_put(text, "PATH=" SYSTEMD_PATH,
+	        sizeof("PATH=" SYSTEMD_PATH)); /* the first PATH counts */
 }
 
-/* The same for the supervisor, whose node has inherited its $PATH. NULL: it is not known. */
-static char *find_path_of_supervisor(const struct host *h)
+/* The supervisor's node has inherited its variables. */
+static void find_variables_of_supervisor(const struct host *h, struct buf *text)
 {
-	char file[PATH_MAX], *entry = NULL, *path = NULL;
+	char file[PATH_MAX], *entry = NULL;
 	struct datadir_lock_state node;
 	size_t size = 0;
 	FILE *f;
 
 	if (host_option(h, "foreground") != NULL ||
 	    datadir_probe_lock(host_node_path(h, file), &node) != 0 || !node.is_held)
-		return NULL;
+		return;
 	(void)snprintf(file, sizeof(file), "/proc/%ld/environ", node.pid);
 	f = fopen(file, "re");
 	if (f == NULL)
-		return NULL;
-	while (path == NULL && getdelim(&entry, &size, '\0', f) > 0)
-		if (strncmp(entry, "PATH=", 5) == 0)
-			path = mem_strdup(entry + 5);
+		return;
+	while (getdelim(&entry, &size, '\0', f) > 0)
+		buf_put(text, entry, strlen(entry) + 1);
 	free(entry);
 	(void)fclose(f);
-	return path;
+}
+
+static int explain_rehearsal(const char *what, int rc, bool had_agent, struct rfs_err *err)
+{
+	const struct rfs_err why = *err;
+	const char *path = getenv("PATH");
+
+	if (rc != -EREMOTEIO)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "the nightly backup could not %s: %s. It finds programs only in %s", what,
+		        why.msg, path != NULL ? path : SYSTEMD_PATH);
+	return rfs_err_set(
+	        err, RFS_ECONFIG, "the nightly backup could not %s: %s%s", what, why.msg,
+	        had_agent && getenv("SSH_AUTH_SOCK") == NULL
+	                ? ". It has neither the variables nor the ssh-agent of this shell"
+	                : "");
 }
 
 int host_backups_rehearse(const struct host *h, const char *what,
                           int (*step)(const struct host *h, const void *ctx, struct rfs_err *err),
                           const void *ctx, struct rfs_err *err)
 {
-	const char *given = getenv("PATH");
-	char *own, *nightly;
+	const bool has_agent = getenv("SSH_AUTH_SOCK") != NULL;
+	char **own = environ, **nightly;
+	struct buf text = {0};
+	size_t n = 0;
 	int rc;
 
-	own = mem_strdup(given != NULL ? given : SYSTEMD_PATH);
-	nightly = h->foreground ? find_path_of_supervisor(h) : find_path_of_service();
-	(void)setenv("PATH", nightly != NULL ? nightly : own, 1);
+	if (h->foreground)
+		find_variables_of_supervisor(h, &text);
+	else
+		find_variables_of_service(&text);
+	nightly = mem_calloc(text.len + 1, sizeof(*nightly));
+	for (size_t at = 0; at < text.len; at += strlen(nightly[n++]) + 1)
+		nightly[n] = (char *)text.data + at;
+	environ = n > 0 ? nightly : own;
 	rc = step(h, ctx, err);
-	if (rc == -EREMOTEIO) {
-		err->code = RFS_ECONFIG;
-		rc = rfs_err_prefix(err, "the nightly backup could not %s", what);
-	} else if (rc != 0) {
-		const struct rfs_err why = *err;
-
-		rc = rfs_err_set(
-		        err, RFS_ECONFIG,
-		        "the nightly backup could not %s: %s. It finds programs only in %s", what,
-		        why.msg, nightly != NULL ? nightly : own);
-	}
-	(void)setenv("PATH", own, 1);
+	if (rc != 0)
+		rc = explain_rehearsal(what, rc, has_agent, err);
+	environ = own;
 	free(nightly);
-	free(own);
+	buf_free(&text);
 	return rc;
 }
 
@@ -117,4 +137,33 @@ int host_backups_check_keys(const struct host *h, const struct buf *recipients, 
 {
 	return recipients->len > 0 ? host_backups_rehearse(h, "encrypt", try_keys, recipients, err)
 	                           : 0;
+}
+
+int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err)
+{
+	struct ctl *client = host_connect(h, err);
+	struct buf names = {0};
+	const struct survey *s;
+	int rc = 0;
+
+	if (client == NULL)
+		return err->code;
+	s = host_survey(client);
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable || n->hidden || n->at.id == h->id ||
+		    n->status.backup.enabled_s == 0 || !n->status.backup.lacks_age)
+			continue;
+		buf_printf(&names, "%s", names.len > 0 ? ", " : "");
+		ctl_put_node(&names, s, n->at.id);
+	}
+	ctl_free_second(h->ctl, client);
+	if (names.len > 0)
+		rc = rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "the nightly backup could not encrypt on the host of %s, which lacks the "
+		        "program age. First type there: apt install age. To go on without that, "
+		        "add --yes",
+		        (const char *)names.data);
+	buf_free(&names);
+	return rc;
 }

@@ -10,7 +10,9 @@ int host_backups_prepare_dir(const struct host *h, const char *dir, struct rfs_e
 /* Check that the nightly backup finds programs that can encrypt to these keys, if there are any. */
 int host_backups_check_keys(const struct host *h, const struct buf *recipients,
                             struct rfs_err *err);
-/* Run `step` with the $PATH of the night. Its error becomes "the nightly backup could not WHAT".
+/* Check that the other hosts with daily backups have the program age, as far as their nodes answer. */
+int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err);
+/* Run `step` with the environment of the night. Its error becomes "the nightly backup could not WHAT".
  * -EREMOTEIO from `step` says that $PATH is not the cause. */
 int host_backups_rehearse(const struct host *h, const char *what,
                           int (*step)(const struct host *h, const void *ctx, struct rfs_err *err),

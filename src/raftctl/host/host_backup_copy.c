@@ -9,7 +9,6 @@
 #include "../../base/mem.h"
 #include "../data/backup_remote.h"
 #include "host_backup_checks.h"
-#include "host_backup_files.h"
 
 static struct rclone rclone_for(const struct host *h, const struct backup_target *to)
 {
@@ -63,10 +62,13 @@ static int find_config(const struct host *h, struct backup_target *to, struct rf
 
 	if (given != NULL)
 		return set_config(h, to, given, err);
-	if (to->config[0] != '\0')
-		return 0;
-	rc = rclone_read(&(struct rclone){.timeout_ms = h->ctl->timeout_ms}, "config", "file",
-	                 &text, err);
+	if (to->config[0] != '\0') {
+		char known[sizeof(to->config)];
+
+		return set_config(h, to, memcpy(known, to->config, sizeof(known)), err);
+	}
+	rc = rclone_read(&(struct rclone){.timeout_ms = h->ctl->timeout_ms},
+	                 (struct rclone_call){"config", .operand = "file"}, &text, err);
 	if (rc == 0) {
 		char *rest = (char *)text.data;
 
@@ -93,18 +95,37 @@ static int check_local_target(const struct host *h, const struct backup_plan *pl
 	        plan->target.remote, h->mount, plan->dir);
 }
 
-static int probe_target(const struct host *h, const void *backup_plan, struct rfs_err *err)
-{
-	const struct backup_plan *plan = backup_plan;
-	const struct backup_target *to = &plan->target;
-	const struct rclone r = rclone_for(h, to);
-	char maker[HOST_MAKER_BYTES];
-	bool is_local;
-	int rc = backup_remote_probe(&r, to->remote, host_backup_maker(h, maker), &is_local, err);
+struct probe {
+	const struct backup_plan *plan;
+	struct backup_remote_traits *traits;
+};
 
-	if (rc == 0 && is_local)
-		rc = check_local_target(h, plan, err);
+static int probe_target(const struct host *h, const void *probe, struct rfs_err *err)
+{
+	const struct probe *p = probe;
+	const struct rclone r = rclone_for(h, &p->plan->target);
+	int rc = backup_remote_probe(&r, p->plan->target.remote, p->traits, err);
+
+	if (rc == 0 && p->traits->is_local)
+		rc = check_local_target(h, p->plan, err);
+	else if (rc != 0 && rc != -ENOEXEC)
+		(void)rfs_err_prefix(err, "with the remotes of %s", r.config);
 	return rc == 0 || rc == -ENOEXEC ? rc : -EREMOTEIO;
+}
+
+static int try_target(const struct host *h, struct backup_plan *plan, struct rfs_err *err)
+{
+	struct backup_remote_traits traits = {0};
+
+	if (host_backups_rehearse(h, "be copied", probe_target, &(struct probe){plan, &traits},
+	                          err) != 0)
+		return err->code;
+	if (!traits.deletes)
+		host_print_step("%s forbids deleting, so this host writes each copy once. Let the "
+		                "remote remove old copies",
+		                plan->target.remote);
+	plan->target.is_write_once |= !traits.deletes;
+	return host_check_interrupt(err);
 }
 
 static int set_remote(struct backup_target *to, const char *remote, struct rfs_err *err)
@@ -113,7 +134,7 @@ static int set_remote(struct backup_target *to, const char *remote, struct rfs_e
 		return rfs_err_prefix(err, "--copy-to");
 	if (snprintf(to->remote, sizeof(to->remote), "%s", remote) >= (int)sizeof(to->remote))
 		return rfs_err_set(err, RFS_ECONFIG, "--copy-to: the path is too long");
-	to->allows_plain = false;
+	to->allows_plain = to->is_write_once = false;
 	return 0;
 }
 
@@ -122,6 +143,7 @@ int host_target_parse_options(const struct host *h, struct backup_plan *plan, st
 	const char *remote = host_option(h, "copy-to");
 	const bool is_new = remote != NULL || host_option(h, "rclone-config") != NULL;
 	const bool insists = host_option(h, "copy-unencrypted") != NULL;
+	const bool writes_once = host_option(h, "write-once") != NULL;
 	struct backup_target *to = &plan->target;
 
 	if (host_option(h, "no-copy") != NULL)
@@ -129,16 +151,17 @@ int host_target_parse_options(const struct host *h, struct backup_plan *plan, st
 	if (remote != NULL && set_remote(to, remote, err) != 0)
 		return err->code;
 	if (to->remote[0] == '\0')
-		return is_new || insists
-		               ? rfs_err_set(
-		                         err, RFS_ECONFIG,
-		                         "--rclone-config and --copy-unencrypted need --copy-to")
+		return is_new || insists || writes_once
+		               ? rfs_err_set(err, RFS_ECONFIG,
+		                             "--write-once, --rclone-config and --copy-unencrypted "
+		                             "need --copy-to")
 		               : 0;
 	to->allows_plain |= insists;
+	to->is_write_once |= writes_once;
 	if (check_encryption(to, plan->recipients.len > 0, err) != 0 ||
 	    (is_new && find_config(h, to, err) != 0))
 		return err->code;
-	return is_new ? host_backups_rehearse(h, "be copied", probe_target, plan, err) : 0;
+	return is_new ? try_target(h, plan, err) : 0;
 }
 
 /* ---- the copies ---- */
@@ -157,21 +180,50 @@ void host_target_update_report(struct wire_copy_report *r, const struct backup_p
 		r->enabled_s = clock_real_ns() / 1000000000u;
 }
 
-int host_target_send(const struct host *h, const struct backup_plan *plan,
-                     const struct backup_name *made, bool *is_sent, struct rfs_err *err)
+uint64_t host_warn_of_foreign_backups(const char *dir, const struct backup_list *list,
+                                      const struct backup_name *made)
+{
+	const size_t n = backup_list_count_foreign(list, made);
+
+	if (n > 0)
+		host_print_step(
+		        "warning: %s has %zu backup%s of other clusters, which this cluster "
+		        "never deletes",
+		        dir, n, n == 1 ? "" : "s");
+	return n;
+}
+
+int host_target_send(const struct host *h, const struct backup_plan *plan, const char *maker,
+                     const struct backup_name *made, struct host_copy_result *result,
+                     struct rfs_err *err)
 {
 	const struct backup_target *to = &plan->target;
 	const struct rclone r = rclone_for(h, to);
-	char maker[HOST_MAKER_BYTES], *path = mem_printf("%s/%s", plan->dir, made->text);
+	char *path = mem_printf("%s/%s", plan->dir, made->text);
+	struct backup_list list = {0};
+	int rc;
 
-	(void)host_backup_maker(h, maker);
-	*is_sent = check_encryption(to, made->is_encrypted, err) == 0 &&
-	           backup_remote_send(&r, to->remote, maker, path, made, err) == 0;
+	result->is_sent =
+	        check_encryption(to, made->is_encrypted, err) == 0 &&
+	        (to->is_write_once ||
+	         backup_remote_delete_partial(&r, to->remote, maker, err) == 0) &&
+	        backup_remote_send(&r, to->remote, path, made, !to->is_write_once, err) == 0;
 	free(path);
-	if (!*is_sent)
+	if (!result->is_sent)
 		return err->code;
 	host_print_step("copied the backup to %s, and compared the copy", to->remote);
-	if (backup_remote_expire(&r, to->remote, maker, made, plan->keep, err) != 0)
-		return rfs_err_prefix(err, "cannot delete old copies");
-	return 0;
+	rc = backup_remote_list(&r, to->remote, &list, err);
+	if (rc == 0 && list.n == 0)
+		return rfs_err_set(err, -ENOENT,
+		                   "the remote has the copy, but does not list it, so a restore "
+		                   "would not find it");
+	result->foreign = host_warn_of_foreign_backups(to->remote, &list, made);
+	backup_list_select_maker(&list, maker);
+	backup_list_select_expired(&list, made, plan->keep);
+	if (rc == 0 && !to->is_write_once)
+		rc = backup_remote_delete(&r, to->remote, &list, err);
+	free(list.at);
+	return rc == 0 ? 0
+	               : rfs_err_prefix(err, "cannot %s old copies",
+	                                to->is_write_once ? "list" : "delete");
 }

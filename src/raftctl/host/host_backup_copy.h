@@ -11,8 +11,18 @@
 int host_target_parse_options(const struct host *h, struct backup_plan *plan, struct rfs_err *err);
 /* Let the report describe the target of `plan`. A new target has no copy yet. */
 void host_target_update_report(struct wire_copy_report *r, const struct backup_plan *plan);
-/* Copy the new backup `made`, and delete old copies. *is_sent may also become true with an error. */
-int host_target_send(const struct host *h, const struct backup_plan *plan,
-                     const struct backup_name *made, bool *is_sent, struct rfs_err *err);
+/* Warn of the backups of other clusters in `list`, which is of `dir`. Returns how many of them are from
+ * clusters than that of `made`. */
+uint64_t host_warn_of_foreign_backups(const char *dir, const struct backup_list *list,
+                                      const struct backup_name *made);
+
+struct host_copy_result {
+	bool is_sent; /* this may also be true after an error */
+	uint64_t foreign;
+};
+/* Copy the new backup `made`, and delete old copies. */
+int host_target_send(const struct host *h, const struct backup_plan *plan, const char *maker,
+                     const struct backup_name *made, struct host_copy_result *result,
+                     struct rfs_err *err);
 
 #endif

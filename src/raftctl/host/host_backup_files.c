@@ -2,16 +2,27 @@
 #include "host_backup_files.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/fsdir.h"
 #include "../../datadir/backup_report.h"
+#include "../../tls/host_files.h"
 #include "host_data.h"
 
-const char *host_backup_maker(const struct host *h, char maker[HOST_MAKER_BYTES])
+int host_backup_maker(const struct host *h, char maker[HOST_MAKER_BYTES], struct rfs_err *err)
 {
-	(void)snprintf(maker, HOST_MAKER_BYTES, "%s@%s", h->cluster, h->name);
-	return maker;
+	const int n = snprintf(maker, HOST_MAKER_BYTES, "%s@%s", h->cluster, h->name);
+	char dir[PATH_MAX];
+	struct roster r;
+
+	if (host_files_read_roster(host_data_path(h, HOST_TLS_DIR, dir), &r, err) != 0)
+		return err->code;
+	if (r.cluster_id != 0)
+		(void)snprintf(maker + n, HOST_MAKER_BYTES - (size_t)n, "~%08" PRIx32,
+		               r.cluster_id);
+	roster_free(&r);
+	return 0;
 }
 
 /* ---- the report ---- */

@@ -6,9 +6,9 @@
 #include "../data/backup_plan.h"
 #include "host.h"
 
-#define HOST_MAKER_BYTES (2 * CERT_WORD_MAX + 2)
-/* Write what the names of this host's backups contain (data/backup_dir.h). Returns `maker`. */
-const char *host_backup_maker(const struct host *h, char maker[HOST_MAKER_BYTES]);
+#define HOST_MAKER_BYTES (2 * CERT_WORD_MAX + 11)
+/* Write what the names of this host's backups contain (data/backup_dir.h). Errors: of the roster's file. */
+int host_backup_maker(const struct host *h, char maker[HOST_MAKER_BYTES], struct rfs_err *err);
 
 /* Load the settings, or else the defaults. The caller frees plan->recipients, also after an error. */
 int host_backups_load(const struct host *h, struct backup_plan *plan, struct rfs_err *err);

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -95,6 +96,7 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 	if (choose_source(client, host_node_path(j->host, dir), &from, err) != 0 ||
 	    follow_policy(j, !from.without_majority, err) != 0)
 		return err->code;
+	from.with_history = j->plan.with_history;
 	name->without_majority = from.without_majority;
 	name->is_encrypted = j->plan.recipients.len > 0;
 	backup_name_format(name, j->maker, j->report.tried_s);
@@ -115,6 +117,16 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 	return 0;
 }
 
+static int tidy_dir(struct job *j, struct rfs_err *err)
+{
+	struct backup_list list = {0};
+	const int rc = backup_dir_list(j->plan.dir, NULL, &list, err);
+
+	j->report.foreign = host_warn_of_foreign_backups(j->plan.dir, &list, &j->made);
+	free(list.at);
+	return rc != 0 ? rc : backup_order_add(j->plan.dir, j->maker, &j->made, j->plan.keep, err);
+}
+
 static int run_job(struct job *j, struct rfs_err *err)
 {
 	struct ctl *client;
@@ -123,6 +135,7 @@ static int run_job(struct job *j, struct rfs_err *err)
 	/* A clone may share the directory with the original, and would delete its files. A full disk may
 	 * have no room for the report until the unfinished files are deleted. */
 	if (host_check_not_clone(j->host, err) != 0 ||
+	    host_backup_maker(j->host, j->maker, err) != 0 ||
 	    backup_dir_delete_partial(j->plan.dir, j->maker, err) != 0)
 		return err->code;
 	(void)snprintf(j->report.error, sizeof(j->report.error),
@@ -133,7 +146,7 @@ static int run_job(struct job *j, struct rfs_err *err)
 		return err->code;
 	rc = write_backup(j, client, &j->made, err);
 	ctl_free_second(j->host->ctl, client);
-	return rc != 0 ? rc : backup_order_add(j->plan.dir, j->maker, &j->made, j->plan.keep, err);
+	return rc != 0 ? rc : tidy_dir(j, err);
 }
 
 /* The directory is not locked during the copy, so that a target that hangs delays no other backup. */
@@ -141,18 +154,20 @@ static int copy_backup(struct job *j, struct rfs_err *err)
 {
 	struct wire_backup_report now;
 	struct rfs_err why = {0};
-	bool is_sent;
+	struct host_copy_result result = {0};
 	int rc;
 
 	(void)flock(j->dir_fd, LOCK_UN);
-	rc = host_target_send(j->host, &j->plan, &j->made, &is_sent, &why);
+	rc = host_target_send(j->host, &j->plan, j->maker, &j->made, &result, &why);
 	(void)flock(j->dir_fd, LOCK_EX);
 	host_backups_read_report(j->host, &now);
 	/* The target may have changed meanwhile, or a later backup may have been copied. */
 	if (strcmp(now.copy.target, j->plan.target.remote) == 0 &&
 	    now.copy.good_s == j->report.copy.good_s) {
-		if (is_sent)
+		if (result.is_sent) {
 			now.copy.good_s = j->report.good_s;
+			now.copy.foreign = result.foreign;
+		}
 		(void)snprintf(now.copy.error, sizeof(now.copy.error), "%.*s",
 		               (int)sizeof(now.copy.error) - 1, rc != 0 ? why.msg : "");
 		if (host_backups_write_report(j->host, &now, NULL, err) != 0 && rc == 0)
@@ -171,8 +186,10 @@ int host_backup_run(const struct host *h, struct rfs_err *err)
 	struct rfs_err unreported = {0};
 	int rc = lock_dir(&j, err);
 
-	(void)host_backup_maker(h, j.maker);
 	host_backups_read_report(h, &j.report);
+	/* Two backups of one second have the same name. */
+	if (j.plan.target.is_write_once && j.report.good_s == clock_real_ns() / 1000000000u)
+		(void)sleep(1);
 	j.report.tried_s = clock_real_ns() / 1000000000u;
 	if (j.plan.dir[0] != '\0')
 		j.report.enabled_s = j.plan.enabled_s;

@@ -68,6 +68,8 @@ static int parse_options(const struct host *h, struct backup_plan *plan, struct 
 		return err->code;
 	if (host_option(h, "follow-cluster") != NULL)
 		plan->has_own_keep = plan->has_own_keys = false;
+	plan->with_history |= host_option(h, "with-history") != NULL;
+	plan->with_history &= host_option(h, "no-history") == NULL;
 	plan->has_own_keep |= keep != NULL;
 	plan->has_own_keys |= sets_keys(h);
 	if (sets_keys(h))
@@ -123,7 +125,8 @@ static void describe_deletions(const struct host *h, const struct backup_plan *p
 	struct rfs_err ignored = {0};
 	char maker[HOST_MAKER_BYTES];
 
-	(void)backup_dir_list(plan->dir, host_backup_maker(h, maker), &list, &ignored);
+	if (host_backup_maker(h, maker, &ignored) == 0)
+		(void)backup_dir_list(plan->dir, maker, &list, &ignored);
 	if (list.n > plan->keep)
 		buf_printf(text,
 		           "the next backup will delete the oldest %" PRIu64
@@ -206,6 +209,10 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 	    (host_is_inside(plan->dir, "/tmp") || host_is_inside(plan->dir, "/dev")))
 		host_print_step("warning: a boot may delete %s, and later backups then fail",
 		                plan->dir);
+	if (host_option(h, "with-history") != NULL)
+		host_print_step(
+		        "this host's backups include the history. A value that 'raftctl destroy' "
+		        "removes stays in the earlier backups and their copies");
 	if (report.copy.enabled_s != 0)
 		host_print_step("this host copies each backup to %s", plan->target.remote);
 	if (host_option(h, "for-cluster") != NULL)
@@ -277,6 +284,9 @@ int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_
 		learn_policy(h, may_ask, &policy);
 	if (rc == 0 && on)
 		rc = change_plan(h, &plan, &policy, may_ask, err);
+	if (rc == 0 && is_for_cluster && host_option(h, "encrypt-to") != NULL &&
+	    host_option(h, "yes") == NULL)
+		rc = host_backups_check_other_hosts(h, err);
 	if (rc == 0 && is_for_cluster)
 		rc = host_policy_publish(h, &policy, err);
 	if (rc == 0)

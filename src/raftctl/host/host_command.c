@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -16,18 +15,6 @@
 #include "host_services.h"
 
 static int lock_fd = -1;
-
-/* Handle SIGTERM and SIGHUP like Ctrl-C. Under nohup(1), SIGHUP stays ignored. */
-static void catch_signals(struct ctl *ctl)
-{
-	struct sigaction interrupt;
-
-	(void)ctl_catch_interrupts(ctl);
-	(void)sigaction(SIGINT, NULL, &interrupt);
-	(void)sigaction(SIGTERM, &interrupt, NULL);
-	if (signal(SIGHUP, SIG_IGN) != SIG_IGN)
-		(void)sigaction(SIGHUP, &interrupt, NULL);
-}
 
 int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err))
 {
@@ -47,7 +34,7 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 		                 args->command->name);
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	(void)umask(022); /* the node's user must be able to enter directories created here */
-	catch_signals(ctl);
+	ctl_catch_stop_signals(ctl);
 	if (command(&h, &err) == 0) {
 		host_copy_settings(&h);
 		return CTL_DONE;

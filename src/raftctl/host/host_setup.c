@@ -55,6 +55,22 @@ static int follow_token(const struct attempt *a, const struct host *saved, struc
 	               : 0;
 }
 
+static int leave_lost_cluster(struct host *h, struct host *saved, struct rfs_err *err)
+{
+	saved->state = HOST_ABANDONED;
+	if (host_save(saved, err) != 0 || saved->runner->remove(saved, err) != 0 ||
+	    host_delete_files(saved, err) != 0)
+		return err->code;
+	host_unlock();
+	host_print_step("left cluster %s, which does not answer, and kept its files as %s/*.left-*",
+	                saved->cluster, saved->data_dir);
+	if (h->ctl->args.data_dir == NULL)
+		memcpy(h->data_dir, saved->data_dir, sizeof(h->data_dir));
+	if (host_option(h, "mount") == NULL)
+		memcpy(h->mount, saved->mount, sizeof(h->mount));
+	return 0;
+}
+
 static int find_earlier_run(struct attempt *a, struct rfs_err *err)
 {
 	struct host *h = a->host, saved = *h;
@@ -71,6 +87,10 @@ static int find_earlier_run(struct attempt *a, struct rfs_err *err)
 	if (h->foreground && host_is_supervised(h))
 		return rfs_err_set(err, -EBUSY, "another raftctl already runs the host in %s",
 		                   h->data_dir);
+	if (saved.state == HOST_READY && !host_has_node(&saved) &&
+	    a->setup->change_cluster != NULL &&
+	    (rc = a->setup->change_cluster(h, &saved, a->setup->ctx, err)) != 0)
+		return rc < 0 ? rc : leave_lost_cluster(h, &saved, err);
 	a->is_continued = saved.state == HOST_READY ||
 	                  access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0;
 	if (a->is_continued) {
@@ -289,7 +309,7 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	host_print_etcdctl(h);
 	host_print_step("this host already belongs to cluster %s; starting it with the mount at %s",
 	                h->cluster, h->mount);
-	if (a->setup->contact != NULL)
+	if (a->setup->contact != NULL && host_has_node(h))
 		host_print_step("to join another or a restored cluster, first type: raftctl leave");
 	if (!host_is_revoked(h))
 		return 0;

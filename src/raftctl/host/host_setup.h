@@ -10,6 +10,10 @@ struct host_setup {
 	/* Set h->is_mount_only if the token says so. `saved`: what an earlier run has set up, or NULL. */
 	int (*follow_token)(struct host *h, const struct host *saved, void *ctx,
 	                    struct rfs_err *err);
+	/* Runs if `saved` is set up without a node. 1: its cluster is lost, and another one has accepted this
+	 * host, so it starts anew. 0: it stays as it is. */
+	int (*change_cluster)(struct host *h, const struct host *saved, void *ctx,
+	                      struct rfs_err *err);
 	/* Runs on a host that is set up already, before it starts again. */
 	int (*check_cluster)(const struct host *h, void *ctx, struct rfs_err *err);
 	/* Fill HOST_TLS_DIR, and set the host's name, id and cluster. Runs as the node's user. */

@@ -5,7 +5,6 @@
 #include "../records/state.h"
 
 #define STORE_DENTRY_ORDINALS 256u /* maximum number of names with the same hash in a directory */
-#define STORE_ASIDE           UINT64_MAX /* inode number of a hidden directory for removed trees */
 
 /* A name in a directory. `cookie` identifies its record. `since`: see struct record_dentry. */
 struct store_name {

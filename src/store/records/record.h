@@ -18,6 +18,7 @@
 
 #define STORE_FORMAT     3u /* version of the record format */
 #define STORE_QUOTAS_MAX 1024u
+#define STORE_ASIDE      UINT64_MAX /* inode number of a hidden directory for removed trees */
 
 /* The key of a record consists of its kind and two numbers; a record of the past has three. The same struct also holds
  * a prefix that several keys share. */

@@ -9,6 +9,7 @@
 #include "../../base/mem.h"
 #include "../records/state.h"
 #include "chunk.h"
+#include "nameless.h"
 
 /* Where a snapshot chunk begins in the store. */
 struct mark {
@@ -24,6 +25,8 @@ struct store_snapshot {
 	size_t chunk_bytes;
 	bool omits_past, has_events;
 	uint64_t past_digest; /* 0 if `omits_past` */
+	struct nameless
+	        nameless; /* with `omits_past`; its view is set when the first chunk is read */
 	struct store_snapshot_info info;
 	struct record_meta meta; /* the main record for the receiver */
 	struct mark *marks;      /* where the chunks begin: all that were read, and the next one */
@@ -80,6 +83,7 @@ void store_snapshot_close(struct store_snapshot *sn)
 	rfs_check(sn->s->snapshots > 0);
 	sn->s->snapshots--;
 	engine_view_close(&sn->view);
+	nameless_free(&sn->nameless);
 	free(sn->marks);
 	free(sn);
 }
@@ -140,10 +144,13 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 			rc = empty ? damaged(sn, "a record is too long", err) : 0;
 			break;
 		}
-		chunk_put_record(out, key, value);
 		if (parts.kind != RECORD_PAST && parts.kind != RECORD_HISTORY)
 			*(record_is_past(parts.kind) ? &next->past_digest : &next->digest) +=
 			        store_weight(key, value);
+		if (sn->omits_past &&
+		    (rc = nameless_blank(&sn->nameless, &parts, &value, err)) != 0)
+			break;
+		chunk_put_record(out, key, value);
 		empty = false;
 	}
 	engine_iter_close(&it);
@@ -156,6 +163,12 @@ static int put_body(struct store_snapshot *sn, struct buf *out, struct mark *nex
 {
 	switch (next->kind) {
 	case CHUNK_HEAD:
+		if (sn->omits_past && sn->nameless.view == NULL) {
+			sn->nameless.view = &sn->view;
+			if (nameless_find(&sn->nameless, err) != 0)
+				return err->code;
+			sn->meta.digest += sn->nameless.digest_change;
+		}
 		record_put_meta(out, &sn->meta);
 		next->kind = CHUNK_RECORDS;
 		return 0;
