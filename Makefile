@@ -501,6 +501,11 @@ bench-scale: all
 	@$(MAKE) --no-print-directory $(B)/holders
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/scale.py $(SCALE)
 
+## bench-witness: what a distant witness costs the writes, and its memory and disk
+.PHONY: bench-witness
+bench-witness: all
+	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/witness.py
+
 ## fuzz: each fuzzer for FUZZ_SECONDS
 fuzz: deps-dev
 	@$(MAKE) $(PARALLEL) MODE=fuzz fuzz-run

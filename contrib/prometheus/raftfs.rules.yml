@@ -34,6 +34,16 @@ groups:
             Type `raftctl doctor` on its host. If the host does not answer, `raftctl status` on another one shows what
             still works.
 
+      - alert: RaftfsOneCopy
+        expr: raftfs_witness_needed == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A server is down or behind, so writes are committed with the witness, and have no second copy.
+          description: >-
+            `raftctl doctor` names the server. Do not stop the other one until it has caught up.
+
       - alert: RaftfsConnectionLost
         expr: raftfs_peer_up == 0
         for: 1m

@@ -36,8 +36,7 @@ void virtual_put_members(const struct survey *s, struct buf *b)
 		const struct survey_node *n = survey_answer_of(s, m->id);
 
 		buf_printf(b, "%llu %s %s %s\n", (unsigned long long)m->id, m->address,
-		           m->learner ? "learner" : "voter",
-		           n != NULL ? n->status.role : "unreachable");
+		           wire_member_kind(m), n != NULL ? n->status.role : "unreachable");
 	}
 }
 

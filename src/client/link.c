@@ -119,7 +119,7 @@ struct link *link_of_node(struct links *ls, const struct config_node *node)
 	/* After hosts have swapped their addresses, a contact is not the node that had its address. */
 	struct link *l = node->is_contact ? NULL : link_find(ls, node->id, node->host, node->port);
 
-	if (l == NULL)
+	if (l == NULL && !node->is_witness)
 		l = link_add(ls, node->id, node->host, node->port);
 	if (l != NULL)
 		l->given = true;
@@ -414,7 +414,8 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 	if (link_is_forwarded(l))
 		l->id = st->node_id;
 	for (size_t i = 0; i < st->n_members; i++)
-		(void)link_learn(l->links, st->members[i].id, st->members[i].address);
+		if (!st->members[i].is_witness)
+			(void)link_learn(l->links, st->members[i].id, st->members[i].address);
 	return 0;
 }
 

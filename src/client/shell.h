@@ -26,6 +26,7 @@ struct client_dial {
 	raft_id node;        /* the node that must answer; 0: any node */
 	const char *cluster; /* the cluster to which the node must belong; "": any cluster */
 	bool forward;        /* the node must forward all messages to the leader */
+	bool is_for_status;  /* only the status is asked for, so the node may be a witness */
 };
 
 /* Arguments are borrowed during the call. */

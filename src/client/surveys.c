@@ -32,6 +32,7 @@ static void ask_node(struct survey *s, const struct config_node *at)
 	n->conn = sh->dial(sh->ctx, &(struct client_dial){.host = at->host,
 	                                                  .port = at->port,
 	                                                  .node = at->id,
+	                                                  .is_for_status = true,
 	                                                  .cluster = s->all->links->cluster});
 }
 

@@ -1,6 +1,8 @@
 /* Computes how many more failures the cluster survives. */
 #include "tolerance.h"
 
+#include "../base/log.h"
+
 /* A leader of an older release reports no earlier_commit. A node may then lack this many entries. */
 #define LAG_ENTRIES_MAX 10000u
 
@@ -73,7 +75,7 @@ enum node_health tolerance_health_of(const struct survey *s, raft_id id)
 	if ((own != NULL && own->room != 0 && own->room < WIRE_ROOM_ENOUGH) ||
 	    (m != NULL && m->is_full))
 		return NODE_DISK_FULL;
-	if (leader.known && m != NULL && (m->snapshot || is_behind(st, m, own)))
+	if (leader.known && m != NULL && (m->snapshot || m->lags || is_behind(st, m, own)))
 		return NODE_CATCHING_UP;
 	return NODE_WORKS;
 }
@@ -100,6 +102,80 @@ const char *node_health_name(enum node_health health)
 	case NODE_WORKS: break;
 	}
 	return "ok";
+}
+
+/* ---- the witness ---- */
+
+static bool is_log_older(const struct wire_status *a, const struct wire_status *b)
+{
+	return a->last_term != b->last_term ? a->last_term < b->last_term : a->last < b->last;
+}
+
+/* The status of the witness, or of the voter with data that has the newest log; NULL: none answers. */
+static const struct wire_status *find_newest_log(const struct survey *s, bool of_witness)
+{
+	const struct wire_status *newest = NULL;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_member *m = survey_member_of(tolerance_members(s), n->at.id);
+
+		if (n->reachable && m != NULL && !m->learner && m->is_witness == of_witness &&
+		    (newest == NULL || is_log_older(newest, &n->status)))
+			newest = &n->status;
+	}
+	return newest;
+}
+
+bool tolerance_awaits_data(const struct survey *s)
+{
+	const struct wire_status *witness = find_newest_log(s, true),
+	                         *best = find_newest_log(s, false);
+	struct survey_leader leader;
+
+	survey_get_leader(s, &leader);
+	return !leader.known && witness != NULL && best != NULL && is_log_older(best, witness);
+}
+
+/* Append the voters with data that work, or those that do not answer. Returns their number. */
+static unsigned put_servers(const struct survey *s, bool that_work, struct buf *out)
+{
+	const struct wire_status *st = tolerance_members(s);
+	unsigned n = 0;
+
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
+		if (!m->learner && !m->is_witness &&
+		    (that_work ? !m->lags : survey_answer_of(s, m->id) == NULL))
+			buf_printf(out, "%snode %llu",
+			           n++ == 0    ? ""
+			           : that_work ? " and "
+			                       : " or ",
+			           ull(m->id));
+	return n;
+}
+
+bool tolerance_warn_of_witness(const struct survey *s, struct buf *out)
+{
+	const struct wire_status *st = tolerance_members(s), *witness = find_newest_log(s, true);
+	const struct wire_status *best = find_newest_log(s, false);
+
+	if (st != NULL && st->needs_witness) {
+		buf_printf(out, "new writes are only on the disk of ");
+		buf_printf(out, put_servers(s, true, out) == 1
+		                        ? ", because the witness stores no data. If that node "
+		                          "fails, the cluster waits for it"
+		                        : ", because the witness stores no data");
+		return true;
+	}
+	if (!tolerance_awaits_data(s))
+		return false;
+	buf_printf(out, "the cluster waits for ");
+	if (put_servers(s, false, out) == 0)
+		buf_printf(out, "data that no node has any more");
+	buf_printf(out,
+	           ": the witness knows of changes up to log entry %llu, but node %llu has only "
+	           "those up to %llu. 'raftctl recover' on node %llu would give up the later ones",
+	           ull(witness->last), ull(best->node_id), ull(best->last), ull(best->node_id));
+	return true;
 }
 
 /* ---- the cluster ---- */

@@ -14,7 +14,7 @@
 
 #define TOLERANCE_TWO_VOTERS                                                                       \
 	"the cluster has two voters, so it stops if either one fails. Add a third host; a small "  \
-	"one is enough"
+	"one is enough, and as a witness it gets no data: raftctl token create --role witness"
 
 /* Whether a node can take writes, or the first reason why it cannot. */
 enum node_health {
@@ -48,6 +48,10 @@ const char *node_health_name(enum node_health health); /* "ok", "disk full" */
 bool tolerance_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVERGED */
 /* Whether the node has heard of a recovery, and lacks its data. It then votes only for that data. */
 bool tolerance_awaits_recovered_node(const struct wire_status *st);
+/* Whether the witness has entries that no running voter has, so that none of these can be elected. */
+bool tolerance_awaits_data(const struct survey *s);
+/* If so, or if writes have fewer copies because of the witness, append a sentence, and return true. */
+bool tolerance_warn_of_witness(const struct survey *s, struct buf *out);
 /* The status whose list of members counts: the leader's, or else survey_membership(). */
 const struct wire_status *tolerance_members(const struct survey *s);
 

@@ -115,6 +115,7 @@ static const struct key keys[] = {
 	INTEGER("node.id", node.id, 1, INT32_MAX, .example = "id = 1"),
 	TEXT("node.host", node.host, .example = "host = \"127.0.0.1\""),
 	INTEGER("node.port", node.port, 1, UINT16_MAX, .example = "port = 7001"),
+	SWITCH("node.witness", node.is_witness),
 	INTEGER("node.metrics_port", node.metrics_port, 0, UINT16_MAX),
 	TEXT("node.metrics_host", node.metrics_host),
 	INTEGER("node.api_port", node.api_port, 1, UINT16_MAX),
@@ -377,6 +378,15 @@ static int add_node(struct loader *l, unsigned line)
 		        "metrics_host also needs metrics_port; for example: metrics_port = 9001");
 	if (n->metrics_host[0] == '\0')
 		(void)snprintf(n->metrics_host, sizeof(n->metrics_host), "127.0.0.1");
+	for (size_t i = 0; n->is_witness && i < l->cfg.n_nodes; i++)
+		if (l->cfg.nodes[i].is_witness)
+			return report(l, "node.witness",
+			              "the node in line %u is already the witness, and a cluster "
+			              "has only one",
+			              l->node_lines[i]);
+	if (n->is_witness && n->api_port != 0)
+		return report(l, "node.api_port",
+		              "a witness has no data, so it cannot serve etcd's API");
 	if (n->api_host[0] != '\0' && n->api_port == 0)
 		return report(l, "node.api_host",
 		              "api_host also needs api_port; for example: api_port = 2379");

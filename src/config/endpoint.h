@@ -17,6 +17,7 @@ struct config_node {
 	raft_id id;                     /* 1 … 2^31-1 */
 	char host[CONFIG_HOST_MAX + 1]; /* host name, IPv4 or IPv6 address */
 	uint16_t port;
+	bool is_witness;
 	bool is_contact; /* only a hint that some node may have this address; then `id` is 0 */
 	/* Where the node serves its metrics and its web page; port 0: nowhere. The host is
 	 * "127.0.0.1" if the cluster file names none. */

@@ -14,7 +14,8 @@ static void add_listed_nodes(struct config *cfg, const struct roster *r)
 {
 	for (size_t i = 0; i < r->n_hosts && cfg->n_nodes < CONFIG_NODES_MAX; i++) {
 		const struct roster_host *h = &r->hosts[i];
-		struct config_node node = {.id = h->node_id, .metrics_host = "127.0.0.1"};
+		struct config_node node = {
+		        .id = h->node_id, .is_witness = h->is_witness, .metrics_host = "127.0.0.1"};
 		bool is_joining = h->expected_until_s != 0 && !h->has_voted;
 
 		if (h->role == CERT_NODE && h->node_id != cfg->own_id && !is_joining &&

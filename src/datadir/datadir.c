@@ -42,6 +42,15 @@ int datadir_open(struct datadir *d, struct rfs_err *err)
 	if (rc == 0)
 		rc = migration_run(d->path, err);
 	d->was_migrated = datadir_has(d->path, DATADIR_MIGRATED);
+	if (rc == 0 && d->is_witness && datadir_has(d->path, DATADIR_LOG) &&
+	    !datadir_has(d->path, DATADIR_WITNESS))
+		rc = rfs_err_set(err, RFS_ECONFIG,
+		                 "%s has the data of an ordinary node, which cannot become a "
+		                 "witness. Remove the node from the cluster, and add a witness "
+		                 "with an empty directory",
+		                 d->path);
+	if (rc == 0)
+		rc = remember(d, DATADIR_WITNESS, &d->is_witness, err);
 	/* A node that was started with `join` has an empty log, and must not vote before it is added,
 	 * even if the next start lacks the option. */
 	if (rc == 0)

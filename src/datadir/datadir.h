@@ -32,6 +32,7 @@ struct datadir {
 	char store[DATADIR_PATH_MAX];
 	int lock_fd;
 	bool joins;        /* no founder: the node must be added to the cluster, or was added */
+	bool is_witness;   /* the caller may set this before datadir_open(); it lasts for ever */
 	bool was_migrated; /* at this start or at an earlier one */
 	/* A release that has the history has created the directory, and not to join a cluster. */
 	bool starts_history;

@@ -63,6 +63,8 @@ raft_id founder_ids_to_conf(const struct founder_ids *founders, const struct con
 			config_format_endpoint(node->host, node->port, address, sizeof(address));
 		if (!raft_conf_set_member(conf, *id, address, false))
 			return *id;
+		if (node != NULL && node->is_witness)
+			(void)raft_conf_set_witness(conf, *id);
 		conf->voters[conf->n_voters++] = *id;
 	}
 	return 0;

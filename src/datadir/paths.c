@@ -22,6 +22,15 @@ bool datadir_has(const char *dir, const char *name)
 	return access(datadir_path(path, dir, name), F_OK) == 0;
 }
 
+int datadir_check_has_data(const char *dir, struct rfs_err *err)
+{
+	if (!datadir_has(dir, DATADIR_WITNESS))
+		return 0;
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "%s belongs to a witness, which has no data. Use one of the other nodes",
+	                   dir);
+}
+
 bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id)
 {
 	return (size_t)snprintf(dir, size, "%s/%" PRIu64, parent, id) < size;

@@ -16,6 +16,7 @@
 #define DATADIR_FOUNDERS       "founders" /* founder_ids.h */
 #define DATADIR_LEFT_OUT       "left-out" /* left_out.h */
 #define DATADIR_JOINS          "joins"    /* empty; the node was started to join a cluster */
+#define DATADIR_WITNESS        "witness"  /* empty; the directory is that of a witness */
 #define DATADIR_STARTS_HISTORY "starts-history" /* empty; see struct datadir */
 #define DATADIR_CLUSTER_FILE   "cluster.toml"   /* written by `raftd --join` */
 #define DATADIR_API_SOCKET     "api.sock"       /* etcd's API, if the cluster has no TLS */
@@ -41,6 +42,8 @@ bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id);
  * starts without data. Errors: -ENOENT: there is no directory; -errno. */
 int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
 
+/* Check that `dir` is not the directory of a witness. Error: RFS_ECONFIG. */
+int datadir_check_has_data(const char *dir, struct rfs_err *err);
 /* Whether the node of `dir` has diverged (replica/agreement/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);
 /* Whether data that the cluster has given up is kept in or beside `dir`. */

@@ -173,8 +173,11 @@ int survivor_open(struct survivor **out, const char *dir, const struct config *f
                   struct rfs_err *err)
 {
 	struct survivor *s = mem_zalloc(sizeof(*s));
-	int rc = datadir_lock_for_change(dir, &s->lock_fd, err);
+	int rc = datadir_check_has_data(dir, err);
 
+	s->lock_fd = -1;
+	if (rc == 0)
+		rc = datadir_lock_for_change(dir, &s->lock_fd, err);
 	s->file = file;
 	(void)snprintf(s->dir, sizeof(s->dir), "%s", dir);
 	(void)datadir_path(s->lock_path, dir, DATADIR_LOCK);
@@ -238,6 +241,8 @@ int survivor_find_addresses(struct survivor *s, struct rfs_err *err)
 			        next->voters[i]);
 		if (raft_conf_set_member(next, m->id, m->address, false))
 			(void)raft_conf_set_incarnation(next, m->id, m->incarnation);
+		if (m->is_witness)
+			(void)raft_conf_set_witness(next, m->id);
 	}
 	/* A node that was being rebuilt may still have the members from before it lost its data. */
 	(void)raft_conf_set_incarnation(next, s->log.identity.node_id, s->log.identity.incarnation);

@@ -134,5 +134,10 @@ int datadir_restore(const char *dir, FILE *file, const char *backup, const struc
 	r.node = config_node_by_id(cfg, id);
 	if (r.node == NULL)
 		return rfs_err_set(err, RFS_ECONFIG, "%s has no node %" PRIu64, cfg->path, id);
+	if (r.node->is_witness)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "node %" PRIu64
+		                   " is a witness, which gets no data. Restore another node",
+		                   id);
 	return new_epoch_as_owner(dir, make_directory, &r, err);
 }

@@ -75,8 +75,10 @@ static int back_up_data(struct stopped_backup *b, const struct migration_view *d
 int stopped_backup_run(struct stopped_backup *b, struct rfs_err *err)
 {
 	struct migration_view data = {0};
-	int fd, rc = datadir_lock_for_reading(b->dir, &fd, err);
+	int fd = -1, rc = datadir_check_has_data(b->dir, err);
 
+	if (rc == 0)
+		rc = datadir_lock_for_reading(b->dir, &fd, err);
 	if (rc == 0)
 		rc = migration_view_open(&data, b->dir, err);
 	if (rc == 0)

@@ -35,9 +35,11 @@ enum raft_entry_kind {
 	/* From FS_VERSION_0_2 on; see src/replica/leases/tentative.h: */
 	RAFT_ENTRY_TENTATIVE = 5, /* payload: a command that a later entry may declare void */
 	RAFT_ENTRY_DECISION = 6,  /* payload: whether a tentative entry is valid */
+	RAFT_ENTRY_WITHHELD =
+	        7, /* only on a witness, in place of any of these commands; no payload */
 };
 
-#define RAFT_ENTRY_KIND_MAX RAFT_ENTRY_DECISION
+#define RAFT_ENTRY_KIND_MAX RAFT_ENTRY_WITHHELD
 
 #define RAFT_ENTRY_BYTES_MAX (2u << 20) /* largest payload of an entry */
 

@@ -124,10 +124,19 @@ void conn_fail(struct net_conn *c, int code, const char *fmt, ...)
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	(void)rfs_err_set(&err, code, "%s: %s", c->peer.name, text);
-	/* A dialled node can only refuse this program after the handshake. */
-	err.is_stranger =
-	        code == RFS_EIDENTITY && c->state == CONN_HANDSHAKE && c->listener == NULL;
+	/* A dialled node can only refuse this program after the handshake. A witness is not trusted. */
+	err.is_stranger = code == RFS_EIDENTITY && c->listener == NULL &&
+	                  (c->state == CONN_HANDSHAKE || c->peer.witness != 0);
 	conn_end(c, &err);
+}
+
+bool conn_refuse_witness(struct net_conn *c)
+{
+	if (c->peer.witness == 0 || (c->self->accepts_witness && c->self->client_role == 0))
+		return false;
+	conn_fail(c, RFS_EIDENTITY, "node %llu is a witness, which has no data. Use another node",
+	          (unsigned long long)c->peer.witness);
+	return true;
 }
 
 void net_conn_close(struct net_conn *c)

@@ -170,6 +170,8 @@ void conn_end(struct net_conn *c, const struct rfs_err *why);
 /* End the connection with an error. The message begins with the name of the other end. */
 void conn_fail(struct net_conn *c, int code, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
+/* End a dialled connection if a witness has answered, and must not. Returns whether it has ended. */
+bool conn_refuse_witness(struct net_conn *c);
 void conn_on_handle_closed(uv_handle_t *handle);
 
 /* ---- hello.c ---- */

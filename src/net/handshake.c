@@ -92,11 +92,12 @@ void handshake_done(struct net_conn *c)
 	memcpy(c->peer.key, tls_stream_peer_key(c->tls), sizeof(c->peer.key));
 	if (who != NULL) {
 		set_peer_description(c, who);
+		c->peer.witness = who->is_witness ? who->node_id : 0;
 		c->peer.caller_id = cert_caller(who, c->peer.key).id;
 	}
 	if (c->listener == NULL && (who == NULL || check_server_cert(c, who, &err) != 0))
 		conn_fail(c, err.code, "%s", err.msg);
-	else
+	else if (c->listener != NULL || !conn_refuse_witness(c))
 		hello_expect(c);
 }
 

@@ -83,6 +83,7 @@ static void hello_send(struct net_conn *c)
 	        .incarnation = c->self->incarnation,
 	        .run = c->self->run,
 	        .to_node = c->to_node,
+	        .is_witness = c->self->is_witness,
 	};
 
 	memcpy(h.cluster, c->self->cluster, sizeof(h.cluster));
@@ -177,10 +178,13 @@ static int check_client_cert(const struct net_conn *c, const struct wire_hello *
 
 /* Check the hello's fields about forwarding a client's messages. Only a node may forward them, and
  * only a client may ask a node to do so. */
-static int check_forwarding(const struct wire_hello *h, struct rfs_err *err)
+static int check_forwarding(const struct net_conn *c, const struct wire_hello *h,
+                            struct rfs_err *err)
 {
 	bool for_client = h->client_role != 0;
 
+	if (c->peer.witness != 0 && (for_client || h->forward))
+		return rfs_err_set(err, -EACCES, CERT_WITNESS_REFUSAL);
 	if ((for_client && (h->node_id == 0 || h->client_role > CERT_NODE)) ||
 	    (h->forward && (h->node_id != 0 || for_client)))
 		return rfs_err_set(err, RFS_EPROTO,
@@ -200,7 +204,7 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
 	if (rc == 0)
 		rc = check_client_cert(c, h, err);
 	if (rc == 0)
-		rc = check_forwarding(h, err);
+		rc = check_forwarding(c, h, err);
 	if (rc != 0)
 		return rc;
 	if (legacy_is_hello(h, self->was_migrated))
@@ -240,7 +244,7 @@ static void send_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 {
 	const struct roster *roster = c->tls != NULL ? tls_managed_roster(c->self->tls) : NULL;
 
-	if (roster != NULL) {
+	if (roster != NULL && !c->self->is_witness) {
 		r->roster_generation = roster->generation;
 		r->roster_version = roster->version;
 		r->is_unlisted = roster_find_key(roster, c->peer.key) == NULL;
@@ -322,6 +326,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	struct wire_hello_reply r = {.node_id = c->self->node_id,
 	                             .incarnation = c->self->incarnation,
 	                             .run = c->self->run,
+	                             .is_witness = c->self->is_witness,
 	                             .version_known = WIRE_VERSION_MAX};
 	struct net_peer *p = &c->peer;
 	struct rfs_err err = {0};
@@ -330,6 +335,8 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	make_printable(h->address);
 	make_printable(h->api_address);
 	make_printable(h->client_name);
+	if (c->tls == NULL && h->is_witness)
+		p->witness = h->node_id;
 	if (check_hello(c, h, &r.version, &err) != 0 ||
 	    admit_caller(c, dials_as_node(h->node_id, h->client_role), &err) != 0) {
 		reject(c, err.code, err.msg, err.msg);
@@ -380,7 +387,12 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 
 	make_printable(r->cluster);
 	make_printable(r->text);
-	if (c->tls != NULL) /* handshake.c has checked the node's certificate */
+	if (c->tls == NULL && r->is_witness)
+		c->peer.witness = r->node_id;
+	if (conn_refuse_witness(c))
+		return;
+	if (c->tls != NULL &&
+	    c->peer.witness == 0) /* handshake.c has checked the node's certificate */
 		revocation_note_reply(c->self->revocation, r);
 	if (revocation_reason(c->self->revocation) != NULL)
 		conn_fail(c, RFS_EIDENTITY, "%s", revocation_reason(c->self->revocation));

@@ -41,6 +41,9 @@ struct net_identity {
 	 * 0: WIRE_VERSION_MIN. A node raises `peer_version_min` with the cluster's version. New
 	 * connections then use the new value. */
 	uint32_t version_max, peer_version_min;
+	bool is_witness;
+	/* A witness may answer. Only for a node, and for a client that asks for nothing but the status. */
+	bool accepts_witness;
 	bool was_migrated;               /* of a node: see struct datadir */
 	char address[WIRE_TEXT_MAX];     /* where this node accepts connections */
 	char api_address[WIRE_TEXT_MAX]; /* address of this node's etcd API; "": none */
@@ -101,6 +104,8 @@ struct net_peer {
 	/* The role in the other end's certificate. Without TLS: CERT_NODE, which allows everything.
 	 * If a node forwards a client's messages: the client's role. */
 	enum cert_role role;
+	/* Not 0: the other end is this witness, or a program with its certificate. Without TLS, it says so. */
+	uint64_t witness;
 	uint64_t caller_id;         /* like `role`: see struct fs_caller */
 	char key[ROSTER_KEY_BYTES]; /* the peer's public key, if certificates are managed */
 	/* Of an accepted connection, like `role`: the name in the history and in events. With TLS it

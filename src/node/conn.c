@@ -58,6 +58,7 @@ static void accept_on_ready(struct net_conn *net)
 		c->client = replica_add_client(n->replica, c, right_of(peer->role), peer->caller_id,
 		                               peer->who);
 		replica_set_client_key(c->client, peer->key);
+		replica_set_client_witness(c->client, peer->witness);
 		replica_set_client_author(c->client, peer->author);
 	}
 }
@@ -90,6 +91,7 @@ static void accept_on_close(struct net_conn *net, const struct rfs_err *err)
 static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_err *err)
 {
 	struct node *n = c->node;
+	const struct net_peer *peer = net_conn_peer(c->net);
 	void *message = wire_get(f, err);
 	const struct wire_message m = {.type = (enum frame_type)f->type, .any = message};
 	int rc = 0;
@@ -99,6 +101,12 @@ static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_e
 	node_set_time(n);
 	if (c->client != NULL)
 		rc = replica_receive_request(c->client, &m, err);
+	else if (peer->witness != 0 && !replica_may_witness_send(&m))
+		rc = rfs_err_set(err, RFS_EPROTO,
+		                 "a witness may only answer, but has sent a message of type %u",
+		                 m.type);
+	else if (peer_check_kind(n, peer, err) != 0)
+		rc = err->code;
 	else if (replica_hear_run(n->replica, &c->run))
 		rc = replica_receive(n->replica, c->peer_id, c->run.incarnation, &m, err);
 	else

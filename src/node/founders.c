@@ -27,6 +27,10 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s: the address of node %llu has more than %u bytes",
 		                   n->config.path, ull(too_long), RAFT_ADDRESS_MAX);
+	if (raft_conf_witness(conf) != 0 && conf->n_voters < 3)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "%s: a witness needs two nodes with data beside it",
+		                   n->config.path);
 	return 0;
 }
 

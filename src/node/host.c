@@ -18,6 +18,13 @@ static uint32_t version_of(void *ctx, raft_id id)
 	return p != NULL && p->up ? net_conn_peer(p->net)->version : 0;
 }
 
+static bool is_witness(void *ctx, raft_id id)
+{
+	const struct node_peer *p = peer_by_id(ctx, id);
+
+	return p != NULL && p->up && net_conn_peer(p->net)->witness != 0;
+}
+
 static bool is_refused(void *ctx, raft_id id)
 {
 	const struct node_peer *p = peer_by_id(ctx, id);
@@ -145,6 +152,7 @@ struct replica_shell node_shell(struct node *n)
 	        .send = peer_send,
 	        .members_changed = peers_update,
 	        .version_of = version_of,
+	        .is_witness = is_witness,
 	        .is_refused = is_refused,
 	        .answer = answer,
 	        .unsent_bytes = unsent_bytes,

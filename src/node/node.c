@@ -17,6 +17,11 @@
 
 #define ADDRESS_CHECK_MS 3000u
 
+/* A witness may be a small machine, and its entries have no payload. */
+#define WITNESS_MEMORY_BYTES  (2u << 20)
+#define WITNESS_SEGMENT_BYTES (256u << 10)
+#define WITNESS_FLUSH_ENTRIES 20000u
+
 /* ---- the spare address ---- */
 
 static int listen_on_spare(struct node *n, struct rfs_err *err)
@@ -220,6 +225,13 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .events_bytes = c->events_bytes,
 	};
 
+	if (n->dir.is_witness) {
+		opts.raft.is_witness = true;
+		opts.memory_bytes = WITNESS_MEMORY_BYTES;
+		opts.log.segment_bytes = WITNESS_SEGMENT_BYTES;
+		opts.flush_entries = WITNESS_FLUSH_ENTRIES;
+		opts.keep_entries = 0;
+	}
 	(void)snprintf(opts.log.identity.cluster, sizeof(opts.log.identity.cluster), "%s", c->name);
 	(void)gethostname(opts.hostname, sizeof(opts.hostname) - 1);
 	return replica_open(&n->replica, &opts, &shell, clock_mono_ns(), clock_real_ns(), err);
@@ -267,6 +279,8 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 
 	memcpy(self->cluster, n->config.name, sizeof(n->config.name));
 	self->node_id = n->id;
+	self->is_witness = n->dir.is_witness;
+	self->accepts_witness = true;
 	self->was_migrated = n->dir.was_migrated;
 	self->incarnation = replica_incarnation(n->replica);
 	self->version_max = n->config.protocol_version_max;
@@ -274,7 +288,8 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->judge_hello = clone_check_hello;
 	self->on_later_node = on_later_node;
 	self->judge_ctx = n;
-	self->answer_enrollment = n->has_roster ? node_answer_enrollment : NULL;
+	self->answer_enrollment =
+	        n->has_roster && !self->is_witness ? node_answer_enrollment : NULL;
 	self->tls = n->tls;
 	self->revocation =
 	        revocation_start(n->loop, n->tls, n->config.tls.managed, on_revocation_change, n);
@@ -313,8 +328,23 @@ static void log_membership(const struct node *n)
 		         ull(n->id), n->config.name);
 }
 
+static int check_witness(const struct node *n, struct rfs_err *err)
+{
+	if (n->tls != NULL && tls_context_name(n->tls)->is_witness != n->dir.is_witness)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "node %llu is a witness, but its certificate is that of a node with data. "
+		        "To make the right one: raftctl cert witness DIR %llu",
+		        ull(n->id), ull(n->id));
+	if (n->dir.is_witness && n->config.protocol_version_max < FS_VERSION_0_4)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "a witness needs a protocol_version_max of 5 or more");
+	return 0;
+}
+
 static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 {
+	const struct config_node *listed = config_node_by_id(opts->config, opts->id);
 	struct node *n = mem_zalloc(sizeof(*n));
 
 	RFS_MAGIC_SET(n, NODE_MAGIC);
@@ -329,6 +359,8 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	n->has_roster = tls_managed_roster(n->tls) != NULL;
 	n->ctx = opts->ctx;
 	datadir_init(&n->dir, opts->data_dir, n->config.data_directory, n->id, opts->join);
+	n->dir.is_witness = opts->is_witness || (listed != NULL && listed->is_witness) ||
+	                    (n->tls != NULL && tls_context_name(n->tls)->is_witness);
 	n->limits = NET_LIMITS_DEFAULT;
 	n->limits.traffic = &n->traffic;
 	init_handles(n);
@@ -360,6 +392,8 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		rc = node_share_files(n, err);
 	if (rc == 0)
 		rc = datadir_open(&n->dir, err);
+	if (rc == 0)
+		rc = check_witness(n, err);
 	if (rc == 0)
 		rc = open_replica(n, err);
 	if (rc == 0)

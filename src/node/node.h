@@ -29,6 +29,7 @@ struct node_opts {
 	char *missing_host;
 	/* Certificates and keys; borrowed until the node has stopped. NULL: no encryption. */
 	struct tls_context *tls;
+	bool is_witness; /* even if the cluster file does not say so */
 	/* Wait until another node adds this one to the cluster, even if `config` lists it. */
 	bool join;
 	/* Called when the node has failed, because the disk does not work or data is damaged. The

@@ -213,6 +213,8 @@ void peer_send(void *node, raft_id to, const struct wire_message *m);
 struct node_peer *peer_by_id(const struct node *n, raft_id id);
 void peers_add_listed(struct node *n); /* pass the addresses of the cluster file to the replica */
 void peer_retry_now(struct node *n, raft_id id);
+/* Check that a member is a witness exactly if the configuration says so. Error: RFS_EIDENTITY. */
+int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rfs_err *err);
 void peer_take_hello(struct node *n,
                      const struct net_peer *from); /* it has connected to this one */
 void peers_flush(struct node *n);

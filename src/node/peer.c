@@ -109,6 +109,24 @@ static void peer_reconnect(struct node_peer *p)
 	peer_retry_now(p->node, p->id);
 }
 
+int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rfs_err *err)
+{
+	const struct raft_conf *conf = raft_get_conf(replica_raft(n->replica));
+	const struct raft_member *m = raft_conf_member(conf, peer->id);
+
+	/* An old configuration may name an earlier node with this id. */
+	if (m == NULL || m->is_witness == (peer->witness != 0) ||
+	    (m->incarnation != peer->incarnation &&
+	     raft_get_status(replica_raft(n->replica)).role != RAFT_LEADER))
+		return 0;
+	return rfs_err_set(err, RFS_EIDENTITY,
+	                   "node %llu %s a witness, but the cluster lists it as %s. Correct the "
+	                   "cluster file, or remove the node and add it again %s --witness",
+	                   ull(peer->id), m->is_witness ? "is not" : "is",
+	                   m->is_witness ? "one" : "a node with data",
+	                   m->is_witness ? "without" : "with");
+}
+
 void peer_take_hello(struct node *n, const struct net_peer *from)
 {
 	struct node_peer *p = peer_by_id(n, from->id);

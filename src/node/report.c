@@ -44,6 +44,10 @@ static void put_role(const struct raft_status *st, struct buf *b)
 
 static void put_log(const struct wire_status *st, struct buf *b)
 {
+	expo_gauge(
+	        b, "raftfs_witness_needed",
+	        "Leader: 1 while writes are committed with the witness, and so have fewer copies.",
+	        st->needs_witness);
 	expo_gauge(b, "raftfs_log_first_index", "Oldest entry of the log.", st->log_first);
 	expo_gauge(b, "raftfs_log_last_index", "Newest entry of the log.", st->last);
 	expo_gauge(b, "raftfs_log_durable_index", "Newest log entry on the disk of this node.",

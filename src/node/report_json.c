@@ -216,6 +216,9 @@ static void put_verdict(const struct survey *s, json_t *o)
 	                                                   : "good");
 	if (t.voters == 2 && !t.joint)
 		(void)json_array_append_new(warnings, json_string(TOLERANCE_TWO_VOTERS));
+	buf_clear(&text);
+	if (tolerance_warn_of_witness(s, &text))
+		(void)json_array_append_new(warnings, json_string((const char *)text.data));
 	(void)json_object_set_new(o, "warnings", warnings);
 	buf_free(&text);
 }

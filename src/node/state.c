@@ -16,7 +16,9 @@ bool node_is_ready(const struct node *n)
 {
 	struct raft_status st = raft_get_status(replica_raft(n->replica));
 
-	return !n->failed && !n->stopping && st.leader != 0 && !replica_refuses_reads(n->replica) &&
+	return !n->failed && !n->stopping && st.leader != 0 &&
+	       (n->dir.is_witness ? !replica_is_diverged(n->replica)
+	                          : !replica_refuses_reads(n->replica)) &&
 	       revocation_reason(n->identity.revocation) == NULL;
 }
 

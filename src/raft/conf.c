@@ -7,14 +7,15 @@
  *   2   u16  0
  *   4   n members of 152 bytes, each id once:
  *         0   u64  id, not 0
- *         8   u8   flags: 1 voter, 2 voter of the old half, 4 learner, 8 promote
+ *         8   u8   flags: 1 voter, 2 voter of the old half, 4 learner, 8 promote, 16 witness
  *         9   u8   length of the address
  *        10   u8   address[128], padded with 0
  *       138   u8   0[6]
  *       144   u64  incarnation, 0 if not known
  *
  * Each member has at least one of the flags 1, 2 and 4, and not both 1 and 4. The flag 8 (make this
- * learner a voter as soon as it has caught up) requires 4. There is at least one voter. */
+ * learner a voter as soon as it has caught up) requires 4. At most one member is a witness, and at
+ * least one voter is none. */
 #include "conf.h"
 
 #include <string.h>
@@ -31,6 +32,7 @@ enum {
 	IS_OLD = 2,
 	IS_LEARNER = 4,
 	IS_PROMOTE = 8,
+	IS_WITNESS = 16,
 };
 
 _Static_assert(RAFT_CONF_BYTES_MAX == HEADER_BYTES + RAFT_MEMBERS_MAX * MEMBER_BYTES,
@@ -74,6 +76,23 @@ const struct raft_member *raft_conf_member(const struct raft_conf *c, raft_id id
 	return NULL;
 }
 
+raft_id raft_conf_witness(const struct raft_conf *c)
+{
+	for (unsigned i = 0; i < c->n_members; i++)
+		if (c->members[i].is_witness && raft_conf_is_member(c, c->members[i].id))
+			return c->members[i].id;
+	return 0;
+}
+
+bool raft_conf_set_witness(struct raft_conf *c, raft_id id)
+{
+	const struct raft_member *m = raft_conf_member(c, id);
+
+	if (m != NULL)
+		c->members[m - c->members].is_witness = true;
+	return m != NULL;
+}
+
 bool raft_conf_set_member(struct raft_conf *c, raft_id id, const char *address, bool promote)
 {
 	size_t len = strlen(address);
@@ -86,6 +105,7 @@ bool raft_conf_set_member(struct raft_conf *c, raft_id id, const char *address, 
 	c->members[i] = (struct raft_member){
 	        .id = id,
 	        .promote = promote,
+	        .is_witness = i < c->n_members && c->members[i].is_witness,
 	        .incarnation = i < c->n_members ? c->members[i].incarnation : 0,
 	};
 	memcpy(c->members[i].address, address, len);
@@ -179,7 +199,11 @@ const char *raft_conf_fault(const struct raft_conf *c)
 			return "a member is both voter and learner";
 	if (raft_conf_members(c, ids) > RAFT_MEMBERS_MAX)
 		return "too many members";
-	return NULL;
+	for (const struct raft_member *m = c->members; m < c->members + c->n_members; m++)
+		if (m->is_witness && raft_conf_is_member(c, m->id) && m->id != raft_conf_witness(c))
+			return "there are several witnesses";
+	return c->n_voters == 1 && c->voters[0] == raft_conf_witness(c) ? "no voter has data"
+	                                                                : NULL;
 }
 
 static bool ids_are_equal(const raft_id *a, unsigned n_a, const raft_id *b, unsigned n_b)
@@ -197,8 +221,8 @@ static bool records_are_equal(const struct raft_conf *a, const struct raft_conf 
 
 	x = x != NULL ? x : &none;
 	y = y != NULL ? y : &none;
-	return x->promote == y->promote && x->incarnation == y->incarnation &&
-	       strcmp(x->address, y->address) == 0;
+	return x->promote == y->promote && x->is_witness == y->is_witness &&
+	       x->incarnation == y->incarnation && strcmp(x->address, y->address) == 0;
 }
 
 bool raft_conf_same(const struct raft_conf *a, const struct raft_conf *b)
@@ -250,7 +274,7 @@ bool raft_conf_enter(struct raft_conf *out, const struct raft_conf *from,
 	if (raft_conf_fault(out) != NULL)
 		return false;
 	copy_member_records(out, &named, from);
-	return true;
+	return raft_conf_fault(out) == NULL;
 }
 
 void raft_conf_leave(struct raft_conf *out, const struct raft_conf *joint)
@@ -281,6 +305,7 @@ size_t raft_conf_encode(const struct raft_conf *c, uint8_t out[RAFT_CONF_BYTES_M
 		flags |= has_id(c->old, c->n_old, ids[i]) ? IS_OLD : 0;
 		flags |= learner ? IS_LEARNER : 0;
 		flags |= learner && m != NULL && m->promote ? IS_PROMOTE : 0;
+		flags |= m != NULL && m->is_witness ? IS_WITNESS : 0;
 		put_le64(p, ids[i]);
 		p[8] = (uint8_t)flags;
 		if (m == NULL)
@@ -300,7 +325,7 @@ static bool decode_member(struct raft_conf *c, const uint8_t *p)
 	size_t len = p[9];
 
 	if (len > RAFT_ADDRESS_MAX || (flags & (IS_VOTER | IS_OLD | IS_LEARNER)) == 0 ||
-	    flags > (IS_VOTER | IS_OLD | IS_LEARNER | IS_PROMOTE) ||
+	    flags > (IS_VOTER | IS_OLD | IS_LEARNER | IS_PROMOTE | IS_WITNESS) ||
 	    (flags & (IS_LEARNER | IS_PROMOTE)) == IS_PROMOTE || raft_conf_is_member(c, id))
 		return false;
 	memcpy(address, p + ADDRESS_AT, len);
@@ -316,6 +341,7 @@ static bool decode_member(struct raft_conf *c, const uint8_t *p)
 	if ((flags & IS_LEARNER) != 0)
 		c->learners[c->n_learners++] = id;
 	return raft_conf_set_member(c, id, address, (flags & IS_PROMOTE) != 0) &&
+	       ((flags & IS_WITNESS) == 0 || raft_conf_set_witness(c, id)) &&
 	       raft_conf_set_incarnation(c, id, get_le64(p + INCARNATION_AT));
 }
 

@@ -94,8 +94,10 @@ static void update_peers(struct raft *r)
 	size_t n = raft_conf_members(&r->conf, ids);
 	struct raft_peer *peers = mem_calloc(n + r->n_peers + 1, sizeof(*peers));
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		update_peer(r, raft_peer_find(r, ids[i]), &peers[i], ids[i]);
+		peers[i].is_witness = ids[i] == raft_conf_witness(&r->conf);
+	}
 	n = keep_removed_peers(r, peers, n);
 	free(r->peers);
 	r->peers = peers;
@@ -278,7 +280,7 @@ bool raft_may_stand(const struct raft *r)
 
 bool raft_may_ask(const struct raft *r)
 {
-	if (r->stalled && raft_transfer_possible(r))
+	if (r->opts.is_witness || (r->stalled && raft_transfer_possible(r)))
 		return false;
 	if (r->term < r->abstention.term)
 		return false;

@@ -328,6 +328,7 @@ bool raft_get_peer(const struct raft *r, raft_id id, struct raft_peer_status *st
 	        .snapshot = p->snapshot,
 	        .inflight_bytes = raft_leader_flight_bytes(r, p),
 	        .heard_ms = p->heard_ms,
+	        .keeps_up = raft_keeps_up(r, p),
 	        .caught_up = raft_learner_caught_up(r, p),
 	        .leaving = p->leave_ms != 0,
 	};

@@ -52,10 +52,11 @@ const char *raft_role_name(enum raft_role role); /* "follower" … */
 
 #define RAFT_ADDRESS_MAX 128 /* bytes of "host:port" */
 
-/* A member's record in the configuration. The Raft algorithm uses only its own incarnation. */
+/* A member's record in the configuration. Of the incarnations, a node's algorithm uses only its own. */
 struct raft_member {
 	raft_id id;
 	bool promote; /* learner: the leader makes it a voter as soon as it has caught up */
+	bool is_witness; /* it has no data, and never leads (witness.c); at most one member is */
 	/* Random number of the member's data directory; 0: unknown. A new number shows that the
 	 * member has lost its log and its votes. */
 	uint64_t incarnation;
@@ -83,13 +84,15 @@ bool raft_conf_is_voter(const struct raft_conf *c, raft_id id);
 /* Whether node `id` is a learner, and not a voter that is being turned into one. */
 bool raft_conf_is_learner(const struct raft_conf *c, raft_id id);
 bool raft_conf_is_member(const struct raft_conf *c, raft_id id);
+raft_id raft_conf_witness(const struct raft_conf *c); /* the member that is a witness; 0: none */
 /* The record of member `id` in the configuration `c`, or NULL. Borrowed from `c`. */
 const struct raft_member *raft_conf_member(const struct raft_conf *c, raft_id id);
-/* Add or replace the record of member `id`, but keep its incarnation. Returns false if there are
+/* Add or replace the record of member `id`, but keep its incarnation and `is_witness`. Returns false if there are
  * too many members, or if `address` is longer than RAFT_ADDRESS_MAX. */
 bool raft_conf_set_member(struct raft_conf *c, raft_id id, const char *address, bool promote);
 /* Set the incarnation in the record of member `id`. Returns false if there is no such record. */
 bool raft_conf_set_incarnation(struct raft_conf *c, raft_id id, uint64_t incarnation);
+bool raft_conf_set_witness(struct raft_conf *c, raft_id id); /* the same for `is_witness` */
 
 /* A configuration as bytes: the payload of a CONFIG entry. The format is described in conf.c.
  * raft_conf_encode() returns the number of bytes; `c` must be valid. */
@@ -197,7 +200,7 @@ enum raft_event_kind {
 	 * happens, and the result is 0, if `peer` is this node or the present target.
 	 *
 	 * Errors: RFS_ENOTLEADER; -ENOENT: `peer` is not a member, or there is no other voter;
-	 * -EINVAL: `peer` is not a voter, or is being removed as one; -EBUSY: a transfer to another
+	 * -EINVAL: `peer` is not a voter, is being removed as one, or is the witness; -EBUSY: a transfer to another
 	 * node is in progress. */
 	RAFT_EV_TRANSFER,
 	/* `stalled`: a write to the disk has taken too long, or (false) the disk works again.
@@ -370,6 +373,7 @@ struct raft_out {
 struct raft_opts {
 	raft_id id;
 	uint64_t incarnation; /* of this node: see struct raft_member; 0: unknown */
+	bool is_witness;      /* this node never starts an election */
 	uint64_t seed;
 	/* The election timeout is random in [min, max). */
 	uint32_t election_min_ms, election_max_ms;
@@ -451,6 +455,7 @@ struct raft_peer_status {
 	bool snapshot;    /* the node needs a snapshot, and gets only heartbeats until it has one */
 	uint64_t inflight_bytes;
 	uint64_t heard_ms; /* when the node last answered in this term: see raft_event.now_ms */
+	bool keeps_up;     /* it acknowledges each entry within an election timeout */
 	bool caught_up;    /* the node is a learner and has caught up with the log */
 	/* The node was removed from the cluster. For a few election timeouts it still receives
 	 * committed entries, so that it learns of its removal. */
@@ -460,6 +465,8 @@ struct raft_peer_status {
 struct raft_status raft_get_status(const struct raft *r);
 /* Get what this leader knows about node `id`. Returns false if it does not lead or know `id`. */
 bool raft_get_peer(const struct raft *r, raft_id id, struct raft_peer_status *st);
+/* Whether this node leads, and must commit with the witness, because too few voters with data keep up. */
+bool raft_needs_witness(const struct raft *r);
 /* The configuration in force; borrowed until the next step. */
 const struct raft_conf *raft_get_conf(const struct raft *r);
 /* The configuration that was in force at `index`, and the index of its entry in `at` (may be NULL).

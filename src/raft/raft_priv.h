@@ -7,6 +7,7 @@
  *   transfer.c     leadership transfer
  *   snapshot.c     which peers need a snapshot; what an installed one does to the log
  *   member.c       configurations: the one in force, changes, learners that catch up
+ *   witness.c      which entries a voter without data gets
  *   read.c         read index: rounds at the leader, reads forwarded by followers
  *   out.c          effects: outgoing messages, and holding them back; notices
  *   log.c, conf.c  terms and sizes of the log's entries; quorums */
@@ -70,6 +71,13 @@ struct raft_peer {
 	uint64_t round_since_ms;
 	unsigned rounds; /* successive rounds that took too long */
 	bool caught_up;
+
+	/* See witness.c. */
+	bool is_witness, had_short_lap;
+	raft_index lap_target;
+	uint64_t lap_since_ms;
+	raft_index released; /* a witness that is not needed gets the entries up to here */
+	uint64_t released_ms;
 };
 
 struct raft_conf_at {
@@ -254,6 +262,16 @@ bool raft_may_ask(const struct raft *r);
 void raft_learner_start(struct raft *r, struct raft_peer *p);
 void raft_learner_acked(struct raft *r, struct raft_peer *p);
 bool raft_learner_caught_up(const struct raft *r, const struct raft_peer *p);
+
+/* ---- witness.c ---- */
+
+void raft_witness_start_peer(const struct raft *r, struct raft_peer *p);
+void raft_witness_note_ack(const struct raft *r, struct raft_peer *p); /* of any peer */
+bool raft_keeps_up(const struct raft *r, const struct raft_peer *p);
+void raft_witness_release(const struct raft *r,
+                          struct raft_peer *p); /* before sending to any peer */
+/* The last entry to send to the witness `p`. */
+raft_index raft_witness_last_index(const struct raft *r, const struct raft_peer *p);
 
 /* ---- transfer.c ---- */
 

@@ -71,6 +71,7 @@ void raft_leader_start_peer(struct raft *r, struct raft_peer *p)
 	p->asked_ms = r->now_ms;
 	raft_leader_probe(r, p, last_index(r) + 1);
 	raft_learner_start(r, p);
+	raft_witness_start_peer(r, p);
 }
 
 void raft_leader_start(struct raft *r)
@@ -190,6 +191,7 @@ static void handle_accept(struct raft *r, struct raft_peer *p, const struct raft
 	else if (p->next <= p->match)
 		p->next = p->match + 1;
 	raft_learner_acked(r, p);
+	raft_witness_note_ack(r, p);
 	advance_commit(r);
 }
 
@@ -243,6 +245,8 @@ void raft_leader_peer_down(struct raft *r, raft_id id)
 {
 	struct raft_peer *p = raft_peer_find(r, id);
 
+	if (p != NULL)
+		p->had_short_lap = false;
 	if (p != NULL && id != r->opts.id && !p->snapshot)
 		raft_leader_probe(r, p, p->match + 1);
 }
@@ -289,6 +293,8 @@ uint64_t raft_leader_flight_bytes(const struct raft *r, const struct raft_peer *
  * others', and it would not vote for them. */
 static raft_index last_index_for(const struct raft *r, const struct raft_peer *p)
 {
+	if (p->is_witness)
+		return raft_witness_last_index(r, p);
 	return p->leave_ms == 0 ? last_index(r) : r->commit;
 }
 
@@ -325,8 +331,9 @@ static uint64_t commit_due(const struct raft *r, const struct raft_peer *p)
  * may need them on the peer. */
 static bool holds_back_entries(const struct raft *r, const struct raft_peer *p)
 {
-	if (!p->is_spare || !p->replicating || p->next > last_index(r) || r->n_reads > 0 ||
-	    r->transfer != 0 || heartbeat_due(r, p) <= r->now_ms || commit_due(r, p) <= r->now_ms)
+	if (!p->is_spare || p->is_witness || !p->replicating || p->next > last_index(r) ||
+	    r->n_reads > 0 || r->transfer != 0 || heartbeat_due(r, p) <= r->now_ms ||
+	    commit_due(r, p) <= r->now_ms)
 		return false;
 	return r->now_ms < p->sent_ms + r->opts.spare_delay_ms &&
 	       raft_log_bytes(&r->log, p->next - 1, last_index(r)) < r->opts.spare_bytes;
@@ -361,7 +368,8 @@ static size_t count_sendable(const struct raft *r, const struct raft_peer *p)
 
 static bool round_due(const struct raft *r, const struct raft_peer *p)
 {
-	return p->round_sent < r->round && r->n_reads > 0 && raft_conf_is_voter(&r->conf, p->id);
+	return p->round_sent < r->round && r->n_reads > 0 && raft_conf_is_voter(&r->conf, p->id) &&
+	       (!p->is_witness || raft_needs_witness(r));
 }
 
 static void send_append(struct raft *r, struct raft_peer *p, size_t n)
@@ -395,6 +403,7 @@ static void flush_peer(struct raft *r, struct raft_peer *p)
 	bool sent = false;
 	size_t n;
 
+	raft_witness_release(r, p);
 	if (!p->replicating && !p->probe_sent) {
 		send_append(r, p, count_sendable(r, p));
 		sent = true;

@@ -40,7 +40,7 @@ static bool is_better_target(const struct raft *r, const struct raft_peer *p,
 	return p->match != than->match ? p->match > than->match : p->heard_ms > than->heard_ms;
 }
 
-/* The other voter that has the most entries, if possible a reachable one; 0: there is no other
+/* The other voter with data that has the most entries, if possible a reachable one; 0: there is no other
  * voter. In a joint configuration, only a voter of the new half is chosen. */
 static raft_id find_best_voter(const struct raft *r)
 {
@@ -49,8 +49,8 @@ static raft_id find_best_voter(const struct raft *r)
 	for (size_t i = 0; i < r->n_peers; i++) {
 		const struct raft_peer *p = &r->peers[i];
 
-		if (p->id != r->opts.id && raft_conf_stays_voter(&r->conf, p->id) &&
-		    is_better_target(r, p, best))
+		if (p->id != r->opts.id && !p->is_witness &&
+		    raft_conf_stays_voter(&r->conf, p->id) && is_better_target(r, p, best))
 			best = p;
 	}
 	return best != NULL ? best->id : 0;
@@ -64,7 +64,7 @@ int raft_transfer_begin(struct raft *r, raft_id to)
 		return 0;
 	if (to == 0)
 		to = r->transfer != 0 ? r->transfer : find_best_voter(r);
-	if (to == 0 || !raft_conf_stays_voter(&r->conf, to))
+	if (to == 0 || !raft_conf_stays_voter(&r->conf, to) || to == raft_conf_witness(&r->conf))
 		return raft_conf_is_member(&r->conf, to) ? -EINVAL : -ENOENT;
 	if (r->transfer != 0)
 		return r->transfer == to ? 0 : -EBUSY;

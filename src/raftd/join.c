@@ -14,6 +14,7 @@
 #include "../client/uv/client_uv.h"
 #include "../datadir/datadir.h"
 #include "../datadir/lock.h"
+#include "../datadir/paths.h"
 
 #define ASK_MS   1000u
 #define ADMIN_MS 30000u
@@ -100,8 +101,10 @@ static int write_cluster_file(const struct wire_status *st, const struct config_
 		uint16_t port;
 
 		if (config_parse_endpoint(st->members[i].address, host, &port) == 0)
-			(void)fprintf(f, "\n[[node]]\nid = %" PRIu64 "\nhost = \"%s\"\nport = %u\n",
-			              st->members[i].id, host, port);
+			(void)fprintf(f,
+			              "\n[[node]]\nid = %" PRIu64 "\nhost = \"%s\"\nport = %u\n%s",
+			              st->members[i].id, host, port,
+			              st->members[i].is_witness ? "witness = true\n" : "");
 	}
 	if (tls->on)
 		(void)fprintf(f, "\n[tls]\nca = '%s'\ncert = '%s'\nkey = '%s'\n", tls->ca,
@@ -158,9 +161,10 @@ int join_config(struct config *cfg, const char *endpoint, raft_id id, const char
 
 /* ---- rebuild ---- */
 
-static int ask_cluster(struct asker *a, enum wire_admin_kind kind, raft_id id, const char *address)
+static int ask_cluster(struct asker *a, enum wire_admin_kind kind, raft_id id, const char *address,
+                       bool is_witness)
 {
-	struct wire_admin what = {.kind = kind, .member = id};
+	struct wire_admin what = {.kind = kind, .member = id, .is_witness = is_witness};
 
 	(void)snprintf(what.address, sizeof(what.address), "%s", address);
 	a->done = false;
@@ -235,6 +239,7 @@ int join_rebuild(const struct config *cfg, raft_id id, const char *address, cons
                  struct tls_context *tls, struct rfs_err *err)
 {
 	static struct asker a;
+	const struct config_node *listed = config_node_by_id(cfg, id);
 	struct client_opts opts = {.tls = tls, .owner = cfg->owner};
 	int rc = datadir_check_unused(dir, err);
 
@@ -255,11 +260,13 @@ int join_rebuild(const struct config *cfg, raft_id id, const char *address, cons
 		return err->code;
 	}
 	if (cfg->tls.managed[0] != '\0')
-		rc = ask_cluster(&a, WIRE_ADMIN_EXPECT, id, "");
+		rc = ask_cluster(&a, WIRE_ADMIN_EXPECT, id, "", false);
 	if (rc == 0)
-		rc = ask_cluster(&a, WIRE_ADMIN_REMOVE, id, "");
+		rc = ask_cluster(&a, WIRE_ADMIN_REMOVE, id, "", false);
 	if (rc == 0 || rc == -ENOENT)
-		rc = ask_cluster(&a, WIRE_ADMIN_ADD, id, address);
+		rc = ask_cluster(&a, WIRE_ADMIN_ADD, id, address,
+		                 datadir_has(dir, DATADIR_WITNESS) ||
+		                         (listed != NULL && listed->is_witness));
 	asker_close(&a);
 	if (rc != 0)
 		return rfs_err_set(err, rc, "the cluster cannot replace node %llu: %s", ull(id),

@@ -45,7 +45,7 @@ struct args {
 	const char *data_dir;
 	const char *join, *listen, *metrics, *api;
 	const char *ca, *cert, *key;
-	bool rebuild;
+	bool rebuild, is_witness;
 	raft_id id;
 };
 
@@ -67,6 +67,7 @@ static const char usage_text[] =
         "  --api H:P         the address for etcd's API (default: api_port in the cluster file)\n"
         "  --join HOST:PORT  join an existing cluster without a cluster file: HOST:PORT is any of\n"
         "                    its nodes. Then type: raftctl member add N HOST:PORT\n"
+        "  --witness         only vote, and get no data (default: witness in the cluster file)\n"
         "  --ca FILE --cert FILE --key FILE\n"
         "                    TLS files for --join (default: [tls] in the cluster file)\n"
         "  --rebuild         the data is damaged or lost: replace it with a copy from the other\n"
@@ -132,6 +133,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 	        {"metrics", required_argument, NULL, 'm'},
 	        {"api", required_argument, NULL, 'e'},
 	        {"rebuild", no_argument, NULL, 'r'},
+	        {"witness", no_argument, NULL, 'w'},
 	        {"ca", required_argument, NULL, 'A'},
 	        {"cert", required_argument, NULL, 'C'},
 	        {"key", required_argument, NULL, 'K'},
@@ -152,6 +154,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 		case 'm': a->metrics = optarg; break;
 		case 'e': a->api = optarg; break;
 		case 'r': a->rebuild = true; break;
+		case 'w': a->is_witness = true; break;
 		case 'A': a->ca = optarg; break;
 		case 'C': a->cert = optarg; break;
 		case 'K': a->key = optarg; break;
@@ -371,6 +374,7 @@ static int run(struct daemon *d, const struct config *config, const struct args 
 	        .api = a->api,
 	        .missing_host = d->missing_host,
 	        .tls = d->keeper.tls,
+	        .is_witness = a->is_witness,
 	        .join = a->join != NULL || a->rebuild,
 	        .on_fatal = on_fatal,
 	        .on_leader = on_leader,

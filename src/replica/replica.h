@@ -80,6 +80,8 @@ struct replica_shell {
 	void (*members_changed)(void *ctx, const struct raft_conf *conf);
 	/* The protocol version of the connection to node `id`; 0: there is no connection. */
 	uint32_t (*version_of)(void *ctx, raft_id id);
+	/* Whether a witness is at the other end of that connection. May be NULL. */
+	bool (*is_witness)(void *ctx, raft_id id);
 	/* Whether the last attempt to connect to node `id` has ended with a refusal. May be NULL. */
 	bool (*is_refused)(void *ctx, raft_id id);
 	/* The protocol version of the cluster is now `version`: close connections to nodes that
@@ -185,6 +187,9 @@ void replica_set_time(struct replica *r, uint64_t mono_ns, uint64_t date_ns);
 /* Check whether node `id` may connect. Returns 0 or the reason to refuse it: RFS_EIDENTITY if it
  * has lost its data and cannot be the leader, or an error of the disk. */
 int replica_accept_node(struct replica *r, raft_id id, uint64_t incarnation, struct rfs_err *err);
+/* Whether a witness may send `m` to a node: only answers and reports about itself. The caller of
+ * replica_receive() must close the connection of a witness that sends anything else. */
+bool replica_may_witness_send(const struct wire_message *m);
 /* Handle a message (borrowed) of node `from`. On an error, the caller must close the connection. */
 int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
                     const struct wire_message *m, struct rfs_err *err);
@@ -208,6 +213,9 @@ struct replica_client *replica_add_client(struct replica *r, void *link, enum fs
 void replica_set_client_key(struct replica_client *c, const char *key);
 /* Set the name with which the history and events show the changes of a client. */
 void replica_set_client_author(struct replica_client *c, const char *author);
+/* The client has the certificate of the witness `id`. It may only get a part of the status, and add or
+ * remove that witness. */
+void replica_set_client_witness(struct replica_client *c, raft_id id);
 void replica_lost_client(struct replica_client *c);
 /* Handle a message (borrowed) of a client. On an error, the caller must close the connection. */
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,
@@ -321,7 +329,7 @@ struct store *replica_store(const struct replica *r); /* borrowed until the next
 bool replica_was_current(const struct replica *r);
 bool replica_is_damaged(const struct replica *r);  /* see repair.h */
 bool replica_is_diverged(const struct replica *r); /* see comparison.h */
-/* Whether one of these two holds. Then no client may get an answer from the store. */
+/* Whether one of these two holds, or the node is a witness. Then no client may get an answer from the store. */
 bool replica_refuses_reads(const struct replica *r);
 /* The fingerprint of the applied state, and whether `f` is certainly not in its past (lineage.h). */
 void replica_get_fingerprint(const struct replica *r, struct wire_fingerprint *f);

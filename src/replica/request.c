@@ -4,6 +4,7 @@
 #include <errno.h>
 #include "../base/check.h"
 #include "../model/etcd.h"
+#include "core/witness.h"
 
 #define SUSPEND_MS_MAX 3600000u
 
@@ -33,6 +34,10 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	enum raft_msg_kind like = RAFT_MSG_APPEND;
 	int rc;
 
+	if (core_is_witness(r->core) ? !witness_may_get(m) : witness_is_only_receiver(m))
+		return rfs_err_set(err, RFS_EPROTO,
+		                   "node %llu is wrong about whether this node is a witness",
+		                   ull(from));
 	/* A suspended node takes a roster too, because the sender does not repeat it soon. */
 	if (m->type == FRAME_ROSTER && r->trust != NULL)
 		return trust_receive_roster(r->trust, m->roster, err);
@@ -482,6 +487,24 @@ static void send_mounts(struct replica *r, struct replica_client *c, uint64_t re
 	buf_free(&list);
 }
 
+/* Only a witness's own host or an administrator knows that it is one, unless there is a roster. */
+static void change_members(struct replica *r, struct replica_client *c,
+                           const struct wire_admin *given)
+{
+	const struct roster_host *h =
+	        r->trust != NULL ? roster_find_node(trust_in_use(r->trust), given->member) : NULL;
+	struct wire_admin ask = *given;
+	int rc = 0;
+
+	ask.is_witness = h != NULL ? h->is_witness : ask.is_witness || client_witness(c) != 0;
+	if (ask.kind == WIRE_ADMIN_ADD && ask.is_witness && core_leads(r->core))
+		rc = settings_check_version(r->settings, FS_VERSION_0_4);
+	if (rc != 0)
+		members_reply(r->members, c, ask.id, rc, ROSTER_WITNESS_NEEDS_UPGRADE);
+	else
+		members_handle(r->members, c, &ask);
+}
+
 static void handle_admin(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
 {
 	if (ask->kind == WIRE_ADMIN_MOUNTS) {
@@ -501,7 +524,7 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 	else if (ask->kind == WIRE_ADMIN_SUSPEND)
 		suspend_node(r, c, ask);
 	else
-		members_handle(r->members, c, ask);
+		change_members(r, c, ask);
 }
 
 static struct wire_seen_answer check_seen(struct replica *r, struct seen_check *s,
@@ -544,13 +567,38 @@ static bool answer_about_certs(struct replica *r, struct replica_client *c,
 	return true;
 }
 
+/* Handle a message that comes with the certificate of a witness. Returns false if the witness only wants
+ * to join or to leave. */
+static bool answer_witness(struct replica *r, struct replica_client *c,
+                           const struct wire_message *m)
+{
+	if (m->type == FRAME_ADMIN && m->admin->member == client_witness(c) &&
+	    (m->admin->kind == WIRE_ADMIN_ADD || m->admin->kind == WIRE_ADMIN_REMOVE ||
+	     m->admin->kind == WIRE_ADMIN_EXPECT))
+		return false;
+	if (core_is_inactive(r->core))
+		return true;
+	if (m->type == FRAME_STATUS_REQUEST) {
+		send_status(r, c, &(struct wire_status_request){.id = m->status_request->id});
+	} else if (m->type == FRAME_REQUEST) {
+		client_begin_request(c);
+		client_refuse(c, m->request->id, -EACCES);
+	} else if (m->type == FRAME_ADMIN) {
+		client_begin_request(c);
+		members_reply(r->members, c, m->admin->id, -EACCES,
+		              "permission denied: " CERT_WITNESS_REFUSAL);
+	}
+	return true;
+}
+
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,
                             struct rfs_err *err)
 {
 	struct replica *r = client_replica(c);
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	if (answer_about_certs(r, c, m) || core_is_inactive(r->core))
+	if ((client_witness(c) != 0 && answer_witness(r, c, m)) || answer_about_certs(r, c, m) ||
+	    core_is_inactive(r->core))
 		return 0;
 	switch (m->type) {
 	case FRAME_REQUEST: handle_request(r, c, m->request); return 0;
@@ -566,7 +614,8 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 			return 0;
 		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:
-		backups_handle(r->backups, c, m->backup, receiver_is_busy(r->receiver));
+		backups_handle(r->backups, c, m->backup,
+		               receiver_is_busy(r->receiver) || core_is_witness(r->core));
 		return 0;
 	case FRAME_RAFT:
 	case FRAME_SNAPSHOT:

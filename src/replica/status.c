@@ -40,6 +40,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->only_new = !m->learner && conf->n_old > 0 && !is_old_voter(conf, id);
 	m->up = id == core_id(r->core) || sh->version_of(sh->ctx, id) != 0;
 	m->is_refused = !m->up && sh->is_refused != NULL && sh->is_refused(sh->ctx, id);
+	m->is_witness = id == raft_conf_witness(conf);
 	m->is_full = space_is_full_at(r->space, id);
 	snapshots_get_status(r->snapshots, m);
 	runs_get_status(r->runs, m);
@@ -49,6 +50,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	if (!raft_get_peer(core_raft(r->core), id, &ps))
 		return;
 	m->match = ps.match;
+	m->lags = raft_conf_witness(conf) != 0 && !m->is_witness && !m->learner && !ps.keeps_up;
 	/* A connection to a host without power stays open for seconds, so check for answers too. */
 	if (id != core_id(r->core) &&
 	    core_raft_ms(r->core) >= ps.heard_ms + SILENT_MS + r->opts.raft.election_max_ms)
@@ -68,7 +70,9 @@ static const char *role_name(const struct replica *r, enum raft_role role)
 {
 	if (members_is_removed(r->members))
 		return "removed";
-	return core_conf(r->core)->n_voters == 0 ? "waiting" : raft_role_name(role);
+	if (core_conf(r->core)->n_voters == 0)
+		return "waiting";
+	return core_is_witness(r->core) ? "witness" : raft_role_name(role);
 }
 
 static uint64_t store_bytes(struct replica *r)
@@ -123,7 +127,8 @@ bool replica_is_diverged(const struct replica *r)
 
 bool replica_refuses_reads(const struct replica *r)
 {
-	return replica_is_damaged(r) || replica_is_diverged(r) || runs_is_clone(r->runs);
+	return replica_is_damaged(r) || replica_is_diverged(r) || runs_is_clone(r->runs) ||
+	       core_is_witness(r->core);
 }
 
 void replica_get_fingerprint(const struct replica *r, struct wire_fingerprint *f)
@@ -194,7 +199,9 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->earlier_commit = r->commit_marks[1];
 	st->disk_hangs = r->log_stalled;
 	st->applied = digest.pos.index;
-	st->digest = digest.value;
+	st->is_witness = core_is_witness(r->core);
+	st->needs_witness = raft_needs_witness(core_raft(r->core));
+	st->digest = st->is_witness ? 0 : digest.value;
 	st->sessions = counts.sessions;
 	st->inodes = counts.inodes;
 	checking_get_status(r->checking, st);

@@ -183,6 +183,7 @@ static int apply_to_store(struct replica *r, const struct raft_entry *e,
 	switch (e->kind) {
 	case RAFT_ENTRY_TENTATIVE: /* a void one */
 	case RAFT_ENTRY_DECISION:
+	case RAFT_ENTRY_WITHHELD:
 	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, res, err);
 	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
 	case RAFT_ENTRY_COMMAND: return store_apply(store, e->pos, cmd, res, err);

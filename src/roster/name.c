@@ -20,6 +20,11 @@ const char *cert_role_name(enum cert_role role)
 	return "?";
 }
 
+const char *cert_role_label(enum cert_role role, bool is_witness)
+{
+	return is_witness ? "witness" : cert_role_name(role);
+}
+
 bool cert_word_ok(const char *text)
 {
 	static const char chars[] =
@@ -52,11 +57,14 @@ bool cert_role_parse(const char *word, enum cert_role *role)
 
 int cert_name_parse(struct cert_name *name, const char *uri, struct rfs_err *err)
 {
-	struct cert_name n = {0};
-	char role[CERT_WORD_MAX + 1], more;
+	struct cert_name n = {.role = CERT_NODE};
+	char role[CERT_WORD_MAX + 1] = "", more;
+	const int parts =
+	        sscanf(uri, SCHEME "%63[^/]/%63[^/]/%63[^/]%c", n.cluster, role, n.name, &more);
 
-	if (sscanf(uri, SCHEME "%63[^/]/%63[^/]/%63[^/]%c", n.cluster, role, n.name, &more) == 3 &&
-	    cert_word_ok(n.cluster) && cert_role_parse(role, &n.role) && cert_word_ok(n.name) &&
+	n.is_witness = strcmp(role, "witness") == 0;
+	if (parts == 3 && cert_word_ok(n.cluster) &&
+	    (n.is_witness || cert_role_parse(role, &n.role)) && cert_word_ok(n.name) &&
 	    (n.role != CERT_NODE ||
 	     (text_to_number(n.name, &n.node_id) && n.name[0] != '0' && n.node_id <= INT32_MAX))) {
 		if (n.role == CERT_NODE)
@@ -73,8 +81,8 @@ int cert_name_parse(struct cert_name *name, const char *uri, struct rfs_err *err
 void cert_name_uri(const struct cert_name *name, char uri[CERT_URI_MAX])
 {
 	if (name->role == CERT_NODE)
-		(void)snprintf(uri, CERT_URI_MAX, SCHEME "%s/node/%" PRIu64, name->cluster,
-		               name->node_id);
+		(void)snprintf(uri, CERT_URI_MAX, SCHEME "%s/%s/%" PRIu64, name->cluster,
+		               cert_role_label(name->role, name->is_witness), name->node_id);
 	else
 		(void)snprintf(uri, CERT_URI_MAX, SCHEME "%s/%s/%s", name->cluster,
 		               cert_role_name(name->role), name->name);
@@ -83,7 +91,8 @@ void cert_name_uri(const struct cert_name *name, char uri[CERT_URI_MAX])
 void cert_name_describe(const struct cert_name *name, char text[CERT_URI_MAX])
 {
 	if (name->role == CERT_NODE)
-		(void)snprintf(text, CERT_URI_MAX, "node %" PRIu64 " of cluster %s", name->node_id,
+		(void)snprintf(text, CERT_URI_MAX, "%s %" PRIu64 " of cluster %s",
+		               cert_role_label(name->role, name->is_witness), name->node_id,
 		               name->cluster);
 	else
 		(void)snprintf(text, CERT_URI_MAX, "%s %s of cluster %s",

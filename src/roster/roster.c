@@ -26,7 +26,7 @@ static const struct field host[] = {
 	[1] = FIELD(name), FIELD(role), FIELD(key), FIELD(node_id), FIELD(address),
 	[6] = FIELD(has_voted), FIELD(expected_until_s), FIELD(expected_after), FIELD(is_service),
 	[10] = FIELD(cert_expires_s), FIELD(cert_generation), FIELD(wanted_name),
-	[13] = FIELD(token_id), FIELD(ephemeral_s),
+	[13] = FIELD(token_id), FIELD(ephemeral_s), FIELD(is_witness),
 };
 #undef STRUCT
 static const struct fields host_fields = FIELDS(host, struct roster_host);
@@ -34,7 +34,7 @@ static const struct fields host_fields = FIELDS(host, struct roster_host);
 #define STRUCT roster_token
 static const struct field token[] = {
 	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key), FIELD(groups), FIELD(service),
-	[7] = FIELD(uses), FIELD(used), FIELD(ephemeral_s),
+	[7] = FIELD(uses), FIELD(used), FIELD(ephemeral_s), FIELD(is_witness),
 };
 #undef STRUCT
 static const struct fields token_fields = FIELDS(token, struct roster_token);
@@ -59,6 +59,7 @@ static bool is_valid_host(const struct roster_host *h)
 {
 	return cert_word_ok(h->name) && is_role(h->role) && h->key[0] != '\0' &&
 	       (h->role == CERT_NODE) == (h->node_id != 0) && h->node_id <= INT32_MAX &&
+	       (!h->is_witness || h->role == CERT_NODE) &&
 	       (h->ephemeral_s == 0 || h->role <= CERT_CLIENT);
 }
 
@@ -74,6 +75,7 @@ static bool has_valid_uses(const struct roster_token *t)
 static bool is_valid_token(const struct roster_token *t)
 {
 	return is_role(t->role) && t->expires_s > 0 && has_valid_uses(t) &&
+	       (!t->is_witness || (t->role == CERT_NODE && t->groups[0] == '\0')) &&
 	       strspn(t->hash, "0123456789abcdef") == ROSTER_HASH_BYTES - 1 &&
 	       roster_check_groups(t->groups, NULL) == 0 &&
 	       (t->service[0] == '\0' || (cert_word_ok(t->service) && t->role != CERT_NODE));
@@ -110,12 +112,18 @@ void roster_encode(const struct roster *r, struct buf *out)
 	fields_put(out, &roster_fields, r);
 }
 
-void roster_encode_nodes(const struct roster *r, struct buf *out)
+void roster_encode_for(const struct roster *r, const struct roster_host *to, struct buf *out)
 {
 	struct roster nodes = {
 	        .generation = r->generation, .version = r->version, .cluster_id = r->cluster_id};
 
+	if (to->role == CERT_NODE && !to->is_witness) {
+		roster_encode(r, out);
+		return;
+	}
 	memcpy(nodes.authority, r->authority, sizeof(nodes.authority));
+	if (to->is_witness)
+		memcpy(nodes.chain, r->chain, sizeof(nodes.chain));
 	for (size_t i = 0; i < r->n_hosts; i++)
 		if (r->hosts[i].role == CERT_NODE)
 			roster_add_host(&nodes, &r->hosts[i]);
@@ -189,6 +197,11 @@ struct roster_token *roster_find_token(struct roster *r, const char *hash)
 	return NULL;
 }
 
+bool roster_may_know_key(const struct roster_host *h)
+{
+	return h->has_voted && !h->is_witness;
+}
+
 uint32_t roster_uses_left(const struct roster_token *t)
 {
 	if (t->uses != 0)
@@ -215,7 +228,7 @@ bool roster_lists(const struct roster *r, const struct cert_name *name, const ch
 {
 	const struct roster_host *h = roster_find_key(r, key);
 
-	if (h == NULL || h->role != name->role)
+	if (h == NULL || h->role != name->role || h->is_witness != name->is_witness)
 		return false;
 	return h->role == CERT_NODE ? h->node_id == name->node_id
 	                            : strcmp(h->name, name->name) == 0;
@@ -265,7 +278,8 @@ int roster_check_node_named(const struct roster *r, const char *text, struct rfs
 
 struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster)
 {
-	struct cert_name name = {.role = h->role, .node_id = h->node_id};
+	struct cert_name name = {
+	        .role = h->role, .node_id = h->node_id, .is_witness = h->is_witness};
 
 	(void)snprintf(name.cluster, sizeof(name.cluster), "%s", cluster);
 	memcpy(name.name, h->name, sizeof(name.name));
@@ -454,7 +468,7 @@ void roster_remove_host(struct roster *r, struct roster_host *h)
 	for (size_t i = r->n_tokens; i-- > 0;)
 		if (strcmp(r->tokens[i].key, h->key) == 0)
 			remove_token(r, &r->tokens[i]);
-	if (h->has_voted)
+	if (roster_may_know_key(h))
 		r->authority[0] = '\0';
 	r->n_hosts--;
 	memmove(h, h + 1, (size_t)(&r->hosts[r->n_hosts] - h) * sizeof(*h));
@@ -473,6 +487,8 @@ static const char *find_token_problem(const struct roster_token *t, const struct
 	if (wish->address[0] != '\0' && t->role != CERT_NODE)
 		return "the token does not allow a node to join; it allows only "
 		       "'raftctl join --mount-only'";
+	if (t->is_witness && wish->address[0] == '\0')
+		return "the token is for a witness, which cannot mount";
 	if (t->uses != 0 && t->used == t->uses && !roster_has_used(known, t))
 		return "the token has no uses left";
 	return NULL;
@@ -510,10 +526,12 @@ static bool is_id_taken(const struct roster *r, const char *key)
 	return false;
 }
 
-static int add_new_host(struct roster *r, enum cert_role role, const char *service,
+static int add_new_host(struct roster *r, enum cert_role role, const struct roster_token *t,
                         const struct roster_host *wish, int64_t now_s, struct rfs_err *err)
 {
-	struct roster_host h = {.role = role, .is_service = service[0] != '\0'};
+	const char *service = t->service;
+	struct roster_host h = {
+	        .role = role, .is_witness = t->is_witness, .is_service = service[0] != '\0'};
 
 	if (check_service_name(r, service, err) != 0)
 		return -EEXIST;
@@ -575,13 +593,14 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 		                   "'raftctl token create' on a host with a node",
 		                   ROSTER_TOKEN_ID_CHARS, hash, problem);
 	role = t->role == CERT_NODE && wish->address[0] == '\0' ? CERT_CLIENT : t->role;
-	if (known != NULL && (known->role != role || (known->is_service && t->uses != 0)))
+	if (known != NULL && (known->role != role || known->is_witness != t->is_witness ||
+	                      (known->is_service && t->uses != 0)))
 		return rfs_err_set(
 		        err, -EEXIST,
 		        "this host has already joined with the role %s. First run 'raftctl "
 		        "cert revoke %s' on a host with a node",
-		        cert_role_name(known->role), known->name);
-	if (known == NULL && add_new_host(r, role, t->service, wish, now_s, err) != 0)
+		        cert_role_label(known->role, known->is_witness), known->name);
+	if (known == NULL && add_new_host(r, role, t, wish, now_s, err) != 0)
 		return err->code;
 	use_token(t, roster_find_key(r, wish->key));
 	return 0;

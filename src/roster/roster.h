@@ -41,6 +41,9 @@
 #define ROSTER_USES_NEED_UPGRADE                                                                   \
 	"--uses and --ephemeral need protocol version 4. Upgrade all nodes; 'raftctl status' "     \
 	"shows the cluster's version"
+#define ROSTER_WITNESS_NEEDS_UPGRADE                                                               \
+	"a witness needs protocol version 5. Upgrade all nodes; 'raftctl status' shows the "       \
+	"cluster's version"
 #define ROSTER_NEEDS_UPGRADE                                                                       \
 	"groups and certificates for services need protocol version 3. Upgrade all nodes; "        \
 	"'raftctl status' shows the cluster's version"
@@ -53,7 +56,8 @@ struct roster_host {
 	/* Only for the role CERT_NODE: */
 	uint64_t node_id;
 	char address[ROSTER_ADDRESS_BYTES];
-	bool has_voted; /* the node is or was a voter, so it may know the authority's key */
+	bool is_witness;
+	bool has_voted; /* the node is or was a voter: see roster_may_know_key() */
 	/* Not 0: the node is joining or being rebuilt. Until this time it stays in the roster,
 	 * although it is no member. */
 	int64_t expected_until_s;
@@ -78,6 +82,7 @@ struct roster_host {
 struct roster_token {
 	char hash[ROSTER_HASH_BYTES]; /* of the token's secret */
 	enum cert_role role;
+	bool is_witness; /* with the role CERT_NODE */
 	int64_t expires_s;
 	char key[ROSTER_KEY_BYTES]; /* public key of the host that used the token; "": unused */
 	char groups[ROSTER_GROUPS_BYTES]; /* the host joins these groups when it uses the token */
@@ -115,8 +120,8 @@ struct roster {
  * Error: RFS_ECORRUPT; then `r` is empty. */
 int roster_decode(struct roster *r, const void *p, size_t n, struct rfs_err *err);
 void roster_encode(const struct roster *r, struct buf *out);
-/* Encode only what a host without a node needs: the authority and the nodes. */
-void roster_encode_nodes(const struct roster *r, struct buf *out);
+/* Encode what the host `to` needs. Without data, that is only the authority and the nodes. */
+void roster_encode_for(const struct roster *r, const struct roster_host *to, struct buf *out);
 void roster_copy(struct roster *to, const struct roster *from);
 void roster_free(struct roster *r);
 
@@ -135,6 +140,7 @@ bool roster_text_names_node(const char *text, uint64_t node_id, const char *name
 int roster_check_node_named(const struct roster *r, const char *text, struct rfs_err *err);
 /* `hash`: the hash of a token's secret, or at least its first ROSTER_TOKEN_ID_CHARS characters. */
 struct roster_token *roster_find_token(struct roster *r, const char *hash);
+bool roster_may_know_key(const struct roster_host *h); /* that of the authority */
 uint32_t roster_uses_left(const struct roster_token *t);
 /* Whether the host `h`, which may be NULL, has joined with the token `t`. */
 bool roster_has_used(const struct roster_host *h, const struct roster_token *t);

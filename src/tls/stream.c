@@ -197,6 +197,9 @@ int tls_stream_admit(const struct tls_stream *s, const struct tls_context *t, st
 
 	if (tls_stream_peer(s, err) == NULL)
 		return err->code;
+	/* A witness knows only the nodes. It tells other hosts nothing but its status. */
+	if (t->name.is_witness && s->peer_signed && s->peer.role != CERT_NODE)
+		return 0;
 	if (!s->managed || roster_lists(&t->managed->roster, &s->peer, s->peer_key) ||
 	    (is_client && s->peer_signed))
 		return 0;

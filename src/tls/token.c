@@ -9,27 +9,38 @@
 
 #define PREFIX          "raftfs1-"
 #define MOUNT_ONLY_MARK "00000000"
+#define WITNESS_MARK    "0000000f"
 
-int token_create_secret(struct token *t, enum cert_role role, struct rfs_err *err)
+int token_create_secret(struct token *t, enum cert_role role, bool is_witness, struct rfs_err *err)
 {
 	uint8_t random[32];
 
 	if (RAND_priv_bytes(random, sizeof(random)) != 1)
 		return rfs_err_set(err, -EIO, "cannot get random numbers: %s", tls_reason());
 	tls_sha256_text(random, sizeof(random), t->secret);
-	if (role != CERT_NODE)
-		memcpy(t->secret, MOUNT_ONLY_MARK, sizeof(MOUNT_ONLY_MARK) - 1);
+	if (role != CERT_NODE || is_witness)
+		memcpy(t->secret, is_witness ? WITNESS_MARK : MOUNT_ONLY_MARK,
+		       sizeof(MOUNT_ONLY_MARK) - 1);
 	else if (t->secret[0] == '0')
 		t->secret[0] = '1';
 	return 0;
 }
 
-bool token_is_mount_only(const char *text)
+static bool has_mark(const char *text, const char *mark)
 {
 	struct token t;
 
-	return token_parse(&t, text, NULL) == 0 &&
-	       strncmp(t.secret, MOUNT_ONLY_MARK, sizeof(MOUNT_ONLY_MARK) - 1) == 0;
+	return token_parse(&t, text, NULL) == 0 && strncmp(t.secret, mark, strlen(mark)) == 0;
+}
+
+bool token_is_mount_only(const char *text)
+{
+	return has_mark(text, MOUNT_ONLY_MARK);
+}
+
+bool token_is_for_witness(const char *text)
+{
+	return has_mark(text, WITNESS_MARK);
 }
 
 void token_hash_secret(const char *secret, char hash[ROSTER_HASH_BYTES])

@@ -16,7 +16,7 @@ static const struct field hello[] = {
 	[1] = FIELD(version_min), FIELD(version_max), FIELD(cluster), FIELD(node_id),
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
 	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address), FIELD(version_known),
-	[13] = FIELD(client_id), FIELD(author), FIELD(run), FIELD(voter_proof),
+	[13] = FIELD(client_id), FIELD(author), FIELD(run), FIELD(voter_proof), FIELD(is_witness),
 };
 #undef STRUCT
 
@@ -24,7 +24,7 @@ static const struct field hello[] = {
 static const struct field hello_reply[] = {
 	[1] = FIELD(version), FIELD(cluster), FIELD(node_id), FIELD(incarnation), FIELD(code),
 	[6] = FIELD(text), FIELD(version_known), FIELD(roster_generation), FIELD(roster_version),
-	[10] = FIELD(is_unlisted), FIELD(run),
+	[10] = FIELD(is_unlisted), FIELD(run), FIELD(is_witness),
 };
 #undef STRUCT
 
@@ -110,7 +110,7 @@ static const struct field member[] = {
 	[24] = FIELD(run), FIELD(clone_at),
 	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new), FIELD(name), FIELD(is_full),
 	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes), FIELD(agrees), FIELD(differs),
-	[16] = FIELD(is_refused),
+	[16] = FIELD(is_refused), FIELD(is_witness), FIELD(lags),
 };
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);
@@ -152,7 +152,7 @@ static const struct field status[] = {
 	[86] = FIELD(backup.error),
 	[120] = FIELD(backup.copy.enabled_s), FIELD(backup.copy.good_s), FIELD(backup.copy.target),
 	[123] = FIELD(backup.copy.error), FIELD(backup.copy.foreign), FIELD(backup.foreign),
-	[126] = FIELD(backup.lacks_age),
+	[126] = FIELD(backup.lacks_age), FIELD(is_witness), FIELD(needs_witness),
 	[100] = FIELD(last_change.date_ns), FIELD(last_change.path), FIELD(last_change.author),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),
@@ -172,7 +172,7 @@ const struct fields wire_mount_fields = FIELDS(mount, struct wire_mount);
 static const struct field admin[] = {
 	[1] = FIELD(id), FIELD(kind), FIELD(member), FIELD(address), FIELD(learner),
 	[6] = FIELD(period_ms), FIELD(name), FIELD(role), FIELD(groups), FIELD(service),
-	[11] = FIELD(uses), FIELD(ephemeral_s),
+	[11] = FIELD(uses), FIELD(ephemeral_s), FIELD(is_witness),
 };
 #undef STRUCT
 
@@ -206,7 +206,7 @@ static const struct field roster[] = {
 #define STRUCT wire_snapshot
 static const struct field snapshot[] = {
 	[1] = FIELD(from), FIELD(to), FIELD(term), FIELD(pos.index), FIELD(pos.term), FIELD(seq),
-	[7] = FIELD_DATA(data, len),
+	[7] = FIELD_DATA(data, len), FIELD(is_bare),
 };
 #undef STRUCT
 

@@ -56,6 +56,7 @@ struct wire_hello {
 	uint64_t run;
 	/* Of a node that has the key of the authority (src/tls/voter_proof.h); otherwise "". */
 	char voter_proof[WIRE_PROOF_MAX];
+	bool is_witness; /* the sender says so; with TLS, only its certificate counts */
 };
 
 /* Answers the first message of a connection. `code` not 0: the node closes the connection. */
@@ -71,6 +72,7 @@ struct wire_hello_reply {
 	uint64_t roster_generation, roster_version;
 	bool is_unlisted;
 	uint64_t run; /* as in struct wire_hello */
+	bool is_witness; /* as in struct wire_hello */
 };
 
 /* Identifies the state after an entry, and the way to it (src/replica/agreement/lineage.h). Index 0: no state. */
@@ -225,7 +227,14 @@ struct wire_member {
 	/* The answering node has reached the member, but one of them refuses the other's certificate,
 	 * identity or protocol version. */
 	bool is_refused;
+	bool is_witness;
+	bool lags; /* only from the leader of a cluster with a witness: this voter does not keep up */
 };
+
+static inline const char *wire_member_kind(const struct wire_member *m)
+{
+	return m->learner ? "learner" : m->is_witness ? "witness" : "voter";
+}
 
 /* A date of a backup that is later than the clock by more than this comes from a wrong clock. */
 #define BACKUP_CLOCK_SLACK_S 3600u
@@ -323,6 +332,8 @@ struct wire_status {
 	bool is_rolled_back; /* the node has gone back in time, and has not caught up yet */
 	uint64_t rollbacks;  /* how often it has noticed that since its start */
 	uint64_t last_term;  /* of the entry `last`; 0: not known */
+	bool is_witness;     /* the node has no data, and reports no digest */
+	bool needs_witness;  /* see raft_needs_witness() */
 };
 
 /* The numbers are part of the protocol. */
@@ -390,6 +401,7 @@ struct wire_admin {
 	char groups[WIRE_TEXT_MAX]; /* TOKEN_ADD: see struct roster_token */
 	char service[64];           /* TOKEN_ADD: see struct roster_token */
 	uint32_t uses, ephemeral_s; /* TOKEN_ADD: see struct roster_token */
+	bool is_witness;            /* ADD, TOKEN_ADD */
 };
 
 struct wire_admin_reply {
@@ -441,6 +453,7 @@ struct wire_snapshot {
 	uint64_t seq;
 	const uint8_t *data; /* NULL: this is an offer */
 	uint32_t len;
+	bool is_bare; /* it is for a witness: see store_snapshot_make_bare() */
 };
 
 enum wire_snapshot_state {

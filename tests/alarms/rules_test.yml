@@ -5,6 +5,7 @@ tests:
     input_series:
       - {series: 'raftfs_has_leader{job="raftfs-ill"}', values: 0x99}
       - {series: 'up{job="raftfs-ill"}', values: 0x99}
+      - {series: 'raftfs_witness_needed{job="raftfs-ill"}', values: 1x99}
       - {series: 'raftfs_peer_up{job="raftfs-ill"}', values: 0x99}
       - {series: 'raftfs_elections_total{job="raftfs-ill"}', values: 0+1x99}
       - {series: 'raftfs_fsync_seconds_bucket{job="raftfs-ill", le="0.01"}', values: 0x99}
@@ -27,6 +28,7 @@ tests:
 
       - {series: 'raftfs_has_leader{job="raftfs-well"}', values: 1x99}
       - {series: 'up{job="raftfs-well"}', values: 1x99}
+      - {series: 'raftfs_witness_needed{job="raftfs-well"}', values: 0x98 1}
       - {series: 'raftfs_peer_up{job="raftfs-well"}', values: 1x98 0}
       - {series: 'raftfs_elections_total{job="raftfs-well"}', values: 5x95 6x4}
       - {series: 'raftfs_fsync_seconds_bucket{job="raftfs-well", le="0.01"}', values: 0+9x99}
@@ -57,6 +59,7 @@ tests:
           - {labels: '{alertname="RaftfsNoLeader", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsAllNodesDown", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsNodeDown", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsOneCopy", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsConnectionLost", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsFrequentElections", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsSlowDisk", job="raftfs-ill"}', value: 1}

@@ -13,6 +13,7 @@
 #include "moves.h"
 #include "rollbacks.h"
 #include "watch.h"
+#include "witness.h"
 
 #define DIR "/node"
 
@@ -81,6 +82,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .incarnations_name = DATADIR_INCARNATIONS,
 	        .lineage_name = DATADIR_LINEAGE,
 	        .raft = {.id = v->id,
+	                 .is_witness = node_is_witness(v),
 	                 .seed = rng_next(r),
 	                 .election_min_ms = 150,
 	                 .election_max_ms = 300,
@@ -177,7 +179,7 @@ void node_start(struct sim_node *v)
 	if (v->broken || v->absent)
 		return;
 	power_on(v);
-	v->is_old = v->sim->now_us < v->sim->plan.upgrade_us;
+	v->is_old = v->sim->now_us < v->sim->plan.upgrade_us && !node_is_witness(v);
 	v->inflight_max = (uint32_t)rng_between(&v->sim->rng, 100, 32768);
 	opts = make_options(v);
 	shell.ctx = v;

@@ -6,6 +6,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "node.h"
+#include "witness.h"
 
 struct sim_host *host_new(struct sim *s, const char *kind, unsigned number, uint64_t rate)
 {
@@ -158,7 +159,10 @@ static void exit_soon(void *ctx)
 
 struct config_node host_node(const struct sim *s, unsigned at)
 {
-	return (struct config_node){.id = at + 1, .host = "node", .port = s->nodes[at].port};
+	return (struct config_node){.id = at + 1,
+	                            .host = "node",
+	                            .port = s->nodes[at].port,
+	                            .is_witness = s->plan.witness != 0 && at + 1 == SIM_WITNESS};
 }
 
 static void open_client(struct sim_host *h, const struct client_opts *opts)

@@ -74,6 +74,14 @@ static bool add_absence(struct sim_plan *plan, uint64_t seed)
 	return plan->errand_every_us != 0 && plan_set(plan, "absence=1,switch_off=0,nodes=7,run_us=15000000");
 }
 
+static bool add_witness(struct sim_plan *plan, uint64_t seed)
+{
+	plan->witness = 1;
+	plan->spoil = seed % 8 == 0 ? 300 : 0;
+	plan->tentative = seed % 8 == 1;
+	return plan->errand_every_us + plan->fork + plan->forge == 0;
+}
+
 #define HOG_SETTINGS "hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0"
 
 static bool add_hog(struct sim_plan *plan, uint64_t seed)
@@ -103,6 +111,8 @@ static const struct family {
         {"fleets", 1, SIM_MOVES_SEED, 300, add_fleets},
         {"absences", 1, SIM_MOVES_SEED, 600, add_absence},
         {"hogs", 1, SIM_MOVES_SEED, 400, add_hog},
+        {"witnesses", 1, SIM_ANY_KEY_SEED, 200, add_witness},
+        {"witness-rollbacks", SIM_ROLLBACKS_SEED, 1000000000, 60, add_witness},
         {"recoveries", SIM_ROLLBACKS_SEED, 1000000000, 100, add_recovery},
 };
 #define N_FAMILIES (sizeof(families) / sizeof(families[0]))

@@ -5,6 +5,7 @@
 #include "../../src/base/mem.h"
 #include "moves.h"
 #include "rollbacks.h"
+#include "witness.h"
 
 /* Copy the entries of an AppendEntries message, with their data, into one block of memory. */
 static void *copy_entries(struct raft_msg *m)
@@ -97,6 +98,7 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		sim_fail(s,
 		         "node %u sends a message to node %llu, which is itself or does not exist",
 		         from->at + 1, ull(to));
+	witness_check_message(from, &s->nodes[to - 1], m);
 	watch_rollbacks_sent(from, to, m);
 	if (rollbacks_cuts_off(s, from->at, (unsigned)to - 1) || (from->is_clone && from->up && replica_is_clone(from->replica)))
 		return;

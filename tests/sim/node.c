@@ -18,6 +18,7 @@
 #include "rollbacks.h"
 #include "watch.h"
 #include "watch_past.h"
+#include "witness.h"
 
 #define SLOW_JOBS_US 15000000u /* after the last other fault */
 
@@ -93,7 +94,9 @@ void node_end_turn(struct sim_node *v)
 	/* The log's thread deletes the files that a snapshot has replaced. Only a scrub waits for that. */
 	if (s->plan.secret_bytes != 0 && !v->disk_busy && wal_has_removed_files(v->wal))
 		disk_start(v);
-	if (!replica_is_damaged(v->replica) && !v->is_clone) {
+	if (node_is_witness(v) && !v->spoiled) {
+		witness_check_store(v);
+	} else if (!replica_is_damaged(v->replica) && !v->is_clone) {
 		watch_past_turn(v);
 		secret_check_node(v);
 	} else if (replica_is_damaged(v->replica) && !v->spoiled) {
@@ -150,6 +153,11 @@ static uint32_t version_of(void *ctx, raft_id id)
 	    !moves_is_connected(v, (unsigned)id - 1))
 		return 0;
 	return node_version(&s->nodes[id - 1]);
+}
+
+static bool is_witness(void *ctx, raft_id id)
+{
+	return node_is_witness(&((struct sim_node *)ctx)->sim->nodes[id - 1]);
 }
 
 static size_t unsent_bytes(void *ctx, void *link)
@@ -240,6 +248,8 @@ static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
 	for (unsigned i = 0; i < p->founders && !v->joins && v->id <= p->founders; i++) {
 		conf->voters[conf->n_voters++] = i + 1;
 		(void)raft_conf_set_member(conf, i + 1, moves_listed_address(v, i), false);
+		if (is_witness(ctx, i + 1))
+			(void)raft_conf_set_witness(conf, i + 1);
 	}
 	return 0;
 }
@@ -374,13 +384,15 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 	v->sim->totals.decisions += e->kind == RAFT_ENTRY_DECISION;
 	v->sim->totals.voided += e->kind == RAFT_ENTRY_TENTATIVE;
 	watch_applied(v);
-	watch_cache_applied(v->sim, e, cmd);
+	if (!node_is_witness(v))
+		watch_cache_applied(v->sim, e, cmd);
 }
 
 const struct replica_shell node_shell = {
         .send = send,
         .members_changed = members_changed,
         .version_of = version_of,
+        .is_witness = is_witness,
         .answer = tcp_answer,
         .unsent_bytes = unsent_bytes,
         .start_job = start_job,

@@ -3,7 +3,7 @@
  * other nodes ignore it until it is removed and added again. At the end of a run, all nodes become
  * voters. */
 #include "../../src/raft/conf.h"
-#include "node.h"
+#include "witness.h"
 
 #define EVERY_US 200000u
 
@@ -50,7 +50,9 @@ static void change_all(struct sim *s, struct rng *r)
 			const struct sim_node *v = &s->nodes[k];
 			enum place to = r != NULL ? any[rng_below(r, 5)] : find_place(v, now);
 
-			if (to == OUTSIDE || is_damaged(v) || is_stale(now, v))
+			if (to == OUTSIDE || is_damaged(v) || is_stale(now, v) ||
+			    (node_is_witness(v) && !raft_conf_is_member(now, v->id) &&
+			     store_version(leader->store) < FS_VERSION_0_4))
 				continue;
 			if (to == VOTER)
 				conf.voters[conf.n_voters++] = v->id;
@@ -63,8 +65,10 @@ static void change_all(struct sim *s, struct rng *r)
 			                                   : node_address(v),
 			                           false);
 			(void)raft_conf_set_incarnation(&conf, v->id, v->incarnation);
+			if (node_is_witness(v))
+				(void)raft_conf_set_witness(&conf, v->id);
 		}
-		if (conf.n_voters == 0)
+		if (raft_conf_fault(&conf) != NULL)
 			continue;
 		node_begin_turn(leader);
 		s->totals.changes += replica_change(leader->replica, &conf) == 0;
@@ -146,7 +150,8 @@ static bool keeps_majority(const struct sim *s, const raft_id *ids, unsigned n,
 	for (unsigned i = 0; i < n; i++) {
 		const struct sim_node *other = &s->nodes[ids[i] - 1];
 
-		lost += other == v || other->lost || other->spoiled || is_damaged(other);
+		lost += other == v || other->lost || other->spoiled || is_damaged(other) ||
+		        (node_is_witness(other) && !witness_is_covered_without(v));
 	}
 	return n == 0 || lost <= (n - 1) / 2;
 }

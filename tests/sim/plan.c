@@ -271,10 +271,25 @@ static void settle_single_loads(struct sim_plan *p)
 	p->weights[FAULT_EXPIRE] = p->weights[FAULT_BREAK] = p->weights[FAULT_QUOTA] = 0;
 }
 
+/* A witness needs protocol version 5, so after an upgrade it is added later. */
+static void settle_witness(struct sim_plan *p)
+{
+	if (p->errand_every_us + p->fork + p->forge != 0)
+		p->witness = 0;
+	if (p->witness == 0)
+		return;
+	p->first_version = 0;
+	if (p->nodes < 3)
+		p->nodes = p->founders = 3;
+	if (p->editors != 0 && p->upgrade_us != 0)
+		p->founders = 2;
+}
+
 void plan_settle(struct sim_plan *p)
 {
 	settle_rollbacks(p);
 	settle_single_loads(p);
+	settle_witness(p);
 	if (p->tentative > 1 && p->mounts > 0) {
 		p->mounts = 4;
 		p->clients = 3;
@@ -326,6 +341,7 @@ static const char *const names[] = {"nodes",
                                     "absence",
                                     "hog",
                                     "fleet",
+                                    "witness",
                                     "scripts",
                                     "run_us",
                                     "client_timeout_ms",

@@ -9,6 +9,7 @@
  *   moves.h     gives nodes new addresses
  *   rollbacks.h  puts nodes back into earlier states
  *   clones.h    starts a copy of a node
+ *   witness.h   a voter without data
  *   node.h      one node, and a list of its files
  *   host.h      a machine that runs the real client, and its connections
  *   programs.h  programs that write, lock and read keys, and the checks of their answers
@@ -106,6 +107,7 @@ struct sim_plan {
 	uint64_t absence; /* 1: see certs_absence.c; no seed chooses this */
 	uint64_t hog;     /* 1: see person.c; no seed chooses this */
 	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
+	uint64_t witness; /* 1: see witness.h; no seed chooses this */
 	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */
 	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
@@ -365,6 +367,7 @@ bool sim_run(struct sim *s);
 void sim_free(struct sim *s);
 /* Repeat the run `s` up to the moment `until_us`. Free the result with sim_abandon(). */
 struct sim *sim_replay(struct sim *s, uint64_t until_us);
+void sim_run_until(struct sim *s, uint64_t until_us);
 void sim_abandon(struct sim *s);
 struct sim_event *sim_post(struct sim *s, uint64_t after_us, enum sim_event_kind kind,
                            unsigned who);

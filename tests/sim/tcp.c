@@ -8,6 +8,7 @@
 #include "host.h"
 #include "moves.h"
 #include "users.h"
+#include "witness.h"
 
 #define CONNECT_US 2000000u /* net_limits.connect_timeout_ms */
 
@@ -178,7 +179,8 @@ struct client_conn *tcp_dial(void *host, const struct client_dial *to)
 	c->forward = to->forward;
 	c->next = h->conns;
 	h->conns = c;
-	if (v == NULL || (to->node != 0 && to->node != v->id)) {
+	if (v == NULL || (to->node != 0 && to->node != v->id) ||
+	    (node_is_witness(v) && !to->is_for_status)) {
 		c->streams[TO_NODE].ended = true;
 		host_after(h, net_delay(h->sim), v == NULL ? refuse_address : refuse_identity, c);
 		return c;

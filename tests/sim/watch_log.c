@@ -5,6 +5,7 @@
 #include "../../src/base/mem.h"
 #include "editors.h"
 #include "watch.h"
+#include "witness.h"
 
 /* ---- all logs ---- */
 
@@ -80,14 +81,15 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 		k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
 		HASH_ADD(hh, w->entries, pos, sizeof(k->pos), k);
 	}
-	if (k->before != before || k->crc != crc)
+	if (k->before != before || (k->crc != crc && !node_is_witness(v)))
 		sim_fail(v->sim,
 		         "log matching: node %u appends an entry %llu of term %llu that differs "
 		         "from that of another node",
 		         v->at + 1, ull(e->pos.index), ull(e->pos.term));
 	if (e->kind == RAFT_ENTRY_CONFIG)
 		check_change(v, k);
-	secret_appended(v, e, k);
+	if (!node_is_witness(v))
+		secret_appended(v, e, k);
 	if (e->pos.index <= v->seen.commit)
 		sim_fail(v->sim, "node %u replaces the committed entry %llu", v->at + 1,
 		         ull(e->pos.index));

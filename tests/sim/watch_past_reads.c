@@ -8,6 +8,7 @@
 #include "../../src/store/past/images.h"
 #include "watch_past.h"
 #include "watch_times.h"
+#include "witness.h"
 
 #define TURN_PERMILLE 4u /* of the turns of a node end with a check */
 #define CHECKS_AT_END 12u
@@ -362,7 +363,8 @@ void watch_past_turn(struct sim_node *v)
 void watch_past_end(struct sim *s)
 {
 	for (unsigned i = 0; s->past != NULL && i < s->plan.nodes; i++)
-		check_node(&s->nodes[i], 1 + CHECKS_AT_END / (unsigned)s->plan.nodes);
+		if (!node_is_witness(&s->nodes[i]))
+			check_node(&s->nodes[i], 1 + CHECKS_AT_END / (unsigned)s->plan.nodes);
 }
 
 /* ---- what must not be saved ---- */

@@ -3,6 +3,7 @@
 #include "../../src/base/mem.h"
 #include "programs.h"
 #include "watch.h"
+#include "witness.h"
 
 struct watch_reply {
 	struct {
@@ -58,6 +59,8 @@ static void check_state(struct sim_node *v)
 		sim_fail(v->sim,
 		         "node %u has applied entry %llu of term %llu, which is not committed",
 		         v->at + 1, ull(d.pos.index), ull(d.pos.term));
+	if (node_is_witness(v))
+		return;
 	if (e->digest != 0 && e->digest != d.value)
 		sim_fail(v->sim,
 		         "node %u: its state machine after entry %llu differs from that of other "

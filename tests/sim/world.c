@@ -20,6 +20,7 @@
 #include "walkers.h"
 #include "watch.h"
 #include "watch_past.h"
+#include "witness.h"
 #include "workstation.h"
 
 /* Time after the last fault within which all clients must have their answers, and all nodes the
@@ -202,11 +203,12 @@ static const char *find_work(const struct sim_node *v, raft_index last)
 		return "does not know all nodes as voters";
 	if (moves_find_work(v) != NULL)
 		return moves_find_work(v);
-	if (deployer_find_work(v) != NULL)
+	if (!node_is_witness(v) && deployer_find_work(v) != NULL)
 		return deployer_find_work(v);
 	if (v->lost)
 		return "lost its disk and is not a member again";
-	return secret_find_work(v) != NULL ? secret_find_work(v) : watch_rollbacks_find_work(v);
+	return !node_is_witness(v) && secret_find_work(v) != NULL ? secret_find_work(v)
+	                                                          : watch_rollbacks_find_work(v);
 }
 
 /* Why the cluster is not ready for the end of the run, or NULL if it is. `who` becomes the node
@@ -302,6 +304,17 @@ static void run(struct sim *s)
 	watch_end(s);
 	watch_past_end(s);
 	history_judge(s);
+	if (s->plan.witness != 0)
+		witness_try_failure(s);
+}
+
+void sim_run_until(struct sim *s, uint64_t until_us)
+{
+	while (s->heap[0].at_us < until_us) {
+		s->now_us = s->heap[0].at_us;
+		take(s, take_first(s));
+	}
+	s->now_us = until_us;
 }
 
 struct sim *sim_replay(struct sim *s, uint64_t until_us)
@@ -312,11 +325,7 @@ struct sim *sim_replay(struct sim *s, uint64_t until_us)
 	past->present = s;
 	log_set_level(LOG_LEVEL_OFF);
 	begin(past);
-	while (past->heap[0].at_us < until_us) {
-		past->now_us = past->heap[0].at_us;
-		take(past, take_first(past));
-	}
-	past->now_us = until_us;
+	sim_run_until(past, until_us);
 	log_set_level(s->verbose ? LOG_LEVEL_INFO : LOG_LEVEL_OFF);
 	return past;
 }

@@ -150,7 +150,8 @@ static void answer_members(struct call *c)
 	e = call_begin_answer(c, 0);
 	emit_begin_list(e, "members");
 	for (size_t i = 0; i < st.n_members; i++)
-		emit_member(&c->api->opts, e, &st.members[i]);
+		if (!st.members[i].is_witness)
+			emit_member(&c->api->opts, e, &st.members[i]);
 	emit_end_list(e);
 	emit_end_answer(e);
 }

@@ -70,6 +70,8 @@ static int admit_client(struct api_conn *c, struct rfs_err *err)
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "the client's certificate is for another cluster, %s",
 		                   who->cluster);
+	if (who->is_witness)
+		return rfs_err_set(err, RFS_EIDENTITY, CERT_WITNESS_REFUSAL);
 	c->user.rights = (struct api_rights){cert_caller(who, tls_stream_peer_key(c->tls)),
 	                                     .is_reader = who->role == CERT_READER,
 	                                     .job = c->user.rights.job};

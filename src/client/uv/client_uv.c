@@ -207,6 +207,7 @@ static struct client_conn *dial_node(void *ctx, const struct client_dial *to)
 	RFS_MAGIC_SET(conn, CONN_MAGIC);
 	conn->shell = sh;
 	conn->identity = (struct net_identity){.forward = to->forward,
+	                                       .accepts_witness = to->is_for_status,
 	                                       .tls = sh->tls,
 	                                       .revocation = sh->revocation,
 	                                       .owner = sh->owner};

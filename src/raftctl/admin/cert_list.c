@@ -49,7 +49,7 @@ static void put_host(const struct roster *r, const struct roster_host *h, const 
 	char date[CTL_DATE_BYTES];
 
 	(void)ctl_format_date(h->cert_expires_s, date);
-	buf_printf(cells, "%s\t%s\t", h->name, cert_role_name(h->role));
+	buf_printf(cells, "%s\t%s\t", h->name, cert_role_label(h->role, h->is_witness));
 	if (h->role == CERT_NODE)
 		buf_printf(cells, "%" PRIu64 "\t%s\t", h->node_id, h->address);
 	else
@@ -60,13 +60,13 @@ static void put_host(const struct roster *r, const struct roster_host *h, const 
 	           : h->is_service && h->cert_expires_s <= time(NULL) ? " (expired)"
 	                                                              : "");
 	(void)json_array_append_new(
-	        list,
-	        json_pack("{s:s, s:s, s:o, s:s?, s:s, s:s, s:o, s:s?, s:b, s:b}", "name", h->name,
-	                  "role", cert_role_name(h->role), "node", ctl_json_id(h->node_id),
-	                  "address", h->role == CERT_NODE ? h->address : NULL, "public_key", h->key,
-	                  "kind", kind, "groups", ctl_json_groups(groups), "expires",
-	                  h->is_service ? date : NULL, "old_authority", is_old, "ephemeral",
-	                  h->ephemeral_s != 0));
+	        list, json_pack("{s:s, s:s, s:o, s:s?, s:s, s:s, s:o, s:s?, s:b, s:b}", "name",
+	                        h->name, "role", cert_role_label(h->role, h->is_witness), "node",
+	                        ctl_json_id(h->node_id), "address",
+	                        h->role == CERT_NODE ? h->address : NULL, "public_key", h->key,
+	                        "kind", kind, "groups", ctl_json_groups(groups), "expires",
+	                        h->is_service ? date : NULL, "old_authority", is_old, "ephemeral",
+	                        h->ephemeral_s != 0));
 }
 
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)

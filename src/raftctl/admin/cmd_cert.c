@@ -33,8 +33,8 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 	} else if (ctl->args.json) {
 		cert_name_uri(who, text);
 		ctl_json_print(json_pack("{s:s, s:s, s:s, s:s, s:s}", "uri", text, "role",
-		                         cert_role_name(who->role), "cert", made->cert, "key",
-		                         made->key, "expires",
+		                         cert_role_label(who->role, who->is_witness), "cert",
+		                         made->cert, "key", made->key, "expires",
 		                         ctl_format_date(facts.ends_s, date)));
 	} else {
 		cert_name_describe(who, text);
@@ -48,7 +48,8 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 static int issue_run(struct ctl *ctl, enum cert_role role, int days)
 {
 	const char *name = ctl->args.operands[2], *host = ctl_args_option(&ctl->args, "host");
-	struct cert_name who = {.role = role};
+	struct cert_name who = {.role = role,
+	                        .is_witness = strcmp(ctl->args.operands[0], "witness") == 0};
 
 	if (role == CERT_NODE && !ctl_parse_id(name, &who.node_id))
 		return ctl_error(ctl, CTL_USAGE,
@@ -112,6 +113,7 @@ static int issue_all(struct ctl *ctl, const struct config *cfg, const char *dir,
 
 		if (i < cfg->n_nodes) {
 			node.node_id = cfg->nodes[i].id;
+			node.is_witness = cfg->nodes[i].is_witness;
 			(void)snprintf(node.host, sizeof(node.host), "%s", cfg->nodes[i].host);
 		}
 		status = issue_and_print(
@@ -172,7 +174,9 @@ static int init_run(struct ctl *ctl, int days)
 static void print_certificate_json(const struct issue_facts *f, const char *begins,
                                    const char *ends, int64_t left_s)
 {
-	const char *role = f->is_ca ? "authority" : f->named ? cert_role_name(f->name.role) : NULL;
+	const char *role = f->is_ca   ? "authority"
+	                   : f->named ? cert_role_label(f->name.role, f->name.is_witness)
+	                              : NULL;
 	char uri[CERT_URI_MAX] = "";
 
 	if (f->named && !f->is_ca)
@@ -293,18 +297,18 @@ static int cert_run(struct ctl *ctl)
 		return n == 2 ? roster_run(ctl, ctl->args.operands[1])
 		              : ctl_error(ctl, CTL_USAGE, "usage: cert revoke NAME");
 	for (enum cert_role r = CERT_READER; r <= CERT_NODE; r++) {
-		if (strcmp(sub, cert_role_name(r)) != 0)
+		if (strcmp(sub, cert_role_name(r)) != 0 &&
+		    (r != CERT_NODE || strcmp(sub, "witness") != 0))
 			continue;
 		if (n == 3)
 			return issue_run(ctl, r, (int)days);
 		return ctl_error(ctl, CTL_USAGE, "usage: cert %s DIR %s", sub,
 		                 r == CERT_NODE ? "ID" : "NAME");
 	}
-	return ctl_error(
-	        ctl, CTL_USAGE,
-	        "cert %s: unknown subcommand. Use create, list, renew, revoke, init, node, client, "
-	        "reader, admin or show",
-	        sub);
+	return ctl_error(ctl, CTL_USAGE,
+	                 "cert %s: unknown subcommand. Use create, list, renew, revoke, init, "
+	                 "node, witness, client, reader, admin or show",
+	                 sub);
 }
 
 static const struct ctl_option options[] = {
@@ -341,6 +345,7 @@ static const char details[] =
         "\n"
         "  raftctl --cluster cluster.toml cert init --all tls\n"
         "  raftctl cert node tls 4                   for raftd --id 4\n"
+        "  raftctl cert witness tls 3                for a witness with the id 3\n"
         "  raftctl cert client tls web1              may read and change keys, and take locks\n"
         "  raftctl cert reader tls backup            may only read keys\n"
         "  raftctl cert admin tls alice              may also change members, quotas and so on\n"

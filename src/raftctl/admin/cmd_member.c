@@ -32,7 +32,7 @@ static const char *role_of(const struct survey *s, uint64_t id)
 
 static void print_member(const struct survey *s, const struct wire_member *m, json_t *list)
 {
-	const char *kind = m->learner ? "learner" : "voter", *role = role_of(s, m->id);
+	const char *kind = wire_member_kind(m), *role = role_of(s, m->id);
 	json_t *o;
 
 	if (list == NULL) {
@@ -205,6 +205,7 @@ static int add_member(struct ctl *ctl, struct wire_admin *what)
 		                       ctl->args.operands[2]);
 	config_format_endpoint(host, port, what->address, sizeof(what->address));
 	what->learner = ctl_args_option(&ctl->args, "learner") != NULL;
+	what->is_witness = ctl_args_option(&ctl->args, "witness") != NULL;
 	status = ctl_admin(ctl, NULL, what);
 	(void)fflush(stdout);
 	return status == CTL_DONE && ctl_args_option(&ctl->args, "wait") != NULL
@@ -218,6 +219,8 @@ static int change_member(struct ctl *ctl, struct wire_admin *what)
 
 	if (ctl_args_option(&ctl->args, "learner") != NULL)
 		return ctl_usage_error(ctl, "--learner can only be used with 'member add'", NULL);
+	if (ctl_args_option(&ctl->args, "witness") != NULL)
+		return ctl_usage_error(ctl, "--witness can only be used with 'member add'", NULL);
 	if (ctl_args_option(&ctl->args, "wait") != NULL)
 		return ctl_usage_error(ctl, "--wait can only be used with 'member add'", NULL);
 	status = ctl_parse_node(ctl, ctl->args.operands[1], &what->member);
@@ -262,7 +265,7 @@ static int member_run(struct ctl *ctl)
 }
 
 static const char details[] =
-        "  raftctl member list              ID HOST:PORT voter|learner ROLE\n"
+        "  raftctl member list              ID HOST:PORT voter|learner|witness ROLE\n"
         "  raftctl member remove 1\n"
         "  raftctl member remove beta       NODE is an id, the name of a host, or an address\n"
         "\n"
@@ -289,6 +292,7 @@ static const char details[] =
 
 static const struct ctl_option options[] = {
         {"learner", NULL, "with add: the node stays a learner until 'member promote'"},
+        {"witness", NULL, "with add: the node is a witness, started with 'raftd --witness'"},
         {"wait", NULL, "with add: show the progress until the node has caught up"},
         CTL_OPTION_YES,
         {NULL, NULL, NULL},

@@ -43,11 +43,10 @@ static void print_table(const struct survey *s)
 			           reason_of(nodes[i], address));
 			continue;
 		}
-		buf_printf(&cells,
-		           "%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%016" PRIx64
-		           "\t%u",
-		           st->role, st->term, st->last, st->commit, st->applied, st->digest,
-		           st->protocol_version);
+		buf_printf(&cells, "%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t",
+		           st->role, st->term, st->last, st->commit, st->applied);
+		buf_printf(&cells, st->digest != 0 ? "%016" PRIx64 : "-", st->digest);
+		buf_printf(&cells, "\t%u", st->protocol_version);
 		if (st->protocol_version != st->protocol_version_max)
 			buf_printf(&cells, " of %u", st->protocol_version_max);
 		buf_printf(&cells, "\tyes%s%s%s\n", ctl_disk_is_full(st) ? ", disk full" : "",
@@ -112,7 +111,7 @@ static void print_store_checks(const struct survey *s)
 	for (size_t i = 0; i < n; i++) {
 		const struct wire_status *st = &nodes[i]->status;
 
-		if (!nodes[i]->reachable)
+		if (!nodes[i]->reachable || st->is_witness)
 			continue;
 		buf_printf(&text, "%s node %" PRIu64 " ", text.len > 0 ? "," : "", st->node_id);
 		if (st->is_damaged || st->checked_s == 0) {
@@ -135,8 +134,10 @@ static void print_text(const struct ctl *ctl, const struct survey *s,
 	print_hosts(ctl, s, mounts);
 	if (has_history(ctl_newest_status(s)))
 		print_history(ctl_newest_status(s));
-	print_store_checks(s);
-	backup_status_print(s);
+	if (!ctl_is_witness(ctl)) { /* the nodes do not tell a witness these things */
+		print_store_checks(s);
+		backup_status_print(s);
+	}
 	if (ctl_is_restricted(s))
 		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
 		           "and write");
@@ -223,7 +224,7 @@ static const char details[] =
         "\n"
         "Prints what each node knows itself, so it works without a majority, too.\n"
         "\n"
-        "  role       leader, follower or candidate\n"
+        "  role       leader, follower, candidate or witness\n"
         "  term       number of the latest election that the node knows\n"
         "  last       index of the last log entry\n"
         "  commit     index of the last entry that the node knows to be committed\n"

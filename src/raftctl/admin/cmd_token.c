@@ -36,14 +36,14 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 	               text, listed->role == CERT_NODE ? "" : " --mount-only",
 	               listed->uses != 0 ? " --wait 10m" : "");
 	if (ctl->args.json)
-		ctl_json_print(
-		        add_uses(json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id",
-		                           listed->hash, ROSTER_TOKEN_ID_CHARS, "token", text,
-		                           "role", cert_role_name(listed->role), "expires",
-		                           ctl_format_date(listed->expires_s, date), "address",
-		                           info.leader_address, "command", command, "groups",
-		                           ctl_json_groups(listed->groups)),
-		                 listed));
+		ctl_json_print(add_uses(
+		        json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
+		                  ROSTER_TOKEN_ID_CHARS, "token", text, "role",
+		                  cert_role_label(listed->role, listed->is_witness), "expires",
+		                  ctl_format_date(listed->expires_s, date), "address",
+		                  info.leader_address, "command", command, "groups",
+		                  ctl_json_groups(listed->groups)),
+		        listed));
 	else
 		(void)puts(command);
 }
@@ -114,7 +114,7 @@ int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
 	struct roster r;
 	int status;
 
-	if (token_create_secret(token, (enum cert_role)what->role, &err) != 0)
+	if (token_create_secret(token, (enum cert_role)what->role, what->is_witness, &err) != 0)
 		return ctl_error(ctl, CTL_NO, "%s", err.msg);
 	what->kind = WIRE_ADMIN_TOKEN_ADD;
 	token_hash_secret(token->secret, what->name);
@@ -129,6 +129,9 @@ int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
 	           strcmp(found->service, what->service) != 0) {
 		(void)ctl_withdraw_token(ctl, found); /* an old leader has ignored these fields */
 		status = ctl_error(ctl, CTL_NO, ROSTER_NEEDS_UPGRADE);
+	} else if (found->is_witness != what->is_witness) {
+		(void)ctl_withdraw_token(ctl, found);
+		status = ctl_error(ctl, CTL_NO, ROSTER_WITNESS_NEEDS_UPGRADE);
 	} else if (found->uses != what->uses) {
 		(void)ctl_withdraw_token(ctl, found);
 		status = ctl_error(ctl, CTL_NO, ROSTER_USES_NEED_UPGRADE);
@@ -211,6 +214,7 @@ static int copy_host(struct ctl *ctl, const char *name, struct wire_admin *what)
 	h = roster_find_name(&r, name);
 	if (h != NULL) {
 		what->role = h->role;
+		what->is_witness = h->is_witness;
 		status = copy_groups(ctl, h, what->groups);
 	} else {
 		status =
@@ -255,9 +259,12 @@ static int create_run(struct ctl *ctl)
 		return CTL_USAGE;
 	if (what.uses != 0)
 		role = CERT_CLIENT;
-	if (role_name != NULL && !cert_role_parse(role_name, &role))
-		return ctl_usage_error(ctl, "--role must be node, admin, client or reader",
+	what.is_witness = role_name != NULL && strcmp(role_name, "witness") == 0;
+	if (role_name != NULL && !cert_role_parse(what.is_witness ? "node" : role_name, &role))
+		return ctl_usage_error(ctl, "--role must be node, witness, admin, client or reader",
 		                       role_name);
+	if (what.is_witness && ctl_args_option(&ctl->args, "group") != NULL)
+		return ctl_usage_error(ctl, "a witness has no rights, so it joins no group", NULL);
 	if (ttl != NULL && !parse_ttl(ttl, &ttl_s))
 		return ctl_usage_error(ctl, "--ttl must be a time from 1s to 1y, such as 15m", ttl);
 	if (ctl_get_groups(ctl, what.groups) != CTL_DONE)
@@ -296,15 +303,15 @@ static int list_tokens(struct ctl *ctl)
 		if (t->expires_s <= (int64_t)time(NULL))
 			continue;
 		buf_printf(&cells, "%.*s\t%s\t%s\t%s\t%s\t%u\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
-		           cert_role_name(t->role), ctl_format_date(t->expires_s, date),
-		           h != NULL ? h->name : "-", t->groups[0] != '\0' ? t->groups : "-",
-		           roster_uses_left(t),
+		           cert_role_label(t->role, t->is_witness),
+		           ctl_format_date(t->expires_s, date), h != NULL ? h->name : "-",
+		           t->groups[0] != '\0' ? t->groups : "-", roster_uses_left(t),
 		           t->ephemeral_s != 0 ? when_format_duration(t->ephemeral_s, absence)
 		                               : "-");
-		item = json_pack("{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash,
-		                 ROSTER_TOKEN_ID_CHARS, "role", cert_role_name(t->role), "expires",
-		                 date, "used_by", h != NULL ? h->name : NULL, "groups",
-		                 ctl_json_groups(t->groups));
+		item = json_pack(
+		        "{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash, ROSTER_TOKEN_ID_CHARS, "role",
+		        cert_role_label(t->role, t->is_witness), "expires", date, "used_by",
+		        h != NULL ? h->name : NULL, "groups", ctl_json_groups(t->groups));
 		(void)json_array_append_new(list, add_uses(item, t));
 	}
 	ctl_print_list(ctl, "tokens", list, &cells);
@@ -371,8 +378,7 @@ static const struct ctl_option options[] = {
         {"ephemeral", "TIME", "create: remove a host that has been gone for this time, such as 1h"},
         {"group", "GROUP", "create: the host joins this group; may be repeated"},
         {"like", "NAME", "create: with the role and the groups of this host"},
-        {"role", "ROLE",
-         "create: node, admin, client or reader (default: node; with --group: client)"},
+        {"role", "ROLE", "create: node (default), witness, admin, client or reader"},
         {"ttl", "TIME", "create: how long the token is valid, such as 15m (default: 1d)"},
         {"uses", "N", "create: so many hosts may join, as clients or readers"},
         {0},
@@ -381,6 +387,7 @@ static const struct ctl_option options[] = {
 static const char details[] =
         "  raftctl token create                 prints the command for the next host\n"
         "  raftctl token create --role reader   for a host that mounts and only reads\n"
+        "  raftctl token create --role witness  for a host that only votes, and gets no data\n"
         "  raftctl token create --group web     for a host that mounts with the rights of web\n"
         "  raftctl token create --uses 50       for 50 hosts that mount\n"
         "  raftctl token list\n"
@@ -391,7 +398,7 @@ static const char details[] =
         "and list shows no secrets. All tokens become invalid when a voting node is removed.\n"
         "\n"
         "A host with a node has all data, and rules limit neither nodes nor admins. So --group\n"
-        "implies the role client. With all roles but node, the host only mounts.\n"
+        "implies the role client. With admin, client and reader, the host only mounts.\n"
         "\n"
         "--uses and --ephemeral also imply the role client, and allow only client and reader.\n"
         "Each host gets its own certificate. A name that is in use gets a number. An ephemeral\n"

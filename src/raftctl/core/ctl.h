@@ -125,6 +125,7 @@ void ctl_note_stdout_error(struct ctl *ctl);
 /* ---- identity.c: the certificate, and what it may not do ---- */
 
 bool ctl_is_limited(const struct ctl *ctl); /* rules apply to it: it is no admin and no node */
+bool ctl_is_witness(const struct ctl *ctl); /* it has the certificate of a witness */
 /* The functions below need ctl->tls, except ctl_note_result(). */
 const char *ctl_cert_name(const struct ctl *ctl); /* valid until the event loop runs */
 

@@ -10,6 +10,11 @@ bool ctl_is_limited(const struct ctl *ctl)
 	return ctl->tls != NULL && tls_context_name(ctl->tls)->role < CERT_ADMIN;
 }
 
+bool ctl_is_witness(const struct ctl *ctl)
+{
+	return ctl->tls != NULL && tls_context_name(ctl->tls)->is_witness;
+}
+
 const char *ctl_cert_name(const struct ctl *ctl)
 {
 	static char node[32];
@@ -28,6 +33,9 @@ const char *ctl_cert_name(const struct ctl *ctl)
 
 int ctl_refuse_role(const struct ctl *ctl, const char *what, enum cert_role needed)
 {
+	if (ctl_is_witness(ctl))
+		return ctl_error(ctl, CTL_REFUSED, "%s: permission denied: " CERT_WITNESS_REFUSAL,
+		                 what);
 	return ctl_error(ctl, CTL_REFUSED,
 	                 "%s: permission denied: this needs %s certificate (--cert FILE --key "
 	                 "FILE), and yours is a %s certificate",

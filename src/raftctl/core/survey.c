@@ -63,6 +63,7 @@ const struct wire_status *ctl_newest_status(const struct survey *s)
 
 	for (size_t i = 0; i < s->n; i++)
 		if (s->nodes[i].reachable && !s->nodes[i].status.is_diverged &&
+		    !s->nodes[i].status.is_witness &&
 		    (newest == NULL || s->nodes[i].status.applied > newest->applied))
 			newest = &s->nodes[i].status;
 	return newest;
@@ -204,9 +205,10 @@ json_t *ctl_node_json(const struct survey_node *n)
 		return o;
 	}
 	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, st->digest);
-	(void)json_object_update_new(o, json_pack("{s:s, s:s, s:b, s:s}", "role", st->role,
-	                                          "digest", digest, "disk_full",
-	                                          ctl_disk_is_full(st), "version", st->version));
+	(void)json_object_update_new(o,
+	                             json_pack("{s:s, s:s?, s:b, s:s}", "role", st->role, "digest",
+	                                       st->digest != 0 ? digest : NULL, "disk_full",
+	                                       ctl_disk_is_full(st), "version", st->version));
 	(void)json_object_set_new(o, "disk_slow", json_boolean(st->is_disk_slow));
 	(void)json_object_set_new(o, "backup", backup_status_node_json(st));
 	(void)json_object_set_new(o, "agreement", agreement_json(st));

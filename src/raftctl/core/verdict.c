@@ -129,6 +129,7 @@ bool verdict_has_two_voters(const struct survey *s)
 void verdict_begin(struct verdict *v, const struct survey *s)
 {
 	const struct wire_status *st = tolerance_members(s);
+	struct buf text = {0};
 
 	*v = (struct verdict){.tolerance = tolerance_of_survey(s), .warnings = json_array()};
 	v->needs_doctor = !v->tolerance.takes_writes;
@@ -139,6 +140,8 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 		judge_clone(v, s, st->members[i].id);
 	}
 	judge_former_members(v, s);
+	if (tolerance_warn_of_witness(s, &text))
+		verdict_add_warning(v, &text, true);
 	if (verdict_has_two_voters(s))
 		(void)json_array_append_new(v->warnings, json_string(TOLERANCE_TWO_VOTERS));
 }

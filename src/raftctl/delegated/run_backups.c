@@ -119,9 +119,10 @@ static int manage_backups(struct host *h, struct rfs_err *err)
 
 	if (host_find(h, err) != 0)
 		return err->code;
-	if (!host_has_node(h))
+	if (!host_has_data(h))
 		return rfs_err_set(err, RFS_ECONFIG,
-		                   "only hosts with a node make daily backups. 'raftctl status' "
+		                   "only hosts with a node make daily backups, and no witness "
+		                   "does. 'raftctl status' "
 		                   "shows where the newest one is");
 	if (verb[0] == '\0')
 		return show_backups(h, false, err);

@@ -105,12 +105,16 @@ static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
 		if (n->reachable && !n->hidden && strcmp(st->cluster, plan->cluster) == 0 &&
 		    (st->last_term != plan->last.term ? st->last_term > plan->last.term
 		                                      : st->last > plan->last.index))
-			(void)ctl_error(
-			        ctl, CTL_DONE,
-			        "warning: node %" PRIu64
-			        " runs, and has a newer log (entry %" PRIu64 ", term %" PRIu64
-			        "). Recover that node instead, unless you give up its changes",
-			        st->node_id, st->last, st->last_term);
+			(void)ctl_error(ctl, CTL_DONE,
+			                "warning: node %" PRIu64
+			                " runs, and has a newer log (entry %" PRIu64
+			                ", term %" PRIu64 "). %s",
+			                st->node_id, st->last, st->last_term,
+			                st->is_witness
+			                        ? "It is a witness, so only a node that is away "
+			                          "has these changes. Recovering gives them up"
+			                        : "Recover that node instead, unless you give up "
+			                          "its changes");
 	}
 }
 

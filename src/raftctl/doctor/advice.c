@@ -90,7 +90,9 @@ static void advise_same_token(struct diagnosis *d, bool is_listed)
 	const struct shell_word name = words_quote(f->host.name);
 	struct buf text = {0};
 
-	if (host_has_node(&f->host)) {
+	if (f->host.is_witness) {
+		report_step(d->report, "raftctl token --role witness  # " TOKEN_COMMENT);
+	} else if (host_has_node(&f->host)) {
 		report_step(d->report, TOKEN_STEP);
 	} else if (is_listed) {
 		report_step(d->report, "raftctl token --like %s  # " TOKEN_COMMENT, name.text);

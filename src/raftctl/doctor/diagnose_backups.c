@@ -61,7 +61,7 @@ void diagnose_backups(struct diagnosis *d)
 	bool is_backup_bad = false, is_copy_bad = false;
 	struct buf text = {0};
 
-	if (!f->has_record || !f->survey->answered)
+	if (!f->has_record || f->host.is_witness || !f->survey->answered)
 		return;
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
 	     n++) {

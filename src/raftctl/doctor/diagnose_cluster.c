@@ -336,7 +336,7 @@ void diagnose_quorum(struct diagnosis *d)
 	const struct tolerance t = tolerance_of_survey(s);
 	bool is_healthy = t.has_quorum && t.working == t.voters;
 	struct report *r = d->report;
-	struct buf text = {0};
+	struct buf text = {0}, note = {0};
 
 	if (!t.has_quorum && d->explains_no_quorum && is_blocked_here(d->facts))
 		buf_printf(&text, "this host reaches no quorum; the other nodes may have one");
@@ -346,6 +346,9 @@ void diagnose_quorum(struct diagnosis *d)
 		if (has_data(n) && tolerance_awaits_recovered_node(&n->status))
 			buf_printf(&text, "; node %llu waits for the node that was recovered",
 			           ull(n->at.id));
+	if (tolerance_warn_of_witness(s, &note))
+		buf_printf(&text, "; %s", (const char *)note.data);
+	buf_free(&note);
 	if (!t.has_quorum && !d->explains_no_quorum) {
 		report_missing_majority(d, &text);
 	} else if (!t.takes_writes && r->n_problems == 0) {

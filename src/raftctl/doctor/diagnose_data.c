@@ -47,7 +47,10 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 		if (!n->reachable || n->status.last == 0 || n->status.is_damaged ||
 		    n->status.is_diverged || n->status.is_rolled_back)
 			continue;
-		buf_printf(&v.ids, "%s%llu", v.with_data++ > 0 ? "," : "", ull(n->at.id));
+		v.with_data++;
+		if (n->status.is_witness) /* it helps to a majority, but cannot be recovered */
+			continue;
+		buf_printf(&v.ids, "%s%llu", v.ids.len > 0 ? "," : "", ull(n->at.id));
 		if (v.newest == NULL || is_newer(&n->status, &v.newest->status))
 			v.newest = n;
 	}
@@ -77,7 +80,7 @@ static void advise_without_majority(struct diagnosis *d, const struct node_facts
 			advise_doctor_on(d, n);
 	report_step(d->report, "ls -l %s  # if its disk is not mounted, mount it",
 	            words_quote(node->data_dir).text);
-	if (others->with_data > 0 || others->some_refuse)
+	if (others->newest != NULL || others->some_refuse)
 		return;
 	report_only_if(d->report, "the data of all nodes is lost for good");
 	advise_restore(d);
@@ -256,11 +259,12 @@ void diagnose_lost_majority(struct diagnosis *d)
 	struct other_voters others;
 
 	if (own == NULL || own->status.last == 0 || own->status.leader_id != 0 ||
-	    !is_voter(f->survey, own->at.id))
+	    own->status.is_witness || !is_voter(f->survey, own->at.id))
 		return;
 	others = find_other_voters(f->survey, own->at.id);
-	if (!others.some_refuse && (2 * (others.with_data + 1) <= others.all + 1 ||
-	                            tolerance_awaits_recovered_node(&own->status))) {
+	if (!others.some_refuse &&
+	    (tolerance_awaits_data(f->survey) || 2 * (others.with_data + 1) <= others.all + 1 ||
+	     tolerance_awaits_recovered_node(&own->status))) {
 		report_only_if(d->report,
 		               "the data of those nodes is lost for good, and no other host "
 		               "has a leader");

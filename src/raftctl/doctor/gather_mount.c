@@ -189,6 +189,8 @@ static void find_unsafe_mounts(struct facts *f)
 
 void gather_mounts(struct facts *f, uint64_t timeout_ms)
 {
+	if (f->has_record && f->host.is_witness)
+		return;
 	find_unsafe_mounts(f);
 	if (f->has_record) {
 		add_mount(f, f->host.mount, "");

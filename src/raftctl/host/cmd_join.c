@@ -100,6 +100,16 @@ static int follow_token(struct host *h, const struct host *saved, void *ctx, str
 	if (!has_node && read_token(j, err) != 0)
 		return err->code;
 	h->is_mount_only = token_is_mount_only(j->token) && find_node_option(h) == NULL;
+	h->is_witness = token_is_for_witness(j->token);
+	if (h->is_witness &&
+	    (host_option(h, "backup-dir") != NULL || host_option(h, "backup-keep") != NULL ||
+	     host_option(h, "encrypt-to") != NULL))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the token is for a witness, which has no data to back up");
+	if (saved != NULL && h->is_witness && !saved->is_witness)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the token is for a witness, but this host is set up otherwise. "
+		                   "First type: raftctl leave");
 	if (h->is_mount_only && has_node)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "the token is for a host without a node, but this host has one. "
@@ -250,6 +260,11 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 	        .on_retry = join_on_retry,
 	        .ctx = j,
 	};
+	if (j->replaced != NULL && h->is_witness)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "a witness may not remove other nodes. Omit --replace, and "
+		                   "first type on a host with data: raftctl member remove %s",
+		                   words_quote(j->replaced).text);
 	if (j->replaced != NULL && ctl_parse_id(j->replaced, &id) && id == h->id)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
@@ -261,6 +276,7 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 	if (enroll_join(&j->enroll, &me, err) != 0)
 		return explain_refusal(h, j, err);
 	h->id = host_has_node(h) ? me.node_id : 0;
+	h->is_witness = me.is_witness;
 	if (token_parse(&t, j->token, NULL) == 0)
 		memcpy(h->first_authority, t.fingerprint, sizeof(h->first_authority));
 	memcpy(h->name, me.name, sizeof(h->name));
@@ -356,7 +372,8 @@ static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 		        h->address, h->address);
 	if (rc != 0)
 		return rc;
-	host_print_step("added node %llu to the cluster; it now receives the data", ull(h->id));
+	host_print_step("added node %llu to the cluster%s", ull(h->id),
+	                h->is_witness ? " as its witness" : "; it now receives the data");
 	return j->replaced != NULL ? take_over_name(h, err) : 0;
 }
 
@@ -446,7 +463,8 @@ static const char details[] =
         "'raftctl init --help' explains the options that both commands have.\n"
         "\n"
         "With a token of the role client, reader or admin, the host only mounts, as with\n"
-        "--mount-only. Options for a node, such as --listen, are then refused.\n"
+        "--mount-only. Options for a node, such as --listen, are then refused. With the role\n"
+        "witness, the host only votes: it gets no data, and mounts nothing.\n"
         "\n"
         "--replace removes the dead node before it adds the new one. This removal is never\n"
         "undone, and makes all tokens invalid, so the command asks on a terminal. It fails if\n"

@@ -27,7 +27,7 @@ static int check_removal(const struct host *h, struct host_view *view, struct rf
 		return err->code;
 	if (view->is_clone)
 		return host_refuse_clone(h, err);
-	if (view->is_voter && view->other_voters == 0)
+	if (view->is_voter && !view->has_other_data)
 		return rfs_err_set(err, -EBUSY,
 		                   "node %llu is the last node, so the cluster would end",
 		                   ull(h->id));
@@ -50,7 +50,7 @@ static bool stop_mount_early(const struct host *h, const struct host_view *view)
 {
 	struct rfs_err ignored = {0};
 
-	return view->has_leader && h->runner->stop(h, HOST_MOUNT, &ignored) == 0;
+	return view->has_leader && !h->is_witness && h->runner->stop(h, HOST_MOUNT, &ignored) == 0;
 }
 
 /* Error: RFS_EIDENTITY if the cluster has removed this host earlier, or refuses it. */
@@ -194,8 +194,11 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 	host_backups_remove(h);
 	if (h->runner->remove(h, err) != 0)
 		return err->code;
-	host_print_step("unmounted %s%s", h->mount,
-	                host_has_node(h) ? ", and stopped the node" : "");
+	if (h->is_witness)
+		host_print_step("stopped the witness");
+	else
+		host_print_step("unmounted %s%s", h->mount,
+		                host_has_node(h) ? ", and stopped the node" : "");
 	if (host_delete_files(h, err) != 0)
 		return err->code;
 	if (h->state == HOST_REMOVED)

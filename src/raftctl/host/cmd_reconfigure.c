@@ -51,7 +51,7 @@ static int write_default_file(struct host *h, struct rfs_err *err)
 	if (access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0)
 		return 0;
 	if ((stops && h->runner->stop(h, HOST_NODE, err) != 0) ||
-	    (host_has_node(h) && host_choose_api_port(h, err) != 0) ||
+	    (host_has_data(h) && host_choose_api_port(h, err) != 0) ||
 	    host_write_cluster_file(h, err) != 0)
 		return err->code;
 	host_print_step("wrote %s with default settings, because there is no copy", path);
@@ -63,7 +63,7 @@ static int stop_unknown_backups(const struct host *h, struct rfs_err *err)
 {
 	char path[PATH_MAX];
 
-	if (!host_has_node(h) || access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
+	if (!host_has_data(h) || access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		return 0;
 	if (host_backups_switch(h, false, false, err) != 0)
 		return err->code;

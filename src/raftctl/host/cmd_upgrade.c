@@ -40,17 +40,18 @@ static int restart_node(const struct host *h, bool force, struct rfs_err *err)
 static int upgrade_host(struct host *h, struct rfs_err *err)
 {
 	bool force = host_option(h, "force") != NULL;
-	enum host_mount_plan plan;
+	enum host_mount_plan plan = HOST_MOUNT_START;
 
 	if (host_open_ready(h, err) != 0 ||
 	    (host_has_node(h) && !force && check_quorum(h, err) != 0) ||
-	    host_plan_mount(h, force, &plan, err) != 0)
+	    (!h->is_witness && host_plan_mount(h, force, &plan, err) != 0))
 		return err->code;
 	if (host_create_mount_point(h, err) != 0 ||
 	    (!h->foreground && host_install_services(h, err) != 0) ||
 	    (plan == HOST_MOUNT_HAND_OVER && host_replace_mount(h, force, plan, err) != 0) ||
 	    (host_has_node(h) && restart_node(h, force, err) != 0) ||
-	    (plan != HOST_MOUNT_HAND_OVER && host_replace_mount(h, force, plan, err) != 0) ||
+	    (plan != HOST_MOUNT_HAND_OVER && !h->is_witness &&
+	     host_replace_mount(h, force, plan, err) != 0) ||
 	    (!force && host_wait_for_fresh_mount(h, err) != 0))
 		return err->code;
 	host_backups_set_up(h);

@@ -35,6 +35,7 @@ struct host {
 	char name[CERT_WORD_MAX + 1], cluster[CERT_WORD_MAX + 1];
 	char first_authority[ROSTER_HASH_BYTES]; /* in the token of the join; "": not known */
 	raft_id id; /* the node's id; 0: no node, or the cluster has not chosen the id yet */
+	bool is_witness; /* the node has no data, and the host has neither a mount nor backups */
 	bool foreground;
 	bool created_data_dir, created_mount; /* these directories did not exist before */
 
@@ -49,9 +50,14 @@ static inline bool host_has_node(const struct host *h)
 	return h->address[0] != '\0';
 }
 
+static inline bool host_has_data(const struct host *h)
+{
+	return host_has_node(h) && !h->is_witness;
+}
+
 /* One way to run the node and the mount. */
 struct host_runner {
-	/* Start the program unless it runs. Does not wait until the program answers. */
+	/* Start the program unless it runs, or is the mount of a witness. Does not wait until it answers. */
 	int (*start)(const struct host *h, enum host_program program, struct rfs_err *err);
 	/* Stop the program if it runs, and wait for its end. */
 	int (*stop)(const struct host *h, enum host_program program, struct rfs_err *err);

@@ -73,7 +73,7 @@ void host_backup_start_if_due(const struct host *h)
 {
 	static uint64_t next_look_ms;
 
-	if (!host_has_node(h) || clock_mono_ms() < next_look_ms)
+	if (!host_has_data(h) || clock_mono_ms() < next_look_ms)
 		return;
 	next_look_ms = clock_mono_ms() + LOOK_MS;
 	if (!is_due(h))

@@ -318,7 +318,7 @@ void host_backups_set_up(const struct host *h)
 	struct rfs_err err = {0};
 	char path[PATH_MAX];
 
-	if (!host_has_node(h))
+	if (!host_has_data(h))
 		return;
 	if (on && !has_options(h) && access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		enable_timer_again(h);
@@ -334,7 +334,7 @@ void host_backups_remove(const struct host *h)
 	struct rfs_err ignored;
 	char path[PATH_MAX];
 
-	if (!host_has_node(h))
+	if (!host_has_data(h))
 		return;
 	(void)switch_timer(h, false, &ignored);
 	if (!h->foreground) {

@@ -64,7 +64,8 @@ static void view_members(const struct survey *s, const struct wire_status *st, r
 			view->is_up = m->up && st->leader_id == st->node_id;
 		} else if (!m->learner) {
 			view->other_voters++;
-			view->other_voters_up += survey_answer_of(s, m->id) != NULL &&
+			view->has_other_data |= !m->is_witness;
+			view->other_voters_up += survey_answer_of(s, m->id) != NULL && !m->lags &&
 			                         tolerance_health_of(s, m->id) != NODE_DIVERGED;
 		}
 	}

@@ -17,6 +17,7 @@ struct host_view {
 	bool is_up;      /* the leader is in contact with the node */
 	struct catch_up progress;
 	uint64_t applied, leader_commit;
+	bool has_other_data; /* one of the other voters is no witness */
 	unsigned other_voters, other_voters_up;
 };
 

@@ -134,6 +134,8 @@ int host_write_cluster_file(const struct host *h, struct rfs_err *err)
 	if (config_parse_endpoint(h->address, node.host, &node.port) == 0)
 		buf_printf(&text, "\n[[node]]\nid = %" PRIu64 "\nhost = \"%s\"\nport = %u\n", h->id,
 		           node.host, node.port);
+	if (h->is_witness)
+		buf_printf(&text, "witness = true\n");
 	if (h->api_port != 0)
 		buf_printf(&text, "api_host = \"%s\"\napi_port = %u\n", node.host, h->api_port);
 	rc = host_put_page_settings(h, &text, err);
@@ -190,7 +192,7 @@ int host_delete_data(const struct host *h, struct rfs_err *err)
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && rc == 0; i++)
 		rc = delete_in_data_dir(h, names[i], err);
-	if (rc == 0)
+	if (rc == 0 && !h->is_witness)
 		host_remove_mount_point(h);
 	return rc;
 }

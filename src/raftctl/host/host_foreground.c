@@ -127,7 +127,7 @@ static int fork_mount(const struct host *h, struct rfs_err *err)
 
 static int start_child(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	if (supervisor.children[program].pid != 0 ||
+	if (supervisor.children[program].pid != 0 || (program == HOST_MOUNT && h->is_witness) ||
 	    (program == HOST_MOUNT ? fork_mount(h, err) : fork_child(h, program, err)) == 0)
 		return 0;
 	supervisor_plan_restart(&supervisor, program);
@@ -156,7 +156,8 @@ static int check_child(const struct host *h, enum host_program program, struct r
 static int stop_children(const struct host *h, struct rfs_err *err)
 {
 	(void)stop_child(h, HOST_MOUNT, err); /* the mount needs the node to close its session */
-	(void)host_detach_dead_mount(h);
+	if (!h->is_witness)
+		(void)host_detach_dead_mount(h);
 	if (is_guarded)
 		host_unguard_mount_point(h);
 	return stop_child(h, HOST_NODE, err);

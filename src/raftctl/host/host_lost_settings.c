@@ -137,6 +137,7 @@ static bool read_identity(struct host *h, const struct cert_name *cert)
 	if (host_files_read_roster(host_data_path(h, HOST_TLS_DIR, dir), &r, &ignored) != 0)
 		return false;
 	h->id = cert->role == CERT_NODE ? cert->node_id : 0;
+	h->is_witness = cert->is_witness;
 	own = h->id != 0 ? roster_find_node(&r, h->id) : NULL;
 	(void)snprintf(h->cluster, sizeof(h->cluster), "%s", cert->cluster);
 	(void)snprintf(h->name, sizeof(h->name), "%s", own != NULL ? own->name : cert->name);

@@ -135,9 +135,9 @@ void host_unguard_mount_point(const struct host *h)
 
 int host_create_mount_point(const struct host *h, struct rfs_err *err)
 {
-	int rc = host_make_dir(h->mount, err);
+	int rc = h->is_witness ? 0 : host_make_dir(h->mount, err);
 
-	if (rc == 0 && !h->foreground)
+	if (rc == 0 && !h->foreground && !h->is_witness)
 		host_guard_mount_point(h);
 	return rc;
 }

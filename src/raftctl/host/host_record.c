@@ -40,6 +40,7 @@ static bool get_state(const json_t *record, enum host_state *state)
 static bool parse_record(struct host *h, const json_t *record)
 {
 	h->id = (raft_id)json_integer_value(json_object_get(record, "id"));
+	h->is_witness = json_is_true(json_object_get(record, "witness"));
 	h->foreground = json_is_true(json_object_get(record, "foreground"));
 	h->created_data_dir = json_is_true(json_object_get(record, "created_data_dir"));
 	h->created_mount = json_is_true(json_object_get(record, "created_mount"));
@@ -101,13 +102,13 @@ int host_load(struct host *h, const char *dir, struct rfs_err *err)
 
 int host_save(const struct host *h, struct rfs_err *err)
 {
-	json_t *record =
-	        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:b, s:s}", "state",
-	                  state_names[h->state], "origin", h->origin, "data_dir", h->data_dir,
-	                  "mount", h->mount, "address", h->address, "name", h->name, "cluster",
-	                  h->cluster, "id", (json_int_t)h->id, "foreground", h->foreground,
-	                  "created_data_dir", h->created_data_dir, "created_mount",
-	                  h->created_mount, "first_authority", h->first_authority);
+	json_t *record = json_pack(
+	        "{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:b, s:s, s:b}", "state",
+	        state_names[h->state], "origin", h->origin, "data_dir", h->data_dir, "mount",
+	        h->mount, "address", h->address, "name", h->name, "cluster", h->cluster, "id",
+	        (json_int_t)h->id, "foreground", h->foreground, "created_data_dir",
+	        h->created_data_dir, "created_mount", h->created_mount, "first_authority",
+	        h->first_authority, "witness", h->is_witness);
 	char *text = json_dumps(record, JSON_INDENT(2)), path[PATH_MAX];
 	int rc = text != NULL
 	                 ? host_write_file(host_config_path(h, HOST_RECORD_FILE, path), text, err)

@@ -126,7 +126,7 @@ int host_check_services(const struct host *h, struct rfs_err *err)
 		return err->code;
 	if (!host_name_unit(h, HOST_MOUNT, unit))
 		return rfs_err_set(err, RFS_ECONFIG, "--mount: the path is too long for systemd");
-	if (run_systemctl("cat", HOST_MOUNT_UNIT ".service", err) != 0 ||
+	if ((!h->is_witness && run_systemctl("cat", HOST_MOUNT_UNIT ".service", err) != 0) ||
 	    (host_has_node(h) && run_systemctl("cat", HOST_NODE_UNIT ".service", err) != 0))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "the systemd units are missing. Install the packages raftfs and "
@@ -192,7 +192,7 @@ int host_install_services(const struct host *h, struct rfs_err *err)
 {
 	if (host_has_node(h) && install_service(h, HOST_NODE, err) != 0)
 		return err->code;
-	return install_service(h, HOST_MOUNT, err);
+	return h->is_witness ? 0 : install_service(h, HOST_MOUNT, err);
 }
 
 /* ---- the runner ---- */
@@ -201,6 +201,8 @@ static int start_service(const struct host *h, enum host_program program, struct
 {
 	char unit[HOST_UNIT_BYTES], output[OUTPUT_BYTES];
 
+	if (program == HOST_MOUNT && h->is_witness)
+		return 0;
 	(void)host_name_unit(h, program, unit);
 	(void)run_systemctl("reset-failed", unit, NULL);
 	return read_systemctl("start", unit, "--no-block", output, err);
@@ -248,7 +250,7 @@ static int remove_service(const struct host *h, enum host_program program, struc
 
 static int remove_services(const struct host *h, struct rfs_err *err)
 {
-	if (remove_service(h, HOST_MOUNT, err) != 0)
+	if (!h->is_witness && remove_service(h, HOST_MOUNT, err) != 0)
 		return err->code;
 	return h->id != 0 ? remove_service(h, HOST_NODE, err) : 0;
 }

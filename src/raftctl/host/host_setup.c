@@ -116,10 +116,10 @@ static int check_new_host(const struct attempt *a, struct rfs_err *err)
 		return err->code;
 	if ((!h->foreground && host_check_services(h, err) != 0) ||
 	    (!a->has_record && host_check_data_dir(h, err) != 0) ||
-	    (host_has_node(h) &&
-	     (host_check_address(h->address, err) != 0 || host_choose_api_port(h, err) != 0)))
+	    (host_has_node(h) && host_check_address(h->address, err) != 0) ||
+	    (host_has_data(h) && host_choose_api_port(h, err) != 0) || host_check_page(h, err) != 0)
 		return err->code;
-	return host_check_page(h, err) != 0 ? err->code : host_check_mount_point(h, err);
+	return h->is_witness ? 0 : host_check_mount_point(h, err);
 }
 
 /* ---- the steps ---- */
@@ -134,7 +134,7 @@ static int create_record(const struct attempt *a, struct rfs_err *err)
 	/* Another raftctl may have set up the host before this one got the lock. */
 	if (!a->has_record && host_check_data_dir(h, err) != 0)
 		return err->code;
-	h->created_mount = access(h->mount, F_OK) != 0;
+	h->created_mount = !h->is_witness && access(h->mount, F_OK) != 0;
 	return host_save(h, err);
 }
 
@@ -284,6 +284,10 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	host_print_etcdctl(h);
 	if (a->setup->add_node != NULL && host_has_node(h))
 		host_print_verdict(h);
+	if (h->is_witness) {
+		host_print_step("ready: this host is the witness of cluster %s", h->cluster);
+		return 0;
+	}
 	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
 	explain_foreign_top(h);
 	if (host_has_node(h))
@@ -307,8 +311,9 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	host_unlock();
 	host_print_page(h);
 	host_print_etcdctl(h);
-	host_print_step("this host already belongs to cluster %s; starting it with the mount at %s",
-	                h->cluster, h->mount);
+	host_print_step("this host already belongs to cluster %s; starting it %s%s", h->cluster,
+	                h->is_witness ? "as a witness" : "with the mount at ",
+	                h->is_witness ? "" : h->mount);
 	if (a->setup->contact != NULL && host_has_node(h))
 		host_print_step("to join another or a restored cluster, first type: raftctl leave");
 	if (!host_is_revoked(h))

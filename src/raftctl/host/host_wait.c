@@ -51,6 +51,8 @@ int host_start(const struct host *h, enum host_program program, struct rfs_err *
 {
 	uint64_t deadline_ms = step_deadline_ms(h);
 
+	if (program == HOST_MOUNT && h->is_witness)
+		return 0;
 	if (h->runner->start(h, program, err) != 0)
 		return err->code;
 	do {
@@ -108,7 +110,7 @@ int host_wait_for_fresh_mount(const struct host *h, struct rfs_err *err)
 {
 	uint64_t deadline_ms = step_deadline_ms(h);
 
-	while (!host_mount_is_fresh(h))
+	while (!h->is_witness && !host_mount_is_fresh(h))
 		if (pause_step(h, HOST_MOUNT, deadline_ms, err) != 0)
 			return err->code;
 	return 0;

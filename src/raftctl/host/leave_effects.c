@@ -76,7 +76,8 @@ static bool print_tolerance(const struct host *h, const struct survey *s)
 	buf_free(&text);
 	if (after.voters == 2)
 		host_print_step("- warning: then " TOLERANCE_TWO_VOTERS);
-	host_print_step("- unused tokens become invalid");
+	if (!h->is_witness)
+		host_print_step("- unused tokens become invalid");
 	return true;
 }
 
@@ -189,6 +190,8 @@ static void find_owned_files(struct effects *e)
 /* `s`: NULL if the cluster cannot be asked. */
 static void print_mount(struct effects *e, const struct survey *s)
 {
+	if (e->host->is_witness)
+		return;
 	host_print_step("- %s is unmounted", e->host->mount);
 	host_for_each_use(e->host, note_use, e);
 	if (e->n_files > 0 && s != NULL && tolerance_of_survey(s).has_quorum)
@@ -219,7 +222,8 @@ bool leave_print_effects(const struct host *h)
 	host_print_step("when %s leaves cluster %s:", h->name, h->cluster);
 	if (host_has_node(h) && s != NULL) {
 		votes = print_tolerance(h, s);
-		print_backups(h, s);
+		if (!h->is_witness)
+			print_backups(h, s);
 	}
 	if (host_has_node(h))
 		connections = print_api_clients(h);

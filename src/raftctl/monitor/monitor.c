@@ -96,7 +96,7 @@ static void update_members(struct monitor *m)
 	for (size_t i = 0; i < now->n_members && was->n_members > 0; i++) {
 		const struct wire_member *member = &now->members[i];
 		const struct wire_member *old = find_member(was, member->id);
-		const char *kind = member->learner ? "learner" : "voter";
+		const char *kind = wire_member_kind(member);
 
 		if (old == NULL)
 			monitor_add_event(m, "node %" PRIu64 " at %s was added as a %s", member->id,

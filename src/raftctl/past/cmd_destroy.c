@@ -95,6 +95,7 @@ static void update_nodes(struct destruction *d, const struct survey *s)
 {
 	const struct wire_status *members = survey_membership(s);
 	struct scrubbing_node nodes[WIRE_MEMBERS_MAX];
+	size_t n_nodes = 0;
 
 	for (size_t i = 0; i < d->n_nodes; i++)
 		d->nodes[i].answers = false;
@@ -102,8 +103,11 @@ static void update_nodes(struct destruction *d, const struct survey *s)
 		return;
 	for (size_t i = 0; i < members->n_members; i++) {
 		const struct survey_node *answer = survey_answer_of(s, members->members[i].id);
-		struct scrubbing_node *n = &nodes[i];
+		struct scrubbing_node *n = &nodes[n_nodes];
 
+		if (members->members[i].is_witness)
+			continue;
+		n_nodes++;
 		*n = find_node(d, members->members[i].id);
 		memcpy(n->address, members->members[i].address, sizeof(n->address));
 		if (answer == NULL)
@@ -114,7 +118,7 @@ static void update_nodes(struct destruction *d, const struct survey *s)
 		memcpy(n->set_aside, answer->status.set_aside, sizeof(n->set_aside));
 		n->backup = answer->status.backup;
 	}
-	d->n_nodes = members->n_members;
+	d->n_nodes = n_nodes;
 	memcpy(d->nodes, nodes, d->n_nodes * sizeof(*nodes));
 }
 

@@ -120,7 +120,8 @@ static struct peer_record *find_or_add_peer(struct comparison *cm, raft_id id)
 
 /* ---- what this node may do ---- */
 
-/* 2: node `id` agrees; 1: it may still agree; 0: it differs. */
+/* 2: node `id` agrees; 1: it may still agree; 0: it differs. A witness has no digests, and so would agree
+ * with both sides. */
 static uint64_t count_agreement(const void *ctx, raft_id id)
 {
 	const struct comparison *cm = ctx;
@@ -130,7 +131,7 @@ static uint64_t count_agreement(const void *ctx, raft_id id)
 		return 2;
 	if (peer != NULL && peer->differs_at != 0)
 		return 0;
-	return peer != NULL && peer->agrees ? 2 : 1;
+	return peer != NULL && peer->agrees && id != raft_conf_witness(core_conf(cm->core)) ? 2 : 1;
 }
 
 /* Whether this node differs from a member, and no quorum agrees with it yet. */
@@ -284,8 +285,8 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	    is_replaying(cm))
 		return;
 	lineage_get_fingerprint(cm->lineage, &m.state);
-	sh->send(sh->ctx, peer->id,
-	         &(struct wire_message){.type = FRAME_COMPARISON, .comparison = &m});
+	core_send(cm->core, peer->id,
+	          &(struct wire_message){.type = FRAME_COMPARISON, .comparison = &m});
 }
 
 void comparison_take_hello(struct comparison *cm, raft_id id)
@@ -342,7 +343,7 @@ static raft_index find_shared_difference(const struct comparison *cm,
 
 		if (at != 0 && other->differs_at != 0 && at <= f->pos.index &&
 		    concerns_own_store(cm, at) && f->pos.index == other->state.pos.index &&
-		    f->digest == other->state.digest)
+		    f->digest == other->state.digest && f->pos.term == other->state.pos.term)
 			return at;
 	}
 	return 0;

@@ -77,7 +77,7 @@ void lineage_get_fingerprint(const struct lineage *l, struct wire_fingerprint *f
 		return;
 	store_get_digest(core_store(l->core), &now);
 	f->pos = now.pos;
-	f->digest = now.value;
+	f->digest = core_is_witness(l->core) ? 0 : now.value;
 	while (n > 0 && rs->terms[n - 1].term > now.pos.term)
 		n--;
 	if (n > 0 && rs->terms[n - 1].term == now.pos.term)
@@ -113,7 +113,8 @@ enum lineage_result lineage_compare(const struct lineage *l, const struct wire_f
 		if (span->first <= f->pos.index && f->pos.index <= span->last)
 			term = span->term;
 	}
-	if (f->digest == 0 || !digests_find(&l->digests, f->pos.index, &digest))
+	if (f->digest == 0 || core_is_witness(l->core) ||
+	    !digests_find(&l->digests, f->pos.index, &digest))
 		return term != 0 ? LINEAGE_COVERED : LINEAGE_UNKNOWN;
 	return digest == f->digest ? LINEAGE_SAME : LINEAGE_OTHER;
 }

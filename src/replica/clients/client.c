@@ -9,6 +9,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../roster/callers.h"
+#include "../core/witness.h"
 
 #define DENIED_LOG_MS 1000u /* between two log lines */
 
@@ -18,6 +19,7 @@ struct replica_client {
 	void *link; /* NULL: disconnected */
 	enum fs_right right;
 	uint64_t id;
+	raft_id witness;
 	char name[128], author[WIRE_AUTHOR_BYTES];
 	bool is_plain; /* the client has no certificate, although this node has one */
 	unsigned refs, unanswered;
@@ -144,6 +146,16 @@ void replica_set_client_author(struct replica_client *c, const char *author)
 	c->is_plain = strncmp(author, AUTHOR_PLAIN_PREFIX, strlen(AUTHOR_PLAIN_PREFIX)) == 0;
 }
 
+void replica_set_client_witness(struct replica_client *c, raft_id id)
+{
+	c->witness = id;
+}
+
+raft_id client_witness(const struct replica_client *c)
+{
+	return c->witness;
+}
+
 uint64_t client_waiting_bytes(const struct replica_client *c)
 {
 	return c->waiting_bytes;
@@ -242,9 +254,22 @@ size_t client_unsent_bytes(const struct replica_client *c)
 void client_send(struct replica_client *c, const struct wire_message *m)
 {
 	const struct replica_shell *sh = core_shell(c->all->core);
+	struct wire_message sent = *m;
+	struct wire_admin_reply reply;
+	struct wire_status *st = NULL;
 
+	if (c->witness != 0 && m->type == FRAME_STATUS) {
+		sent.status = st = mem_alloc(sizeof(*st));
+		witness_redact_status(m->status, st);
+	} else if (c->witness != 0 && m->type == FRAME_ADMIN_REPLY) {
+		reply = *m->admin_reply;
+		reply.roster = NULL;
+		reply.roster_len = 0;
+		sent.admin_reply = &reply;
+	}
 	if (c->link != NULL)
-		sh->answer(sh->ctx, c->link, m);
+		sh->answer(sh->ctx, c->link, &sent);
+	free(st);
 }
 
 void client_list_changes_after(struct replica_client *c, raft_index index)

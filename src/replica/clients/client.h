@@ -31,6 +31,8 @@ void client_lost(struct replica_client *c); /* it has disconnected */
 bool client_is_connected(const struct replica_client *c);
 const char *client_name(const struct replica_client *c); /* for log lines */
 const char *client_author(const struct replica_client *c);
+raft_id
+client_witness(const struct replica_client *c); /* see replica_set_client_witness(); 0: none */
 struct client_host *client_host(struct replica_client *c);
 struct seen_check *client_seen_check(struct replica_client *c);
 

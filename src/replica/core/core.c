@@ -8,6 +8,7 @@
 #include "../../base/mem.h"
 #include "../../raft/clock.h"
 #include "../../store/check.h"
+#include "witness.h"
 
 struct core {
 	struct replica_shell shell;
@@ -18,6 +19,7 @@ struct core {
 	unsigned store_users;
 	struct rfs_err damage; /* of the store; code 0: none */
 	raft_id id;
+	bool is_witness;
 	char address[RAFT_ADDRESS_MAX + 1];
 	char dir[CORE_DIR_MAX];
 
@@ -52,6 +54,7 @@ struct core *core_new(const struct replica_opts *opts, const struct replica_shel
 	c->ctx = ctx;
 	c->store_opts = store_opts;
 	c->id = opts->raft.id;
+	c->is_witness = opts->raft.is_witness;
 	(void)snprintf(c->dir, sizeof(c->dir), "%s", opts->dir);
 	return c;
 }
@@ -296,6 +299,27 @@ uint64_t core_end_turn(struct core *c)
 
 /* ---- effects ---- */
 
+static bool reaches_witness(const struct core *c, raft_id to)
+{
+	return c->shell.is_witness != NULL && c->shell.is_witness(c->shell.ctx, to);
+}
+
+void core_send(const struct core *c, raft_id to, const struct wire_message *m)
+{
+	struct wire_comparison comparison;
+	struct wire_message sent = *m;
+
+	if ((c->is_witness && !replica_may_witness_send(m)) ||
+	    (reaches_witness(c, to) && !witness_may_get(m)))
+		return;
+	if (m->type == FRAME_COMPARISON && reaches_witness(c, to)) {
+		comparison = *m->comparison;
+		witness_redact_comparison(&comparison);
+		sent.comparison = &comparison;
+	}
+	c->shell.send(c->shell.ctx, to, &sent);
+}
+
 static void send_message(struct core *c, struct raft_msg m)
 {
 	struct rfs_err err = {0};
@@ -313,9 +337,11 @@ static void send_message(struct core *c, struct raft_msg m)
 			return;
 		}
 		rfs_check((size_t)got == m.n);
+		for (size_t i = reaches_witness(c, m.to) ? m.n : 0; i-- > 0;)
+			witness_redact_entry(&c->entries[i]);
 		m.entries = c->entries;
 	}
-	c->shell.send(c->shell.ctx, m.to, &(struct wire_message){.type = FRAME_RAFT, .raft = &m});
+	core_send(c, m.to, &(struct wire_message){.type = FRAME_RAFT, .raft = &m});
 }
 
 static void update_role(struct core *c)
@@ -429,6 +455,11 @@ struct wal *core_wal(const struct core *c)
 raft_id core_id(const struct core *c)
 {
 	return c->id;
+}
+
+bool core_is_witness(const struct core *c)
+{
+	return c->is_witness;
 }
 
 void core_set_address(struct core *c, const char *address)

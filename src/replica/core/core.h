@@ -85,6 +85,8 @@ uint64_t core_end_turn(struct core *c);
 
 /* Send an event to raft_step(). Returns raft_out.error; RFS_ESHUTDOWN: the core is inactive. */
 int core_step(struct core *c, struct raft_event ev);
+/* Send a message to another node. What a witness must not get or send is dropped (witness.h). */
+void core_send(const struct core *c, raft_id to, const struct wire_message *m);
 /* The effects of the last core_step(); borrowed until the next core_step(). */
 const struct raft_out *core_out(const struct core *c);
 /* Ask the log which entries, term and vote are on disk by now, and report this to raft_step(). */
@@ -96,6 +98,7 @@ const struct replica_shell *core_shell(const struct core *c);
 struct raft *core_raft(const struct core *c);
 struct wal *core_wal(const struct core *c);
 raft_id core_id(const struct core *c); /* of this node */
+bool core_is_witness(const struct core *c); /* this node */
 void core_set_address(struct core *c, const char *address);
 /* The "host:port" of a node; "" if it is unknown. Borrowed until the next step. */
 const char *core_address_of(const struct core *c, raft_id id);

@@ -65,6 +65,11 @@ void chunks_omit_past(struct chunks *ch)
 	store_snapshot_omit_past(ch->sn);
 }
 
+void chunks_make_bare(struct chunks *ch)
+{
+	store_snapshot_make_bare(ch->sn, store_epoch(core_store(ch->core)));
+}
+
 void chunks_add_events(struct chunks *ch)
 {
 	store_snapshot_add_events(ch->sn);

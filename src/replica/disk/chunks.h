@@ -30,6 +30,8 @@ void chunks_close(struct chunks *ch);
 
 /* Leave out the history. Call this before the first chunks_work(). */
 void chunks_omit_past(struct chunks *ch);
+/* See store_snapshot_make_bare(). Call this directly after chunks_open(). */
+void chunks_make_bare(struct chunks *ch);
 /* See store_snapshot_add_events(). Call this before the first chunks_work(). */
 void chunks_add_events(struct chunks *ch);
 

@@ -60,7 +60,6 @@ struct receiver *receiver_new(struct core *core, const struct store_opts *store_
 static void send_ack(struct core *core, raft_id to, struct raft_pos pos,
                      enum wire_snapshot_state state, uint64_t next, bool sync)
 {
-	const struct replica_shell *sh = core_shell(core);
 	const struct wire_snapshot_ack ack = {.from = core_id(core),
 	                                      .to = to,
 	                                      .pos = pos,
@@ -68,8 +67,8 @@ static void send_ack(struct core *core, raft_id to, struct raft_pos pos,
 	                                      .state = state,
 	                                      .sync = sync};
 
-	sh->send(sh->ctx, to,
-	         &(struct wire_message){.type = FRAME_SNAPSHOT_ACK, .snapshot_ack = &ack});
+	core_send(core, to,
+	          &(struct wire_message){.type = FRAME_SNAPSHOT_ACK, .snapshot_ack = &ack});
 }
 
 static void ack_sender(const struct incoming *in, enum wire_snapshot_state state)

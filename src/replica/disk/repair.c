@@ -55,7 +55,8 @@ bool repair_is_needed_by(struct repair *rp, raft_id id)
 
 static bool is_healthy_peer(struct repair *rp, raft_id id)
 {
-	return id != 0 && id != core_id(rp->core) && !repair_is_needed_by(rp, id);
+	return id != 0 && id != core_id(rp->core) && id != raft_conf_witness(core_conf(rp->core)) &&
+	       !repair_is_needed_by(rp, id);
 }
 
 /* The Raft snapshot must be newer than the damaged store. An idle leader first proposes an entry for that. */
@@ -95,7 +96,11 @@ static bool has_other_voter(const struct repair *rp)
 
 	if (conf->n_voters == 0)
 		return rp->knows_peers || incarnations_count(rp->incarnations) > 0;
-	return conf->n_voters > 1 || conf->n_old > 0 || conf->voters[0] != core_id(rp->core);
+	for (unsigned i = 0; i < conf->n_voters; i++)
+		if (conf->voters[i] != core_id(rp->core) &&
+		    conf->voters[i] != raft_conf_witness(conf))
+			return true;
+	return conf->n_old > 0;
 }
 
 int repair_check_possible(const struct repair *rp, struct rfs_err *err)
@@ -120,7 +125,6 @@ bool repair_begin(struct repair *rp)
 
 static void send_report(const struct repair *rp, raft_id to)
 {
-	const struct replica_shell *sh = core_shell(rp->core);
 	const raft_index applied = core_applied(rp->core), base = core_status(rp->core).base.index;
 	const struct wire_snapshot_ack report = {.from = core_id(rp->core),
 	                                         .to = to,
@@ -128,8 +132,8 @@ static void send_report(const struct repair *rp, raft_id to)
 	                                         .state = WIRE_SNAPSHOT_USELESS,
 	                                         .is_damaged = true};
 
-	sh->send(sh->ctx, to,
-	         &(struct wire_message){.type = FRAME_SNAPSHOT_ACK, .snapshot_ack = &report});
+	core_send(rp->core, to,
+	          &(struct wire_message){.type = FRAME_SNAPSHOT_ACK, .snapshot_ack = &report});
 }
 
 static void report_damage(const struct repair *rp)

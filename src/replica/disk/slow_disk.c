@@ -143,8 +143,8 @@ static void send_reports(struct slow_disk *s)
 
 	for (size_t i = 0; i < n; i++)
 		if (ids[i] != report.node_id && sh->version_of(sh->ctx, ids[i]) >= FS_VERSION_0_3)
-			sh->send(sh->ctx, ids[i],
-			         &(struct wire_message){.type = FRAME_ROOM, .room = &report});
+			core_send(s->core, ids[i],
+			          &(struct wire_message){.type = FRAME_ROOM, .room = &report});
 }
 
 void slow_disk_receive(struct slow_disk *s, raft_id from, const struct wire_room *report)

@@ -31,6 +31,7 @@ struct transfer {
 	enum transfer_state state;
 	struct chunks *chunks; /* while OFFERING or SENDING */
 	struct raft_pos pos;
+	bool is_bare; /* the receiver is a witness */
 	uint64_t began_ms, heard_ms, offered_ms, failed_ms, logged_ms;
 	uint64_t expected_bytes; /* an estimate */
 	struct transfer *prev, *next;
@@ -101,18 +102,18 @@ void snapshots_restart_all(struct snapshots *ss, const char *why)
 static void send_message(const struct transfer *s, uint64_t seq, const struct buf *chunk)
 {
 	struct core *core = s->all->core;
-	const struct replica_shell *sh = core_shell(core);
 	const struct wire_snapshot m = {
 	        .from = core_id(core),
 	        .to = s->to,
 	        .term = core_status(core).term,
 	        .pos = s->pos,
 	        .seq = seq,
+	        .is_bare = s->is_bare,
 	        .data = chunk != NULL ? chunk->data : NULL,
 	        .len = chunk != NULL ? (uint32_t)chunk->len : 0,
 	};
 
-	sh->send(sh->ctx, s->to, &(struct wire_message){.type = FRAME_SNAPSHOT, .snapshot = &m});
+	core_send(core, s->to, &(struct wire_message){.type = FRAME_SNAPSHOT, .snapshot = &m});
 }
 
 static void on_chunk(void *ctx, uint64_t seq, const struct buf *chunk)
@@ -141,13 +142,17 @@ static void begin_transfer(struct transfer *s)
 		fail_transfer(s, err.msg);
 		return;
 	}
-	chunks_add_events(s->chunks);
+	s->is_bare = s->to == raft_conf_witness(core_conf(ss->core));
+	if (s->is_bare)
+		chunks_make_bare(s->chunks);
+	else
+		chunks_add_events(s->chunks);
 	info = chunks_info(s->chunks);
 	s->pos = info->pos;
 	s->state = OFFERING;
 	s->began_ms = s->heard_ms = s->logged_ms = core_now_ms(ss->core);
 	s->expected_bytes = info->counts.bytes + info->counts.inodes * INODE_BYTES +
-	                    store_past_status(core_store(ss->core)).bytes;
+	                    (s->is_bare ? 0 : store_past_status(core_store(ss->core)).bytes);
 	log_info("snapshot of entry %llu for node %llu: %llu inodes, %llu bytes of files",
 	         ull(s->pos.index), ull(s->to), ull(info->counts.inodes), ull(info->counts.bytes));
 }

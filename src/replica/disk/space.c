@@ -177,15 +177,14 @@ static void log_room(struct space *s, enum room was)
 
 static void report_room(struct space *s)
 {
-	const struct replica_shell *sh = core_shell(s->core);
 	const struct wire_room r = {.node_id = core_id(s->core), .room = s->room};
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	size_t n = raft_conf_members(core_conf(s->core), ids);
 
 	for (size_t i = 0; i < n; i++)
 		if (ids[i] != core_id(s->core))
-			sh->send(sh->ctx, ids[i],
-			         &(struct wire_message){.type = FRAME_ROOM, .room = &r});
+			core_send(s->core, ids[i],
+			          &(struct wire_message){.type = FRAME_ROOM, .room = &r});
 }
 
 static void update_room(struct space *s)
@@ -335,7 +334,7 @@ static raft_id voter_with_room(struct space *s)
 
 	for (size_t i = 0; i < n; i++) {
 		if (ids[i] == core_id(s->core) || !raft_conf_stays_voter(conf, ids[i]) ||
-		    !has_room(s, ids[i], ROOM_ENOUGH) ||
+		    ids[i] == raft_conf_witness(conf) || !has_room(s, ids[i], ROOM_ENOUGH) ||
 		    !raft_get_peer(core_raft(s->core), ids[i], &st) || st.match < match)
 			continue;
 		match = st.match;

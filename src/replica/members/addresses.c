@@ -301,8 +301,8 @@ void addresses_share(struct addresses *as)
 	}
 	for (const struct wire_address *a = m->reached; a < m->reached + m->n_reached; a++)
 		if (sh->version_of(sh->ctx, a->id) >= FS_VERSION_0_2)
-			sh->send(sh->ctx, a->id,
-			         &(struct wire_message){.type = FRAME_ADDRESSES, .addresses = m});
+			core_send(as->core, a->id,
+			          &(struct wire_message){.type = FRAME_ADDRESSES, .addresses = m});
 }
 
 /* ---- the log ---- */

@@ -286,11 +286,22 @@ static void add_member(struct members *ms, struct replica_client *c, const struc
 	} else if (other != 0) {
 		members_reply(ms, c, ask->id, -EADDRINUSE, "%s is already the address of node %llu",
 		              ask->address, ull(other));
+	} else if (ask->is_witness && raft_conf_witness(conf) != 0) {
+		members_reply(ms, c, ask->id, -EEXIST,
+		              "node %llu is already the witness, and a cluster has only one. "
+		              "Remove it first",
+		              ull(raft_conf_witness(conf)));
+	} else if (ask->is_witness && conf->n_voters < 2) {
+		members_reply(ms, c, ask->id, -EINVAL,
+		              "a witness is of no use beside one node. First add a second node "
+		              "with data");
 	} else if (next.n_learners == RAFT_MEMBERS_MAX ||
 	           !raft_conf_set_member(&next, ask->member, ask->address, !ask->learner)) {
 		reply_error(ms, c, ask, -E2BIG);
 	} else {
 		next.learners[next.n_learners++] = ask->member;
+		if (ask->is_witness)
+			(void)raft_conf_set_witness(&next, ask->member);
 		change_members(
 		        ms, c, ask, &next, "node %llu at %s added as a learner%s", ull(ask->member),
 		        ask->address,
@@ -328,10 +339,10 @@ static void remove_member(struct members *ms, struct replica_client *c,
 	int rc;
 
 	delete_member(&next, ask->member);
-	if (next.n_voters == 0) {
+	if (next.n_voters == (raft_conf_is_voter(&next, raft_conf_witness(&next)) ? 1 : 0)) {
 		members_reply(ms, c, ask->id, -EINVAL,
-		              "node %llu is the last voter, and a cluster needs at least one",
-		              ull(ask->member));
+		              "node %llu is the last voter%s, and a cluster needs at least one",
+		              ull(ask->member), next.n_voters > 0 ? " with data" : "");
 		return;
 	}
 	if (ask->member != core_id(ms->core)) {
@@ -363,6 +374,10 @@ static void transfer_leadership(struct members *ms, struct replica_client *c,
 		add_waiting(ms, c, ask, 0, text);
 	else if (rc == -ENOENT)
 		members_reply(ms, c, ask->id, rc, "there is no other voter");
+	else if (rc == -EINVAL && ask->member == raft_conf_witness(core_conf(ms->core)))
+		members_reply(ms, c, ask->id, rc,
+		              "node %llu is a witness, which has no data and cannot lead",
+		              ull(ask->member));
 	else if (rc == -EINVAL)
 		members_reply(ms, c, ask->id, rc, "node %llu is not a voter", ull(ask->member));
 	else

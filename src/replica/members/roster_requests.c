@@ -138,6 +138,7 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 {
 	const int64_t now_s = core_date_s(rr->core);
 	struct roster_token t = {.role = (enum cert_role)ask->role,
+	                         .is_witness = ask->is_witness,
 	                         .uses = ask->uses,
 	                         .ephemeral_s = ask->ephemeral_s,
 	                         .expires_s = now_s + (int64_t)(ask->period_ms / 1000)};
@@ -148,6 +149,9 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 		return err->code;
 	if (ask->uses != 0 &&
 	    require_version(rr, FS_VERSION_0_3, ROSTER_USES_NEED_UPGRADE, err) != 0)
+		return err->code;
+	if (ask->is_witness &&
+	    require_version(rr, FS_VERSION_0_4, ROSTER_WITNESS_NEEDS_UPGRADE, err) != 0)
 		return err->code;
 	memcpy(t.hash, ask->name, sizeof(t.hash));
 	memcpy(t.groups, ask->groups, sizeof(t.groups));

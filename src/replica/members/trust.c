@@ -173,8 +173,8 @@ static void report_present_hosts(struct trust *t, raft_id leader)
 	m.present = ids.data;
 	m.present_len = (uint32_t)ids.len;
 	if (ids.len > 0)
-		core_shell(t->core)->send(
-		        t->ctx, leader, &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
+		core_send(t->core, leader,
+		          &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
 	buf_free(&ids);
 }
 
@@ -236,10 +236,7 @@ static struct buf add_roster(const struct trust *t, const struct roster_host *to
 {
 	struct buf bytes = {0};
 
-	if (to->role == CERT_NODE)
-		roster_encode(trust_in_use(t), &bytes);
-	else
-		roster_encode_nodes(trust_in_use(t), &bytes);
+	roster_encode_for(trust_in_use(t), to, &bytes);
 	m->roster = bytes.data;
 	m->roster_len = (uint32_t)bytes.len;
 	return bytes;
@@ -256,7 +253,7 @@ void trust_put_welcome(struct trust *t, const struct roster_host *h, struct buf 
 	buf_free(&bytes);
 }
 
-/* Only this function sends the authority's key: to a voter, on a connection that this node has
+/* Only this function sends the authority's key: to a voter with data, on a connection that this node has
  * opened. */
 static void send_to_node(struct trust *t, const struct roster_host *h)
 {
@@ -265,13 +262,12 @@ static void send_to_node(struct trust *t, const struct roster_host *h)
 
 	if (!t->keyring->is_connected(t->ctx, h))
 		return;
-	if (h->has_voted && trust_can_sign(t))
+	if (roster_may_know_key(h) && trust_can_sign(t))
 		memcpy(m.authority_key, t->authority.key, sizeof(m.authority_key));
 	else
 		sign_if_possible(t, h, m.cert);
 	bytes = add_roster(t, h, &m);
-	core_shell(t->core)->send(t->ctx, h->node_id,
-	                          &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
+	core_send(t->core, h->node_id, &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
 	buf_free(&bytes);
 }
 

@@ -338,7 +338,7 @@ bool reads_was_current(const struct reads *rd)
 
 void reads_probe(struct reads *rd)
 {
-	if (!rd->was_current && rd->started == NULL)
+	if (!rd->was_current && rd->started == NULL && !core_is_witness(rd->core))
 		(void)next_batch(rd);
 }
 

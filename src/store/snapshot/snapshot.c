@@ -5,8 +5,10 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../machine/membership.h"
 #include "../records/state.h"
 #include "chunk.h"
 #include "nameless.h"
@@ -27,6 +29,7 @@ struct store_snapshot {
 	uint64_t past_digest; /* 0 if `omits_past` */
 	struct nameless
 	        nameless; /* with `omits_past`; its view is set when the first chunk is read */
+	struct buf bare;  /* not empty: all records of the snapshot, as the body of one chunk */
 	struct store_snapshot_info info;
 	struct record_meta meta; /* the main record for the receiver */
 	struct mark *marks;      /* where the chunks begin: all that were read, and the next one */
@@ -71,6 +74,48 @@ void store_snapshot_omit_past(struct store_snapshot *sn)
 	sn->past_digest = 0;
 }
 
+/* Also empties `value`. */
+static void add_bare_record(struct store_snapshot *sn, struct record_key key, struct buf *value)
+{
+	const struct engine_bytes bytes = {value->data, value->len};
+
+	chunk_put_record(&sn->bare, record_key_bytes(&key), bytes);
+	sn->info.digest += store_weight(record_key_bytes(&key), bytes);
+	buf_clear(value);
+}
+
+void store_snapshot_make_bare(struct store_snapshot *sn, uint64_t epoch)
+{
+	const struct store *s = sn->s;
+	const struct store_inode root = {.attr = {.ino = FS_ROOT_INO,
+	                                          .mode = S_IFDIR | 0755,
+	                                          .nlink = 2,
+	                                          .size = 4096,
+	                                          .blocks = 8},
+	                                 .parent = FS_ROOT_INO,
+	                                 .content = epoch != 0 ? epoch : FS_ROOT_INO};
+	const struct record_membership members = {
+	        s->membership->pos, {s->membership->conf.data, s->membership->conf.len}};
+	struct buf value = {0};
+
+	sn->info = (struct store_snapshot_info){s->m.applied, .counts.inodes = 1};
+	if (members.pos.index != 0) {
+		record_put_membership(&value, &members);
+		add_bare_record(sn, record_key(RECORD_MEMBERSHIP, 0, 0), &value);
+	}
+	record_put_inode(&value, &root);
+	add_bare_record(sn, record_key(RECORD_INODE, FS_ROOT_INO, 0), &value);
+	if (s->version > FS_VERSION_MIN) {
+		record_put_numbers(&value, &s->version, sizeof(s->version));
+		add_bare_record(sn, record_key(RECORD_VERSION, 0, 0), &value);
+	}
+	buf_free(&value);
+	sn->meta.digest = sn->info.digest;
+	sn->meta.counts = sn->info.counts;
+	sn->meta.next_ino = root.content + 1;
+	sn->past_digest = 0;
+}
+
 void store_snapshot_add_events(struct store_snapshot *sn)
 {
 	sn->has_events = sn->s->version >= FS_VERSION_0_3;
@@ -84,6 +129,7 @@ void store_snapshot_close(struct store_snapshot *sn)
 	sn->s->snapshots--;
 	engine_view_close(&sn->view);
 	nameless_free(&sn->nameless);
+	buf_free(&sn->bare);
 	free(sn->marks);
 	free(sn);
 }
@@ -121,6 +167,11 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 	int rc;
 
 	next->kind = CHUNK_END;
+	if (sn->bare.len > 0) {
+		buf_put(out, sn->bare.data, sn->bare.len);
+		next->digest = sn->info.digest;
+		return 0;
+	}
 	engine_iter_open_view(&sn->view, &it, record_key_bytes(&next->from));
 	while ((rc = engine_iter_next(&it, &key, &value, err)) > 0) {
 		struct record_key_parts parts;

@@ -1,0 +1,76 @@
+/* Decides which entries a leader sends to a witness: a voter that has only the positions of entries.
+ *
+ * Votes and commits are counted as always, so Raft's proof holds; these rules only delay messages.
+ *
+ * A witness refuses its vote to a node that lacks one of its entries, and cannot supply that entry. So it
+ * normally gets only committed entries, and no commit waits for it. It gets uncommitted ones only while
+ * the voters with data that keep up are no majority. Even then, it gets only entries that are on the
+ * leader's disk: after a power cut, the leader may be the only node that can be elected. */
+#include "raft_priv.h"
+
+#include "../base/minmax.h"
+
+/* A lap ends when the peer has the entry that was the log's last one when the lap began. A peer keeps up
+ * while its laps are shorter than an election timeout. */
+static void begin_lap(const struct raft *r, struct raft_peer *p)
+{
+	p->lap_target = raft_log_last(&r->log).index;
+	p->lap_since_ms = r->now_ms;
+}
+
+static bool is_lap_short(const struct raft *r, const struct raft_peer *p)
+{
+	return r->now_ms - p->lap_since_ms < r->opts.election_min_ms;
+}
+
+/* A new leader does not wait for a node that has been silent. After a transfer, none has been. */
+void raft_witness_start_peer(const struct raft *r, struct raft_peer *p)
+{
+	p->had_short_lap = p->vote == RAFT_VOTE_GRANTED || r->force;
+	p->released = 0;
+	p->released_ms = 0;
+	begin_lap(r, p);
+}
+
+void raft_witness_note_ack(const struct raft *r, struct raft_peer *p)
+{
+	if (p->match < p->lap_target)
+		return;
+	p->had_short_lap = is_lap_short(r, p);
+	begin_lap(r, p);
+}
+
+bool raft_keeps_up(const struct raft *r, const struct raft_peer *p)
+{
+	return p->id == r->opts.id || (p->had_short_lap && is_lap_short(r, p));
+}
+
+static uint64_t stores_data(const void *ctx, raft_id id)
+{
+	const struct raft_peer *p = raft_peer_find(ctx, id);
+
+	return p != NULL && !p->is_witness && raft_keeps_up(ctx, p);
+}
+
+bool raft_needs_witness(const struct raft *r)
+{
+	return r->role == RAFT_LEADER &&
+	       raft_conf_is_voter(&r->conf, raft_conf_witness(&r->conf)) &&
+	       raft_conf_quorum(&r->conf, stores_data, r) == 0;
+}
+
+/* Sending committed entries in groups saves the witness most of its disk syncs. */
+void raft_witness_release(const struct raft *r, struct raft_peer *p)
+{
+	if (!p->is_witness || r->now_ms - p->released_ms < r->opts.heartbeat_ms)
+		return;
+	p->released = r->commit;
+	p->released_ms = r->now_ms;
+}
+
+raft_index raft_witness_last_index(const struct raft *r, const struct raft_peer *p)
+{
+	if (!raft_conf_is_voter(&r->conf, p->id))
+		return r->commit;
+	return raft_needs_witness(r) ? max_u64(r->commit, r->log.durable) : p->released;
+}

@@ -1,0 +1,21 @@
+/* What passes between a witness and the other nodes (docs/internals/witness.md).
+ *
+ * A witness is a replica whose state machine stays empty. In place of each command it gets an entry of the
+ * kind RAFT_ENTRY_WITHHELD, and its Raft snapshots have only the members and the protocol version. */
+#ifndef RFS_REPLICA_CORE_WITNESS_H
+#define RFS_REPLICA_CORE_WITNESS_H
+
+#include "../replica.h"
+
+/* Remove from an entry, a comparison or a status what a witness must not learn. That includes digests,
+ * with which it could test guesses of short values. */
+void witness_redact_entry(struct raft_entry *e);
+void witness_redact_comparison(struct wire_comparison *m);
+void witness_redact_status(const struct wire_status *all, struct wire_status *st);
+
+/* Whether a node may send `m` to a witness. */
+bool witness_may_get(const struct wire_message *m);
+/* Whether `m` is only for a witness. A node with data would lose changes if it accepted `m`. */
+bool witness_is_only_receiver(const struct wire_message *m);
+
+#endif

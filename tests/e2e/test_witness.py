@@ -1,0 +1,200 @@
+"""Two servers and a witness."""
+
+import json
+import os
+import ssl
+import sys
+import time
+
+import rawpeer
+from harness import Cluster, Proc, check, equal, limit, slow, wait_for
+from hosts import HostCluster
+from load import Load
+from managed import ManagedCluster
+from rawpeer import fields, frame, message
+from test_daily_backups import says
+
+MARKER = b"Zq7marker"
+SNAPSHOT, APPEND = 12, 5
+SNIFFER = """import socket, sys
+s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
+s.setsockopt(socket.SOL_SOCKET, 33, 1 << 26)
+out = open(sys.argv[1], "wb", 0)
+print("listens", flush=True)
+while True:
+    out.write(s.recv(1 << 17))
+"""
+
+
+def start_with_witness(cluster, tls=False):
+    """Makes node 3 of a cluster that has not started the witness."""
+    port = f"port = {cluster.ports[3]}\n"
+    cluster.toml.write_text(cluster.toml.read_text().replace(port, port + "witness = true\n"))
+    if tls:
+        cluster.certify()
+    cluster.start()
+    wait_settled(cluster.ctl)
+
+
+def wait_settled(ctl):
+    wait_for(lambda: "survives 1 more failure" in str(ctl("status", code=None)), 30, "the cluster to survive a failure", every=0.05)
+
+
+def add_witness(cluster, server, name="w"):
+    witness = cluster.host(name).launch("join", *server.invite("--role", "witness"))
+    witness.wait_said("ready: this host is the witness")
+    wait_settled(server.ctl)
+    return witness
+
+
+def files_with(directory, text):
+    return [path for path in directory.rglob("*") if path.is_file() and text in path.read_bytes()]
+
+
+@limit(300)
+def test_each_server_fails_in_turn_under_load(env):
+    with Cluster(env.dir, start=False) as cluster:
+        start_with_witness(cluster)
+        mount = cluster.mount()
+        load = Load(env.dir, [mount.path], workers=4)
+        load.start()
+        for turn in range(20 if os.environ.get("E2E_FULL") else 4):
+            server = cluster.wait_leader([1, 2]) if turn % 4 < 2 else 3 - cluster.wait_leader([1, 2])
+            cluster.pause(server)  # as after a power cut, no connection is closed
+            began = time.monotonic()
+            (mount / "turn").write_text(str(turn))
+            check(time.monotonic() - began < slow(3), f"the write has taken {time.monotonic() - began:.1f} s")
+            cluster.kill(server)
+            cluster.start(server)
+            wait_settled(cluster.ctl)
+        cluster.kill(3)
+        (mount / "turn").write_text("without the witness")
+        load.stop()
+        equal(load.failures(), [], "failed operations")
+        load.verify(mount.path)
+        env.note(f"{load.acknowledged()} writes; the slowest took {load.slowest:.1f} s")
+
+
+@limit(120)
+def test_a_witness_gets_no_name_content_or_attribute(env):
+    with HostCluster(env.dir, start=False) as cluster:
+        sniffers = [Proc("sniffer", [*cluster.inside(id), sys.executable, "-c", SNIFFER, env.dir / f"seen-{id}"],
+                         env.dir / f"sniffer-{id}.txt") for id in (2, 3)]
+        wait_for(lambda: all("listens" in sniffer.said() for sniffer in sniffers), 10, "the sniffers")
+        start_with_witness(cluster)
+        mount = cluster.mount()
+
+        def write_markers(number):
+            name = f"{MARKER.decode()}{number}"
+            (mount / name).mkdir()
+            (mount / name / "file").write_bytes(MARKER * 50)
+            os.setxattr(mount / name, f"user.{name}", MARKER)
+
+        write_markers(1)
+        cluster.kill(2)
+        write_markers(2)  # the witness gets these entries before they are committed
+        cluster.start(2)
+        wait_settled(cluster.ctl)
+        cluster.ctl("member", "remove", 3, "--yes")
+        cluster.stop(3)
+        os.rename(cluster.data(3), env.dir / "old-3")
+        write_markers(3)
+        for _ in range(100):
+            (mount / "large").write_bytes(MARKER * 100000)
+        cluster.ports[4], cluster.host = cluster.ports[3], lambda id, host=cluster.host: host(min(id, 3))
+        cluster.inside = lambda name, inside=cluster.inside: inside(3 if name == 4 else name)
+        cluster.join(4, 1, "--witness")
+        cluster.ctl("member", "add", 4, cluster.address(4), "--witness", "--wait")
+        says(cluster.log(1).read_text() + cluster.log(2).read_text(), "snapshot of entry \\d+ for node 4")
+        cluster.kill(1)
+        write_markers(4)
+        for sniffer in sniffers:
+            sniffer.kill()
+        check(files_with(cluster.data(2), MARKER) and MARKER in (env.dir / "seen-2").read_bytes(), "a server lacks the marker")
+        seen = (env.dir / "seen-3").read_bytes()
+        check(b"e2e" in seen and MARKER not in seen, "the witness has received the marker")
+        equal(files_with(cluster.data(4), MARKER) + files_with(env.dir / "old-3", MARKER), [], "files with the marker")
+
+
+def test_the_certificate_of_a_witness_can_read_and_change_nothing(env):
+    with Cluster(env.dir, start=False) as cluster:
+        start_with_witness(cluster, tls=True)
+        cluster.ctl("set", "color", "blue")
+        own = ["--cert", cluster.tls / "node-3.pem", "--key", cluster.tls / "node-3.key"]
+        for command in (("get", "color"), ("set", "color", "red"), ("ls",), ("backup", env.dir / "copy"), ("transfer", 1),
+                        ("member", "remove", 1, "--yes")):
+            cluster.ctl(*own, *command, code=4)
+        context = ssl.create_default_context(cafile=cluster.tls / "ca.pem")
+        context.check_hostname = False
+        context.load_cert_chain(*own[1::2])
+
+        def greet(id, hello):
+            peer = rawpeer.Peer(cluster.address(id))
+            peer.socket = context.wrap_socket(peer.socket)
+            peer.send(hello)
+            return peer, fields(peer.receive()[1])
+
+        peer, reply = greet(3, rawpeer.hello(cluster.name.encode(), high=5))
+        peer.close()
+        cluster.kill(3)
+        for kind, payload in ((rawpeer.RAFT, message(f1=APPEND, f2=3, f3=1, f4=99)), (SNAPSHOT, message(f1=3, f2=1, f3=99, f4=99, f5=99))):
+            peer, answer = greet(1, rawpeer.hello(cluster.name.encode(), 3, reply[4], 1, high=5))
+            equal(answer.get(5, 0), 0, "the error in the answer to the hello")
+            peer.send(frame(kind, payload))
+            check(peer.closed(), f"the node has accepted a frame of type {kind}")
+            peer.close()
+        equal(cluster.ctl("get", "color").stdout, b"blue", "the value")
+        check(cluster.status()[1]["term"] < 99, "the witness has raised the term")
+
+
+@limit(120)
+def test_the_cluster_waits_for_the_only_copy(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b = cluster.grow("a", "b")
+        says(a.ctl("status"), "--role witness")
+        w = add_witness(cluster, a)
+        equal(files_with(w.data, b"PRIVATE KEY"), [w.tls / "host.key"], "private keys of the witness")
+        check(not w.mount.exists(), "the witness has a mount point")
+        says(w.ctl("get", "color", code=4), "witness")
+        says(w.ctl("backups", "on", code=2), "witness")
+        says(a.ctl("transfer", w.id, code=1), "cannot lead")
+        w.ctl("doctor")
+        (a / "color").write_text("blue")
+        b.kill()
+        (a / "color").write_text("green")
+        says(str(json.loads(a.ctl("status", "--json"))["warnings"]), f"only on the disk of node {a.id}")
+        says(a.ctl("doctor", code=None), "only on the disk")
+        (a / MARKER.decode()).mkdir()
+        a.ctl("access", "grant", "everyone", "read", MARKER.decode())
+        a.invite("--group", MARKER[1:].decode())
+        equal(files_with(w.data, MARKER[1:]), [], "files with the name of a rule or a group")
+        a.kill()
+        b.launch()
+        wait_for(lambda: f"waits for node {a.id}" in b.ctl("doctor", code=None), 30, "doctor to name the server")
+        b.ctl("get", "color", "--timeout", 1, code=3)
+        w.stop()
+        says(w.ctl("recover", w.data / "nodes" / str(w.id), "--yes-i-may-lose-data", code=2), "witness")
+        w.launch()
+        a.start()
+        wait_settled(b.ctl)
+        equal(b.ctl("get", "color"), "green", "the value")
+
+
+@limit(120)
+def test_a_third_node_is_replaced_by_a_witness_and_back(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        load = Load(env.dir, [a.mount], workers=1)
+        load.start()
+        w = add_witness(cluster, a)
+        says(cluster.host("second").fail("join", *a.invite("--role", "witness"), code=1), "only one")
+        c.ctl("leave", "--yes")
+        equal(sorted(a.members().values()), ["voter", "voter", "witness"], "the members")
+        w.ctl("rebuild")
+        wait_settled(a.ctl)
+        cluster.host("d").join(b.invite())
+        w.ctl("leave", "--yes")
+        equal(list(a.members().values()), ["voter"] * 3, "the members")
+        load.stop()
+        equal(load.failures(), [], "failed operations")
+        load.verify(b.mount)

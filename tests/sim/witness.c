@@ -1,0 +1,83 @@
+/* Checks that a witness learns nothing, and that it lets the cluster survive any one failure. */
+#include "witness.h"
+
+#include "watch.h"
+
+#define SETTLE_US   1000000u /* a node must have kept up for an election timeout */
+#define FAILOVER_US 3000000u
+
+void witness_check_message(const struct sim_node *from, const struct sim_node *to,
+                           const struct wire_message *m)
+{
+	if (node_is_witness(from) && !replica_may_witness_send(m))
+		sim_fail(from->sim, "the witness sends a message of type %u", m->type);
+	if (!node_is_witness(to))
+		return;
+	for (size_t i = 0;
+	     m->type == FRAME_RAFT && m->raft->kind == RAFT_MSG_APPEND && i < m->raft->n; i++) {
+		const struct raft_entry *e = &m->raft->entries[i];
+
+		if (e->len > 0 && e->kind != RAFT_ENTRY_CONFIG && e->kind != RAFT_ENTRY_VERSION)
+			sim_fail(from->sim, "the witness gets the payload of entry %llu",
+			         ull(e->pos.index));
+	}
+	if (m->type == FRAME_COMPARISON && m->comparison->state.digest != 0)
+		sim_fail(from->sim, "the witness gets a digest");
+}
+
+void witness_check_store(const struct sim_node *v)
+{
+	struct store_counts counts;
+
+	store_get_counts(v->store, &counts);
+	if (counts.inodes > 1 || counts.bytes > 0)
+		sim_fail(v->sim, "the witness has %llu inodes", ull(counts.inodes));
+	if (v->role != RAFT_FOLLOWER)
+		sim_fail(v->sim, "the witness is a %s", raft_role_name(v->role));
+}
+
+bool witness_is_covered_without(const struct sim_node *v)
+{
+	const struct sim *s = v->sim;
+	const struct sim_node *newest = NULL;
+	raft_term term = 0;
+	struct raft_status st;
+
+	for (const struct sim_node *a = s->nodes; a < s->nodes + s->plan.nodes; a++)
+		term = a->seen.term > term ? a->seen.term : term;
+	for (const struct sim_node *a = s->nodes; a < s->nodes + s->plan.nodes; a++)
+		if (a != v && node_leads(a) && a->seen.term == term)
+			newest = a;
+	if (newest == NULL || newest->conf_now.n_voters != 3)
+		return false;
+	st = raft_get_status(newest->raft);
+	return raft_term_at(newest->raft, st.durable) == term && st.conf_index <= st.commit &&
+	       newest->conf_now.n_old == 0 && raft_conf_is_voter(&newest->conf_now, newest->id);
+}
+
+static void write_and_wait(struct sim *s, uint64_t us)
+{
+	propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK, .path = FS_STR("nothing")});
+	sim_run_until(s, s->now_us + us);
+}
+
+void witness_try_failure(struct sim *s)
+{
+	struct sim_node *v = &s->nodes[rng_below(&s->rng, s->plan.nodes)];
+	raft_index last = 0;
+	uint64_t deadline_us;
+
+	sim_run_until(s, s->now_us + SETTLE_US);
+	for (uint64_t n = rng_between(&s->rng, 1, 8); n > 0; n--)
+		write_and_wait(s, rng_below(&s->rng, 2 * s->plan.delay_max_us));
+	for (const struct sim_node *a = s->nodes; a < s->nodes + s->plan.nodes; a++)
+		if (a->up && raft_get_status(a->raft).last.index > last)
+			last = raft_get_status(a->raft).last.index;
+	node_crash(v, END_POWER);
+	v->absent = true;
+	for (deadline_us = s->now_us + FAILOVER_US; s->watch->n_committed <= last;
+	     write_and_wait(s, 50000))
+		if (s->now_us > deadline_us)
+			sim_fail(s, "after the single failure of node %u, no leader commits",
+			         v->at + 1);
+}

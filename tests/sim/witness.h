@@ -1,0 +1,23 @@
+/* The witness of a run with the setting `witness`. */
+#ifndef RFS_SIM_WITNESS_H
+#define RFS_SIM_WITNESS_H
+
+#include "node.h"
+
+#define SIM_WITNESS 3 /* its id */
+
+static inline bool node_is_witness(const struct sim_node *v)
+{
+	return v->sim->plan.witness != 0 && v->id == SIM_WITNESS;
+}
+
+/* Check a message before it is sent. */
+void witness_check_message(const struct sim_node *from, const struct sim_node *to,
+                           const struct wire_message *m);
+void witness_check_store(const struct sim_node *v);
+/* Whether a node other than `v` leads, and has all that the witness has or will get from earlier terms. */
+bool witness_is_covered_without(const struct sim_node *v);
+/* After a run has settled: let any node fail during writes, and check that the others go on. */
+void witness_try_failure(struct sim *s);
+
+#endif
