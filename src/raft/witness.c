@@ -4,8 +4,8 @@
  *
  * A witness refuses its vote to a node that lacks one of its entries, and cannot supply that entry. So it
  * normally gets only committed entries, and no commit waits for it. It gets uncommitted ones only while
- * the voters with data that keep up are no majority. Even then, it gets only entries that are on the
- * leader's disk: after a power cut, the leader may be the only node that can be elected. */
+ * the voters with data that keep up are no majority. Even then, it gets only entries that a voter with
+ * data has on its disk, because that voter may later be the only node that can be elected. */
 #include "raft_priv.h"
 
 #include "../base/minmax.h"
@@ -68,9 +68,20 @@ void raft_witness_release(const struct raft *r, struct raft_peer *p)
 	p->released_ms = r->now_ms;
 }
 
+/* A voter that is being removed does not count, even if it is the leader. */
+static raft_index find_last_stored(const struct raft *r)
+{
+	raft_index last = r->commit;
+
+	for (const struct raft_peer *p = r->peers; p < r->peers + r->n_peers; p++)
+		if (!p->is_witness && raft_conf_stays_voter(&r->conf, p->id))
+			last = max_u64(last, p->id == r->opts.id ? r->log.durable : p->match);
+	return last;
+}
+
 raft_index raft_witness_last_index(const struct raft *r, const struct raft_peer *p)
 {
 	if (!raft_conf_is_voter(&r->conf, p->id))
 		return r->commit;
-	return raft_needs_witness(r) ? max_u64(r->commit, r->log.durable) : p->released;
+	return raft_needs_witness(r) ? find_last_stored(r) : p->released;
 }

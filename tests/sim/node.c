@@ -94,7 +94,7 @@ void node_end_turn(struct sim_node *v)
 	/* The log's thread deletes the files that a snapshot has replaced. Only a scrub waits for that. */
 	if (s->plan.secret_bytes != 0 && !v->disk_busy && wal_has_removed_files(v->wal))
 		disk_start(v);
-	if (node_is_witness(v) && !v->spoiled) {
+	if (node_is_witness(v) && !replica_is_damaged(v->replica)) {
 		witness_check_store(v);
 	} else if (!replica_is_damaged(v->replica) && !v->is_clone) {
 		watch_past_turn(v);
