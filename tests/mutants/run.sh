@@ -9,7 +9,7 @@
 # For tentative_*, it turns tentative entries on. For past_job_*, it runs the seeds with long jobs.
 # For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault. For deploy_*, it turns deployments on.
 # For fleet_*, it turns fleet tokens on. For absence_*, it keeps a voter off. For recover_*, it recovers a node.
-# For hog_*, it lets one program fill the history.
+# For hog_*, it lets one program fill the history. For witness_*, it adds a witness.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -56,6 +56,7 @@ list_attempts() { # NAME
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
 	[[ $name != deploy_* ]] || search+=' --set deploys=1'
 	[[ $name != maps_* ]] || search+=' --set maps=1'
+	[[ $name != witness_* ]] || search+=' --set witness=1'
 	[[ $name != tentative_* ]] || search+=' --only mounts --set tentative=2'
 	[[ ! $name =~ ^(rollback|fork|forge|clone)_ ]] || search="--seeds 4000000..$((4000000 + cap)) --only ${name%%_*}"
 	echo "$search"

@@ -77,7 +77,8 @@ static bool add_absence(struct sim_plan *plan, uint64_t seed)
 static bool add_witness(struct sim_plan *plan, uint64_t seed)
 {
 	plan->witness = 1;
-	plan->spoil = seed % 8 == 0 ? 300 : 0;
+	/* A node that loses its store also loses the addresses of the nodes that have moved. */
+	plan->spoil = seed % 8 == 0 && plan->move_every_us == 0 ? 300 : 0;
 	plan->tentative = seed % 8 == 1;
 	return plan->errand_every_us + plan->fork + plan->forge == 0;
 }
@@ -319,6 +320,8 @@ static void run_kept_seeds(void)
 	run(2000081, NULL); /* a directory without history showed later extended attributes */
 	/* A node reported a false difference, because two peers had entries of the same later term. */
 	run_with(4000680, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
+	/* A leader that removed itself left the witness ahead of the other server. */
+	run_with(552905, "witness=1,tentative=1,variant=37");
 	run(3017, NULL); /* a leader took the entries of a lost disk for those of the new one */
 	/* A former leader ignored a second leader of its term for ever. */
 	run_with(4001125, "clients=1,run_us=2500000,client_think_us=200000");

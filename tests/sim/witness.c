@@ -61,23 +61,44 @@ static void write_and_wait(struct sim *s, uint64_t us)
 	sim_run_until(s, s->now_us + us);
 }
 
-void witness_try_failure(struct sim *s)
+/* Returns the last index of all logs. */
+static raft_index cut_power_during_writes(struct sim_node *v)
 {
-	struct sim_node *v = &s->nodes[rng_below(&s->rng, s->plan.nodes)];
+	struct sim *s = v->sim;
 	raft_index last = 0;
-	uint64_t deadline_us;
 
-	sim_run_until(s, s->now_us + SETTLE_US);
 	for (uint64_t n = rng_between(&s->rng, 1, 8); n > 0; n--)
 		write_and_wait(s, rng_below(&s->rng, 2 * s->plan.delay_max_us));
 	for (const struct sim_node *a = s->nodes; a < s->nodes + s->plan.nodes; a++)
 		if (a->up && raft_get_status(a->raft).last.index > last)
 			last = raft_get_status(a->raft).last.index;
-	node_crash(v, END_POWER);
-	v->absent = true;
-	for (deadline_us = s->now_us + FAILOVER_US; s->watch->n_committed <= last;
-	     write_and_wait(s, 50000))
+	if (v->up)
+		node_crash(v, END_POWER_ALL);
+	return last;
+}
+
+static void await_commit(struct sim *s, raft_index after, const char *what)
+{
+	const uint64_t deadline_us = s->now_us + FAILOVER_US;
+
+	for (; s->watch->n_committed <= after; write_and_wait(s, 50000))
 		if (s->now_us > deadline_us)
-			sim_fail(s, "after the single failure of node %u, no leader commits",
-			         v->at + 1);
+			sim_fail(s, "no leader commits after %s", what);
+}
+
+void witness_try_failure(struct sim *s)
+{
+	struct sim_node *v = &s->nodes[rng_below(&s->rng, s->plan.nodes)];
+	raft_index last;
+
+	sim_run_until(s, s->now_us + SETTLE_US);
+	last = cut_power_during_writes(v);
+	v->absent = true;
+	await_commit(s, last, "a single failure");
+	for (v = s->nodes; !node_leads(v); v++)
+		if (v + 1 == s->nodes + s->plan.nodes)
+			return;
+	last = cut_power_during_writes(v);
+	node_start(v);
+	await_commit(s, last, "a failure, and a restart of the leader");
 }

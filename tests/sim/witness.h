@@ -17,7 +17,8 @@ void witness_check_message(const struct sim_node *from, const struct sim_node *t
 void witness_check_store(const struct sim_node *v);
 /* Whether a node other than `v` leads, and has all that the witness has or will get from earlier terms. */
 bool witness_is_covered_without(const struct sim_node *v);
-/* After a run has settled: let any node fail during writes, and check that the others go on. */
+/* After a run has settled: let any node fail during writes, and check that the others go on, even
+ * after their leader has restarted. */
 void witness_try_failure(struct sim *s);
 
 #endif
