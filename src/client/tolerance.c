@@ -126,6 +126,17 @@ static const struct wire_status *find_newest_log(const struct survey *s, bool of
 	return newest;
 }
 
+const char *tolerance_warn_of_two(const struct survey *s, raft_id without)
+{
+	const struct wire_status *st = tolerance_members(s);
+
+	for (size_t i = 0; st != NULL && i < st->n_members; i++)
+		if (st->members[i].is_witness && !st->members[i].learner &&
+		    st->members[i].id != without)
+			return TOLERANCE_ONE_SERVER;
+	return TOLERANCE_TWO_VOTERS;
+}
+
 bool tolerance_awaits_data(const struct survey *s)
 {
 	const struct wire_status *witness = find_newest_log(s, true),

@@ -16,6 +16,9 @@
 	"the cluster has two voters, so it stops if either one fails. Add a third host; a small "  \
 	"one is enough, and as a witness it gets no data: raftctl token create --role witness"
 
+#define TOLERANCE_ONE_SERVER                                                                       \
+	"only one voter has the data, because the other is a witness. Add a host with data"
+
 /* Whether a node can take writes, or the first reason why it cannot. */
 enum node_health {
 	NODE_WORKS,
@@ -48,6 +51,8 @@ const char *node_health_name(enum node_health health); /* "ok", "disk full" */
 bool tolerance_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVERGED */
 /* Whether the node has heard of a recovery, and lacks its data. It then votes only for that data. */
 bool tolerance_awaits_recovered_node(const struct wire_status *st);
+/* The warning for a cluster with two voters, after the node `without` has left; 0: none. */
+const char *tolerance_warn_of_two(const struct survey *s, raft_id without);
 /* Whether the witness has entries that no running voter has, so that none of these can be elected. */
 bool tolerance_awaits_data(const struct survey *s);
 /* If so, or if writes have fewer copies because of the witness, append a sentence, and return true. */

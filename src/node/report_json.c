@@ -215,7 +215,7 @@ static void put_verdict(const struct survey *s, json_t *o)
 	         : t.failures == 0 || t.working < t.voters ? "warn"
 	                                                   : "good");
 	if (t.voters == 2 && !t.joint)
-		(void)json_array_append_new(warnings, json_string(TOLERANCE_TWO_VOTERS));
+		(void)json_array_append_new(warnings, json_string(tolerance_warn_of_two(s, 0)));
 	buf_clear(&text);
 	if (tolerance_warn_of_witness(s, &text))
 		(void)json_array_append_new(warnings, json_string((const char *)text.data));

@@ -153,6 +153,7 @@ static const struct field status[] = {
 	[120] = FIELD(backup.copy.enabled_s), FIELD(backup.copy.good_s), FIELD(backup.copy.target),
 	[123] = FIELD(backup.copy.error), FIELD(backup.copy.foreign), FIELD(backup.foreign),
 	[126] = FIELD(backup.lacks_age), FIELD(is_witness), FIELD(needs_witness),
+	[129] = FIELD(is_withheld),
 	[100] = FIELD(last_change.date_ns), FIELD(last_change.path), FIELD(last_change.author),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),

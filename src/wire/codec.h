@@ -333,6 +333,7 @@ struct wire_status {
 	uint64_t rollbacks;  /* how often it has noticed that since its start */
 	uint64_t last_term;  /* of the entry `last`; 0: not known */
 	bool is_witness;     /* the node has no data, and reports no digest */
+	bool is_withheld;    /* the asker is a witness, so all about data, disks and clients is 0 */
 	bool needs_witness;  /* see raft_needs_witness() */
 };
 

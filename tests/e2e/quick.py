@@ -5,7 +5,7 @@ An entry is the name of a file without "test_", or FILE.BEGINNING for the tests 
 
 # The numbers are those of docs/reference/guarantees.md.
 GUARANTEES = {
-    1: ["failover.acknowledged_changes_survive", "failover.killing_all_nodes_under_load", "witness.the_cluster_waits"],
+    1: ["failover.acknowledged_changes_survive", "failover.killing_all_nodes_under_load", "witness.the_certificate"],
     2: ["failover.no_mount_reads_an_old_value", "leases.every_kind_of_change", "leases.a_frozen_mount"],
     3: ["failover.many_processes_append"],
     4: ["atomic.a_write_of_1_mib_is_seen", "atomic.echo_over_a_file", "atomic.a_file_replaced_by_rename"],

@@ -150,7 +150,9 @@ def test_the_certificate_of_a_witness_can_read_and_change_nothing(env):
 @limit(120)
 def test_the_cluster_waits_for_the_only_copy(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
-        a, b = cluster.grow("a", "b")
+        a = cluster.host("a").init()
+        says(a.ctl("token", "create", "--role", "witness", code=1), "second node")
+        b = cluster.host("b").join(a.invitation)
         says(a.ctl("status"), "--role witness")
         w = add_witness(cluster, a)
         equal(files_with(w.data, b"PRIVATE KEY"), [w.tls / "host.key"], "private keys of the witness")
@@ -158,7 +160,12 @@ def test_the_cluster_waits_for_the_only_copy(env):
         says(w.ctl("get", "color", code=4), "witness")
         says(w.ctl("backups", "on", code=2), "witness")
         says(a.ctl("transfer", w.id, code=1), "cannot lead")
+        w.ctl("watch", code=4)
+        w.ctl("monitor", "--once", code=4)
         w.ctl("doctor")
+        equal(sorted(mount["host"] for mount in json.loads(a.ctl("status", "--json"))["mounts"]), ["a", "b"], "the mounts")
+        equal(json.loads(w.ctl("status", "--json"))["nodes"][0]["disk_free"], None, "what the witness sees of a disk")
+        says(b.ctl("leave", "--dry-run"), "only one voter has the data")
         (a / "color").write_text("blue")
         b.kill()
         (a / "color").write_text("green")

@@ -215,7 +215,7 @@ START_TEST(test_invalid_raft_messages_are_refused)
 	wire_put(&b, FRAME_RAFT, &m);
 	f = frame_of(FRAME_RAFT);
 	ck_assert_int_eq(GET(FRAME_RAFT, f.payload, f.len, &out), RFS_ECORRUPT);
-	ck_assert_str_eq(err.msg, "entry 1 has the unknown kind 7");
+	ck_assert_str_eq(err.msg, "entry 1 has the unknown kind 8");
 
 	e.kind = RAFT_ENTRY_NOOP;
 	m.pos.index = UINT64_MAX;
@@ -959,7 +959,7 @@ static void put_sample(int which)
 	case 0:
 		wire_put(&b, FRAME_HELLO,
 		         &(struct wire_hello){1, 2, "demo", 3, 4, 5, "host:6", true, 2, "x", "", 0,
-		                              0, "web1", 7, ""});
+		                              0, "web1", 7, "", false});
 		return;
 	case 1:
 		wire_put(&b, FRAME_HELLO_REPLY,

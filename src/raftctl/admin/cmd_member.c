@@ -17,7 +17,7 @@
 static void warn_of_two_voters(const struct ctl *ctl, const struct survey *s)
 {
 	if (!ctl->args.json && verdict_has_two_voters(s))
-		(void)fputs("raftctl: warning: " TOLERANCE_TWO_VOTERS "\n", stderr);
+		(void)fprintf(stderr, "raftctl: warning: %s\n", tolerance_warn_of_two(s, 0));
 }
 
 /* ---- list ---- */

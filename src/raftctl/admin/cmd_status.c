@@ -121,7 +121,9 @@ static void print_store_checks(const struct survey *s)
 		backup_status_put_age(&text, backup_status_age_s(st, st->checked_s));
 		buf_printf(&text, " ago");
 	}
-	(void)printf("last good check of the store:%.*s\n", (int)text.len, (const char *)text.data);
+	if (text.len > 0)
+		(void)printf("last good check of the store:%.*s\n", (int)text.len,
+		             (const char *)text.data);
 	buf_free(&text);
 }
 

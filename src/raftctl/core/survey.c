@@ -216,5 +216,9 @@ json_t *ctl_node_json(const struct survey_node *n)
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
 		(void)json_object_set_new(o, numbers[i].name,
 		                          json_integer((json_int_t)numbers[i].value));
+	if (st->is_withheld)
+		(void)json_object_update_new(o, json_pack("{s:n, s:n, s:n, s:n, s:n, s:n}",
+		                                          "log_first", "log_bytes", "sessions",
+		                                          "inodes", "disk_free", "sync_us"));
 	return o;
 }

@@ -143,7 +143,7 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 	if (tolerance_warn_of_witness(s, &text))
 		verdict_add_warning(v, &text, true);
 	if (verdict_has_two_voters(s))
-		(void)json_array_append_new(v->warnings, json_string(TOLERANCE_TWO_VOTERS));
+		(void)json_array_append_new(v->warnings, json_string(tolerance_warn_of_two(s, 0)));
 }
 
 void verdict_end(struct verdict *v)

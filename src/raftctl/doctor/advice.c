@@ -2,6 +2,7 @@
 #include "advice.h"
 
 #include <string.h>
+#include "../../client/tolerance.h"
 #include "../../base/log.h"
 
 #define TOKEN_COMMENT ADVICE_ON_WORKING_HOST "; prints ADDRESS and TOKEN"
@@ -294,7 +295,15 @@ void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
 
 void advise_replacing_host(struct diagnosis *d, raft_id lost)
 {
-	if (facts_is_managed(d->facts)) {
+	const struct wire_member *m =
+	        d->facts->survey != NULL
+	                ? survey_member_of(tolerance_members(d->facts->survey), lost)
+	                : NULL;
+
+	if (facts_is_managed(d->facts) && m != NULL && m->is_witness) {
+		report_step(d->report, "raftctl member remove %llu", ull(lost));
+		report_step(d->report, "raftctl token --role witness  # " TOKEN_COMMENT);
+	} else if (facts_is_managed(d->facts)) {
 		report_step(d->report, TOKEN_STEP);
 		report_step(d->report,
 		            "raftctl join ADDRESS TOKEN --replace %llu  # on the new host",

@@ -365,7 +365,7 @@ void diagnose_quorum(struct diagnosis *d)
 			                : "raftctl doctor  # again, when the nodes have caught up");
 	}
 	if (is_healthy && t.voters == 2 && !t.joint) {
-		report_add(r, FINDING_WARNING, TOLERANCE_TWO_VOTERS);
+		report_add(r, FINDING_WARNING, "%s", tolerance_warn_of_two(s, 0));
 		advise_adding_hosts(d);
 	}
 	buf_free(&text);

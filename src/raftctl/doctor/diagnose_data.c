@@ -242,7 +242,7 @@ void diagnose_stores(struct diagnosis *d)
 		is_intact &= !st->is_damaged && !ctl_keeps_damaged_store(st);
 		is_checked |= st->checked_s != 0;
 	}
-	if (is_intact)
+	if (is_intact && !d->facts->host.is_witness)
 		report_add(d->report, is_checked ? FINDING_OK : FINDING_SKIPPED, "%s",
 		           is_checked ? "no node that answers has found damage in its store"
 		                      : "no node that answers has checked its store yet");

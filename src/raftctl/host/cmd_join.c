@@ -450,7 +450,7 @@ static const char details[] =
         "  raftctl join 10.0.0.1 TOKEN\n"
         "  raftctl join 10.0.0.1 --token-file /run/raftfs-token\n"
         "\n"
-        "ADDRESS is any node of the cluster; the default port is 7001. 'raftctl token' on that\n"
+        "ADDRESS is any node with data; the default port is 7001. 'raftctl token' on that\n"
         "node's host prints the whole command. Other users of this host can see arguments;\n"
         "with -, the token is read from standard input.\n"
         "\n"

@@ -75,7 +75,7 @@ static bool print_tolerance(const struct host *h, const struct survey *s)
 	host_print_step("- without node %llu, %s", ull(h->id), (const char *)text.data);
 	buf_free(&text);
 	if (after.voters == 2)
-		host_print_step("- warning: then " TOLERANCE_TWO_VOTERS);
+		host_print_step("- warning: then %s", tolerance_warn_of_two(s, h->id));
 	if (!h->is_witness)
 		host_print_step("- unused tokens become invalid");
 	return true;

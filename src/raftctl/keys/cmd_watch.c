@@ -267,6 +267,8 @@ static int watch_run(struct ctl *ctl)
 
 	if (status != CTL_DONE)
 		return status;
+	if (ctl_is_witness(ctl))
+		return ctl_refuse_role(ctl, "watch", CERT_CLIENT);
 	prefix += prefix[0] == '/';
 	if (strlen(prefix) > FS_PATH_BYTES_MAX)
 		return ctl_error(ctl, CTL_USAGE, "watch: the prefix is longer than %u bytes",

@@ -52,6 +52,8 @@ static int monitor_run(struct ctl *ctl)
 	bool text = ctl->args.json || ctl_args_option(&ctl->args, "once") != NULL;
 	int status;
 
+	if (ctl_is_witness(ctl))
+		return ctl_refuse_role(ctl, "monitor", CERT_CLIENT);
 	if (!text && (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)))
 		return ctl_error(ctl, CTL_USAGE,
 		                 "monitor: standard input and output must be a terminal. To print "

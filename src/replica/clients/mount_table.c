@@ -204,7 +204,8 @@ static void put_silent_hosts(const struct roster *roster, const bool *has_report
 		const struct roster_host *h = &roster->hosts[i];
 		struct wire_mount m = {.state = WIRE_MOUNT_UNKNOWN, .silent_ms = silent_ms};
 
-		if (has_report[i] || h->is_service || !is_selected(h->key, only_host))
+		if (has_report[i] || h->is_service || h->is_witness ||
+		    !is_selected(h->key, only_host))
 			continue;
 		(void)snprintf(m.host, sizeof(m.host), "%s", h->name);
 		fields_put_item(out, &wire_mount_fields, &m);

@@ -23,7 +23,7 @@ void witness_redact_comparison(struct wire_comparison *m)
 void witness_redact_status(const struct wire_status *all, struct wire_status *st)
 {
 #define KEEP(field) memcpy(&st->field, &all->field, sizeof(st->field))
-	*st = (struct wire_status){0};
+	*st = (struct wire_status){.is_withheld = true};
 	KEEP(id), KEEP(node_id), KEEP(incarnation), KEEP(run), KEEP(uptime_ms), KEEP(date_ms);
 	KEEP(address), KEEP(hostname), KEEP(cluster), KEEP(version);
 	KEEP(protocol_version), KEEP(protocol_version_max), KEEP(election_min_ms),

@@ -7,6 +7,9 @@
 
 #include "../replica.h"
 
+#define WITNESS_NEEDS_TWO                                                                          \
+	"a witness is of no use beside one node. First add a second node with data"
+
 /* Remove from an entry, a comparison or a status what a witness must not learn. That includes digests,
  * with which it could test guesses of short values. */
 void witness_redact_entry(struct raft_entry *e);

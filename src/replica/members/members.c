@@ -8,6 +8,7 @@
 #include <string.h>
 #include <utlist.h>
 #include "../../base/mem.h"
+#include "../core/witness.h"
 
 /* A request that is answered when the new members are committed or a new leader is elected. */
 struct waiting {
@@ -292,9 +293,7 @@ static void add_member(struct members *ms, struct replica_client *c, const struc
 		              "Remove it first",
 		              ull(raft_conf_witness(conf)));
 	} else if (ask->is_witness && conf->n_voters < 2) {
-		members_reply(ms, c, ask->id, -EINVAL,
-		              "a witness is of no use beside one node. First add a second node "
-		              "with data");
+		members_reply(ms, c, ask->id, -EINVAL, WITNESS_NEEDS_TWO);
 	} else if (next.n_learners == RAFT_MEMBERS_MAX ||
 	           !raft_conf_set_member(&next, ask->member, ask->address, !ask->learner)) {
 		reply_error(ms, c, ask, -E2BIG);

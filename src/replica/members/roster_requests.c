@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../core/witness.h"
 
 struct roster_requests {
 	struct core *core;
@@ -153,6 +154,8 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 	if (ask->is_witness &&
 	    require_version(rr, FS_VERSION_0_4, ROSTER_WITNESS_NEEDS_UPGRADE, err) != 0)
 		return err->code;
+	if (ask->is_witness && core_conf(rr->core)->n_voters < 2)
+		return rfs_err_set(err, -EINVAL, WITNESS_NEEDS_TWO);
 	memcpy(t.hash, ask->name, sizeof(t.hash));
 	memcpy(t.groups, ask->groups, sizeof(t.groups));
 	memcpy(t.service, ask->service, sizeof(t.service));

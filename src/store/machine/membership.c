@@ -1,5 +1,5 @@
 /* The latest membership configuration: bytes that the store keeps, but does not interpret. */
-#include "membership.h"
+#include "../records/membership.h"
 
 #include <errno.h>
 #include "apply.h"

@@ -28,7 +28,7 @@
 #include "../sessions/session.h"
 #include "../snapshot/store_dirs.h"
 #include "flush.h"
-#include "membership.h"
+#include "../records/membership.h"
 #include "version.h"
 
 /* A store and the state of its parts, in one allocation. */

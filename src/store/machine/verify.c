@@ -25,7 +25,7 @@
 #include "../records/steady.h"
 #include "../sessions/lock.h"
 #include "../sessions/lock_table.h"
-#include "membership.h"
+#include "../records/membership.h"
 #include "verify_past.h"
 
 #define PROGRESS_EVERY 1024u

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
-#include "../machine/membership.h"
+#include "../records/membership.h"
 #include "../records/state.h"
 #include "chunk.h"
 #include "nameless.h"

@@ -1,8 +1,8 @@
 /* The latest membership configuration. */
-#ifndef RFS_STORE_MACHINE_MEMBERSHIP_H
-#define RFS_STORE_MACHINE_MEMBERSHIP_H
+#ifndef RFS_STORE_RECORDS_MEMBERSHIP_H
+#define RFS_STORE_RECORDS_MEMBERSHIP_H
 
-#include "../records/state.h"
+#include "state.h"
 
 struct store_membership {
 	struct buf conf;
