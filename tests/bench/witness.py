@@ -25,9 +25,9 @@ def seconds_for_writes(mount):
 
 def main(directory):
     with HostCluster(directory / "two", n=2) as two, HostCluster(directory / "three", start=False) as three, \
-            Distance(three.network, [1, 2, 3]) as distance:
+            Distance(three.hosts, [1, 2, 3]) as distance:
         for near, other in (1, 2), (2, 1):
-            three.network.ip(near, f"route del {three.host(other)}")
+            three.hosts.ip(near, f"route del {three.host(other)}")
         distance.set(0.1)
         start_with_witness(three)
         mounts = two.mount(), three.mount()

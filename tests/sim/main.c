@@ -322,6 +322,9 @@ static void run_kept_seeds(void)
 	run_with(4000680, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
 	/* A leader that removed itself left the witness ahead of the other server. */
 	run_with(552905, "witness=1,tentative=1,variant=37");
+	run_with(302760,
+	         "witness=1,spoil=300"); /* a witness waited for the snapshot of a dead leader */
+	run_with(303742, "witness=1");   /* the simulator expected smaller entries */
 	run(3017, NULL); /* a leader took the entries of a lost disk for those of the new one */
 	/* A former leader ignored a second leader of its term for ever. */
 	run_with(4001125, "clients=1,run_us=2500000,client_think_us=200000");

@@ -70,7 +70,7 @@ static void check_election(struct sim_node *v, const struct raft_status *st)
 #define ENTRY_BYTES_MAX(plan)                                                                      \
 	((plan).deploys > 0   ? 4 * STORE_INLINE_BYTES + 500u                                      \
 	 : (plan).editors > 0 ? 4 * SIM_SECRET_BYTES_MAX + 500u                                    \
-	                      : SIM_NUMBERS * 8 + 100u)
+	                      : SIM_NUMBERS * 8 + 200u)
 #define CONF_BYTES_MAX 2048u
 
 /* Whether any node is in a newer term than `term`. */

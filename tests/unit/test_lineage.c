@@ -27,6 +27,12 @@ const char *core_damage(const struct core *c)
 	return NULL;
 }
 
+bool core_is_witness(const struct core *c)
+{
+	(void)c;
+	return false;
+}
+
 struct raft *core_raft(const struct core *c)
 {
 	return c->raft;

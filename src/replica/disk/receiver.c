@@ -76,9 +76,13 @@ static void ack_sender(const struct incoming *in, enum wire_snapshot_state state
 	send_ack(in->rv->core, in->from, in->pos, state, in->written, false);
 }
 
+/* A witness's snapshot is tiny, and a new leader may need the witness for its first commit. */
 static bool sender_is_lost(const struct incoming *in)
 {
-	return core_now_ms(in->rv->core) - in->heard_ms >= LOST_MS;
+	const struct core *core = in->rv->core;
+
+	return core_now_ms(core) - in->heard_ms >= LOST_MS ||
+	       (core_is_witness(core) && core_status(core).leader != in->from);
 }
 
 /* While this node receives a snapshot, tell this to the other members, so that a new leader does
