@@ -33,11 +33,11 @@ def start_with_witness(cluster, tls=False):
     if tls:
         cluster.certify()
     cluster.start()
-    wait_settled(cluster.ctl)
+    wait_settled(cluster.ctl, f"{len(cluster.ids) // 2} more failure")
 
 
-def wait_settled(ctl):
-    wait_for(lambda: "survives 1 more failure" in str(ctl("status", code=None)), 30, "the cluster to survive a failure", every=0.05)
+def wait_settled(ctl, failures="1 more failure"):
+    wait_for(lambda: f"survives {failures}" in str(ctl("status", code=None)), 30, "the cluster to survive a failure", every=0.05)
 
 
 def add_witness(cluster, server, name="w"):
@@ -205,3 +205,37 @@ def test_a_third_node_is_replaced_by_a_witness_and_back(env):
         load.stop()
         equal(load.failures(), [], "failed operations")
         load.verify(b.mount)
+
+
+@limit(120)
+def test_the_server_that_is_behind_is_recovered_and_gets_a_new_witness(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b = cluster.grow("a", "b")
+        w = add_witness(cluster, a)
+        a.ctl("set", "color", "blue")
+        equal(b.ctl("get", "color"), "blue", "the value")
+        b.kill()
+        a.ctl("set", "color", "green")
+        a.kill()
+        b.ctl("recover", b.data / "nodes" / str(b.id), "--yes-i-may-lose-data")
+        b.start()
+        wait_for(lambda: b.ctl("get", "color", code=None) == "blue", 20, "the recovered server")
+        w.ctl("leave", "--force", "--yes")
+        w.proc.wait(30)
+        cluster.host("c").join(b.invite())
+        add_witness(cluster, b)
+        b.kill()
+        cluster.host("c").ctl("set", "color", "red")
+
+
+@limit(60)
+def test_four_nodes_and_a_witness_survive_the_loss_of_a_site(env):
+    with Cluster(env.dir, n=5, start=False) as cluster:
+        start_with_witness(cluster)
+        for site in (1, 2), (4, 5):
+            cluster.ctl("set", "before", site[0])
+            cluster.kill(*site)
+            cluster.ctl("set", "after", site[0])
+            equal(cluster.ctl("get", "before").stdout, str(site[0]).encode(), "the value")
+            cluster.start(*site)
+            wait_settled(cluster.ctl, "2 more failures")
