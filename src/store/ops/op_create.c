@@ -1,5 +1,5 @@
 /* The operations MKNOD (create a file, directory, symlink, device, FIFO or socket) and LINK. */
-#include "op_create.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Changes that a mount sends later than the program made them: the truncation of open(O_TRUNC), and
  * bytes that were changed through a mapping. They must not undo what others have done meanwhile. */
-#include "op_deferred.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include "../inodes/file.h"

@@ -1,6 +1,6 @@
 /* The operation DEPLOY (model/deploy.h). deploy_check.c has checked all steps, so none can fail here. A
  * directory is written once for all its steps. */
-#include "op_deploy.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include "../inodes/inode.h"

@@ -2,7 +2,7 @@
  *
  * As in etcd, all comparisons see the state before the request, also those of nested transactions.
  * So the first pass chooses the steps, and the second one executes them. */
-#include "op_etcd.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* The operations PAST_TRACE, PAST_DRAIN, PAST_FORGET and SCRUB (docs/internals/past.md, "Destroying"). */
-#include "op_forget.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include "../inodes/content.h"

@@ -1,5 +1,5 @@
 /* The operations PAST_SET, PAST_NAME, PAST_UNNAME, PAST_DROP, PAST_LIST, PAST_FIND and PAST_CHANGES. */
-#include "op_past.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Reads the files and directories of a point. Each operation first finds its inode at the point, and
  * checks the caller's present rights for it. */
-#include "op_past_read.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -1,6 +1,6 @@
 /* The operations QUOTA_SET and QUOTA_LIST. Setting or removing the quota of a directory changes every
  * inode below it: see inodes/quota.c. */
-#include "op_quota.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
 /* The operations FALLOCATE and COPY. They change a range of a file, but contain no data. */
-#include "op_range.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include "../inodes/file.h"

@@ -1,5 +1,5 @@
 /* Operations that only read files, directories and attributes. They append their data to s->out. */
-#include "op_read.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* UNLINK and RMDIR. */
-#include "op_remove.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
 /* The operation RENAME: rename(2), and renameat2(2) with RENAME_NOREPLACE and RENAME_EXCHANGE. */
-#include "op_rename.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <sys/stat.h>

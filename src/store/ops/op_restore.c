@@ -2,7 +2,7 @@
  *
  * RESTORE first reads all old files, because the past is read through present records that its steps
  * change. Then it runs the steps as a trial, and runs them again if all were possible. */
-#include "op_restore.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -21,9 +21,7 @@
 #include "../names/report.h"
 #include "../past/past_tree.h"
 #include "old_file.h"
-#include "op_create.h"
 #include "op_files.h"
-#include "op_rename.h"
 #include "permit.h"
 #include "trial.h"
 #include "zone_move.h"

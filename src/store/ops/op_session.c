@@ -1,6 +1,6 @@
 /* The operations that open and end sessions and the leases of etcd's API, and RELEASE, which ends a
  * session's use of an orphan. */
-#include "op_session.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <stdlib.h>

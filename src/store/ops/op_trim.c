@@ -1,6 +1,6 @@
 /* The operations TRIM and FREE, which the leader adds to the log when it is time to free removed
  * files, or to sort the names of a directory. */
-#include "op_trim.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include "../lifetime/departing.h"

@@ -2,7 +2,7 @@
  *
  * The conditions are checked first. Then the changes are made as a trial, without calls of
  * opts.on_change, and undone. If all of them were possible, they are made again, and stay. */
-#include "op_txn.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SETATTR and WRITE. */
-#include "op_write.h"
+#include "op_fn.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -10,7 +10,6 @@
 #include "../inodes/xattr.h"
 #include "../keys/revisions.h"
 #include "../lifetime/load.h"
-#include "op_deferred.h"
 #include "writing.h"
 
 #define VALID_ALL                                                                                  \
