@@ -6,7 +6,7 @@ bad=0
 fail() { echo "layers: $*" >&2; bad=1; }
 
 # What each folder of src/store/ may include. The layer store/interface is the headers directly in src/store/.
-STORE="base model engine store/interface store/records"
+STORE="base model engine store/interface store/records store/older/features.h"
 # What each folder of src/replica/ may include.
 REPLICA="base model metrics raft wal store/interface roster wire legacy replica/replica.h replica/keyring.h replica/core"
 # What each folder of src/api/ but codec/ may include.
@@ -28,12 +28,13 @@ may_include() { # FILE
 	src/store/records/*) echo "$STORE" ;;
 	src/store/snapshot/*) echo "$STORE store/snapshot" ;;
 	src/store/sessions/*) echo "$STORE" store/{inodes,sessions} ;;
-	src/store/inodes/*) echo "$STORE store/inodes" ;;
+	src/store/inodes/*) echo "$STORE store/inodes" store/older/{history.h,pace.c} ;;
 	src/store/names/*) echo "$STORE" store/{inodes,names} ;;
 	src/store/lifetime/*) echo "$STORE" store/{inodes,names,lifetime} ;;
-	src/store/past/*) echo "$STORE" store/{sessions,inodes,names,past} ;;
+	src/store/past/*) echo "$STORE" store/{sessions,inodes,names,past,older} ;;
+	src/store/older/*) echo "$STORE" store/{sessions,inodes,names,lifetime,past,older} ;;
 	src/store/keys/*) echo "$STORE" store/{sessions,inodes,names,lifetime,keys} ;;
-	src/store/ops/*) echo "$STORE" store/{sessions,inodes,names,lifetime,past,keys,ops} ;;
+	src/store/ops/*) echo "$STORE" store/{sessions,inodes,names,lifetime,past,older,keys,ops} ;;
 	src/store/machine/*) echo "$STORE store" ;;
 	src/store/*/*) ;; # a new folder needs a row
 	src/store/*) echo "base model store/interface" ;;
@@ -53,7 +54,7 @@ may_include() { # FILE
 	src/tls/*) echo "base roster tls" ;;
 	src/net/*) echo "base model roster wire legacy tls net" ;;
 	src/config/*) echo "base model roster tls config toml" ;;
-	src/datadir/*) echo "base model metrics raft wal engine store/interface store/records store/snapshot roster wire legacy tls config datadir" ;;
+	src/datadir/*) echo "base model metrics raft wal engine store/interface store/records store/older/features.h store/snapshot roster wire legacy tls config datadir" ;;
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model wire config client" ;;
 	src/api/codec/*) echo "base model api/codec" ;;

@@ -15,12 +15,12 @@
 #include "../store/inodes/inode.h"
 #include "../store/keys/path.h"
 #include "../store/lifetime/free.h"
-#include "../store/lifetime/linger.h"
 #include "../store/lifetime/load.h"
 #include "../store/lifetime/old_chunks.h"
 #include "../store/lifetime/orphan.h"
 #include "../store/machine/apply.h"
 #include "../store/names/names.h"
+#include "../store/older/linger_age.h"
 #include "../store/ops/execute.h"
 #include "../store/ops/op_lock.h"
 #include "../store/ops/op_owner.h"
@@ -52,26 +52,13 @@ static void free_chunks(struct store *s, uint64_t most)
 		store_content_free_part(s, highest, upto - s->contents->freed);
 }
 
-static bool oldest_has_lingered(struct store *s, uint64_t age_ns)
-{
-	const struct record_key queue = record_prefix(RECORD_LINGER);
-	struct record_linger l;
-	struct store_walk w;
-	bool found;
-
-	store_walk_open(s, &w, &queue, NULL);
-	found = store_walk_next(s, &w) == 1 && record_get_numbers(w.value, &l, sizeof(l)) == NULL;
-	store_walk_close(&w);
-	return found && s->now_ns > l.since_ns &&
-	       (uint64_t)s->now_ns - (uint64_t)l.since_ns >= age_ns;
-}
-
 /* TRIM freed lingering files only by their age, and more chunks than today. */
 static void trim_leftovers(struct store *s, uint64_t age_ms)
 {
 	uint64_t age_ns = age_ms < UINT64_MAX / 1000000 ? age_ms * 1000000 : UINT64_MAX;
 
-	for (unsigned i = 0; i < STORE_LINGER_TRIMMED_MAX && oldest_has_lingered(s, age_ns); i++)
+	for (unsigned i = 0;
+	     i < STORE_LINGER_TRIMMED_MAX && store_linger_has_aged(s, s->now_ns, age_ns); i++)
 		store_linger_trim(s, age_ns, 1);
 	free_chunks(s, STORE_FREED_MAX);
 }

@@ -1,5 +1,5 @@
 /* What the leader must know about the jobs that fill the history before FS_VERSION_0_4
- * (past/former/loads.c). `now_ns` is on the cluster's steady clock. Thread: the store's owner. */
+ * (older/loads.c). `now_ns` is on the cluster's steady clock. Thread: the store's owner. */
 #ifndef RFS_STORE_LARGE_JOBS_H
 #define RFS_STORE_LARGE_JOBS_H
 

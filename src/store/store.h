@@ -17,7 +17,7 @@
  *              authors; past_record: the format of the past; notes: what an entry has changed
  *   snapshot/  chunk: the format; store_dirs: the directories on disk; snapshot: send; import: receive
  *   sessions/  session: sessions and their replies; lock_table, lock: locks and their rules
- *   inodes/    quota; inode; zones: the table of rights; pace: how busy an inode is;
+ *   inodes/    quota; inode; zones: the table of rights;
  *              content, file: a file's bytes; xattr, acl: extended attributes;
  *              owner: the owning session and the time to live
  *   names/     dentry: find a name; prefetch; dir_paths: cached paths; trie, sorted: sorted names;
@@ -26,7 +26,7 @@
  *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
  *              load: an inode as operations see it; old_chunks: delete them in steps
  *   past/      images: old values of records; points; keep: make both; drop, contents: make room;
- *              former/: the rules before protocol version 5; past_tree: read a point;
+ *              past_tree: read a point;
  *              changes: compare two; usage: what has the bytes; traces: find what to destroy
  *   keys/      files as keys: path, search, history, summary, missed, revisions, rewind, compaction;
  *              key_tree, listings: sorted keys for pages; naming: add or remove a name;
@@ -35,6 +35,9 @@
  *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and
  *              rezone; execute: calls them; permit, make_way, footprint: what precedes them
  *   machine/   apply, version, membership, epoch: log entries; flush; verify, check; store: open and close
+ *
+ * older/ has what only log entries of earlier protocol versions need; older/features.h lists the differences.
+ * The other folders call into it, and a reader of today's code can skip it.
  *
  * Record formats: docs/internals/store-format.md. Thread: all functions are for the thread that opened the
  * store (the "owner"), unless their comment names another one. */

@@ -26,7 +26,7 @@ static int write_list(struct store *s, struct store_inode *n, const char *name, 
 {
 	/* Protocol version 1 overwrites the result of a request of etcd's API here. Results are
 	 * stored, so all its nodes must do that. */
-	struct buf own = {0}, *list = s->version >= FS_VERSION_0_2 ? &own : &s->out;
+	struct buf own = {0}, *list = store_has(s, FEATURE_ACL_BUFFER) ? &own : &s->out;
 	int rc;
 
 	buf_clear(list);

@@ -18,7 +18,7 @@ static bool is_small(uint64_t size)
 
 static void mark_rewritten(const struct store *s, struct store_inode *n)
 {
-	if (s->version >= FS_VERSION_0_2)
+	if (store_has(s, FEATURE_REWRITTEN_AT))
 		n->rewritten_at = s->pos.index;
 }
 

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../older/history.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
-#include "pace.h"
 #include "quota.h"
 #include "zones.h"
 
@@ -118,7 +118,8 @@ uint64_t store_epoch(struct store *s)
  * Protocol version 1 keeps a time in the future. */
 static int64_t next_time(const struct store *s, int64_t old)
 {
-	if (s->now_ns > old || (s->version >= FS_VERSION_0_2 && old - s->now_ns > AHEAD_NS_MAX))
+	if (s->now_ns > old ||
+	    (store_has(s, FEATURE_TIME_CORRECTION) && old - s->now_ns > AHEAD_NS_MAX))
 		return s->now_ns;
 	return old < INT64_MAX ? old + 1 : old;
 }

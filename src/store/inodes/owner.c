@@ -108,7 +108,7 @@ bool store_steady_is_behind(struct store *s, uint64_t steady_ns)
 	uint64_t lag_ns = steady_ns > s->steady->stored_ns ? steady_ns - s->steady->stored_ns : 0,
 	         ino;
 
-	if (s->version < FS_VERSION_0_2 || lag_ns < STORED_LAG_NS)
+	if (!store_has(s, FEATURE_STEADY_CLOCK) || lag_ns < STORED_LAG_NS)
 		return false;
 	if (store_keeps_past(s) && lag_ns > PAST_LAG_NS)
 		return true;

@@ -49,7 +49,7 @@ void store_removal_end(struct store *s, struct store_removal *r)
 static bool may_depart(const struct store *s, const struct store_removal *r,
                        const struct store_inode *n)
 {
-	return s->version >= FS_VERSION_0_2 && r->removed > s->limits.keys_at_once &&
+	return store_has(s, FEATURE_DEPARTING) && r->removed > s->limits.keys_at_once &&
 	       S_ISREG(n->attr.mode) && n->attr.nlink == 1 && n->attr.owner == r->ending;
 }
 

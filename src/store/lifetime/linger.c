@@ -5,9 +5,6 @@
  * mounts use. So it keeps every such file, also a symbolic link or a special file, until the leader
  * frees it with FS_OP_FREE (replica/expiry/lingering.h).
  *
- * With protocol version 1, only regular files linger, and applying any command frees the oldest
- * ones: those that are too old by the time in the command, and some if there are too many.
- *
  * The files are in a queue, the oldest first. store_open() builds it from the L records. */
 #include "linger.h"
 
@@ -15,21 +12,11 @@
 #include <sys/stat.h>
 #include <utlist.h>
 #include "../../base/check.h"
-#include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../inodes/inode.h"
 #include "../inodes/owner.h"
 #include "../inodes/quota.h"
 #include "free.h"
-
-struct store_lingering {
-	/* Index of the log entry that made this a lingering file, and a number within the entry.
-	 * Both are in the record's key, so the files keep their order after a restart. */
-	uint64_t index, ordinal;
-	struct record_linger r;
-	struct store_lingering *prev, *next;
-	UT_hash_handle hh;
-};
 
 static void enqueue_lingering(struct store *s, const struct store_lingering *l)
 {
@@ -64,7 +51,7 @@ void store_linger(struct store *s, struct store_inode *n)
 	struct record_key k = record_key(RECORD_LINGER, l.index, l.ordinal);
 
 	rfs_check(n->attr.nlink == 0);
-	if (!S_ISREG(n->attr.mode) && s->version < FS_VERSION_0_2) {
+	if (!S_ISREG(n->attr.mode) && !store_has(s, FEATURE_FREE)) {
 		store_inode_free(s, n);
 		return;
 	}
@@ -130,24 +117,6 @@ uint64_t store_linger_count(const struct store *s, uint64_t upto)
 	     l = l->next)
 		n++;
 	return n;
-}
-
-bool store_linger_is_due(const struct store *s, int64_t now_ns, uint64_t age_ns)
-{
-	int64_t since_ns =
-	        s->lingering->files != NULL ? s->lingering->files->r.since_ns : INT64_MAX;
-
-	if (s->version >= FS_VERSION_0_2)
-		return false;
-	return s->lingering->n > STORE_LINGER_INODES_MAX ||
-	       s->lingering->bytes > STORE_LINGER_BYTES_MAX ||
-	       (now_ns > since_ns && (uint64_t)now_ns - (uint64_t)since_ns >= age_ns);
-}
-
-void store_linger_trim(struct store *s, uint64_t age_ns, unsigned most)
-{
-	for (; most > 0 && store_linger_is_due(s, s->now_ns, age_ns) && s->fail.code == 0; most--)
-		free_lingering(s, s->lingering->files);
 }
 
 void store_linger_undo(struct store *s, uint64_t n)

@@ -2,7 +2,17 @@
 #ifndef RFS_STORE_LIFETIME_LINGER_H
 #define RFS_STORE_LIFETIME_LINGER_H
 
+#include "../../base/hash.h"
 #include "../records/state.h"
+
+struct store_lingering {
+	/* Index of the log entry that made this a lingering file, and a number within the entry.
+	 * Both are in the record's key, so the files keep their order after a restart. */
+	uint64_t index, ordinal;
+	struct record_linger r;
+	struct store_lingering *prev, *next;
+	UT_hash_handle hh;
+};
 
 struct store_linger_queue {
 	struct store_lingering *files; /* the oldest is first */
@@ -13,11 +23,6 @@ struct store_linger_queue {
 /* Call this when the inode `n` has no name, and no session needs it. It becomes a lingering
  * file: it is freed later, as programs may use it. `n` must not be a directory. */
 void store_linger(struct store *s, struct store_inode *n);
-/* Whether the oldest lingering file must be freed at the time `now_ns`, because it has lingered for
- * `age_ns` nanoseconds, or because there are too many lingering files. */
-bool store_linger_is_due(const struct store *s, int64_t now_ns, uint64_t age_ns);
-/* Free up to `most` lingering files that are older than `age_ns`, or any if there are too many. */
-void store_linger_trim(struct store *s, uint64_t age_ns, unsigned most);
 void store_linger_free(struct store *s, uint64_t ino); /* does nothing unless `ino` lingers */
 /* The number of files that have lingered since the log entry `upto`, or longer. */
 uint64_t store_linger_count(const struct store *s, uint64_t upto);

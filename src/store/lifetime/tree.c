@@ -113,7 +113,7 @@ static void set_aside(struct store *s, struct store_inode *n, uint64_t job)
 	struct record_dentry d = {n->attr.ino, S_IFDIR >> 12, .name = fs_str_of("removed")};
 	char name[JOB_DIGITS + 1];
 
-	if (job != 0 && store_keeps_past(s) && s->version >= FS_VERSION_0_3) {
+	if (job != 0 && store_keeps_past(s) && store_has(s, FEATURE_SOURCES)) {
 		(void)snprintf(name, sizeof(name), "%0*llx", JOB_DIGITS, (unsigned long long)job);
 		d.name = fs_str_of(name);
 	}
@@ -134,8 +134,9 @@ static uint64_t find_remover(struct store *s, uint64_t ino)
 	struct record_dentry d;
 	struct engine_bytes v;
 
-	if (store_keeps_past(s) && s->version >= FS_VERSION_0_3 && store_state_get(s, &k, &v) > 0 &&
-	    record_get_dentry(v, &d) == NULL && d.name.len == JOB_DIGITS)
+	if (store_keeps_past(s) && store_has(s, FEATURE_SOURCES) &&
+	    store_state_get(s, &k, &v) > 0 && record_get_dentry(v, &d) == NULL &&
+	    d.name.len == JOB_DIGITS)
 		memcpy(name, d.name.p, JOB_DIGITS);
 	return strtoull(name, NULL, 16);
 }

@@ -18,6 +18,7 @@
 #include "../names/dir_paths.h"
 #include "../names/report.h"
 #include "../names/sorted.h"
+#include "../older/linger_age.h"
 #include "../ops/roster.h"
 #include "../past/points.h"
 #include "../records/authors.h"

@@ -4,6 +4,7 @@
 
 #include "../names/dir_paths.h"
 #include "../names/sorted.h"
+#include "../older/history.h"
 #include "apply.h"
 
 static void check_supported(struct store *s, uint64_t version)
@@ -15,19 +16,6 @@ static void check_supported(struct store *s, uint64_t version)
 		        (unsigned long long)version, s->opts.version_max);
 }
 
-/* The leader chooses the points from now on. */
-static void forget_former_accounts(struct store *s)
-{
-	const struct record_past *m = &s->past;
-
-	s->past = (struct record_past){m->digest,
-	                               m->bytes,
-	                               .point_ns = m->point_ns,
-	                               .pending = m->pending,
-	                               .has_precious = m->has_precious,
-	                               .has_removal = m->has_removal};
-}
-
 int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, struct rfs_err *err)
 {
 	struct record_key k = record_key(RECORD_VERSION, 0, 0);
@@ -37,9 +25,11 @@ int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, st
 		return rc;
 	check_supported(s, version);
 	if (version > s->version && s->fail.code == 0) {
-		if (s->version < FS_VERSION_0_4 && version >= FS_VERSION_0_4)
-			forget_former_accounts(s);
+		const bool had_wish = store_has_wish(s);
+
 		s->version = version;
+		if (!had_wish && store_has_wish(s))
+			store_former_forget(s);
 		store_state_put_numbers(s, &k, &s->version, sizeof(s->version));
 		if (store_paths_table(s) != 0)
 			store_sorted_request(s, store_paths_table(s));

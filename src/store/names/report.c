@@ -67,7 +67,7 @@ void store_report_renamed(struct store *s, const struct store_inode *n,
 
 static bool reports_all_names(const struct store *s)
 {
-	return s->version >= FS_VERSION_0_2 && s->opts.on_change != NULL && !s->trial;
+	return store_has(s, FEATURE_ALL_NAMES) && s->opts.on_change != NULL && !s->trial;
 }
 
 static void report_each_name(struct store *s, const struct store_inode *n)

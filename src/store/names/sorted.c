@@ -152,7 +152,7 @@ void store_sorted_request(struct store *s, uint64_t dir)
 	const struct record_key k = record_key(RECORD_SORTED, 0, dir);
 	uint64_t progress = load_progress(s, dir);
 
-	if (s->version < FS_VERSION_0_3 || progress == ALL_SORTED)
+	if (!store_has(s, FEATURE_SORTED) || progress == ALL_SORTED)
 		return;
 	progress = sort_names(s, dir, progress);
 	store_state_put_numbers(s, &k, &progress, sizeof(progress));

@@ -145,7 +145,7 @@ bool store_plan_next(struct reader *plan, uint64_t depth, struct file_step *t)
 enum etcd_spelling store_plan_spelling(const struct store *s, const struct file_step *t,
                                        enum etcd_spelling of_dir)
 {
-	return s->version >= FS_VERSION_0_4 &&
+	return store_has(s, FEATURE_PLAN_SPELLING) &&
 	                       (t->spelling == ETCD_BARE || t->spelling == ETCD_SLASH)
 	               ? (enum etcd_spelling)t->spelling
 	               : of_dir;

@@ -50,7 +50,7 @@ static bool resolve_name(struct store *s, struct footprint *f, uint64_t dir, str
 /* The rules follow a directory that an admin moves or removes, so the rights of many names may change. */
 static void touch_rules(struct store *s, struct footprint *f, uint64_t ino)
 {
-	if (!f->is_by_limited_caller && s->version >= FS_VERSION_0_3 &&
+	if (!f->is_by_limited_caller && store_has(s, FEATURE_ZONE_MOVES) &&
 	    access_find_ino(store_access_table(s), ino) != NULL)
 		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
 }

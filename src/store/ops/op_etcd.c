@@ -137,7 +137,8 @@ static int sort_searched_dir(struct store *s, uint64_t ino, int rc)
 {
 	struct store_inode dir;
 
-	if (ino == 0 || s->version < FS_VERSION_0_3 || store_inode_load(s, ino, -ENOENT, &dir) != 0)
+	if (ino == 0 || !store_has(s, FEATURE_SORTED) ||
+	    store_inode_load(s, ino, -ENOENT, &dir) != 0)
 		return rc;
 	store_sorted_request(s, ino);
 	return rc == -E2BIG ? RFS_EBUSYLIMIT : rc;

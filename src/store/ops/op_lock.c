@@ -71,7 +71,7 @@ static void let_lock_stay(struct store *s, const struct lock_file *f)
 	if (f->held != NULL || f->waiting != NULL || store_inode_load(s, f->ino, -ESTALE, &n) != 0)
 		return;
 	n.unlocked_at = s->pos.index;
-	n.lock_keeper = s->version >= FS_VERSION_0_2 ? s->session : 0;
+	n.lock_keeper = store_has(s, FEATURE_LOCK_KEEPER) ? s->session : 0;
 	store_inode_save_quietly(s, &n);
 }
 
@@ -164,7 +164,7 @@ void store_each_session_with_reservations(const struct store *s,
 
 static void note_requester(const struct store *s, struct record_lock *r)
 {
-	if (s->version < FS_VERSION_0_3)
+	if (!store_has(s, FEATURE_SOURCES))
 		return;
 	r->author = s->author;
 	r->author_uid = store_author_uid(s);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>
+#include "../older/history.h"
 #include "../past/changes.h"
 #include "../past/contents.h"
 #include "../past/drop.h"

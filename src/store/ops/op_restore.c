@@ -81,10 +81,10 @@ static int find_name(struct store *s, struct fs_str path, bool exists, struct st
 	               : RFS_EPRECONDITION;
 }
 
-/* From FS_VERSION_0_4 on, only the result of all steps must fit into the quota of a directory. */
+/* Only the result of all steps must fit into the quota of a directory. */
 static int check_quota(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes)
 {
-	return store_quota_check(s, s->version >= FS_VERSION_0_4 ? 0 : id, inodes, bytes);
+	return store_quota_check(s, store_has(s, FEATURE_RESULT_QUOTA) ? 0 : id, inodes, bytes);
 }
 
 /* ---- steps ---- */
@@ -295,8 +295,9 @@ static int run_step(struct store *s, struct restoring *r, const struct loaded_st
 {
 	switch (step->t.kind) {
 	case RESTORE_CREATE:
-		return step->t.ino != 0 && s->version >= FS_VERSION_0_4 ? replace_file(s, step)
-		                                                        : create_file(s, r, step);
+		return step->t.ino != 0 && store_has(s, FEATURE_LARGE_RESTORE)
+		               ? replace_file(s, step)
+		               : create_file(s, r, step);
 	case RESTORE_UPDATE: return update_file(s, step);
 	case RESTORE_REMOVE: return remove_file(s, &step->t);
 	case RESTORE_RENAME: return rename_file(s, r, &step->t);
@@ -380,7 +381,7 @@ static int find_steps(struct store *s, struct fs_op op, struct restoring *r)
 	struct restore_step t;
 	int rc;
 
-	r->is_staged = s->version >= FS_VERSION_0_4 && restore_step_next(&in, &t) &&
+	r->is_staged = store_has(s, FEATURE_LARGE_RESTORE) && restore_step_next(&in, &t) &&
 	               t.kind == RESTORE_STAGED && reader_left(&in) == 0;
 	if (!r->is_staged)
 		return load_steps(s, &op, r);
@@ -399,7 +400,7 @@ int store_op_restore(struct store *s, const struct fs_op *op, struct fs_result *
 
 	if (rc == 0)
 		rc = store_try(s, try_steps, &r);
-	if (rc == 0 && s->version >= FS_VERSION_0_4)
+	if (rc == 0 && store_has(s, FEATURE_RESULT_QUOTA))
 		rc = check_growth(s, r.quotas_after);
 	if (rc == 0)
 		rc = run_steps(s, &r);

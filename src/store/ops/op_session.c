@@ -91,7 +91,7 @@ static bool is_reserved_lease(struct store *s, uint64_t id)
 	uint64_t session = id - ETCD_SESSION_LEASES;
 
 	return session < ETCD_SESSION_IDS ||
-	       (s->version >= FS_VERSION_0_2 && session - store_epoch(s) < ETCD_SESSION_IDS);
+	       (store_has(s, FEATURE_EPOCH_LEASES) && session - store_epoch(s) < ETCD_SESSION_IDS);
 }
 
 int store_op_etcd_grant(struct store *s, const struct fs_op *op, struct fs_result *res)

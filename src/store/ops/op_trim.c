@@ -8,6 +8,7 @@
 #include "../lifetime/old_chunks.h"
 #include "../lifetime/tree.h"
 #include "../names/sorted.h"
+#include "../older/linger_age.h"
 #include "../past/points.h"
 #include "../records/notes.h"
 

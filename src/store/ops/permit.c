@@ -132,7 +132,7 @@ static int permit_restore(struct store *s, struct fs_str steps, struct fs_result
 	struct reader r = reader_of(steps.p, steps.len);
 	struct restore_step t;
 	const uint64_t most =
-	        s->version >= FS_VERSION_0_4 ? RESTORE_STAGED_STEPS_MAX : FS_TXN_STEPS_MAX;
+	        store_has(s, FEATURE_LARGE_RESTORE) ? RESTORE_STAGED_STEPS_MAX : FS_TXN_STEPS_MAX;
 
 	for (uint64_t i = 1; i <= most && restore_step_next(&r, &t) && t.kind != RESTORE_STAGED;
 	     i++) {

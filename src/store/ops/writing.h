@@ -7,7 +7,7 @@
 /* Whether a SETATTR, FALLOCATE or COPY empties the file first. */
 static inline bool store_truncates_first(const struct store *s, const struct fs_op *op)
 {
-	return (op->flags & FS_F_TRUNC) != 0 && s->version >= FS_VERSION_0_2;
+	return (op->flags & FS_F_TRUNC) != 0 && store_has(s, FEATURE_TRUNCATE_FIRST);
 }
 
 /* Clear the set-id bits as Linux does. If the group may not execute the file, the set-group-id bit

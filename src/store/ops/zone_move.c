@@ -39,7 +39,7 @@ struct plan {
 
 bool store_zone_may_move(const struct store *s, const struct store_inode *n)
 {
-	return s->version >= FS_VERSION_0_3 && !s->origin.caller.is_limited &&
+	return store_has(s, FEATURE_ZONE_MOVES) && !s->origin.caller.is_limited &&
 	       access_find_ino(store_access_table(s), n->attr.ino) != NULL;
 }
 
@@ -287,7 +287,7 @@ bool store_zone_copy_opens(const struct store *s, uint64_t ino, uint64_t zone, u
 	const struct access_table *t = store_access_table(s);
 	const struct access_dir *target = access_find_zone(t, to), *dir = access_find_ino(t, ino);
 
-	if (s->version < FS_VERSION_0_3 || target == NULL)
+	if (!store_has(s, FEATURE_ZONE_MOVES) || target == NULL)
 		return false;
 	if (dir == NULL || dir->zone == 0)
 		dir = access_find_zone(t, zone);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include <sys/param.h>
+#include "../older/history.h"
 
 /* In the key of a j record, the position of the kind in this text follows the first number. */
 static const char journal_kinds[] = "CDINX";
@@ -78,7 +79,6 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 	return rc;
 }
 
-/* Continue with the list of one point. Returns true at its end. */
 /* Before FS_VERSION_0_4, images had no owners. Those of a point count for the change after it. */
 static struct store_listed describe_image(const struct store *s, const struct record_point *p,
                                           struct past_cursor at, const struct record_journal *j)
@@ -92,6 +92,7 @@ static struct store_listed describe_image(const struct store *s, const struct re
 	return image;
 }
 
+/* Continue with the list of one point. Returns true at its end. */
 static bool list_point(struct store *s, const struct record_point *p, struct past_cursor *next,
                        uint64_t *left, store_listed_fn *each, void *ctx)
 {
@@ -137,28 +138,15 @@ bool store_list_images(struct store *s, struct past_cursor *next, uint64_t most,
 
 /* ---- writing ---- */
 
-struct record_load *store_load_of(struct store *s, uint64_t mark)
-{
-	for (size_t i = 0; mark > 1 && s->version < FS_VERSION_0_4 && i < RECORD_LOADS; i++)
-		if (s->past.loads[i].id == mark >> 1)
-			return &s->past.loads[i];
-	return NULL;
-}
-
 /* `sign` is 1 or -1. */
 static void count_bytes(struct store *s, struct record_point *point, const struct record_journal *j,
                         int sign)
 {
 	const uint64_t bytes = sign > 0 ? j->bytes : 0 - j->bytes;
-	struct record_load *l = store_load_of(s, j->load);
 
 	point->bytes += bytes;
 	s->past.bytes += bytes;
-	if (l == NULL)
-		return;
-	l->bytes += bytes;
-	if (j->load == record_load_mark(l, true))
-		l->sheddable_bytes += bytes;
+	store_loads_count(s, j->load, bytes);
 }
 
 static void add_encoded(struct store *s, struct past_subject of, struct record_point *point,

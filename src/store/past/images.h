@@ -37,9 +37,6 @@ void store_image_remove(struct store *s, struct past_subject of, struct record_p
 void store_image_replace(struct store *s, struct past_subject of, struct record_point *point,
                          const struct record_image *image);
 
-/* The load of an image; NULL: none, or its place was needed for another one. */
-struct record_load *store_load_of(struct store *s, uint64_t mark);
-
 /* ---- j records: those of a point are sorted by the first number of their subjects ---- */
 
 struct record_key store_journal_key(struct past_subject of, uint64_t point);

@@ -5,26 +5,12 @@
 #include <sys/param.h>
 #include "../../base/units.h"
 #include "../inodes/zones.h"
+#include "../older/history.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
 #include "contents.h"
-#include "former/former.h"
-#include "former/loads.h"
 
 /* ---- images ---- */
-
-/* Whether an image is still waiting to move from a dropped point after `point` to `point`. */
-static bool has_image_on_its_way(struct store *s, struct past_subject of,
-                                 const struct record_point *point)
-{
-	const struct record_point *end = s->points->at + s->points->n;
-	struct record_image image;
-
-	for (point++; point < end && point->is_dropped != 0; point++)
-		if (store_image_get(s, of, point->stamp.index, &image) != 0)
-			return true;
-	return false;
-}
 
 /* Whether a point after `point` has an image of the record. `point` then reads that image, and one of its
  * own would hide it. A zone whose history is off has such images of chunks that were queued for deletion
@@ -37,8 +23,10 @@ static bool has_later_image(struct store *s, struct past_subject of,
 	uint64_t found;
 	int rc;
 
-	if (s->version < FS_VERSION_0_3 || point == &s->points->at[s->points->n - 1])
-		return has_image_on_its_way(s, of, point);
+	if (point == &s->points->at[s->points->n - 1])
+		return false;
+	if (!store_has(s, FEATURE_EXACT_IMAGES))
+		return store_image_is_on_its_way(s, of, point);
 	rc = store_image_seek(s, of, point->stamp.index, &image, &found, &copy);
 	buf_free(&copy);
 	return rc != 0;
@@ -131,7 +119,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 		return true;
 	}
 	if (rc > 0 && is_stamped && mode != PAST_OFF) {
-		if (s->version >= FS_VERSION_0_3 && !had_name_before_entry(s, note))
+		if (store_has(s, FEATURE_EXACT_IMAGES) && !had_name_before_entry(s, note))
 			return false;
 		/* That read has made image.value invalid. */
 		if (store_image_get(s, of, point->stamp.index, &image) <= 0)
@@ -167,7 +155,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 static bool has_changed_since(const struct store *s, const struct store_note *note,
                               const struct record_point *point)
 {
-	if (s->version >= FS_VERSION_0_3 &&
+	if (store_has(s, FEATURE_EXACT_IMAGES) &&
 	    (point->until_index == 0 || note->changed_at < point->until_index))
 		return false;
 	return note->changed_at > point->stamp.index;
@@ -245,9 +233,9 @@ static struct job_points choose_points(struct store *s, const struct fs_op *op)
 
 	if (store_has_wish(s))
 		return follow_wish(s, newest);
-	if (store_past_is_full(s))
+	if (store_past_is_full(s) || store_has_too_many_points(s))
 		return (struct job_points){0};
-	if (s->version >= FS_VERSION_0_3)
+	if (store_has(s, FEATURE_SOURCES))
 		note_reused_names(s, newest);
 	return store_former_choose(s, op);
 }

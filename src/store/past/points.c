@@ -7,10 +7,10 @@
 #include "../../base/mem.h"
 #include "../../base/units.h"
 #include "../access.h"
+#include "../older/history.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
 #include "../records/steady.h"
-#include "former/load_limits.h"
 
 #define LOSS_REPORT_NS (86400 * NS_PER_S)
 
@@ -160,27 +160,12 @@ bool store_has_too_many_points(const struct store *s)
 	return s->points->n > PAST_POINTS_MAX + PAST_POINTS_MAX / 4;
 }
 
-bool store_past_is_full(const struct store *s)
-{
-	const uint64_t most = s->settings.bytes_max + s->settings.bytes_max / 4;
-
-	return (s->past.bytes > most && s->past.bytes > most + store_loads_excused_bytes(s)) ||
-	       store_has_too_many_points(s);
-}
-
-uint64_t store_past_credit_max(const struct store *s)
-{
-	const uint64_t least = 4u << 20; /* so that a small history still follows each change */
-
-	return s->settings.bytes_max / 16 > least ? s->settings.bytes_max / 16 : least;
-}
-
 /* A higher limit ends the report. */
 static void report_loss(const struct store *s, struct past_status *st)
 {
 	const struct record_loss *loss = &s->past.loss;
 
-	if (s->version < FS_VERSION_0_4) {
+	if (!store_has_wish(s)) {
 		store_loads_report(s, st);
 	} else if (loss->bytes_max >= s->settings.bytes_max &&
 	           (uint64_t)store_timer_ns(s) - loss->steady_ns < LOSS_REPORT_NS) {
@@ -212,9 +197,7 @@ struct past_status store_past_status(const struct store *s)
 		return st;
 	st.oldest_index = oldest->stamp.index;
 	st.oldest_ns = (int64_t)oldest->stamp.date_ns;
-	st.is_sampling = s->version < FS_VERSION_0_4 && s->past.credit < 1024;
-	st.is_full =
-	        s->version < FS_VERSION_0_4 ? store_past_is_full(s) : store_has_too_many_points(s);
+	st.is_full = store_has_too_many_points(s);
 	report_loss(s, &st);
 	return st;
 }

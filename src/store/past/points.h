@@ -15,6 +15,20 @@ struct store_points {
 	struct record_point_name names[PAST_NAMES_MAX]; /* by the number in their keys */
 };
 
+/* The ids of three accounts. All 0: the change has no job. */
+struct job_payer {
+	uint64_t job, host, program;
+};
+
+/* The points that the present entry gets, and the accounts that pay for them. */
+struct job_points {
+	bool before, after;
+	bool is_precious;   /* the point that shows this change must not be a sample */
+	uint64_t sample_ns; /* see past_wish.sample_s */
+	struct job_payer payer;
+	bool charges_program;
+};
+
 /* The number of points before the log index. */
 size_t store_points_before(const struct store *s, uint64_t index);
 /* The newest point at or before the log index that is not dropped; NULL: none. */
@@ -36,10 +50,6 @@ void store_point_save(struct store *s, const struct record_point *p);
 void store_points_remove_dropped(struct store *s, size_t n);
 /* Write name number `i`, or delete it if it is empty. */
 void store_point_name_save(struct store *s, size_t i);
-
-/* For former/: whether the history is so large that it gets no more points, and the highest credit. */
-bool store_past_is_full(const struct store *s);
-uint64_t store_past_credit_max(const struct store *s);
 
 void store_settings_save(struct store *s);
 /* Call this after etcd's API has stored a value, outside of a trial. If the value is too large for the

@@ -57,9 +57,9 @@ void store_authors_enter(struct store *s)
 {
 	const struct change_source *source = &s->origin.source;
 
-	if (s->version >= FS_VERSION_0_2)
+	if (store_has(s, FEATURE_AUTHORS))
 		s->author = enter_name(s, s->origin.caller.id, s->origin.author, STORE_AUTHORS_MAX);
-	if (s->version < FS_VERSION_0_3 || source->job == 0)
+	if (!store_has(s, FEATURE_SOURCES) || source->job == 0)
 		return;
 	s->source = (struct record_source){source->job, .command = source->command};
 	s->source.program = enter_name(s, 0, source->program, STORE_AUTHORS_MAX / 4);
@@ -68,7 +68,7 @@ void store_authors_enter(struct store *s)
 
 uint64_t store_author_uid(const struct store *s)
 {
-	return s->origin.has_uid && s->version >= FS_VERSION_0_2 ? s->origin.uid + 1ull : 0;
+	return s->origin.has_uid && store_has(s, FEATURE_AUTHORS) ? s->origin.uid + 1ull : 0;
 }
 
 struct fs_str store_author_name(const struct store *s, uint64_t number)

@@ -8,7 +8,7 @@
 /* Use this as the zone of a record that is saved whatever the modes are. */
 #define STORE_ZONE_ALWAYS UINT64_MAX
 
-/* How busy the inodes of a change were (inodes/pace.c). The calmest one counts. */
+/* How busy the inodes of a change were (older/pace.c). The calmest one counts. */
 enum store_pace {
 	PACE_NONE,  /* the entry has changed nothing that users see */
 	PACE_HOT,   /* a machine changes it again and again */
@@ -50,12 +50,6 @@ struct store_notes {
 static inline bool store_keeps_past(const struct store *s)
 {
 	return s->settings.mode == PAST_ON || s->settings.mode == PAST_METADATA;
-}
-
-/* Whether the leader has chosen the points of the present entry. Otherwise past/former/ does. */
-static inline bool store_has_wish(const struct store *s)
-{
-	return s->version >= FS_VERSION_0_4;
 }
 
 /* The size of the largest file whose contents `point` has; it may be PAST_NOW. */

@@ -24,7 +24,7 @@ struct record_settings {
 	uint64_t large_from;
 };
 
-/* What a job or a host has done lately (past/former/jobs.c). The times are on the steady clock. */
+/* What a job or a host has done lately (older/jobs.c). The times are on the steady clock. */
 struct record_account {
 	uint64_t id;               /* 0: neither this place nor a later one is used */
 	uint64_t last_ns, changes; /* a job's last change, and its changes since a pause */
@@ -34,7 +34,7 @@ struct record_account {
 
 enum load_removal { LOAD_REMOVES_NAME = 1, LOAD_REMOVES_TREE = 2 };
 
-/* The images that one job has caused (past/former/loads.c). */
+/* The images that one job has caused (older/loads.c). */
 struct record_load {
 	uint64_t id; /* the log index of its first change; 0: this place is free */
 	uint64_t job, date_ns;
@@ -64,10 +64,10 @@ struct record_loss {
 /* Record m: the main record of the past. Like M, it is written at a commit, and is in no digest. */
 struct record_past {
 	uint64_t digest, bytes; /* of all other records of the past */
-	uint64_t credit;        /* past/former/: bytes that new points may use */
+	uint64_t credit;        /* older/: bytes that new points may use */
 	union {
 		uint64_t owner;     /* of the last change (model/past.h) */
-		uint64_t credit_ns; /* past/former/: when the credit last grew */
+		uint64_t credit_ns; /* older/: when the credit last grew */
 	};
 	uint64_t point_ns;           /* when the newest point was made, on the steady clock */
 	struct record_stamp pending; /* the last change, if it is in no point yet; else all 0 */
@@ -75,7 +75,7 @@ struct record_past {
 	uint64_t has_precious, has_removal;
 	union {
 		struct record_loss loss;
-		struct record_load loads[RECORD_LOADS]; /* past/former/, like the accounts */
+		struct record_load loads[RECORD_LOADS]; /* older/, like the accounts */
 	};
 	struct record_account accounts[RECORD_ACCOUNTS];
 };

@@ -163,7 +163,7 @@ struct store_inode {
 	bool has_new_names; /* a directory: that command has changed only names in it, and has a job */
 	union {
 		uint64_t remover; /* without a name: the owner (model/past.h) of its removal; else 0 */
-		uint64_t pace;    /* before FS_VERSION_0_4: see inodes/pace.c */
+		uint64_t pace;    /* before FS_VERSION_0_4: see older/pace.c */
 	};
 	/* A small file's content, or a symlink's target: attr.size bytes. */
 	uint8_t data[STORE_INLINE_BYTES];
@@ -223,7 +223,7 @@ struct record_session {
 	uint64_t caches;     /* 1: its client may have a lease */
 	uint64_t etcd_lease; /* not 0: the session has no client, but is this lease of etcd's API */
 	uint64_t caller;     /* id of the certificate that the session belongs to; 0: not known */
-	/* The latest changes of the session, while the history is on: see past/former/. */
+	/* The latest changes of the session, while the history is on: see older/. */
 	uint64_t run;      /* changes at human pace without a pause */
 	uint64_t run_ns;   /* about when it made the last one, on the steady clock */
 	uint64_t removes;  /* 1: they have removed names */

@@ -16,6 +16,7 @@
 #define RFS_STORE_RECORDS_STATE_H
 
 #include "../../engine/engine.h"
+#include "../older/features.h"
 #include "past_record.h"
 #include "record.h"
 #include "store_limits.h"
@@ -97,6 +98,17 @@ struct store {
 	struct store_membership *membership;
 	struct store_flusher *flusher;
 };
+
+static inline bool store_has(const struct store *s, enum store_feature feature)
+{
+	return s->version >= (uint64_t)feature;
+}
+
+/* Whether the leader has chosen the points of the present entry. Otherwise older/history.h does. */
+static inline bool store_has_wish(const struct store *s)
+{
+	return store_has(s, FEATURE_WISH);
+}
 
 /* Store an error in s->fail, unless there was an earlier one. Returns STORE_FAILED. */
 int store_fail(struct store *s, int code, const char *fmt, ...)

@@ -13,7 +13,7 @@ void store_steady_advance(struct store *s, uint64_t steady_ns)
 {
 	const struct record_key k = record_key(RECORD_STEADY, 0, 0);
 
-	if (s->version < FS_VERSION_0_2)
+	if (!store_has(s, FEATURE_STEADY_CLOCK))
 		return;
 	if (steady_ns > INT64_MAX)
 		steady_ns = INT64_MAX;

@@ -352,7 +352,7 @@ static bool can_be_granted(const struct lock_file *f, const struct lock *l)
 static int find_refusal(struct store *s, const struct lock_file *f, const struct record_lock *ask)
 {
 	const struct lock_holder *h = lock_holder_find(s, ask->session);
-	const bool is_claim = ask->since != 0 && s->version >= FS_VERSION_0_2;
+	const bool is_claim = ask->since != 0 && store_has(s, FEATURE_LOCK_KEEPER);
 
 	if (lock_is_mapped_by_other(s, f, ask) && lock_blocker(f, ask) == NULL)
 		return -ENOLCK;
@@ -370,7 +370,7 @@ static void end_wait(struct store *s, struct lock_file *f, struct lock *l)
 	int rc = 0;
 
 	lock_remove(s, f, l);
-	if (s->version >= FS_VERSION_0_4 && (rc = find_refusal(s, f, &r)) == 0 &&
+	if (store_has(s, FEATURE_WAITING_MAPS) && (rc = find_refusal(s, f, &r)) == 0 &&
 	    ((r.flags & RECORD_LOCK_MAPS) != 0 || !has_locked_bytes(f, r.session)))
 		note_mapping(s, f, &r);
 	if (rc == 0)
@@ -440,7 +440,7 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
 	if (!wait)
 		return -EAGAIN;
 	ask->flags |= RECORD_LOCK_WAITS;
-	if (s->version < FS_VERSION_0_4)
+	if (!store_has(s, FEATURE_WAITING_MAPS))
 		ask->flags &= ~(uint64_t)RECORD_LOCK_MAPS;
 	if (owner_holds_locks(s, ask))
 		ask->flags |= RECORD_LOCK_JUMPS;

@@ -177,7 +177,8 @@ static const char *check_record(struct store_import *im, struct engine_bytes key
 
 	if (bad != NULL)
 		return bad;
-	if (parts.kind == RECORD_HISTORY ? im->version < FS_VERSION_0_3 : !record_is_replicated(parts.kind))
+	if (parts.kind == RECORD_HISTORY ? im->version < FEATURE_SENT_EVENTS
+	                                 : !record_is_replicated(parts.kind))
 		return "this kind of record is local to one node and cannot be imported";
 	if (engine_bytes_cmp(record_key_bytes(&im->last), key) >= 0)
 		return "the records of the snapshot are not in the order of their keys";

@@ -118,7 +118,7 @@ void store_snapshot_make_bare(struct store_snapshot *sn, uint64_t epoch)
 
 void store_snapshot_add_events(struct store_snapshot *sn)
 {
-	sn->has_events = sn->s->version >= FS_VERSION_0_3;
+	sn->has_events = store_has(sn->s, FEATURE_SENT_EVENTS);
 }
 
 void store_snapshot_close(struct store_snapshot *sn)

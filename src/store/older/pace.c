@@ -7,12 +7,11 @@
  *
  * Machines also replace files, or use new names. So a new inode is quick in a quick directory, and hot
  * for its first minute in a hot one. */
-#include "pace.h"
+#include "history.h"
 
 #include <sys/param.h>
 #include "../../base/units.h"
-#include "../records/notes.h"
-#include "zones.h"
+#include "../inodes/zones.h"
 
 #define RUN_MAX       32u
 #define RUN_INHERITED (RUN_MAX + 1)

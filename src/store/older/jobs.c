@@ -7,12 +7,12 @@
  *
  * An account says when its debt will be paid, so it needs no timer. The accounts are in the record m, and
  * all numbers here belong to the protocol version. */
-#include "jobs.h"
+#include "history.h"
 
 #include <sys/param.h>
-#include "../../../base/units.h"
-#include "../../records/notes.h"
-#include "../../records/steady.h"
+#include "../../base/units.h"
+#include "../past/points.h"
+#include "../records/steady.h"
 
 #define FIRST_CHANGES 8u     /* a job with more changes is probably no single edit */
 #define EARLY_CHANGES 64u    /* so many get a point each */

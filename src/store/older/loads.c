@@ -1,13 +1,13 @@
 /* A load is the images of one job. Each image has the number of its load, and the record m has the sums of
  * a few loads. All numbers here belong to the protocol version. */
-#include "loads.h"
+#include "history.h"
 
 #include <sys/param.h>
-#include "../../../base/units.h"
-#include "../../large_jobs.h"
-#include "../../records/steady.h"
-#include "../contents.h"
-#include "load_limits.h"
+#include "../../base/units.h"
+#include "../large_jobs.h"
+#include "../past/images.h"
+#include "../records/steady.h"
+#include "../past/contents.h"
 
 #define LIFE_NS                                                                                    \
 	(600 * NS_PER_S)   /* a longer job gets a new load, so a slow service is never large */
@@ -232,4 +232,18 @@ void store_loads_shed(struct store *s)
 			return;
 	}
 	l->next = (struct past_cursor){0};
+}
+
+/* ---- before FEATURE_EXACT_IMAGES ---- */
+
+bool store_image_is_on_its_way(struct store *s, struct past_subject of,
+                               const struct record_point *point)
+{
+	const struct record_point *end = s->points->at + s->points->n;
+	struct record_image image;
+
+	for (point++; point < end && point->is_dropped != 0; point++)
+		if (store_image_get(s, of, point->stamp.index, &image) != 0)
+			return true;
+	return false;
 }

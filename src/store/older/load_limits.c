@@ -1,17 +1,36 @@
 /* The size of a job is known only at its end, and the contents of removed files arrive even later, when
  * the files are freed. So the leader drops no points for a load that is still growing. All numbers here
  * belong to the protocol version. */
-#include "load_limits.h"
+#include "history.h"
 
 #include <sys/param.h>
-#include "../../../base/units.h"
-#include "../../large_jobs.h"
-#include "../../records/steady.h"
+#include "../../base/units.h"
+#include "../large_jobs.h"
+#include "../records/steady.h"
 
 #define FREEING_NS         (30 * NS_PER_S)  /* removed files are usually freed within this time */
 #define RECENT_NS          (600 * NS_PER_S) /* those that a mount has used stay longer */
 #define REPORT_NS          (86400 * NS_PER_S)
 #define SPARED_BYTES_LEAST (32ull << 20)
+
+struct record_load *store_load_of(struct store *s, uint64_t mark)
+{
+	for (size_t i = 0; mark > 1 && !store_has_wish(s) && i < RECORD_LOADS; i++)
+		if (s->past.loads[i].id == mark >> 1)
+			return &s->past.loads[i];
+	return NULL;
+}
+
+void store_loads_count(struct store *s, uint64_t mark, uint64_t bytes)
+{
+	struct record_load *l = store_load_of(s, mark);
+
+	if (l == NULL)
+		return;
+	l->bytes += bytes;
+	if (mark == record_load_mark(l, true))
+		l->sheddable_bytes += bytes;
+}
 
 bool store_time_is_within(uint64_t then_ns, uint64_t span_ns, uint64_t now_ns)
 {
@@ -52,7 +71,7 @@ uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
 	const struct record_load *l;
 	uint64_t rest = 0;
 
-	if (s->version >= FS_VERSION_0_4)
+	if (store_has_wish(s))
 		return 0;
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
 		if (store_load_is_large(s, l))
@@ -62,7 +81,8 @@ uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
 	return growing_bytes(s, now_ns) + MIN(rest, MAX(s->settings.bytes_max, SPARED_BYTES_LEAST));
 }
 
-uint64_t store_loads_excused_bytes(const struct store *s)
+/* The bytes that must not stop new points: store_past_spared_bytes(), and those that can be shed. */
+static uint64_t excused_bytes(const struct store *s)
 {
 	const struct record_load *l;
 	uint64_t bytes = store_past_spared_bytes(s, (uint64_t)store_timer_ns(s));
@@ -71,6 +91,13 @@ uint64_t store_loads_excused_bytes(const struct store *s)
 		if (store_load_is_large(s, l))
 			bytes += l->sheddable_bytes;
 	return bytes;
+}
+
+bool store_past_is_full(const struct store *s)
+{
+	const uint64_t most = s->settings.bytes_max + s->settings.bytes_max / 4;
+
+	return s->past.bytes > most && s->past.bytes > most + excused_bytes(s);
 }
 
 size_t store_loads_find_sheddable(const struct store *s)
@@ -87,7 +114,7 @@ size_t store_loads_find_sheddable(const struct store *s)
 
 bool store_past_must_shed(const struct store *s, uint64_t now_ns)
 {
-	return s->version < FS_VERSION_0_4 && store_loads_find_sheddable(s) < RECORD_LOADS &&
+	return !store_has_wish(s) && store_loads_find_sheddable(s) < RECORD_LOADS &&
 	       s->past.bytes > s->settings.bytes_max + growing_bytes(s, now_ns);
 }
 
@@ -95,6 +122,8 @@ void store_loads_report(const struct store *s, struct past_status *st)
 {
 	const struct record_load *l;
 
+	st->is_sampling = s->past.credit < 1024;
+	st->is_full = st->is_full || store_past_is_full(s);
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++) {
 		if (l->has_lost == 0 || l->bytes == 0 || !store_load_is_large(s, l) ||
 		    !store_time_is_within(l->grown_ns, REPORT_NS, (uint64_t)store_timer_ns(s)) ||

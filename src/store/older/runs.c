@@ -1,14 +1,13 @@
 /* A change without a job gets a point before and after it if it is at human pace. Three limits keep
  * machines from making such points: the pace of each inode, the run of each session, and the credit of the
  * cluster. Any change gets a point before it if the newest one is a minute old. */
-#include "former.h"
+#include "history.h"
 
 #include <sys/param.h>
-#include "../../../base/units.h"
-#include "../../inodes/pace.h"
-#include "../../records/notes.h"
-#include "../../records/steady.h"
-#include "../../sessions/session.h"
+#include "../../base/units.h"
+#include "../past/points.h"
+#include "../records/steady.h"
+#include "../sessions/session.h"
 
 #define SAMPLE_NS        (60 * NS_PER_S)
 #define RUN_MAX          64u  /* points of a session without a pause */
@@ -16,6 +15,13 @@
 #define TURN_SEQS_MIN    32u  /* commands of a session between two turns that count */
 #define POINT_CREDIT     512u /* what a point costs, apart from its images */
 #define CREDIT_PER_S_MIN 100u
+
+uint64_t store_past_credit_max(const struct store *s)
+{
+	const uint64_t least = 4u << 20; /* so that a small history still follows each change */
+
+	return s->settings.bytes_max / 16 > least ? s->settings.bytes_max / 16 : least;
+}
 
 static void add_credit(struct store *s, uint64_t now_ns)
 {
@@ -77,7 +83,7 @@ struct job_points store_former_choose(struct store *s, const struct fs_op *op)
 {
 	struct job_points points = {0};
 
-	if (s->version >= FS_VERSION_0_3)
+	if (store_has(s, FEATURE_SOURCES))
 		points = store_jobs_choose(s, &s->points->at[s->points->n - 1]);
 	if (s->source.job == 0 && is_at_human_pace(s, op, (uint64_t)store_timer_ns(s)))
 		points.before = points.after = true;
@@ -91,4 +97,16 @@ void store_former_charge(struct store *s, const struct job_points *points, uint6
 		s->past.credit -= MIN(s->past.credit, POINT_CREDIT + bytes);
 	else
 		store_jobs_charge(s, points, bytes);
+}
+
+void store_former_forget(struct store *s)
+{
+	const struct record_past *m = &s->past;
+
+	s->past = (struct record_past){m->digest,
+	                               m->bytes,
+	                               .point_ns = m->point_ns,
+	                               .pending = m->pending,
+	                               .has_precious = m->has_precious,
+	                               .has_removal = m->has_removal};
 }
