@@ -467,11 +467,6 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 /* ---- properties ---- */
 
-bool fs_op_is_known(enum fs_op_kind kind)
-{
-	return fs_op_row(kind)->version != UINT32_MAX;
-}
-
 const char *fs_op_name(enum fs_op_kind kind)
 {
 	return fs_op_row(kind)->name;

@@ -149,7 +149,5 @@ struct fs_op_row {
 /* The row of an operation. For a number that is no kind, a row with the name "?", the version
  * UINT32_MAX, no traits and no arguments. */
 const struct fs_op_row *fs_op_row(enum fs_op_kind kind);
-/* Whether this program can execute operations of this kind. FS_OP_NONE is not such a kind. */
-bool fs_op_is_known(enum fs_op_kind kind);
 
 #endif

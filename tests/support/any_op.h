@@ -12,6 +12,12 @@
 #define ANY_SESSIONS     4u
 #define ANY_RECORD_BYTES 48u /* bytes of input from which one log entry or one frame is made */
 
+/* Whether this program can execute operations of this kind. FS_OP_NONE is not such a kind. */
+static inline bool fs_op_is_known(enum fs_op_kind kind)
+{
+	return fs_op_row(kind)->version != UINT32_MAX;
+}
+
 /* Input of a fuzzer that has not been used yet. After its end, all bytes read as zero. */
 struct any_input {
 	const uint8_t *p;

@@ -50,12 +50,10 @@ uint64_t store_content_delete_chunk(struct store *s, struct store_content conten
 void store_content_drop(struct store *s, struct store_content content, uint64_t from, uint64_t end,
                         uint64_t most, struct store_dropped *gone)
 {
-	struct record_key prefix = record_prefix_of(RECORD_WEIGHT, content.number),
-	                  k = record_key(RECORD_WEIGHT, content.number, from);
 	struct store_walk w;
 
 	*gone = (struct store_dropped){.next = from};
-	store_walk_open(s, &w, &prefix, &k);
+	store_walk_range(s, &w, RECORD_WEIGHT, content.number, from);
 	while (gone->chunks < most && store_walk_next(s, &w) > 0 && w.key.second < end) {
 		gone->chunks++;
 		gone->blocks += store_content_delete_chunk(s, content, w.key.second);

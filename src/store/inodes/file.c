@@ -340,13 +340,11 @@ uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset
  * lseek(2) allows this, and other clients must not wait for a search through a large file. */
 static int seek_chunk(struct store *s, uint64_t content, uint64_t chunk, bool hole, uint64_t *found)
 {
-	struct record_key prefix = record_prefix_of(RECORD_WEIGHT, content),
-	                  from = record_key(RECORD_WEIGHT, content, chunk);
 	uint64_t expected = chunk;
 	struct store_walk w;
 	int rc;
 
-	store_walk_open(s, &w, &prefix, &from);
+	store_walk_range(s, &w, RECORD_WEIGHT, content, chunk);
 	while ((rc = store_walk_next(s, &w)) > 0 && hole && w.key.second == expected) {
 		if (++expected - chunk >= STORE_SEEK_CHUNKS_MAX) {
 			expected = UINT64_MAX;

@@ -102,20 +102,13 @@ struct dir_search {
 
 static int list_all_names(struct store *s, const struct dir_search *ds)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, ds->dir.ino);
 	struct record_dentry d;
 	struct store_walk w;
 	int rc = 0;
 
-	store_walk_open(s, &w, &prefix, NULL);
-	while (rc == 0 && (rc = store_walk_next(s, &w)) > 0) {
-		const char *bad = record_get_dentry(w.value, &d);
-
-		if (bad != NULL)
-			rc = store_fail_record(s, w.key_bytes, bad);
-		else
-			rc = d.ino != 0 ? add_entry(ds->q, ds->range, &ds->dir, &d) : 0;
-	}
+	store_walk_range(s, &w, RECORD_DENTRY, ds->dir.ino, 0);
+	while (rc == 0 && (rc = store_dir_next(s, &w, &d)) > 0)
+		rc = add_entry(ds->q, ds->range, &ds->dir, &d);
 	store_walk_close(&w);
 	return rc;
 }

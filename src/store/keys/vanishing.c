@@ -50,8 +50,6 @@ static size_t read_owned(struct store *s, struct store_walk *w, uint64_t inos[ST
 void store_each_owned(struct store *s, uint64_t session,
                       bool (*each)(struct store *s, struct store_inode *n, void *ctx), void *ctx)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_OWNED, session),
-	                        from = record_key(RECORD_OWNED, session, 1);
 	uint64_t inos[STORE_PREFETCH_MAX];
 	bool goes_on = true;
 	struct store_inode n;
@@ -59,7 +57,7 @@ void store_each_owned(struct store *s, uint64_t session,
 
 	if (store_owned_count(s, session) == 0)
 		return;
-	store_walk_open(s, &w, &prefix, &from);
+	store_walk_range(s, &w, RECORD_OWNED, session, 1);
 	for (size_t count; goes_on && (count = read_owned(s, &w, inos)) > 0;)
 		for (size_t i = 0; goes_on && i < count; i++)
 			goes_on = store_inode_load(s, inos[i], STORE_FAILED, &n) == 0 &&

@@ -44,10 +44,9 @@ void store_orphan_free(struct store *s, uint64_t session, uint64_t ino)
 
 void store_orphans_free(struct store *s, uint64_t session)
 {
-	struct record_key prefix = record_prefix_of(RECORD_ORPHAN, session);
 	struct store_walk w;
 
-	store_walk_open(s, &w, &prefix, NULL);
+	store_walk_range(s, &w, RECORD_ORPHAN, session, 0);
 	while (store_walk_next(s, &w) > 0)
 		store_orphan_free(s, session, w.key.second);
 	store_walk_close(&w);

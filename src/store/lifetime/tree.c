@@ -66,12 +66,11 @@ static int remove_name(struct store *s, const struct store_walk *w, struct store
  * s->limits.tree_at_once. */
 static int count_names(struct store *s, uint64_t dir, uint64_t *names)
 {
-	struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
 	struct record_dentry d;
 	struct store_walk w;
 	int rc = 0;
 
-	store_walk_open(s, &w, &prefix, NULL);
+	store_walk_range(s, &w, RECORD_DENTRY, dir, 0);
 	while (rc >= 0 && *names <= s->limits.tree_at_once && (rc = store_walk_next(s, &w)) > 0) {
 		(*names)++;
 		if (record_get_dentry(w.value, &d) == NULL && d.ino != 0 &&
@@ -85,12 +84,11 @@ static int count_names(struct store *s, uint64_t dir, uint64_t *names)
 static void remove_tree_now(struct store *s, struct store_inode *top, struct store_full_path *path)
 {
 	const struct fs_str top_path = path->text;
-	struct record_key prefix = record_prefix_of(RECORD_DENTRY, top->attr.ino);
 	struct store_inode n;
 	struct store_walk w;
 	int rc;
 
-	store_walk_open(s, &w, &prefix, NULL);
+	store_walk_range(s, &w, RECORD_DENTRY, top->attr.ino, 0);
 	while (store_walk_next(s, &w) > 0 && (rc = remove_name(s, &w, path, &n)) >= 0) {
 		if (rc == 1 && S_ISDIR(n.attr.mode))
 			remove_tree_now(s, &n, path);
@@ -185,14 +183,12 @@ static void free_named(struct store *s, struct store_inode *dir, struct store_in
 static void remove_names(struct store *s, struct store_inode *dir, uint64_t most, uint64_t *removed)
 {
 	uint64_t ino = dir->attr.ino;
-	struct record_key prefix = record_prefix_of(RECORD_DENTRY, ino),
-	                  from = record_key(RECORD_DENTRY, ino,
-	                                    s->trees->emptied == ino ? s->trees->emptied_upto : 0);
 	struct store_inode n = {0};
 	struct store_walk w;
 
+	store_walk_range(s, &w, RECORD_DENTRY, ino,
+	                 s->trees->emptied == ino ? s->trees->emptied_upto : 0);
 	s->trees->emptied = ino;
-	store_walk_open(s, &w, &prefix, &from);
 	while (store_walk_next(s, &w) > 0 &&
 	       (*removed < most || w.key.second % STORE_DENTRY_ORDINALS != 0)) {
 		(*removed)++;

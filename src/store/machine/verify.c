@@ -563,14 +563,12 @@ static bool has_chunks(const struct seen *n)
  * chunks may be beyond the end of the file. */
 static const char *check_tail(struct verify *v, const struct seen *n, const struct seen *c)
 {
-	struct record_key prefix = record_prefix_of(RECORD_CHUNK, c->ino),
-	                  from = record_key(RECORD_CHUNK, c->ino, n->attr.size / STORE_CHUNK_BYTES);
 	const char *bad = NULL;
 	struct store_walk w;
 
 	if (c->tail < (n->attr.size + STORE_CHUNK_BYTES - 1) / STORE_CHUNK_BYTES)
 		return "chunks that the file still needs are being deleted";
-	store_walk_open(v->s, &w, &prefix, &from);
+	store_walk_range(v->s, &w, RECORD_CHUNK, c->ino, n->attr.size / STORE_CHUNK_BYTES);
 	while (bad == NULL && store_walk_next(v->s, &w) > 0 && w.key.second < c->tail)
 		if (w.key.second * STORE_CHUNK_BYTES + w.value.len > n->attr.size)
 			bad = "the file has chunks beyond its end";

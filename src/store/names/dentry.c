@@ -23,6 +23,21 @@ int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_
 	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
 }
 
+int store_dir_next(struct store *s, struct store_walk *w, struct record_dentry *d)
+{
+	int rc;
+
+	while ((rc = store_walk_next(s, w)) > 0) {
+		const char *bad = record_get_dentry(w->value, d);
+
+		if (bad != NULL)
+			return store_fail_record(s, w->key_bytes, bad);
+		if (d->ino != 0)
+			break;
+	}
+	return rc;
+}
+
 int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot)
 {
 	uint64_t cookie = store_dir_cookie(s, name), end = cookie + STORE_DENTRY_ORDINALS;

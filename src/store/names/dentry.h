@@ -54,6 +54,8 @@ int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct s
 /* Read the record of a name; `cookie` identifies it. 1: found, and d->name is borrowed until the
  * next record is read. 0: there is no such record. */
 int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d);
+/* Like store_walk_next(), for a walk over D records. It decodes them, and skips placeholders. */
+int store_dir_next(struct store *s, struct store_walk *w, struct record_dentry *d);
 /* Read a name that an inode refers to. Returns false if it is missing; then the store has failed. */
 bool store_name_load(struct store *s, struct record_name r, struct store_name_copy *copy);
 /* The lowest cookie that a name with the same hash as `name` can have. */

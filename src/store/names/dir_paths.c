@@ -319,11 +319,10 @@ uint64_t store_paths_table(struct store *s)
 
 static bool has_collision(struct store *s, uint64_t dir)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
 	struct store_walk w;
 	int rc;
 
-	store_walk_open(s, &w, &prefix, NULL);
+	store_walk_range(s, &w, RECORD_DENTRY, dir, 0);
 	do
 		rc = store_walk_next(s, &w);
 	while (rc > 0 && w.key.second % STORE_DENTRY_ORDINALS == 0);

@@ -48,12 +48,10 @@ void store_name_link(struct store *s, struct store_inode *n, const struct store_
 static bool load_next_name(struct store *s, uint64_t ino, uint64_t *second,
                            struct store_name_copy *copy)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_NAME, ino),
-	                        from = record_key(RECORD_NAME, ino, *second);
 	struct record_name r = {0};
 	struct store_walk w;
 
-	store_walk_open(s, &w, &prefix, &from);
+	store_walk_range(s, &w, RECORD_NAME, ino, *second);
 	if (store_walk_next(s, &w) != 1 || record_get_numbers(w.value, &r, sizeof(r)) != NULL)
 		store_fail(s, RFS_ECORRUPT, "inode %llu has more links than names",
 		           (unsigned long long)ino);

@@ -130,14 +130,12 @@ void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct 
 /* Add some names from the cookie `progress` on to the trie. Returns the new progress. */
 static uint64_t sort_names(struct store *s, uint64_t dir, uint64_t progress)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir),
-	                        from = record_key(RECORD_DENTRY, dir, progress);
 	struct buf text = {0};
 	struct trie_entry e;
 	struct store_walk w;
 	int rc;
 
-	store_walk_open(s, &w, &prefix, &from);
+	store_walk_range(s, &w, RECORD_DENTRY, dir, progress);
 	for (size_t done = 0; (rc = store_walk_next(s, &w)) > 0 && done < s->limits.sort_steps;
 	     done += 1 + text.len / BYTES_PER_STEP)
 		if (make_entry(s, w.value, &text, &e))

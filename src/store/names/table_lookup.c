@@ -34,20 +34,13 @@ bool store_table_has(struct store *s, struct fs_str path, enum etcd_spelling spe
 
 static int list_table(struct store *s, uint64_t table, store_table_fn *each, void *ctx)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, table);
 	struct record_dentry d;
 	struct store_walk w;
 	int rc = 0;
 
-	store_walk_open(s, &w, &prefix, NULL);
-	while (rc == 0 && (rc = store_walk_next(s, &w)) > 0) {
-		const char *bad = record_get_dentry(w.value, &d);
-
-		if (bad != NULL)
-			rc = store_fail_record(s, w.key_bytes, bad);
-		else
-			rc = d.ino != 0 ? each(s, &d, ctx) : 0;
-	}
+	store_walk_range(s, &w, RECORD_DENTRY, table, 0);
+	while (rc == 0 && (rc = store_dir_next(s, &w, &d)) > 0)
+		rc = each(s, &d, ctx);
 	store_walk_close(&w);
 	return rc;
 }

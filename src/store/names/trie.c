@@ -322,15 +322,11 @@ static int visit_record(struct store *s, struct trie_walk *t, const struct store
 static int visit_node(struct store *s, struct trie_walk *t, uint64_t node, struct fs_str prefix)
 {
 	const bool has_start = count_common_bytes(prefix, t->span.from) == prefix.len;
-	const struct record_key all = record_prefix_of(RECORD_SORTED, node),
-	                        from = record_key(
-	                                RECORD_SORTED, node,
-	                                has_start ? digit_of(skip_bytes(t->span.from, prefix.len))
-	                                          : 0);
 	struct store_walk w;
 	int rc = 0;
 
-	store_walk_open(s, &w, &all, &from);
+	store_walk_range(s, &w, RECORD_SORTED, node,
+	                 has_start ? digit_of(skip_bytes(t->span.from, prefix.len)) : 0);
 	while (rc == 0 && store_walk_next(s, &w) > 0)
 		rc = visit_record(s, t, &w, prefix.len);
 	store_walk_close(&w);
@@ -361,7 +357,6 @@ int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store
 
 const char *store_trie_check_record(struct store *s, const struct store_walk *w, bool *is_entry)
 {
-	struct record_key node;
 	struct store_walk below;
 	struct item it;
 	const char *bad = decode_item(w->value, w->key.second, &it);
@@ -371,8 +366,7 @@ const char *store_trie_check_record(struct store *s, const struct store_walk *w,
 		return bad;
 	if (it.count == 0)
 		return "this link has no sorted names below it";
-	node = record_prefix_of(RECORD_SORTED, it.node);
-	store_walk_open(s, &below, &node, NULL);
+	store_walk_range(s, &below, RECORD_SORTED, it.node, 0);
 	for (; store_walk_next(s, &below) > 0; it.count--)
 		it.digits ^= below.key.second;
 	store_walk_close(&below);

@@ -180,14 +180,12 @@ void store_loads_assign(struct store *s, struct record_load *l, struct past_subj
 static bool shed_at_point(struct store *s, struct record_load *l, struct record_point *point,
                           uint64_t *steps)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, point->stamp.index),
-	                        from = record_past_key(RECORD_JOURNAL, point->stamp.index,
-	                                               l->next.first, l->next.second);
 	const uint64_t sheddable_before = l->sheddable_bytes;
 	bool continues = true;
 	struct store_walk w;
 
-	store_walk_open(s, &w, &prefix, &from);
+	store_journal_open(s, &w,
+	                   (struct past_cursor){point->stamp.index, l->next.first, l->next.second});
 	while (continues && store_walk_next(s, &w) == 1) {
 		struct record_journal j;
 		struct past_subject of;

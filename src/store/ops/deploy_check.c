@@ -92,25 +92,20 @@ static int hash_name(struct checking *c, uint64_t dir, const struct record_dentr
 
 static int hash_dir(struct checking *c, uint64_t dir, unsigned depth)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
 	const size_t dir_len = c->path.len;
 	struct record_dentry d;
 	struct store_walk w;
 	int rc = 0;
 
-	store_walk_open(c->s, &w, &prefix, NULL);
-	while (rc == 0 && store_walk_next(c->s, &w) > 0) {
-		const char *bad = record_get_dentry(w.value, &d);
-
-		if (bad != NULL) {
-			rc = store_fail_record(c->s, w.key_bytes, bad);
-		} else if (d.ino != 0 && !key_table_is_name(dir, d.name)) {
-			set_last_name(c, dir_len, d.name);
-			rc = hash_name(c, dir, &d, depth);
-		}
+	store_walk_range(c->s, &w, RECORD_DENTRY, dir, 0);
+	while (rc == 0 && store_dir_next(c->s, &w, &d) > 0) {
+		if (key_table_is_name(dir, d.name))
+			continue;
+		set_last_name(c, dir_len, d.name);
+		rc = hash_name(c, dir, &d, depth);
 	}
 	store_walk_close(&w);
-	return rc;
+	return rc != 0 ? rc : store_status(c->s);
 }
 
 static int check_fingerprint(struct checking *c, const struct fs_op *op)

@@ -69,12 +69,11 @@ static void touch_entry(struct store *s, struct footprint *f, uint64_t dir, stru
 
 static void touch_tree(struct store *s, struct footprint *f, uint64_t dir)
 {
-	struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
 	struct record_dentry d;
 	struct store_walk w;
 
 	footprint_add(f, object_of_inode(dir), FOOTPRINT_DEPENDS);
-	store_walk_open(s, &w, &prefix, NULL);
+	store_walk_range(s, &w, RECORD_DENTRY, dir, 0);
 	while (f->n <= ITEMS_MAX && store_walk_next(s, &w) > 0) {
 		if (record_get_dentry(w.value, &d) != NULL || d.ino == 0)
 			continue;

@@ -95,13 +95,11 @@ static bool is_listed(const struct store *s, const struct fs_op *op, const struc
 
 static int list_all_names(struct store *s, const struct fs_op *op)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, op->ino),
-	                        from = record_key(RECORD_DENTRY, op->ino, op->list.after + 1);
 	struct record_dentry d;
 	struct store_walk w;
 	int rc = 0;
 
-	store_walk_open(s, &w, &prefix, &from);
+	store_walk_range(s, &w, RECORD_DENTRY, op->ino, op->list.after + 1);
 	while (rc == 0 && store_walk_next(s, &w) > 0) {
 		const char *bad = record_get_dentry(w.value, &d);
 

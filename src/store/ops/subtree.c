@@ -61,22 +61,15 @@ static bool is_zone_top(const struct store *s, uint64_t ino)
 
 static int add_names(struct store *s, struct store_subtree *all, uint64_t dir)
 {
-	struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
 	struct record_dentry d;
 	struct store_walk w;
-	const char *bad;
 	int rc = 0;
 
-	store_walk_open(s, &w, &prefix, NULL);
-	while (rc == 0 && (rc = store_walk_next(s, &w)) > 0) {
-		bad = record_get_dentry(w.value, &d);
-		if (bad != NULL)
-			rc = store_fail_record(s, w.key_bytes, bad);
-		else if (d.ino != 0 && !(all->within_zone && is_zone_top(s, d.ino)))
-			rc = add_member(all, d.ino, S_ISDIR((uint32_t)d.type << 12));
-		else
-			rc = 0;
-	}
+	store_walk_range(s, &w, RECORD_DENTRY, dir, 0);
+	while (rc == 0 && (rc = store_dir_next(s, &w, &d)) > 0)
+		rc = all->within_zone && is_zone_top(s, d.ino)
+		             ? 0
+		             : add_member(all, d.ino, S_ISDIR((uint32_t)d.type << 12));
 	store_walk_close(&w);
 	return rc;
 }

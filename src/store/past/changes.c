@@ -294,14 +294,11 @@ static void compare_listed(struct comparison *c, struct past_subject of, uint64_
 /* Continue with the list of the point c->next.point. Returns false if the page is full. */
 static bool compare_point(struct comparison *c)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, c->next.point),
-	                        from = record_past_key(RECORD_JOURNAL, c->next.point, c->next.first,
-	                                               c->next.second);
 	struct past_subject of;
 	struct store_walk w;
 	int rc;
 
-	store_walk_open(c->s, &w, &prefix, &from);
+	store_journal_open(c->s, &w, c->next);
 	for (bool is_first = true; (rc = store_walk_next(c->s, &w)) == 1; is_first = false) {
 		c->next.first = w.key.second;
 		c->next.second = w.key.third;

@@ -59,11 +59,10 @@ static uint64_t drop_image(struct store *s, struct past_subject of, struct recor
 static void drop_images(struct store *s, struct record_point *dropped,
                         struct record_point *previous, uint64_t *steps)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, dropped->stamp.index);
 	struct past_subject of;
 	struct store_walk w;
 
-	store_walk_open(s, &w, &prefix, NULL);
+	store_walk_range(s, &w, RECORD_JOURNAL, dropped->stamp.index, 0);
 	while (dropped->bytes > 0 && *steps < s->limits.past_steps && s->fail.code == 0) {
 		if (store_walk_next(s, &w) == 1 && store_journal_subject(&w.key, &of))
 			*steps += drop_image(s, of, dropped, previous);

@@ -207,15 +207,12 @@ static bool is_page_full(const struct gap_search *g)
 static bool visit_list(struct gap_search *g)
 {
 	struct past_cursor *next = &g->gap.cursor;
-	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, next->point),
-	                        from = record_past_key(RECORD_JOURNAL, next->point, next->first,
-	                                               next->second);
 	struct record_image image;
 	struct past_subject of;
 	struct store_walk w;
 	int rc;
 
-	store_walk_open(g->s, &w, &prefix, &from);
+	store_journal_open(g->s, &w, *next);
 	for (bool is_first = true; (rc = store_walk_next(g->s, &w)) == 1; is_first = false) {
 		next->first = w.key.second;
 		next->second = w.key.third;

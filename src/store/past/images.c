@@ -24,6 +24,15 @@ struct record_key store_journal_key(struct past_subject of, uint64_t point)
 	return record_past_key(RECORD_JOURNAL, point, of.first << KIND_BITS | kind, of.second);
 }
 
+void store_journal_open(struct store *s, struct store_walk *w, struct past_cursor at)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, at.point),
+	                        from = record_past_key(RECORD_JOURNAL, at.point, at.first,
+	                                               at.second);
+
+	store_walk_open(s, w, &prefix, &from);
+}
+
 bool store_journal_subject(const struct record_key_parts *key, struct past_subject *of)
 {
 	const uint64_t kind = key->second % (1u << KIND_BITS);
@@ -96,14 +105,11 @@ static struct store_listed describe_image(const struct store *s, const struct re
 static bool list_point(struct store *s, const struct record_point *p, struct past_cursor *next,
                        uint64_t *left, store_listed_fn *each, void *ctx)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, next->point),
-	                        from = record_past_key(RECORD_JOURNAL, next->point, next->first,
-	                                               next->second);
 	struct store_listed image;
 	struct record_journal j;
 	struct store_walk w;
 
-	store_walk_open(s, &w, &prefix, &from);
+	store_journal_open(s, &w, *next);
 	while (*left > 0 && store_walk_next(s, &w) == 1) {
 		const struct past_cursor at = {next->point, w.key.second, w.key.third};
 

@@ -40,6 +40,8 @@ void store_image_replace(struct store *s, struct past_subject of, struct record_
 /* ---- j records: those of a point are sorted by the first number of their subjects ---- */
 
 struct record_key store_journal_key(struct past_subject of, uint64_t point);
+/* Open a walk over the j records of the point at.point, from that position on. */
+void store_journal_open(struct store *s, struct store_walk *w, struct past_cursor at);
 /* The subject in the key of a j record. Returns false if the key is damaged. */
 bool store_journal_subject(const struct record_key_parts *key, struct past_subject *of);
 

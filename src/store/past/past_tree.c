@@ -414,12 +414,9 @@ static void open_images(struct past_walk *w, uint64_t second, uint64_t point)
 
 void store_past_walk_open(struct past_tree *t, struct past_walk *w, struct past_subject from)
 {
-	const struct record_key prefix = record_prefix_of(from.kind, from.first),
-	                        first = record_key(from.kind, from.first, from.second);
-
 	*w = (struct past_walk){
 	        .t = t, .of = from, .has_present = -1, .has_image = t->point != PAST_NOW ? -1 : 0};
-	store_walk_open(t->s, &w->present, &prefix, &first);
+	store_walk_range(t->s, &w->present, from.kind, from.first, from.second);
 	open_images(w, from.second, 0);
 }
 

@@ -51,13 +51,10 @@ static void put_sample(struct usage *u, uint64_t ino)
 static bool sum_point(struct usage *u)
 {
 	struct store *s = u->s;
-	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, u->next.point),
-	                        from = record_past_key(RECORD_JOURNAL, u->next.point, u->next.first,
-	                                               u->next.second);
 	bool is_full = false;
 	struct store_walk w;
 
-	store_walk_open(s, &w, &prefix, &from);
+	store_journal_open(s, &w, u->next);
 	while (!is_full && store_walk_next(s, &w) == 1) {
 		struct record_journal j;
 		struct past_subject of;

@@ -10,12 +10,10 @@ void store_queue_add(struct store_queue *q, uint64_t number)
 
 int store_queue_first(struct store *s, struct store_queue *q, uint64_t *number)
 {
-	struct record_key prefix = record_prefix_of(q->kind, q->first),
-	                  from = record_key(q->kind, q->first, q->lowest);
 	struct store_walk w;
 	int rc;
 
-	store_walk_open(s, &w, &prefix, &from);
+	store_walk_range(s, &w, q->kind, q->first, q->lowest);
 	rc = store_walk_next(s, &w);
 	store_walk_close(&w);
 	if (rc == 0)

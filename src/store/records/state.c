@@ -211,6 +211,15 @@ void store_walk_open(struct store *s, struct store_walk *w, const struct record_
 	                 record_key_bytes(from != NULL ? from : prefix));
 }
 
+void store_walk_range(struct store *s, struct store_walk *w, enum record_kind kind, uint64_t first,
+                      uint64_t from)
+{
+	const struct record_key prefix = record_prefix_of(kind, first),
+	                        start = record_key(kind, first, from);
+
+	store_walk_open(s, w, &prefix, from != 0 ? &start : NULL);
+}
+
 int store_walk_next(struct store *s, struct store_walk *w)
 {
 	const char *bad;

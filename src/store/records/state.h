@@ -167,6 +167,9 @@ struct store_walk {
 };
 void store_walk_open(struct store *s, struct store_walk *w, const struct record_key *prefix,
                      const struct record_key *from);
+/* The same for the records `kind first`, from the second number `from` on. */
+void store_walk_range(struct store *s, struct store_walk *w, enum record_kind kind, uint64_t first,
+                      uint64_t from);
 int store_walk_next(struct store *s, struct store_walk *w);
 void store_walk_close(struct store_walk *w);
 /* Call `each` for all records whose keys start with `prefix`. `each` returns NULL, or a text that
