@@ -126,6 +126,7 @@ static const char *convert_inode(struct conversion *c, const struct old_record *
 	struct reader r = reader_of(old->value.p, old->value.len);
 	struct store_inode n = {.content = old->key.first};
 	size_t first = c->next;
+	const char *bad;
 
 	read_old_attr(&r, &n.attr);
 	n.parent = reader_u64(&r);
@@ -135,6 +136,8 @@ static const char *convert_inode(struct conversion *c, const struct old_record *
 	n.quota = reader_u16(&r);
 	if (r.bad || n.attr.ino != old->key.first)
 		return "the inode is incomplete, or has another number than its key";
+	if ((bad = record_check_mode_and_quota(&n)) != NULL)
+		return bad;
 	if (record_is_inline(n.attr.mode, n.attr.size)) {
 		if (n.attr.size > sizeof(n.data) || n.attr.size != reader_left(&r))
 			return "wrong length";

@@ -49,6 +49,7 @@ static void chunk_load(struct store *s, uint64_t content, uint64_t chunk)
 static void chunk_store(struct store *s, struct store_inode *n, uint64_t chunk, const uint8_t *p,
                         size_t len, bool fresh)
 {
+	rfs_check(len <= STORE_CHUNK_BYTES && chunk < FS_FILE_BYTES_MAX / STORE_CHUNK_BYTES);
 	while (len > 0 && p[len - 1] == 0)
 		len--;
 	if (!fresh)

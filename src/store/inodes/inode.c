@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../../base/check.h"
 #include "../older/history.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
@@ -45,6 +46,7 @@ void store_inode_save_quietly(struct store *s, struct store_inode *n)
 {
 	struct record_key k = record_key(RECORD_INODE, n->attr.ino, 0);
 
+	rfs_check(s->fail.code != 0 || record_check_mode_and_quota(n) == NULL);
 	if (record_is_inline(n->attr.mode, n->attr.size))
 		n->attr.blocks = (n->attr.size + 511) / 512;
 	buf_clear(&s->rec);

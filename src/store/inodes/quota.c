@@ -11,6 +11,7 @@
 #include "quota.h"
 
 #include <errno.h>
+#include "../../base/check.h"
 
 /* A quota exists while its top directory exists, or while it counts any inodes. */
 bool store_quota_exists(const struct store *s, uint32_t id)
@@ -28,6 +29,7 @@ void store_quota_save(struct store *s, uint32_t id)
 {
 	struct record_key k = record_key(RECORD_QUOTA, id, 0);
 
+	rfs_check(id <= STORE_QUOTAS_MAX);
 	note_id(s, id);
 	if (store_quota_exists(s, id))
 		store_state_put_numbers(s, &k, &s->quotas->at[id], sizeof(s->quotas->at[id]));

@@ -7,6 +7,7 @@
 #include "xattr.h"
 
 #include <errno.h>
+#include "../../base/check.h"
 #include "../records/notes.h"
 
 int store_xattr_get_all(struct store *s, const struct store_inode *n, struct engine_bytes *v)
@@ -125,6 +126,7 @@ int store_xattr_put(struct store *s, struct store_inode *n, const struct record_
 		return -ENOSPC;
 	if (!found)
 		n->xattrs++;
+	rfs_check(n->xattrs >= 1 && n->xattrs <= RECORD_XATTRS_MAX);
 	save_xattrs(s, n);
 	return 0;
 }

@@ -28,6 +28,8 @@ static void put_name(struct store *s, struct store_inode *dir, const struct stor
 	                                slot->spelling, slot->in_table,
 	                                slot->key};
 
+	rfs_check(name.len >= 1 && name.len <= FS_NAME_BYTES_MAX);
+	rfs_check(slot->cookie - store_dir_cookie(s, name) < STORE_DENTRY_ORDINALS);
 	if (S_ISDIR(n->attr.mode))
 		dir->attr.nlink++;
 	store_inode_touch_names(s, dir);

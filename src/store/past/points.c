@@ -148,6 +148,7 @@ void store_point_name_save(struct store *s, size_t i)
 {
 	const struct record_key k = record_past_key(RECORD_POINT_NAME, i, 0, 0);
 
+	rfs_check(i < PAST_NAMES_MAX);
 	buf_clear(&s->rec);
 	record_put_point_name(&s->rec, &s->points->names[i]);
 	store_past_put(s, &k, s->points->names[i].point != 0 ? &s->rec : NULL);
@@ -240,10 +241,17 @@ bool store_get_point(const struct store *s, size_t i, struct store_point *out)
 
 #define SHORT_SETTINGS_BYTES offsetof(struct record_settings, large_from)
 
+static bool are_in_range(const struct record_settings *r)
+{
+	return r->mode <= PAST_OFF && r->keep_s != 0 && r->keep_s <= PAST_KEEP_S_MAX &&
+	       r->bytes_max <= PAST_BYTES_MAX;
+}
+
 void store_settings_save(struct store *s)
 {
 	const struct record_key k = record_key(RECORD_SETTINGS, 0, 0);
 
+	rfs_check(are_in_range(&s->settings));
 	store_state_put_numbers(s, &k, &s->settings,
 	                        s->settings.large_from != 0 ? sizeof(s->settings)
 	                                                    : SHORT_SETTINGS_BYTES);
@@ -261,7 +269,6 @@ void store_past_note_value(struct store *s, uint64_t bytes)
 
 const char *store_settings_load(struct store *s, const struct store_walk *w, void *ctx)
 {
-	const struct record_settings *r = &s->settings;
 	const char *bad;
 
 	(void)ctx;
@@ -270,8 +277,7 @@ const char *store_settings_load(struct store *s, const struct store_walk *w, voi
 	bad = record_get_numbers(w->value, &s->settings,
 	                         w->value.len == SHORT_SETTINGS_BYTES ? SHORT_SETTINGS_BYTES
 	                                                              : sizeof(s->settings));
-	if (bad == NULL && (r->mode > PAST_OFF || r->keep_s == 0 || r->keep_s > PAST_KEEP_S_MAX ||
-	                    r->bytes_max > PAST_BYTES_MAX))
+	if (bad == NULL && !are_in_range(&s->settings))
 		return "a setting of the history is out of range";
 	return bad;
 }

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "steady.h"
@@ -46,6 +47,7 @@ static uint64_t enter_name(struct store *s, uint64_t id, const char *name, size_
 	if (a == NULL && s->authors->n < n_max) {
 		const struct record_key k = record_key(RECORD_AUTHOR, s->authors->n + 1, 0);
 
+		rfs_check(len < sizeof(record) && s->authors->n < STORE_AUTHORS_MAX);
 		a = add_author(s, record, len);
 		(void)store_state_add(s, &k, record, len);
 	}

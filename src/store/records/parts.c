@@ -3,12 +3,14 @@
 
 #include <string.h>
 #include <sys/param.h>
+#include "../../base/check.h"
 
 void store_parts_put(struct store *s, enum record_kind kind, struct buf *copy, const void *p,
                      size_t len)
 {
 	const size_t old_len = copy->len;
 
+	rfs_check(kind == RECORD_ACCESS || kind == RECORD_ROSTER);
 	buf_clear(copy);
 	buf_put(copy, p, len);
 	for (size_t at = 0; at < len || at < old_len; at += STORE_PART_BYTES) {

@@ -93,6 +93,7 @@ void record_put_numbers(struct buf *b, const void *numbers, size_t bytes)
 {
 	uint64_t n;
 
+	rfs_check(bytes % sizeof(n) == 0);
 	for (size_t at = 0; at < bytes; at += sizeof(n)) {
 		memcpy(&n, (const uint8_t *)numbers + at, sizeof(n));
 		buf_put_u64(b, n);
@@ -311,22 +312,28 @@ static bool type_is_known(uint32_t mode)
 	       S_ISSOCK(mode) || S_ISCHR(mode) || S_ISBLK(mode);
 }
 
+const char *record_check_mode_and_quota(const struct store_inode *n)
+{
+	if (!type_is_known(n->attr.mode) || (n->attr.mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
+		return "the file has an unknown type or unknown mode bits";
+	return n->quota > STORE_QUOTAS_MAX ? "the inode has an invalid number for its quota" : NULL;
+}
+
 static const char *check_inode(const struct store_inode *n)
 {
 	const struct fs_attr *a = &n->attr;
+	const char *bad = record_check_mode_and_quota(n);
 	bool dir = S_ISDIR(a->mode);
 
 	if (a->ino == 0)
 		return "an inode cannot have the number 0";
-	if (!type_is_known(a->mode) || (a->mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
-		return "the file has an unknown type or unknown mode bits";
+	if (bad != NULL)
+		return bad;
 	if (S_ISREG(a->mode) ? a->size > FS_FILE_BYTES_MAX : a->size > STORE_INLINE_BYTES)
 		return "size out of range";
 	if (dir ? n->parent == 0 || a->nlink < 2 : n->entries != 0)
 		return "the inode's parent, links or entries are impossible for its file type";
-	if (n->quota > STORE_QUOTAS_MAX || n->content == 0)
-		return "the inode has an invalid number for its quota or its content";
-	return NULL;
+	return n->content == 0 ? "the inode has an invalid number for its content" : NULL;
 }
 
 const char *record_get_inode_head(struct engine_bytes v, uint64_t ino, struct store_inode *n,
@@ -368,6 +375,8 @@ const char *record_check_chunk(struct engine_bytes v)
 
 void record_put_xattr(struct buf *b, const struct record_xattr *x)
 {
+	rfs_check(x->name.len >= 1 && x->name.len <= UINT8_MAX);
+	rfs_check(x->value_len <= FS_XATTR_BYTES_MAX);
 	buf_put_u8(b, (uint8_t)x->name.len);
 	buf_put_u32(b, x->value_len);
 	buf_put(b, x->name.p, x->name.len);
@@ -509,6 +518,7 @@ const char *record_get_lock(struct engine_bytes v, uint64_t id, struct record_lo
 
 void record_put_membership(struct buf *b, const struct record_membership *m)
 {
+	rfs_check(m->conf.len <= STORE_MEMBERSHIP_BYTES_MAX);
 	buf_put_u64(b, m->pos.index);
 	buf_put_u64(b, m->pos.term);
 	buf_put(b, m->conf.p, m->conf.len);

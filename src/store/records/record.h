@@ -309,5 +309,7 @@ struct record_weight {
 
 /* Whether a file of this mode and size has its content in the inode's record and not in chunks. */
 bool record_is_inline(uint32_t mode, uint64_t size);
+/* The rules that no change of a valid inode can break, even if other records are damaged. */
+const char *record_check_mode_and_quota(const struct store_inode *n);
 
 #endif

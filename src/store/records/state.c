@@ -7,6 +7,7 @@
 #include <string.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
+#include "../../base/check.h"
 
 int store_fail(struct store *s, int code, const char *fmt, ...)
 {
@@ -110,11 +111,17 @@ static const struct store_recent *find_old(struct store *s, const struct record_
 	return old != NULL ? old : remember(s, k, get_record(s, k, &v) == 1 ? &v : NULL);
 }
 
+static bool is_in_digest(const struct record_key *k)
+{
+	return record_is_replicated(k->p[0]) && !record_is_past(k->p[0]);
+}
+
 uint64_t store_state_add(struct store *s, const struct record_key *k, const void *p, size_t len)
 {
 	const struct engine_bytes v = {p, len};
 	uint64_t weight = remember(s, k, &v)->weight;
 
+	rfs_check(is_in_digest(k));
 	s->m.digest += weight;
 	engine_put(s->e, record_key_bytes(k), v);
 	return weight;
@@ -128,6 +135,7 @@ void store_state_put(struct store *s, const struct record_key *k, const void *p,
 
 void store_state_del_unread(struct store *s, const struct record_key *k, uint64_t weight)
 {
+	rfs_check(is_in_digest(k));
 	s->m.digest -= weight;
 	(void)remember(s, k, NULL);
 	engine_del(s->e, record_key_bytes(k));
@@ -173,6 +181,7 @@ uint64_t store_past_add(struct store *s, const struct record_key *k, const struc
 	const struct engine_bytes v = {value->data, value->len};
 	const uint64_t weight = store_weight(record_key_bytes(k), v);
 
+	rfs_check(record_is_past(k->p[0]) && k->p[0] != RECORD_PAST);
 	s->past.digest += weight;
 	engine_put(s->e, record_key_bytes(k), v);
 	return weight;
@@ -180,6 +189,7 @@ uint64_t store_past_add(struct store *s, const struct record_key *k, const struc
 
 void store_past_del(struct store *s, const struct record_key *k, uint64_t weight)
 {
+	rfs_check(record_is_past(k->p[0]) && k->p[0] != RECORD_PAST);
 	s->past.digest -= weight;
 	engine_del(s->e, record_key_bytes(k));
 }
@@ -280,6 +290,7 @@ int store_commit(struct store *s, struct rfs_err *err)
 	 * must write its root directory. */
 	if (s->m.applied.index == s->committed.index && s->m.applied.index != 0)
 		return 0;
+	rfs_check(s->m.version == STORE_FORMAT);
 	buf_clear(&s->rec);
 	record_put_meta(&s->rec, &s->m);
 	engine_put(s->e, record_key_bytes(&k), (struct engine_bytes){s->rec.data, s->rec.len});

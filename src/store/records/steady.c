@@ -9,6 +9,8 @@
  * steady clock begins at the date of that command's leader. */
 #include "steady.h"
 
+#include "../../base/check.h"
+
 void store_steady_advance(struct store *s, uint64_t steady_ns)
 {
 	const struct record_key k = record_key(RECORD_STEADY, 0, 0);
@@ -21,6 +23,7 @@ void store_steady_advance(struct store *s, uint64_t steady_ns)
 	s->steady->now_ns = steady_ns > s->steady->stored_ns ? steady_ns : s->steady->stored_ns;
 	if (s->steady->now_ns - s->steady->stored_ns < STORED_LAG_NS)
 		return;
+	rfs_check(s->steady->now_ns > s->steady->stored_ns && s->steady->now_ns <= INT64_MAX);
 	s->steady->stored_ns = s->steady->now_ns;
 	store_state_put_numbers(s, &k, &s->steady->stored_ns, sizeof(s->steady->stored_ns));
 }

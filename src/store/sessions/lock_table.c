@@ -108,6 +108,8 @@ void lock_save(struct store *s, struct lock *l)
 {
 	struct record_key k = record_key(RECORD_LOCK, l->ino, l->id);
 
+	rfs_check(l->r.first <= l->r.last && l->r.last <= RECORD_LOCK_LAST_MAX);
+	rfs_check(((l->r.flags & RECORD_LOCK_WAITS) != 0) == (l->r.token == 0));
 	store_state_put_numbers(s, &k, &l->r, record_lock_bytes(&l->r));
 }
 

@@ -257,6 +257,8 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 		return;
 	if (r.res.data_len > STORE_REPLY_DATA_MAX) /* see FS_OP_ETCD_CHANGE */
 		r.res.data_len = 0;
+	rfs_check(r.seq != 0 && r.lowest <= r.seq);
+	rfs_check(t->slot <= t->session->n && t->slot < STORE_REPLIES_MAX);
 	fill_slot(t->session, t->slot, cmd->seq, t->lowest);
 	buf_clear(&s->rec);
 	record_put_reply(&s->rec, &r);
