@@ -22,6 +22,7 @@
 #include "../ops/roster.h"
 #include "../past/points.h"
 #include "../records/authors.h"
+#include "../records/membership.h"
 #include "../records/notes.h"
 #include "../records/queue.h"
 #include "../records/steady.h"
@@ -29,7 +30,6 @@
 #include "../sessions/session.h"
 #include "../snapshot/store_dirs.h"
 #include "flush.h"
-#include "../records/membership.h"
 #include "version.h"
 
 /* A store and the state of its parts, in one allocation. */

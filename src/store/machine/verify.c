@@ -21,11 +21,11 @@
 #include "../names/sorted.h"
 #include "../names/table_lookup.h"
 #include "../ops/op_backup_policy.h"
+#include "../records/membership.h"
 #include "../records/parts.h"
 #include "../records/steady.h"
 #include "../sessions/lock.h"
 #include "../sessions/lock_table.h"
-#include "../records/membership.h"
 #include "verify_past.h"
 
 #define PROGRESS_EVERY 1024u
