@@ -252,7 +252,7 @@ const struct option_row option_rows[] = {
 	 "Whether reads can be stale: never, without a quorum, or always. With available, this "
 	 "host answers reads without a quorum and marks them as stale; changes then fail with "
 	 "EROFS, and mounting needs no quorum. With local, the nearest node answers. Its data is "
-	 "never older than what this mount has seen, and the cache adds at most 1 s to its age.",
+	 "never older than what this mount has seen.",
 	 .parse = parse_read},
 	{WORDS("patience=SECONDS"), OPTION_MAY_CHANGE, "1",
 	 "How long read=available waits for a quorum.", .parse = parse_patience},
@@ -262,7 +262,7 @@ const struct option_row option_rows[] = {
 	 MEMBER(saved)},
 	{WORDS("saved_max=MIB"), OPTION_MAY_CHANGE, "128", "The largest size of that copy.",
 	 .parse = parse_saved_max},
-	{WORDS("cache=SIZE", "cache=off"), FIXED_LEASE, "64M", "Memory for cached reads.",
+	{WORDS("cache=SIZE", "cache=off"), FIXED_LEASE, "64M", "Memory for cached reads. A mount with read=local has no cache.",
 	 .parse = parse_cache},
 	{WORDS("commit=write", "commit=close"), OPTION_MAY_CHANGE, "write",
 	 "No effect. Each write is committed when it returns.", .parse = parse_commit},

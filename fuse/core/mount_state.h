@@ -58,7 +58,7 @@ struct request_args {
 	bool default_needs_owner; /* has_default counts only for the mount's owner and root */
 	bool moves_directory;     /* a rename that may concern a directory; see kernel_cache.c */
 	bool skips_cache;         /* the answer must come from a node */
-	bool needs_leader;        /* and be current, even with read=local */
+	bool needs_leader;        /* the answer must be current, even with read=local */
 	struct file *file;        /* the open file that the request uses; NULL: none */
 	uint64_t ino;             /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
@@ -374,11 +374,6 @@ static inline bool mount_is_stopping(const struct mount *m)
 static inline bool mount_is_run_by(const struct mount *m, uid_t uid)
 {
 	return uid == 0 || uid == m->uid;
-}
-
-static inline bool mount_caches_local(const struct mount *m)
-{
-	return m->options->read == READ_LOCAL && m->options->cache_bytes > 0;
 }
 
 static inline bool mount_reads_available(const struct mount *m)

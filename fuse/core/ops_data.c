@@ -109,7 +109,7 @@ static bool check_name(struct mount *m, fuse_req_t req, struct request_args a, b
 	client_get_info(m->client, &info);
 	if (!info.connected && (a.open_flags & (O_ACCMODE | O_TRUNC | O_APPEND)) == O_RDWR)
 		return false;
-	a.skips_cache = a.needs_leader = true;
+	a.needs_leader = true;
 	if (is_by_name && (parent = inode_get_name(&m->inodes, a.ino, name)) != 0) {
 		a.op = (struct fs_op){.kind = FS_OP_LOOKUP, .entry = {parent, fs_str_of(name)}};
 		a.done = name_checked_done;
@@ -157,7 +157,6 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	const struct request_args a = {
 	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
 	        .done = open_checked_done,
-	        .skips_cache = opens_for_change(fi->flags) && mount_caches_local(m),
 	        .ino = ino,
 	        .open_flags = fi->flags,
 	};

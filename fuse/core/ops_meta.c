@@ -106,16 +106,6 @@ static uint64_t take_found_file(struct mount *m, pid_t pid, uint64_t parent, str
 	return mount_now_ms(m) - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
 }
 
-/* With read=local, the first lookup of a path asks the node, whose reply brings the cache up to date.
- * An old name could lead a write to a rotated file, or a read into a removed directory. All threads
- * of other PID namespaces have the id 0. */
-static bool begins_path(const struct mount *m, pid_t tid, uint64_t parent)
-{
-	const struct last_lookup *l = ops_last_lookup(m, tid, parent);
-
-	return tid == 0 || l == NULL || !ops_lookup_is_current(m, l);
-}
-
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct mount *m = mount_of(req);
@@ -126,7 +116,6 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	        .op = {.kind = FS_OP_LOOKUP, .entry = {.parent = parent, .name = n}},
 	        .done = lookup_done,
 	        .handles_errors = found == 0,
-	        .skips_cache = mount_caches_local(m) && begins_path(m, tid, parent),
 	        .ino = owned_find_removing(m, parent, n),
 	};
 

@@ -30,8 +30,6 @@ bool redundant_is_setattr(struct mount *m, pid_t tid, const struct fs_op *op)
 	if (i == NULL || i->locks != NULL || m->stale || tid == 0 || i->last_setattr.tid != tid ||
 	    mount_now_ms(m) - i->last_setattr.at_ms >= REDUNDANT_TICK_MS)
 		return false;
-	/* With read=local, the cached attributes may be old. */
-	return !mount_caches_local(m) && client_answer_cached(m->client, &getattr, &res) &&
-	       res.attr.limit == 0 && res.attr.version == i->last_setattr.version &&
-	       has_wanted_values(&res.attr, op);
+	return client_answer_cached(m->client, &getattr, &res) && res.attr.limit == 0 &&
+	       res.attr.version == i->last_setattr.version && has_wanted_values(&res.attr, op);
 }

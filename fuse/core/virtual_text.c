@@ -116,7 +116,7 @@ static void put_cache(const struct mount *m, const struct survey *s, struct buf 
 	buf_printf(b, "lease: %s\n", !info.caches ? "off" : c->left_ms > 0 ? "valid" : "none");
 	if (info.caches)
 		buf_printf(b, "leased_objects: %llu\n", ull(c->objects));
-	if (info.caches || mount_caches_local(m))
+	if (m->options->cache_bytes > 0)
 		buf_printf(b,
 		           "cache_bytes: %llu\ncache_hits: %llu\ncache_misses: %llu\n"
 		           "cache_hit_rate: %.1f %%\nrevocations: %llu\nprefetched_names: %llu\n",

@@ -6,7 +6,6 @@
 #include <string.h>
 #include "../base/check.h"
 #include "../base/mem.h"
-#include "cache.h"
 #include "client_priv.h"
 #include "lock.h"
 #include "lock_origin.h"
@@ -30,7 +29,6 @@ static void connect_parts(struct client *c, struct client_lease *lease)
 	                          .no_target_since_ms = client_now(core)};
 	c->session = (struct session){core, requests, leader, .lease = lease};
 	c->caching = (struct caching){core, requests, leader, &c->session, .lease = lease};
-	c->local_cache = (struct local_cache){core, requests, .nearest = &c->nearest};
 	c->renewal = (struct renewal){core, .links = links};
 	c->presence = (struct presence){core, links, leader, .session = &c->session};
 	c->admins = (struct admins){core, links, .leader = leader};
@@ -38,9 +36,13 @@ static void connect_parts(struct client *c, struct client_lease *lease)
 	c->backups = (struct client_backups){core, links, leader, .chosen = &c->chosen};
 	c->surveys = (struct surveys){core, .links = links};
 	c->scouts = (struct scouts){core, .links = links};
-	c->route = (struct route){
-	        core,       requests,    leader,      &c->nearest,
-	        &c->chosen, &c->session, &c->caching, .local_cache = &c->local_cache};
+	c->route = (struct route){core,
+	                          requests,
+	                          leader,
+	                          &c->nearest,
+	                          &c->chosen,
+	                          &c->session,
+	                          .caching = &c->caching};
 }
 
 struct client *client_open(const struct client_shell *shell, const struct client_opts *opts)
@@ -56,8 +58,6 @@ struct client *client_open(const struct client_shell *shell, const struct client
 	if (opts->session_timeout_ms == 0 || opts->is_reader)
 		c->core.opts.session_timeout_ms = CLIENT_SESSION_MS_DEFAULT;
 	connect_parts(c, caches ? lease_new(opts->cache_bytes) : NULL);
-	if (opts->cache_bytes > 0 && opts->read_local)
-		c->local_cache.cache = cache_new(opts->cache_bytes);
 	client_schedule(&c->core);
 	return c;
 }
@@ -104,8 +104,6 @@ void client_free(struct client *c)
 	links_free(&c->links);
 	if (c->caching.lease != NULL)
 		lease_free(c->caching.lease);
-	if (c->local_cache.cache != NULL)
-		cache_free(c->local_cache.cache);
 	c->magic = 0;
 	free(c);
 	if (closed != NULL)
@@ -172,8 +170,7 @@ void client_abandon_lock(struct client_req *r)
 
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res)
 {
-	return c->core.revoked == NULL && (caching_answer(&c->caching, op, res) ||
-	                                   local_cache_answer(&c->local_cache, op, res));
+	return c->core.revoked == NULL && caching_answer(&c->caching, op, res);
 }
 
 uint64_t client_lease_until_ms(const struct client *c)
@@ -219,8 +216,6 @@ void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
 {
 	if (c->caching.lease != NULL)
 		lease_on_drop(c->caching.lease, cb, ctx);
-	c->local_cache.on_drop = cb;
-	c->local_cache.on_drop_ctx = ctx;
 }
 
 void client_hold_confirmations(struct client *c, bool hold)
@@ -368,8 +363,6 @@ void client_get_info(const struct client *c, struct client_info *info)
 	info->caches = c->caching.lease != NULL;
 	if (info->caches)
 		info->cache = lease_get_counts(c->caching.lease, client_exact_us(&c->core) / 1000);
-	else if (c->local_cache.cache != NULL)
-		info->cache = local_cache_get_counts(&c->local_cache);
 	info->retries = c->route.retries;
 	info->reconnects = c->links.reconnects;
 	for (size_t i = 0; i < c->links.n; i++)

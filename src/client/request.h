@@ -29,7 +29,6 @@ enum req_owner {
 	REQ_CANCELS_LOCK,
 	REQ_CLAIMS_LOCK,
 	REQ_RENEWS_LEASE,
-	REQ_POLLS_CHANGES,
 };
 
 struct client_req {

@@ -79,7 +79,6 @@ static void finish_request(struct route *rt, struct client_req *r, const struct 
 	case REQ_CLOSES_SESSION: break;
 	case REQ_CLAIMS_LOCK: caching_claim_ended(rt->caching, ino, res->err); break;
 	case REQ_RENEWS_LEASE: rt->caching->renewing = false; break;
-	case REQ_POLLS_CHANGES: local_cache_poll_ended(rt->local_cache, res->err); break;
 	case REQ_CANCELS_LOCK:
 		if (lock != NULL)
 			lock_cancel_ended(lock, res->err);
@@ -124,7 +123,6 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	rt->protocol_version = reply->protocol_version;
 	HASH_FIND(hh, rt->requests->by_id, &reply->id, sizeof(reply->id), r);
 	caching_take_reply(rt->caching, r, reply);
-	local_cache_take_reply(rt->local_cache, r, reply);
 	/* Ignore the reply if the request has ended, or if this node has already answered it. */
 	if (r == NULL || (!req_clear_open(r, l) && r->waits_at != l))
 		return;
@@ -218,9 +216,7 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 	}
 	w.origin = origin_for(rt, r, l);
 	w.local = nearest_answers(rt->nearest, r);
-	w.caches_local = rt->local_cache->cache != NULL && l->version >= FS_VERSION_0_2 &&
-	                 rt->protocol_version >= FS_VERSION_0_2;
-	w.min_index = w.local || w.caches_local ? rt->nearest->index_seen : 0;
+	w.min_index = w.local ? rt->nearest->index_seen : 0;
 	if (r->sent)
 		rt->retries++;
 	r->sent = true;

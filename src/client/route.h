@@ -4,7 +4,6 @@
 #define RFS_CLIENT_ROUTE_H
 
 #include "caching.h"
-#include "local_cache.h"
 #include "chosen_node.h"
 #include "gathering.h"
 #include "nearest.h"
@@ -17,7 +16,6 @@ struct route {
 	struct chosen *chosen;
 	struct session *session;
 	struct caching *caching;
-	struct local_cache *local_cache;
 	struct gathering gathering;
 	uint64_t busy_at_ms;
 	bool stalled; /* requests wait, because the send buffer of a connection is full */

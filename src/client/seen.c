@@ -68,7 +68,6 @@ void seen_go_back(struct client *c, const struct wire_fingerprint *state)
 		if (r->owner == REQ_OF_CALLER && uses_old_numbers(r->op))
 			req_end(r, -ESTALE);
 	}
-	local_cache_clear(&c->local_cache);
 	watch_go_back(&c->watches, state->pos.index);
 	if (c->core.opts.on_went_back != NULL)
 		c->core.opts.on_went_back(c->core.opts.ctx, state->pos.index);

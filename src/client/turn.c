@@ -125,7 +125,6 @@ static int dispatch(struct client *c, struct link *l, const struct frame *f, str
 	case FRAME_REVOKE: caching_take_revoke(&c->caching, m); break;
 	case FRAME_EVENTS:
 		seen_note_state(&c->links, &((const struct wire_events *)m)->state);
-		local_cache_note_events(&c->local_cache, m);
 		watch_take_events(&c->watches, l, m);
 		break;
 	case FRAME_BACKUP_PART: backup_take_part(&c->backups, l, m); break;
@@ -177,7 +176,6 @@ static uint64_t next_turn_ms(const struct client *c)
 	due = client_earlier(due, forward_due(&c->leader));
 	due = client_earlier(due, session_due(&c->session));
 	due = client_earlier(due, caching_due(&c->caching));
-	due = client_earlier(due, local_cache_due(&c->local_cache));
 	due = client_earlier(due, surveys_due(&c->surveys));
 	due = client_earlier(due, admin_due(&c->admins));
 	due = client_earlier(due, watch_due(&c->watches));
@@ -260,7 +258,6 @@ void client_turn(struct client *c)
 	scouts_work(&c->scouts);
 	session_work(&c->session);
 	caching_work(&c->caching);
-	local_cache_work(&c->local_cache);
 	nearest_work(&c->nearest);
 	chosen_work(&c->chosen);
 	leader_work(&c->leader, need_of_leader(c));

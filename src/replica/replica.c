@@ -272,8 +272,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	                                    .on_change = on_change,
 	                                    .on_lock = on_lock,
 	                                    .ctx = r};
-	r->changed = changed_objects_new();
-	r->clients = clients_new(core, r->changed);
+	r->clients = clients_new(core);
 	r->keepers = keepers_new(core, o);
 	r->leases = leases_new(core, r->keepers, o);
 	r->gate = gate_new(core, r->leases, r->keepers, o);
@@ -283,8 +282,8 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->changes = changes_new(core, r->gate, r->grants, r->tentative);
 	r->sessions = sessions_new(core, r->changes, o->session_timeout_ms);
 	r->long_reads = long_reads_new(core);
-	r->reads = reads_new(core, r->grants, r->changed, r->sessions, r->long_reads, r->tentative,
-	                     o->raft.seed);
+	r->reads =
+	        reads_new(core, r->grants, r->sessions, r->long_reads, r->tentative, o->raft.seed);
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
 	r->slow_disk = slow_disk_new(core, r->space);
@@ -450,7 +449,6 @@ void replica_free(struct replica *r, struct store **store)
 	readers_free(r->readers);
 	keepers_free(r->keepers);
 	clients_free(r->clients);
-	changed_objects_free(r->changed);
 	core_free(r->core, r->killed ? store : NULL);
 	free(r->group);
 	free(r);

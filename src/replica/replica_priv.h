@@ -43,7 +43,6 @@ struct replica {
 	struct members *members;
 	struct addresses *addresses;
 	struct runs *runs;
-	struct changed_objects *changed;
 	struct clients *clients;
 	struct keepers *keepers;
 	struct leases *leases;

@@ -218,7 +218,6 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	const struct raft_pos before = store_applied(core_store(r->core));
 	struct fs_result res = {0};
 
-	changed_objects_add(r->changed, core_store(r->core), e, cmd, core_now_ms(r->core));
 	if (apply_to_store(r, e, cmd, &res, err) != 0)
 		return rfs_err_prefix(err, "log entry %llu", ull(e->pos.index));
 	if (sh->applied != NULL)

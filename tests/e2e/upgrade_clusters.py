@@ -19,7 +19,7 @@ from sample_features import features_by_hand, features_of_host
 from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
 from samples import Embedded, compare, describe, describe_tree, known_fields, own_network
 from test_handover import hand_over, move_without_a_quorum, outlast_two_handovers, status_of, try_flock
-from test_local_cache import outlast_cached_names
+from test_read_local import outlast_cached_names
 from test_notify import Watch, settle
 from test_page import default_port, overview
 

@@ -24,7 +24,6 @@ struct replica_client {
 	bool is_plain; /* the client has no certificate, although this node has one */
 	unsigned refs, unanswered;
 	uint64_t waiting_bytes;
-	raft_index listed_index; /* it knows the changed objects up to here; 0: it needs no lists */
 	struct client_host host;
 	struct seen_check seen;
 	struct replica_client *prev, *next;
@@ -32,19 +31,17 @@ struct replica_client {
 
 struct clients {
 	struct core *core;
-	struct changed_objects *changed;
 	struct replica_client *first;
 	unsigned connected;
 	uint64_t refused, denied;
 	uint64_t denied_logged_ms;
 };
 
-struct clients *clients_new(struct core *core, struct changed_objects *changed)
+struct clients *clients_new(struct core *core)
 {
 	struct clients *cs = mem_zalloc(sizeof(*cs));
 
 	cs->core = core;
-	cs->changed = changed;
 	return cs;
 }
 
@@ -272,24 +269,12 @@ void client_send(struct replica_client *c, const struct wire_message *m)
 	free(st);
 }
 
-void client_list_changes_after(struct replica_client *c, raft_index index)
-{
-	changed_objects_note_request(c->all->changed, core_store(c->all->core),
-	                             core_now_ms(c->all->core));
-	if (c->listed_index < index)
-		c->listed_index = index;
-}
-
 /* A replica has no store after it has failed to install a snapshot. */
 static void send_reply(struct replica_client *c, struct wire_reply *reply)
 {
 	struct store *s = core_store(c->all->core);
 
 	reply->protocol_version = s != NULL ? store_version(s) : 0;
-	if (s != NULL && c->listed_index != 0 && reply->result.index > c->listed_index) {
-		changed_objects_list(c->all->changed, s, client_caller(c), c->listed_index, reply);
-		c->listed_index = reply->result.index;
-	}
 	if (reply->result.index != 0)
 		seen_check_get_news(&c->seen, &reply->state);
 	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});

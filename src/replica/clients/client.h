@@ -6,7 +6,6 @@
 #define RFS_REPLICA_CLIENT_H
 
 #include "../../store/access.h"
-#include "changed_objects.h"
 #include "../core/core.h"
 #include "../agreement/seen_check.h"
 
@@ -19,7 +18,7 @@ struct client_host {
 	uint64_t renewal_at_ms;     /* earliest time to renew the host's certificate */
 };
 
-struct clients *clients_new(struct core *core, struct changed_objects *changed);
+struct clients *clients_new(struct core *core);
 void clients_disconnect(struct clients *cs); /* send no answers any more */
 /* Free all clients, even those that are still referenced. */
 void clients_free(struct clients *cs);
@@ -56,10 +55,6 @@ size_t client_unsent_bytes(const struct replica_client *c);
 /* The memory of this client's changes that the leader may not propose yet. */
 uint64_t client_waiting_bytes(const struct replica_client *c);
 void client_add_waiting_bytes(struct replica_client *c, int64_t bytes);
-
-/* The client caches local reads, and has seen the state at `index`. Let its replies list the objects
- * that have changed since. */
-void client_list_changes_after(struct replica_client *c, raft_index index);
 
 /* Begin a request. It ends with client_answer(), client_refuse() or client_end_request(). */
 void client_begin_request(struct replica_client *c);

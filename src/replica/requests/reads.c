@@ -39,7 +39,6 @@ struct batch {
 struct reads {
 	struct core *core;
 	struct grants *grants;
-	struct changed_objects *changed;
 	struct sessions *sessions;
 	struct long_reads *long_reads;
 	struct tentative *tentative;
@@ -57,15 +56,13 @@ struct reads {
 	struct histogram time;
 };
 
-struct reads *reads_new(struct core *core, struct grants *grants, struct changed_objects *changed,
-                        struct sessions *sessions, struct long_reads *long_reads,
-                        struct tentative *tentative, uint64_t random)
+struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
+                        struct long_reads *long_reads, struct tentative *tentative, uint64_t random)
 {
 	struct reads *rd = mem_zalloc(sizeof(*rd));
 
 	rd->core = core;
 	rd->grants = grants;
-	rd->changed = changed;
 	rd->sessions = sessions;
 	rd->long_reads = long_reads;
 	rd->tentative = tentative;
@@ -285,9 +282,6 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 			client_note_refused(c, r->op.kind);
 		rd->local++;
 		res->index = core_applied(rd->core);
-		if (r->caches_local)
-			changed_objects_grant(rd->changed, core_store(rd->core), r->origin.caller,
-			                      &r->op, &reply);
 		client_reply_with(c, &reply);
 	}
 }

@@ -1,5 +1,5 @@
-"""-o read=local: the mount answers from its cache, but never with something older than what the mount has
-already read or written (docs/internals/local-cache.md)."""
+"""-o read=local: the mount never answers with something older than what it has already read or written
+(docs/use/stale-reads.md)."""
 
 import fcntl
 import itertools
@@ -8,6 +8,7 @@ import resource
 import shutil
 import subprocess
 import time
+from contextlib import ExitStack
 
 from harness import FULL, Mount, check, equal, errno_of, limit, wait_for
 from test_acl import as_user
@@ -35,7 +36,7 @@ def needs_no_request(call):
 
 
 def warm(call):
-    """Fill the cache with what call() reads."""
+    """Repeat call(), and check that the kernel does not cache its answer."""
     check(not any(needs_no_request(call) for _ in range(3)), "the kernel answers without the mount")
 
 
@@ -48,7 +49,7 @@ def facts(path):
 
 
 def ask_node(path):
-    """Bring the cache up to date: statfs(2) is never cached."""
+    """Let the mount see the newest state: no release caches statfs(2)."""
     os.statvfs(path)
 
 
@@ -66,7 +67,7 @@ class Site:
         self.numbers = itertools.count()
 
     def fresh(self, name="dir/file"):
-        """A new directory as the writer and the local mount see it. The second has cached `name`."""
+        """A new directory as the writer and the local mount see it. The second has already read `name`."""
         top = f"{self.local.name}{next(self.numbers)}"
         here, there = self.writer / top, self.local / top
         (here / "dir").mkdir(parents=True)
@@ -115,15 +116,6 @@ def check_nothing_is_older(site):
             equal(facts(there / name), facts(here / name), f"a file {what} on {site.local.name}, after {way.__name__}")
 
 
-def check_requests(site):
-    _, there = site.fresh()
-
-    def read_all():
-        equal((there / "dir/file").read_text(), "old", "the contents")
-        equal(os.listdir(there / "dir"), ["file"], "the listing")
-    wait_for(lambda: Counter(site.local).during(read_all) == {"lookup": 2}, 15, "one request for each path")
-
-
 def check_changed_modes(site):
     here, there = site.fresh()
     equal(as_user(there, STRANGER, lambda: facts("dir/file") is not None), "True", "stat(2) of another user")
@@ -166,7 +158,6 @@ def check_replaced_directories(site):
         (here / "new").symlink_to("next")
         ask_node(there)
         facts(there / "link/seen")
-        wait_for(lambda: Counter(site.local).during(lambda: os.readlink(there / "link")) == {"lookup": 1}, 15, "the link in the cache")
         warm(lambda: (os.lstat(there / "link"), facts(there / "dir")))
         (here / "new").rename(here / "link")
         shutil.rmtree(here / "dir")
@@ -214,7 +205,6 @@ def test_no_answer_is_older_than_what_the_mount_has_seen(env):
     with env.cluster(n=1) as cluster:
         plain, shared = Site(cluster, "plain", ""), Site(cluster, "shared", "allow_other")
         for site in (plain, shared):
-            check_requests(site)
             check_nothing_is_older(site)
             check_replaced_directories(site)
         for test in (check_changed_modes, check_writing_uses_the_present_name, check_own_changes, check_mounts_below):
@@ -255,10 +245,12 @@ def test_other_options_and_a_handover(env):
 
 
 def outlast_cached_names(env, old_release):
-    """For upgrade_clusters.py: the old process lets the kernel keep names, and delays replies after they have changed."""
-    with env.cluster(n=1) as cluster:
-        here = cluster.mount("writer", "cache=off")
+    """For upgrade_clusters.py: the old process lets the kernel keep names, and delays replies after they have changed.
+    It does so only if its node is old too."""
+    with ExitStack() as stack:
         with old_release:
+            cluster = stack.enter_context(env.cluster(n=1))
+            here = cluster.mount("writer", "cache=off")
             there = cluster.mount("local", "read=local")
         rounds, stop = [], []
 
@@ -281,7 +273,7 @@ def outlast_cached_names(env, old_release):
 
 
 @limit(60)
-def test_cached_answers_follow_the_rights(env):
+def test_answers_follow_the_rights(env):
     with restricted(env) as cluster:
         m = mount_as(cluster, "local", "read=local,allow_other")
         warm(lambda: facts(m / "apps/web/state"))
