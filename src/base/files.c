@@ -1,8 +1,9 @@
-/* Raises the limit of open files, and waits briefly when no file descriptor is free. */
+/* Reads small files, raises the limit of open files, and waits when no file descriptor is free. */
 #include "files.h"
 
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 #include <sys/resource.h>
 #include <time.h>
 #include "log.h"
@@ -14,6 +15,18 @@
 
 static struct rlimit at_start;
 static bool raised;
+
+ssize_t files_read_start(const char *path, char *text, size_t size)
+{
+	FILE *f = fopen(path, "re");
+	const size_t n = f != NULL ? fread(text, 1, size - 1, f) : 0;
+	const int rc = f == NULL || ferror(f) ? -errno : 0;
+
+	if (f != NULL)
+		(void)fclose(f);
+	text[rc == 0 ? n : 0] = '\0';
+	return rc == 0 ? (ssize_t)n : rc;
+}
 
 unsigned files_raise_limit(void)
 {

@@ -1,9 +1,13 @@
-/* The limit of open files of this process (RLIMIT_NOFILE), and what to do when it is reached. */
+/* Reads small files, and manages the limit of open files of this process (RLIMIT_NOFILE). */
 #ifndef RFS_BASE_FILES_H
 #define RFS_BASE_FILES_H
 
 #include <stdbool.h>
 #include <sys/types.h>
+
+/* Read the first `size` - 1 bytes of a file into `text`, and append a NUL. Returns the number of
+ * bytes, or -errno; then `text` is "". */
+ssize_t files_read_start(const char *path, char *text, size_t size);
 
 /* Raise the soft limit of open files to the hard limit, and return it. On most systems the soft
  * limit is only 1,024, for programs that use select(2). This program does not use it. */

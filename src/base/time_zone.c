@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "files.h"
 #include "mem.h"
 
 static bool is_zone_file(const char *zone)
@@ -17,15 +18,11 @@ static bool is_zone_file(const char *zone)
 	                : mem_printf("%s/%s",
 	                             dir != NULL && dir[0] != '\0' ? dir : "/usr/share/zoneinfo",
 	                             zone);
-	FILE *f = fopen(path, "re");
-	char magic[4] = "";
+	char magic[sizeof("TZif")];
 
+	(void)files_read_start(path, magic, sizeof(magic));
 	free(path);
-	if (f != NULL) {
-		(void)!fread(magic, 1, sizeof(magic), f);
-		(void)fclose(f);
-	}
-	return memcmp(magic, "TZif", sizeof(magic)) == 0;
+	return strcmp(magic, "TZif") == 0;
 }
 
 int time_zone_check(struct rfs_err *err)

@@ -12,6 +12,7 @@
 #include "../../vendor/toml/toml.h"
 #include "../base/buf.h"
 #include "../base/check.h"
+#include "../base/files.h"
 #include "../base/mem.h"
 #include "../model/op.h"
 #include "page_address.h"
@@ -530,21 +531,18 @@ static int check_cluster(struct loader *l)
 
 static int read_file(const char *path, struct buf *text, struct rfs_err *err)
 {
-	FILE *f = fopen(path, "re");
-	int rc = 0;
+	const size_t size = FILE_BYTES_MAX + 2;
+	const ssize_t n = files_read_start(path, (char *)buf_reserve(text, size), size);
 
-	if (f == NULL)
-		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	text->len = fread(buf_reserve(text, FILE_BYTES_MAX + 1), 1, FILE_BYTES_MAX + 1, f);
-	if (ferror(f))
-		rc = rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	else if (text->len > FILE_BYTES_MAX)
-		rc = rfs_err_set(
+	if (n < 0)
+		return rfs_err_set(err, (int)n, "%s: %s", path, rfs_strerror((int)n));
+	text->len = (size_t)n;
+	if (text->len > FILE_BYTES_MAX)
+		return rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "%s: the file is larger than %u bytes, so it cannot be a cluster file",
 		        path, FILE_BYTES_MAX);
-	(void)fclose(f);
-	return rc;
+	return 0;
 }
 
 static void find_owner(struct config *cfg)

@@ -1,5 +1,6 @@
 /* cert create: a directory with a key, a certificate and a cluster file, for a service or a person.
  * The files are first created empty, so most failures come before the cluster has changed. */
+#include "../../base/files.h"
 #include "cmd_cert.h"
 
 #include <errno.h>
@@ -187,16 +188,13 @@ static int create_with_token(struct creation *c)
 
 static int read_authorities(struct creation *c, const char *path, struct rfs_err *err)
 {
-	FILE *f = fopen(path, "re");
-	int rc = f != NULL ? 0 : -errno;
+	const size_t size = CA_FILE_BYTES_MAX + 1;
+	const ssize_t n = files_read_start(path, (char *)buf_reserve(&c->authority, size), size);
 
-	if (f != NULL) {
-		c->authority.len = fread(buf_reserve(&c->authority, CA_FILE_BYTES_MAX), 1,
-		                         CA_FILE_BYTES_MAX, f);
-		rc = ferror(f) ? -EIO : 0;
-		(void)fclose(f);
-	}
-	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s: %s", path, rfs_strerror(rc));
+	if (n < 0)
+		return rfs_err_set(err, (int)n, "%s: %s", path, rfs_strerror((int)n));
+	c->authority.len = (size_t)n;
+	return 0;
 }
 
 static void list_files_and_nodes(struct creation *c)

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include "../../base/files.h"
 #include "../../base/mem.h"
 #include "../../base/text.h"
 #include "../../config/config.h"
@@ -298,23 +299,19 @@ static int parse_json(struct reading *r, const char *text)
 
 /* ---- the two files ---- */
 
-/* Read the file into `text`, which has room for FILE_BYTES_MAX + 1 bytes, and end it with a NUL. */
+/* Read the file into `text`, which has room for FILE_BYTES_MAX + 2 bytes. After an error, it is "". */
 static int read_text(const char *path, char *text, struct rfs_err *err)
 {
-	FILE *f = fopen(path, "re");
-	size_t len = f != NULL ? fread(text, 1, FILE_BYTES_MAX + 1, f) : 0;
-	int rc = 0;
+	const ssize_t len = files_read_start(path, text, FILE_BYTES_MAX + 2);
 
-	if (f == NULL || ferror(f) != 0)
-		rc = rfs_err_set(err, RFS_ECONFIG, "%s: %s", path, rfs_strerror(-errno));
-	else if (len > FILE_BYTES_MAX || memchr(text, '\0', len) != NULL)
-		rc = rfs_err_set(err, RFS_ECONFIG,
-		                 "%s: not a cluster file: it has NUL bytes, or more than %u bytes",
-		                 path, FILE_BYTES_MAX);
-	text[rc == 0 ? len : 0] = '\0';
-	if (f != NULL)
-		(void)fclose(f);
-	return rc;
+	if (len < 0)
+		return rfs_err_set(err, RFS_ECONFIG, "%s: %s", path, rfs_strerror((int)len));
+	if ((size_t)len <= FILE_BYTES_MAX && strlen(text) == (size_t)len)
+		return 0;
+	text[0] = '\0';
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "%s: not a cluster file: it has NUL bytes, or more than %u bytes", path,
+	                   FILE_BYTES_MAX);
 }
 
 static void put_toml(const struct reading *r, struct buf *b)
@@ -341,7 +338,7 @@ static void put_toml(const struct reading *r, struct buf *b)
 int foreign_config_convert(const char *path, struct buf *toml, size_t *n_nodes, struct rfs_err *err)
 {
 	struct reading *r = mem_zalloc(sizeof(*r));
-	char *text = mem_alloc(FILE_BYTES_MAX + 1);
+	char *text = mem_alloc(FILE_BYTES_MAX + 2);
 	int rc = read_text(path, text, err);
 	char first = text[strspn(text, " \t\r\n")];
 

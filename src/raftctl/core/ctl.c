@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/check.h"
+#include "../../base/files.h"
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
 #include "../../base/time_zone.h"
@@ -75,24 +76,21 @@ enum ctl_exit ctl_exit_of(int code)
  * `endpoint` has its address. `none` says why there is no cluster file, for the error message. */
 static int find_embedded(struct ctl *ctl, const struct rfs_err *none, struct rfs_err *err)
 {
-	char dir[CONFIG_PATH_MAX], path[CONFIG_PATH_MAX + 16], line[CONFIG_HOST_MAX + 16] = "";
-	FILE *f;
+	char dir[CONFIG_PATH_MAX], path[CONFIG_PATH_MAX + 16], line[CONFIG_HOST_MAX + 16];
+	int n;
 
 	if (config_embedded_dir(dir, err) != 0)
 		return err->code;
 	(void)snprintf(path, sizeof(path), "%s/endpoint", dir);
-	f = fopen(path, "re");
-	if (f == NULL && errno == ENOENT)
+	n = (int)files_read_start(path, line, sizeof(line));
+	if (n == -ENOENT)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s, and no raftfs runs a node of its own on this machine "
 		                   "(there is no %s). Name the cluster: raftctl --cluster FILE "
 		                   "..., or raftctl --endpoint HOST:PORT ...",
 		                   none->msg, path);
-	if (f == NULL)
-		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	if (fgets(line, sizeof(line), f) == NULL)
-		line[0] = '\0';
-	(void)fclose(f);
+	if (n < 0)
+		return rfs_err_set(err, n, "%s: %s", path, rfs_strerror(n));
 	line[strcspn(line, "\n")] = '\0';
 	if (config_parse_endpoint(line, ctl->nodes[0].host, &ctl->nodes[0].port) != 0)
 		return rfs_err_set(

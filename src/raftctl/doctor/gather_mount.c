@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/files.h"
 #include "../../base/mem.h"
 #include "../../client/tolerance.h"
 #include "../core/probe.h"
@@ -43,16 +44,11 @@ static bool may_settle(const struct facts *f, const struct mount_facts *m)
 
 static bool is_raftfs_of(const char *pid, const char *mount)
 {
-	char path[PATH_MAX], words[2 * PATH_MAX] = "";
+	char path[PATH_MAX], words[2 * PATH_MAX];
 	ssize_t n;
-	int fd;
 
 	(void)snprintf(path, sizeof(path), "/proc/%s/cmdline", pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	n = read(fd, words, sizeof(words) - 1);
-	(void)close(fd);
+	n = files_read_start(path, words, sizeof(words));
 	if (strcmp(basename(words), "raftfs") != 0)
 		return false;
 	for (const char *word = words; word < words + n; word += strlen(word) + 1)

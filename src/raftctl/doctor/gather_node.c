@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/files.h"
 #include "../../base/listen.h"
 #include "../../base/local_host.h"
 #include "../../base/log.h"
@@ -83,17 +84,12 @@ void gather_lock(struct node_facts *node, uint64_t timeout_ms)
 
 static bool is_paused(long pid)
 {
-	char text[256];
-	const char *name_end = NULL;
-	FILE *file;
+	char path[64], text[256];
+	const char *name_end;
 
-	(void)snprintf(text, sizeof(text), "/proc/%ld/stat", pid);
-	file = fopen(text, "re");
-	if (file == NULL)
-		return false;
-	if (fgets(text, sizeof(text), file) != NULL)
-		name_end = strrchr(text, ')');
-	(void)fclose(file);
+	(void)snprintf(path, sizeof(path), "/proc/%ld/stat", pid);
+	(void)files_read_start(path, text, sizeof(text));
+	name_end = strrchr(text, ')');
 	return name_end != NULL && strncmp(name_end, ") T", 3) == 0;
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/clock.h"
+#include "../../base/files.h"
 #include "../../base/log.h"
 #include "../keys/lock_list.h"
 #include "../process/process.h"
@@ -57,15 +58,11 @@ static size_t count_held(const struct lock_list *locks)
 
 static void print_lock(const struct host *h, const struct named_lock *l)
 {
-	char path[64], name[32] = "";
-	FILE *f;
+	char path[64], name[32];
 
 	(void)snprintf(path, sizeof(path), "/proc/%u/comm", l->lock.pid);
-	f = fopen(path, "re");
-	if (f != NULL && fgets(name, sizeof(name), f) != NULL)
-		name[strcspn(name, "\n")] = '\0';
-	if (f != NULL)
-		(void)fclose(f);
+	(void)files_read_start(path, name, sizeof(name));
+	name[strcspn(name, "\n")] = '\0';
 	host_print_step("  %s/%s, locked by process %u (%s)", h->mount,
 	                l->key != NULL ? l->key : "(a file without a name)", l->lock.pid,
 	                name[0] != '\0' ? name : "unknown, or ended: a child may hold the lock");

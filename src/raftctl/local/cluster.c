@@ -35,17 +35,6 @@ void cluster_path(const struct cluster *c, const char *name, raft_id id, const c
 		(void)snprintf(out, CLUSTER_PATH_MAX, "%s/%s.%s", c->cfg.data_directory, name, end);
 }
 
-size_t cluster_read_file(const char *path, char *text, size_t size)
-{
-	FILE *f = fopen(path, "re");
-	size_t n = f != NULL ? fread(text, 1, size - 1, f) : 0;
-
-	text[n] = '\0';
-	if (f != NULL)
-		(void)fclose(f);
-	return n;
-}
-
 /* ---- which nodes ---- */
 
 int cluster_choose(const struct cluster *c, const char *text, struct cluster_choice *choice,

@@ -22,8 +22,6 @@ int cluster_load(struct cluster *c, const char *given, struct rfs_err *err);
 /* Make the path NAME-ID.END of a file in the data directory, or NAME.END if id is 0. */
 void cluster_path(const struct cluster *c, const char *name, raft_id id, const char *end,
                   char out[CLUSTER_PATH_MAX]);
-/* Read the beginning of a file as a string. Returns its length, or 0 if it cannot be read. */
-size_t cluster_read_file(const char *path, char *text, size_t size);
 
 /* The nodes of the cluster file that --nodes names. */
 struct cluster_choice {

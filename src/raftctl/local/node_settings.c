@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/files.h"
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
@@ -84,7 +85,7 @@ void settings_changed(const struct cluster *c, raft_id id, struct buf *changed)
 	struct buf now = {0};
 
 	cluster_path(c, "raftd", id, "settings", path);
-	if (cluster_read_file(path, was + 1, sizeof(was) - 1) == 0)
+	if (files_read_start(path, was + 1, sizeof(was) - 1) <= 0)
 		return; /* the node was not started by raftctl */
 	buf_put_u8(&now, '\n');
 	put_settings(&c->cfg, id, &now);

@@ -11,6 +11,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/files.h"
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
@@ -41,11 +42,11 @@ static bool runs_program(pid_t pid, const char *name)
 static bool has_word(pid_t pid, const char *word)
 {
 	char path[64], line[CMDLINE_BYTES];
-	size_t n;
+	ssize_t n;
 
 	(void)snprintf(path, sizeof(path), "/proc/%ld/cmdline", (long)pid);
-	n = cluster_read_file(path, line, sizeof(line));
-	for (size_t at = 0; at < n; at += strlen(line + at) + 1)
+	n = files_read_start(path, line, sizeof(line));
+	for (ssize_t at = 0; at < n; at += (ssize_t)strlen(line + at) + 1)
 		if (strcmp(line + at, word) == 0)
 			return true;
 	return false;
@@ -64,7 +65,7 @@ static pid_t read_pid(const struct cluster *c, const char *name, raft_id id)
 	char path[CLUSTER_PATH_MAX], text[32];
 
 	cluster_path(c, name, id, "pid", path);
-	(void)cluster_read_file(path, text, sizeof(text));
+	(void)files_read_start(path, text, sizeof(text));
 	return (pid_t)strtol(text, NULL, 10);
 }
 
