@@ -14,11 +14,10 @@
 int backup_source_ask_majority(struct backup_source *from, struct ctl *ctl)
 {
 	const struct fs_op op = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &op);
+	struct fs_result result;
+	int rc = ctl_ask(ctl, &op, &result);
 
-	from->min_index = call.result.index;
-	ctl_call_end(&call);
+	from->min_index = result.index;
 	return rc;
 }
 

@@ -177,13 +177,13 @@ static void find_owned_files(struct effects *e)
 
 	for (size_t i = 0; i < e->n_files && ctl_exit_of(rc) != CTL_NO_ANSWER && !ctl_interrupted();
 	     i++) {
-		struct ctl_call call = {0};
+		struct fs_result result;
 
-		rc = ctl_do(e->client, &call,
-		            &(struct fs_op){.kind = FS_OP_GETATTR, .ino = e->files[i].ino});
-		if (rc == 0 && call.result.attr.owner == e->session)
+		rc = ctl_ask(e->client,
+		             &(struct fs_op){.kind = FS_OP_GETATTR, .ino = e->files[i].ino},
+		             &result);
+		if (rc == 0 && result.attr.owner == e->session)
 			add_name(&e->owned, e->files[i].path, 0);
-		ctl_call_end(&call);
 	}
 }
 

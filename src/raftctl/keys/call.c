@@ -66,6 +66,17 @@ int ctl_do(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 	return ctl_wait(ctl, call);
 }
 
+int ctl_ask(struct ctl *ctl, const struct fs_op *op, struct fs_result *result)
+{
+	struct ctl_call call = {0};
+	const int rc = ctl_do(ctl, &call, op);
+
+	if (result != NULL)
+		*result = call.result;
+	ctl_call_end(&call);
+	return rc;
+}
+
 void ctl_call_end(struct ctl_call *call)
 {
 	if (call->req != NULL)

@@ -20,6 +20,8 @@ void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op);
 int ctl_wait(struct ctl *ctl, struct ctl_call *call);
 /* Start an operation with ctl_start(), and wait for its answer with ctl_wait(). */
 int ctl_do(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op);
+/* Like ctl_do(), for an operation whose answer has no data. `result` may be NULL. */
+int ctl_ask(struct ctl *ctl, const struct fs_op *op, struct fs_result *result);
 /* Cancel the operation if it is in progress, and free the result. `call` may be all zero. */
 void ctl_call_end(struct ctl_call *call);
 

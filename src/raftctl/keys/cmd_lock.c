@@ -118,30 +118,27 @@ static int break_locks(struct ctl *ctl)
 {
 	const char *key = ctl->args.operands[1];
 	struct fs_op op = {.kind = FS_OP_LOCK_BREAK};
-	struct ctl_call call = {0};
-	uint64_t n, index;
+	struct fs_result result;
 	int rc = ctl_take_key(ctl, &key, CTL_KEY_EXISTING);
 
 	if (rc != 0 || (rc = ctl_check_key(ctl, key)) != 0)
 		return rc;
 	op.path = fs_str_of(key);
-	rc = ctl_do(ctl, &call, &op);
-	n = call.result.value;
-	index = call.result.index;
-	ctl_call_end(&call);
+	rc = ctl_ask(ctl, &op, &result);
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, true);
-	if (n == 0)
+	if (result.value == 0)
 		return ctl_error(ctl, CTL_NO, "%s: not locked", key);
 	if (ctl->args.json) {
 		json_t *o = json_object();
 
 		ctl_json_set_bytes(o, "key", key, strlen(key));
-		(void)json_object_update_new(o, json_pack("{s:I, s:I}", "broken", (json_int_t)n,
-		                                          "index", (json_int_t)index));
+		(void)json_object_update_new(o, json_pack("{s:I, s:I}", "broken",
+		                                          (json_int_t)result.value, "index",
+		                                          (json_int_t)result.index));
 		ctl_json_print(o);
 	} else {
-		(void)printf("%" PRIu64 " locks removed\n", n);
+		(void)printf("%" PRIu64 " locks removed\n", result.value);
 	}
 	return CTL_DONE;
 }

@@ -21,11 +21,7 @@ static bool is_root(const char *key)
 
 static int by_path(const void *a, const void *b)
 {
-	const struct fs_quota *x = a, *y = b;
-	uint32_t n = x->path.len < y->path.len ? x->path.len : y->path.len;
-	int order = n > 0 ? memcmp(x->path.p, y->path.p, n) : 0;
-
-	return order != 0 ? order : (x->path.len > y->path.len) - (x->path.len < y->path.len);
+	return fs_str_cmp(((const struct fs_quota *)a)->path, ((const struct fs_quota *)b)->path);
 }
 
 static void print_use(const char *what, uint64_t used, uint64_t max)
@@ -71,8 +67,7 @@ static int print_quotas(const struct ctl *ctl, const struct ctl_call *call, cons
 	size_t n = 0, cap = 0;
 
 	while (fs_quota_next(&r, &q)) {
-		if (key != NULL &&
-		    (q.path.len != path.len || memcmp(q.path.p, path.p, path.len) != 0))
+		if (key != NULL && fs_str_cmp(q.path, path) != 0)
 			continue;
 		all = mem_grow(all, &cap, n + 1, sizeof(*all));
 		all[n++] = q;

@@ -224,21 +224,19 @@ static int run_transaction(const struct transaction *t)
 	                                 .gid = getegid(),
 	                                 .steps = t->steps.data,
 	                                 .steps_len = (uint32_t)t->steps.len}};
-	struct ctl_call call = {0};
-	int rc = ctl_do(t->ctl, &call, &op), status = CTL_DONE;
+	struct fs_result result;
+	int rc = ctl_ask(t->ctl, &op, &result), status = CTL_DONE;
 
-	if (rc != 0 && ctl_exit_of(rc) == CTL_NO && call.result.value != 0)
-		status = report_failed_step(t, &call.result);
+	if (rc != 0 && ctl_exit_of(rc) == CTL_NO && result.value != 0)
+		status = report_failed_step(t, &result);
 	else if (rc != 0)
 		status = ctl_failed(t->ctl, "txn", rc, true);
 	else if (t->ctl->args.json)
 		ctl_json_print(json_pack("{s:b, s:I, s:I}", "done", 1, "index",
-		                         (json_int_t)call.result.index, "changes",
+		                         (json_int_t)result.index, "changes",
 		                         (json_int_t)t->changes));
 	else
-		(void)printf("done at index %" PRIu64 ": %zu changes\n", call.result.index,
-		             t->changes);
-	ctl_call_end(&call);
+		(void)printf("done at index %" PRIu64 ": %zu changes\n", result.index, t->changes);
 	return status;
 }
 

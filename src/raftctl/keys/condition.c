@@ -26,17 +26,11 @@ int ctl_condition_take(struct ctl *ctl, const char *key, struct ctl_condition *c
 int ctl_change(struct ctl *ctl, struct fs_op op, const struct ctl_condition *only_if,
                struct fs_result *result)
 {
-	struct ctl_call call = {0};
-	int rc;
-
 	if (only_if != NULL && only_if->is_set) {
 		op.flags |= FS_F_IF_VERSION;
 		op.version = only_if->version;
 	}
-	rc = ctl_do(ctl, &call, &op);
-	*result = call.result;
-	ctl_call_end(&call);
-	return rc;
+	return ctl_ask(ctl, &op, result);
 }
 
 int ctl_finish_change(struct ctl *ctl, const char *key, int code, const struct fs_result *result,

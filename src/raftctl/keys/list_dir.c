@@ -15,28 +15,26 @@ int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *att
 {
 	struct fs_op by_path = {.kind = FS_OP_RESOLVE, .path = {path, (uint32_t)n}};
 	struct fs_op root = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
-	struct ctl_call call = {0};
+	struct fs_result result;
 	bool is_root = n == 0 || (n == 1 && path[0] == '/');
 	int rc;
 
 	if (key_table_is_name(FS_ROOT_INO, etcd_path_of(by_path.path)))
 		return ctl_find_table(ctl, attr);
-	rc = ctl_do(ctl, &call, is_root ? &root : &by_path);
-	if (rc == 0 && !call.result.has_attr)
+	rc = ctl_ask(ctl, is_root ? &root : &by_path, &result);
+	if (rc == 0 && !result.has_attr)
 		rc = -EIO;
-	*attr = call.result.attr;
-	ctl_call_end(&call);
+	*attr = result.attr;
 	return rc;
 }
 
 int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr)
 {
 	const struct fs_op op = {.kind = FS_OP_LOOKUP, .entry = {.parent = dir, .name = name}};
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &op);
+	struct fs_result result;
+	int rc = ctl_ask(ctl, &op, &result);
 
-	*attr = call.result.attr;
-	ctl_call_end(&call);
+	*attr = result.attr;
 	return rc;
 }
 

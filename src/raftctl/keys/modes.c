@@ -95,13 +95,11 @@ int ctl_modes_take(const struct ctl *ctl, struct ctl_modes *m)
 int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
 {
 	const uint32_t masked = m->new_file & ~m->more.umask;
-	struct ctl_call call = {0};
 	int rc = 0;
 
 	/* Each reply has the version. RENEW reads nothing, and the leader answers it. */
 	if (client_protocol_version(ctl->client) < FS_VERSION_0_2)
-		rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_RENEW});
-	ctl_call_end(&call);
+		rc = ctl_ask(ctl, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc, true);
 	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)

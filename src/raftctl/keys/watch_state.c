@@ -81,11 +81,10 @@ static bool is_same_watch(const json_t *a, const json_t *b)
 /* Get the position after the latest committed change. Returns an exit code. */
 static int find_end(struct ctl *ctl, struct watch_pos *end)
 {
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO});
+	struct fs_result result;
+	int rc = ctl_ask(ctl, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO}, &result);
 
-	*end = (struct watch_pos){.index = call.result.index + 1};
-	ctl_call_end(&call);
+	*end = (struct watch_pos){.index = result.index + 1};
 	return rc == 0 ? CTL_DONE : ctl_failed(ctl, "watch", rc, false);
 }
 

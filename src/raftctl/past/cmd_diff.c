@@ -75,13 +75,11 @@ static void find_renames(struct past_listing *l)
 static int try_listing(struct diff *d, uint64_t point, const struct fs_attr *attr)
 {
 	const struct fs_op op = {FS_OP_READDIR, .ino = attr->ino, .list.bytes_max = 1024};
-	struct ctl_call call = {0};
 	int rc;
 
 	d->ctl->at = ctl_at(point);
-	rc = S_ISDIR(attr->mode) ? ctl_do(d->ctl, &call, &op) : 0;
+	rc = S_ISDIR(attr->mode) ? ctl_ask(d->ctl, &op, NULL) : 0;
 	d->ctl->at = 0;
-	ctl_call_end(&call);
 	return rc;
 }
 

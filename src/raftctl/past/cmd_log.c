@@ -214,14 +214,12 @@ static int print_new_or_removed(struct log *l, const struct past_line *line)
 	const struct fs_op op = {FS_OP_GETATTR, .ino = past_line_attr(line)->ino,
 	                         .at = ctl_at(line->verb == PAST_REMOVED ? line->to : line->from)};
 	struct other_name o = {.line = *line};
-	struct ctl_call call = {0};
 	int rc;
 
-	if (l->key[0] != '\0' && l->group->n_lines == 1 && ctl_do(l->ctl, &call, &op) == 0)
+	if (l->key[0] != '\0' && l->group->n_lines == 1 && ctl_ask(l->ctl, &op, NULL) == 0)
 		(void)past_read_changes(l->ctl,
 		                        &(struct past_query){"", line->from, .to = line->to},
 		                        match_other_name, &o);
-	ctl_call_end(&call);
 	rc = o.path == NULL && S_ISDIR(past_line_attr(line)->mode) ? print_tree(l, line)
 	                                                           : print_line(l, &o.line, "");
 	free(o.path);

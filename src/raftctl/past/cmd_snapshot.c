@@ -77,21 +77,20 @@ static int explain_failure(struct ctl *ctl, const char *name, int code)
 
 static int change_snapshot(struct ctl *ctl, enum fs_op_kind kind, const char *name)
 {
-	struct ctl_call call = {0};
-	const int rc = ctl_do(ctl, &call, &(struct fs_op){kind, .past.name = fs_str_of(name)});
-	const uint64_t point = call.result.value;
+	struct fs_result result;
+	const int rc = ctl_ask(ctl, &(struct fs_op){kind, .past.name = fs_str_of(name)}, &result);
 
-	ctl_call_end(&call);
 	if (rc != 0)
 		return explain_failure(ctl, name, rc);
 	if (ctl->args.json) {
 		json_t *o = json_object();
 
 		ctl_json_set_bytes(o, "name", name, strlen(name));
-		ctl_json_set_nonzero(o, "point", point);
+		ctl_json_set_nonzero(o, "point", result.value);
 		ctl_json_print(o);
 	} else if (kind == FS_OP_PAST_NAME) {
-		text_print(stdout, "created the snapshot %s of point %" PRIu64 "\n", name, point);
+		text_print(stdout, "created the snapshot %s of point %" PRIu64 "\n", name,
+		           result.value);
 	}
 	return CTL_DONE;
 }

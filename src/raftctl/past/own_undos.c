@@ -152,10 +152,8 @@ struct mark {
 static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
 {
 	char *name = mem_printf(MARK_PREFIX "%" PRIu64 "-%" PRIx32, mark.number, mark.command);
-	struct ctl_call call = {0};
 
-	(void)ctl_do(ctl, &call, &(struct fs_op){kind, .past.name = fs_str_of(name)});
-	ctl_call_end(&call);
+	(void)ctl_ask(ctl, &(struct fs_op){kind, .past.name = fs_str_of(name)}, NULL);
 	free(name);
 }
 

@@ -117,12 +117,8 @@ static void forget_commands(struct past_spans *s)
 
 static bool is_moved_here(struct ctl *ctl, const struct past_change *c)
 {
-	struct ctl_call call = {0};
-	const int rc = ctl_do(ctl, &call,
-	                      &(struct fs_op){FS_OP_GETATTR, .ino = c->after.ino, .at = c->from});
-
-	ctl_call_end(&call);
-	return rc == 0;
+	return ctl_ask(ctl, &(struct fs_op){FS_OP_GETATTR, .ino = c->after.ino, .at = c->from},
+	               NULL) == 0;
 }
 
 /* The nodes do not list the changes in a new directory. Extend `span` to the last one. */

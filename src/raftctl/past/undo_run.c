@@ -189,13 +189,10 @@ static int make_snapshot(struct run *r)
 	if (localtime_r(&now, &tm) != NULL)
 		(void)strftime(date, sizeof(date), "%Y%m%d-%H%M%S", &tm);
 	for (unsigned i = 0; rc == -EEXIST && i < PAST_NAMES_MAX; i++) {
-		struct ctl_call call = {0};
-
 		(void)snprintf(name, sizeof(name), "before-%s-%s%s%.0u", r->command, date,
 		               i > 0 ? "-" : "", i);
-		rc = ctl_do(ctl, &call,
-		            &(struct fs_op){FS_OP_PAST_NAME, .past.name = fs_str_of(name)});
-		ctl_call_end(&call);
+		rc = ctl_ask(ctl, &(struct fs_op){FS_OP_PAST_NAME, .past.name = fs_str_of(name)},
+		             NULL);
 	}
 	if (rc == -EACCES || rc == -EPERM || rc == -EUSERS)
 		return ctl_error(ctl, CTL_DONE, "makes no snapshot first: %s",
@@ -336,17 +333,17 @@ static int send_part(struct run *r, struct buf *b)
 {
 	const size_t n = put_part(r, b);
 	struct undo_step *steps = r->u->steps + r->n_done, *failed;
-	struct ctl_call call = {0};
+	struct fs_result result = {0};
 	uint64_t ino = 0;
 	int rc = r->limits == &staged ? stage_steps(r, b, &ino) : 0;
 
 	if (rc == 0)
-		rc = ctl_do(r->u->ctl, &call,
-		            &(struct fs_op){FS_OP_RESTORE, .txn = {b->data, (uint32_t)b->len}});
+		rc = ctl_ask(r->u->ctl,
+		             &(struct fs_op){FS_OP_RESTORE, .txn = {b->data, (uint32_t)b->len}},
+		             &result);
 	ctl_unstage(r->u->ctl, ino);
-	failed = steps + (call.result.value - 1 < n ? call.result.value - 1 : 0);
-	r->index = call.result.index;
-	ctl_call_end(&call);
+	failed = steps + (result.value - 1 < n ? result.value - 1 : 0);
+	r->index = result.index;
 	if (rc != 0 && falls_back_to_copy(failed, rc))
 		return CTL_DONE;
 	if (rc != 0) {
