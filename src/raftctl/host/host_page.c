@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "../../base/listen.h"
 #include "../../config/page_address.h"
+#include "../../tls/host_files.h"
 
 #define PORTS_TRIED 100
 
@@ -105,20 +106,43 @@ int host_put_page_settings(const struct host *h, struct buf *text, struct rfs_er
 	return 0;
 }
 
-void host_print_page(const struct host *h)
+const struct config_node *host_load_node(const struct host *h)
 {
 	static struct config cfg;
-	char path[PATH_MAX], address[CONFIG_PAGE_ADDRESS_BYTES];
-	const struct config_node *node;
-	struct rfs_err err = {0};
+	struct rfs_err ignored = {0};
+	char path[PATH_MAX];
 
-	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, path), &err) != 0)
-		return;
-	node = config_node_by_id(&cfg, cfg.own_id);
+	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, path), &ignored) != 0)
+		return NULL;
+	return config_node_by_id(&cfg, cfg.own_id);
+}
+
+void host_print_page(const struct host *h)
+{
+	const struct config_node *node = host_load_node(h);
+	char address[CONFIG_PAGE_ADDRESS_BYTES];
+
 	if (node == NULL || node->metrics_port == 0)
 		return;
 	config_page_address(node, address);
 	host_print_step("the status page is at http://%s/%s", address,
 	                config_host_is_loopback(node->metrics_host) ? " (only from this host)"
 	                                                            : "");
+}
+
+/* The path of the data directory has no characters that a shell interprets. */
+void host_print_etcdctl(const struct host *h)
+{
+	const struct config_node *node = host_load_node(h);
+	char path[PATH_MAX], address[CONFIG_PAGE_ADDRESS_BYTES];
+	const char *tls;
+
+	if (node == NULL || node->api_port == 0)
+		return;
+	config_api_address(node, address);
+	tls = host_data_path(h, HOST_TLS_DIR, path);
+	host_print_step("for etcdctl: export ETCDCTL_ENDPOINTS='https://%s' "
+	                "ETCDCTL_CACERT=%s/" HOST_CA_FILE " ETCDCTL_CERT=%s/" HOST_CERT_FILE
+	                " ETCDCTL_KEY=%s/" HOST_KEY_FILE,
+	                address, tls, tls, tls);
 }

@@ -10,6 +10,7 @@
 #include "../keys/call.h"
 #include "../keys/lock_list.h"
 #include "host_cluster.h"
+#include "host_page.h"
 #include "host_users.h"
 
 #define SURVEY_MS                                                                                  \
@@ -99,15 +100,9 @@ static void print_backups(const struct host *h, const struct survey *s)
 /* Returns the number of connections to etcd's API. */
 static unsigned print_api_clients(const struct host *h)
 {
-	static struct config cfg;
-	struct rfs_err ignored = {0};
-	const struct config_node *node;
-	char file[PATH_MAX];
+	const struct config_node *node = host_load_node(h);
 	unsigned n;
 
-	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, file), &ignored) != 0)
-		return 0;
-	node = config_node_by_id(&cfg, h->id);
 	if (node == NULL || node->api_port == 0)
 		return 0;
 	n = host_count_connections(node->api_port);
