@@ -1,6 +1,5 @@
 /* The command 'raftctl suspend': stops a node for some seconds, to practise failures. */
 #include <inttypes.h>
-#include <string.h>
 #include "../../base/clock.h"
 #include "../../model/when.h"
 #include "../core/node_names.h"

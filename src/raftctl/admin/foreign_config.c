@@ -1,7 +1,6 @@
 /* Converts the cluster file of another Raft system to a cluster.toml. */
 #include "foreign_config.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdarg.h>

@@ -3,7 +3,6 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <string.h>
 
 #define HELP_COLUMN 24 /* column of the descriptions */
 

@@ -11,7 +11,6 @@
 #include "../host/host_backup_policy.h"
 #include "../host/host_backups.h"
 #include "../host/host_command.h"
-#include "../host/host_options.h"
 #include "run.h"
 
 static void print_settings(const struct host *h, const struct backup_plan *plan)

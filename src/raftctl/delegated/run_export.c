@@ -8,7 +8,6 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../core/output.h"
-#include "../keys/list_dir.h"
 #include "../keys/mount_path.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"

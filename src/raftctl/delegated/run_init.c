@@ -4,7 +4,6 @@
 #include "../data/backup_input.h"
 #include "../host/cmd_init.h"
 #include "../host/host_command.h"
-#include "../host/host_options.h"
 #include "run.h"
 
 static int restore_data(const struct host *h, struct rfs_err *err)

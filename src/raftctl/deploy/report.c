@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
-#include "../keys/point.h"
 #include "../past/listing.h"
 #include "../past/patch.h"
 #include "deploy.h"

@@ -1,5 +1,4 @@
 /* Checks the certificates and keys of this host. */
-#include <string.h>
 #include "../../base/log.h"
 #include "../core/output.h"
 #include "advice.h"

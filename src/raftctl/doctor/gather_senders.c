@@ -1,6 +1,5 @@
 /* Asks the kernel whether a node that this host cannot reach still sends to the node of this host.
  * Then that node runs, and only the connections that this host opens fail. See sock_diag(7). */
-#include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>

@@ -3,7 +3,6 @@
  * The data is only deleted if the cluster has committed the removal, because then a majority of the
  * remaining nodes has every change. In all other cases the data is renamed. */
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 #include "../../base/clock.h"
 #include "../../base/files.h"
-#include "../../base/log.h"
 #include "../keys/lock_list.h"
 #include "../process/process.h"
 #include "host_cluster.h"

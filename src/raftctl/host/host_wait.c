@@ -1,7 +1,6 @@
 /* The steps that wait for the node or the mount of this host. */
 #include "host_wait.h"
 
-#include <errno.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../core/survey.h"

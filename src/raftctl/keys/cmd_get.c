@@ -1,6 +1,5 @@
 /* The commands 'raftctl get' and 'raftctl getval': print the value of a key. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -5,7 +5,6 @@
 #include "../core/output.h"
 #include "call.h"
 #include "failure.h"
-#include "list_dir.h"
 #include "lock_list.h"
 #include "own_rights.h"
 #include "take_key.h"

@@ -1,7 +1,5 @@
 /* The command 'raftctl watch': prints each change of the cluster's files when it happens. */
-#include <errno.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
 #include "../../base/text.h"

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 int ctl_add_table(struct ctl *ctl, struct ctl_dir *top)
 {

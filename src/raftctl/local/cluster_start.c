@@ -1,7 +1,6 @@
 /* cluster start: choose the nodes to start, start them, and wait until they are up. */
 #include "cluster_start.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

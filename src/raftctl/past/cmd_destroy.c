@@ -1,7 +1,6 @@
 /* The command 'raftctl destroy': removes a key and all its old values from every node. */
 #include "cmd_destroy.h"
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 #include <sys/stat.h>

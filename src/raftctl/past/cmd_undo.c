@@ -10,7 +10,6 @@
 #include "../../model/key_table.h"
 #include "../core/confirm.h"
 #include "../core/shell_words.h"
-#include "../keys/failure.h"
 #include "../keys/pipeline.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"

@@ -3,7 +3,6 @@
  * An inode that is in both trees is its own twin, wherever it has moved. Otherwise the file with the same
  * name is the twin, because editors replace a file at each save, and an earlier revert has made copies.
  * The nodes then compare the twins, so that no contents cross the network. */
-#include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../keys/call.h"

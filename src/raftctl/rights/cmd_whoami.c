@@ -1,5 +1,4 @@
 /* The command 'raftctl whoami': shows the certificate that raftctl uses, and what it may do. */
-#include <string.h>
 #include "../core/output.h"
 #include "rights.h"
 
