@@ -12,6 +12,7 @@ from completion import complete
 from harness import Skipped, TREE, check, equal, free_ports, limit, wait_for
 from managed import ManagedCluster
 from test_metrics import PICTURES, get, picture, samples
+from test_witness import add_witness
 
 RULES = yaml.safe_load((TREE / "contrib/prometheus/raftfs.rules.yml").read_text())["groups"][0]["rules"]
 NAMES = ["alpha", "beta", "gamma"]
@@ -145,48 +146,107 @@ def test_the_manual_lists_the_alarms_of_the_rules_file():
     equal({r["alert"] for r in RULES} - tested, set(), "alarms that no test makes fire")
 
 
+class StatusPage(Browser):
+    def __init__(self, directory):
+        if chromium() is None:
+            raise Skipped("no chromium here (make test-web installs it)")
+        super().__init__(directory, "about:blank")
+
+    def open(self, host):
+        self.call("Page.navigate", url=f"http://127.0.0.1:{printed_port(host)}/")
+        wait_for(lambda: any(f"as {host.name} sees it" in text for text in self.texts("#version")), 30, f"the page of {host.name}")
+
+    def texts(self, selector):
+        """The texts of the elements that are not hidden."""
+        return self.value(f"[...document.querySelectorAll('{selector}')].filter(e => !e.closest('[hidden]')).map(e => e.textContent)")
+
+    def wait_texts(self, selector, *wanted):
+        wait_for(lambda: self.texts(selector) == list(wanted), 30, f"{selector} to show {wanted}", every=0.1)
+
+    def figure(self, name):
+        """The value of a tile, or of a line in the list of figures."""
+        return dict(zip(self.texts(".tile span, #figures dt"), self.texts(".tile b, #figures dd"))).get(name, "")
+
+    def wait_figure(self, name, pattern):
+        wait_for(lambda: re.fullmatch(pattern, self.figure(name)), 30, f"{name} to show {pattern}", every=0.1)
+
+    def wait_advice(self, words):
+        wait_for(lambda: words in self.texts("#advice")[0], 30, f"the advice to say: {words}", every=0.1)
+
+
 @limit(180)
 def test_the_page_of_a_follower_in_a_browser(env):
-    if chromium() is None:
-        raise Skipped("no chromium here (make test-web installs it)")
-    with ManagedCluster(env.dir, quick_end=True) as cluster:
+    with StatusPage(env.dir) as page, ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b, c = cluster.grow(*NAMES)
-        with Browser(env.dir, "about:blank") as page:
-            def texts(selector):
-                return page.value(f"[...document.querySelectorAll('{selector}')].map(e => e.textContent)")
 
-            def tile(name):
-                return dict(zip(texts(".tile span"), texts(".tile b"))).get(name)
+        def shows_changes():
+            (b / "color").write_text("blue")
+            return page.figure("changes") not in ("", "– ", "0 / s")
 
-            def wait_texts(selector, *wanted):
-                wait_for(lambda: texts(selector) == list(wanted), 30, f"{selector} to show {wanted}")
+        a.ctl("transfer", 1)
+        page.open(b)
+        page.wait_texts("#hosts td.name", *NAMES)
+        page.wait_texts("#hosts td.state", "leader", "follower", "follower")
+        page.wait_texts(".at small", "up to date", "up to date", "up to date")
+        page.wait_texts("#verdict.good p", "The cluster works", verdict_of_status(b))
+        tops = page.value("['verdict', 'tiles', 'hosts', 'term', 'logs', 'latency'].map(id => $(id).getBoundingClientRect().top)")
+        equal(tops, sorted(tops), "the positions of the parts")
+        page.wait_figure("mounts", "3 of 3working")
+        page.wait_figure("last change", r"nonesince [\d:]+|([3-9]|\d\d)s ago")
+        wait_for(shows_changes, 20, "the page to show the changes, which only the leader counts")
+        page.wait_figure("last change", "[0-2]s ago")
+        page.wait_figure("size of all files", "4 B")
+        equal((page.figure("files and directories"), page.figure("last backup")), ("2", "none yet"), "figures")
+        c.ctl("backups", "now")
+        page.wait_figure("last backup, on gamma", "0min ago")
+        if PICTURES:
+            picture(page, "follower")
+        c.kill()
+        page.wait_texts("#hosts td.state", "leader", "follower", "down")
+        page.wait_advice("gamma is down")
+        page.wait_advice("1 mount is lost")
+        page.wait_figure("mounts", "2 of 3working")
+        a.kill()
+        page.wait_texts("#verdict.bad > p, #leader", "The cluster accepts no writes",
+                        "no quorum: 1 of 3 voters works, but a quorum needs 2", "no leader")
+        page.wait_figure("mounts", "not known")
+        if PICTURES:
+            picture(page, "no-quorum")
+        b.kill()
+        page.wait_texts(".outdated #headline", "No connection to beta")
+        if PICTURES:
+            page.screenshot(Path(PICTURES) / "page-no-connection.png")
+        equal(page.errors, [], "errors in the page")
 
-            def shows_changes():
-                (b / "color").write_text("blue")
-                return tile("changes") not in (None, "–", "0/ s")
 
-            a.ctl("transfer", 1)  # only now: a browser that starts can cause an election
-            page.call("Page.navigate", url=f"http://127.0.0.1:{printed_port(b)}/")
-            wait_texts(".who strong", *NAMES)
-            wait_texts(".who em", "leader", "follower", "follower")
-            wait_texts(".at small", "up to date", "up to date", "up to date")
-            wait_texts("#tolerance", verdict_of_status(b))
-            wait_for(shows_changes, 20, "the page to show the changes, which only the leader counts")
-            wait_for(lambda: tile("size of all files") == "4B", 10, "the size of the files")
-            equal((tile("files and directories"), tile("last backup")), ("2", "none yet"), "tiles")
-            c.ctl("backups", "now")
-            wait_for(lambda: tile("last backup, on gamma") == "0min ago", 20, "the backup of another host")
-            if PICTURES:
-                picture(page, "follower")
-            c.kill()
-            wait_texts(".who em", "leader", "follower", "down")
-            check("gamma is down" in texts("#advice")[0], f"the advice: {texts('#advice')}")
-            a.kill()
-            wait_texts("#verdict.bad #tolerance, #leader", "no leader", "no quorum: 1 of 3 voters works, but a quorum needs 2")
-            if PICTURES:
-                picture(page, "no-quorum")
-            b.kill()
-            wait_texts(".outdated #tolerance", "no connection to beta")
-            if PICTURES:
-                page.screenshot(Path(PICTURES) / "page-no-connection.png")
-            equal(page.errors, [], "errors in the page")
+@limit(180)
+def test_the_pages_of_two_servers_and_a_witness_in_a_browser(env):
+    one_copy = "new writes are only on the disk of node 1"
+    with StatusPage(env.dir) as page, ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b = cluster.grow(*NAMES[:2])
+        witness = add_witness(cluster, a, NAMES[2])
+        a.ctl("transfer", 1)
+        page.open(witness)
+        page.wait_texts("#hosts td.state", "leader", "follower", "witness")
+        page.wait_texts("#verdict.good p", "The cluster works", verdict_of_status(a))
+        equal(page.texts(".tile, .plot, #figures"), [], "numbers that a witness cannot know")
+        equal((page.texts("#hosts td.disk")[:2], len(page.texts("#witness"))), (["–", "–"], 1), "the servers' disks, and the explanation")
+        b.kill()
+        (a / "color").write_text("blue")
+        page.wait_advice(one_copy)
+        if PICTURES:
+            picture(page, "witness")
+
+        page.open(a)
+        page.wait_texts("#hosts td.state", "leader", "down", "witness")
+        page.wait_advice(one_copy)
+        page.wait_texts("#verdict.warn #headline, #witness", "The cluster works")
+        if PICTURES:
+            picture(page, "one-copy")
+        b.start()
+        page.wait_texts("#verdict.good #advice", "")
+        page.wait_figure("mounts", "2 of 2working")
+        witness.kill()
+        page.wait_texts("#hosts td.state", "leader", "follower", "witness, down")
+        equal(page.figure("last backup"), "none yet", "the last backup, which cannot be on the witness")
+        equal(page.errors, [], "errors in the page")
