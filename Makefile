@@ -226,7 +226,7 @@ install-files:
 	$(INSTALL_DATA) contrib/systemd/raftfs.sysusers '$(DESTDIR)$(USERSDIR)/raftfs.conf'
 	$(INSTALL_DATA) contrib/systemd/raftfs.tmpfiles '$(DESTDIR)$(TMPDIR_D)/raftfs.conf'
 	$(INSTALL_DATA) contrib/prometheus/raftfs.rules.yml '$(DESTDIR)$(RULESDIR)/'
-	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md SECURITY.md docs/*.svg '$(DESTDIR)$(DOCDIR)/'
+	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md SECURITY.md docs/*.png docs/*.svg '$(DESTDIR)$(DOCDIR)/'
 	$(INSTALL_DATA) -D -t '$(DESTDIR)$(DOCDIR)/examples/containers' examples/containers/*.yaml
 	for d in start use operate reference internals; do $(INSTALL_DATA) -D -t "$(DESTDIR)$(DOCDIR)/$$d" docs/$$d/*.md || exit 1; done
 	$(INSTALL_DATA) cluster.toml examples/*.toml contrib/systemd/mnt-raft.mount contrib/grafana.json \
@@ -553,6 +553,12 @@ man: all
 	scripts/raftctl_man.py $(BIN)/raftctl docs/man/raftctl.1
 	scripts/raftctl_man.py $(BIN)/raftctl docs/reference/raftctl.md
 	scripts/mount_options_page.py $(BIN)/raftfs docs/reference/mount-options.md
+
+.PHONY: picture
+## picture: README's picture of the status page, from a temporary cluster (installs chromium; needs root)
+picture: all deps-test
+	@scripts/deps.sh web
+	@RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 -B tests/e2e/make_picture.py docs/status-page.png
 
 ## clean: remove build/ and bin/
 clean:

@@ -39,7 +39,7 @@ def test_doctor_warns_of_set_user_id_files_and_devices(env):
 
 
 def test_all_examples_for_mount_8_have_nosuid_and_nodev(env):
-    files = [TREE / "README.md", *(p for top in ("docs", "contrib") for p in (TREE / top).rglob("*") if p.is_file())]
+    files = [TREE / "README.md", *(p for top in ("docs", "contrib") for p in (TREE / top).rglob("*") if p.is_file() and p.suffix != ".png")]
     text = text_of(run([program("raftfs"), "--help"], env.dir)) + "".join(p.read_text() for p in files)
     examples = re.findall(r"(?m)^.*\sraftfs\s+\S+\s+0 0$|^Options=.*", text)
     check(len(examples) >= 6, f"too few examples were found: {examples}")
