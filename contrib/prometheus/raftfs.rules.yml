@@ -251,6 +251,6 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: The history drops points before their time.
+          summary: The history has reached its size limit, so it drops old versions early.
           description: >-
             `raftctl history` shows what uses the space.

@@ -204,7 +204,7 @@ def check_table_of_rights(manual, a, web7):
     def example(line, *parts, host=a):
         return host.type(manual.take(RIGHTS, line), *parts)
 
-    example("raftctl access list", "/service/pg db write /web web read")
+    equal(example("raftctl access list").splitlines(), manual.block(RIGHTS, "directory"), "the list of rules")
     check("db" not in example("raftctl access list web", "/web web read"), "the rules for web include those of db")
     example("raftctl access check patroni service/pg/leader", "the rule for db in /service/pg says write")
     example("raftctl access check patroni service/pg/leader write")
