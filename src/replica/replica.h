@@ -331,9 +331,6 @@ bool replica_is_damaged(const struct replica *r);  /* see repair.h */
 bool replica_is_diverged(const struct replica *r); /* see comparison.h */
 /* Whether one of these two holds, or the node is a witness. Then no client may get an answer from the store. */
 bool replica_refuses_reads(const struct replica *r);
-/* The fingerprint of the applied state, and whether `f` is certainly not in its past (lineage.h). */
-void replica_get_fingerprint(const struct replica *r, struct wire_fingerprint *f);
-bool replica_contradicts(const struct replica *r, const struct wire_fingerprint *f);
 void replica_get_status(struct replica *r, struct wire_status *st);
 void replica_get_counts(const struct replica *r, struct replica_counts *out);
 /* Append all mounts that this node knows to `out`, as a list of struct wire_mount. */

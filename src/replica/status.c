@@ -131,16 +131,6 @@ bool replica_refuses_reads(const struct replica *r)
 	       core_is_witness(r->core);
 }
 
-void replica_get_fingerprint(const struct replica *r, struct wire_fingerprint *f)
-{
-	lineage_get_fingerprint(r->lineage, f);
-}
-
-bool replica_contradicts(const struct replica *r, const struct wire_fingerprint *f)
-{
-	return lineage_contradicts(r->lineage, f);
-}
-
 /* The leader drops whole points, so a history at its limit is somewhat smaller than the limit. */
 static void fill_history(const struct replica *r, struct wire_status *st)
 {
