@@ -16,7 +16,8 @@ HEAD = """\
 
 Give options after `-o`, or in fstab. `man raftfs` has the details.
 
-`raftfs --take-over` can change the options that need no new mount. Changing `read=` or `cache=` needs a new mount only if it turns the cache on or off.
+`raftfs --take-over` can change the options that need no new mount.
+Changing `read=` or `cache=` needs a new mount only if it turns the cache on or off.
 The cache is off with `read=local` or `cache=off`.
 
 <!-- `make man` writes this page from fuse/option_list.c. -->
