@@ -47,8 +47,7 @@ static void accept_on_ready(struct net_conn *net)
 	net_conn_set_ctx(net, c);
 	if (peer->id != 0) {
 		c->run = clone_run_of(net);
-		replica_accept_run(n->replica, &c->run);
-		peer_take_hello(n, peer);
+		peer_take_hello(n, peer, &c->run);
 		return;
 	}
 	clone_take_client(n, peer);

@@ -215,8 +215,8 @@ void peers_add_listed(struct node *n); /* pass the addresses of the cluster file
 void peer_retry_now(struct node *n, raft_id id);
 /* Check that a member is a witness exactly if the configuration says so. Error: RFS_EIDENTITY. */
 int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rfs_err *err);
-void peer_take_hello(struct node *n,
-                     const struct net_peer *from); /* it has connected to this one */
+/* The process `run` of another node has connected to this node. */
+void peer_take_hello(struct node *n, const struct net_peer *from, const struct replica_run *run);
 void peers_flush(struct node *n);
 /* Close the connections with a protocol version below `version`. */
 void peers_end_older(struct node *n, uint32_t version);

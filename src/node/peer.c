@@ -127,11 +127,14 @@ int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rf
 	                   m->is_witness ? "without" : "with");
 }
 
-void peer_take_hello(struct node *n, const struct net_peer *from)
+void peer_take_hello(struct node *n, const struct net_peer *from, const struct replica_run *run)
 {
 	struct node_peer *p = peer_by_id(n, from->id);
+	const bool is_other_process = replica_accept_run(n->replica, run);
+	const bool has_moved =
+	        replica_take_hello(n->replica, from->id, from->incarnation, from->address);
 
-	if (replica_take_hello(n->replica, from->id, from->incarnation, from->address) && p != NULL)
+	if (p != NULL && (is_other_process || has_moved))
 		peer_reconnect(p);
 	else
 		peer_retry_now(n, from->id);

@@ -283,7 +283,8 @@ struct replica_run {
  * process answers as this node; -EALREADY: the same run does. Otherwise call replica_accept_run() before replica_take_hello(). */
 int replica_check_run(struct replica *r, const struct replica_run *run, const char *from,
                       struct rfs_err *err);
-void replica_accept_run(struct replica *r, const struct replica_run *run);
+/* true: the connection that this node has opened leads to another process. Open a new one. */
+bool replica_accept_run(struct replica *r, const struct replica_run *run);
 /* Call this before each replica_receive(). false: drop the message, and close the connection. */
 bool replica_hear_run(struct replica *r, const struct replica_run *run);
 void replica_close_run(struct replica *r, const struct replica_run *run);

@@ -151,9 +151,9 @@ int replica_check_run(struct replica *r, const struct replica_run *run, const ch
 	return runs_check(r->runs, run, from, err);
 }
 
-void replica_accept_run(struct replica *r, const struct replica_run *run)
+bool replica_accept_run(struct replica *r, const struct replica_run *run)
 {
-	runs_accept(r->runs, run);
+	return runs_accept(r->runs, run);
 }
 
 bool replica_hear_run(struct replica *r, const struct replica_run *run)

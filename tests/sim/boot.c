@@ -17,11 +17,12 @@
 
 #define DIR "/node"
 
-/* The history makes a snapshot many times larger. With tiny chunks and slow jobs, it could not be sent
- * in the time that the cluster has to recover. */
+/* The history makes a snapshot many times larger, especially after bursts of changes. With tiny chunks and slow
+ * jobs, it could not be sent in the time that the cluster has to recover. */
 static uint64_t choose_chunk_bytes(const struct sim_plan *p)
 {
-	const uint64_t least = p->history != SIM_HISTORY_NONE ? p->job_us / 200 : 0;
+	const uint64_t for_history = p->burst != 0 ? 1024 : p->job_us / 200;
+	const uint64_t least = p->history != SIM_HISTORY_NONE ? for_history : 0;
 
 	return p->chunk_bytes > least ? p->chunk_bytes : least;
 }

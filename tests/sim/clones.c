@@ -88,7 +88,10 @@ static bool take_hello(struct sim_node *v, struct sim_node *from, const struct s
 	if (from->is_clone)
 		check_clone_hello(v, from);
 	find_acquaintance(v, from->at)->accepted = run;
-	replica_accept_run(v->replica, &run);
+	if (replica_accept_run(v->replica, &run)) {
+		replica_lost_node(v->replica, from->id);
+		clones_link_lost(v, (unsigned)from->id - 1);
+	}
 	(void)replica_take_hello(v->replica, from->id, from->incarnation, node_address(from));
 	return true;
 }

@@ -109,11 +109,22 @@ START_TEST(test_a_paused_original_returns_unless_this_node_has_connected_to_the_
 	runs_reach(runs, &original);
 	core.now_ms += 1500;
 	ck_assert(connects(&other));
-	if (_i == 1)
-		runs_reach(runs, &other);
+	runs_reach(runs, _i == 0 ? &original : &other);
 	ck_assert(!runs_hear(runs, &original));
 	ck_assert_int_eq(connects(&original), _i == 0);
 	ck_assert_int_eq(runs_hear(runs, &other), _i == 1);
+}
+END_TEST
+
+START_TEST(test_the_connection_to_a_dead_process_does_not_admit_a_clone_of_its_memory)
+{
+	struct rfs_err err = {0};
+
+	runs_reach(runs, &original);
+	ck_assert(!runs_accept(runs, &original));
+	core.now_ms += 1500;
+	ck_assert(runs_accept(runs, &other));
+	ck_assert_int_eq(runs_check(runs, &same_memory, "10.0.0.9", &err), -EEXIST);
 }
 END_TEST
 
@@ -145,6 +156,8 @@ int main(void)
 	tcase_add_loop_test(
 	        tc, test_a_paused_original_returns_unless_this_node_has_connected_to_the_clone, 0,
 	        2);
+	tcase_add_test(tc,
+	               test_the_connection_to_a_dead_process_does_not_admit_a_clone_of_its_memory);
 	tcase_add_loop_test(tc, test_only_lasting_refusals_without_a_leader_make_this_node_a_clone,
 	                    0, 2);
 	suite_add_tcase(suite, tc);

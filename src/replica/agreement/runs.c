@@ -134,13 +134,17 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
 	                   ull(run->id));
 }
 
-void runs_accept(struct runs *rs, const struct replica_run *run)
+bool runs_accept(struct runs *rs, const struct replica_run *run)
 {
 	struct record *r = get_record(rs, run);
+	/* That process may have lost its power. Its run must not vouch for a clone of its memory. */
+	const bool has_reached_other = r->is_reached && r->reached != run->number;
 
 	r->accepted = *run;
 	r->heard_ms = core_raft_ms(rs->core);
 	r->refusals.has_begun = false;
+	r->is_reached &= !has_reached_other;
+	return has_reached_other;
 }
 
 bool runs_hear(struct runs *rs, const struct replica_run *run)

@@ -26,7 +26,7 @@ struct runs *runs_new(struct core *core);
 
 int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
                struct rfs_err *err);
-void runs_accept(struct runs *rs, const struct replica_run *run);
+bool runs_accept(struct runs *rs, const struct replica_run *run);
 bool runs_hear(struct runs *rs, const struct replica_run *run);
 void runs_close(struct runs *rs, const struct replica_run *run);
 /* Returns true if this node had accepted another process. What that has announced is then void. */
