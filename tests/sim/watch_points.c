@@ -201,13 +201,13 @@ static void check_names(struct past_watch *w)
 
 /* ---- dropping points ---- */
 
-/* The leader can append changes that it has accepted within 10 ms in several steps, between which days are
+/* The leader can append changes that it has accepted within 100 ms in several steps, between which days are
  * skipped. Their age counts from the first step. */
 static uint64_t find_accepted_us(const struct past_watch *w, raft_index index)
 {
 	const uint64_t accepted_ns = w->entries[index].accepted_ns;
 
-	while (accepted_ns != 0 && accepted_ns - w->entries[index - 1].accepted_ns < NS_PER_S / 100)
+	while (accepted_ns != 0 && accepted_ns - w->entries[index - 1].accepted_ns < NS_PER_S / 10)
 		index--;
 	return w->sim->watch->committed[index]->appended_us;
 }
