@@ -40,9 +40,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A server is down or behind, so writes are committed with the witness, and have no second copy.
+          summary: >-
+            One of two servers with a witness is down or behind. The witness stores no data, so new writes are on only
+            one disk.
           description: >-
-            `raftctl doctor` names the server. Do not stop the other one until it has caught up.
+            `raftctl doctor` names the server. Do not stop the working server until the named one has caught up.
 
       - alert: RaftfsConnectionLost
         expr: raftfs_peer_up == 0
@@ -82,7 +84,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Syncs of the log are slow. Writes wait if a majority of the disks is as slow.
+          summary: The disk of a node syncs slowly. Writes are delayed only if the disks of a majority are this slow.
           description: >-
             `iostat -x 1` shows the load. Move other programs away from this disk.
 
@@ -103,7 +105,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The disk or the network of a follower is slower than the writes.
+          summary: A follower cannot keep up with the changes, because its disk or its network is too slow.
           description: >-
             `raftctl status` shows the node. Type `iostat -x 1` on its host.
 
@@ -112,8 +114,12 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A node is too far behind for the log again and again.
-          description: Raise `keep_bytes` in `[log]` on every host, and restart the nodes one by one.
+          summary: >-
+            A follower has repeatedly missed more changes than the log keeps. Each time, the leader had to send it a
+            copy of all data.
+          description: >-
+            Raise both `keep_bytes` and `keep_entries` under `[log]` on every host, because the lower limit counts. Then
+            restart the nodes one by one.
 
       - alert: RaftfsDiskFillsUp
         expr: raftfs_disk_free_bytes < 0.1 * raftfs_disk_size_bytes
@@ -140,9 +146,12 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The data of the nodes differs, for example because machines went back to a snapshot. Acknowledged changes may be missing.
+          summary: >-
+            The data of the nodes differs, for example because virtual machines were rolled back. Acknowledged changes
+            may be missing.
           description: >-
-            `raftctl doctor` names the last change of each side, and prints the commands to save both and to choose one.
+            `raftctl doctor` shows the last change in each version of the data. It prints the commands to back up both
+            versions, and to continue with one.
 
       - alert: RaftfsNodeRolledBack
         expr: raftfs_rolled_back == 1
@@ -150,18 +159,21 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A node has gone back in time, and has not caught up yet. Until then it does not vote.
+          summary: >-
+            A node lacks changes that it once had, for example because its virtual machine was rolled back. It does not
+            vote in elections until it has caught up.
           description: >-
-            `raftctl doctor` says whether the node needs other nodes to catch up.
+            `raftctl doctor` says whether you must start other nodes so that this one can catch up.
 
       - alert: RaftfsStoreDamaged
         expr: raftfs_store_damaged == 1
         labels:
           severity: critical
         annotations:
-          summary: The store of a node is damaged. The node answers no client until the leader has sent it a copy.
+          summary: >-
+            The store of a node is damaged. The node answers no client until the leader has sent it an intact copy.
           description: >-
-            `raftctl doctor` on its host says whether the node needs help.
+            `raftctl doctor` on its host says whether the repair happens by itself, or what to type.
 
       - alert: RaftfsStoreReplaced
         expr: raftfs_store_repairs_total > 0 and (increase(raftfs_store_repairs_total[1d]) > 0 or raftfs_uptime_seconds < 86400)
@@ -178,9 +190,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A node has not checked its store for two days, or not in the six hours since its start.
+          summary: >-
+            A node has not checked its store for damage for two days, or not once in the six hours since its start.
           description: >-
-            `raftctl status` shows the last good checks. See `check_interval_s` in the cluster file, and the log of the node.
+            `raftctl status` shows the last good checks. Make sure that the setting `check_interval_s` is not 0 or too
+            long, and read the node's messages in the journal.
 
       # A date far in the future comes from a wrong clock, and counts as old.
       - alert: RaftfsBackupOld
