@@ -231,43 +231,53 @@ static int parse_label(struct mount_options *o, const char *word, struct rfs_err
 
 /* --take-over names the first row that differs, so an option precedes those that it implies. */
 const struct option_row option_rows[] = {
-	{WORDS("id=N"), 5, "none", "Also run node N, like --id.",
+	{WORDS("id=N"), 5, "none", "Also run node N of the cluster inside this raftfs process.",
 	 MEMBER(id), .parse = parse_id, .fixed_name = "--id"},
-	{WORDS("subdir=KEY"), FIXED_SUBDIR, "/", "Mount only this directory. It must exist.",
+	{WORDS("subdir=KEY"), FIXED_SUBDIR, "/",
+	 "Mount only this directory of the cluster. It must exist.",
 	 MEMBER(subdir), .parse = parse_subdir},
 	{WORDS("at=POINT"), 3, "none",
-	 "Mount the past, read-only. POINT is a snapshot, an index of 'raftctl log', or a time "
-	 "such as 2h-ago.",
+	 "Show the files read-only as they were at POINT, which is a time such as 2h-ago, a number "
+	 "from 'raftctl log', or the name of a snapshot.",
 	 MEMBER(at), .parse = parse_at},
 	{WORDS("ro", "rw"), FIXED_FLAGS, "rw", "With ro, changes fail with EROFS.", FLAG(MS_RDONLY)},
 	{WORDS("history=owner", "history=all", "history=off"), OPTION_MAY_CHANGE, "owner",
-	 "Who may use .raft/history: root and the user of raftfs, everybody, or nobody.",
+	 "Who may read old versions of files in the mount's directory .raft/history: only root and "
+	 "the user who runs raftfs (owner), everybody (all), or nobody (off).",
 	 .parse = parse_history},
 	{WORDS("uid=N"), OPTION_MAY_CHANGE, .parse = parse_uid},
 	{WORDS("gid=N"), OPTION_MAY_CHANGE, "none", "Show all files with this owner or group.",
 	 .parse = parse_gid},
 	{WORDS("umask=OCTAL"), OPTION_MAY_CHANGE, "none",
-	 "Show all files with mode 0777 without these bits.", .parse = parse_umask},
+	 "Show all files with the mode 0777 minus these bits, so 022 shows 0755.",
+	 .parse = parse_umask},
 	{WORDS("read=linearizable", "read=available", "read=local"), FIXED_LEASE, "linearizable",
-	 "Whether reads can be stale: never, without a quorum, or always. With available, this "
-	 "host answers reads without a quorum and marks them as stale; changes then fail with "
-	 "EROFS, and mounting needs no quorum. With local, the nearest node answers. Its data is "
-	 "never older than what this mount has seen.",
+	 "When a read may return old data: never (linearizable), only while no majority of the "
+	 "nodes answers (available), or at any time (local). With available, this host answers "
+	 "reads during an outage and marks them as stale; changes then fail with EROFS, and "
+	 "mounting needs no majority. With local, the nearest node answers. Its data is never "
+	 "older than what this mount has seen.",
 	 .parse = parse_read},
 	{WORDS("patience=SECONDS"), OPTION_MAY_CHANGE, "1",
-	 "How long read=available waits for a quorum.", .parse = parse_patience},
+	 "With read=available: how long a read waits for a majority of the nodes before it returns "
+	 "data that may be old.",
+	 .parse = parse_patience},
 	{WORDS("saved=DIR"), OPTION_MAY_CHANGE, "see raftfs(1)",
-	 "Where read=available keeps a copy of all files. A host without a node keeps one by "
-	 "default.",
+	 "With read=available: keep a copy of all files in DIR, and read from it during an outage. "
+	 "A host without a node keeps such a copy by default.",
 	 MEMBER(saved)},
-	{WORDS("saved_max=MIB"), OPTION_MAY_CHANGE, "128", "The largest size of that copy.",
+	{WORDS("saved_max=MIB"), OPTION_MAY_CHANGE, "128",
+	 "The largest size, in MiB, of the copy that saved= describes.",
 	 .parse = parse_saved_max},
-	{WORDS("cache=SIZE", "cache=off"), FIXED_LEASE, "64M", "Memory for cached reads. A mount with read=local has no cache.",
+	{WORDS("cache=SIZE", "cache=off"), FIXED_LEASE, "64M",
+	 "How much memory the mount uses to cache files. A mount with read=local has no cache.",
 	 .parse = parse_cache},
 	{WORDS("commit=write", "commit=close"), OPTION_MAY_CHANGE, "write",
-	 "No effect. Each write is committed when it returns.", .parse = parse_commit},
+	 "Has no effect, and is accepted only so that old scripts keep working. Each write is "
+	 "committed when it returns.",
+	 .parse = parse_commit},
 	{WORDS("timeout=SECONDS"), OPTION_MAY_CHANGE, "10",
-	 "How long a request waits for the cluster.", .parse = parse_timeout},
+	 "How long a system call waits for the cluster before it fails.", .parse = parse_timeout},
 	{WORDS("logfile=PATH"), OPTION_MAY_CHANGE, "none",
 	 "Log to this file. Otherwise there is no log without -f.", MEMBER(logfile)},
 	{WORDS("debug"), OPTION_MAY_CHANGE, "off", "Log every request.", MEMBER(debug)},
@@ -276,34 +286,40 @@ const struct option_row option_rows[] = {
 	{WORDS("cert=FILE"), OPTION_MAY_CHANGE, MEMBER(tls_cert)},
 	{WORDS("key=FILE"), OPTION_MAY_CHANGE, MEMBER(tls_key)},
 	{WORDS("ca=FILE"), OPTION_MAY_CHANGE, "from cluster.toml",
-	 "This mount's certificate, its key, and the authorities that it trusts; a certificate "
-	 "with another name needs a new mount. They replace "
+	 "The mount's TLS certificate, its private key, and the certificate authorities that it "
+	 "trusts (switching to a certificate with another name needs a new mount). They replace "
 	 "client_cert, client_key and ca in [tls].",
 	 MEMBER(tls_ca)},
-	{WORDS("allow_other"), 7, "off", "Let other users enter. The kernel then checks modes.",
+	{WORDS("allow_other"), 7, "off",
+	 "Let all users of this host use the mount, and not only the user who has mounted. The "
+	 "kernel then checks modes.",
 	 MEMBER(allow_other)},
 	{WORDS("acl", "noacl"), 9, "noacl",
 	 "Support access control lists (setfacl). Each directory of a path can cost one more "
 	 "request. Not with uid=, gid=, umask=.",
 	 MEMBER(acl)},
 	{WORDS("idmap", "noidmap"), FIXED_IDMAP, "on for root with allow_other",
-	 "Allow idmapped mounts. In a container, this is never the default.",
+	 "Allow idmapped bind mounts of this mount, with which a container sees the files' owners "
+	 "under other numbers. In a container, this is never the default.",
 	 .type = OPTION_IDMAP, .fixed_name = "-o idmap or noidmap"},
-	{WORDS("default_permissions"), 8, "on unless only root can enter",
-	 "The kernel checks modes.", MEMBER(check_permission)},
+	{WORDS("default_permissions"), 8, "on, unless only root can use the mount",
+	 "The kernel checks each access against the file's mode and owner.",
+	 MEMBER(check_permission)},
 	{WORDS("mmap=PATTERN"), OPTION_MAY_CHANGE, "none",
-	 "Before Linux 6.6, allow MAP_SHARED for such file names. Reads of these files are then "
-	 "not atomic.",
+	 "Allow mmap(2) with MAP_SHARED for files whose names match a shell pattern such as *.db; "
+	 "only kernels before Linux 6.6 need this. Reads of these files are then not atomic.",
 	 .parse = parse_mmap},
-	{WORDS("compat32"), 11, "off", "Show 32-bit inode numbers and directory offsets. Old "
-	 "32-bit programs need them.", MEMBER(view.has_32_bits)},
+	{WORDS("compat32"), 11, "off",
+	 "Show 32-bit inode numbers and directory offsets, which old 32-bit programs need.",
+	 MEMBER(view.has_32_bits)},
 	{WORDS("nosuid", "suid"), FIXED_FLAGS, FLAG(MS_NOSUID)},
 	{WORDS("nodev", "dev"), FIXED_FLAGS, FLAG(MS_NODEV)},
 	{WORDS("noexec", "exec"), FIXED_FLAGS, FLAG(MS_NOEXEC)},
 	{WORDS("sync", "async"), FIXED_FLAGS, FLAG(MS_SYNCHRONOUS)},
 	{WORDS("noatime", "atime"), FIXED_FLAGS, FLAG(MS_NOATIME)},
 	{WORDS("dirsync"), FIXED_FLAGS, FLAG(MS_DIRSYNC)},
-	{WORDS("nosymfollow", "symfollow"), FIXED_FLAGS, "nosuid,nodev unless root uses mount(8)",
+	{WORDS("nosymfollow", "symfollow"), FIXED_FLAGS,
+	 "nosuid,nodev, but suid,dev if root uses mount(8) or fstab",
 	 "As in mount(8).", FLAG(MS_NOSYMFOLLOW)},
 	{WORDS("context=LABEL", "fscontext=LABEL", "defcontext=LABEL", "rootcontext=LABEL"), 4,
 	 "none", "Labels for SELinux.", .type = OPTION_LABEL, .fixed_name = "an SELinux label"},
@@ -314,8 +330,8 @@ const struct option_row option_rows[] = {
 	       "noiversion", "nomand", "seclabel", "relatime", "norelatime", "strictatime",
 	       "nostrictatime", "diratime", "nodiratime", "lazytime", "nolazytime"),
 	 OPTION_MAY_CHANGE, "none",
-	 "Ignored. They are for other readers of fstab, or concern access times, which the kernel "
-	 "does not store for FUSE.",
+	 "Accepted, but ignored. They are for other readers of fstab, or concern access times, "
+	 "which the kernel does not store for FUSE.",
 	 .type = OPTION_IGNORED},
 	{0},
 };

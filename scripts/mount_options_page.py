@@ -16,8 +16,9 @@ HEAD = """\
 
 Give options after `-o`, or in fstab. `man raftfs` has the details.
 
-`raftfs --take-over` can change the options that need no new mount.
-Changing `read=` or `cache=` needs a new mount only if it turns the cache on or off.
+The last column says whether you must unmount and mount again to change an option.
+If it says "no", [`raftfs --take-over`](../use/mount.md#replacing-the-process) can change the option while the directory stays mounted.
+"Sometimes" means that you must mount again only if the change turns the mount's cache on or off.
 The cache is off with `read=local` or `cache=off`.
 
 <!-- `make man` writes this page from fuse/option_list.c. -->
