@@ -267,7 +267,7 @@ const struct option_row option_rows[] = {
 	 "A host without a node keeps such a copy by default.",
 	 MEMBER(saved)},
 	{WORDS("saved_max=MIB"), OPTION_MAY_CHANGE, "128",
-	 "The largest size, in MiB, of the copy that saved= describes.",
+	 "The largest size, in MiB, of the copy of all files that the mount keeps for outages.",
 	 .parse = parse_saved_max},
 	{WORDS("cache=SIZE", "cache=off"), FIXED_LEASE, "64M",
 	 "How much memory the mount uses to cache files. A mount with read=local has no cache.",
@@ -280,15 +280,16 @@ const struct option_row option_rows[] = {
 	 "How long a system call waits for the cluster before it fails.", .parse = parse_timeout},
 	{WORDS("logfile=PATH"), OPTION_MAY_CHANGE, "none",
 	 "Log to this file. Otherwise there is no log without -f.", MEMBER(logfile)},
-	{WORDS("debug"), OPTION_MAY_CHANGE, "off", "Log every request.", MEMBER(debug)},
+	{WORDS("debug"), OPTION_MAY_CHANGE, "off", "Log every request that the kernel sends to the mount.",
+	 MEMBER(debug)},
 	{WORDS("notify"), OPTION_MAY_CHANGE, "off",
 	 "inotify and fanotify also report changes by other mounts.", MEMBER(notify)},
 	{WORDS("cert=FILE"), OPTION_MAY_CHANGE, MEMBER(tls_cert)},
 	{WORDS("key=FILE"), OPTION_MAY_CHANGE, MEMBER(tls_key)},
 	{WORDS("ca=FILE"), OPTION_MAY_CHANGE, "from cluster.toml",
 	 "The mount's TLS certificate, its private key, and the certificate authorities that it "
-	 "trusts (switching to a certificate with another name needs a new mount). They replace "
-	 "client_cert, client_key and ca in [tls].",
+	 "trusts. They replace client_cert, client_key and ca in [tls]. To switch to a certificate "
+	 "that was issued to another name, unmount and mount again.",
 	 MEMBER(tls_ca)},
 	{WORDS("allow_other"), 7, "off",
 	 "Let all users of this host use the mount, and not only the user who has mounted. The "
@@ -298,7 +299,7 @@ const struct option_row option_rows[] = {
 	 "Support access control lists (setfacl). Each directory of a path can cost one more "
 	 "request. Not with uid=, gid=, umask=.",
 	 MEMBER(acl)},
-	{WORDS("idmap", "noidmap"), FIXED_IDMAP, "on for root with allow_other",
+	{WORDS("idmap", "noidmap"), FIXED_IDMAP, "on if root mounts with allow_other",
 	 "Allow idmapped bind mounts of this mount, with which a container sees the files' owners "
 	 "under other numbers. In a container, this is never the default.",
 	 .type = OPTION_IDMAP, .fixed_name = "-o idmap or noidmap"},
