@@ -10,7 +10,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 #include "available/available.h"
-#include "proc/caller.h"
+#include "proc/processes.h"
 #include "core/core.h"
 #include "core/kernel_cache.h"
 #include "core/ops.h"

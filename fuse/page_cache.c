@@ -64,7 +64,7 @@ void page_cache_grow(int fd, uint64_t ino, uint64_t size)
 	if (pthread_create(&thread, NULL, store_last_byte, &g) == 0) {
 		(void)pthread_detach(thread);
 		uv_sem_wait(&g.started);
-		(void)process_await_sleep(g.tid);
+		process_await_sleep(g.tid);
 	}
 	uv_sem_destroy(&g.started);
 }

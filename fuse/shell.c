@@ -3,7 +3,6 @@
 
 #include <unistd.h>
 #include "available/available.h"
-#include "proc/caller.h"
 #include "core/core.h"
 #include "core/pages.h"
 #include "device.h"
@@ -13,7 +12,6 @@
 #include "reply_deadline.h"
 #include "proc/submounts.h"
 #include "../src/base/clock.h"
-#include "../src/client/uv/local_source.h"
 
 /* ---- time ---- */
 
@@ -39,112 +37,6 @@ static void on_timer(uv_timer_t *t)
 static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms)
 {
 	(void)uv_timer_start(&linux_mount_of(m)->timers[timer], on_timer, after_ms, 0);
-}
-
-/* ---- processes ---- */
-
-static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
-                                          unsigned *budget)
-{
-	const struct descriptor d = {linux_mount_of(m)->mount_id, view_shown_ino(&m->view, ino),
-	                             flags};
-
-	return process_has_descriptor(tid, &d, budget);
-}
-
-static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t other)
-{
-	(void)m;
-	return process_descends_from(tid, other);
-}
-
-static pid_t find_parent(const struct mount *m, pid_t tid)
-{
-	(void)m;
-	return process_parent(tid);
-}
-
-static pid_t find_newest(const struct mount *m)
-{
-	(void)m;
-	return process_newest();
-}
-
-static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
-{
-	(void)m;
-	return process_has_handled_reply(tid, cpu_ns);
-}
-
-static enum caller_signals read_signals(const struct mount *m, pid_t tid)
-{
-	(void)m;
-	return caller_read_signals(tid);
-}
-
-static bool is_exiting(const struct mount *m, pid_t tid)
-{
-	(void)m;
-	return caller_is_exiting(tid);
-}
-
-static enum process_answer reads_at_offset(const struct mount *m, pid_t tid, uint64_t ino)
-{
-	return process_reads_at_offset(tid, view_shown_ino(&m->view, ino));
-}
-
-static bool opens_by_handle(const struct mount *m, pid_t tid)
-{
-	(void)m;
-	return process_opens_by_handle(tid);
-}
-
-static bool tests_writing(const struct mount *m, pid_t tid)
-{
-	(void)m;
-	return caller_tests_writing(tid);
-}
-
-static uint64_t find_copy_length(const struct mount *m, pid_t tid)
-{
-	(void)m;
-	return caller_copy_length(tid);
-}
-
-static void find_user(const struct mount *m, pid_t tid, struct requester *who)
-{
-	(void)m;
-	caller_find_user(tid, who);
-}
-
-static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
-{
-	(void)m;
-	return caller_get_groups(tid, gids);
-}
-
-static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)
-{
-	(void)m;
-	return process_get_label(tid, label);
-}
-
-static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent)
-{
-	(void)m;
-	return process_get_ids(tid, process, parent);
-}
-
-static bool is_worker(const struct mount *m, pid_t pid)
-{
-	(void)m;
-	return process_is_worker(pid);
-}
-
-static const char *find_user_name(const struct mount *m, uid_t uid)
-{
-	(void)m;
-	return local_source_user(uid);
 }
 
 /* ---- the kernel ---- */
@@ -256,23 +148,7 @@ const struct mount_shell linux_shell = {
         .now_ms = now_ms,
         .date_ns = date_ns,
         .set_timer = set_timer,
-        .processes = {.has_descriptor = has_descriptor,
-                      .descends_from = descends_from,
-                      .parent = find_parent,
-                      .newest = find_newest,
-                      .has_handled_reply = has_handled_reply,
-                      .signals = read_signals,
-                      .is_exiting = is_exiting,
-                      .reads_at_offset = reads_at_offset,
-                      .opens_by_handle = opens_by_handle,
-                      .copy_length = find_copy_length,
-                      .find_user = find_user,
-                      .tests_writing = tests_writing,
-                      .get_groups = get_groups,
-                      .get_label = get_label,
-                      .get_ids = get_ids,
-                      .is_worker = is_worker,
-                      .user_name = find_user_name},
+        .processes = &linux_processes,
         .kernel = {.now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,

@@ -110,7 +110,7 @@ static uint64_t owner_of(const struct process *p)
 /* False: `p` has no parent in its session. */
 static bool go_to_parent(const struct mount *m, struct process *p)
 {
-	const struct mount_processes *ask = &m->shell->processes;
+	const struct mount_processes *ask = m->shell->processes;
 	struct process up;
 
 	if (p->parent <= 0 || !ask->get_label(m, p->parent, &up.label) ||
@@ -155,7 +155,7 @@ static void go_to_program_of_worker(struct mount *m, struct process *p)
 
 	for (unsigned i = 0; i < ANCESTORS_MAX && go_to_parent(m, &up); i++) {
 		if (!has_name(&up, p->label.name) ||
-		    (i == 0 && !m->shell->processes.is_worker(m, p->pid)))
+		    (i == 0 && !m->shell->processes->is_worker(m, p->pid)))
 			return;
 		*p = up;
 		if (find_current(m, owner_of(p)) != NULL)
@@ -165,7 +165,7 @@ static void go_to_program_of_worker(struct mount *m, struct process *p)
 
 static void find_owner(struct mount *m, struct command_thread *t, bool is_outside_exec)
 {
-	const struct mount_processes *ask = &m->shell->processes;
+	const struct mount_processes *ask = m->shell->processes;
 	struct process p = {.pid = t->tid, .label = t->label};
 
 	if (ask->get_ids(m, t->tid, &p.pid, &p.parent) && p.pid != t->tid &&
@@ -182,8 +182,8 @@ static void find_owner(struct mount *m, struct command_thread *t, bool is_outsid
 
 static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)
 {
-	return tid > 0 && m->shell->processes.get_label != NULL &&
-	       m->shell->processes.get_label(m, tid, label);
+	return tid > 0 && m->shell->processes->get_label != NULL &&
+	       m->shell->processes->get_label(m, tid, label);
 }
 
 /* A new label shows that the thread has called execve(2) or setsid(2). `tid` waits for a reply, or is 0.
@@ -305,7 +305,7 @@ static void name_after_writer(const struct mount *m, struct file *f, pid_t tid)
 	f->command.writer = tid;
 	if (!get_label(m, tid, &label) || strcmp(label.name, f->command.ref.program) == 0)
 		return;
-	if (m->shell->processes.get_ids(m, tid, &pid, &parent) &&
+	if (m->shell->processes->get_ids(m, tid, &pid, &parent) &&
 	    (pid == tid || get_label(m, pid, &label)))
 		memcpy(f->command.ref.program, label.name, sizeof(label.name));
 }
@@ -425,7 +425,7 @@ static struct thread_label find_locker(const struct request *r)
 
 bool commands_get_source(const struct request *r, struct change_source *source)
 {
-	const struct mount_processes *ask = &r->mount->shell->processes;
+	const struct mount_processes *ask = r->mount->shell->processes;
 
 	if (r->args.op.kind == FS_OP_LOCK) {
 		const struct thread_label label = find_locker(r);

@@ -37,7 +37,7 @@ uint64_t copying_choose_size(const struct mount *m, const struct file *source,
 
 	if (!starts_copy(op) || size >= FS_COPY_BYTES_MAX)
 		return size;
-	asked = m->shell->processes.copy_length(m, tid);
+	asked = m->shell->processes->copy_length(m, tid);
 	if (asked == 0 && op->range.offset == 0 && size == source->inode->kernel_size)
 		return FS_COPY_BYTES_MAX;
 	return asked >= FS_COPY_BYTES_MAX ? FS_COPY_BYTES_MAX : size;

@@ -136,7 +136,7 @@ static enum process_answer ask_process(const struct mount *m, const struct file 
                                        unsigned *budget)
 {
 	enum process_answer answer =
-	        m->shell->processes.has_descriptor(m, tid, f->inode->ino, f->flags, budget);
+	        m->shell->processes->has_descriptor(m, tid, f->inode->ino, f->flags, budget);
 
 	return answer == PROCESS_YES && has_similar_file(f, tid) ? PROCESS_UNKNOWN : answer;
 }
@@ -164,15 +164,15 @@ enum process_answer file_is_held_after_close(const struct mount *m, const struct
 {
 	unsigned budget = DESCRIPTORS_MAX;
 	enum process_answer closer = ask_process(m, f, tid, &budget);
-	pid_t last, n;
+	pid_t last, n, process, parent;
 
 	if (closer == PROCESS_YES ||
-	    (tid != f->pid &&
-	     (ask_process(m, f, f->pid, &budget) == PROCESS_YES ||
-	      ask_process(m, f, m->shell->processes.parent(m, tid), &budget) == PROCESS_YES)))
+	    (tid != f->pid && (ask_process(m, f, f->pid, &budget) == PROCESS_YES ||
+	                       (m->shell->processes->get_ids(m, tid, &process, &parent) &&
+	                        ask_process(m, f, parent, &budget) == PROCESS_YES))))
 		return PROCESS_YES;
 	/* A process that has inherited the file is younger than the file. */
-	last = newest_pid > 0 ? m->shell->processes.newest(m) : 0;
+	last = newest_pid > 0 ? m->shell->processes->newest(m) : 0;
 	n = last - newest_pid;
 	if (last == 0)
 		return PROCESS_UNKNOWN;

@@ -76,7 +76,7 @@ bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr)
 
 	if (by_name)
 		last->ino = 0; /* if the kernel opens the inode again, it has not needed the name */
-	if (file_is_gone(m, attr) && (by_name || m->shell->processes.opens_by_handle(m, tid)))
+	if (file_is_gone(m, attr) && (by_name || m->shell->processes->opens_by_handle(m, tid)))
 		return false;
 	if (k != NULL && !by_name)
 		k->opened_without_name = true;

@@ -110,7 +110,7 @@ static void check_if_handled(struct mount *m, struct timed_reply *t)
 	if (age_ms >= REPLY_AGE_MS_MAX)
 		*t = (struct timed_reply){0};
 	else if (age_ms >= CHECK_EVERY_MS &&
-	         m->shell->processes.has_handled_reply(m, t->tid, &t->cpu_ns))
+	         m->shell->processes->has_handled_reply(m, t->tid, &t->cpu_ns))
 		note_handled(m, t);
 }
 

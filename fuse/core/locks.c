@@ -131,8 +131,8 @@ static const struct held_lock *find_lock_of_change(const struct file *f, uint64_
 
 static bool descends_from_holder(const struct mount *m, pid_t tid, const struct held_lock *l)
 {
-	return m->shell->processes.descends_from(m, tid, l->pid) != PROCESS_NO ||
-	       m->shell->processes.descends_from(m, tid, l->file->pid) != PROCESS_NO;
+	return m->shell->processes->descends_from(m, tid, l->pid) != PROCESS_NO ||
+	       m->shell->processes->descends_from(m, tid, l->file->pid) != PROCESS_NO;
 }
 
 static bool has_descriptor_of_lock(const struct mount *m, pid_t tid, const struct held_lock *l)

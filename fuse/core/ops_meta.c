@@ -161,8 +161,8 @@ static bool must_fail_access(const struct request *r, const struct fs_attr *attr
 	const struct mount *m = r->mount;
 
 	return ops_lacks_level(attr, ACCESS_WRITE) && S_ISREG(attr->mode) &&
-	       m->options->check_permission && m->shell->processes.tests_writing != NULL &&
-	       m->shell->processes.tests_writing(m, r->caller);
+	       m->options->check_permission && m->shell->processes->tests_writing != NULL &&
+	       m->shell->processes->tests_writing(m, r->caller);
 }
 
 static void reply_attr_done(struct request *r, const struct fs_result *res)

@@ -27,7 +27,7 @@ static bool has_locked_since(const struct read_call *c)
 
 static enum process_answer reads_at_offset(const struct read_call *c)
 {
-	return c->mount->shell->processes.reads_at_offset(c->mount, c->tid, c->ino);
+	return c->mount->shell->processes->reads_at_offset(c->mount, c->tid, c->ino);
 }
 
 /* Whether a call that continues the kept version must get the current one instead. If /proc hides the

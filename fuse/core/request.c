@@ -256,7 +256,7 @@ static void schedule_check(struct request *r, uint64_t ms)
 
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 {
-	return m->shell->processes.signals(m, tid);
+	return m->shell->processes->signals(m, tid);
 }
 
 /* Answer a request about the root directory from memory, if no leader is connected. */
@@ -316,7 +316,7 @@ static bool is_caller_stopping(const struct request *r)
 	const struct file *f;
 
 	if (r->caller > 0 || r->inode == NULL)
-		return is_stopping(m, r->caller) || m->shell->processes.is_exiting(m, r->caller);
+		return is_stopping(m, r->caller) || m->shell->processes->is_exiting(m, r->caller);
 	DL_FOREACH (r->inode->files, f) {
 		if (is_stopping(m, f->pid))
 			return true;

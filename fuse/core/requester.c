@@ -16,7 +16,7 @@ struct requester requester_of(fuse_req_t req)
 		return who;
 	if (all->requester_tid == ctx->pid && all->current != 0)
 		return all->requester;
-	m->shell->processes.find_user(m, ctx->pid, &who);
+	m->shell->processes->find_user(m, ctx->pid, &who);
 	all->requester_tid = ctx->pid;
 	all->requester = who;
 	return who;

@@ -56,8 +56,8 @@ struct mount_processes {
 	                                      int flags, unsigned *budget);
 	/* Whether `tid` is a thread of the same process as `other`, or of one of its descendants. */
 	enum process_answer (*descends_from)(const struct mount *m, pid_t tid, pid_t other);
-	/* The parent of the process of `tid`; 0: unknown. */
-	pid_t (*parent)(const struct mount *m, pid_t tid);
+	/* Get the process of `tid`, and the parent of this process. False: the thread is invisible. */
+	bool (*get_ids)(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent);
 	/* The id of the newest thread; 0: unknown. Ids grow, until they begin again with small ones. */
 	pid_t (*newest)(const struct mount *m);
 	/* Whether `tid` has surely handled its latest reply. *cpu_ns is 0 in the first call for this
@@ -79,10 +79,9 @@ struct mount_processes {
 	/* Append the supplementary groups as an array of uint32_t. False: they are unknown. */
 	bool (*get_groups)(const struct mount *m, pid_t tid, struct buf *gids);
 
-	/* For commands.h. If get_label is NULL, all callers are invisible, and the next two functions are
+	/* For commands.h. If get_label is NULL, all callers are invisible, and is_worker() is
 	 * not called. False: the thread is invisible. */
 	bool (*get_label)(const struct mount *m, pid_t tid, struct thread_label *label);
-	bool (*get_ids)(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent);
 	/* Whether the process has only one thread, has not called execve(2) since fork(2), and is no shell.
 	 * One of its threads waits for a reply, and not in close(2). */
 	bool (*is_worker)(const struct mount *m, pid_t pid);
@@ -131,7 +130,7 @@ struct mount_shell {
 	/* Call mount_on_timer() once, in `after_ms`. This replaces the timer's earlier time. */
 	void (*set_timer)(struct mount *m, enum mount_timer timer, uint64_t after_ms);
 
-	struct mount_processes processes;
+	const struct mount_processes *processes;
 	struct mount_kernel kernel;
 	struct mount_available available;
 };

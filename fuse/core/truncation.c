@@ -27,7 +27,7 @@ void truncation_begin(const struct mount *m, struct file *f, const struct fs_att
 	                                    .version = attr->version,
 	                                    .size = attr->size,
 	                                    .mtime_ns = attr->mtime_ns,
-	                                    .newest_pid = m->shell->processes.newest(m)};
+	                                    .newest_pid = m->shell->processes->newest(m)};
 	locks_note_truncation(m, f);
 }
 

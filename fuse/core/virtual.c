@@ -170,7 +170,7 @@ static void on_events_written(void *ctx, struct buf text)
 static const struct local_user *find_limited_user(struct waiting_open *w)
 {
 	const struct requester who = requester_of(w->req);
-	const struct mount_processes *processes = &w->mount->shell->processes;
+	const struct mount_processes *processes = w->mount->shell->processes;
 
 	if (mount_is_run_by(w->mount, who.uid))
 		return NULL;

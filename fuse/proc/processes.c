@@ -1,4 +1,4 @@
-/* Implements processes.h. */
+/* Answers the questions of struct mount_processes from /proc. */
 #include "processes.h"
 
 #include <ctype.h>
@@ -8,15 +8,18 @@
 #include <fnmatch.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
+#include <time.h>
 #include <unistd.h>
-#include "caller.h"
 #include "files.h"
 #include "threads.h"
+#include "../linux_mount.h"
 #include "../../src/base/mountinfo.h"
 #include "../../src/client/uv/local_source.h"
 
@@ -29,6 +32,15 @@
 /* /proc shows these numbers for programs of i386 and arm. */
 #define READ_OF_32_BITS  3
 #define READV_OF_32_BITS 145
+
+/* A thread needs a moment to fall asleep after it has sent a request. */
+#define RUNNING_TRIES    200u
+#define RUNNING_PAUSE_NS 50000
+
+#define HOST_PID_NAMESPACE_INO 0xeffffffcu /* PROC_PID_INIT_INO of Linux */
+
+#define OUTSIDE_CALLS (-2) /* in no system call, such as a thread of io_uring */
+#define CALL_ARGS     5u
 
 /* ---- descriptors ---- */
 
@@ -56,8 +68,9 @@ static bool is_same_file_system(pid_t tid, uint64_t mount_id, uint64_t our_id)
 	        strcmp(theirs, ours) == 0);
 }
 
-/* The line "ino:" exists since Linux 5.14. */
-static enum process_answer matches(pid_t tid, const char *name, const struct descriptor *d)
+/* A descriptor in a bind mount of raftfs also matches. The line "ino:" exists since Linux 5.14. */
+static enum process_answer matches(const struct mount *m, pid_t tid, const char *name, uint64_t ino,
+                                   int flags)
 {
 	const uint64_t compared = O_ACCMODE | O_APPEND | O_PATH;
 	char path[32], text[512];
@@ -67,19 +80,21 @@ static enum process_answer matches(pid_t tid, const char *name, const struct des
 		return errno == EACCES || errno == EPERM ? PROCESS_UNKNOWN : PROCESS_NO;
 	if (strstr(text, "ino:") == NULL)
 		return PROCESS_UNKNOWN;
-	if (proc_number(text, "ino:", 10) != d->ino ||
-	    ((proc_number(text, "flags:", 8) ^ (uint64_t)d->flags) & compared) != 0)
+	if (proc_number(text, "ino:", 10) != view_shown_ino(&m->view, ino) ||
+	    ((proc_number(text, "flags:", 8) ^ (uint64_t)flags) & compared) != 0)
 		return PROCESS_NO;
-	return is_same_file_system(tid, proc_number(text, "mnt_id:", 10), (uint64_t)d->mount_id)
+	return is_same_file_system(tid, proc_number(text, "mnt_id:", 10),
+	                           (uint64_t)linux_mount_of(m)->mount_id)
 	               ? PROCESS_YES
 	               : PROCESS_NO;
 }
 
-enum process_answer process_has_descriptor(pid_t tid, const struct descriptor *d, unsigned *budget)
+static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
+                                          unsigned *budget)
 {
 	enum process_answer answer = PROCESS_NO;
 	const struct dirent *entry;
-	const int fd = d->mount_id >= 0 ? proc_open(tid, "fdinfo") : -1;
+	const int fd = linux_mount_of(m)->mount_id >= 0 ? proc_open(tid, "fdinfo") : -1;
 	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
 
 	if (dir == NULL && fd >= 0)
@@ -90,7 +105,7 @@ enum process_answer process_has_descriptor(pid_t tid, const struct descriptor *d
 		if (*budget == 0) {
 			answer = PROCESS_UNKNOWN;
 		} else if (isdigit((unsigned char)entry->d_name[0])) {
-			answer = matches(tid, entry->d_name, d);
+			answer = matches(m, tid, entry->d_name, ino, flags);
 			--*budget;
 		}
 	}
@@ -100,10 +115,11 @@ enum process_answer process_has_descriptor(pid_t tid, const struct descriptor *d
 
 /* ---- relatives ---- */
 
-bool process_get_ids(pid_t tid, pid_t *process, pid_t *parent)
+static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent)
 {
 	char text[512];
 
+	(void)m;
 	if (tid <= 0 || !proc_read_file(tid, "status", text, sizeof(text)))
 		return false;
 	*process = (pid_t)proc_number(text, "\nTgid:", 10);
@@ -111,21 +127,14 @@ bool process_get_ids(pid_t tid, pid_t *process, pid_t *parent)
 	return true;
 }
 
-pid_t process_parent(pid_t tid)
-{
-	pid_t process, parent;
-
-	return process_get_ids(tid, &process, &parent) ? parent : 0;
-}
-
-enum process_answer process_descends_from(pid_t tid, pid_t other)
+static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t other)
 {
 	pid_t ancestor = other, process, parent;
 
 	if (tid <= 0)
 		return PROCESS_UNKNOWN;
-	(void)process_get_ids(other, &ancestor, &parent);
-	for (unsigned i = 0; i < ANCESTORS_MAX && process_get_ids(tid, &process, &parent); i++) {
+	(void)get_ids(m, other, &ancestor, &parent);
+	for (unsigned i = 0; i < ANCESTORS_MAX && get_ids(m, tid, &process, &parent); i++) {
 		if (process == ancestor)
 			return PROCESS_YES;
 		if (parent == 0)
@@ -153,11 +162,12 @@ static int open_newest(void)
 }
 
 /* Each open(2) with O_TRUNC calls this, so the file stays open. Both files end with the id. */
-pid_t process_newest(void)
+static pid_t find_newest(const struct mount *m)
 {
 	static int fd = -1;
 	char text[128] = " ";
 
+	(void)m;
 	if (fd < 0)
 		fd = open_newest();
 	return pread(fd, text + 1, sizeof(text) - 2, 0) > 0
@@ -167,10 +177,11 @@ pid_t process_newest(void)
 
 /* ---- programs ---- */
 
-bool process_get_label(pid_t tid, struct thread_label *label)
+static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)
 {
 	const char *text;
 
+	(void)m;
 	*label = (struct thread_label){.job = local_source_job(tid)};
 	if (label->job == 0 || (text = threads_read(tid, THREAD_COMM)) == NULL)
 		return false;
@@ -194,11 +205,12 @@ static bool may_be_shell(pid_t pid)
 }
 
 /* The only thread of the process waits for the mount outside execve(2), so no file in /proc blocks. */
-bool process_is_worker(pid_t pid)
+static bool is_worker(const struct mount *m, pid_t pid)
 {
 	char text[4096];
 	const char *at = threads_read(pid, THREAD_STATUS);
 
+	(void)m;
 	if (at == NULL || proc_number(at, "\nThreads:", 10) != 1 || may_be_shell(pid) ||
 	    !proc_read_file(pid, "stat", text, sizeof(text)))
 		return false;
@@ -225,6 +237,101 @@ bool process_has_variable(pid_t pid, const char *name, const char *value)
 	return found;
 }
 
+/* ---- users ---- */
+
+/* The line has the real, effective and saved id, and then the one for files. */
+static uint32_t id_for_files(const char *line)
+{
+	char *at = strchr(line, ':') + 1;
+	unsigned long id = 0;
+
+	for (unsigned i = 0; i < 4; i++)
+		id = strtoul(at, &at, 10);
+	return (uint32_t)id;
+}
+
+/* A thread of the kernel, such as its NFS server, shows root while it acts for another user. */
+static void find_user(const struct mount *m, pid_t tid, struct requester *who)
+{
+	const char *status, *uids, *gids;
+
+	(void)m;
+	if (threads_ask_user(tid, who) || (status = threads_read(tid, THREAD_STATUS)) == NULL ||
+	    strstr(status, "\nKthread:\t1") != NULL)
+		return;
+	uids = strstr(status, "\nUid:");
+	gids = strstr(status, "\nGid:");
+	if (uids != NULL && gids != NULL)
+		*who = (struct requester){id_for_files(uids), id_for_files(gids)};
+}
+
+bool caller_is_always_visible(void)
+{
+	struct stat st;
+
+	return geteuid() == 0 && stat("/proc/self/ns/pid", &st) == 0 &&
+	       st.st_ino == HOST_PID_NAMESPACE_INO;
+}
+
+static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
+{
+	const char *status = threads_read(tid, THREAD_STATUS);
+	const char *text = status != NULL ? strstr(status, "\nGroups:") : NULL;
+
+	(void)m;
+	if (text == NULL)
+		return false;
+	text += strlen("\nGroups:");
+	for (char *end;; text = end) { /* the next line begins with a letter */
+		const uint32_t gid = (uint32_t)strtoul(text, &end, 10);
+
+		if (end == text)
+			return true;
+		buf_put(gids, &gid, sizeof(gid));
+	}
+}
+
+static const char *find_user_name(const struct mount *m, uid_t uid)
+{
+	(void)m;
+	return local_source_user(uid);
+}
+
+/* ---- signals ---- */
+
+static uint64_t signal_bit(int signal_number)
+{
+	return 1ull << (signal_number - 1);
+}
+
+/* An exiting thread gives up its memory before it closes its files. */
+static bool is_exiting(const struct mount *m, pid_t tid)
+{
+	char sizes[8];
+
+	(void)m;
+	return tid > 0 && proc_read_file(tid, "statm", sizes, sizeof(sizes)) && sizes[0] == '0';
+}
+
+static enum caller_signals read_signals(const struct mount *m, pid_t tid)
+{
+	const uint64_t stop =
+	        signal_bit(SIGINT) | signal_bit(SIGQUIT) | signal_bit(SIGTERM) | signal_bit(SIGHUP);
+	const char *status = threads_read(tid, THREAD_STATUS);
+	uint64_t pending;
+
+	(void)m;
+	if (status == NULL || strstr(status, "\nSigPnd:") == NULL)
+		return CALLER_UNKNOWN;
+	/* In these masks of signals, bit n - 1 stands for signal n. */
+	pending = (proc_number(status, "\nSigPnd:", 16) | proc_number(status, "\nShdPnd:", 16)) &
+	          ~proc_number(status, "\nSigBlk:", 16);
+	/* A pending signal that will end the process appears in /proc as SIGKILL. */
+	if ((pending & signal_bit(SIGKILL)) != 0)
+		return CALLER_KILLED;
+	return (pending & stop) != 0 ? CALLER_STOPS : CALLER_CONTINUES;
+}
+
 /* ---- system calls ---- */
 
 static bool has_run_since(pid_t tid, uint64_t *cpu_ns)
@@ -238,12 +345,15 @@ static bool has_run_since(pid_t tid, uint64_t *cpu_ns)
 	return now_ns >= *cpu_ns + HANDLING_CPU_NS;
 }
 
-bool process_has_handled_reply(pid_t tid, uint64_t *cpu_ns)
+/* Whether `tid` has ended, is stopped, sleeps so that a signal would wake it, or has run for a while since
+ * the call that set *cpu_ns. None of these happens between the write of a reply and its handling. */
+static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
 {
 	static const char field[] = "\nState:\t";
 	const char *state;
 	char text[256];
 
+	(void)m;
 	if (!proc_read_file(tid, "status", text, sizeof(text))) /* /proc may also hide the thread */
 		return proc_has_ended(tid);
 	state = strstr(text, field);
@@ -251,15 +361,60 @@ bool process_has_handled_reply(pid_t tid, uint64_t *cpu_ns)
 	       has_run_since(tid, cpu_ns);
 }
 
-long process_await_sleep(pid_t tid)
+/* Returns the number of the thread's system call as soon as the thread sleeps, and its first
+ * arguments. -1: unknown. */
+static long await_system_call(pid_t tid, uint64_t args[CALL_ARGS])
 {
-	uint64_t args[CALLER_ARGS];
+	const struct timespec pause = {.tv_nsec = RUNNING_PAUSE_NS};
+	char text[256], *at;
+	long number;
 
-	return caller_await_system_call(tid, args);
+	for (unsigned i = 0; i < RUNNING_TRIES; i++) {
+		if (tid <= 0 || !proc_read_file(tid, "syscall", text, sizeof(text)))
+			break;
+		if (strncmp(text, "running", strlen("running")) == 0) {
+			(void)nanosleep(&pause, NULL);
+			continue;
+		}
+		number = strtol(text, &at, 10);
+		for (unsigned k = 0; k < CALL_ARGS; k++)
+			args[k] = strtoull(at, &at, 16);
+		/* The line ends with the instruction pointer, which is 0 for threads of the kernel. */
+		return number >= 0 && strstr(at, " 0x0\n") == NULL ? number : OUTSIDE_CALLS;
+	}
+	return -1;
+}
+
+static uint64_t find_copy_length(const struct mount *m, pid_t tid)
+{
+	uint64_t args[CALL_ARGS] = {0};
+
+	(void)m;
+	return await_system_call(tid, args) == SYS_copy_file_range ? args[4] : 0;
+}
+
+static bool tests_writing(const struct mount *m, pid_t tid)
+{
+	uint64_t args[CALL_ARGS] = {0};
+	long number = await_system_call(tid, args);
+
+	(void)m;
+#ifdef SYS_access
+	if (number == SYS_access)
+		return (args[1] & W_OK) != 0;
+#endif
+	return (number == SYS_faccessat || number == SYS_faccessat2) && (args[2] & W_OK) != 0;
+}
+
+void process_await_sleep(pid_t tid)
+{
+	uint64_t args[CALL_ARGS];
+
+	(void)await_system_call(tid, args);
 }
 
 /* The descriptor that a system call reads at its current position; -1: the call does not do that. */
-static int64_t find_read_descriptor(long number, const uint64_t args[CALLER_ARGS])
+static int64_t find_read_descriptor(long number, const uint64_t args[CALL_ARGS])
 {
 	switch (number) {
 	case SYS_read:
@@ -274,27 +429,48 @@ static int64_t find_read_descriptor(long number, const uint64_t args[CALLER_ARGS
 }
 
 /* After an asynchronous read has begun, its thread may wait in read(2) for something else. */
-enum process_answer process_reads_at_offset(pid_t tid, uint64_t ino)
+static enum process_answer reads_at_offset(const struct mount *m, pid_t tid, uint64_t ino)
 {
-	uint64_t args[CALLER_ARGS] = {0};
-	const long number = caller_await_system_call(tid, args);
+	uint64_t args[CALL_ARGS] = {0};
+	const long number = await_system_call(tid, args);
 	const int64_t fd = find_read_descriptor(number, args);
 	char name[32], text[512];
 
 	if (number < 0)
-		return number == CALLER_OUTSIDE ? PROCESS_YES : PROCESS_UNKNOWN;
+		return number == OUTSIDE_CALLS ? PROCESS_YES : PROCESS_UNKNOWN;
 	(void)snprintf(name, sizeof(name), "fdinfo/%d", (int)fd);
 	if (fd < 0 || !proc_read_file(tid, name, text, sizeof(text)))
 		return PROCESS_YES;
-	return strstr(text, "\nino:") == NULL || proc_number(text, "\nino:", 10) == ino
+	return strstr(text, "\nino:") == NULL ||
+	                       proc_number(text, "\nino:", 10) == view_shown_ino(&m->view, ino)
 	               ? PROCESS_NO
 	               : PROCESS_YES;
 }
 
-bool process_opens_by_handle(pid_t tid)
+static bool opens_by_handle(const struct mount *m, pid_t tid)
 {
 	char text[16];
 
+	(void)m;
 	return proc_read_file(tid, "syscall", text, sizeof(text)) &&
 	       strtol(text, NULL, 10) == SYS_open_by_handle_at;
 }
+
+const struct mount_processes linux_processes = {
+        .has_descriptor = has_descriptor,
+        .descends_from = descends_from,
+        .newest = find_newest,
+        .has_handled_reply = has_handled_reply,
+        .get_ids = get_ids,
+        .signals = read_signals,
+        .is_exiting = is_exiting,
+        .reads_at_offset = reads_at_offset,
+        .opens_by_handle = opens_by_handle,
+        .copy_length = find_copy_length,
+        .find_user = find_user,
+        .tests_writing = tests_writing,
+        .get_groups = get_groups,
+        .get_label = get_label,
+        .is_worker = is_worker,
+        .user_name = find_user_name,
+};

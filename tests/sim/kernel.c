@@ -277,22 +277,25 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 	return dcache_expire(kernel_of(m)->dcache, ino);
 }
 
+static const struct mount_processes process_questions = {
+        .has_descriptor = has_descriptor,
+        .descends_from = descends_from,
+        .newest = find_newest,
+        .has_handled_reply = has_handled_reply,
+        .signals = read_signals,
+        .is_exiting = is_exiting,
+        .reads_at_offset = never_reads_at_offset,
+        .opens_by_handle = is_never_called,
+        .get_label = get_label,
+        .get_ids = get_ids,
+        .is_worker = is_never_called,
+};
+
 static const struct mount_shell shell = {
         .now_ms = now_ms,
         .date_ns = date_ns,
         .set_timer = set_timer,
-        .processes = {.has_descriptor = has_descriptor,
-                      .descends_from = descends_from,
-                      .parent = find_parent,
-                      .newest = find_newest,
-                      .has_handled_reply = has_handled_reply,
-                      .signals = read_signals,
-                      .is_exiting = is_exiting,
-                      .reads_at_offset = never_reads_at_offset,
-                      .opens_by_handle = is_never_called,
-                      .get_label = get_label,
-                      .get_ids = get_ids,
-                      .is_worker = is_never_called},
+        .processes = &process_questions,
         .kernel = {.now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,

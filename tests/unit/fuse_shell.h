@@ -65,14 +65,18 @@ static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 	return CALLER_UNKNOWN;
 }
 
+static const struct mount_processes process_questions = {
+        .has_descriptor = has_descriptor,
+        .descends_from = descends_from,
+        .newest = find_newest,
+        .signals = read_signals,
+};
+
 static const struct mount_shell test_shell = {
         .now_ms = now_ms,
         .date_ns = date_ns,
         .set_timer = set_timer,
-        .processes = {.has_descriptor = has_descriptor,
-                      .descends_from = descends_from,
-                      .newest = find_newest,
-                      .signals = read_signals},
+        .processes = &process_questions,
 };
 
 #endif

@@ -77,9 +77,13 @@ static bool is_worker(const struct mount *mount, pid_t pid)
 	return threads[pid].is_worker;
 }
 
-static const struct mount_shell shell = {
-        .now_ms = now_ms,
-        .processes = {.get_label = get_label, .get_ids = get_ids, .is_worker = is_worker}};
+static const struct mount_processes process_questions = {
+        .get_label = get_label,
+        .get_ids = get_ids,
+        .is_worker = is_worker,
+};
+
+static const struct mount_shell shell = {.now_ms = now_ms, .processes = &process_questions};
 
 /* ---- system calls. They return the number of their command. ---- */
 

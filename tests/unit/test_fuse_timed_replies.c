@@ -90,18 +90,18 @@ START_TEST(test_a_thread_has_handled_its_reply_when_it_has_computed_is_stopped_o
 	while (pid == 0)
 		if (clock_mono_ms() > deadline_ms + LONG_MS)
 			_exit(0);
-	at_first = process_has_handled_reply(pid, &cpu_ns);
+	at_first = linux_processes.has_handled_reply(NULL, pid, &cpu_ns);
 	while (!later && clock_mono_ms() < deadline_ms && usleep(1000) == 0)
-		later = process_has_handled_reply(pid, &cpu_ns);
+		later = linux_processes.has_handled_reply(NULL, pid, &cpu_ns);
 	(void)kill(pid, SIGSTOP);
 	(void)waitpid(pid, NULL, WUNTRACED);
-	stopped = process_has_handled_reply(pid, &(uint64_t){0});
+	stopped = linux_processes.has_handled_reply(NULL, pid, &(uint64_t){0});
 	(void)kill(pid, SIGKILL);
 	(void)waitpid(pid, NULL, 0);
 	ck_assert(!at_first);
 	ck_assert(later || access("/proc/self/schedstat", R_OK) != 0);
 	ck_assert(stopped);
-	ck_assert(process_has_handled_reply(pid, &(uint64_t){0}));
+	ck_assert(linux_processes.has_handled_reply(NULL, pid, &(uint64_t){0}));
 }
 END_TEST
 
