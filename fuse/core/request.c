@@ -18,7 +18,6 @@
 #include "timeouts.h"
 #include "truncation.h"
 #include "writing.h"
-#include "../../src/client/lock_origin.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/handover.h"
 

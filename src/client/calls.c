@@ -8,13 +8,12 @@
 #include "../base/mem.h"
 #include "client_priv.h"
 #include "lock.h"
-#include "lock_origin.h"
 
 #define CLIENT_SESSION_MS_DEFAULT 10000u /* client_opts.session_timeout_ms */
 
 /* ---- creating and closing ---- */
 
-static void connect_parts(struct client *c, struct client_lease *lease)
+static void connect_parts(struct client *c)
 {
 	struct client_core *core = &c->core;
 	struct requests *requests = &c->requests;
@@ -27,8 +26,8 @@ static void connect_parts(struct client *c, struct client_lease *lease)
 	c->chosen = (struct chosen){core, .requests = requests};
 	*leader = (struct leader){core, links, requests, .heard_ms = CLIENT_NEVER,
 	                          .no_target_since_ms = client_now(core)};
-	c->session = (struct session){core, requests, leader, .lease = lease};
-	c->caching = (struct caching){core, requests, leader, &c->session, .lease = lease};
+	c->session = (struct session){core, requests, .leader = leader};
+	c->lease = (struct client_lease){core, requests, leader, .session = &c->session};
 	c->renewal = (struct renewal){core, .links = links};
 	c->presence = (struct presence){core, links, leader, .session = &c->session};
 	c->admins = (struct admins){core, links, .leader = leader};
@@ -36,19 +35,13 @@ static void connect_parts(struct client *c, struct client_lease *lease)
 	c->backups = (struct client_backups){core, links, leader, .chosen = &c->chosen};
 	c->surveys = (struct surveys){core, .links = links};
 	c->scouts = (struct scouts){core, .links = links};
-	c->route = (struct route){core,
-	                          requests,
-	                          leader,
-	                          &c->nearest,
-	                          &c->chosen,
-	                          &c->session,
-	                          .caching = &c->caching};
+	c->route = (struct route){core,        requests,          leader, &c->nearest, &c->chosen,
+	                          &c->session, .lease = &c->lease};
 }
 
 struct client *client_open(const struct client_shell *shell, const struct client_opts *opts)
 {
 	struct client *c = mem_zalloc(sizeof(*c));
-	bool caches = opts->cache_bytes > 0 && !opts->read_local;
 
 	rfs_check(opts->n_nodes <= CONFIG_NODES_MAX);
 	RFS_MAGIC_SET(c, CLIENT_MAGIC);
@@ -57,7 +50,8 @@ struct client *client_open(const struct client_shell *shell, const struct client
 	/* A reader's session holds no locks, and the leader refuses a long timeout for it. */
 	if (opts->session_timeout_ms == 0 || opts->is_reader)
 		c->core.opts.session_timeout_ms = CLIENT_SESSION_MS_DEFAULT;
-	connect_parts(c, caches ? lease_new(opts->cache_bytes) : NULL);
+	connect_parts(c);
+	lease_start(&c->lease);
 	client_schedule(&c->core);
 	return c;
 }
@@ -102,8 +96,7 @@ void client_free(struct client *c)
 	backup_end_all(&c->backups);
 	backup_work(&c->backups);
 	links_free(&c->links);
-	if (c->caching.lease != NULL)
-		lease_free(c->caching.lease);
+	lease_free(&c->lease);
 	c->magic = 0;
 	free(c);
 	if (closed != NULL)
@@ -170,12 +163,12 @@ void client_abandon_lock(struct client_req *r)
 
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res)
 {
-	return c->core.revoked == NULL && caching_answer(&c->caching, op, res);
+	return c->core.revoked == NULL && lease_answer(&c->lease, op, res);
 }
 
 uint64_t client_lease_until_ms(const struct client *c)
 {
-	return c->caching.lease != NULL ? lease_until_ms(c->caching.lease) : 0;
+	return c->lease.until_ms;
 }
 
 void client_set_uid(struct client_req *r, uint32_t uid)
@@ -192,7 +185,7 @@ void client_set_source(struct client_req *r, const struct change_source *source)
 void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
                             const struct change_source *source)
 {
-	*lease_lock_origin(c->caching.lease, ino) =
+	lease_find_lock(&c->lease, ino)->origin =
 	        (struct store_origin){.has_uid = true, .uid = uid, .source = *source};
 }
 
@@ -214,16 +207,15 @@ void client_ask_leader(struct client_req *r)
 
 void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
 {
-	if (c->caching.lease != NULL)
-		lease_on_drop(c->caching.lease, cb, ctx);
+	c->lease.on_drop = cb;
+	c->lease.on_drop_ctx = ctx;
 }
 
 void client_hold_confirmations(struct client *c, bool hold)
 {
-	if (c->caching.lease == NULL)
-		return;
-	lease_hold_reports(c->caching.lease, hold);
-	client_schedule(&c->core);
+	c->lease.holds_reports = hold;
+	if (client_caches(&c->core))
+		client_schedule(&c->core);
 }
 
 /* ---- other messages than operations ---- */
@@ -360,9 +352,9 @@ void client_get_info(const struct client *c, struct client_info *info)
 	                               : client_now(&c->core) - c->leader.heard_ms;
 	info->connected = c->leader.target != NULL;
 	info->inflight = c->requests.n_changes;
-	info->caches = c->caching.lease != NULL;
+	info->caches = client_caches(&c->core);
 	if (info->caches)
-		info->cache = lease_get_counts(c->caching.lease, client_exact_us(&c->core) / 1000);
+		info->cache = lease_get_counts(&c->lease);
 	info->retries = c->route.retries;
 	info->reconnects = c->links.reconnects;
 	for (size_t i = 0; i < c->links.n; i++)

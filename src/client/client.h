@@ -29,7 +29,6 @@
 #include "../model/op.h"
 #include "../config/endpoint.h"
 #include "../wire/codec.h"
-#include "lease.h"
 
 struct client;
 struct client_req;
@@ -137,6 +136,9 @@ void client_act_for(struct client_req *r, struct fs_caller caller, const char *a
  * client. The answer is as current as the leader's.
  * res->data is borrowed until the loop runs again, or this function answers another FS_OP_READ. */
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
+/* Name the user and the program of a lock that client_answer_cached() has just granted. */
+void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
+                            const struct change_source *source);
 /* When the lease ends, on the clock of client_shell.exact_us; 0: there is none. */
 uint64_t client_lease_until_ms(const struct client *c);
 /* Let a request that was just submitted use the lease and fill the cache. Its reply then does not
@@ -273,6 +275,14 @@ void client_backup_end(struct client_backup *b);
 void client_choose(struct client *c, const struct config_node *node);
 
 void client_set_fails_refused(struct client *c, bool on);
+
+struct lease_counts {
+	uint64_t left_ms;                   /* of the lease; 0: there is none */
+	uint64_t paused_ms;                 /* the leader refuses this reader a lease for so long */
+	uint64_t objects, bytes;            /* in the cache now */
+	uint64_t hits, misses, revocations; /* since the client began */
+	uint64_t prefetched;                /* names, since the client began */
+};
 
 /* What the client already knows about the cluster. client_get_info() sends no request. */
 struct client_info {

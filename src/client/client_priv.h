@@ -10,7 +10,7 @@
  *   presence.h     report the state of a mount to the nodes
  *   scouts.h       find nodes that have moved
  *   gathering.h    let the changes of many writers share one message
- *   caching.h      keep a lease (lease.h), so that the cache (cache.h, prefetch.h) can answer reads
+ *   lease.h        keep a lease, so that the cache (cache.h, prefetch.h) can answer reads
  *   lock.h         requests that wait for a lock
  *   session.h      open the session and keep it alive
  *   forward.h      reach the leader through another node
@@ -46,7 +46,7 @@ struct client {
 	struct chosen chosen;
 	struct leader leader;
 	struct session session;
-	struct caching caching;
+	struct client_lease lease;
 	struct renewal renewal;
 	struct presence presence;
 	struct admins admins;

@@ -39,6 +39,11 @@ static inline uint64_t client_earlier(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
+static inline bool client_caches(const struct client_core *core)
+{
+	return core->opts.cache_bytes > 0 && !core->opts.read_local;
+}
+
 /* Do the work of a turn soon. */
 static inline void client_schedule(struct client_core *core)
 {

@@ -121,32 +121,27 @@ static void save_change(struct buf *list, const struct client_req *r)
 	put_change(list, s, r->op);
 }
 
-static void save_lock(void *list, const struct fs_op *claim, bool is_claimed)
-{
-	put_change(list, (struct saved_change){.sent = is_claimed}, claim);
-}
-
 void client_save(const struct client *c, struct buf *out)
 {
 	struct saved_client s = {.session = c->session.id,
 	                         .last_seq = c->requests.last_seq,
 	                         .last_id = c->core.last_id,
 	                         .index_seen = c->nearest.index_seen,
+	                         .lease_epoch = c->lease.epoch,
 	                         .session_timeout_ms = c->core.opts.session_timeout_ms,
 	                         .protocol_version = c->route.protocol_version,
 	                         .seen = client_seen(c),
 	                         .seen_elsewhere = c->links.question.seen[WIRE_SEEN_ELSEWHERE]};
 	struct buf changes = {0}, locks = {0};
 	const struct client_req *r;
+	const struct local_lock *k;
 
 	for (r = c->requests.by_id; r != NULL; r = r->hh.next)
 		save_change(&changes, r);
 	DL_FOREACH (c->requests.lists[REQ_DONE], r)
 		save_change(&changes, r);
-	if (c->caching.lease != NULL) {
-		s.lease_epoch = lease_epoch(c->caching.lease);
-		lease_each_lock(c->caching.lease, s.session, save_lock, &locks);
-	}
+	DL_FOREACH (c->lease.followed.session == s.session ? c->lease.locks : NULL, k)
+		put_change(&locks, (struct saved_change){.sent = k->claimed}, &k->claim);
 	s.changes = changes.data;
 	s.changes_len = (uint32_t)changes.len;
 	s.locks = locks.data;
@@ -181,7 +176,7 @@ static bool are_changes_valid(const struct client *c, const struct saved_client 
 		bool is_own = s.is_cancel || s.is_claim;
 
 		if (s.id == 0 || s.id > saved->last_id || (s.seq == 0) != (s.session == 0) ||
-		    (s.is_claim && c->caching.lease == NULL) ||
+		    (s.is_claim && !client_caches(&c->core)) ||
 		    (is_own &&
 		     (s.err != 0 || s.left_ms != 0 || (s.seq != 0 && s.session != saved->session))))
 			return false;
@@ -196,7 +191,7 @@ static bool are_locks_valid(const struct client *c, const struct saved_client *s
 	struct fs_op op;
 
 	while (next_change(&list, &s, &op))
-		if (c->caching.lease == NULL || op.kind != FS_OP_LOCK)
+		if (!client_caches(&c->core) || op.kind != FS_OP_LOCK)
 			return false;
 	return !list.bad;
 }
@@ -328,8 +323,8 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 		return rfs_err_set(err, RFS_ECORRUPT, "the changes of the session are invalid");
 	if (saved.session != 0)
 		load_session(c, &saved);
-	if (c->caching.lease != NULL)
-		load_lease(c->caching.lease, &saved);
+	if (client_caches(&c->core))
+		load_lease(&c->lease, &saved);
 	load_changes(c, &saved);
 	if (c->route.protocol_version == 0)
 		c->route.protocol_version = saved.protocol_version;

@@ -4,7 +4,9 @@
 
 #include <stdlib.h>
 #include <utlist.h>
+#include "../base/log.h"
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "cache.h"
 #include "prefetch.h"
 
@@ -13,37 +15,18 @@
  * log. Other hosts then see who holds it. */
 #define CLAIM_MS 5u
 
-/* A lock that the mount has granted to a process without asking the leader. */
-struct local_lock {
-	struct fs_op claim;
-	struct store_origin origin;
-	uint64_t claim_at_ms;
-	bool claimed; /* the request that enters the lock into the log was sent */
-	struct local_lock *prev, *next;
-};
-
-struct client_lease {
-	struct cache *cache;
-	struct prefetch *prefetch;
-	struct lease_leader leader;
-	uint64_t epoch; /* grows whenever the mount gives up its lease */
-	uint64_t seen;  /* serial number of the leader's last message in this epoch */
-	uint64_t until_ms, renew_at_ms, paused_until_ms;
-	bool must_report, holds_reports;
-	void (*on_drop)(void *ctx, uint64_t object, bool is_revoked);
-	void *on_drop_ctx;
-	struct buf dropped;
-	struct local_lock *locks;
-	struct lease_counts counts, reported;
-};
-
-struct client_lease *lease_new(uint64_t cache_bytes)
+/* Not the loop's time: the process may have been stopped since the loop has read the clock. */
+static uint64_t exact_ms(const struct client_lease *l)
 {
-	struct client_lease *l = mem_zalloc(sizeof(*l));
+	return client_exact_us(l->core) / 1000;
+}
 
-	l->cache = cache_new(cache_bytes);
-	l->prefetch = prefetch_new(cache_bytes);
-	return l;
+void lease_start(struct client_lease *l)
+{
+	if (!client_caches(l->core))
+		return;
+	l->cache = cache_new(l->core->opts.cache_bytes);
+	l->prefetch = prefetch_new(l->core->opts.cache_bytes);
 }
 
 static void free_lock(struct client_lease *l, struct local_lock *k)
@@ -56,14 +39,15 @@ void lease_free(struct client_lease *l)
 {
 	while (l->locks != NULL)
 		free_lock(l, l->locks);
-	cache_free(l->cache);
+	if (l->cache != NULL)
+		cache_free(l->cache);
 	free(l->prefetch);
 	buf_free(&l->dropped);
-	free(l);
 }
 
-struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_ms)
+struct lease_counts lease_get_counts(const struct client_lease *l)
 {
+	const uint64_t now_ms = exact_ms(l);
 	struct lease_counts counts = l->counts;
 
 	counts.left_ms = now_ms < l->until_ms ? l->until_ms - now_ms : 0;
@@ -73,26 +57,9 @@ struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_
 	return counts;
 }
 
-uint64_t lease_until_ms(const struct client_lease *l)
-{
-	return l->until_ms;
-}
-
-void lease_on_drop(struct client_lease *l, void (*cb)(void *ctx, uint64_t object, bool is_revoked),
-                   void *ctx)
-{
-	l->on_drop = cb;
-	l->on_drop_ctx = ctx;
-}
-
-void lease_hold_reports(struct client_lease *l, bool hold)
-{
-	l->holds_reports = hold;
-}
-
 /* ---- locks that the leader has delegated to the mount ---- */
 
-static struct local_lock *find_lock(const struct client_lease *l, uint64_t ino)
+struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino)
 {
 	struct local_lock *k = l->locks;
 
@@ -107,7 +74,7 @@ static bool take_lock(struct client_lease *l, const struct fs_op *op, uint64_t n
 	uint64_t token = now_ms < l->until_ms ? cache_find_lock(l->cache, op->ino) : 0;
 	struct local_lock *k;
 
-	if (token == 0 || find_lock(l, op->ino) != NULL)
+	if (token == 0 || lease_find_lock(l, op->ino) != NULL)
 		return false;
 	k = mem_zalloc(sizeof(*k));
 	k->claim = *op;
@@ -121,7 +88,7 @@ static bool take_lock(struct client_lease *l, const struct fs_op *op, uint64_t n
 
 static bool release_lock(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
 {
-	struct local_lock *k = find_lock(l, op->ino);
+	struct local_lock *k = lease_find_lock(l, op->ino);
 
 	if (k == NULL || k->claimed || k->claim.lock_owner != op->lock_owner)
 		return false;
@@ -130,41 +97,30 @@ static bool release_lock(struct client_lease *l, const struct fs_op *op, struct 
 	return true;
 }
 
-struct store_origin *lease_lock_origin(struct client_lease *l, uint64_t ino)
-{
-	return &find_lock(l, ino)->origin;
-}
-
-bool lease_next_claim(struct client_lease *l, uint64_t now_ms, struct fs_op *op)
+static void send_due_claims(struct client_lease *l, uint64_t now_ms)
 {
 	struct local_lock *k;
+	struct client_req *r;
 
 	DL_FOREACH (l->locks, k) {
 		if (k->claimed || k->claim_at_ms > now_ms)
 			continue;
 		k->claimed = true;
 		cache_drop(l->cache, object_of_lock(k->claim.ino));
-		*op = k->claim;
-		return true;
+		r = req_new(l->requests, &k->claim, REQ_CLAIMS_LOCK);
+		r->origin = k->origin;
+		req_move(r, REQ_OUTBOX);
 	}
-	return false;
 }
 
-uint64_t lease_claim_at_ms(const struct client_lease *l)
+void lease_claim_ended(struct client_lease *l, uint64_t ino, int err)
 {
-	const struct local_lock *k;
-	uint64_t at_ms = UINT64_MAX;
+	struct local_lock *k = lease_find_lock(l, ino);
 
-	DL_FOREACH (l->locks, k)
-		if (!k->claimed && k->claim_at_ms < at_ms)
-			at_ms = k->claim_at_ms;
-	return at_ms;
-}
-
-void lease_claim_ended(struct client_lease *l, uint64_t ino)
-{
-	struct local_lock *k = find_lock(l, ino);
-
+	if (err != 0)
+		log_warn("a process has lost its lock of inode %llu, because this mount did not "
+		         "reach the leader in time; its writes to the file fail (ESTALE)",
+		         ull(ino));
 	if (k != NULL)
 		free_lock(l, k);
 }
@@ -193,44 +149,38 @@ static bool may_report(const struct client_lease *l)
 	DL_FOREACH (l->locks, k)
 		if (k->claim_at_ms == 0)
 			return false;
-	return !l->holds_reports && l->leader.session != 0 && l->leader.connection != 0;
-}
-
-/* ---- answering ---- */
-
-bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
-                  struct fs_result *res)
-{
-	bool hit;
-
-	if (object_op_is_flock(op))
-		return op->kind == FS_OP_LOCK ? take_lock(l, op, now_ms, res)
-		                              : release_lock(l, op, res);
-	if (!object_read_is_cacheable(op))
-		return false;
-	hit = now_ms < l->until_ms && cache_answer(l->cache, op, res);
-	l->counts.hits += hit;
-	l->counts.misses += !hit;
-	prefetch_note_read(l->prefetch, op, hit ? res : NULL, now_ms);
-	return hit;
+	return !l->holds_reports && l->followed.session != 0 && l->followed.connection != 0;
 }
 
 /* ---- the leader ---- */
 
-void lease_follow(struct client_lease *l, const struct lease_leader *leader)
+static void follow(struct client_lease *l, const struct lease_leader *leader)
 {
-	const struct lease_leader *old = &l->leader;
+	const struct lease_leader *old = &l->followed;
 
 	if (leader->session == old->session && leader->term == old->term &&
 	    leader->connection == old->connection && leader->wants_lease == old->wants_lease)
 		return;
 	while (leader->session != old->session && l->locks != NULL)
 		free_lock(l, l->locks); /* locks end with their session */
-	l->leader = *leader;
+	l->followed = *leader;
 	l->epoch++;
 	l->seen = l->until_ms = l->renew_at_ms = l->paused_until_ms = 0;
 	l->must_report = true;
 	drop_object(l, OBJECT_ALL);
+}
+
+static void follow_leader(struct client_lease *l)
+{
+	const struct lease_leader leader = {
+	        .session = l->session->id,
+	        .term = l->leader->term,
+	        .connection = l->leader->target != NULL ? l->leader->targets : 0,
+	        .wants_lease = l->leader->target != &l->leader->links->forward &&
+	                       l->core->closing == CLOSE_NOT,
+	};
+
+	follow(l, &leader);
 }
 
 /* Returns false for a message that is old or repeated. */
@@ -250,6 +200,9 @@ static bool accept_message(struct client_lease *l, uint64_t epoch, uint64_t seri
 
 void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m)
 {
+	if (l->cache == NULL)
+		return;
+	client_schedule(l->core);
 	if (!accept_message(l, m->epoch, m->serial))
 		return;
 	drop_object(l, m->object);
@@ -269,16 +222,18 @@ static void add_entries(struct client_lease *l, const struct wire_grant *grant)
 }
 
 void lease_take_reply(struct client_lease *l, const struct fs_op *op,
-                      const struct wire_reply *reply, uint64_t now_ms)
+                      const struct wire_reply *reply)
 {
 	const struct wire_grant *grant = &reply->grant;
 	struct reader r = reader_of(grant->inodes, grant->inodes_len);
 	struct object_inode n;
 
+	if (l->cache == NULL)
+		return;
 	if (op != NULL && object_read_is_cacheable(op))
-		prefetch_note_reply(l->prefetch, op, reply, now_ms);
+		prefetch_note_reply(l->prefetch, op, reply, exact_ms(l));
 	if (grant->pause_ms != 0 && grant->epoch == l->epoch) {
-		l->paused_until_ms = now_ms + grant->pause_ms;
+		l->paused_until_ms = exact_ms(l) + grant->pause_ms;
 		l->renew_at_ms = l->paused_until_ms;
 	}
 	if (!accept_message(l, grant->epoch, grant->serial))
@@ -295,38 +250,57 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 		cache_add_result(l->cache, op, &reply->result);
 }
 
+/* ---- answering ---- */
+
+static bool has_open_change(const struct client_lease *l, uint64_t ino)
+{
+	for (const struct client_req *r = l->requests->by_id; r != NULL; r = r->hh.next)
+		if (r->op->ino == ino && req_is_change(r))
+			return true;
+	return false;
+}
+
+bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
+{
+	uint64_t now_ms;
+	bool hit;
+
+	/* An UNLOCK must not overtake a change of the file that was made under the lock. */
+	if (l->cache == NULL || (object_op_is_flock(op) && has_open_change(l, op->ino)))
+		return false;
+	follow_leader(l);
+	now_ms = exact_ms(l);
+	if (object_op_is_flock(op)) {
+		hit = op->kind == FS_OP_LOCK ? take_lock(l, op, now_ms, res)
+		                             : release_lock(l, op, res);
+		if (hit)
+			client_schedule(l->core);
+		return hit;
+	}
+	if (!object_read_is_cacheable(op))
+		return false;
+	hit = now_ms < l->until_ms && cache_answer(l->cache, op, res);
+	l->counts.hits += hit;
+	l->counts.misses += !hit;
+	prefetch_note_read(l->prefetch, op, hit ? res : NULL, now_ms);
+	return hit;
+}
+
 /* ---- sending ---- */
 
 static struct wire_lease make_report(struct client_lease *l)
 {
 	l->must_report = false;
-	return (struct wire_lease){.session = l->leader.session,
-	                           .term = l->leader.term,
+	return (struct wire_lease){.session = l->followed.session,
+	                           .term = l->followed.term,
 	                           .epoch = l->epoch,
 	                           .seen = l->seen};
 }
 
-bool lease_next_report(struct client_lease *l, struct wire_lease *report)
-{
-	if (!l->must_report || !may_report(l))
-		return false;
-	*report = make_report(l);
-	return true;
-}
-
-void lease_repeat_report(struct client_lease *l)
-{
-	l->must_report |= !l->leader.wants_lease;
-}
-
-uint64_t lease_renew_at_ms(const struct client_lease *l)
-{
-	return l->leader.wants_lease && may_report(l) ? l->renew_at_ms : UINT64_MAX;
-}
-
 bool lease_may_send(struct client_lease *l, const struct fs_op *op)
 {
-	if (!object_op_is_flock(op) || object_op_is_claim(op) || find_lock(l, op->ino) == NULL)
+	if (!object_op_is_flock(op) || object_op_is_claim(op) ||
+	    lease_find_lock(l, op->ino) == NULL)
 		return true;
 	drop_object(l, object_of_lock(op->ino));
 	return false;
@@ -365,12 +339,31 @@ static void give_back_touched(struct client_lease *l, const struct fs_op *op)
 		give_back_name(l, places[i].dir, places[i].name);
 }
 
-void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_ms)
+static void ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t now_ms)
 {
+	const struct fs_op *op = &q->op;
+	bool is_new;
+
+	if (!q->lease.is_valid || !object_read_is_cacheable(op))
+		return;
+	is_new = op->kind == FS_OP_LOOKUP &&
+	         cache_find_name(l->cache, op->entry.parent, op->entry.name) == 0;
+	q->lease.prefetch = prefetch_choose(l->prefetch, q, is_new, now_ms);
+}
+
+void lease_prepare(struct client_lease *l, const struct client_req *r, const struct link *to,
+                   uint32_t protocol_version, struct wire_request *q)
+{
+	uint64_t now_ms;
+
+	if (l->cache == NULL || to != l->leader->target ||
+	    (!r->may_cache && r->owner == REQ_OF_CALLER))
+		return;
+	now_ms = exact_ms(l);
 	buf_clear(&l->dropped);
 	if (fs_op_is_write(q->op.kind))
 		give_back_touched(l, &q->op);
-	if (!may_report(l) || (q->op.kind == FS_OP_RENEW && !l->leader.wants_lease))
+	if (!may_report(l) || (q->op.kind == FS_OP_RENEW && !l->followed.wants_lease))
 		return;
 	q->lease = make_report(l);
 	q->lease.is_valid = now_ms < l->until_ms;
@@ -385,41 +378,65 @@ void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_
 		l->reported = l->counts;
 		l->renew_at_ms = now_ms + RENEW_AGAIN_MS;
 	}
+	if (l->core->opts.prefetches && protocol_version >= FS_VERSION_0_2 &&
+	    to->version >= FS_VERSION_0_2)
+		ask_for_more(l, q, now_ms);
 }
 
-void lease_ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t now_ms)
-{
-	const struct fs_op *op = &q->op;
-	bool is_new;
+/* ---- the turn ---- */
 
-	if (!q->lease.is_valid || !object_read_is_cacheable(op))
+static uint64_t renew_at_ms(const struct client_lease *l)
+{
+	return !l->renewing && l->followed.wants_lease && may_report(l) ? l->renew_at_ms
+	                                                                : CLIENT_NEVER;
+}
+
+void lease_work(struct client_lease *l)
+{
+	const uint64_t now_ms = exact_ms(l);
+
+	if (l->cache == NULL)
 		return;
-	is_new = op->kind == FS_OP_LOOKUP &&
-	         cache_find_name(l->cache, op->entry.parent, op->entry.name) == 0;
-	q->lease.prefetch = prefetch_choose(l->prefetch, q, is_new, now_ms);
+	/* A mount without a lease sends no renewals, and the leader may have missed its last report. */
+	l->must_report |= l->keep_alives != l->session->keep_alives && !l->followed.wants_lease;
+	l->keep_alives = l->session->keep_alives;
+	follow_leader(l);
+	if (l->must_report && may_report(l)) {
+		const struct wire_lease report = make_report(l);
+
+		link_send_in_turn(l->leader->target, FRAME_LEASE, &report);
+	}
+	if (l->core->closing != CLOSE_NOT)
+		return;
+	send_due_claims(l, now_ms);
+	if (renew_at_ms(l) <= now_ms) {
+		l->renewing = true;
+		req_move(req_new(l->requests, &(struct fs_op){.kind = FS_OP_RENEW},
+		                 REQ_RENEWS_LEASE),
+		         REQ_OUTBOX);
+	}
+}
+
+uint64_t lease_due(const struct client_lease *l)
+{
+	uint64_t at_ms = renew_at_ms(l);
+	const struct local_lock *k;
+
+	DL_FOREACH (l->locks, k)
+		if (!k->claimed)
+			at_ms = min_u64(at_ms, k->claim_at_ms);
+	if (at_ms == CLIENT_NEVER || l->core->closing != CLOSE_NOT)
+		return CLIENT_NEVER;
+	return client_now(l->core) + at_ms - min_u64(at_ms, exact_ms(l));
 }
 
 /* ---- a handover ---- */
-
-uint64_t lease_epoch(const struct client_lease *l)
-{
-	return l->epoch;
-}
-
-void lease_each_lock(const struct client_lease *l, uint64_t session,
-                     void (*cb)(void *ctx, const struct fs_op *claim, bool is_claimed), void *ctx)
-{
-	const struct local_lock *k;
-
-	DL_FOREACH (l->leader.session == session ? l->locks : NULL, k)
-		cb(ctx, &k->claim, k->claimed);
-}
 
 void lease_inherit(struct client_lease *l, uint64_t session, uint64_t epoch)
 {
 	if (l->epoch < epoch)
 		l->epoch = epoch;
-	lease_follow(l, &(struct lease_leader){.session = session});
+	follow(l, &(struct lease_leader){.session = session});
 }
 
 void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim, bool is_claimed)

@@ -1,20 +1,14 @@
 /* A mount's half of the lease protocol (docs/internals/leases.md): when it may answer from its cache, and
  * what it must report to the leader.
  *
- * This code has no sockets and reads no clock, so the simulator runs it, too. caching.c connects it
- * to the client. Messages may be lost, repeated or reordered. `now_ms` is the time of a clock that
+ * Messages may be lost, repeated or reordered. All times are those of client_shell.exact_us, which
  * continues while the process is stopped or the host sleeps. */
 #ifndef RFS_CLIENT_LEASE_H
 #define RFS_CLIENT_LEASE_H
 
-#include "../wire/codec.h"
+#include "session.h"
 
-struct client_lease;
-
-struct client_lease *lease_new(uint64_t cache_bytes);
-void lease_free(struct client_lease *l);
-
-/* Where the client sends its requests now. */
+/* Where the client sends its requests. If any of this changes, it gives up the lease and empties the cache. */
 struct lease_leader {
 	uint64_t session;    /* opened with FS_F_LEASED; 0: none */
 	uint64_t term;       /* of the leader */
@@ -23,74 +17,66 @@ struct lease_leader {
 	 * another node. */
 	bool wants_lease;
 };
-/* If anything in `leader` has changed, give up the lease and empty the cache. */
-void lease_follow(struct client_lease *l, const struct lease_leader *leader);
 
-/* Answer a read from the cache, or take or release a lock that the leader has delegated to the
- * mount. Read the clock after the program has made its request. Returns false if the leader must
- * answer. res->data is borrowed until the next call. */
-bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
-                  struct fs_result *res);
+/* A lock that the mount has granted to a process without asking the leader. */
+struct local_lock {
+	struct fs_op claim; /* the LOCK that enters it into the log */
+	struct store_origin origin;
+	uint64_t claim_at_ms;
+	bool claimed; /* `claim` was sent */
+	struct local_lock *prev, *next;
+};
 
-uint64_t lease_until_ms(const struct client_lease *l);
+struct client_lease {
+	struct client_core *core;
+	struct requests *requests;
+	const struct leader *leader;
+	const struct session *session;
+	struct cache *cache; /* NULL: the client has no cache, and never a lease */
+	struct prefetch *prefetch;
+	struct lease_leader followed;
+	uint64_t epoch; /* grows whenever the mount gives up its lease */
+	uint64_t seen;  /* serial number of the leader's last message in this epoch */
+	uint64_t until_ms, renew_at_ms, paused_until_ms;
+	bool renewing; /* an FS_OP_RENEW has no answer yet */
+	bool must_report;
+	bool holds_reports;     /* client_hold_confirmations() */
+	uint64_t keep_alives;   /* session.keep_alives in the last turn */
+	client_drop_cb on_drop; /* client_on_drop() */
+	void *on_drop_ctx;
+	struct buf dropped;
+	struct local_lock *locks;
+	struct lease_counts counts, reported;
+};
 
-/* See client_on_drop() and client_hold_confirmations(). */
-void lease_on_drop(struct client_lease *l, void (*cb)(void *ctx, uint64_t object, bool is_revoked),
-                   void *ctx);
-void lease_hold_reports(struct client_lease *l, bool hold);
+void lease_start(struct client_lease *l); /* after the first four members were set */
+void lease_free(struct client_lease *l);
+struct lease_counts lease_get_counts(const struct client_lease *l);
 
-/* ---- sending ---- */
+/* client_answer_cached() */
+bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
+struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino); /* or NULL */
 
 /* Whether `op` may be sent now. If not, ask again after lease_claim_ended(). */
 bool lease_may_send(struct client_lease *l, const struct fs_op *op);
-/* Call this each time a request is sent to the leader. Fills in q->lease, and drops the objects
- * that a change will touch. `q` borrows from `l` until the next call. */
-void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_ms);
-/* If the leader waits for a report, get it. The caller sends it as FRAME_LEASE. */
-bool lease_next_report(struct client_lease *l, struct wire_lease *report);
-/* Call this regularly. A mount without a lease sends no renewals, and the leader may have missed
- * its last report. */
-void lease_repeat_report(struct client_lease *l);
-/* When to send FS_OP_RENEW; UINT64_MAX: not now. */
-uint64_t lease_renew_at_ms(const struct client_lease *l);
-/* After lease_prepare(), for a leader that knows struct wire_prefetch: fill in q->lease.prefetch. */
-void lease_ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t now_ms);
-
-/* Get the next claim: a LOCK that enters a lock from lease_answer() into the log. The caller
- * repeats it like any change until it is answered, and then calls lease_claim_ended(). */
-bool lease_next_claim(struct client_lease *l, uint64_t now_ms, struct fs_op *op);
-/* The origin of a lock that lease_answer() has granted. The lock must exist, and its claim must not have ended. */
-struct store_origin *lease_lock_origin(struct client_lease *l, uint64_t ino);
-uint64_t lease_claim_at_ms(const struct client_lease *l); /* UINT64_MAX: none is needed */
-void lease_claim_ended(struct client_lease *l, uint64_t ino);
-
-/* ---- receiving ---- */
+/* Call this each time `r` is sent, as `q`, to node `to`. Fills in q->lease, and drops the objects that a
+ * change will touch. `q` borrows from `l` until the next call. `protocol_version`: the cluster's. */
+void lease_prepare(struct client_lease *l, const struct client_req *r, const struct link *to,
+                   uint32_t protocol_version, struct wire_request *q);
 
 /* Call this for every reply. `op`: its request; NULL: the request has already ended. */
 void lease_take_reply(struct client_lease *l, const struct fs_op *op,
-                      const struct wire_reply *reply, uint64_t now_ms);
+                      const struct wire_reply *reply);
 void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m);
+/* Handle the result `err` of the request that enters a local lock of file `ino` into the log. */
+void lease_claim_ended(struct client_lease *l, uint64_t ino, int err);
 
-/* ---- a handover (handover.h) ---- */
+void lease_work(struct client_lease *l);
+uint64_t lease_due(const struct client_lease *l);
 
-uint64_t lease_epoch(const struct client_lease *l);
-/* Call `cb` for each lock of `session` that lease_answer() has granted, and that is not in the log yet. */
-void lease_each_lock(const struct client_lease *l, uint64_t session,
-                     void (*cb)(void *ctx, const struct fs_op *claim, bool is_claimed), void *ctx);
-/* Continue after a client with this session and epoch. The first report ends that client's lease,
- * but only after its locks have been claimed. */
+/* Continue after a client with this session and epoch (handover.h). The first report ends that client's
+ * lease, but only after its locks have been claimed. */
 void lease_inherit(struct client_lease *l, uint64_t session, uint64_t epoch);
 void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim, bool is_claimed);
-
-/* ---- counters ---- */
-
-struct lease_counts {
-	uint64_t left_ms;                   /* of the lease; 0: there is none */
-	uint64_t paused_ms;                 /* the leader refuses this reader a lease for so long */
-	uint64_t objects, bytes;            /* in the cache now */
-	uint64_t hits, misses, revocations; /* since lease_new() */
-	uint64_t prefetched;                /* names, since lease_new() */
-};
-struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_ms);
 
 #endif

@@ -77,8 +77,8 @@ static void finish_request(struct route *rt, struct client_req *r, const struct 
 	case REQ_OF_CALLER: req_answer(r, res); break;
 	case REQ_OPENS_SESSION: session_opened(rt->session, res); break;
 	case REQ_CLOSES_SESSION: break;
-	case REQ_CLAIMS_LOCK: caching_claim_ended(rt->caching, ino, res->err); break;
-	case REQ_RENEWS_LEASE: rt->caching->renewing = false; break;
+	case REQ_CLAIMS_LOCK: lease_claim_ended(rt->lease, ino, res->err); break;
+	case REQ_RENEWS_LEASE: rt->lease->renewing = false; break;
 	case REQ_CANCELS_LOCK:
 		if (lock != NULL)
 			lock_cancel_ended(lock, res->err);
@@ -122,7 +122,7 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	}
 	rt->protocol_version = reply->protocol_version;
 	HASH_FIND(hh, rt->requests->by_id, &reply->id, sizeof(reply->id), r);
-	caching_take_reply(rt->caching, r, reply);
+	lease_take_reply(rt->lease, r != NULL ? r->op : NULL, reply);
 	/* Ignore the reply if the request has ended, or if this node has already answered it. */
 	if (r == NULL || (!req_clear_open(r, l) && r->waits_at != l))
 		return;
@@ -222,7 +222,7 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 	r->sent = true;
 	req_move(r, REQ_NOWHERE);
 	req_set_open(r, l);
-	caching_prepare(rt->caching, r, l, rt->protocol_version, &w);
+	lease_prepare(rt->lease, r, l, rt->protocol_version, &w);
 	link_send_in_turn(l, FRAME_REQUEST, &w);
 }
 
@@ -236,8 +236,7 @@ static void send_outbox(struct route *rt)
 
 		if (l == NULL && !rt->core->opts.read_local && rt->chosen->link == NULL)
 			return;
-		if (l == NULL ||
-		    (rt->caching->lease != NULL && !lease_may_send(rt->caching->lease, r->op)))
+		if (l == NULL || !lease_may_send(rt->lease, r->op))
 			continue;
 		rt->stalled = rt->core->shell.unsent_bytes(l->conn) > CLIENT_QUEUED_BYTES_MAX;
 		if (rt->stalled)

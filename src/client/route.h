@@ -3,9 +3,9 @@
 #ifndef RFS_CLIENT_ROUTE_H
 #define RFS_CLIENT_ROUTE_H
 
-#include "caching.h"
 #include "chosen_node.h"
 #include "gathering.h"
+#include "lease.h"
 #include "nearest.h"
 
 struct route {
@@ -15,7 +15,7 @@ struct route {
 	struct nearest *nearest;
 	struct chosen *chosen;
 	struct session *session;
-	struct caching *caching;
+	struct client_lease *lease;
 	struct gathering gathering;
 	uint64_t busy_at_ms;
 	bool stalled; /* requests wait, because the send buffer of a connection is full */

@@ -24,7 +24,7 @@ static void session_open(struct session *s)
 	struct fs_op op = {.kind = FS_OP_SESSION_OPEN,
 	                   .timeout_ms = s->core->opts.session_timeout_ms};
 
-	if (s->lease != NULL)
+	if (client_caches(s->core))
 		op.flags = FS_F_LEASED;
 	s->state = SESSION_OPENING;
 	req_move(req_new(s->requests, &op, REQ_OPENS_SESSION), REQ_OUTBOX);
@@ -206,8 +206,7 @@ static void send_keep_alive(struct session *s)
 	uint64_t again_ms = client_earlier(keep_alive_period(s), CLIENT_KEEP_ALIVE_RETRY_MS);
 
 	link_send(s->leader->target, FRAME_KEEP_ALIVE, &s->id);
-	if (s->lease != NULL)
-		lease_repeat_report(s->lease);
+	s->keep_alives++;
 	if (!s->keep_alive_open)
 		s->keep_alive_sent_ms = client_now(s->core);
 	s->keep_alive_open = true;
@@ -219,7 +218,7 @@ static uint64_t open_for_lease_ms(const struct session *s)
 {
 	const struct link *target = s->leader->target;
 
-	if (s->lease == NULL || target == NULL || s->is_awaited)
+	if (!client_caches(s->core) || target == NULL || s->is_awaited)
 		return CLIENT_NEVER;
 	if (s->core->opts.is_reader &&
 	    (target->version < FS_VERSION_0_2 || target == &s->leader->links->forward))

@@ -11,7 +11,6 @@ struct session {
 	struct client_core *core;
 	struct requests *requests;
 	const struct leader *leader;
-	struct client_lease *lease; /* NULL: no cache */
 	enum session_state state;
 	uint64_t id; /* 0 unless the session is open */
 	/* The cluster has refused to open a session. Until this time, the client requests a session
@@ -21,6 +20,7 @@ struct session {
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
 	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
 	bool keep_alive_open; /* a keep-alive has no answer yet */
+	uint64_t keep_alives; /* how many were sent */
 	uint64_t targets;     /* leader.targets in the last turn */
 };
 

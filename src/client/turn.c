@@ -122,7 +122,7 @@ static int dispatch(struct client *c, struct link *l, const struct frame *f, str
 	case FRAME_STATUS: take_status(c, l, m, err); break;
 	case FRAME_ADMIN_REPLY: admin_take_reply(&c->admins, l, m); break;
 	case FRAME_ROSTER: renewal_take_roster(&c->renewal, m, err); break;
-	case FRAME_REVOKE: caching_take_revoke(&c->caching, m); break;
+	case FRAME_REVOKE: lease_take_revoke(&c->lease, m); break;
 	case FRAME_EVENTS:
 		seen_note_state(&c->links, &((const struct wire_events *)m)->state);
 		watch_take_events(&c->watches, l, m);
@@ -175,7 +175,7 @@ static uint64_t next_turn_ms(const struct client *c)
 	due = client_earlier(due, route_due(&c->route));
 	due = client_earlier(due, forward_due(&c->leader));
 	due = client_earlier(due, session_due(&c->session));
-	due = client_earlier(due, caching_due(&c->caching));
+	due = client_earlier(due, lease_due(&c->lease));
 	due = client_earlier(due, surveys_due(&c->surveys));
 	due = client_earlier(due, admin_due(&c->admins));
 	due = client_earlier(due, watch_due(&c->watches));
@@ -257,7 +257,7 @@ void client_turn(struct client *c)
 	maintain_links(c);
 	scouts_work(&c->scouts);
 	session_work(&c->session);
-	caching_work(&c->caching);
+	lease_work(&c->lease);
 	nearest_work(&c->nearest);
 	chosen_work(&c->chosen);
 	leader_work(&c->leader, need_of_leader(c));

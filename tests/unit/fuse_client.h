@@ -4,7 +4,7 @@
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
-#include "../../src/client/lock_origin.h"
+#include "../../src/model/source.h"
 #include "../../src/client/handover.h"
 #include "../../src/client/survey.h"
 #include "../../src/client/uv/client_uv.h"
