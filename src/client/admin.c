@@ -41,17 +41,6 @@ static void admin_finish(struct admin_wait *w, int code, const char *text)
 	cb(ctx, code, sentence);
 }
 
-static struct admin_wait *admin_find(struct admins *as, uint64_t id)
-{
-	struct admin_wait *w;
-
-	DL_FOREACH (as->list, w) {
-		if (w->what.id == id)
-			return w;
-	}
-	return NULL;
-}
-
 static void retry_later(struct admin_wait *w, const char *why)
 {
 	w->sent_to = NULL;
@@ -65,8 +54,9 @@ static void retry_later(struct admin_wait *w, const char *why)
 
 void admin_take_reply(struct admins *as, struct link *l, const struct wire_admin_reply *reply)
 {
-	struct admin_wait *w = admin_find(as, reply->id);
+	struct admin_wait *w;
 
+	DL_SEARCH_SCALAR(as->list, w, what.id, reply->id);
 	if (w == NULL || w->sent_to != l)
 		return;
 	if (reply->code == RFS_ENOTLEADER || reply->code == RFS_ESHUTDOWN) {
@@ -105,8 +95,7 @@ void admin_start(struct admins *as, const struct config_node *node, const struct
 	w->what.id = ++as->core->last_id;
 	w->cb = cb;
 	w->ctx = ctx;
-	w->deadline_ms = client_now(as->core) +
-	                 (timeout_ms < CLIENT_TIMEOUT_MS_MAX ? timeout_ms : CLIENT_TIMEOUT_MS_MAX);
+	w->deadline_ms = client_now(as->core) + min_u64(timeout_ms, CLIENT_TIMEOUT_MS_MAX);
 	w->of_leader = node == NULL;
 	if (node != NULL) {
 		w->node = link_of_node(as->links, node);
@@ -138,8 +127,8 @@ void admin_work(struct admins *as)
 			send_if_possible(w);
 			continue;
 		}
-		client_schedule(
-		        as->core); /* the callback may add or end requests: continue next turn */
+		/* The callback may add or end requests, so continue in the next turn. */
+		client_schedule(as->core);
 		admin_finish(w, w->sent ? RFS_EUNKNOWN : RFS_ENOQUORUM,
 		             w->why[0] != '\0' ? w->why : as->links->conn_error);
 		return;
@@ -167,9 +156,9 @@ uint64_t admin_due(const struct admins *as)
 	const struct admin_wait *w;
 
 	DL_FOREACH (as->list, w) {
-		due = client_earlier(due, w->deadline_ms);
+		due = min_u64(due, w->deadline_ms);
 		if (w->sent_to == NULL && w->again_ms > client_now(as->core))
-			due = client_earlier(due, w->again_ms);
+			due = min_u64(due, w->again_ms);
 	}
 	return due;
 }

@@ -25,7 +25,7 @@ struct client_backup {
 	struct link *link; /* the node that sends the backup; NULL: try again at again_ms */
 	uint64_t again_ms, heard_ms;
 	uint64_t next_chunk;    /* number of the next chunk */
-	bool over;              /* the backup has ended: `cb` gets no more calls */
+	bool over;              /* the backup has ended: `cb` gets no more calls, `link` is NULL */
 	bool ended;             /* the next turn frees the backup */
 	struct rfs_err not_now; /* why the last attempt failed */
 	struct client_backup *prev, *next;
@@ -58,7 +58,7 @@ static void stop_node(struct client_backup *b)
 {
 	const struct wire_backup stop = {.id = b->id, .stop = true};
 
-	if (b->link != NULL && b->link->up && !b->over)
+	if (b->link != NULL && b->link->up)
 		link_send(b->link, FRAME_BACKUP, &stop);
 	b->link = NULL;
 }
@@ -190,26 +190,15 @@ uint64_t backup_due(const struct client_backups *all)
 		if (b->over)
 			continue;
 		if (b->link != NULL)
-			due = client_earlier(due, b->heard_ms + SILENT_MS);
+			due = min_u64(due, b->heard_ms + SILENT_MS);
 		else
-			due = client_earlier(due, b->again_ms > client_now(all->core)
-			                                  ? b->again_ms
-			                                  : b->deadline_ms);
+			due = min_u64(due, b->again_ms > client_now(all->core) ? b->again_ms
+			                                                       : b->deadline_ms);
 	}
 	return due;
 }
 
 /* ---- received messages ---- */
-
-static void take_chunk(struct client_backup *b, const struct wire_backup_part *part)
-{
-	const struct rfs_err none = {0};
-	struct wire_backup ack = {.id = b->id, .next = ++b->next_chunk};
-	struct link *l = b->link;
-
-	link_send(l, FRAME_BACKUP, &ack);
-	b->cb(b->ctx, part->data, part->len, &none);
-}
 
 void backup_take_part(struct client_backups *all, struct link *l,
                       const struct wire_backup_part *part)
@@ -218,7 +207,7 @@ void backup_take_part(struct client_backups *all, struct link *l,
 	struct client_backup *b;
 
 	DL_FOREACH (all->list, b) {
-		if (b->link == l && b->id == part->id && !b->over)
+		if (b->link == l && b->id == part->id)
 			break;
 	}
 	if (b == NULL)
@@ -236,7 +225,9 @@ void backup_take_part(struct client_backups *all, struct link *l,
 		b->link = NULL;
 		finish_backup(b, &none);
 	} else {
-		take_chunk(b, part);
+		link_send(l, FRAME_BACKUP,
+		          &(struct wire_backup){.id = b->id, .next = ++b->next_chunk});
+		b->cb(b->ctx, part->data, part->len, &none);
 	}
 }
 
@@ -245,7 +236,7 @@ void backup_link_lost(struct client_backups *all, const struct link *l, const st
 	struct client_backup *b;
 
 	DL_FOREACH (all->list, b) {
-		if (b->link != l || b->over)
+		if (b->link != l)
 			continue;
 		b->link = NULL;
 		retry_backup(b, why->code != 0 ? why->msg : "connection lost");

@@ -211,18 +211,13 @@ static struct question question_of(const struct fs_op *op)
 	return q;
 }
 
-static bool is_same_name(struct fs_str a, struct fs_str b)
-{
-	return a.len == b.len && (a.len == 0 || memcmp(a.p, b.p, a.len) == 0);
-}
-
 static const struct answer *find_answer(const struct entry *e, struct question q)
 {
 	const struct answer *a = e != NULL ? e->answers : NULL;
 
 	while (a != NULL &&
 	       (a->question.kind != q.kind || a->question.first != q.first ||
-	        a->question.second != q.second || !is_same_name(a->question.name, q.name)))
+	        a->question.second != q.second || fs_str_cmp(a->question.name, q.name) != 0))
 		a = a->next;
 	return a;
 }
@@ -423,8 +418,8 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 	/* The kernel reads security.capability before each write, and each write drops the cached
 	 * answers. So answer from the inode's flag has_xattrs. */
 	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&
-	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_VERSION)) &&
-	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_AUTHOR)) &&
+	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_VERSION)) != 0 &&
+	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_AUTHOR)) != 0 &&
 	    !key_table_has_xattr(op->xattr.name))
 		return answer_error(res, -ENODATA);
 	a = find_answer(e, question_of(op));

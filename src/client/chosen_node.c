@@ -15,8 +15,10 @@ struct link *chosen_for(const struct chosen *ch, const struct client_req *r)
 
 /* ---- passing requests on to the leader ---- */
 
-static void count_passed_on(struct chosen *ch, const char *why)
+static void pass_on(struct chosen *ch, struct client_req *r, const char *why)
 {
+	r->passed_on = true;
+	req_move(r, REQ_OUTBOX);
 	ch->passed_on++;
 	(void)snprintf(ch->passed_on_why, sizeof(ch->passed_on_why), "node %llu %s",
 	               (unsigned long long)ch->link->id, why);
@@ -32,11 +34,8 @@ static const char *why_refused(bool change, raft_id leader)
 
 void chosen_refused(struct chosen *ch, struct client_req *r, raft_id leader)
 {
-	if (r->passed_on || r->owner != REQ_OF_CALLER)
-		return;
-	r->passed_on = true;
-	req_move(r, REQ_OUTBOX);
-	count_passed_on(ch, why_refused(req_is_change(r), leader));
+	if (!r->passed_on && r->owner == REQ_OF_CALLER)
+		pass_on(ch, r, why_refused(req_is_change(r), leader));
 }
 
 /* Send all requests of the chosen node to the leader as well, because the chosen node is silent. If
@@ -46,12 +45,9 @@ static void pass_all_on(struct chosen *ch)
 	struct client_req *r, *next;
 
 	HASH_ITER (hh, ch->requests->by_id, r, next) {
-		if (chosen_for(ch, r) == NULL ||
-		    (r->where != REQ_OUTBOX && !req_is_open(r, ch->link)))
-			continue;
-		r->passed_on = true;
-		req_move(r, REQ_OUTBOX);
-		count_passed_on(ch, "does not answer");
+		if (chosen_for(ch, r) != NULL &&
+		    (r->where == REQ_OUTBOX || req_is_open(r, ch->link)))
+			pass_on(ch, r, "does not answer");
 	}
 }
 
@@ -60,9 +56,7 @@ static void pass_all_on(struct chosen *ch)
 /* Returns when to send a status request to a node that does not answer other requests. */
 static uint64_t status_check_at(const struct link *l)
 {
-	uint64_t since_ms = l->progress_ms > l->last_asked_ms ? l->progress_ms : l->last_asked_ms;
-
-	return since_ms + CLIENT_DOUBT_MS;
+	return max_u64(l->progress_ms, l->last_asked_ms) + CLIENT_DOUBT_MS;
 }
 
 void chosen_work(struct chosen *ch)

@@ -2,6 +2,7 @@
 #ifndef RFS_CLIENT_CORE_H
 #define RFS_CLIENT_CORE_H
 
+#include "../base/minmax.h"
 #include "client.h"
 #include "shell.h"
 
@@ -32,11 +33,6 @@ static inline uint64_t client_now(const struct client_core *core)
 static inline uint64_t client_exact_us(const struct client_core *core)
 {
 	return core->shell.exact_us(core->shell.ctx);
-}
-
-static inline uint64_t client_earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
 }
 
 static inline bool client_caches(const struct client_core *core)

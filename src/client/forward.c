@@ -35,7 +35,7 @@ static struct link *choose_forwarder(const struct leader *ld, uint64_t *due_ms)
 		leader = link_find(ld->links, l->leader_id, "", 0);
 		at = leader != NULL ? unreachable_at(leader) : 0;
 		if (at > now)
-			*due_ms = client_earlier(*due_ms, at);
+			*due_ms = min_u64(*due_ms, at);
 		else if (best == NULL || l->forward_ms < best->forward_ms)
 			best = l;
 	}

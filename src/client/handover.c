@@ -17,15 +17,14 @@ struct saved_client {
 	struct wire_fingerprint seen, seen_elsewhere;
 };
 
-/* A struct client_req. For a lock that the client has granted, only `op` and `sent` are set. */
+/* For a lock that the client has granted, only `op` and `r.sent` are set. */
 struct saved_change {
-	uint64_t id, session, seq, waits_for, cancels;
+	struct client_req r; /* with `err`: it has ended, but its callback was not called yet */
+	uint64_t cancels;
 	uint64_t left_ms; /* until the deadline; 0: there is none */
 	const uint8_t *op;
-	uint32_t op_len, uid;
-	bool has_uid, is_cancel, is_claim, is_outstanding, sent, maybe, interrupted, may_cache;
-	struct change_source source;
-	int err; /* not 0: the change has ended, but its callback was not called yet */
+	uint32_t op_len;
+	bool is_cancel, is_claim;
 };
 
 #define STRUCT saved_client
@@ -52,27 +51,27 @@ static const struct field client_list[] = {
 
 #define STRUCT saved_change
 static const struct field change_list[] = {
-        [1] = FIELD(id),
-        [2] = FIELD(session),
-        [3] = FIELD(seq),
-        [4] = FIELD(waits_for),
+        [1] = FIELD(r.id),
+        [2] = FIELD(r.session),
+        [3] = FIELD(r.seq),
+        [4] = FIELD(r.waits_for),
         [5] = FIELD(cancels),
         [6] = FIELD(left_ms),
         [7] = FIELD_DATA(op, op_len),
-        [8] = FIELD(uid),
-        [9] = FIELD(has_uid),
+        [8] = FIELD(r.origin.uid),
+        [9] = FIELD(r.origin.has_uid),
         [10] = FIELD(is_cancel),
         [11] = FIELD(is_claim),
-        [12] = FIELD(is_outstanding),
-        [13] = FIELD(sent),
-        [14] = FIELD(maybe),
-        [15] = FIELD(interrupted),
-        [16] = FIELD(may_cache),
-        [17] = FIELD(err),
-        [18] = FIELD(source.job),
-        [19] = FIELD(source.command),
-        [20] = FIELD(source.program),
-        [21] = FIELD(source.user),
+        [12] = FIELD(r.is_outstanding),
+        [13] = FIELD(r.sent),
+        [14] = FIELD(r.maybe),
+        [15] = FIELD(r.interrupted),
+        [16] = FIELD(r.may_cache),
+        [17] = FIELD(r.err),
+        [18] = FIELD(r.origin.source.job),
+        [19] = FIELD(r.origin.source.command),
+        [20] = FIELD(r.origin.source.program),
+        [21] = FIELD(r.origin.source.user),
 };
 #undef STRUCT
 
@@ -96,24 +95,12 @@ static void put_change(struct buf *list, struct saved_change s, const struct fs_
 static void save_change(struct buf *list, const struct client_req *r)
 {
 	const uint64_t now = client_now(r->requests->core);
-	struct saved_change s = {.id = r->id,
-	                         .session = r->session,
-	                         .seq = r->seq,
-	                         .waits_for = r->waits_for,
-	                         .uid = r->origin.uid,
-	                         .has_uid = r->origin.has_uid,
-	                         .source = r->origin.source,
-	                         .is_cancel = r->owner == REQ_CANCELS_LOCK,
-	                         .is_claim = r->owner == REQ_CLAIMS_LOCK,
-	                         .is_outstanding = r->is_outstanding,
-	                         .sent = r->sent,
-	                         .maybe = r->maybe || r->open_mask != 0,
-	                         .interrupted = r->interrupted,
-	                         .may_cache = r->may_cache,
-	                         .err = r->where == REQ_DONE ? r->err : 0};
+	struct saved_change s = {*r, .is_cancel = r->owner == REQ_CANCELS_LOCK,
+	                         .is_claim = r->owner == REQ_CLAIMS_LOCK};
 
 	if (!req_is_change(r))
 		return;
+	s.r.maybe = r->maybe || r->open_mask != 0;
 	if (r->cancels != NULL && r->where != REQ_DONE)
 		s.cancels = r->cancels->id;
 	if (r->deadline_ms != 0)
@@ -141,7 +128,7 @@ void client_save(const struct client *c, struct buf *out)
 	DL_FOREACH (c->requests.lists[REQ_DONE], r)
 		save_change(&changes, r);
 	DL_FOREACH (c->lease.followed.session == s.session ? c->lease.locks : NULL, k)
-		put_change(&locks, (struct saved_change){.sent = k->claimed}, &k->claim);
+		put_change(&locks, (struct saved_change){.r.sent = k->claimed}, &k->claim);
 	s.changes = changes.data;
 	s.changes_len = (uint32_t)changes.len;
 	s.locks = locks.data;
@@ -175,10 +162,11 @@ static bool are_changes_valid(const struct client *c, const struct saved_client 
 	while (next_change(&list, &s, &op)) {
 		bool is_own = s.is_cancel || s.is_claim;
 
-		if (s.id == 0 || s.id > saved->last_id || (s.seq == 0) != (s.session == 0) ||
+		if (s.r.id == 0 || s.r.id > saved->last_id ||
+		    (s.r.seq == 0) != (s.r.session == 0) ||
 		    (s.is_claim && !client_caches(&c->core)) ||
-		    (is_own &&
-		     (s.err != 0 || s.left_ms != 0 || (s.seq != 0 && s.session != saved->session))))
+		    (is_own && (s.r.err != 0 || s.left_ms != 0 ||
+		                (s.r.seq != 0 && s.r.session != saved->session))))
 			return false;
 	}
 	return !list.bad;
@@ -223,20 +211,19 @@ static struct client_req *restore_change(struct client *c, const struct saved_ch
 	                                     : REQ_OF_CALLER;
 	struct client_req *r;
 
-	c->core.last_id = c->first_loaded_id + s->id - 1;
+	c->core.last_id = c->first_loaded_id + s->r.id - 1;
 	r = req_new(&c->requests, op, owner);
 	r->client = c;
 	r->cb = ignore_result;
-	r->origin =
-	        (struct store_origin){.has_uid = s->has_uid, .uid = s->uid, .source = s->source};
-	r->session = s->session;
-	r->seq = s->seq;
-	r->waits_for = s->waits_for;
-	r->sent = s->sent;
-	r->maybe = s->maybe;
-	r->interrupted = s->interrupted;
-	r->may_cache = s->may_cache;
-	r->is_outstanding = s->is_outstanding;
+	r->origin = s->r.origin;
+	r->session = s->r.session;
+	r->seq = s->r.seq;
+	r->waits_for = s->r.waits_for;
+	r->sent = s->r.sent;
+	r->maybe = s->r.maybe;
+	r->interrupted = s->r.interrupted;
+	r->may_cache = s->r.may_cache;
+	r->is_outstanding = s->r.is_outstanding;
 	if (r->is_outstanding)
 		DL_APPEND2(c->requests.by_seq, r, seq_prev, seq_next);
 	if (s->left_ms != 0)
@@ -254,8 +241,8 @@ static void load_change(struct client *c, const struct saved_change *s, const st
 		r->cancels = lock;
 		lock->cancel = r;
 	}
-	if (s->err != 0)
-		req_end(r, s->err);
+	if (s->r.err != 0)
+		req_end(r, s->r.err);
 	else if (session_is_over(&c->session, r)) /* only the old connection could have answered */
 		req_end(r, RFS_ESESSION);
 	else
@@ -289,7 +276,7 @@ static void load_lease(struct client_lease *lease, const struct saved_client *sa
 
 	lease_inherit(lease, saved->session, saved->lease_epoch);
 	while (next_change(&list, &s, &claim))
-		lease_inherit_lock(lease, &claim, s.sent);
+		lease_inherit_lock(lease, &claim, s.r.sent);
 }
 
 static void load_session(struct client *c, const struct saved_client *saved)

@@ -211,8 +211,8 @@ static void check_again(struct leader *ld, const struct link *l, const struct wi
 		drop_target(ld);
 	if (st->id == 0)
 		ld->check_again_ms = 0;
-	ld->ask_at_ms = client_earlier(ld->ask_at_ms, client_now(ld->core) + ld->check_again_ms);
-	ld->check_again_ms = client_earlier(ld->check_again_ms * 3 / 2 + 2, CLIENT_ASK_SLOW_MS);
+	ld->ask_at_ms = min_u64(ld->ask_at_ms, client_now(ld->core) + ld->check_again_ms);
+	ld->check_again_ms = min_u64(ld->check_again_ms * 3 / 2 + 2, CLIENT_ASK_SLOW_MS);
 	client_schedule(ld->core);
 }
 

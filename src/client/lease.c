@@ -6,7 +6,6 @@
 #include <utlist.h>
 #include "../base/log.h"
 #include "../base/mem.h"
-#include "../base/minmax.h"
 #include "cache.h"
 #include "prefetch.h"
 

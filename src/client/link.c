@@ -61,12 +61,7 @@ static void set_address(struct link *l, const char *host, uint16_t port)
 static void link_init(struct link *l, struct links *ls, unsigned slot, raft_id id, const char *host,
                       uint16_t port)
 {
-	memset(l, 0, sizeof(*l));
-	l->links = ls;
-	l->slot = slot;
-	l->id = id;
-	l->asked_ms = CLIENT_NEVER;
-	l->down_ms = client_now(ls->core);
+	*l = (struct link){ls, slot, id, .asked_ms = CLIENT_NEVER, .down_ms = client_now(ls->core)};
 	set_address(l, host, port);
 }
 
@@ -192,9 +187,7 @@ static uint64_t next_dial_at(const struct link *l)
 {
 	const struct links *ls = l->links;
 
-	return l->id != ls->core->opts.likely_leader && ls->others_at_ms > l->dial_at_ms
-	               ? ls->others_at_ms
-	               : l->dial_at_ms;
+	return max_u64(l->dial_at_ms, l->id != ls->core->opts.likely_leader ? ls->others_at_ms : 0);
 }
 
 void links_dial_others(struct links *ls)
@@ -421,9 +414,8 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 
 uint64_t link_silent_at(const struct link *l)
 {
-	uint64_t since_ms = l->asked_ms > l->heard_ms ? l->asked_ms : l->heard_ms;
-
-	return l->asked_ms == CLIENT_NEVER ? CLIENT_NEVER : since_ms + CLIENT_DOUBT_MS;
+	return l->asked_ms != CLIENT_NEVER ? max_u64(l->asked_ms, l->heard_ms) + CLIENT_DOUBT_MS
+	                                   : CLIENT_NEVER;
 }
 
 /* ---- the turn ---- */
@@ -432,9 +424,8 @@ uint64_t link_silent_at(const struct link *l)
  * much data, the answer can be late, so every message from the node extends this time. */
 static uint64_t status_due_at(const struct link *l)
 {
-	if (l->asked_ms == CLIENT_NEVER)
-		return CLIENT_NEVER;
-	return (l->asked_ms > l->heard_ms ? l->asked_ms : l->heard_ms) + CLIENT_SILENT_MS;
+	return l->asked_ms != CLIENT_NEVER ? max_u64(l->asked_ms, l->heard_ms) + CLIENT_SILENT_MS
+	                                   : CLIENT_NEVER;
 }
 
 int link_work(struct link *l, struct rfs_err *err)
@@ -457,9 +448,9 @@ uint64_t links_due(const struct links *ls)
 		const struct link *l = ls->nodes[i];
 
 		if (l->conn == NULL)
-			due = client_earlier(due, next_dial_at(l));
+			due = min_u64(due, next_dial_at(l));
 		else if (l->up)
-			due = client_earlier(due, status_due_at(l));
+			due = min_u64(due, status_due_at(l));
 	}
 	return due;
 }

@@ -14,12 +14,8 @@ void req_set_deadline(struct client_req *r, uint64_t timeout_ms)
 	struct requests *rs = r->requests;
 	struct client_req *before = rs->deadlines != NULL ? rs->deadlines->due_prev : NULL;
 
-	if (timeout_ms < 1)
-		timeout_ms = 1;
-	if (timeout_ms > CLIENT_TIMEOUT_MS_MAX)
-		timeout_ms = CLIENT_TIMEOUT_MS_MAX;
-	r->timeout_ms = timeout_ms;
-	r->deadline_ms = client_now(rs->core) + timeout_ms;
+	r->timeout_ms = min_u64(max_u64(timeout_ms, 1), CLIENT_TIMEOUT_MS_MAX);
+	r->deadline_ms = client_now(rs->core) + r->timeout_ms;
 	/* Search the sorted list from its end: a new request usually has the latest deadline. */
 	while (before != NULL && before->deadline_ms > r->deadline_ms)
 		before = before != rs->deadlines ? before->due_prev : NULL;
@@ -47,7 +43,6 @@ struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req
 	RFS_MAGIC_SET(r, CLIENT_REQ_MAGIC);
 	r->requests = rs;
 	r->owner = owner;
-	r->where = REQ_NOWHERE;
 	r->id = ++rs->core->last_id;
 	r->op = fs_op_dup(op);
 	HASH_ADD(hh, rs->by_id, id, sizeof(r->id), r);
@@ -165,13 +160,6 @@ static void req_detach(struct client_req *r)
 	}
 }
 
-static void req_free(struct client_req *r)
-{
-	r->magic = 0;
-	free(r->op);
-	free(r);
-}
-
 void req_end(struct client_req *r, int err)
 {
 	rfs_check(r->where != REQ_DONE);
@@ -196,7 +184,9 @@ void req_drop(struct client_req *r)
 	if (r->where != REQ_DONE)
 		req_detach(r);
 	req_move(r, REQ_NOWHERE);
-	req_free(r);
+	r->magic = 0;
+	free(r->op);
+	free(r);
 }
 
 void req_drop_all(struct requests *rs)

@@ -267,13 +267,11 @@ void route_work(struct route *rt)
 
 uint64_t route_due(const struct route *rt)
 {
-	uint64_t due = CLIENT_NEVER;
+	uint64_t due = rt->requests->lists[REQ_BUSY] != NULL ? rt->busy_at_ms : CLIENT_NEVER;
 
-	if (rt->requests->lists[REQ_BUSY] != NULL)
-		due = client_earlier(due, rt->busy_at_ms);
 	if (rt->gathering.until_ms != 0)
-		due = client_earlier(due, rt->gathering.until_ms);
+		due = min_u64(due, rt->gathering.until_ms);
 	if (rt->stalled)
-		due = client_earlier(due, client_now(rt->core) + CLIENT_STALLED_MS);
+		due = min_u64(due, client_now(rt->core) + CLIENT_STALLED_MS);
 	return due;
 }

@@ -12,9 +12,7 @@
 
 static uint64_t keep_alive_period(const struct session *s)
 {
-	uint64_t third = s->core->opts.session_timeout_ms / 3;
-
-	return third > 0 ? third : 1;
+	return max_u64(s->core->opts.session_timeout_ms / 3, 1);
 }
 
 /* ---- opening ---- */
@@ -203,7 +201,7 @@ bool session_in_doubt(const struct session *s)
 
 static void send_keep_alive(struct session *s)
 {
-	uint64_t again_ms = client_earlier(keep_alive_period(s), CLIENT_KEEP_ALIVE_RETRY_MS);
+	uint64_t again_ms = min_u64(keep_alive_period(s), CLIENT_KEEP_ALIVE_RETRY_MS);
 
 	link_send(s->leader->target, FRAME_KEEP_ALIVE, &s->id);
 	s->keep_alives++;
@@ -254,7 +252,7 @@ uint64_t session_due(const struct session *s)
 		return CLIENT_NEVER;
 	due = s->keep_alive_at_ms;
 	if (s->keep_alive_open && !session_in_doubt(s))
-		due = client_earlier(due, s->keep_alive_sent_ms + CLIENT_DOUBT_MS);
+		due = min_u64(due, s->keep_alive_sent_ms + CLIENT_DOUBT_MS);
 	return due;
 }
 

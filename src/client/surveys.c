@@ -129,8 +129,7 @@ static void take_status(struct survey_node *n, const struct wire_status *st)
 	n->reachable = true;
 	n->answered_date_ms = sh->date_ms(sh->ctx);
 	if (!s->answered)
-		s->deadline_ms =
-		        client_earlier(s->deadline_ms, client_now(s->all->core) + s->grace_ms);
+		s->deadline_ms = min_u64(s->deadline_ms, client_now(s->all->core) + s->grace_ms);
 	s->answered = true;
 	ask_members(s, st);
 	finish_node(n);
@@ -275,7 +274,7 @@ static void extend_for_lookups(struct survey *s)
 		uint64_t ms =
 		        s->timeout_ms + (conn != NULL ? s->all->core->shell.lookup_ms(conn) : 0);
 
-		ms = client_earlier(ms, s->timeout_ms_max);
+		ms = min_u64(ms, s->timeout_ms_max);
 		if (s->began_ms + ms > s->deadline_ms)
 			s->deadline_ms = s->began_ms + ms;
 	}
@@ -294,8 +293,8 @@ void surveys_work(struct surveys *all)
 		if (s->pending > 0 || done == NULL)
 			continue;
 		s->done = NULL;
-		client_schedule(
-		        all->core); /* `done` may free other surveys: continue in the next turn */
+		/* `done` may free other surveys, so continue in the next turn. */
+		client_schedule(all->core);
 		done(s->ctx);
 		return;
 	}
@@ -308,7 +307,7 @@ uint64_t surveys_due(const struct surveys *all)
 
 	DL_FOREACH (all->list, s) {
 		if (s->pending > 0)
-			due = client_earlier(due, s->deadline_ms);
+			due = min_u64(due, s->deadline_ms);
 	}
 	return due;
 }

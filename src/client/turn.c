@@ -167,21 +167,21 @@ static uint64_t next_turn_ms(const struct client *c)
 {
 	uint64_t due = req_due(&c->requests);
 
-	due = client_earlier(due, links_due(&c->links));
-	due = client_earlier(due, scouts_due(&c->scouts));
-	due = client_earlier(due, nearest_due(&c->nearest));
-	due = client_earlier(due, chosen_due(&c->chosen));
-	due = client_earlier(due, leader_due(&c->leader, need_of_leader(c)));
-	due = client_earlier(due, route_due(&c->route));
-	due = client_earlier(due, forward_due(&c->leader));
-	due = client_earlier(due, session_due(&c->session));
-	due = client_earlier(due, lease_due(&c->lease));
-	due = client_earlier(due, surveys_due(&c->surveys));
-	due = client_earlier(due, admin_due(&c->admins));
-	due = client_earlier(due, watch_due(&c->watches));
-	due = client_earlier(due, backup_due(&c->backups));
-	due = client_earlier(due, presence_due(&c->presence));
-	return client_earlier(due, renewal_due(&c->renewal));
+	due = min_u64(due, links_due(&c->links));
+	due = min_u64(due, scouts_due(&c->scouts));
+	due = min_u64(due, nearest_due(&c->nearest));
+	due = min_u64(due, chosen_due(&c->chosen));
+	due = min_u64(due, leader_due(&c->leader, need_of_leader(c)));
+	due = min_u64(due, route_due(&c->route));
+	due = min_u64(due, forward_due(&c->leader));
+	due = min_u64(due, session_due(&c->session));
+	due = min_u64(due, lease_due(&c->lease));
+	due = min_u64(due, surveys_due(&c->surveys));
+	due = min_u64(due, admin_due(&c->admins));
+	due = min_u64(due, watch_due(&c->watches));
+	due = min_u64(due, backup_due(&c->backups));
+	due = min_u64(due, presence_due(&c->presence));
+	return min_u64(due, renewal_due(&c->renewal));
 }
 
 /* End all requests if every node refuses this client and client_opts.fails_refused is set. */

@@ -35,7 +35,7 @@ struct client_watch {
 	uint64_t deadline_ms; /* only if `recent` is not 0 */
 	bool with_silent;
 
-	uint64_t id;       /* id of the open request; 0: none */
+	uint64_t id;       /* id of the request to `link` */
 	struct link *link; /* the node that sends the events; NULL: none */
 	uint64_t heard_ms; /* time of its last message */
 	uint64_t led_ms;   /* time when the node last said that it knows a leader */
@@ -104,7 +104,6 @@ static void stop_node(struct client_watch *w)
 	if (w->link != NULL && w->link->up)
 		link_send(w->link, FRAME_WATCH, &q);
 	w->link = NULL;
-	w->id = 0;
 	client_schedule(w->all->core);
 }
 
@@ -113,13 +112,6 @@ void client_watch_end(struct client_watch *w)
 	RFS_MAGIC_CHECK(w, WATCH_MAGIC);
 	stop_node(w);
 	w->ended = true;
-}
-
-static void avoid_node(struct client_watch *w, const struct link *l)
-{
-	w->avoid |= 1u << l->slot;
-	w->avoid_until_ms = client_now(w->all->core) + AVOID_MS;
-	stop_node(w);
 }
 
 /* ---- choosing a node ---- */
@@ -185,8 +177,11 @@ static void leave_failed_node(struct client_watch *w)
 	uint64_t now = client_now(w->all->core);
 
 	if (w->link != NULL && (w->link->refuses_reads || now - w->heard_ms >= SILENT_MS ||
-	                        now - w->led_ms >= LEADERLESS_MS))
-		avoid_node(w, w->link);
+	                        now - w->led_ms >= LEADERLESS_MS)) {
+		w->avoid |= 1u << w->link->slot;
+		w->avoid_until_ms = now + AVOID_MS;
+		stop_node(w);
+	}
 }
 
 void watch_work(struct client_watches *all)
@@ -214,12 +209,12 @@ uint64_t watch_due(const struct client_watches *all)
 	const struct client_watch *w;
 
 	DL_FOREACH (all->list, w) {
-		due = client_earlier(due, w->deadline_ms);
+		due = min_u64(due, w->deadline_ms);
 		if (w->link != NULL)
-			due = client_earlier(due, client_earlier(w->heard_ms + SILENT_MS,
-			                                         w->led_ms + LEADERLESS_MS));
+			due = min_u64(due,
+			              min_u64(w->heard_ms + SILENT_MS, w->led_ms + LEADERLESS_MS));
 		else if (w->refused != 0)
-			due = client_earlier(due, w->refused_since_ms + LOST_MS);
+			due = min_u64(due, w->refused_since_ms + LOST_MS);
 	}
 	return due;
 }
@@ -237,7 +232,6 @@ static void handle_lost_events(struct client_watch *w, const struct wire_events 
 		w->earliest = ev->next_index;
 	w->refused |= 1u << w->link->slot;
 	w->link = NULL; /* the node has ended the watch itself */
-	w->id = 0;
 	client_schedule(w->all->core);
 }
 
@@ -269,10 +263,8 @@ void watch_link_lost(struct client_watches *all, const struct link *l)
 	struct client_watch *w;
 
 	DL_FOREACH (all->list, w) {
-		if (w->link == l) {
+		if (w->link == l)
 			w->link = NULL;
-			w->id = 0;
-		}
 	}
 	client_schedule(all->core);
 }

@@ -36,22 +36,18 @@ struct enrolling {
 
 /* ---- one attempt ---- */
 
-static void keep_answer(struct enrolling *e, const struct wire_roster *m)
-{
-	(void)roster_decode(e->roster, m->roster, m->roster_len, &e->outcome);
-	memcpy(e->cert, m->cert, ROSTER_PEM_BYTES);
-}
-
 static void enroll_on_frame(struct net_conn *c, const struct frame *f)
 {
 	struct enrolling *e = net_conn_ctx(c);
 	void *message = wire_get(f, &e->outcome);
 	const struct wire_admin_reply *reply = message;
+	const struct wire_roster *joined = message;
 
 	e->answered = true;
 	if (message != NULL && f->type == FRAME_ROSTER && !e->request.leaves) {
 		e->may_have_effect = true;
-		keep_answer(e, message);
+		(void)roster_decode(e->roster, joined->roster, joined->roster_len, &e->outcome);
+		memcpy(e->cert, joined->cert, ROSTER_PEM_BYTES);
 	} else if (message != NULL && f->type == FRAME_ADMIN_REPLY) {
 		(void)rfs_err_set(&e->outcome, reply->code, "%s refused: %s",
 		                  net_conn_peer(c)->name, reply->text);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 #include "../../base/clock.h"
+#include "../../base/files.h"
 #include "../../base/mountinfo.h"
 
 #define CACHED_USERS   64u
@@ -20,13 +21,10 @@
 /* Containers share the id of the boot, but each has its own numbers of sessions. */
 static uint64_t hash_pid_namespace(void)
 {
-	const int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
 	char id[40];
-	const ssize_t n = fd >= 0 ? read(fd, id, sizeof(id)) : 0;
+	const ssize_t n = files_read_start("/proc/sys/kernel/random/boot_id", id, sizeof(id));
 	struct stat st;
 
-	if (fd >= 0)
-		(void)close(fd);
 	if (n <= 0 || stat("/proc/self/ns/pid", &st) != 0)
 		return clock_random_u64();
 	return XXH3_64bits_withSeed(id, (size_t)n, st.st_ino);
