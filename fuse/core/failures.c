@@ -14,28 +14,28 @@
 #define DEPTH_MAX    32u   /* of a reported path; the known names can be old, and form a circle */
 
 /* Returns the file name in the request, or else a known name of its inode, or NULL. */
-static const char *find_request_name(const struct request *r, char known[FS_NAME_BYTES_MAX + 1])
+static const char *find_request_name(const struct request *r)
 {
-	uint64_t ino = r->inode != NULL ? r->inode->ino : r->args.op.ino;
+	const struct known_name *n;
 
 	if (r->name[0] != '\0')
 		return r->name;
-	return inode_get_name(&r->mount->inodes, ino, known) != 0 ? known : NULL;
+	n = inode_latest_name(&r->mount->inodes, r->inode != NULL ? r->inode->ino : r->args.op.ino);
+	return n != NULL ? n->name : NULL;
 }
 
 /* Append the cluster's path of the kernel's inode `ino`, as far as the latest lookups show it. */
 static void put_known_path(const struct mount *m, uint64_t ino, unsigned depth, struct buf *b)
 {
 	const char *subdir = m->options->subdir != NULL ? m->options->subdir : "";
-	char name[FS_NAME_BYTES_MAX + 1];
-	uint64_t parent;
+	const struct known_name *n;
 
 	subdir += strspn(subdir, "/");
 	if (ino == FS_ROOT_INO) {
 		buf_printf(b, "%s%s", subdir[0] != '\0' ? "/" : "", subdir);
-	} else if (depth < DEPTH_MAX && (parent = inode_get_name(&m->inodes, ino, name)) != 0) {
-		put_known_path(m, parent, depth + 1, b);
-		buf_printf(b, "/%s", name);
+	} else if (depth < DEPTH_MAX && (n = inode_latest_name(&m->inodes, ino)) != NULL) {
+		put_known_path(m, n->parent, depth + 1, b);
+		buf_printf(b, "/%s", n->name);
 	} else {
 		buf_printf(b, "(inode %llu)", ull(ino));
 	}
@@ -45,11 +45,10 @@ static void put_known_path(const struct mount *m, uint64_t ino, unsigned depth, 
 static void report_failure(const struct request *r, const char *op, int code,
                            const struct access_refusal *why, const char *reason)
 {
-	char known[FS_NAME_BYTES_MAX + 1];
 	struct mount *m = r->mount;
 	struct failed_request f = {
 	        .op = op,
-	        .name = find_request_name(r, known),
+	        .name = find_request_name(r),
 	        .ino = without_alias(request_is_barrier(r)
 	                                     ? r->args.ino
 	                                     : past_own_ino(r->args.past_base, r->args.op.ino)),

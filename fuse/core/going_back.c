@@ -9,7 +9,6 @@
 #include "lost_inodes.h"
 #include "pages.h"
 #include "request.h"
-#include "../../src/base/mem.h"
 #include "../../src/model/object.h"
 
 #define LOOKUPS_MAX 256u /* at the same time */
@@ -29,51 +28,40 @@ static void directory_found_done(struct request *r, const struct fs_result *res)
 		going_back_look_up(m);
 }
 
-struct wanted_names {
-	const struct mount *mount;
-	struct wanted_name {
-		uint64_t parent;
-		char name[FS_NAME_BYTES_MAX + 1];
-	} at[LOOKUPS_MAX];
-	unsigned n;
-};
-
-static void want_if_lost_directory(void *ctx, uint64_t ino, uint64_t parent, struct fs_str name)
+static bool names_lost_directory(const struct kernel_inodes *held, const struct known_name *n)
 {
-	struct wanted_names *w = ctx;
-	const struct kernel_inodes *held = &w->mount->kernel_inodes;
-	const struct kernel_inode *k = kernel_inodes_find(held, ino);
+	const struct kernel_inode *k = kernel_inodes_find(held, n->ino);
 
-	if (w->n == LOOKUPS_MAX || k == NULL || !k->is_lost || k->dir == NULL ||
-	    (parent != FS_ROOT_INO && !kernel_inodes_has_dir(held, parent)) ||
-	    ((ino | parent) & (PAST_BIT | VIRTUAL_BIT)) != 0)
-		return;
-	w->at[w->n].parent = parent;
-	memcpy(w->at[w->n++].name, name.p, name.len);
+	return k != NULL && k->is_lost && k->dir != NULL &&
+	       (n->parent == FS_ROOT_INO || kernel_inodes_has_dir(held, n->parent)) &&
+	       ((n->ino | n->parent) & (PAST_BIT | VIRTUAL_BIT)) == 0;
 }
 
 /* No cache or saved copy may answer, so that no lookup ends before this function does. */
 static void look_up_directories(struct mount *m)
 {
-	struct wanted_names *w = mem_zalloc(sizeof(*w));
+	struct fs_op *lookups[LOOKUPS_MAX];
+	unsigned count = 0;
 
-	w->mount = m;
-	inode_each_name(&m->inodes, want_if_lost_directory, w);
+	for (const struct known_name *n = m->inodes.by_name; n != NULL && count < LOOKUPS_MAX;
+	     n = n->hh.next)
+		if (names_lost_directory(&m->kernel_inodes, n))
+			lookups[count++] = fs_op_dup(&(struct fs_op){
+			        FS_OP_LOOKUP, .entry = {n->parent, fs_str_of(n->name)}});
 	m->lost.has_names = false;
-	m->lost.n_lookups = w->n;
-	for (unsigned i = 0; i < w->n; i++) {
+	m->lost.n_lookups = count;
+	for (unsigned i = 0; i < count; i++) {
 		const struct request_args a = {
 		        .kind = REQUEST_QUIET,
-		        .op = {.kind = FS_OP_LOOKUP,
-		               .entry = {w->at[i].parent, fs_str_of(w->at[i].name)}},
+		        .op = *lookups[i],
 		        .done = directory_found_done,
 		        .handles_errors = true,
 		        .skips_cache = true,
 		};
 
 		request_start(m, NULL, &a);
+		free(lookups[i]);
 	}
-	free(w);
 }
 
 /* ---- subdir= ---- */

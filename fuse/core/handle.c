@@ -82,12 +82,12 @@ static bool is_for_mapping(const struct mount *m, const struct file *f, const ch
 {
 	static const char usual[] = "*-shm\0*.mmdb\0*.cdb"; /* SQLite, MaxMind DB, cdb */
 	const struct buf *more = &m->options->mapped_names;
-	char known[FS_NAME_BYTES_MAX + 1];
+	const struct known_name *known = NULL;
 
 	if (!m->kernel_refuses_mappings || f->inode == NULL || (f->flags & O_ACCMODE) == O_WRONLY ||
-	    (name == NULL && inode_get_name(&m->inodes, f->inode->ino, known) == 0))
+	    (name == NULL && (known = inode_latest_name(&m->inodes, f->inode->ino)) == NULL))
 		return false;
-	name = name != NULL ? name : known;
+	name = name != NULL ? name : known->name;
 	return matches_any(usual, sizeof(usual), name) ||
 	       matches_any((const char *)more->data, more->len, name);
 }

@@ -7,40 +7,20 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 
-/* The result of a lookup, in the hash table by_name. The key is the parent and the name. */
-struct known_name {
-	uint64_t ino;
-	UT_hash_handle hh; /* in the order of the last lookups */
-	size_t key_len;
-	uint8_t key[]; /* parent (8 bytes), name */
-};
-
-struct name_key {
-	size_t len;
-	uint8_t bytes[8 + FS_NAME_BYTES_MAX];
-};
-
-static struct name_key make_key(uint64_t parent, struct fs_str name)
+static struct known_name *name_find(const struct inode_table *t, uint64_t parent,
+                                    struct fs_str name)
 {
-	struct name_key k;
-
-	rfs_check(name.len <= FS_NAME_BYTES_MAX);
-	k.len = 8 + (size_t)name.len;
-	memcpy(k.bytes, &parent, 8);
-	memcpy(k.bytes + 8, name.p, name.len);
-	return k;
-}
-
-static struct known_name *name_find(const struct inode_table *t, const struct name_key *k)
-{
+	uint8_t key[sizeof(parent) + FS_NAME_BYTES_MAX];
 	struct known_name *n;
 
-	HASH_FIND(hh, t->by_name, k->bytes, k->len, n);
+	rfs_check(name.len <= FS_NAME_BYTES_MAX);
+	memcpy(key, &parent, sizeof(parent));
+	memcpy(key + sizeof(parent), name.p, name.len);
+	HASH_FIND(hh, t->by_name, key, sizeof(parent) + name.len, n);
 	return n;
 }
 
-/* Returns the name by which the inode was looked up last; NULL: no name is known. */
-static const struct known_name *find_latest_name(const struct inode_table *t, uint64_t ino)
+const struct known_name *inode_latest_name(const struct inode_table *t, uint64_t ino)
 {
 	const struct known_name *n = NULL;
 
@@ -80,26 +60,24 @@ struct inode *inode_find_or_add(struct inode_table *t, uint64_t ino)
 void inode_add_name(struct inode_table *t, const struct fs_attr *attr, uint64_t parent,
                     struct fs_str name)
 {
-	struct name_key k = make_key(parent, name);
-	struct known_name *n = name_find(t, &k);
+	struct known_name *n = name_find(t, parent, name);
 
 	if (n != NULL) {
 		HASH_DELETE(hh, t->by_name, n);
 	} else {
-		n = mem_zalloc(sizeof(*n) + k.len);
-		n->key_len = k.len;
-		memcpy(n->key, k.bytes, k.len);
+		n = mem_zalloc(sizeof(*n) + name.len + 1);
+		n->parent = parent;
+		memcpy(n->name, name.p, name.len);
 	}
 	n->ino = attr->ino;
-	HASH_ADD_KEYPTR(hh, t->by_name, n->key, n->key_len, n);
+	HASH_ADD_KEYPTR(hh, t->by_name, &n->parent, sizeof(parent) + name.len, n);
 	if (HASH_COUNT(t->by_name) > INODE_NAMES_MAX)
 		name_drop(t, t->by_name); /* the oldest */
 }
 
 void inode_remove_name(struct inode_table *t, uint64_t parent, struct fs_str name)
 {
-	struct name_key k = make_key(parent, name);
-	struct known_name *n = name_find(t, &k);
+	struct known_name *n = name_find(t, parent, name);
 
 	if (n != NULL)
 		name_drop(t, n);
@@ -107,8 +85,7 @@ void inode_remove_name(struct inode_table *t, uint64_t parent, struct fs_str nam
 
 uint64_t inode_number_of(const struct inode_table *t, uint64_t parent, struct fs_str name)
 {
-	struct name_key k = make_key(parent, name);
-	const struct known_name *n = name_find(t, &k);
+	const struct known_name *n = name_find(t, parent, name);
 
 	return n != NULL ? n->ino : 0;
 }
@@ -118,32 +95,6 @@ struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_
 	struct inode *i = inode_find(t, inode_number_of(t, parent, name));
 
 	return i != NULL && i->files != NULL ? i : NULL;
-}
-
-uint64_t inode_get_name(const struct inode_table *t, uint64_t ino, char name[FS_NAME_BYTES_MAX + 1])
-{
-	const struct known_name *n = find_latest_name(t, ino);
-	uint64_t parent;
-
-	if (n == NULL)
-		return 0;
-	memcpy(&parent, n->key, 8);
-	memcpy(name, n->key + 8, n->key_len - 8);
-	name[n->key_len - 8] = '\0';
-	return parent;
-}
-
-void inode_each_name(const struct inode_table *t,
-                     void (*cb)(void *ctx, uint64_t ino, uint64_t parent, struct fs_str name),
-                     void *ctx)
-{
-	uint64_t parent;
-
-	for (const struct known_name *n = t->by_name; n != NULL; n = n->hh.next) {
-		memcpy(&parent, n->key, 8);
-		cb(ctx, n->ino, parent,
-		   (struct fs_str){(const char *)n->key + 8, (uint32_t)n->key_len - 8});
-	}
 }
 
 void inode_free_if_unused(struct inode_table *t, struct inode *i)

@@ -20,11 +20,18 @@
 struct file;
 struct held_lock;
 struct request;
-struct known_name;
 
 #define INODE_NAMES_MAX 16384u /* results of lookups that are kept */
 
-/* The latest change of an open inode's attributes; see redundant.h. */
+/* The result of a lookup. */
+struct known_name {
+	uint64_t ino;
+	UT_hash_handle hh; /* in inode_table.by_name, the oldest lookup first */
+	uint64_t parent;   /* this and the name are the key */
+	char name[];
+};
+
+/* The latest change of an open inode's attributes; see is_redundant() in ops_meta.c. */
 struct last_setattr {
 	pid_t tid; /* 0: there was none */
 	uint64_t version, at_ms;
@@ -70,14 +77,9 @@ uint64_t inode_number_of(const struct inode_table *t, uint64_t parent, struct fs
 /* Returns the inode with this name if it is open on this mount; otherwise NULL. */
 struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_str name);
 
-/* Get the latest known name of an inode. Returns its directory; 0: no name is known. */
-uint64_t inode_get_name(const struct inode_table *t, uint64_t ino,
-                        char name[FS_NAME_BYTES_MAX + 1]);
-
-/* Call `cb` for each known name, the oldest first. */
-void inode_each_name(const struct inode_table *t,
-                     void (*cb)(void *ctx, uint64_t ino, uint64_t parent, struct fs_str name),
-                     void *ctx);
+/* Returns the name by which the inode was looked up last, until the next change of the table. NULL: no
+ * name is known. */
+const struct known_name *inode_latest_name(const struct inode_table *t, uint64_t ino);
 
 void inode_free_if_unused(struct inode_table *t, struct inode *i);
 void inode_table_free(struct inode_table *t);

@@ -95,9 +95,8 @@ static bool check_name(struct mount *m, fuse_req_t req, struct request_args a, b
 {
 	const pid_t tid = fuse_req_ctx(req)->pid;
 	struct found_file *found = &m->found[(unsigned)tid % MOUNT_FOUND_FILES];
-	char name[FS_NAME_BYTES_MAX + 1];
+	const struct known_name *n;
 	struct client_info info;
-	uint64_t parent;
 
 	if (found->pid == tid && found->name == 0) {
 		found->pid = 0;
@@ -110,8 +109,9 @@ static bool check_name(struct mount *m, fuse_req_t req, struct request_args a, b
 	if (!info.connected && (a.open_flags & (O_ACCMODE | O_TRUNC | O_APPEND)) == O_RDWR)
 		return false;
 	a.needs_leader = true;
-	if (is_by_name && (parent = inode_get_name(&m->inodes, a.ino, name)) != 0) {
-		a.op = (struct fs_op){.kind = FS_OP_LOOKUP, .entry = {parent, fs_str_of(name)}};
+	if (is_by_name && (n = inode_latest_name(&m->inodes, a.ino)) != NULL) {
+		a.op = (struct fs_op){.kind = FS_OP_LOOKUP,
+		                      .entry = {n->parent, fs_str_of(n->name)}};
 		a.done = name_checked_done;
 		a.handles_errors = true;
 	}

@@ -53,11 +53,13 @@ static void save_kernel_inodes(const struct mount *m, struct buf *out)
 	}
 }
 
-static void save_name(void *out, uint64_t ino, uint64_t parent, struct fs_str name)
+static void save_names(const struct mount *m, struct buf *out)
 {
-	put_record(out, RECORD_NAME,
-	           &(struct saved_bytes){(const uint8_t *)name.p, name.len, .number = ino,
-	                                 .parent = parent});
+	for (const struct known_name *n = m->inodes.by_name; n != NULL; n = n->hh.next)
+		put_record(out, RECORD_NAME,
+		           &(struct saved_bytes){(const uint8_t *)n->name,
+		                                 (uint32_t)strlen(n->name), .number = n->ino,
+		                                 .parent = n->parent});
 }
 
 static void save_files(const struct file *list, struct buf *out)
@@ -69,11 +71,6 @@ static void save_files(const struct file *list, struct buf *out)
 		put_bytes(out, RECORD_FILE_TEXT, f->text.data, f->text.len);
 		put_bytes(out, RECORD_FILE_READING, f->reading.bytes.data, f->reading.bytes.len);
 	}
-}
-
-static void save_twin(void *out, uint64_t offset, const uint8_t *bytes)
-{
-	put_record(out, RECORD_TWIN, &(struct saved_bytes){bytes, TWIN_BYTES, .number = offset});
 }
 
 static void save_inode(const struct mount *m, const struct inode *i, struct buf *out)
@@ -90,7 +87,9 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 	pages = *i->pages;
 	pages.must_remove = pages.must_remove || m->pages.removing == i->ino;
 	put_record(out, RECORD_PAGES, &pages);
-	twins_each(&pages.twins, save_twin, out);
+	for (const struct twin *t = pages.twins.by_offset; t != NULL; t = t->hh.next)
+		put_record(out, RECORD_TWIN,
+		           &(struct saved_bytes){t->bytes, TWIN_BYTES, .number = t->offset});
 }
 
 void saved_core_write(const struct mount *m, struct buf *out)
@@ -106,7 +105,7 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	for (size_t k = 0; k < m->in_use.files.n; k++)
 		put_record(out, RECORD_REMOVED_FILE, &m->in_use.files.at[k]);
 	save_kernel_inodes(m, out);
-	inode_each_name(&m->inodes, save_name, out);
+	save_names(m, out);
 	save_files(m->plain_files, out);
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
 		save_inode(m, i, out);

@@ -3,15 +3,8 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/op.h"
-
-struct twin {
-	uint64_t offset;
-	uint8_t bytes[TWIN_BYTES];
-	UT_hash_handle hh;
-};
 
 static struct twin *find_twin(const struct twins *t, uint64_t offset)
 {
@@ -79,13 +72,6 @@ void twins_update(struct twins *t, uint64_t offset, const struct buf *groups)
 		if (twin != NULL)
 			twin->bytes[k] = fs_groups_byte(groups->data, at, twin->bytes[k]);
 	}
-}
-
-void twins_each(const struct twins *t, void (*cb)(void *ctx, uint64_t offset, const uint8_t *bytes),
-                void *ctx)
-{
-	for (const struct twin *twin = t->by_offset; twin != NULL; twin = twin->hh.next)
-		cb(ctx, twin->offset, twin->bytes);
 }
 
 void twins_free(struct twins *t)

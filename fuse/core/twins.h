@@ -7,11 +7,16 @@
 #include <stddef.h>
 #include <stdint.h>
 #include "../../src/base/buf.h"
+#include "../../src/base/hash.h"
 
 #define TWIN_BYTES            4096u
 #define TWINS_TOTAL_BYTES_MAX (256u << 20) /* of a mount; further pages are written whole */
 
-struct twin;
+struct twin {
+	uint64_t offset;
+	uint8_t bytes[TWIN_BYTES];
+	UT_hash_handle hh;
+};
 
 /* The twins of one file. Offsets are multiples of TWIN_BYTES. */
 struct twins {
@@ -29,8 +34,6 @@ void twins_compare(const struct twins *t, uint64_t offset, const uint8_t *data, 
 /* The result of twins_compare() was written. */
 void twins_update(struct twins *t, uint64_t offset, const struct buf *groups);
 
-void twins_each(const struct twins *t, void (*cb)(void *ctx, uint64_t offset, const uint8_t *bytes),
-                void *ctx);
 void twins_free(struct twins *t);
 
 #endif

@@ -530,9 +530,8 @@ START_TEST(test_a_million_names_cost_no_more_than_the_latest_of_them)
 	}
 	ck_assert_ptr_null(inode_find_open(&m.inodes, 2, FS_STR("old")));
 	ck_assert_ptr_nonnull(inode_find_open(&m.inodes, 2, FS_STR("often")));
-	ck_assert(inode_get_name(&m.inodes, INO, name));
-	ck_assert_str_eq(name, "often");
-	ck_assert(!inode_get_name(&m.inodes, 100, name));
+	ck_assert_str_eq(inode_latest_name(&m.inodes, INO)->name, "often");
+	ck_assert_ptr_null(inode_latest_name(&m.inodes, 100));
 }
 END_TEST
 
