@@ -11,10 +11,10 @@
 #include "virtual.h"
 #include "writing.h"
 
+/* Without fsyncdir, fsync(2) of a directory succeeds at once. A change is durable when its call returns. */
 const struct fuse_lowlevel_ops mount_operations = {
         .lookup = op_lookup,
         .forget = op_forget,
-        .forget_multi = op_forget_multi,
         .getattr = op_getattr,
         .setattr = op_setattr,
         .readlink = op_readlink,
@@ -40,7 +40,6 @@ const struct fuse_lowlevel_ops mount_operations = {
         .opendir = op_opendir,
         .readdir = op_readdir,
         .releasedir = op_release,
-        .fsyncdir = op_fsyncdir,
         .fallocate = op_fallocate,
         .lseek = op_lseek,
         .copy_file_range = op_copy_file_range,
@@ -84,7 +83,7 @@ void mount_begin(struct mount *m)
 {
 	client_on_drop(m->client, on_object_dropped, m);
 	kernel_cache_start(m);
-	in_use_start(m);
+	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
 	writing_start(m);
 	pages_start(m);
 }
@@ -104,15 +103,22 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 	}
 }
 
+static void cancel_request(struct client_req **sent)
+{
+	if (*sent != NULL)
+		client_cancel(*sent);
+	*sent = NULL;
+}
+
 void mount_close(struct mount *m)
 {
 	m->closing = true;
 	requests_abandon(m);
 	virtual_abandon(m);
-	in_use_close(m);
-	going_back_close(m);
-	writing_close(m);
-	pages_stop(m);
+	cancel_request(&m->in_use.sent);
+	cancel_request(&m->lost.root_lookup);
+	cancel_request(&m->writing.sent);
+	cancel_request(&m->pages.probe);
 	client_on_drop(m->client, NULL, NULL);
 	client_hold_confirmations(m->client, false);
 }

@@ -125,10 +125,3 @@ void going_back_begin(struct mount *m, uint64_t index)
 	m->lost.has_names = true;
 	going_back_look_up(m);
 }
-
-void going_back_close(struct mount *m)
-{
-	if (m->lost.root_lookup != NULL)
-		client_cancel(m->lost.root_lookup);
-	m->lost.root_lookup = NULL;
-}

@@ -8,6 +8,5 @@
 void going_back_begin(struct mount *m, uint64_t index);
 /* Start the next lookups, if any are needed. The mount calls this regularly. */
 void going_back_look_up(struct mount *m);
-void going_back_close(struct mount *m);
 
 #endif

@@ -68,6 +68,16 @@ struct file *file_of(fuse_req_t req, const struct fuse_file_info *fi)
 	return f;
 }
 
+struct file *file_with_inode(fuse_req_t req, const struct fuse_file_info *fi, int errnum)
+{
+	struct file *f = file_of(req, fi);
+
+	if (f == NULL || f->inode != NULL)
+		return f;
+	(void)fuse_reply_err(req, errnum);
+	return NULL;
+}
+
 static bool matches_any(const char *patterns, size_t len, const char *name)
 {
 	for (size_t at = 0; at < len; at += strlen(patterns + at) + 1)

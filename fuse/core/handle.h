@@ -71,6 +71,8 @@ void file_free_plain(struct mount *m, struct file *f);
 struct file *file_find(const struct mount *m, uint64_t handle);
 /* The file of a request. NULL: it is unknown, and this function has replied with ENOTCONN. */
 struct file *file_of(fuse_req_t req, const struct fuse_file_info *fi);
+/* The same for a file with an inode. For a file in .raft/, this function replies with `errnum`. */
+struct file *file_with_inode(fuse_req_t req, const struct fuse_file_info *fi, int errnum);
 
 /* Fill the reply to open(2) or creat(2), which gives the open file `f` to the kernel. `name` is
  * that of a new file; otherwise NULL. */

@@ -50,20 +50,6 @@ void in_use_report(struct mount *m)
 	buf_free(&inos);
 }
 
-void in_use_start(struct mount *m)
-{
-	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
-}
-
-void in_use_close(struct mount *m)
-{
-	struct in_use *u = &m->in_use;
-
-	if (u->sent != NULL)
-		client_cancel(u->sent);
-	u->sent = NULL;
-}
-
 /* ---- opening a removed file ---- */
 
 /* A bind mount, or /proc/PID/fd of an O_PATH descriptor, still leads to a removed file. A file

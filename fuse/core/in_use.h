@@ -8,9 +8,7 @@
 
 #include "mount_state.h"
 
-void in_use_start(struct mount *m);
 void in_use_report(struct mount *m); /* MOUNT_TIMER_IN_USE is due */
-void in_use_close(struct mount *m);
 
 /* Thread `tid` opens an inode, and the mount has asked the cluster for its attributes. Returns
  * whether the open may succeed; if not, the reply must be ESTALE. */

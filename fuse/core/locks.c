@@ -43,12 +43,6 @@ void held_lock_remove(struct inode *i, struct held_lock *l)
 	free(l);
 }
 
-void held_locks_remove_all(struct inode *i)
-{
-	while (i->locks != NULL)
-		held_lock_remove(i, i->locks);
-}
-
 static bool op_has_owner(const struct fs_op *op, uint64_t owner, bool bytes)
 {
 	return op->lock_owner == owner && lock_op_is_of_bytes(op) == bytes;

@@ -45,7 +45,6 @@ static inline bool lock_op_is_of_bytes(const struct fs_op *op)
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes); /* or NULL */
 struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool bytes);
 void held_lock_remove(struct inode *i, struct held_lock *l);
-void held_locks_remove_all(struct inode *i);
 
 /* Record that UNLOCK `op` was applied at log index `index`, and that its owner has no lock left. */
 void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t index);

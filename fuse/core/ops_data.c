@@ -259,15 +259,13 @@ void files_drop_all(struct mount *m)
 	struct file *f;
 
 	HASH_ITER (hh, m->inodes.by_ino, i, next) {
-		i->n_users++;
 		while ((f = i->files) != NULL) {
 			DL_DELETE(i->files, f);
 			file_free(m, f);
 		}
-		held_locks_remove_all(i);
+		while (i->locks != NULL)
+			held_lock_remove(i, i->locks);
 		pages_end(m, i);
-		i->kept = false;
-		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
 	}
 	while (m->plain_files != NULL)
@@ -303,7 +301,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 {
 	/* Mapped pages are written to their own offset, even with O_APPEND. */
 	bool append = (fi->flags & O_APPEND) != 0 && !fi->writepage;
-	const struct request_args a = {
+	struct request_args a = {
 	        .kind = fi->writepage != 0 ? REQUEST_WRITE_BACK : REQUEST_ORDINARY,
 	        .op = {.kind = FS_OP_WRITE,
 	               .ino = ino,
@@ -312,17 +310,15 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 	                         .data_len = (uint32_t)size},
 	               .flags = (append ? FS_F_APPEND : 0) | file_kill_suid(requester_of(req).uid)},
 	        .done = write_done,
-	        .file = file_of(req, fi),
 	        .ino = ino,
 	        .size = size,
 	        .lock_owner = fi->lock_owner,
 	};
 
+	a.file = file_with_inode(req, fi, EACCES);
 	if (a.file == NULL)
 		return;
-	if (virtual_is(ino))
-		(void)fuse_reply_err(req, EACCES);
-	else if (size > FS_WRITE_BYTES_MAX) /* never: the kernel knows this limit (max_write) */
+	if (size > FS_WRITE_BYTES_MAX) /* never: the kernel knows this limit (max_write) */
 		(void)fuse_reply_err(req, EIO);
 	else if (fi->writepage != 0)
 		write_back_start(req, &a);
@@ -377,13 +373,10 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 void op_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)
 {
-	const struct request_args a = {.kind = REQUEST_FSYNC, .file = file_of(req, fi), .ino = ino};
+	const struct request_args a = {
+	        .kind = REQUEST_FSYNC, .file = file_with_inode(req, fi, 0), .ino = ino};
 
 	(void)datasync;
-	if (a.file == NULL)
-		return;
-	if (virtual_is(ino))
-		(void)fuse_reply_err(req, 0);
-	else
+	if (a.file != NULL)
 		request_start(mount_of(req), req, &a);
 }

@@ -199,12 +199,3 @@ void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	else
 		reply_with_directory(req);
 }
-
-/* fsync(2) of a directory does nothing: a change is durable when its system call returns. */
-void op_fsyncdir(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)
-{
-	(void)ino;
-	(void)datasync;
-	(void)fi;
-	(void)fuse_reply_err(req, 0);
-}

@@ -12,7 +12,6 @@
 #include "reply.h"
 #include "request.h"
 #include "requester.h"
-#include "virtual.h"
 #include "../../src/base/mem.h"
 
 /* ---- the mount's own UNLOCK ---- */
@@ -166,17 +165,14 @@ void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int how
 	                   .ino = ino,
 	                   .lock_owner = fi->lock_owner,
 	                   .lock = {.pid = (uint32_t)fuse_req_ctx(req)->pid}};
-	struct file *f = file_of(req, fi);
+	struct file *f = file_with_inode(req, fi, EOPNOTSUPP);
 
 	if (f == NULL)
 		return;
 	if (op.kind == FS_OP_LOCK)
 		op.flags = ((how & LOCK_SH) != 0 ? FS_F_LOCK_SHARED : 0) |
 		           ((how & LOCK_NB) == 0 ? FS_F_LOCK_WAIT : 0);
-	if (virtual_is(ino))
-		(void)fuse_reply_err(req, EOPNOTSUPP);
-	else
-		start_lock_op(req, f, &op);
+	start_lock_op(req, f, &op);
 }
 
 static void set_range(struct fs_op *op, const struct flock *lock)
@@ -202,14 +198,10 @@ void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	struct fs_op op = {.kind = lock->l_type == F_UNLCK ? FS_OP_UNLOCK : FS_OP_LOCK,
 	                   .ino = ino,
 	                   .lock_owner = fi->lock_owner};
-	struct file *f = file_of(req, fi);
+	struct file *f = file_with_inode(req, fi, EOPNOTSUPP);
 
 	if (f == NULL)
 		return;
-	if (virtual_is(ino)) {
-		(void)fuse_reply_err(req, EOPNOTSUPP);
-		return;
-	}
 	mount_of(req)->has_byte_locks = true;
 	set_range(&op, lock);
 	if (sleep != 0 && op.kind == FS_OP_LOCK)
@@ -241,15 +233,11 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	struct request_args a = {
 	        .op = {.kind = FS_OP_LOCK_TEST, .ino = ino, .lock_owner = fi->lock_owner},
 	        .done = getlk_done,
-	        .file = file_of(req, fi),
+	        .file = file_with_inode(req, fi, EOPNOTSUPP),
 	};
 
 	if (a.file == NULL)
 		return;
-	if (virtual_is(ino)) {
-		(void)fuse_reply_err(req, EOPNOTSUPP);
-		return;
-	}
 	set_range(&a.op, lock);
 	request_start(mount_of(req), req, &a);
 }

@@ -48,7 +48,7 @@ static void lookup_dots(struct mount *m, fuse_req_t req, fuse_ino_t ino, bool pa
 		a.op = (struct fs_op){.kind = FS_OP_LOOKUP,
 		                      .entry = {.parent = ino, .name = FS_STR("..")}};
 	if (parent && past_is_top(m, ino))
-		past_dir_reply_entry(m, req);
+		virtual_reply_entry(m, req, PAST_DIR);
 	else
 		request_start(m, req, &a);
 }
@@ -123,8 +123,6 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = found};
 	if (past_dir_has(parent))
 		past_dir_lookup(m, req, name);
-	else if (past_dir_is_named(m, parent, name))
-		past_dir_reply_entry(m, req);
 	else if (parent == KEYS_DIR)
 		keys_dir_lookup(m, req, name);
 	else if (virtual_has(parent, name))
@@ -140,15 +138,6 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t nlookup)
 {
 	kernel_inodes_forget(&mount_of(req)->kernel_inodes, ino, nlookup);
-	fuse_reply_none(req);
-}
-
-void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *forgets)
-{
-	struct mount *m = mount_of(req);
-
-	for (size_t i = 0; i < count; i++)
-		kernel_inodes_forget(&m->kernel_inodes, forgets[i].ino, forgets[i].nlookup);
 	fuse_reply_none(req);
 }
 
@@ -249,9 +238,7 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	};
 
 	(void)fi;
-	if (past_dir_has(ino))
-		past_dir_getattr(m, req, ino);
-	else if (virtual_is(ino))
+	if (virtual_is(ino))
 		virtual_getattr(m, req, ino);
 	else
 		request_start(m, req, &a);

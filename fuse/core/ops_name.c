@@ -41,6 +41,8 @@ static void start_mknod(fuse_req_t req, struct request_args *a, fuse_ino_t paren
 {
 	const struct fuse_ctx *who = fuse_req_ctx(req);
 
+	if (refuse_name(req, parent, name, EEXIST))
+		return;
 	a->op.kind = FS_OP_MKNOD;
 	a->op.create.parent = parent;
 	a->op.create.name = fs_str_of(name);
@@ -59,16 +61,14 @@ void op_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, 
 	struct request_args a = {.op = {.flags = FS_F_EXCL, .create = {.rdev = rdev}},
 	                         .done = ops_entry_done};
 
-	if (!refuse_name(req, parent, name, EEXIST))
-		start_mknod(req, &a, parent, name, (mode & S_IFMT) != 0 ? mode : mode | S_IFREG);
+	start_mknod(req, &a, parent, name, (mode & S_IFMT) != 0 ? mode : mode | S_IFREG);
 }
 
 void op_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
 {
 	struct request_args a = {.op = {.flags = FS_F_EXCL}, .done = ops_entry_done};
 
-	if (!refuse_name(req, parent, name, EEXIST))
-		start_mknod(req, &a, parent, name, (mode & ~(mode_t)S_IFMT) | S_IFDIR);
+	start_mknod(req, &a, parent, name, (mode & ~(mode_t)S_IFMT) | S_IFDIR);
 }
 
 void op_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, const char *name)
@@ -79,12 +79,10 @@ void op_symlink(fuse_req_t req, const char *target, fuse_ino_t parent, const cha
 	        .done = ops_entry_done,
 	};
 
-	if (refuse_name(req, parent, name, EEXIST))
-		return;
-	if (t.len > FS_PATH_BYTES_MAX)
-		(void)fuse_reply_err(req, ENAMETOOLONG);
-	else
+	if (t.len <= FS_PATH_BYTES_MAX)
 		start_mknod(req, &a, parent, name, S_IFLNK | 0777);
+	else if (!refuse_name(req, parent, name, EEXIST))
+		(void)fuse_reply_err(req, ENAMETOOLONG);
 }
 
 /* Whether a CREATE request has opened a file that another mount created a moment ago. The kernel
@@ -107,11 +105,6 @@ static void remember_found_file(const struct request *r, uint64_t ino)
 	                            mount_now_ms(r->mount)};
 }
 
-static bool has_tmpfile_flag(const struct request *r)
-{
-	return (r->args.op.flags & FS_F_TMPFILE) != 0;
-}
-
 static void file_created_done(struct request *r, const struct fs_result *res)
 {
 	struct fuse_file_info fi = {.flags = r->args.open_flags};
@@ -131,7 +124,7 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	if ((fi.flags & O_TRUNC) != 0 && res->attr.size > 0)
 		truncation_begin(m, f, &res->attr);
 	f->uid = fuse_req_ctx(r->req)->uid;
-	if (has_tmpfile_flag(r))
+	if ((r->args.op.flags & FS_F_TMPFILE) != 0)
 		f->inode->kept = f->inode->nameless = true;
 	file_fill_reply(m, f, r->name, &fi);
 	reply_entry(&e, &m->view, &res->attr);
@@ -157,8 +150,7 @@ void op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
 		a.op.flags = FS_F_TMPFILE;
 		name = "";
 	}
-	if (!refuse_name(req, parent, name, EEXIST))
-		start_mknod(req, &a, parent, name, (mode & ~(mode_t)S_IFMT) | S_IFREG);
+	start_mknod(req, &a, parent, name, (mode & ~(mode_t)S_IFMT) | S_IFREG);
 }
 
 static void link_done(struct request *r, const struct fs_result *res)
@@ -219,6 +211,8 @@ static void depend_on_locks(struct mount *m, struct request_args *a, fuse_ino_t 
 static void name_removed_done(struct request *r, const struct fs_result *res)
 {
 	(void)res;
+	if (r->args.moves_directory)
+		kernel_cache_note_move(r->mount);
 	inode_remove_name(&r->mount->inodes, r->parent, fs_str_of(r->name));
 	request_reply_code(r, 0);
 }
@@ -260,13 +254,6 @@ static bool is_known_file(const struct mount *m, fuse_ino_t parent, const char *
 	return k != NULL && k->dir == NULL;
 }
 
-static void rename_done(struct request *r, const struct fs_result *res)
-{
-	if (r->args.moves_directory)
-		kernel_cache_note_move(r->mount);
-	name_removed_done(r, res);
-}
-
 void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t newparent,
                const char *newname, unsigned flags)
 {
@@ -278,7 +265,7 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 	                         .new_name = fs_str_of(newname)},
 	               .flags = ((flags & RENAME_NOREPLACE) != 0 ? FS_F_NOREPLACE : 0) |
 	                        ((flags & RENAME_EXCHANGE) != 0 ? FS_F_EXCHANGE : 0)},
-	        .done = rename_done,
+	        .done = name_removed_done,
 	};
 
 	if (refuse_name(req, parent, name, EACCES) || refuse_name(req, newparent, newname, EACCES))

@@ -54,15 +54,13 @@ void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t 
 	               .range = {.offset = (uint64_t)offset, .size = (uint64_t)length},
 	               .flags = file_kill_suid(requester_of(req).uid)},
 	        .done = fallocate_done,
-	        .file = file_of(req, fi),
 	        .ino = ino,
 	};
 
+	a.file = file_with_inode(req, fi, EACCES);
 	if (a.file == NULL)
 		return;
-	if (virtual_is(ino))
-		(void)fuse_reply_err(req, EACCES);
-	else if (!convert_falloc_mode(mode, &a.op.range.how))
+	if (!convert_falloc_mode(mode, &a.op.range.how))
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 	else
 		request_start(mount_of(req), req, &a);
@@ -81,13 +79,13 @@ void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse
 	               .range = {.offset = (uint64_t)off},
 	               .flags = whence == SEEK_HOLE ? FS_F_HOLE : 0},
 	        .done = seek_done,
-	        .file = file_of(req, fi),
+	        .file = file_with_inode(req, fi, EINVAL),
 	        .ino = ino,
 	};
 
 	if (a.file == NULL)
 		return;
-	if (virtual_is(ino) || (whence != SEEK_DATA && whence != SEEK_HOLE))
+	if (whence != SEEK_DATA && whence != SEEK_HOLE)
 		(void)fuse_reply_err(req, EINVAL);
 	else
 		request_start(mount_of(req), req, &a);

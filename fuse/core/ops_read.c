@@ -23,9 +23,7 @@ static struct fs_op read_op(uint64_t ino, uint64_t offset, uint64_t size)
 
 /* ---- read(2) ---- */
 
-static void part_done(struct request *r, const struct fs_result *res);
-static void whole_done(struct request *r, const struct fs_result *res);
-static void right_checked_done(struct request *r, const struct fs_result *res);
+static void step_done(struct request *r, const struct fs_result *res);
 
 static struct read_call call_of(fuse_req_t req, const struct request_args *a)
 {
@@ -40,39 +38,25 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 		(void)fuse_reply_buf(req, reply->data, reply->len);
 		return;
 	}
-	a.op = step == READ_WHOLE ? read_op(a.ino, 0, FS_READ_BYTES_MAX)
-	                          : read_op(a.ino, a.offset, a.size);
-	a.done = step == READ_WHOLE ? whole_done : part_done;
-	if (step == READ_CHECK) {
+	if (step == READ_CHECK)
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = a.ino};
-		a.done = right_checked_done;
-	}
+	else if (step == READ_WHOLE)
+		a.op = read_op(a.ino, 0, FS_READ_BYTES_MAX);
+	else
+		a.op = read_op(a.ino, a.offset, a.size);
+	a.read_step = (int)step;
+	a.done = step_done;
 	request_start(mount_of(req), req, &a);
 }
 
-static void part_done(struct request *r, const struct fs_result *res)
+static void step_done(struct request *r, const struct fs_result *res)
 {
 	const struct read_call c = call_of(r->req, &r->args);
 	struct read_reply reply = {0};
+	const enum read_step next =
+	        reading_take_result(&c, (enum read_step)r->args.read_step, res, &reply);
 
-	take_step(request_take(r), r->args, reading_take_part(&c, res, &reply), &reply);
-}
-
-static void whole_done(struct request *r, const struct fs_result *res)
-{
-	const struct read_call c = call_of(r->req, &r->args);
-	struct read_reply reply = {0};
-
-	take_step(request_take(r), r->args, reading_take_whole(&c, res, &reply), &reply);
-}
-
-static void right_checked_done(struct request *r, const struct fs_result *res)
-{
-	const struct read_call c = call_of(r->req, &r->args);
-	struct read_reply reply = {0};
-
-	(void)res;
-	take_step(request_take(r), r->args, reading_take_check(&c, &reply), &reply);
+	take_step(request_take(r), r->args, next, &reply);
 }
 
 /* The past does not change, but it can be destroyed. So an open file keeps no copy of it. */

@@ -19,7 +19,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
 #include "handle.h"
@@ -34,7 +33,6 @@
 #include "../../src/model/acl.h"
 #include "../../src/model/exact.h"
 #include "../../src/model/mount_xattr.h"
-#include "../../src/base/mem.h"
 
 #define TRUSTED    "trusted."
 #define STALE      "user.raft.stale"
@@ -115,20 +113,20 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 		request_start(mount_of(req), req, &a);
 }
 
-/* Reply with the value of an attribute, or with its length if the caller's buffer has size 0. */
-static void reply_with_value(struct request *r, const char *p, size_t n)
+/* Reply with the value of an attribute, or with its length if the caller's buffer has `size` 0. */
+static void reply_with_value(fuse_req_t req, size_t size, const void *p, size_t n)
 {
-	if (r->args.size == 0)
-		(void)fuse_reply_xattr(request_take(r), n);
-	else if (n > r->args.size)
-		request_reply_code(r, ERANGE);
+	if (size == 0)
+		(void)fuse_reply_xattr(req, n);
+	else if (n > size)
+		(void)fuse_reply_err(req, ERANGE);
 	else
-		(void)fuse_reply_buf(request_take(r), p, n);
+		(void)fuse_reply_buf(req, p, n);
 }
 
 static void get_xattr_done(struct request *r, const struct fs_result *res)
 {
-	reply_with_value(r, res->data, res->data_len);
+	reply_with_value(request_take(r), r->args.size, res->data, res->data_len);
 }
 
 /* ---- access control lists ---- */
@@ -137,7 +135,7 @@ static void get_xattr_done(struct request *r, const struct fs_result *res)
 static void past_acl_done(struct request *r, const struct fs_result *res)
 {
 	if (res->err == 0)
-		reply_with_value(r, res->data, res->data_len);
+		get_xattr_done(r, res);
 	else if ((res->err == RFS_ENOTKEPT || res->err == RFS_EDESTROYED) &&
 	         !mount_is_run_by(r->mount, requester_uid(r)))
 		request_reply_code(r, EACCES);
@@ -164,7 +162,7 @@ static void root_acl_done(struct request *r, const struct fs_result *res)
 	else if (res->err != 0)
 		request_reply_code(r, reply_errno_ino(res->err, false));
 	else if (!r->own)
-		reply_with_value(r, res->data, res->data_len);
+		get_xattr_done(r, res);
 }
 
 void ops_learn_root_acl(struct mount *m)
@@ -183,7 +181,7 @@ static void version_done(struct request *r, const struct fs_result *res)
 	char digits[24];
 	int n = snprintf(digits, sizeof(digits), "%llu", (unsigned long long)res->attr.version);
 
-	reply_with_value(r, digits, (size_t)n);
+	reply_with_value(request_take(r), r->args.size, digits, (size_t)n);
 }
 
 static void stale_done(struct request *r, const struct fs_result *res)
@@ -191,7 +189,7 @@ static void stale_done(struct request *r, const struct fs_result *res)
 	struct buf since = {0};
 
 	if (virtual_put_stale_since(r->mount, &since))
-		reply_with_value(r, (const char *)since.data, since.len);
+		reply_with_value(request_take(r), r->args.size, since.data, since.len);
 	else
 		request_reply_code(r, res->err != 0 ? reply_errno_ino(res->err, false) : ENODATA);
 	buf_free(&since);
@@ -223,14 +221,8 @@ static void get_mount(fuse_req_t req, fuse_ino_t ino, size_t size)
 	                              m->cluster,
 	                              m->options->subdir != NULL ? m->options->subdir : ""};
 	char text[MOUNT_XATTR_BYTES];
-	const size_t n = mount_xattr_format(&x, text);
 
-	if (size == 0)
-		(void)fuse_reply_xattr(req, n);
-	else if (n > size)
-		(void)fuse_reply_err(req, ERANGE);
-	else
-		(void)fuse_reply_buf(req, text, n);
+	reply_with_value(req, size, text, mount_xattr_format(&x, text));
 }
 
 /* See truncation_answers_capability(). */
@@ -283,22 +275,14 @@ static bool is_shown_in_list(const struct request *r, struct fs_str name)
 
 static void list_xattr_done(struct request *r, const struct fs_result *res)
 {
-	const char *name = res->data_len > 0 ? res->data : "", *end = name + res->data_len;
-	size_t n = 0, len;
-	char *out;
+	const char *name = res->data_len > 0 ? res->data : "", *end = name + res->data_len, *nul;
+	struct buf shown = {0};
 
-	out = mem_alloc((size_t)res->data_len + 1);
-	for (; name < end; name += len) {
-		len = strnlen(name, (size_t)(end - name)) + 1;
-		if (len > (size_t)(end - name)) /* no NUL at the end */
-			break;
-		if (!is_shown_in_list(r, (struct fs_str){name, (uint32_t)len - 1}))
-			continue;
-		memcpy(out + n, name, len);
-		n += len;
-	}
-	reply_with_value(r, out, n);
-	free(out);
+	for (; (nul = memchr(name, '\0', (size_t)(end - name))) != NULL; name = nul + 1)
+		if (is_shown_in_list(r, fs_str_of(name)))
+			buf_put(&shown, name, strlen(name) + 1);
+	reply_with_value(request_take(r), r->args.size, shown.data, shown.len);
+	buf_free(&shown);
 }
 
 void op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
@@ -309,10 +293,8 @@ void op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	        .size = size,
 	};
 
-	if (!virtual_is(ino))
-		request_start(mount_of(req), req, &a);
-	else if (size == 0)
-		(void)fuse_reply_xattr(req, 0);
+	if (virtual_is(ino))
+		reply_with_value(req, size, NULL, 0);
 	else
-		(void)fuse_reply_buf(req, NULL, 0);
+		request_start(mount_of(req), req, &a);
 }

@@ -338,10 +338,3 @@ void pages_start(struct mount *m)
 	if (m->pages.all != NULL || m->pages.all_revoked_ms != 0)
 		wake_up(m);
 }
-
-void pages_stop(struct mount *m)
-{
-	if (m->pages.probe != NULL)
-		client_cancel(m->pages.probe);
-	m->pages.probe = NULL;
-}

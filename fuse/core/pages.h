@@ -33,7 +33,6 @@ struct pages {
 };
 
 void pages_start(struct mount *m);
-void pages_stop(struct mount *m);
 void pages_check(struct mount *m); /* MOUNT_TIMER_PAGES is due */
 /* The client has dropped an object; see client_on_drop(). */
 void pages_note_dropped(struct mount *m, uint64_t object, bool is_revoked);

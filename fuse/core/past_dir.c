@@ -16,58 +16,18 @@
 
 #define INDEX_TEXT_BYTES 24u
 
-static size_t format_index(char text[INDEX_TEXT_BYTES], uint64_t index)
+static void format_index(char text[INDEX_TEXT_BYTES], uint64_t index)
 {
-	return (size_t)snprintf(text, INDEX_TEXT_BYTES, "%llu", ull(index));
+	(void)snprintf(text, INDEX_TEXT_BYTES, "%llu", ull(index));
 }
 
-/* ---- the directory and its links ---- */
-
-bool past_dir_is_named(const struct mount *m, fuse_ino_t parent, const char *name)
-{
-	return parent == VIRTUAL_DIR && m->options->history != HISTORY_OFF &&
-	       strcmp(name, PAST_DIR_NAME) == 0;
-}
-
-static void fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
-{
-	char target[INDEX_TEXT_BYTES];
-
-	virtual_fill_stat(m, st, ino);
-	if (ino == PAST_DIR) {
-		st->st_mode = S_IFDIR | (m->options->history == HISTORY_ALL ? 0555 : 0500);
-	} else {
-		st->st_mode = S_IFLNK | 0777;
-		st->st_size = (off_t)format_index(target, ino & ~PAST_DIR);
-	}
-}
-
-static void reply_with_entry(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
-{
-	struct fuse_entry_param e = {.ino = ino};
-
-	fill_stat(m, &e.attr, ino);
-	(void)fuse_reply_entry(req, &e);
-}
-
-void past_dir_reply_entry(struct mount *m, fuse_req_t req)
-{
-	reply_with_entry(m, req, PAST_DIR);
-}
-
-void past_dir_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino)
-{
-	struct stat st;
-
-	fill_stat(m, &st, ino);
-	(void)fuse_reply_attr(req, &st, 0.0);
-}
+/* ---- links ---- */
 
 void past_dir_readlink(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 {
 	char target[INDEX_TEXT_BYTES];
 
-	(void)format_index(target, ino & ~PAST_DIR);
+	format_index(target, ino & ~PAST_DIR);
 	if (past_admits(m, req))
 		(void)fuse_reply_readlink(req, target);
 	else
@@ -168,7 +128,7 @@ static void reply_with_link(struct request *r, uint64_t index)
 	struct mount *m = r->mount;
 
 	past_walks_note_found(&m->walks, r->caller, r->name, index, mount_now_ms(m));
-	reply_with_entry(m, request_take(r), PAST_DIR | index);
+	virtual_reply_entry(m, request_take(r), PAST_DIR | index);
 }
 
 static void search_done(struct request *r, const struct fs_result *res)
@@ -244,7 +204,7 @@ void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
 	} else if (a.name.len > FS_NAME_BYTES_MAX) {
 		(void)fuse_reply_err(req, ENAMETOOLONG);
 	} else if (walked != 0) {
-		reply_with_entry(m, req, PAST_DIR | walked);
+		virtual_reply_entry(m, req, PAST_DIR | walked);
 	} else {
 		if (when_parse(a.name, (int64_t)a.offset, &w)) {
 			a.op = first_op(m, when_find_op(&w));
@@ -265,7 +225,7 @@ static void add_point(const struct mount *m, struct buf *entries, const struct p
 	if (p->name.len > 0)
 		(void)snprintf(name, sizeof(name), "%.*s", (int)p->name.len, p->name.p);
 	else
-		(void)format_index(name, p->stamp.index);
+		format_index(name, p->stamp.index);
 	d.attr.ino = past_ino(base_of(m, p->stamp.index, name), FS_ROOT_INO);
 	d.name = fs_str_of(name);
 	fs_dirent_put(entries, &d);

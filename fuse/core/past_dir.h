@@ -10,25 +10,9 @@
 
 #include "mount_state.h"
 
-#define PAST_DIR_NAME   "history"
 #define PAST_DIR_POINTS 100u
-/* The directory's inode number. That of a symbolic link is PAST_DIR | its point. */
-#define PAST_DIR (VIRTUAL_BIT | PAST_BIT)
-
-/* Whether `ino` is the directory or one of its symbolic links. */
-static inline bool past_dir_has(fuse_ino_t ino)
-{
-	return (ino & PAST_DIR) == PAST_DIR;
-}
-
-/* Whether `name` in `parent` is the directory. */
-bool past_dir_is_named(const struct mount *m, fuse_ino_t parent, const char *name);
-/* Reply to a lookup of the directory itself. This succeeds for every user, because after an error the
- * kernel would drop the names below it, and getcwd(3) would fail for the users who work there. */
-void past_dir_reply_entry(struct mount *m, fuse_req_t req);
 
 void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name);
-void past_dir_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino);
 void past_dir_readlink(struct mount *m, fuse_req_t req, fuse_ino_t ino);
 
 /* Reply to a READDIR. Offset 0 gets the entries from the cluster, and keeps them in dir->text. */

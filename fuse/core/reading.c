@@ -108,13 +108,8 @@ enum read_step reading_begin(const struct read_call *c, uint64_t file_size)
 	return needs_whole(c, file_size) ? READ_WHOLE : READ_PART;
 }
 
-enum read_step reading_take_check(const struct read_call *c, struct read_reply *reply)
-{
-	return continues(c) ? reply_with_kept(c, reply) : READ_PART;
-}
-
-enum read_step reading_take_part(const struct read_call *c, const struct fs_result *res,
-                                 struct read_reply *reply)
+static enum read_step take_part(const struct read_call *c, const struct fs_result *res,
+                                struct read_reply *reply)
 {
 	if (continues(c) && res->attr.version == c->reading->version)
 		return reply_with_kept(c, reply);
@@ -132,8 +127,8 @@ static bool has_same_beginning(const struct read_call *c, const struct fs_result
 	       memcmp(res->data, c->reading->bytes.data, c->offset) == 0;
 }
 
-enum read_step reading_take_whole(const struct read_call *c, const struct fs_result *res,
-                                  struct read_reply *reply)
+static enum read_step take_whole(const struct read_call *c, const struct fs_result *res,
+                                 struct read_reply *reply)
 {
 	if (continues(c) && !has_same_beginning(c, res)) {
 		c->reading->is_outdated = true;
@@ -144,4 +139,12 @@ enum read_step reading_take_whole(const struct read_call *c, const struct fs_res
 		return READ_PART;
 	}
 	return reply_with_new(c, res, reply);
+}
+
+enum read_step reading_take_result(const struct read_call *c, enum read_step step,
+                                   const struct fs_result *res, struct read_reply *reply)
+{
+	if (step == READ_CHECK)
+		return continues(c) ? reply_with_kept(c, reply) : READ_PART;
+	return step == READ_WHOLE ? take_whole(c, res, reply) : take_part(c, res, reply);
 }

@@ -47,11 +47,8 @@ struct read_reply {
 /* Each function returns the next step. With READ_REPLY, *reply is valid until the next call, and
  * may point into `res`. `file_size`: the size that the file probably has. */
 enum read_step reading_begin(const struct read_call *c, uint64_t file_size);
-enum read_step reading_take_check(const struct read_call *c, struct read_reply *reply);
-enum read_step reading_take_part(const struct read_call *c, const struct fs_result *res,
-                                 struct read_reply *reply);
-enum read_step reading_take_whole(const struct read_call *c, const struct fs_result *res,
-                                  struct read_reply *reply);
+enum read_step reading_take_result(const struct read_call *c, enum read_step step,
+                                   const struct fs_result *res, struct read_reply *reply);
 
 /* Drop the kept version. */
 void reading_end(struct mount *m, struct reading *r);

@@ -36,20 +36,6 @@ void removed_files_get_held(const struct removed_files *l, const struct kernel_i
 	}
 }
 
-/* How many more doubtful files the mount may report. */
-struct allowance {
-	uint64_t files, bytes;
-};
-
-static bool take_allowance(struct allowance *left, const struct removed_file *f)
-{
-	if (left->files == 0 || f->bytes > left->bytes)
-		return false;
-	left->files--;
-	left->bytes -= f->bytes;
-	return true;
-}
-
 static bool is_certainly_used(const struct kernel_inode *k, struct inode_table *open)
 {
 	const struct inode *i = inode_find(open, k->ino);
@@ -60,7 +46,8 @@ static bool is_certainly_used(const struct kernel_inode *k, struct inode_table *
 void removed_files_report(struct removed_files *l, const struct kernel_inodes *held,
                           struct inode_table *open, bool is_pruned, struct buf *inos)
 {
-	struct allowance left = {l->disks_full ? 0 : DOUBTFUL_FILES_MAX, DOUBTFUL_BYTES_MAX};
+	uint64_t files_left = l->disks_full ? 0 : DOUBTFUL_FILES_MAX,
+	         bytes_left = DOUBTFUL_BYTES_MAX;
 	size_t first = l->n; /* the files that stay are collected from here to the end */
 
 	for (size_t i = l->n; i-- > 0 && l->n - first < FS_IN_USE_MAX;) {
@@ -68,11 +55,16 @@ void removed_files_report(struct removed_files *l, const struct kernel_inodes *h
 		const struct kernel_inode *k =
 		        kernel_inodes_find(held, kernel_inodes_number(held, f.ino));
 
-		if (k != NULL &&
-		    (is_pruned || is_certainly_used(k, open) || take_allowance(&left, &f))) {
-			buf_put_u64(inos, f.ino);
-			l->at[--first] = f;
+		if (k == NULL)
+			continue;
+		if (!is_pruned && !is_certainly_used(k, open)) {
+			if (files_left == 0 || f.bytes > bytes_left)
+				continue;
+			files_left--;
+			bytes_left -= f.bytes;
 		}
+		buf_put_u64(inos, f.ino);
+		l->at[--first] = f;
 	}
 	l->n -= first;
 	if (l->n > 0)

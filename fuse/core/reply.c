@@ -6,9 +6,8 @@
 
 int reply_errno(int code, bool is_change)
 {
-	if (code == 0)
-		return 0;
 	switch (code) {
+	case 0: return 0;
 	case RFS_ENOTLEADER:
 	case RFS_ENOQUORUM: return is_change ? EROFS : ETIMEDOUT;
 	case RFS_EUNKNOWN:
@@ -18,10 +17,6 @@ int reply_errno(int code, bool is_change)
 	case RFS_ENOTKEPT:
 	case RFS_EDESTROYED: return ENODATA;
 	case RFS_ECONFIG: return EINVAL;
-	case RFS_ECORRUPT:
-	case RFS_EPROTO:
-	case RFS_EIDENTITY:
-	case RFS_EVERSION: return EIO;
 	default: break;
 	}
 	/* The kernel accepts errors from 1 to 511. */

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -52,7 +54,7 @@ bool virtual_has(fuse_ino_t parent, const char *name)
 	return virtual_is(parent) || (parent == FS_ROOT_INO && strcmp(name, VIRTUAL_NAME) == 0);
 }
 
-void virtual_fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
+static void fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
 {
 	bool dir = ino == VIRTUAL_DIR || ino == KEYS_DIR;
 
@@ -67,33 +69,47 @@ void virtual_fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
 	        .st_ctim = {.tv_sec = m->started_s},
 	        .st_atim = {.tv_sec = m->started_s},
 	};
+	if (ino == PAST_DIR) {
+		st->st_mode = S_IFDIR | (m->options->history == HISTORY_ALL ? 0555 : 0500);
+	} else if (past_dir_has(ino)) {
+		st->st_mode = S_IFLNK | 0777;
+		st->st_size = snprintf(NULL, 0, "%" PRIu64, (uint64_t)(ino & ~PAST_DIR));
+	}
 }
 
+void virtual_reply_entry(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
+{
+	struct fuse_entry_param e = {.ino = ino};
+
+	fill_stat(m, &e.attr, ino);
+	(void)fuse_reply_entry(req, &e);
+}
+
+/* The lookup of history succeeds for every user, because after an error the kernel would drop the names
+ * below it, and getcwd(3) would fail for the users who work there. */
 void virtual_lookup(struct mount *m, fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-	struct fuse_entry_param e = {.ino = 0};
+	fuse_ino_t ino = strcmp(name, KEYS_DIR_NAME) == 0 ? KEYS_DIR : 0;
 
-	if (parent == FS_ROOT_INO)
-		e.ino = VIRTUAL_DIR;
-	if (parent == VIRTUAL_DIR && strcmp(name, KEYS_DIR_NAME) == 0)
-		e.ino = KEYS_DIR;
-	for (size_t i = 0; parent == VIRTUAL_DIR && i < VIRTUAL_FILES; i++) {
+	if (strcmp(name, "history") == 0 && m->options->history != HISTORY_OFF)
+		ino = PAST_DIR;
+	for (size_t i = 0; i < VIRTUAL_FILES; i++) {
 		if (strcmp(name, file_names[i]) == 0)
-			e.ino = file_ino(i);
+			ino = file_ino(i);
 	}
-	if (e.ino == 0) {
+	if (parent == FS_ROOT_INO)
+		virtual_reply_entry(m, req, VIRTUAL_DIR);
+	else if (parent == VIRTUAL_DIR && ino != 0)
+		virtual_reply_entry(m, req, ino);
+	else
 		(void)fuse_reply_err(req, ENOENT);
-		return;
-	}
-	virtual_fill_stat(m, &e.attr, e.ino);
-	(void)fuse_reply_entry(req, &e);
 }
 
 void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 {
 	struct stat st;
 
-	virtual_fill_stat(m, &st, ino);
+	fill_stat(m, &st, ino);
 	(void)fuse_reply_attr(req, &st, 0.0);
 }
 
@@ -105,11 +121,11 @@ void virtual_readdir(struct mount *m, fuse_req_t req, size_t size, off_t off)
 
 	for (off_t i = off; i >= 0 && i < VIRTUAL_FILES + 2; i++) {
 		const char *name = i == 0 ? "." : i == 1 ? ".." : file_names[i - 2];
-		struct fuse_entry_param e = {.ino = i < 2 ? 0 : file_ino((size_t)i - 2)};
+		struct stat st;
 		size_t n;
 
-		virtual_fill_stat(m, &e.attr, i < 2 ? VIRTUAL_DIR : e.ino);
-		n = fuse_add_direntry(req, out + used, room - used, name, &e.attr, i + 1);
+		fill_stat(m, &st, i < 2 ? VIRTUAL_DIR : file_ino((size_t)i - 2));
+		n = fuse_add_direntry(req, out + used, room - used, name, &st, i + 1);
 		if (n > room - used)
 			break;
 		used += n;

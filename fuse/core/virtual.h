@@ -23,16 +23,24 @@
 #define VIRTUAL_NAME     ".raft"
 
 #define VIRTUAL_DIR VIRTUAL_BIT
+/* .raft/history. The number of a symbolic link in it is PAST_DIR | its point. */
+#define PAST_DIR (VIRTUAL_BIT | PAST_BIT)
 
 static inline bool virtual_is(fuse_ino_t ino)
 {
 	return (ino & VIRTUAL_BIT) != 0;
 }
 
+/* Whether `ino` is .raft/history or one of its symbolic links. */
+static inline bool past_dir_has(fuse_ino_t ino)
+{
+	return (ino & PAST_DIR) == PAST_DIR;
+}
+
 /* Whether `name` in directory `parent` is .raft or a file in .raft. */
 bool virtual_has(fuse_ino_t parent, const char *name);
 
-void virtual_fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino);
+void virtual_reply_entry(const struct mount *m, fuse_req_t req, fuse_ino_t ino);
 void virtual_lookup(struct mount *m, fuse_req_t req, fuse_ino_t parent, const char *name);
 void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino);
 void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi);

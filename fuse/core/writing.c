@@ -92,13 +92,6 @@ void writing_start(struct mount *m)
 		note_news(m);
 }
 
-void writing_close(struct mount *m)
-{
-	if (m->writing.sent != NULL)
-		client_cancel(m->writing.sent);
-	m->writing.sent = NULL;
-}
-
 void writing_note_end(const struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;

@@ -11,7 +11,6 @@
 
 void writing_start(struct mount *m);
 void writing_report(struct mount *m); /* MOUNT_TIMER_WRITING is due */
-void writing_close(struct mount *m);
 
 /* Call this after the reply to `r`, when a file that it has created is open. */
 void writing_note_end(const struct request *r, const struct fs_result *res);
