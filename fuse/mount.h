@@ -50,11 +50,9 @@
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
  *   failures.c         reports failed requests
  *   past_inodes.c      converts requests for files of the past; past_walks.c keeps a time's point
- *   redundant.c        recognizes a chown(2) or chmod(2) that changes nothing
  *   timeouts.c         how long a request waits after another one has timed out
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   reading.c          decides which version of a file a read(2) gets
- *   copying.c          lets the calls of copy_file_range(2) copy one version
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others
  *   owned.c            decides when a request must wait for the removal of an owned file

@@ -31,7 +31,7 @@ struct truncation {
 	} lock;
 };
 
-/* The source of a copy; see copying.h. */
+/* The source of a copy; see ops_range.c. */
 struct copying {
 	uint64_t target; /* the handle of the other file; 0: no copy is under way */
 	uint64_t start;  /* offset in the target */

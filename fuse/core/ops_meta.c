@@ -20,7 +20,6 @@
 #include "pages.h"
 #include "past_dir.h"
 #include "past_inodes.h"
-#include "redundant.h"
 #include "reply.h"
 #include "request.h"
 #include "requester.h"
@@ -279,6 +278,38 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 		request_start(m, req, &a);
 }
 
+#define TICK_MS_MAX 10u /* the longest tick of Linux */
+
+/* If a chown(2) must clear set-id bits, the kernel adds the new mode to it. If it must remove
+ * capabilities, the kernel has done so before, which has changed the version. */
+static bool has_wanted_values(const struct fs_attr *attr, const struct fs_op *op)
+{
+	const uint32_t valid = op->attr.valid;
+
+	return valid != 0 && (valid & ~(uint32_t)(FS_SET_MODE | FS_SET_UID | FS_SET_GID)) == 0 &&
+	       ((valid & FS_SET_MODE) == 0 || op->attr.mode == attr->mode) &&
+	       ((valid & FS_SET_UID) == 0 || op->attr.uid == attr->uid) &&
+	       ((valid & FS_SET_GID) == 0 || op->attr.gid == attr->gid);
+}
+
+/* tar(1) and similar programs set the times, the owner and the mode of each new file, even if the file
+ * already has this owner or mode. Such a call would only advance the ctime, and a local file system does
+ * not advance it within one tick of the kernel's clock. So the mount answers the call from its cache if
+ * the same thread has set attributes of the open file less than a tick ago. */
+static bool is_redundant(struct mount *m, pid_t tid, const struct fs_op *op)
+{
+	const struct fs_op getattr = {FS_OP_GETATTR, .ino = without_alias(op->ino)};
+	const struct inode *i = inode_find(&m->inodes, op->ino);
+	struct fs_result res;
+
+	/* Under a lock, the nodes must check that the lock is not lost. */
+	if (i == NULL || i->locks != NULL || m->stale || tid == 0 || i->last_setattr.tid != tid ||
+	    mount_now_ms(m) - i->last_setattr.at_ms >= TICK_MS_MAX)
+		return false;
+	return client_answer_cached(m->client, &getattr, &res) && res.attr.limit == 0 &&
+	       res.attr.version == i->last_setattr.version && has_wanted_values(&res.attr, op);
+}
+
 /* With read=local, the path may have led to a removed file. After ESTALE, the kernel looks it up again. */
 static void setattr_done(struct request *r, const struct fs_result *res)
 {
@@ -287,7 +318,9 @@ static void setattr_done(struct request *r, const struct fs_result *res)
 		request_reply_code(r, ESTALE);
 		return;
 	}
-	redundant_note_setattr(r, &res->attr);
+	if (r->args.op.kind == FS_OP_SETATTR && r->inode != NULL && r->inode->files != NULL)
+		r->inode->last_setattr =
+		        (struct last_setattr){r->caller, res->attr.version, mount_now_ms(r->mount)};
 	reply_attr_done(r, res);
 }
 
@@ -310,7 +343,7 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (fi != NULL && (a.file = file_of(req, fi)) == NULL)
 		return;
 	rc = reply_setattr_op(&a.op, attr, to_set);
-	if (rc == 0 && redundant_is_setattr(mount_of(req), fuse_req_ctx(req)->pid, &a.op))
+	if (rc == 0 && is_redundant(mount_of(req), fuse_req_ctx(req)->pid, &a.op))
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = ino};
 	if (rc != 0)
 		(void)fuse_reply_err(req, reply_errno(rc, true));

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <linux/falloc.h>
 #include <stdio.h>
-#include "copying.h"
 #include "handle.h"
 #include "pages.h"
 #include "past_inodes.h"
@@ -91,6 +90,85 @@ void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse
 		request_start(mount_of(req), req, &a);
 }
 
+/* ---- copy_file_range(2) ---- */
+
+/* A program that copies a file of up to 1 MiB with copy_file_range(2) gets one version, in one change.
+ *
+ * cp(1) asks for all bytes, until a call returns 0. But the kernel cuts each call at the size that it saw
+ * last, and accepts no larger result. So the nodes copy all that the program has asked for in the first
+ * call, and the mount answers the following calls from that result: first the rest, and then the end. */
+
+/* If the kernel knows the size, the call that returns 0 sends no request. A later request is then for
+ * bytes that were appended. */
+#define END_KEPT_MS 100u
+
+static bool starts_copy(const struct fs_op *op)
+{
+	return op->range.from_offset == 0 && op->range.from_ino != op->ino;
+}
+
+/* Whether the first call has done the work of this one, which is `op`. Then *n is its result. */
+static bool is_copied_already(const struct mount *m, struct file *source, const struct file *target,
+                              const struct fs_op *op, uint64_t *n)
+{
+	struct copying *c = &source->copying;
+	const uint64_t left = c->copied - c->next;
+	const bool answers = c->target == target->handle && op->range.from_offset == c->next &&
+	                     op->range.offset == c->start + c->next &&
+	                     (left > 0 || mount_now_ms(m) < c->ends_until_ms);
+
+	*n = left < op->range.size ? left : op->range.size;
+	c->next += *n;
+	if (!answers || *n == 0)
+		*c = (struct copying){0};
+	return answers;
+}
+
+/* Returns the number of bytes to request for the call of thread `tid`. If /proc hides the caller, a call
+ * for exactly the kernel's size to the start of a file has probably been cut. */
+static uint64_t choose_copy_size(const struct mount *m, const struct file *source,
+                                 const struct fs_op *op, pid_t tid)
+{
+	const uint64_t size = op->range.size;
+	uint64_t asked;
+
+	if (!starts_copy(op) || size >= FS_COPY_BYTES_MAX)
+		return size;
+	asked = m->shell->processes->copy_length(m, tid);
+	if (asked == 0 && op->range.offset == 0 && size == source->inode->kernel_size)
+		return FS_COPY_BYTES_MAX;
+	return asked >= FS_COPY_BYTES_MAX ? FS_COPY_BYTES_MAX : size;
+}
+
+/* The nodes have copied `copied` bytes for `r`. r->args.size is the kernel's size of the call. Returns the
+ * result of the call. */
+static uint64_t take_copy_result(const struct request *r, struct file *source, uint64_t copied)
+{
+	const struct fs_op *op = &r->args.op;
+	const uint64_t n = copied < r->args.size ? copied : r->args.size;
+	struct copying *c = &source->copying;
+
+	if (!starts_copy(op) || n == 0)
+		return n;
+	*c = (struct copying){r->args.file->handle, op->range.offset, n, copied, 0};
+	if (copied < op->range.size && copied < FS_COPY_BYTES_MAX)
+		c->ends_until_ms =
+		        copied < r->args.size ? UINT64_MAX : mount_now_ms(r->mount) + END_KEPT_MS;
+	if (copied > n)
+		pages_tell_size(r->mount, source->inode, copied);
+	return n;
+}
+
+/* Whether the source may go on where the kernel would end the copy, so that the kernel must learn its size
+ * before the reply. */
+static bool needs_source_size(const struct request *r, const struct file *source, uint64_t copied)
+{
+	const struct fs_op *op = &r->args.op;
+
+	return (copied == op->range.size || copied == FS_COPY_BYTES_MAX) &&
+	       op->range.from_offset + copied >= source->inode->kernel_size;
+}
+
 /* args.size bytes have been copied, whether this request has succeeded or not. */
 static void source_size_done(struct request *r, const struct fs_result *res)
 {
@@ -106,9 +184,9 @@ static void copy_done(struct request *r, const struct fs_result *res)
 	                                  .done = source_size_done,
 	                                  .handles_errors = true,
 	                                  .file = source,
-	                                  .size = copying_take_result(r, source, res->value)};
+	                                  .size = take_copy_result(r, source, res->value)};
 
-	if (copying_needs_size(r, source, res->value))
+	if (needs_source_size(r, source, res->value))
 		request_start(r->mount, request_take(r), &size);
 	else
 		(void)fuse_reply_write(request_take(r), (size_t)size.size);
@@ -119,13 +197,13 @@ static void start_copy(fuse_req_t req, struct request_args a, struct file *sourc
 	struct mount *m = mount_of(req);
 	uint64_t n;
 
-	if (copying_answers(m, source, a.file, &a.op, &n)) {
+	if (is_copied_already(m, source, a.file, &a.op, &n)) {
 		(void)fuse_reply_write(req, (size_t)n);
 		return;
 	}
 	a.ctx = source;
 	a.size = a.op.range.size;
-	a.op.range.size = copying_choose_size(m, source, &a.op, fuse_req_ctx(req)->pid);
+	a.op.range.size = choose_copy_size(m, source, &a.op, fuse_req_ctx(req)->pid);
 	request_start(m, req, &a);
 }
 
