@@ -127,19 +127,14 @@ static inline bool request_is_barrier(const struct request *r)
 
 /* An unanswered request on its way to the next process of the mount; see resume.h. */
 struct saved_request {
+	struct request r;            /* only the members that resume.c lists */
 	const uint8_t *message, *op; /* the kernel's message, or else the encoded operation */
 	uint32_t message_len, op_len;
-	uint32_t op_kind, uid, close_errno;
+	uint32_t op_kind, close_errno;
 	uint64_t handle;  /* of the open file that a request of the mount itself uses; or 0 */
 	uint64_t left_ms; /* until the deadline */
 	uint64_t write_offset;
-	bool interrupted;
-	struct command_ref command;
-	bool extends_command;
 	uint64_t change; /* client_change_number(); 0: the request has sent no change */
-	/* As in struct request, for a change that was sent: */
-	bool truncates, needs_truncation, has_token, token_of_bytes;
-	uint64_t token_owner, token_lender, unlocked_at;
 };
 
 /* The kernel's requests as it has sent them; see messages.h. */

@@ -666,13 +666,13 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 		r->sent = client_adopt_change(r->mount->client, s->change, on_result, r);
 	if (r->sent == NULL)
 		return false;
-	r->truncates = s->truncates && r->inode != NULL;
-	r->needs_truncation = s->needs_truncation;
-	r->has_token = s->has_token;
-	r->token_of_bytes = s->token_of_bytes;
-	r->token_owner = s->token_owner;
-	r->token_lender = s->token_lender;
-	r->unlocked_at = s->unlocked_at;
+	r->truncates = s->r.truncates && r->inode != NULL;
+	r->needs_truncation = s->r.needs_truncation;
+	r->has_token = s->r.has_token;
+	r->token_of_bytes = s->r.token_of_bytes;
+	r->token_owner = s->r.token_owner;
+	r->token_lender = s->r.token_lender;
+	r->unlocked_at = s->r.unlocked_at;
 	if (r->truncates)
 		r->inode->truncation = r;
 	return true;
@@ -680,9 +680,9 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 
 static void find_command(struct request *r, const struct saved_request *s)
 {
-	if (s != NULL && s->op_kind == r->args.op.kind && s->command.owner != 0) {
-		r->command = s->command;
-		r->extends_command = s->extends_command;
+	if (s != NULL && s->op_kind == r->args.op.kind && s->r.command.owner != 0) {
+		r->command = s->r.command;
+		r->extends_command = s->r.extends_command;
 	} else {
 		commands_note_start(r);
 	}

@@ -20,21 +20,21 @@ static const struct field request_list[] = {
         [2] = FIELD_DATA(op, op_len),
         [3] = FIELD(op_kind),
         [4] = FIELD(handle),
-        [5] = FIELD(uid),
+        [5] = FIELD(r.uid),
         [6] = FIELD(left_ms),
-        [7] = FIELD(interrupted),
+        [7] = FIELD(r.interrupted),
         [8] = FIELD(close_errno),
         [9] = FIELD(write_offset),
         [10] = FIELD(change),
-        [11] = FIELD(truncates),
-        [12] = FIELD(needs_truncation),
-        [13] = FIELD(has_token),
-        [14] = FIELD(token_of_bytes),
-        [15] = FIELD(token_owner),
-        [16] = FIELD(unlocked_at),
-        [17] = FIELD(token_lender),
-        [18] = FIELD(extends_command),
-        COMMAND_REF_FIELDS(19, command),
+        [11] = FIELD(r.truncates),
+        [12] = FIELD(r.needs_truncation),
+        [13] = FIELD(r.has_token),
+        [14] = FIELD(r.token_of_bytes),
+        [15] = FIELD(r.token_owner),
+        [16] = FIELD(r.unlocked_at),
+        [17] = FIELD(r.token_lender),
+        [18] = FIELD(r.extends_command),
+        COMMAND_REF_FIELDS(19, r.command),
 };
 #undef STRUCT
 
@@ -62,23 +62,13 @@ static struct saved_request describe_request(const struct request *r)
 	const struct fs_op *op = &r->args.op;
 
 	return (struct saved_request){
+	        .r = *r,
 	        .op_kind = op->kind,
 	        .handle = r->own && r->args.file != NULL ? r->args.file->handle : 0,
-	        .uid = r->uid,
 	        .left_ms = r->deadline_ms > now ? r->deadline_ms - now : 1,
-	        .interrupted = r->interrupted,
-	        .command = r->command,
-	        .extends_command = r->extends_command,
 	        .close_errno = (uint32_t)r->args.close_errno,
 	        .write_offset = op->kind == FS_OP_WRITE ? op->write.offset : 0,
 	        .change = has_sent_change(r) ? client_change_number(r->sent) : 0,
-	        .truncates = r->truncates,
-	        .needs_truncation = r->needs_truncation,
-	        .has_token = r->has_token,
-	        .token_of_bytes = r->token_of_bytes,
-	        .token_owner = r->token_owner,
-	        .token_lender = r->token_lender,
-	        .unlocked_at = r->unlocked_at,
 	};
 }
 
@@ -201,14 +191,14 @@ static void repeat_message(struct mount *m, struct fuse_session *session,
 
 	messages_process(m, session, head, s->message_len);
 	m->resumed = NULL;
-	if (s->interrupted)
+	if (s->r.interrupted)
 		repeat_interrupt(m, session, head->unique);
 	free(head);
 }
 
 static void repeat_own_request(struct mount *m, const struct saved_request *s)
 {
-	struct request_args a = {.file = file_find(m, s->handle), .uid = s->uid};
+	struct request_args a = {.file = file_find(m, s->handle), .uid = s->r.uid};
 
 	(void)get_own_op(s, &a.op);
 	if (a.op.kind == FS_OP_SETATTR) {
@@ -216,9 +206,9 @@ static void repeat_own_request(struct mount *m, const struct saved_request *s)
 		a.ino = a.op.ino;
 	}
 	if (a.op.kind == FS_OP_UNLOCK)
-		lock_start_own_unlock(m, &a.op, s->uid);
+		lock_start_own_unlock(m, &a.op, s->r.uid);
 	else if (a.op.kind == FS_OP_REMOVE_OWNED)
-		file_remove_owned(m, a.op.ino, s->uid);
+		file_remove_owned(m, a.op.ino, s->r.uid);
 	else if (a.op.kind != FS_OP_NONE)
 		request_start(m, NULL, &a);
 	else if (a.file != NULL)
@@ -230,13 +220,11 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 {
 	struct inode *i, *next;
 	struct saved_request s;
-	struct buf loaded = {0};
+	unsigned n_loaded = HASH_COUNT(m->inodes.by_ino);
 
 	/* An inode without open files must stay until its requests have been started. */
-	HASH_ITER (hh, m->inodes.by_ino, i, next) {
+	HASH_ITER (hh, m->inodes.by_ino, i, next)
 		i->n_users++;
-		buf_put_u64(&loaded, i->ino);
-	}
 	while (fields_next_item(&list, &request_fields, &s)) {
 		m->resumed = &s;
 		if (s.message != NULL)
@@ -246,10 +234,10 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 	}
 	m->resumed = NULL;
 	client_abandon_unadopted_locks(m->client);
-	for (struct reader r = reader_of(loaded.data, loaded.len); reader_left(&r) > 0;) {
-		i = inode_find(&m->inodes, reader_u64(&r));
+	for (i = m->inodes.by_ino; n_loaded-- > 0;
+	     i = next) { /* new inodes follow the loaded ones */
+		next = i->hh.next;
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
 	}
-	buf_free(&loaded);
 }
