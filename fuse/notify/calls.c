@@ -14,43 +14,27 @@
 #include "../core/reply.h"
 #include "../core/request.h"
 
-/* The change that the notifier is repeating; NULL: another process has sent `req`. */
-static struct expected_change *notifier_change(fuse_req_t req)
-{
-	struct notify *n = linux_mount_of(mount_of(req))->notify;
-
-	return n != NULL && notify_is_caller(n, fuse_req_ctx(req)->pid) ? notify_expected(n) : NULL;
-}
-
 /* Whether the notifier may repeat change `e` of another mount now, and `e` is of this kind. */
 static bool expects(const struct expected_change *e, enum store_change_kind kind)
 {
 	return e->serial != 0 && !e->done && e->change.kind == kind;
 }
 
-static bool is_entry(struct fs_str want, uint64_t want_parent, const char *name, fuse_ino_t parent)
+static bool has_path(const struct change *ch, fuse_ino_t parent, const char *name)
 {
-	return parent == want_parent && strlen(name) == want.len &&
-	       memcmp(name, want.p, want.len) == 0;
+	return ch->message.parent == parent &&
+	       fs_str_cmp(last_name(ch->text, ch->message.path_len), fs_str_of(name)) == 0;
 }
 
-static bool is_expected_path(const struct expected_change *e, const char *name, fuse_ino_t parent)
+static bool has_old_path(const struct change *ch, fuse_ino_t parent, const char *name)
 {
-	return is_entry(e->name, e->change.parent, name, parent);
-}
+	const struct notify_message *c = &ch->message;
 
-static bool is_expected_old_path(const struct expected_change *e, const char *name,
-                                 fuse_ino_t parent)
-{
-	return is_entry(e->old_name, e->change.old_parent, name, parent);
+	return c->old_parent == parent &&
+	       fs_str_cmp(last_name(ch->text + c->path_len, c->old_path_len), fs_str_of(name)) == 0;
 }
 
 /* ---- lookups ---- */
-
-static bool means_no_inode(int code)
-{
-	return code == -ENOENT || code == -ESTALE;
-}
 
 /* When the notifier process repeats that another mount has removed a name, the kernel first looks
  * the name up. Reply as if it still existed, with one link more than the inode has. If the inode
@@ -59,7 +43,7 @@ static void removed_name_done(struct request *r, const struct fs_result *res)
 {
 	struct fs_attr attr = res->attr;
 
-	if (res->err != 0 && !means_no_inode(res->err)) {
+	if (res->err != 0 && res->err != -ENOENT && res->err != -ESTALE) {
 		request_reply_code(r, reply_errno(res->err, false));
 		return;
 	}
@@ -85,26 +69,28 @@ static void answer_with_inode(fuse_req_t req, uint64_t ino, uint32_t mode, reque
 	request_start(mount_of(req), req, &a);
 }
 
-/* Make attributes as if a removed directory still existed. The notifier process needs the
- * directory to repeat an earlier change in it for inotify. */
-static struct fs_attr removed_dir_attr(const struct notify_message *removal)
+static bool removes_dir(const struct change *ch, fuse_ino_t ino, const char *name)
 {
-	return (struct fs_attr){
-	        .ino = removal->ino, .mode = S_IFDIR | 0700, .nlink = 2, .uid = geteuid()};
+	return ch->message.kind == STORE_CHANGE_REMOVE && S_ISDIR(ch->message.mode) &&
+	       (name != NULL ? has_path(ch, ino, name) : ch->message.ino == ino);
 }
 
-/* Answer the notifier's lookup of `name`, or its GETATTR request if `name` is NULL. False: the
- * request does not concern a removed directory. */
+/* Answer the notifier's lookup of `name` in `ino`, or its GETATTR request if `name` is NULL, as if a
+ * directory still existed that a later change removes. The notifier needs it to repeat an earlier change
+ * in it. False: the request does not concern such a directory. */
 static bool answer_removed_dir(fuse_req_t req, fuse_ino_t ino, const char *name)
 {
-	const struct notify_message *removal =
-	        notify_find_removed_dir(notifier_change(req), ino, name);
+	const struct expected_change *e = notify_expected(req);
+	const struct change *ch = e != NULL && e->serial != 0 ? e->queued->next : NULL;
 	struct fuse_entry_param entry;
 	struct fs_attr attr;
 
-	if (removal == NULL)
+	while (ch != NULL && !removes_dir(ch, ino, name))
+		ch = ch->next;
+	if (ch == NULL)
 		return false;
-	attr = removed_dir_attr(removal);
+	attr = (struct fs_attr){
+	        .ino = ch->message.ino, .mode = S_IFDIR | 0700, .nlink = 2, .uid = geteuid()};
 	reply_entry(&entry, &mount_of(req)->view, &attr);
 	if (name == NULL) {
 		(void)fuse_reply_attr(req, &entry.attr, 0.0);
@@ -131,7 +117,7 @@ static void own_file_done(struct request *r, const struct fs_result *res)
 
 static void wrap_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	const struct expected_change *e = notifier_change(req);
+	const struct expected_change *e = notify_expected(req);
 
 	if (e != NULL && e->serial != 0 && e->was_refused && e->change.ino == ino)
 		request_start(mount_of(req), req,
@@ -145,8 +131,8 @@ static void wrap_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *
 
 static void wrap_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-	const struct expected_change *e = notifier_change(req);
-	bool is_path = e != NULL && is_expected_path(e, name, parent);
+	const struct expected_change *e = notify_expected(req);
+	bool is_path = e != NULL && e->serial != 0 && has_path(e->queued, parent, name);
 
 	if (is_path && expects(e, STORE_CHANGE_REMOVE))
 		answer_with_inode(req, e->change.ino, e->change.mode, removed_name_done);
@@ -155,7 +141,7 @@ static void wrap_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	else if (is_path && (expects(e, STORE_CHANGE_CREATE) || expects(e, STORE_CHANGE_RENAME)))
 		(void)fuse_reply_err(req, ENOENT);
 	else if (e != NULL && expects(e, STORE_CHANGE_RENAME) &&
-	         is_expected_old_path(e, name, parent))
+	         has_old_path(e->queued, parent, name))
 		answer_with_inode(req, e->change.ino, e->change.mode, ops_entry_done);
 	else if (is_path || !answer_removed_dir(req, parent, name))
 		op_lookup(req, parent, name);
@@ -168,11 +154,11 @@ static void wrap_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 static bool answer_change(fuse_req_t req, enum store_change_kind kind, fuse_ino_t parent,
                           const char *name)
 {
-	struct expected_change *e = notifier_change(req);
+	struct expected_change *e = notify_expected(req);
 
 	if (e == NULL)
 		return false;
-	if (!expects(e, kind) || !is_expected_path(e, name, parent)) {
+	if (!expects(e, kind) || !has_path(e->queued, parent, name)) {
 		(void)fuse_reply_err(req, EPERM);
 		return true;
 	}
@@ -217,15 +203,15 @@ static void wrap_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 static void wrap_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t newparent,
                         const char *newname, unsigned flags)
 {
-	struct expected_change *e = notifier_change(req);
+	struct expected_change *e = notify_expected(req);
 	bool ok;
 
 	if (e == NULL) {
 		op_rename(req, parent, name, newparent, newname, flags);
 		return;
 	}
-	ok = expects(e, STORE_CHANGE_RENAME) && is_expected_old_path(e, name, parent) &&
-	     is_expected_path(e, newname, newparent);
+	ok = expects(e, STORE_CHANGE_RENAME) && has_old_path(e->queued, parent, name) &&
+	     has_path(e->queued, newparent, newname);
 	e->done = e->done || ok;
 	(void)fuse_reply_err(req, ok ? 0 : EPERM);
 }
@@ -233,7 +219,7 @@ static void wrap_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fus
 static void wrap_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
                          struct fuse_file_info *fi)
 {
-	const struct expected_change *e = notifier_change(req);
+	const struct expected_change *e = notify_expected(req);
 
 	if (e == NULL)
 		op_setattr(req, ino, attr, to_set, fi);
@@ -248,7 +234,7 @@ static void wrap_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct notify *n = linux_mount_of(mount_of(req))->notify;
 
-	if (notifier_change(req) != NULL)
+	if (notify_expected(req) != NULL)
 		fi->flags = (fi->flags & ~O_ACCMODE) | O_RDONLY;
 	if (n == NULL || !notify_hold_open(n, req, ino, fi->flags))
 		op_open(req, ino, fi);
@@ -258,7 +244,7 @@ static void wrap_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size
 {
 	size_t n = strlen(NOTIFY_EXPECT_XATTR);
 
-	if (notifier_change(req) != NULL && ino == FS_ROOT_INO &&
+	if (notify_expected(req) != NULL && ino == FS_ROOT_INO &&
 	    strncmp(name, NOTIFY_EXPECT_XATTR, n) == 0)
 		notify_expect(linux_mount_of(mount_of(req))->notify, req,
 		              strtoull(name + n, NULL, 10), size);

@@ -24,14 +24,6 @@
 #define REPLACING_NAME      ".raftfs-new"
 #define OPEN_FOR_EXEC       040 /* the kernel's __FMODE_EXEC, in the flags of an open request */
 
-/* A change of another mount that the notifier must repeat. `text`: its path, then the old path. */
-struct change {
-	struct notify_message message;
-	uint64_t index; /* of its log entry; 0 for NOTIFY_CLOSE */
-	struct change *prev, *next;
-	char text[];
-};
-
 /* The notifier process. Freed when both libuv handles are closed. */
 struct child {
 	struct notify *notify;
@@ -44,7 +36,7 @@ struct child {
 
 /* Bytes that are being sent to the notifier process. */
 struct outgoing {
-	uv_write_t write; /* on_written() frees it */
+	uv_write_t write; /* first, because on_written() frees it */
 	char bytes[];
 };
 
@@ -87,14 +79,13 @@ struct notify {
 	struct log_limit log_limit;
 };
 
-bool notify_is_caller(const struct notify *n, pid_t pid)
+struct expected_change *notify_expected(fuse_req_t req)
 {
-	/* While n->child is set, libuv has not reaped the process, so no other one has its id. */
-	return n->child != NULL && n->child->process.pid == pid;
-}
+	struct notify *n = linux_mount_of(mount_of(req))->notify;
 
-struct expected_change *notify_expected(struct notify *n)
-{
+	/* While n->child is set, libuv has not reaped the process, so no other one has its id. */
+	if (n == NULL || n->child == NULL || n->child->process.pid != fuse_req_ctx(req)->pid)
+		return NULL;
 	return &n->expected;
 }
 
@@ -174,7 +165,7 @@ static void count_waiting(struct notify *n)
 static void on_written(uv_write_t *w, int status)
 {
 	(void)status; /* ignored: on_read() or on_child_exit() handles errors of the socket */
-	free(w->data);
+	free(w);
 }
 
 static void send_change(struct child *c, const struct change *ch)
@@ -191,7 +182,6 @@ static void send_change(struct child *c, const struct change *ch)
 	shown.replaced = view_shown_ino(view, shown.replaced);
 	memcpy(out->bytes, &shown, sizeof(shown));
 	memcpy(out->bytes + sizeof(ch->message), ch->text, b.len - sizeof(ch->message));
-	out->write.data = out;
 	if (uv_write(&out->write, (uv_stream_t *)&c->pipe, &b, 1, on_written) != 0)
 		free(out);
 }
@@ -202,7 +192,7 @@ static void send_unsent(struct notify *n)
 		send_change(n->child, n->unsent);
 }
 
-/* Add `message` to the queue, with its size and serial number. */
+/* Add `message` to the queue, with its sizes and serial number. */
 static void enqueue_change(struct notify *n, const struct notify_message *message, uint64_t index,
                            struct fs_str path, struct fs_str old)
 {
@@ -210,6 +200,8 @@ static void enqueue_change(struct notify *n, const struct notify_message *messag
 
 	ch->index = index;
 	ch->message = *message;
+	ch->message.path_len = path.len;
+	ch->message.old_path_len = old.len;
 	ch->message.bytes = (uint32_t)sizeof(ch->message) + path.len + old.len;
 	ch->message.serial = ++n->last_serial;
 	if (path.len > 0)
@@ -262,7 +254,6 @@ static void enqueue_close(void *ctx, const struct closed_file *file)
 	                                       .ino = file->ino,
 	                                       .parent = file->parent,
 	                                       .mode = S_IFREG,
-	                                       .path_len = file->path.len,
 	                                       .must_retry = !file->is_second_try};
 
 	enqueue_change(ctx, &message, 0, file->path, (struct fs_str){0});
@@ -326,8 +317,6 @@ static void handle_reply(struct notify *n, const struct notify_message *reply)
 	schedule_question(n);
 }
 
-static void on_timer_closed(uv_handle_t *h);
-
 static void report_suspension(struct notify *n, bool ok)
 {
 	void (*done)(void *ctx, bool ok) = n->on_suspended;
@@ -336,6 +325,14 @@ static void report_suspension(struct notify *n, bool ok)
 	n->on_suspended = NULL;
 	if (done != NULL)
 		done(n->suspended_ctx, ok);
+}
+
+static void on_timer_closed(uv_handle_t *h)
+{
+	struct notify *n = h->data;
+
+	if (--n->n_handles == 0)
+		n->stopped(n->mount);
 }
 
 static void on_child_handle_closed(uv_handle_t *h)
@@ -466,11 +463,13 @@ static void on_notify_timer(uv_timer_t *t)
 
 /* ---- changes from the nodes ---- */
 
-/* Convert a path to one below the mount's root. False: the notifier cannot repeat changes there. */
-static bool convert_path(const struct notify *n, struct fs_str *path)
+/* Convert a path to one below the mount's root. Empty: the notifier cannot repeat changes there. */
+static struct fs_str convert_path(const struct notify *n, struct fs_str path)
 {
-	return path->len > 0 && !key_path_is_within(*path, FS_STR(KEY_TABLE_NAME)) &&
-	       view_path(n->mount->options->subdir, path);
+	if (path.len == 0 || key_path_is_within(path, FS_STR(KEY_TABLE_NAME)) ||
+	    !view_path(n->mount->options->subdir, &path))
+		path.len = 0;
+	return path;
 }
 
 /* If too many files wait, an early IN_CLOSE_WRITE is better than none. */
@@ -514,14 +513,6 @@ static uint64_t take_replaced(struct notify *n, const struct notify_message *nex
 	return ino;
 }
 
-static struct fs_str last_name(const char *path, uint32_t len)
-{
-	const char *slash = len > 0 ? memrchr(path, '/', len) : NULL;
-	const char *name = slash != NULL ? slash + 1 : path;
-
-	return (struct fs_str){name, len - (uint32_t)(name - path)};
-}
-
 /* A new file that replaces another one seems to come from a temporary name beside it. */
 static void enqueue_event(struct notify *n, struct notify_message message, uint64_t index,
                           struct fs_str path, struct fs_str old)
@@ -535,7 +526,6 @@ static void enqueue_event(struct notify *n, struct notify_message message, uint6
 		old = fs_str_of(temporary);
 		message.kind = STORE_CHANGE_RENAME;
 		message.old_parent = message.parent;
-		message.old_path_len = old.len;
 	}
 	if (n->n_queued < NOTIFY_QUEUE_MAX)
 		enqueue_change(n, &message, index, path, old);
@@ -546,39 +536,31 @@ static void enqueue_event(struct notify *n, struct notify_message message, uint6
 
 static void add_change(struct notify *n, const struct wire_event *e)
 {
-	struct fs_str path = e->path, old = e->old_path;
-	bool has_path = convert_path(n, &path);
-	bool has_old = convert_path(n, &old);
+	struct fs_str path = convert_path(n, e->path), old = convert_path(n, e->old_path);
 	struct notify_message message;
 
 	if (e->path.len == 0)
 		log_unreported(n, "a path is too long, or a file has too many names", e->index,
 		               e->index);
-	if (!has_path && !has_old)
+	if (path.len == 0 && old.len == 0)
 		return;
-	if (!has_path)
-		path.len = 0;
-	if (!has_old)
-		old.len = 0;
 	message = (struct notify_message){
 	        .kind = e->kind,
 	        .ino = kernel_ino(n, e->ino),
 	        .parent = lost_inodes_kernel_ino(n->mount, e->parent),
 	        .old_parent = lost_inodes_kernel_ino(n->mount, e->old_parent),
 	        .mode = e->mode,
-	        .path_len = path.len,
-	        .old_path_len = old.len,
 	        .moves_held_dir =
 	                (e->kind == STORE_CHANGE_RENAME || e->kind == STORE_CHANGE_REMOVE) &&
 	                kernel_inodes_has_dir(&n->mount->kernel_inodes, kernel_ino(n, e->ino)),
 	};
-	if (e->kind == STORE_CHANGE_RENAME && !has_old) { /* moved into the mount */
+	if (e->kind == STORE_CHANGE_RENAME && old.len == 0) { /* moved into the mount */
 		message.kind = STORE_CHANGE_CREATE;
-	} else if (e->kind == STORE_CHANGE_RENAME && !has_path) { /* moved out of the mount */
+	} else if (e->kind == STORE_CHANGE_RENAME && path.len == 0) { /* moved out of the mount */
 		message.kind = STORE_CHANGE_REMOVE;
 		message.parent = message.old_parent;
-		message.path_len = old.len;
-		message.old_path_len = 0;
+		path = old;
+		old.len = 0;
 	}
 	enqueue_event(n, message, e->index, path, old);
 	if (S_ISREG(e->mode) &&
@@ -592,12 +574,13 @@ static void add_change(struct notify *n, const struct wire_event *e)
  * already in the queue has the old name, so it is raised again. */
 static void follow_rename(struct notify *n, const struct wire_event *e)
 {
-	struct closed_file to = {
-	        .ino = kernel_ino(n, e->ino), .parent = lost_inodes_kernel_ino(n->mount, e->parent), .path = e->path};
-	struct fs_str from = e->old_path;
+	const struct closed_file to = {.ino = kernel_ino(n, e->ino),
+	                               .parent = lost_inodes_kernel_ino(n->mount, e->parent),
+	                               .path = convert_path(n, e->path)};
+	const struct fs_str from = convert_path(n, e->old_path);
 	const struct change *ch;
 
-	if (!convert_path(n, &from) || !convert_path(n, &to.path))
+	if (from.len == 0 || to.path.len == 0)
 		return;
 	DL_FOREACH (n->n_queued_closes > 0 ? n->queue : NULL, ch) {
 		if (ch->message.kind == NOTIFY_CLOSE && ch->message.path_len >= from.len &&
@@ -653,10 +636,7 @@ void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t siz
 	const struct change *ch;
 
 	end_expectation(n);
-	DL_FOREACH (n->queue, ch) {
-		if (ch->message.serial == serial)
-			break;
-	}
+	DL_SEARCH_SCALAR(n->queue, ch, message.serial, serial);
 	if (ch == NULL || size == 0) {
 		(void)fuse_reply_err(req, ENODATA);
 		return;
@@ -670,29 +650,8 @@ void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t siz
 	        .change = ch->message,
 	        .queued = ch,
 	        .was_refused = was_refused,
-	        .name = last_name(ch->text, ch->message.path_len),
-	        .old_name = last_name(ch->text + ch->message.path_len, ch->message.old_path_len),
 	};
 	(void)fuse_reply_buf(req, "1", 1);
-}
-
-static bool has_name(const struct change *ch, uint64_t parent, const char *name)
-{
-	return ch->message.parent == parent &&
-	       fs_str_cmp(last_name(ch->text, ch->message.path_len), fs_str_of(name)) == 0;
-}
-
-const struct notify_message *notify_find_removed_dir(const struct expected_change *e, uint64_t ino,
-                                                     const char *name)
-{
-	if (e == NULL || e->serial == 0)
-		return NULL;
-	for (const struct change *ch = e->queued->next; ch != NULL; ch = ch->next) {
-		if (ch->message.kind == STORE_CHANGE_REMOVE && S_ISDIR(ch->message.mode) &&
-		    (name != NULL ? has_name(ch, ino, name) : ch->message.ino == ino))
-			return &ch->message;
-	}
-	return NULL;
 }
 
 /* ---- start and stop ---- */
@@ -791,14 +750,6 @@ struct notify *notify_start(struct mount *m)
 	notify_resume(n, m->first_stale_index);
 	start_child(n);
 	return n;
-}
-
-static void on_timer_closed(uv_handle_t *h)
-{
-	struct notify *n = h->data;
-
-	if (--n->n_handles == 0)
-		n->stopped(n->mount);
 }
 
 void notify_stop(struct notify *n, void (*stopped)(struct mount *m))

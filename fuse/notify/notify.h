@@ -34,6 +34,7 @@
 #ifndef RFS_FUSE_NOTIFY_NOTIFY_H
 #define RFS_FUSE_NOTIFY_NOTIFY_H
 
+#include <string.h>
 #include "notifier.h"
 #include "../linux_mount.h"
 
@@ -64,30 +65,39 @@ void notify_continue(struct notify *n);
 
 /* ---- for calls.c ---- */
 
+/* A change of another mount that the notifier must repeat. `text`: its path, then the old path. */
+struct change {
+	struct notify_message message;
+	uint64_t index; /* of its log entry; 0 for NOTIFY_CLOSE */
+	struct change *prev, *next;
+	char text[];
+};
+
 /* The change of another mount that the notifier process is about to repeat with system calls. */
 struct expected_change {
 	uint64_t serial; /* 0: none */
 	struct notify_message change;
 	const struct change *queued; /* its place in the queue */
-	/* file names at the end of the change's two paths; borrowed from the queue of changes */
-	struct fs_str name, old_name;
 	/* The notifier process has made the system call that creates, removes or renames the
 	 * file. The mount refuses another one. */
 	bool done;
 	bool was_refused; /* by the kernel, so the notifier has announced the change again */
 };
 
-bool notify_is_caller(const struct notify *n, pid_t pid);
-struct expected_change *notify_expected(struct notify *n);
+static inline struct fs_str last_name(const char *path, uint32_t len)
+{
+	const char *slash = len > 0 ? memrchr(path, '/', len) : NULL;
+	const char *name = slash != NULL ? slash + 1 : path;
+
+	return (struct fs_str){name, len - (uint32_t)(name - path)};
+}
+
+/* The change that the notifier is repeating; NULL: another process has sent `req`. */
+struct expected_change *notify_expected(fuse_req_t req);
 /* Expect the notifier process to repeat change `serial` now, and reply to its getxattr(2) `req`:
  * "1", ENODATA if that change is unknown, or ETXTBSY if it must wait for the end of a program. */
 void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t size);
 /* Take an open request if it belongs to an execve(2) that must wait for the notifier. */
 bool notify_hold_open(struct notify *n, fuse_req_t req, fuse_ino_t ino, int flags);
-
-/* Find a directory's removal among the changes after the expected one: by the directory's parent
- * `ino` and its `name`, or by its own `ino` if `name` is NULL. Returns NULL if there is none. */
-const struct notify_message *notify_find_removed_dir(const struct expected_change *e, uint64_t ino,
-                                                     const char *name);
 
 #endif
