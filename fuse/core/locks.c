@@ -9,8 +9,8 @@
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 
-#define LOCKS_ASKED_MAX                                                                            \
-	16u /* for one change, search /proc for the holders of so many shared locks */
+/* For one change, search /proc for the holders of so many shared locks. */
+#define LOCKS_ASKED_MAX 16u
 
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes)
 {

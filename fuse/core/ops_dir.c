@@ -19,6 +19,7 @@
 #include "request.h"
 #include "virtual.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 #include "../../src/model/key_table.h"
 
 /* The size of a directory entry without its name: in the kernel's format, which pads names to 8
@@ -83,9 +84,7 @@ static uint64_t our_listing_bytes(uint64_t size)
 {
 	uint64_t n = (size / (DIRENT_BYTES + 8u) + 1) * (OUR_DIRENT_BYTES + 8u);
 
-	if (n < OUR_DIRENT_BYTES + FS_NAME_BYTES_MAX)
-		n = OUR_DIRENT_BYTES + FS_NAME_BYTES_MAX;
-	return n < ANSWER_BYTES_MAX ? n : ANSWER_BYTES_MAX;
+	return min_u64(max_u64(n, OUR_DIRENT_BYTES + FS_NAME_BYTES_MAX), ANSWER_BYTES_MAX);
 }
 
 static void start_listing(struct mount *m, fuse_req_t req, struct file *dir, uint64_t ino,

@@ -77,6 +77,7 @@ static bool keep_name(struct request *r)
 static void lookup_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
+	struct found_file *found = &m->found[(unsigned)r->caller % MOUNT_FOUND_FILES];
 	bool drops_name = m->kernel_drops_names && res->err != -EINTR;
 
 	if (drops_name && last_error_is_for(res->err) && keep_name(r))
@@ -84,9 +85,8 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0) {
 		ops_reply_lookup(r, &res->attr);
 	} else {
-		if (m->found[(unsigned)r->caller % MOUNT_FOUND_FILES].name ==
-		    0) /* no open(2) follows */
-			m->found[(unsigned)r->caller % MOUNT_FOUND_FILES].pid = 0;
+		if (found->name == 0) /* no open(2) follows */
+			found->pid = 0;
 		if (drops_name)
 			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));
 		request_reply_code(r, reply_errno(res->err, false));

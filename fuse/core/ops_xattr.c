@@ -195,22 +195,14 @@ static void stale_done(struct request *r, const struct fs_result *res)
 	buf_free(&since);
 }
 
-/* Read the inode first: the answer "not stale" needs a quorum. */
-static void get_stale(fuse_req_t req, fuse_ino_t ino, size_t size)
+/* user.raft.stale also reads the inode, because the answer "not stale" needs a quorum. */
+static void get_version_or_stale(fuse_req_t req, fuse_ino_t ino, size_t size, bool is_stale)
 {
 	request_start(mount_of(req), req,
 	              &(struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino},
-	                                     .done = stale_done,
-	                                     .handles_errors = true,
-	                                     .has_default = true,
-	                                     .size = size});
-}
-
-static void get_version(fuse_req_t req, fuse_ino_t ino, size_t size)
-{
-	request_start(mount_of(req), req,
-	              &(struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino},
-	                                     .done = version_done,
+	                                     .done = is_stale ? stale_done : version_done,
+	                                     .handles_errors = is_stale,
+	                                     .has_default = is_stale,
 	                                     .size = size});
 }
 
@@ -253,10 +245,8 @@ void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 
 	if (is_past ? strcmp(name, CAPABILITY) == 0 : is_capability_check(req, ino, name, size))
 		(void)fuse_reply_err(req, ENODATA);
-	else if (strcmp(name, VERSION) == 0 && !virtual_is(ino))
-		get_version(req, ino, size);
-	else if (strcmp(name, STALE) == 0 && !virtual_is(ino))
-		get_stale(req, ino, size);
+	else if ((strcmp(name, VERSION) == 0 || strcmp(name, STALE) == 0) && !virtual_is(ino))
+		get_version_or_stale(req, ino, size, strcmp(name, STALE) == 0);
 	else if (strcmp(name, MOUNT_XATTR_NAME) == 0 && !virtual_is(ino))
 		get_mount(req, ino, size);
 	else if (!refuse_xattr(req, ino, name, ENODATA))

@@ -75,22 +75,19 @@ void virtual_put_last_error(const struct mount *m, uid_t reader, struct buf *b)
 	           (int)text->len, (const char *)text->data);
 }
 
-static void put_client(const struct mount *m, struct buf *b)
+static void put_client(const struct client_info *info, struct buf *b)
 {
-	struct client_info info;
-
-	client_get_info(m->client, &info);
-	buf_printf(b, "connected: %s\n", info.connected ? "yes" : "no");
-	if (info.leader_through != 0)
-		buf_printf(b, "leader_through: %llu\n", (unsigned long long)info.leader_through);
-	if (info.leader_seen_ms != UINT64_MAX)
-		buf_printf(b, "leader_seen_ms: %llu\n", (unsigned long long)info.leader_seen_ms);
+	buf_printf(b, "connected: %s\n", info->connected ? "yes" : "no");
+	if (info->leader_through != 0)
+		buf_printf(b, "leader_through: %llu\n", (unsigned long long)info->leader_through);
+	if (info->leader_seen_ms != UINT64_MAX)
+		buf_printf(b, "leader_seen_ms: %llu\n", (unsigned long long)info->leader_seen_ms);
 	buf_printf(b, "session: %llu\ninflight: %zu\nretries: %llu\nreconnects: %llu\n",
-	           (unsigned long long)info.session, info.inflight,
-	           (unsigned long long)info.retries, (unsigned long long)info.reconnects);
-	if (info.last_error[0] != '\0') /* both names have been released */
-		buf_printf(b, "last_client_error: %s\nlast_connection_error: %s\n", info.last_error,
-		           info.last_error);
+	           (unsigned long long)info->session, info->inflight,
+	           (unsigned long long)info->retries, (unsigned long long)info->reconnects);
+	if (info->last_error[0] != '\0') /* both names have been released */
+		buf_printf(b, "last_client_error: %s\nlast_connection_error: %s\n",
+		           info->last_error, info->last_error);
 }
 
 /* Write how many requests of each kind the mount has sent: this shows what a program costs. */
@@ -105,16 +102,14 @@ static void put_sent_requests(const struct mount *m, struct buf *b)
 	buf_printf(b, "\n");
 }
 
-static void put_cache(const struct mount *m, const struct survey *s, struct buf *b)
+static void put_cache(const struct mount *m, const struct client_info *info, const struct survey *s,
+                      struct buf *b)
 {
-	const struct lease_counts *c;
-	const struct survey_node *leader;
-	struct client_info info;
+	const struct survey_node *leader = survey_answer_of(s, info->leader);
+	const struct lease_counts *c = &info->cache;
 
-	client_get_info(m->client, &info);
-	c = &info.cache;
-	buf_printf(b, "lease: %s\n", !info.caches ? "off" : c->left_ms > 0 ? "valid" : "none");
-	if (info.caches)
+	buf_printf(b, "lease: %s\n", !info->caches ? "off" : c->left_ms > 0 ? "valid" : "none");
+	if (info->caches)
 		buf_printf(b, "leased_objects: %llu\n", ull(c->objects));
 	if (m->options->cache_bytes > 0)
 		buf_printf(b,
@@ -126,7 +121,6 @@ static void put_cache(const struct mount *m, const struct survey *s, struct buf 
 		           ull(c->revocations), ull(c->prefetched));
 	if (c->paused_ms > 0)
 		buf_printf(b, "lease_paused_ms: %llu\n", ull(c->paused_ms));
-	leader = survey_answer_of(s, info.leader);
 	if (leader != NULL)
 		buf_printf(b, "longest_revocation_wait_ms: %.1f\n",
 		           (double)leader->status.leases.wait_us_max / 1000);
@@ -169,7 +163,9 @@ static void put_read_mode(const struct mount *m, struct buf *b)
 void virtual_put_status(const struct mount *m, const struct survey *s, struct buf *b)
 {
 	size_t reachable = 0, shown = 0;
+	struct client_info info;
 
+	client_get_info(m->client, &info);
 	for (size_t i = 0; i < s->n; i++) {
 		reachable += s->nodes[i].reachable && !s->nodes[i].hidden;
 		shown += !s->nodes[i].hidden;
@@ -188,8 +184,8 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 	buf_printf(b, "leader: ");
 	virtual_put_leader(s, b);
 	buf_printf(b, "reachable: %zu of %zu\n", reachable, shown);
-	put_client(m, b);
-	put_cache(m, s, b);
+	put_client(&info, b);
+	put_cache(m, &info, s, b);
 	put_sent_requests(m, b);
 	put_nodes(s, b);
 }

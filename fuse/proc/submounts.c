@@ -39,45 +39,38 @@ static bool is_new_table(FILE *f, struct buf *seen)
 	return true;
 }
 
-/* The table is empty if it is in `seen`; see is_new_table(). */
-static struct mountinfo read_new_table(const char *pid, struct buf *seen)
-{
-	struct mountinfo table;
-	char path[64];
-	FILE *f;
-
-	(void)snprintf(path, sizeof(path), "/proc/%.20s/mountinfo", pid);
-	f = fopen(path, "re");
-	table = mountinfo_read(f != NULL && is_new_table(f, seen) ? f : NULL);
-	if (f != NULL)
-		(void)fclose(f);
-	return table;
-}
-
 /* ---- scanning ---- */
 
 /* Append the path of each mount whose parent is `ours`, from the top of this file system. */
 static void add_children(struct buf *paths, const struct mountinfo_row *ours,
-                         const struct mountinfo_row *rows, size_t n)
+                         const struct mountinfo *t)
 {
 	const size_t len = strlen(ours->path);
 
-	for (size_t i = 0; i < n; i++) {
-		if (strcmp(rows[i].parent_id, ours->id) != 0 ||
-		    strncmp(rows[i].path, ours->path, len) != 0)
+	for (const struct mountinfo_row *row = t->rows; row < t->rows + t->n; row++) {
+		if (strcmp(row->parent_id, ours->id) != 0 ||
+		    strncmp(row->path, ours->path, len) != 0)
 			continue;
-		buf_printf(paths, "%s/%s", ours->root, rows[i].path + len);
+		buf_printf(paths, "%s/%s", ours->root, row->path + len);
 		buf_put_u8(paths, 0);
 	}
 }
 
 static void scan_process(struct linux_mount *m, const char *pid, struct buf *seen)
 {
-	struct mountinfo t = read_new_table(pid, seen);
+	struct mountinfo t;
+	char path[64];
+	FILE *f;
 
+	(void)snprintf(path, sizeof(path), "/proc/%.20s/mountinfo", pid);
+	f = fopen(path, "re");
+	if (f == NULL)
+		return;
+	t = mountinfo_read(is_new_table(f, seen) ? f : NULL);
+	(void)fclose(f);
 	for (size_t i = 0; i < t.n; i++) {
 		if (strcmp(t.rows[i].device, m->submounts.device) == 0)
-			add_children(&m->submounts.paths, &t.rows[i], t.rows, t.n);
+			add_children(&m->submounts.paths, &t.rows[i], &t);
 	}
 	mountinfo_free(&t);
 }

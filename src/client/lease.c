@@ -60,10 +60,9 @@ struct lease_counts lease_get_counts(const struct client_lease *l)
 
 struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino)
 {
-	struct local_lock *k = l->locks;
+	struct local_lock *k;
 
-	while (k != NULL && k->claim.ino != ino)
-		k = k->next;
+	DL_SEARCH_SCALAR(l->locks, k, claim.ino, ino);
 	return k;
 }
 

@@ -1,9 +1,7 @@
 /* Requests: their lists, their deadlines, and how they end. */
 #include "request.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include "../base/check.h"
 #include "../base/mem.h"
 
@@ -213,38 +211,4 @@ void req_end_all(struct requests *rs, int err)
 		if (r->owner == REQ_OF_CALLER)
 			req_end(r, req_is_change(r) && r->maybe ? RFS_EUNKNOWN : err);
 	}
-}
-
-/* ---- the end of a deadline ---- */
-
-/* The error of a request whose deadline has passed: RFS_ENOQUORUM if the request has certainly not
- * taken effect, otherwise RFS_EUNKNOWN. */
-static int outcome_at_deadline(const struct client_req *r)
-{
-	return req_is_change(r) && (r->open_mask != 0 || r->maybe) ? RFS_EUNKNOWN : RFS_ENOQUORUM;
-}
-
-/* Store why a request timed out. An error of the connection explains more than the timeout. */
-static void set_timeout_error(struct requests *rs, const struct client_req *r)
-{
-	if (rs->links->conn_error[0] != '\0')
-		memcpy(rs->core->last_error, rs->links->conn_error, sizeof(rs->core->last_error));
-	else
-		(void)snprintf(rs->core->last_error, sizeof(rs->core->last_error),
-		               "%s: no answer within %llu ms", fs_op_name(r->op->kind),
-		               (unsigned long long)r->timeout_ms);
-}
-
-void req_time_out(struct client_req *r)
-{
-	req_end(r, outcome_at_deadline(r));
-}
-
-struct client_req *req_next_expired(struct requests *rs)
-{
-	struct client_req *r = req_due(rs) <= client_now(rs->core) ? rs->deadlines : NULL;
-
-	if (r != NULL && r->owner == REQ_OF_CALLER)
-		set_timeout_error(rs, r);
-	return r;
 }

@@ -108,13 +108,10 @@ bool req_is_open(const struct client_req *r, const struct link *l);
 /* ---- ending. Only requests of the caller have a callback. ---- */
 
 void req_end(struct client_req *r, int err); /* the next turn calls the callback */
-void req_time_out(struct client_req *r);     /* req_end() with the error for a deadline */
 /* Takes `r`; calls the callback at once. */
 void req_answer(struct client_req *r, const struct fs_result *res);
 void req_drop(struct client_req *r);     /* takes `r`; no callback */
 void req_call_done(struct requests *rs); /* call the callbacks of ended requests */
-/* Returns a request whose deadline has passed, or NULL. The caller must end it. */
-struct client_req *req_next_expired(struct requests *rs);
 /* End all requests with `err`. Changes that may have taken effect end with RFS_EUNKNOWN instead. */
 void req_end_all(struct requests *rs, int err);
 void req_drop_all(struct requests *rs);

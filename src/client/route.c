@@ -2,6 +2,8 @@
 #include "route.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <string.h>
 #include "lock.h"
 
 #define CLIENT_BUSY_MS    10u /* time until a request is repeated after RFS_EBUSYLIMIT */
@@ -33,17 +35,32 @@ void route_link_lost(struct route *rt, struct link *l)
 
 /* ---- deadlines ---- */
 
+/* The error is RFS_ENOQUORUM if the request has certainly not taken effect. */
 void route_time_out(struct route *rt, struct client_req *r)
 {
 	lock_withdraw(rt->session, r);
-	req_time_out(r);
+	req_end(r,
+	        req_is_change(r) && (r->open_mask != 0 || r->maybe) ? RFS_EUNKNOWN : RFS_ENOQUORUM);
+}
+
+/* Store why a request timed out. An error of the connection explains more than the timeout. */
+static void set_timeout_error(struct requests *rs, const struct client_req *r)
+{
+	if (rs->links->conn_error[0] != '\0')
+		memcpy(rs->core->last_error, rs->links->conn_error, sizeof(rs->core->last_error));
+	else
+		(void)snprintf(rs->core->last_error, sizeof(rs->core->last_error),
+		               "%s: no answer within %llu ms", fs_op_name(r->op->kind),
+		               (unsigned long long)r->timeout_ms);
 }
 
 void route_expire(struct route *rt)
 {
-	struct client_req *r;
+	while (req_due(rt->requests) <= client_now(rt->core)) {
+		struct client_req *r = rt->requests->deadlines;
 
-	while ((r = req_next_expired(rt->requests)) != NULL) {
+		if (r->owner == REQ_OF_CALLER)
+			set_timeout_error(rt->requests, r);
 		if (r->owner == REQ_CLOSES_SESSION)
 			req_drop(r);
 		else
