@@ -621,6 +621,14 @@ def test_a_listing_shows_new_names_after_rewinddir(shared):
     d.close()
 
 
+def test_fsync_of_a_directory_succeeds(shared):
+    a, _ = shared.fresh()
+    fd = os.open(a, os.O_RDONLY | os.O_DIRECTORY)
+    os.fsync(fd)
+    os.fdatasync(fd)
+    os.close(fd)
+
+
 def test_a_removed_directory_that_is_still_in_use(env, shared):
     def script(d):
         os.mkdir(d / "gone", 0o750)
