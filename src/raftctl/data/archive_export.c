@@ -49,14 +49,10 @@ static int add_xattr(void *exported, const char *name, const void *value, size_t
 
 static int add_target(struct copying *x, struct exported *f)
 {
-	const struct fs_op op = {.kind = FS_OP_READLINK, .ino = f->value.attr.ino};
-	struct ctl_call call = {0};
-	int rc = ctl_do(x->ctl, &call, &op);
+	char target[FS_PATH_BYTES_MAX + 1];
+	const int rc = ctl_read_link(x->ctl, f->value.attr.ino, target);
 
-	buf_put_u8(&call.data, 0);
-	if (rc == 0)
-		archive_entry_set_symlink(f->entry, (const char *)call.data.data);
-	ctl_call_end(&call);
+	archive_entry_set_symlink(f->entry, target);
 	return rc;
 }
 

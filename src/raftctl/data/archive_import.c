@@ -64,7 +64,7 @@ struct place {
 
 static int change(struct importing *im, const struct fs_op *op)
 {
-	return ctl_change(im->ctl, *op, NULL, &im->result);
+	return ctl_ask(im->ctl, op, &im->result);
 }
 
 /* ---- keys ---- */
@@ -138,7 +138,6 @@ static int create_or_replace(struct importing *im, const struct fs_op *op, struc
 {
 	char name[TEMPORARY_BYTES];
 	struct fs_op move = {.kind = FS_OP_RENAME, .entry = {p.parent, {name}, p.parent, p.name}};
-	struct fs_result ignored;
 	int rc = create_at(im, *op, p);
 
 	if (rc != -EEXIST)
@@ -151,9 +150,9 @@ static int create_or_replace(struct importing *im, const struct fs_op *op, struc
 	rc = change(im, &move);
 	/* The temporary name also remains if both names were the same file already. */
 	if (rc != 0 || im->result.attr.nlink > 1)
-		(void)ctl_change(im->ctl,
-		                 (struct fs_op){FS_OP_UNLINK, .entry = {p.parent, move.entry.name}},
-		                 NULL, &ignored);
+		(void)ctl_ask(im->ctl,
+		              &(struct fs_op){FS_OP_UNLINK, .entry = {p.parent, move.entry.name}},
+		              NULL);
 	return rc;
 }
 

@@ -15,37 +15,37 @@
 
 /* ---- export ---- */
 
-static int get_xattr(struct copying *x, uint64_t ino, const char *name, struct ctl_call *call)
+static int get_xattr(struct copying *x, uint64_t ino, const char *name, struct fs_str *value)
 {
-	return ctl_do(x->ctl, call,
-	              &(struct fs_op){FS_OP_GETXATTR, .ino = ino, .xattr.name = fs_str_of(name)});
+	const struct fs_op op = {FS_OP_GETXATTR, .ino = ino, .xattr.name = fs_str_of(name)};
+	struct fs_result result;
+	const int rc = ctl_ask(x->ctl, &op, &result);
+
+	*value = (struct fs_str){result.data, result.data_len};
+	return rc;
 }
 
 static int describe_table_key(struct copying *x, struct archive_entry *e, uint64_t ino)
 {
-	struct ctl_call call = {0};
-	const int rc = get_xattr(x, ino, FS_XATTR_KEY, &call);
-	const struct fs_str path = etcd_path_of(
-	        (struct fs_str){(const char *)call.data.data, (uint32_t)call.data.len});
+	struct fs_str key;
+	const int rc = get_xattr(x, ino, FS_XATTR_KEY, &key);
+	const struct fs_str path = etcd_path_of(key);
 	const size_t skipped = x->is_in_table && x->root_len > 0 ? x->root_len + 1 : 0;
 
 	if (rc == 0 && path.len >= skipped)
 		archive_entry_xattr_add_entry(e, XATTR_PATH, path.p + skipped, path.len - skipped);
 	else if (rc == -E2BIG)
 		archive_missing(x, archive_key(x), "the whole key", "it has more than 64 KiB");
-	ctl_call_end(&call);
 	return rc == -E2BIG || rc == -ENODATA ? 0 : rc;
 }
 
 int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t ino)
 {
-	struct ctl_call call = {0};
-	struct fs_str name;
-	int rc = get_xattr(x, ino, FS_XATTR_SPELLING, &call);
+	struct fs_str spelling, name;
+	int rc = get_xattr(x, ino, FS_XATTR_SPELLING, &spelling);
 
 	if (rc == 0)
-		archive_entry_xattr_add_entry(e, XATTR_SPELLING, call.data.data, call.data.len);
-	ctl_call_end(&call);
+		archive_entry_xattr_add_entry(e, XATTR_SPELLING, spelling.p, spelling.len);
 	if (rc == 0 && key_table_has_path(fs_str_of(archive_key(x)), &name))
 		rc = describe_table_key(x, e, ino);
 	/* An import stores these files last, so no other name can be a link to them. */
@@ -148,17 +148,16 @@ static int find_file(struct ctl *ctl, struct fs_str key, struct fs_attr *attr)
 
 static int put_key(struct ctl *ctl, struct etcd_range key, const struct buf *value)
 {
-	struct fs_result result;
 	struct buf steps = {0};
 	int rc;
 
 	etcd_step_put(&steps, &(struct etcd_step){
 	                              ETCD_PUT, key,
 	                              .value = {(const char *)value->data, (uint32_t)value->len}});
-	rc = ctl_change(ctl,
-	                (struct fs_op){FS_OP_ETCD_CHANGE, FS_F_ANY_KEY,
-	                               .etcd = {steps.data, (uint32_t)steps.len, .mode = 0600}},
-	                NULL, &result);
+	rc = ctl_ask(ctl,
+	             &(struct fs_op){FS_OP_ETCD_CHANGE, FS_F_ANY_KEY,
+	                             .etcd = {steps.data, (uint32_t)steps.len, .mode = 0600}},
+	             NULL);
 	buf_free(&steps);
 	return rc;
 }

@@ -40,7 +40,7 @@ static int flush_staged(struct sending *s)
 	for (size_t i = 0; i < s->n;) {
 		const struct fs_op op = {FS_OP_STAGE,
 		                         .txn = {rest.p, (uint32_t)reader_left(&rest)}};
-		const int rc = ctl_interrupted() ? -EINTR : ctl_change(s->d->ctl, op, NULL, &res);
+		const int rc = ctl_interrupted() ? -EINTR : ctl_ask(s->d->ctl, &op, &res);
 
 		if (rc != 0 || res.value == 0)
 			return rc != 0 ? rc : RFS_EPROTO;
@@ -147,7 +147,7 @@ static int send_plan(struct sending *s)
 	}
 	if (rc != 0 || ctl_interrupted())
 		return deploy_failed(d, d->top, rc != 0 ? rc : -EINTR);
-	rc = ctl_change(d->ctl, op, NULL, &res);
+	rc = ctl_ask(d->ctl, &op, &res);
 	(void)progress_end(&d->x->progress);
 	d->index = rc == 0 ? res.index : 0;
 	if (rc == RFS_EUNKNOWN || rc == RFS_ESESSION || rc == -EINTR)

@@ -68,12 +68,23 @@ int ctl_do(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 
 int ctl_ask(struct ctl *ctl, const struct fs_op *op, struct fs_result *result)
 {
+	static struct ctl_call latest;
 	struct ctl_call call = {0};
 	const int rc = ctl_do(ctl, &call, op);
 
+	ctl_call_end(&latest); /* not earlier, because `op` may point into it */
+	latest = call;
 	if (result != NULL)
 		*result = call.result;
-	ctl_call_end(&call);
+	return rc;
+}
+
+int ctl_ask_data(struct ctl *ctl, const struct fs_op *op, struct reader *data)
+{
+	struct fs_result result;
+	const int rc = ctl_ask(ctl, op, &result);
+
+	*data = reader_of(result.data, rc == 0 ? result.data_len : 0);
 	return rc;
 }
 
@@ -83,6 +94,21 @@ void ctl_call_end(struct ctl_call *call)
 		client_cancel(call->req);
 	buf_free(&call->data);
 	*call = (struct ctl_call){0};
+}
+
+bool ctl_next_page(struct ctl *ctl, struct ctl_pages *p)
+{
+	const bool was_last = p->call.result.value == 1;
+
+	ctl_call_end(&p->call);
+	if (p->rc == 0 && p->page.bad)
+		p->rc = RFS_EPROTO;
+	if (p->rc != 0 || was_last)
+		return false;
+	p->rc = ctl_do(ctl, &p->call, &p->op);
+	p->page = reader_of(p->call.data.data, p->rc == 0 ? p->call.data.len : 0);
+	p->op.past.cursor = past_cursor_get(&p->page);
+	return true;
 }
 
 /* ---- keys ---- */

@@ -11,7 +11,7 @@
 #include "../core/output.h"
 #include "../../client/uv/client_uv.h"
 #include "../../client/uv/local_source.h"
-#include "condition.h"
+#include "call.h"
 #include "failure.h"
 #include "list_dir.h"
 
@@ -303,11 +303,10 @@ static int connect_and_measure(struct bench *b)
 static int remove_keys(struct bench *b)
 {
 	const struct fs_op op = {FS_OP_DELETE, FS_F_RECURSIVE, .path = fs_str_of(b->dir)};
-	struct fs_result result;
 	int rc;
 
 	ctl_forget_interrupt();
-	rc = ctl_change(b->ctl, op, NULL, &result);
+	rc = ctl_ask(b->ctl, &op, NULL);
 	if (rc == 0 || rc == -ENOENT || (rc == -EACCES && b->inos[0] == 0)) /* no key was created */
 		return CTL_DONE;
 	return ctl_error(b->ctl, ctl_exit_of(rc),

@@ -81,11 +81,10 @@ static void keep_key(struct holding *h)
 static void remove_key(struct holding *h)
 {
 	const struct fs_op op = {.kind = FS_OP_REMOVE_OWNED, .ino = h->ino};
-	struct fs_result result;
 	int rc;
 
 	ctl_forget_interrupt(); /* only another signal interrupts the removal */
-	rc = ctl_change(h->ctl, op, NULL, &result);
+	rc = ctl_ask(h->ctl, &op, NULL);
 	if (rc != 0 && rc != -ENOENT && rc != RFS_ESESSION)
 		(void)ctl_error(h->ctl, CTL_NO,
 		                "%s: cannot remove the key: %s. It vanishes when the session ends",

@@ -50,70 +50,82 @@ static json_t *json_of(const struct fs_quota *q)
 
 	ctl_json_set_bytes(o, "key", q->path.len > 0 ? q->path.p : "/",
 	                   q->path.len > 0 ? q->path.len : 1);
-	if (q->bytes_max != 0)
-		(void)json_object_set_new(o, "bytes_max", json_integer((json_int_t)q->bytes_max));
-	if (q->inodes_max != 0)
-		(void)json_object_set_new(o, "inodes_max", json_integer((json_int_t)q->inodes_max));
+	ctl_json_set_nonzero(o, "bytes_max", q->bytes_max);
+	ctl_json_set_nonzero(o, "inodes_max", q->inodes_max);
 	return o;
 }
 
-/* Print the quota of `key`, or all quotas if that is NULL. */
-static int print_quotas(const struct ctl *ctl, const struct ctl_call *call, const char *key)
+static int list_quotas(struct ctl *ctl)
 {
-	struct fs_str path = fs_str_of(key != NULL ? key + (key[0] == '/') : "");
-	struct reader r = reader_of(call->data.data, call->data.len);
 	struct fs_quota *all = NULL, q;
-	json_t *list = json_array();
 	size_t n = 0, cap = 0;
+	struct reader r;
+	const int rc = ctl_ask_data(ctl, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+	json_t *list;
 
+	if (rc != 0)
+		return ctl_failed(ctl, "/", rc, false);
 	while (fs_quota_next(&r, &q)) {
-		if (key != NULL && fs_str_cmp(q.path, path) != 0)
-			continue;
 		all = mem_grow(all, &cap, n + 1, sizeof(*all));
 		all[n++] = q;
 	}
 	if (n > 0)
 		qsort(all, n, sizeof(*all), by_path);
+	list = ctl->args.json ? json_array() : NULL;
 	for (size_t i = 0; i < n; i++) {
-		if (ctl->args.json)
+		if (list != NULL)
 			(void)json_array_append_new(list, json_of(&all[i]));
 		else
 			print_quotas_text(&all[i]);
 	}
-	if (ctl->args.json && (key == NULL || n > 0))
-		ctl_json_print(json_incref(key == NULL ? list : json_array_get(list, 0)));
-	json_decref(list);
+	if (list != NULL)
+		ctl_json_print(list);
 	free(all);
-	return key == NULL || n > 0 ? CTL_DONE : ctl_error(ctl, CTL_NO, "%s: has no quota", key);
+	return CTL_DONE;
+}
+
+/* Find the quota of `key`. q->path.p NULL: there is none. Returns an exit code. */
+static int find_quota(struct ctl *ctl, const char *key, struct fs_quota *q)
+{
+	struct reader r;
+	const int rc = ctl_ask_data(ctl, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+
+	while (fs_quota_next(&r, q))
+		if (fs_str_cmp(q->path, fs_str_of(key + (key[0] == '/'))) == 0)
+			return CTL_DONE;
+	*q = (struct fs_quota){0};
+	return rc == 0 ? CTL_DONE : ctl_failed(ctl, key, rc, false);
 }
 
 /* The list lacks the quotas of closed directories, which must not look as if they had none. */
 static int check_readable(struct ctl *ctl, const char *key)
 {
 	struct own_rights r;
-	int status = own_rights_get_for_prefix(ctl, &r, key + (key[0] == '/'));
+	int status = ctl_check_key(ctl, key);
 
+	if (status != CTL_DONE)
+		return status;
+	status = own_rights_get_for_prefix(ctl, &r, key + (key[0] == '/'));
 	if (status == CTL_DONE && access_level_of_path(r.view, fs_str_of(key)) < ACCESS_READ)
 		status = ctl_refuse_right(ctl, "quota", ACCESS_READ, key);
 	own_rights_free(&r);
 	return status;
 }
 
-static int show_quotas(struct ctl *ctl, const char *key)
+static int show_quota(struct ctl *ctl, const char *key)
 {
-	const struct fs_op op = {.kind = FS_OP_QUOTA_LIST};
-	struct ctl_call call = {0};
-	int rc = key == NULL || is_root(key) ? 0 : ctl_check_key(ctl, key);
+	struct fs_quota q;
+	int status = is_root(key) ? CTL_DONE : check_readable(ctl, key);
 
-	if (rc == 0 && key != NULL && !is_root(key))
-		rc = check_readable(ctl, key);
-	if (rc != 0)
-		return rc;
-	rc = ctl_do(ctl, &call, &op);
-	rc = rc == 0 ? print_quotas(ctl, &call, key)
-	             : ctl_failed(ctl, key != NULL ? key : "/", rc, false);
-	ctl_call_end(&call);
-	return rc;
+	if (status != CTL_DONE || (status = find_quota(ctl, key, &q)) != CTL_DONE)
+		return status;
+	if (q.path.p == NULL)
+		return ctl_error(ctl, CTL_NO, "%s: has no quota", key);
+	if (ctl->args.json)
+		ctl_json_print(json_of(&q));
+	else
+		print_quotas_text(&q);
+	return CTL_DONE;
 }
 
 /* ---- set and remove ---- */
@@ -121,22 +133,13 @@ static int show_quotas(struct ctl *ctl, const char *key)
 /* 'quota set' replaces both limits. Ask before it removes the one that was not given. */
 static int confirm_removed_limit(struct ctl *ctl, const char *key, bool omits_bytes)
 {
-	const struct fs_str path = fs_str_of(key + (key[0] == '/'));
 	const char *name = omits_bytes ? "bytes" : "inodes";
-	struct ctl_call call = {0};
-	const int rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
-	struct reader r = reader_of(call.data.data, call.data.len);
 	struct fs_quota q;
-	uint64_t limit = 0;
+	const int status = find_quota(ctl, key, &q);
+	const uint64_t limit = omits_bytes ? q.bytes_max : q.inodes_max;
 
-	while (rc == 0 && fs_quota_next(&r, &q))
-		if (fs_str_cmp(q.path, path) == 0)
-			limit = omits_bytes ? q.bytes_max : q.inodes_max;
-	ctl_call_end(&call);
-	if (rc != 0)
-		return ctl_failed(ctl, key, rc, false);
 	if (limit == 0)
-		return CTL_DONE;
+		return status;
 	return ctl_confirm(ctl,
 	                   "%s: this also removes the limit of %" PRIu64
 	                   " %s. To keep it, add --%s %" PRIu64,
@@ -166,7 +169,7 @@ static int change_quota(struct ctl *ctl, const char *key, uint64_t bytes, uint64
 		rc = confirm_removed_limit(ctl, key, bytes == 0);
 	if (rc != 0)
 		return rc;
-	rc = ctl_change(ctl, op, NULL, &result);
+	rc = ctl_ask(ctl, &op, &result);
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (reasons[i].code == rc)
 			return ctl_error(ctl, CTL_NO, "%s: %s", key, reasons[i].text);
@@ -208,11 +211,13 @@ static int quota_run(struct ctl *ctl)
 		        ctl, "the subcommand of quota must be list, get, set or remove", verb);
 	if (is_list != (key == NULL))
 		return ctl_usage_error(ctl, is_list ? "too many arguments" : "missing KEY", NULL);
-	if (!is_list && (status = ctl_take_key(ctl, &key, CTL_KEY_EXISTING)) != CTL_DONE)
+	if (is_list)
+		return list_quotas(ctl);
+	if ((status = ctl_take_key(ctl, &key, CTL_KEY_EXISTING)) != CTL_DONE)
 		return status;
 	if (is_set)
 		return set_quota(ctl, key);
-	return strcmp(verb, "remove") == 0 ? change_quota(ctl, key, 0, 0) : show_quotas(ctl, key);
+	return strcmp(verb, "remove") == 0 ? change_quota(ctl, key, 0, 0) : show_quota(ctl, key);
 }
 
 static const struct ctl_option options[] = {

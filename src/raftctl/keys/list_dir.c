@@ -48,12 +48,10 @@ int ctl_find_table(struct ctl *ctl, struct fs_attr *table)
 
 int ctl_read_link(struct ctl *ctl, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1])
 {
-	struct ctl_call call = {0};
-	const int rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_READLINK, .ino = ino});
+	struct reader r;
+	const int rc = ctl_ask_data(ctl, &(struct fs_op){.kind = FS_OP_READLINK, .ino = ino}, &r);
 
-	(void)snprintf(target, FS_PATH_BYTES_MAX + 1, "%.*s", (int)call.data.len,
-	               call.data.len > 0 ? (const char *)call.data.data : "");
-	ctl_call_end(&call);
+	(void)snprintf(target, FS_PATH_BYTES_MAX + 1, "%.*s", (int)reader_left(&r), r.p);
 	return rc;
 }
 
@@ -102,26 +100,23 @@ void ctl_dir_sort(struct ctl_dir *dir)
 int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir)
 {
 	struct fs_op op = {.kind = FS_OP_READDIR, .ino = ino, .list = {.bytes_max = PAGE_BYTES}};
+	struct fs_result page;
 	int rc;
 
 	do {
-		struct ctl_call call = {0};
 		struct fs_dirent e;
 		struct reader r;
 
-		rc = ctl_do(ctl, &call, &op);
-		r = reader_of(call.data.data, call.data.len);
+		rc = ctl_ask(ctl, &op, &page);
+		r = reader_of(page.data, page.data_len);
 		op.list.after = 0;
 		while (rc == 0 && fs_dirent_next(&r, &e)) {
 			if (e.attr.ino != 0) /* a page of the past may have only a cookie */
 				ctl_dir_add(dir, e.name, &e.attr);
 			op.list.after = e.cookie;
 		}
-		if (call.result.value == 1) /* that was the last entry */
-			op.list.after = 0;
 		rc = r.bad ? RFS_EPROTO : rc;
-		ctl_call_end(&call);
-	} while (rc == 0 && op.list.after != 0);
+	} while (rc == 0 && op.list.after != 0 && page.value != 1); /* 1: the last page */
 	ctl_dir_sort(dir);
 	return rc;
 }

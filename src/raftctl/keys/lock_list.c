@@ -12,16 +12,14 @@
 #define PAGE_BYTES 262144u
 
 /* Ask for the requesters if the cluster has them. Its version is known after the first reply. */
-static int read_page(struct ctl *ctl, struct ctl_call *call, struct fs_op *op)
+static int read_page(struct ctl *ctl, struct fs_op *op, struct reader *page)
 {
-	const int rc = ctl_do(ctl, call, op);
+	const int rc = ctl_ask_data(ctl, op, page);
 
 	if (rc != 0 || op->flags != 0 || client_protocol_version(ctl->client) < FS_VERSION_0_3)
 		return rc;
-	ctl_call_end(call);
-	*call = (struct ctl_call){0};
 	op->flags = FS_F_EACH;
-	return ctl_do(ctl, call, op);
+	return ctl_ask_data(ctl, op, page);
 }
 
 int lock_list_get(struct lock_list *all, uint64_t session)
@@ -31,14 +29,12 @@ int lock_list_get(struct lock_list *all, uint64_t session)
 	int rc;
 
 	do {
-		struct ctl_call call = {0};
 		struct named_lock l = {0};
 		struct reader r;
 
 		has_more = false;
-		rc = read_page(all->ctl, &call, &op);
-		r = reader_of(call.data.data, call.data.len);
-		while (rc == 0 && fs_lock_next(&r, &l.lock)) {
+		rc = read_page(all->ctl, &op, &r);
+		while (fs_lock_next(&r, &l.lock)) {
 			struct past_stamp who = {0};
 
 			if (op.flags != 0 && !past_stamp_next(&r, &who))
@@ -53,7 +49,6 @@ int lock_list_get(struct lock_list *all, uint64_t session)
 			past_stamp_put(&all->at[all->n++].who, &who);
 		}
 		rc = r.bad ? RFS_EPROTO : rc;
-		ctl_call_end(&call);
 	} while (rc == 0 && has_more);
 	all->nameless = all->n;
 	return rc;

@@ -26,13 +26,10 @@ int own_rights_decode(const struct ctl *ctl, const struct fs_result *result, str
 
 int own_rights_get(struct ctl *ctl, struct own_rights *r)
 {
-	struct ctl_call call = {0};
-	int rc;
+	struct fs_result result;
 
-	(void)ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
-	rc = own_rights_decode(ctl, &call.result, r);
-	ctl_call_end(&call);
-	return rc;
+	(void)ctl_ask(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &result);
+	return own_rights_decode(ctl, &result, r);
 }
 
 void own_rights_free(struct own_rights *r)

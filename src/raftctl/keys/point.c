@@ -23,14 +23,10 @@ int ctl_past_failed(struct ctl *ctl, const char *key, int code, bool change)
 
 int ctl_past_status(struct ctl *ctl, struct past_status *st)
 {
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_PAST_LIST});
-	struct reader r = reader_of(call.data.data, call.data.len);
+	struct reader r;
+	const int rc = ctl_ask_data(ctl, &(struct fs_op){.kind = FS_OP_PAST_LIST}, &r);
 
-	if (rc == 0 && !past_status_next(&r, st))
-		rc = RFS_EPROTO;
-	ctl_call_end(&call);
-	return rc;
+	return rc == 0 && !past_status_next(&r, st) ? RFS_EPROTO : rc;
 }
 
 int ctl_need_history(struct ctl *ctl, struct past_status *st)
@@ -75,15 +71,10 @@ int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, 
 int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found)
 {
 	const struct fs_op op = when_find_op(w);
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &op);
-	struct reader r = reader_of(call.data.data, call.data.len);
+	struct reader r;
+	const int rc = ctl_ask_data(ctl, &op, &r);
 
-	if (rc == 0 && !past_point_next(&r, found))
-		rc = RFS_EPROTO;
-	found->name = found->stamp.author = FS_STR("");
-	ctl_call_end(&call);
-	return rc;
+	return rc == 0 && !past_point_next(&r, found) ? RFS_EPROTO : rc;
 }
 
 int ctl_point_failed(struct ctl *ctl, const char *text, int code)
@@ -159,15 +150,10 @@ static int find_exact_point(struct ctl *ctl, const char *text, const struct when
 	int rc;
 
 	do {
-		struct ctl_call call = {0};
-		const int err = ctl_do(ctl, &call, &s.op);
+		struct fs_result page;
 
-		rc = exact_search_take(&s,
-		                       &(struct fs_result){.err = err,
-		                                           .value = call.result.value,
-		                                           .data = call.data.data,
-		                                           .data_len = (uint32_t)call.data.len});
-		ctl_call_end(&call);
+		(void)ctl_ask(ctl, &s.op, &page);
+		rc = exact_search_take(&s, &page);
 	} while (rc == 1);
 	*point = s.at;
 	if (rc != 0)

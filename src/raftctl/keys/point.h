@@ -22,7 +22,8 @@ void ctl_set_point_key(const char *key, bool is_prefix);
  * "now" and the future are PAST_NOW. The point has EXACT_BETWEEN if the key has not changed since, and
  * only the present shows it. Returns an exit code. */
 int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64_t *point);
-/* Execute when_find_op(). The strings of `found` are empty. Errors: those of ctl_wait(). */
+/* Execute when_find_op(). The strings of `found` are valid until the next ctl_ask().
+ * Errors: those of ctl_wait(). */
 int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found);
 /* Print why ctl_ask_point() has failed for `text`. Returns the exit code. */
 int ctl_point_failed(struct ctl *ctl, const char *text, int code);

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include <sys/param.h>
-#include "condition.h"
+#include "call.h"
 
 int ctl_stage(struct ctl *ctl, struct file_step put, uint64_t *ino)
 {
@@ -16,9 +16,9 @@ int ctl_stage(struct ctl *ctl, struct file_step put, uint64_t *ino)
 		put.data = (struct fs_str){rest.p, MIN(rest.len, STAGING_PIECE_BYTES)};
 		buf_clear(&step);
 		file_step_put(&step, &put);
-		rc = ctl_change(ctl,
-		                (struct fs_op){FS_OP_STAGE, .txn = {step.data, (uint32_t)step.len}},
-		                NULL, &res);
+		rc = ctl_ask(ctl,
+		             &(struct fs_op){FS_OP_STAGE, .txn = {step.data, (uint32_t)step.len}},
+		             &res);
 		if (rc == 0)
 			*ino = put.ino = res.attr.ino;
 		put.kind = FILE_STEP_APPEND;
@@ -31,6 +31,5 @@ int ctl_stage(struct ctl *ctl, struct file_step put, uint64_t *ino)
 void ctl_unstage(struct ctl *ctl, uint64_t ino)
 {
 	if (ino != 0 && ctl->shell != NULL)
-		(void)ctl_change(ctl, (struct fs_op){FS_OP_RELEASE, .ino = ino}, NULL,
-		                 &(struct fs_result){0});
+		(void)ctl_ask(ctl, &(struct fs_op){FS_OP_RELEASE, .ino = ino}, NULL);
 }

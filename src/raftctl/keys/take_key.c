@@ -36,30 +36,22 @@ static int find_key(struct ctl *ctl, const char *text)
 /* Whether `key` has existed just before one of the changes that the history has for it. */
 static bool is_in_history(struct ctl *ctl, const char *key)
 {
-	struct fs_op op = {FS_OP_PAST_CHANGES, FS_F_EACH, .past = {fs_str_of(key), .to = PAST_NOW}};
-	bool is_found = false, has_ended;
+	struct ctl_pages p = {
+	        .op = {FS_OP_PAST_CHANGES, FS_F_EACH, .past = {fs_str_of(key), .to = PAST_NOW}}};
 	struct past_status st;
+	struct past_change c;
 
-	has_ended =
-	        ctl->read_local != NULL || ctl_past_status(ctl, &st) != 0 || st.oldest_index == 0;
-	op.past.from = has_ended ? 0 : st.oldest_index;
-	while (!has_ended && !is_found) {
-		struct ctl_call call = {0};
-		struct past_change c;
-		struct reader r;
-
-		has_ended = ctl_do(ctl, &call, &op) != 0 || call.result.value == 1;
-		r = reader_of(call.data.data, call.data.len);
-		op.past.cursor = past_cursor_get(&r);
-		while (!is_found && past_change_next(&r, &c)) {
+	if (ctl->read_local != NULL || ctl_past_status(ctl, &st) != 0 || st.oldest_index == 0)
+		return false;
+	p.op.past.from = st.oldest_index;
+	while (ctl_next_page(ctl, &p)) {
+		while (p.rc == 0 && past_change_next(&p.page, &c)) {
 			ctl->at = c.from;
-			is_found = find_key(ctl, key) == 0;
+			p.rc = find_key(ctl, key) == 0;
 			ctl->at = 0;
 		}
-		has_ended |= r.bad;
-		ctl_call_end(&call);
 	}
-	return is_found;
+	return p.rc == 1;
 }
 
 /* The command will not use the file that the user has probably meant. That is an error, unless the

@@ -50,15 +50,15 @@ static uint32_t piece_of(uint64_t from, uint64_t end)
 /* ---- getting ---- */
 
 /* Run `op`, which reads a file. Error: -EAGAIN if the file has changed since `attr` was read. */
-static int read_file(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op,
-                     const struct fs_attr *attr)
+static int read_file(struct ctl *ctl, const struct fs_op *op, const struct fs_attr *attr,
+                     struct fs_result *result)
 {
-	int rc = ctl_do(ctl, call, op);
+	int rc = ctl_ask(ctl, op, result);
 
 	/* The file was removed. The key may name another file now, so the caller tries again. */
 	if (ctl->at == 0 && (rc == -ENOENT || rc == -ESTALE))
 		return -EAGAIN;
-	if (rc == 0 && (!call->result.has_attr || call->result.attr.version != attr->version))
+	if (rc == 0 && (!result->has_attr || result->attr.version != attr->version))
 		return -EAGAIN;
 	return rc;
 }
@@ -69,11 +69,10 @@ static int find_data(struct ctl *ctl, const struct fs_attr *attr, uint32_t flags
 {
 	const struct fs_op op = {
 	        .kind = FS_OP_SEEK, .ino = attr->ino, .range = {.offset = *at}, .flags = flags};
-	struct ctl_call call = {0};
-	int rc = read_file(ctl, &call, &op, attr);
+	struct fs_result found;
+	int rc = read_file(ctl, &op, attr, &found);
 
-	*at = rc == 0 ? call.result.value : attr->size;
-	ctl_call_end(&call);
+	*at = rc == 0 ? found.value : attr->size;
 	return rc == -ENXIO ? 0 : rc;
 }
 
@@ -82,7 +81,7 @@ static int read_rest(struct ctl *ctl, struct ctl_value *v, uint64_t at, struct r
 {
 	const struct fs_op look = {.kind = FS_OP_GETATTR, .ino = v->attr.ino};
 	struct fs_op op = {.kind = FS_OP_READ, .ino = v->attr.ino};
-	struct ctl_call call = {0};
+	struct fs_result piece;
 	uint64_t end = at; /* offset of the next hole */
 	int rc = 0;
 
@@ -98,21 +97,18 @@ static int read_rest(struct ctl *ctl, struct ctl_value *v, uint64_t at, struct r
 		}
 		op.range.offset = at;
 		op.range.size = piece_of(at, end);
-		rc = read_file(ctl, &call, &op, &v->attr);
-		if (rc == 0 && call.data.len != op.range.size)
+		rc = read_file(ctl, &op, &v->attr, &piece);
+		if (rc == 0 && piece.data_len != op.range.size)
 			rc = -EAGAIN;
-		if (rc == 0 && fwrite(call.data.data, 1, call.data.len, v->file) != op.range.size)
+		if (rc == 0 && fwrite(piece.data, 1, piece.data_len, v->file) != op.range.size)
 			rc = set_local_error(err, "temporary file");
-		ctl_call_end(&call);
 		at += op.range.size;
 	}
-	if (rc == 0 &&
-	    (fflush(v->file) != 0 || ftruncate(fileno(v->file), (off_t)v->attr.size) != 0))
+	if (rc != 0)
+		return rc;
+	if (fflush(v->file) != 0 || ftruncate(fileno(v->file), (off_t)v->attr.size) != 0)
 		return set_local_error(err, "temporary file");
-	if (rc == 0)
-		rc = read_file(ctl, &call, &look, &v->attr); /* fails if the file has changed */
-	ctl_call_end(&call);
-	return rc;
+	return read_file(ctl, &look, &v->attr, &piece); /* fails if the file has changed */
 }
 
 int ctl_value_finish(struct ctl *ctl, struct ctl_call *get, struct ctl_value *v,
@@ -325,7 +321,6 @@ static int write_rest(struct ctl *ctl, uint64_t ino, int fd, uint64_t at, bool s
 {
 	struct fs_op op = {.kind = FS_OP_WRITE, .ino = ino, .write = {.offset = at, .data = piece}};
 	uint64_t end = sparse ? at : UINT64_MAX; /* offset of the next hole in `fd` */
-	struct fs_result result;
 	int rc = 0;
 
 	while (rc == 0) {
@@ -339,7 +334,7 @@ static int write_rest(struct ctl *ctl, uint64_t ino, int fd, uint64_t at, bool s
 		if (n <= 0)
 			return (int)n;
 		op.write.data_len = (uint32_t)n;
-		rc = ctl_change(ctl, op, NULL, &result);
+		rc = ctl_ask(ctl, &op, NULL);
 		op.write.offset += op.write.data_len;
 	}
 	if (rc != -ENXIO)
@@ -348,7 +343,7 @@ static int write_rest(struct ctl *ctl, uint64_t ino, int fd, uint64_t at, bool s
 	        .kind = FS_OP_SETATTR,
 	        .ino = ino,
 	        .attr = {.valid = FS_SET_SIZE, .size = (uint64_t)lseek(fd, 0, SEEK_END)}};
-	return ctl_change(ctl, op, NULL, &result);
+	return ctl_ask(ctl, &op, NULL);
 }
 
 int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *err)
@@ -457,11 +452,10 @@ static int upload(struct ctl *ctl, const struct ctl_put *put, int fd, bool spars
 
 	if (rc != 0 && rc != RFS_EUNKNOWN && rc != RFS_ESESSION) {
 		uint64_t timeout_ms = ctl->timeout_ms;
-		struct fs_result ignored;
 
 		ctl_forget_interrupt();
 		ctl->timeout_ms = timeout_ms < DISCARD_MS ? timeout_ms : DISCARD_MS;
-		(void)ctl_change(ctl, discard, NULL, &ignored);
+		(void)ctl_ask(ctl, &discard, NULL);
 		ctl->timeout_ms = timeout_ms;
 	}
 	if (caught)

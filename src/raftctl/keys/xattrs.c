@@ -47,17 +47,15 @@ int xattrs_set(struct ctl *ctl, uint64_t ino, const char *name, const void *valu
 	        .kind = FS_OP_SETXATTR,
 	        .ino = ino,
 	        .xattr = {.name = fs_str_of(name), .value = value, .value_len = (uint32_t)len}};
-	struct fs_result result;
 
-	return len <= FS_XATTR_BYTES_MAX ? ctl_change(ctl, op, NULL, &result) : -E2BIG;
+	return len <= FS_XATTR_BYTES_MAX ? ctl_ask(ctl, &op, NULL) : -E2BIG;
 }
 
 int xattrs_remove(struct ctl *ctl, uint64_t ino, const char *name)
 {
 	const struct fs_op op = {
 	        .kind = FS_OP_REMOVEXATTR, .ino = ino, .xattr.name = fs_str_of(name)};
-	struct fs_result result;
-	int rc = ctl_change(ctl, op, NULL, &result);
+	int rc = ctl_ask(ctl, &op, NULL);
 
 	return rc == -ENODATA ? 0 : rc;
 }
@@ -94,9 +92,8 @@ int xattrs_copy_all(struct ctl *ctl, const struct fs_attr *old, uint64_t ino)
 	                            .mode = old->mode,
 	                            .uid = old->uid,
 	                            .gid = old->gid}};
-	struct fs_result result;
 	char ttl[24];
-	int rc = ctl_change(ctl, op, NULL, &result);
+	int rc = ctl_ask(ctl, &op, NULL);
 
 	if (rc == 0) /* the file may have inherited a list from its directory */
 		rc = xattrs_remove(ctl, ino, ACL_XATTR_ACCESS);
@@ -104,7 +101,7 @@ int xattrs_copy_all(struct ctl *ctl, const struct fs_attr *old, uint64_t ino)
 		rc = xattrs_each(ctl, old->ino, copy_xattr, &(struct target){ctl, ino, old->mode});
 	op.attr.valid = FS_SET_MODE;
 	if (rc == 0)
-		rc = ctl_change(ctl, op, NULL, &result);
+		rc = ctl_ask(ctl, &op, NULL);
 	if (rc != 0 || old->ttl_s == 0)
 		return rc;
 	(void)snprintf(ttl, sizeof(ttl), "%" PRIu64, old->ttl_s);

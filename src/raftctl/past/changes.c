@@ -6,26 +6,15 @@
 static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flags,
                       past_change_cb *cb, void *ctx)
 {
-	struct fs_op op = {FS_OP_PAST_CHANGES, flags,
-	                   .past = {.path = fs_str_of(q->key), .from = q->from, .to = q->to}};
-	bool has_ended = false;
-	int rc = 0;
+	struct ctl_pages p = {
+	        .op = {FS_OP_PAST_CHANGES, flags,
+	               .past = {.path = fs_str_of(q->key), .from = q->from, .to = q->to}}};
+	struct past_change c;
 
-	while (rc == 0 && !has_ended) {
-		struct ctl_call call = {0};
-		struct past_change c;
-		struct reader r;
-
-		rc = ctl_do(ctl, &call, &op);
-		r = reader_of(call.data.data, call.data.len);
-		op.past.cursor = past_cursor_get(&r);
-		while (rc == 0 && past_change_next(&r, &c))
-			rc = cb(&c, ctx);
-		rc = rc == 0 && r.bad ? RFS_EPROTO : rc;
-		has_ended = call.result.value == 1;
-		ctl_call_end(&call);
-	}
-	return rc;
+	while (ctl_next_page(ctl, &p))
+		while (p.rc == 0 && past_change_next(&p.page, &c))
+			p.rc = cb(&c, ctx);
+	return p.rc;
 }
 
 int past_read_changes(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
@@ -40,26 +29,32 @@ int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb 
 
 /* ---- points ---- */
 
+static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_points *out)
+{
+	struct reader r;
+	int rc = ctl_ask_data(ctl, op, &r);
+
+	out->n = 0;
+	if (rc == 0 && !past_status_next(&r, &(struct past_status){0}))
+		rc = RFS_EPROTO;
+	while (rc == 0 && out->n < PAST_POINTS_PAGE && past_point_next(&r, &out->at[out->n]))
+		out->n++;
+	return rc;
+}
+
 int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out)
 {
 	const struct fs_op op = {
 	        FS_OP_PAST_LIST,
 	        .past = {.to = newest == PAST_NOW ? 0 : newest + 1, .count = PAST_POINTS_PAGE}};
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &op);
-	struct reader r = reader_of(call.data.data, call.data.len);
-	struct past_status status;
 
-	out->n = 0;
-	if (rc == 0 && !past_status_next(&r, &status))
-		rc = RFS_EPROTO;
-	while (rc == 0 && out->n < PAST_POINTS_PAGE && past_point_next(&r, &out->at[out->n])) {
-		struct past_point *p = &out->at[out->n++];
+	return list_points(ctl, &op, out);
+}
 
-		p->name = p->stamp.author = p->stamp.program = p->stamp.user = FS_STR("");
-	}
-	ctl_call_end(&call);
-	return rc;
+int past_read_snapshots(struct ctl *ctl, struct past_points *out)
+{
+	_Static_assert(PAST_NAMES_MAX <= PAST_POINTS_PAGE, "all snapshots fit into a page");
+	return list_points(ctl, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES}, out);
 }
 
 struct past_step past_step_of(const struct past_point *from, const struct past_point *to)

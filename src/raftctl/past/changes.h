@@ -14,14 +14,15 @@ struct past_query {
 
 #define PAST_POINTS_PAGE 128u
 
-/* Neighbouring points, the newest first. They have no strings. */
+/* The strings of these points are valid until the next ctl_ask(). */
 struct past_points {
 	struct past_point at[PAST_POINTS_PAGE];
 	size_t n;
 };
 
-/* Read the points up to the log index `newest`. Errors: those of ctl_wait(). */
+/* Read neighbouring points up to the log index `newest`, the newest first. Errors: those of ctl_wait(). */
 int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out);
+int past_read_snapshots(struct ctl *ctl, struct past_points *out); /* the same errors */
 struct past_step past_step_of(const struct past_point *from, const struct past_point *to);
 
 /* The callbacks borrow their argument, and may execute operations. A result other than 0 ends the

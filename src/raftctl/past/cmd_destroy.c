@@ -37,7 +37,6 @@ struct destruction {
 	char key[FS_PATH_BYTES_MAX + 1];
 	const char *shown; /* the key in messages */
 	uint64_t wait_ms, removed_end_ms;
-	struct ctl_call call;
 	struct scrubbing_node nodes[WIRE_MEMBERS_MAX]; /* the members */
 	size_t n_nodes;
 };
@@ -53,13 +52,9 @@ static const char *const beyond_reach[] = {
 
 static int execute_op(void *ctx, const struct fs_op *op, struct fs_result *res)
 {
-	struct destruction *d = ctx;
-	int rc;
+	const struct destruction *d = ctx;
 
-	ctl_call_end(&d->call);
-	rc = ctl_do(d->ctl, &d->call, op);
-	*res = d->call.result;
-	return rc;
+	return ctl_ask(d->ctl, op, res);
 }
 
 static void sleep_briefly(struct ctl *ctl)
@@ -385,7 +380,6 @@ int ctl_destroy(struct ctl *ctl, size_t operand, bool deletes_key)
 	status = take_arguments(&d, operand);
 	if (status == 0)
 		status = destroy_values(&d);
-	ctl_call_end(&d.call);
 	forget_free(&d.f);
 	return status;
 }

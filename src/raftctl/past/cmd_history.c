@@ -38,7 +38,7 @@ static const struct {
 static int change_history(struct ctl *ctl, const char *what, const struct fs_op *op)
 {
 	struct fs_result result;
-	const int rc = ctl_change(ctl, *op, NULL, &result);
+	const int rc = ctl_ask(ctl, op, &result);
 
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (reasons[i].code == rc)

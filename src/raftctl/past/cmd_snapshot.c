@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../keys/call.h"
 #include "../keys/point.h"
+#include "changes.h"
 
 static int by_age(const void *a, const void *b)
 {
@@ -15,15 +16,21 @@ static int by_age(const void *a, const void *b)
 	return (x->named_ns > y->named_ns) - (x->named_ns < y->named_ns);
 }
 
-static void print_snapshots(const struct ctl *ctl, const struct past_point *all, size_t n)
+static int list_snapshots(struct ctl *ctl)
 {
-	json_t *list = json_array();
+	struct past_points all;
+	const int rc = past_read_snapshots(ctl, &all);
 	struct buf cells = {0};
 	char date[CTL_DATE_BYTES];
+	json_t *list;
 
-	if (n > 0)
+	if (rc != 0)
+		return ctl_past_failed(ctl, "snapshot list", rc, false);
+	qsort(all.at, all.n, sizeof(*all.at), by_age);
+	list = json_array();
+	if (all.n > 0)
 		buf_printf(&cells, "NAME\tPOINT\tCREATED\n");
-	for (const struct past_point *p = all; p < all + n; p++) {
+	for (const struct past_point *p = all.at; p < all.at + all.n; p++) {
 		json_t *o = json_pack("{s:I, s:s}", "point", (json_int_t)p->stamp.index, "created",
 		                      ctl_format_date(p->named_ns / 1000000000, date));
 
@@ -34,26 +41,7 @@ static void print_snapshots(const struct ctl *ctl, const struct past_point *all,
 		           ctl_local_date(p->named_ns, date));
 	}
 	ctl_print_list(ctl, "snapshots", list, &cells);
-}
-
-static int list_snapshots(struct ctl *ctl)
-{
-	struct past_point all[PAST_NAMES_MAX];
-	struct ctl_call call = {0};
-	struct past_status status;
-	int rc = ctl_do(ctl, &call, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
-	struct reader r = reader_of(call.data.data, call.data.len);
-	size_t n = 0;
-
-	if (rc == 0 && !past_status_next(&r, &status))
-		rc = RFS_EPROTO;
-	while (rc == 0 && n < PAST_NAMES_MAX && past_point_next(&r, &all[n]))
-		n++;
-	qsort(all, n, sizeof(*all), by_age);
-	if (rc == 0)
-		print_snapshots(ctl, all, n);
-	ctl_call_end(&call);
-	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, "snapshot list", rc, false);
+	return CTL_DONE;
 }
 
 static int explain_failure(struct ctl *ctl, const char *name, int code)

@@ -106,14 +106,12 @@ void past_listing_free(struct past_listing *l)
 static int check_small(struct ctl *ctl, uint64_t ino, size_t most)
 {
 	const struct fs_op op = {FS_OP_READDIR, .ino = ino, .list.bytes_max = PROBE_BYTES};
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &op);
-	struct reader r = reader_of(call.data.data, call.data.len);
 	struct fs_dirent e;
+	struct reader r;
+	int rc = ctl_ask_data(ctl, &op, &r);
 
 	for (size_t n = 1; rc == 0 && fs_dirent_next(&r, &e); n++)
 		rc = n > most ? -E2BIG : 0;
-	ctl_call_end(&call);
 	return rc;
 }
 

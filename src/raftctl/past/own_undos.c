@@ -158,7 +158,7 @@ static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
 }
 
 struct marks {
-	struct mark at[PAST_NAMES_MAX];
+	struct mark at[PAST_POINTS_PAGE];
 	size_t n;
 	uint64_t oldest; /* point */
 
@@ -168,15 +168,12 @@ struct marks {
 
 static void read_marks(struct ctl *ctl, struct marks *all)
 {
-	struct ctl_call call = {0};
-	const int rc = ctl_do(ctl, &call, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
-	struct reader r = reader_of(call.data.data, call.data.len);
-	const bool has_list = rc == 0 && past_status_next(&r, &(struct past_status){0});
-	struct past_point p;
+	struct past_points named;
 
 	*all = (struct marks){.oldest = PAST_NOW, .is_newest = true};
-	while (has_list && all->n < PAST_NAMES_MAX && past_point_next(&r, &p)) {
-		char *name = mem_strndup(p.name.p, p.name.len), *end = name;
+	(void)past_read_snapshots(ctl, &named);
+	for (const struct past_point *p = named.at; p < named.at + named.n; p++) {
+		char *name = mem_strndup(p->name.p, p->name.len), *end = name;
 		const uint64_t number = strncmp(name, MARK_PREFIX, strlen(MARK_PREFIX)) == 0
 		                                ? strtoull(name + strlen(MARK_PREFIX), &end, 10)
 		                                : 0;
@@ -184,11 +181,10 @@ static void read_marks(struct ctl *ctl, struct marks *all)
 		if (number != 0 && *end == '-') {
 			all->at[all->n++] =
 			        (struct mark){number, (uint32_t)strtoul(end + 1, NULL, 16)};
-			all->oldest = p.stamp.index < all->oldest ? p.stamp.index : all->oldest;
+			all->oldest = p->stamp.index < all->oldest ? p->stamp.index : all->oldest;
 		}
 		free(name);
 	}
-	ctl_call_end(&call);
 }
 
 void past_mark_unfinished(struct ctl *ctl, uint64_t number)

@@ -64,12 +64,10 @@ static int read_data(struct ctl *ctl, struct version *v)
 		op.range.size = FS_READ_BYTES_MAX;
 	}
 	do {
-		struct ctl_call call = {0};
+		struct reader piece;
 
-		rc = ctl_do(ctl, &call, &op);
-		if (rc == 0)
-			buf_put(&v->data, call.data.data, call.data.len);
-		ctl_call_end(&call);
+		rc = ctl_ask_data(ctl, &op, &piece);
+		buf_put(&v->data, piece.p, reader_left(&piece));
 		op.range.offset += FS_READ_BYTES_MAX;
 	} while (rc == 0 && op.range.offset < v->attr->size);
 	return note_lack(v, rc);

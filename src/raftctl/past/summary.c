@@ -49,26 +49,14 @@ static int by_bytes(const struct dir_use *a, const struct dir_use *b)
 
 static int read_usage(struct ctl *ctl, struct dir_use **table)
 {
-	struct fs_op op = {.kind = FS_OP_PAST_USAGE};
-	bool has_ended = false;
-	int rc = 0;
+	struct ctl_pages p = {.op.kind = FS_OP_PAST_USAGE};
+	struct fs_quota q;
 
-	while (rc == 0 && !has_ended) {
-		struct ctl_call call = {0};
-		struct fs_quota q;
-		struct reader r;
-
-		rc = ctl_do(ctl, &call, &op);
-		r = reader_of(call.data.data, call.data.len);
-		op.past.cursor = past_cursor_get(&r);
-		while (rc == 0 && fs_quota_next(&r, &q))
+	while (ctl_next_page(ctl, &p))
+		while (fs_quota_next(&p.page, &q))
 			add_use(table, q.path, q.bytes);
-		rc = rc == 0 && r.bad ? RFS_EPROTO : rc;
-		has_ended = call.result.value == 1;
-		ctl_call_end(&call);
-	}
 	HASH_SORT(*table, by_bytes);
-	return rc;
+	return p.rc;
 }
 
 static void free_usage(struct dir_use *table)

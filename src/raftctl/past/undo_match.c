@@ -32,7 +32,7 @@ static void add_question(struct questions *all, struct question q)
 static int ask_page(struct undo *u, struct questions *all, size_t *i)
 {
 	struct fs_op op = {FS_OP_PAST_COMPARE, .past.from = all->at[*i].point};
-	struct ctl_call call = {0};
+	struct fs_result result;
 	struct buf pairs = {0};
 	const size_t first = *i;
 	size_t end = first;
@@ -46,11 +46,10 @@ static int ask_page(struct undo *u, struct questions *all, size_t *i)
 	}
 	op.past.points = pairs.data;
 	op.past.points_len = (uint32_t)pairs.len;
-	rc = ctl_do(u->ctl, &call, &op);
-	r = reader_of(call.data.data, call.data.len);
+	rc = ctl_ask(u->ctl, &op, &result);
+	r = reader_of(result.data, result.data_len);
 	while (rc == 0 && *i < end && restore_verdict_next(&r, &all->at[*i].verdict))
-		all->at[(*i)++].index = call.result.index;
-	ctl_call_end(&call);
+		all->at[(*i)++].index = result.index;
 	buf_free(&pairs);
 	return rc == 0 && *i == first ? RFS_EPROTO : rc;
 }
