@@ -1,5 +1,4 @@
 /* After the steps of `raftctl destroy`, no record has a value of the key, and all other values stay. */
-#include "../../src/raftctl/past/copy_names.h"
 #include "../../src/raftctl/past/forget.h"
 #include "../../src/store/history.h"
 #include "../../src/store/past/past_tree.h"

@@ -2,14 +2,12 @@
  * in the history. But one log entry has removed its name and has replaced the key's inode. The other
  * copies are files in the key's directory, and are judged by their names and by their commands. A
  * command may write many unrelated files, so having the same writer never suffices to destroy a file. */
-#include "forget_copies.h"
-
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
-#include "copy_names.h"
-#include "forget_steps.h"
+#include "forget.h"
 
 #define OTHER_NAMES_MAX 16u /* of the key's files, for which copies are searched too */
 
@@ -36,11 +34,60 @@ static uint64_t command_id(const struct past_trace *t)
 	return t->job != 0 && t->command != 0 ? t->job ^ t->command : 0;
 }
 
-static const char *base_name(const char *path)
-{
-	const char *slash = strrchr(path, '/');
+/* ---- the names that editors and other tools give to their copies ---- */
 
-	return slash != NULL ? slash + 1 : path;
+#define ALNUM "[[:alnum:]_]"
+#define SIX   ALNUM ALNUM ALNUM ALNUM ALNUM ALNUM
+
+/* Patterns of fnmatch(3) for the text before and after the original name. The first match counts. */
+static const struct {
+	const char *before, *after;
+	enum copy_sign sign;
+} forms[] = {
+        {"?(.)", ".@(sw[a-p]|swx|swpx|un~|kate-swp)", COPY_CERTAIN}, /* vim, kate */
+        {"#", "#", COPY_CERTAIN},                                    /* emacs */
+        {"", "?(.~+([0-9]))~", COPY_CERTAIN},                        /* editors, cp --backup */
+        {"", ".@(bak|save?(.+([0-9])))", COPY_CERTAIN},              /* sed -i.bak, nano */
+        {"?(.)", "?(.+([0-9]))[._-]t?(e)mp?(?([._-])+([0-9])|[._-]" SIX ")", COPY_CERTAIN},
+        {".", ".+(" ALNUM ")", COPY_LIKELY}, /* rsync and mktemp, but also .env.stage2 */
+        {"?(.)", "+([._-]@(+([0-9])|bak|backup|copy|new|old|orig|part|rej|tmp))", COPY_LIKELY},
+        {"?(*[![:alnum:]])", "?([![:alnum:]]*)", COPY_CONTAINS},
+};
+
+/* `at`: where `name` has the original name, which has `len` bytes. */
+static enum copy_sign find_sign(const char *name, size_t at, size_t len)
+{
+	char before[256] = "";
+
+	if (at >= sizeof(before))
+		return COPY_NO_SIGN;
+	memcpy(before, name, at);
+	for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++)
+		if (fnmatch(forms[i].before, before, FNM_EXTMATCH) == 0 &&
+		    fnmatch(forms[i].after, name + at + len, FNM_EXTMATCH) == 0)
+			return forms[i].sign;
+	return COPY_NO_SIGN;
+}
+
+enum copy_sign copy_sign_of(const char *name, const char *original)
+{
+	enum copy_sign best = COPY_NO_SIGN;
+
+	if (original[0] == '\0')
+		return best;
+	for (const char *at = name; (at = strstr(at, original)) != NULL; at++) {
+		const enum copy_sign sign = find_sign(name, (size_t)(at - name), strlen(original));
+
+		best = sign > best ? sign : best;
+	}
+	return best;
+}
+
+/* Whether programs give such a name to temporary files. */
+static bool copy_name_is_temporary(const char *name)
+{
+	return fnmatch("@(*tmp*|*temp?([!l]*)|sed" SIX "|.goutputstream-*)", name,
+	               FNM_EXTMATCH | FNM_CASEFOLD) == 0;
 }
 
 /* ---- collecting ---- */
@@ -94,7 +141,7 @@ static void note_name(struct forget_step *step, const struct past_trace *t)
 static bool resembles_other_name(const struct forget_paths *others, const char *name)
 {
 	for (size_t i = 0; i < others->n && i < OTHER_NAMES_MAX; i++)
-		if (copy_sign_of(name, base_name(others->at[i])) == COPY_CERTAIN)
+		if (copy_sign_of(name, basename(others->at[i])) == COPY_CERTAIN)
 			return true;
 	return false;
 }
@@ -103,7 +150,7 @@ static void judge_name(const struct search *s, struct candidate *c, const struct
                        const char *name)
 {
 	const struct forget *f = s->f;
-	const enum copy_sign sign = copy_sign_of(name, base_name(f->key));
+	const enum copy_sign sign = copy_sign_of(name, basename(f->key));
 	const bool is_of_one_job = t->job != 0 && t->job == c->job,
 	           is_of_one_command = is_of_one_job && t->command != 0 && t->command == c->command,
 	           is_of_writer =
@@ -134,7 +181,7 @@ static void note_version(struct forget_step *step, const struct past_trace *t)
 	if (t->path.len == 0)
 		return;
 	forget_add_path(&c->names, t->path);
-	judge_name(s, c, t, base_name(c->names.at[c->names.n - 1]));
+	judge_name(s, c, t, basename(c->names.at[c->names.n - 1]));
 	if (c->names.n > 1 && strcmp(c->names.at[c->names.n - 1], c->names.at[c->names.n - 2]) == 0)
 		free(c->names.at[--c->names.n]);
 }
@@ -172,30 +219,28 @@ static void take_candidates(struct search *s)
 	forget_sort_paths(&s->f->suspects, &s->f->kept);
 }
 
-int forget_find_copies(struct forget *f)
+void forget_find_copies(struct forget *f)
 {
 	struct search s = {.f = f};
 	struct forget_step step = {{.kind = FS_OP_PAST_TRACE}, note_own_inode, f, .ctx = &s};
-	int rc = 0;
 
 	if (f->parents.n == 0 && f->replacements.n == 0)
-		return 0;
-	for (enum past_records r = PAST_INODES; rc == 0 && r <= PAST_OLD_INODES; r++)
-		rc = forget_run_step(&step, r, &f->inodes);
+		return;
+	for (enum past_records r = PAST_INODES; r <= PAST_OLD_INODES; r++)
+		forget_run_step(&step, r, &f->inodes);
 	forget_sort_numbers(&s.commands);
 	forget_sort_numbers(&s.versions);
 	step.on_trace = note_name;
-	for (enum past_records r = PAST_ENTRIES; rc == 0 && r <= PAST_OLD_ENTRIES; r++)
-		rc = forget_run_step(&step, r, &f->parents);
-	if (rc == 0 && f->replacements.n > 0)
-		rc = forget_run_step(&step, PAST_OLD_ENTRIES, NULL);
+	for (enum past_records r = PAST_ENTRIES; r <= PAST_OLD_ENTRIES; r++)
+		forget_run_step(&step, r, &f->parents);
+	if (f->replacements.n > 0)
+		forget_run_step(&step, PAST_OLD_ENTRIES, NULL);
 	forget_sort_numbers(&step.found);
 	step.on_trace = note_version;
-	for (enum past_records r = PAST_INODES; rc == 0 && r <= PAST_OLD_INODES; r++)
-		rc = forget_run_step(&step, r, &step.found);
+	for (enum past_records r = PAST_INODES; r <= PAST_OLD_INODES; r++)
+		forget_run_step(&step, r, &step.found);
 	take_candidates(&s);
 	forget_free_numbers(&step.found);
 	forget_free_numbers(&s.commands);
 	forget_free_numbers(&s.versions);
-	return rc;
 }

@@ -1,10 +1,10 @@
-#include "forget_steps.h"
-
+/* Sets of numbers and paths, and operations that take several requests. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/err.h"
 #include "../../base/mem.h"
+#include "forget.h"
 
 /* ---- sets ---- */
 
@@ -83,47 +83,42 @@ void forget_free_paths(struct forget_paths *set)
 
 /* ---- operations that take several requests ---- */
 
-int forget_repeat_step(struct forget_step *step)
+void forget_repeat_step(struct forget_step *step)
 {
+	struct forget *f = step->f;
 	struct fs_op op = step->op;
 	struct past_trace t;
-	int rc;
 
-	do {
-		struct reader r;
+	while (f->error == 0 && (f->error = f->execute(f->ctx, &op, &step->res)) == 0) {
+		struct reader r = reader_of(step->res.data, step->res.data_len);
 
-		if ((rc = step->f->execute(step->f->ctx, &op, &step->res)) != 0)
-			return rc;
-		r = reader_of(step->res.data, step->res.data_len);
 		if (op.kind != FS_OP_PAST_DRAIN && reader_left(&r) >= PAST_CURSOR_BYTES)
 			op.forget.cursor = past_cursor_get(&r);
 		while (op.kind == FS_OP_PAST_TRACE && past_trace_next(&r, &t))
 			step->on_trace(step, &t);
-		if (r.bad)
-			return RFS_EPROTO;
-	} while (step->res.value == 0);
-	return 0;
+		f->error = r.bad ? RFS_EPROTO : 0;
+		if (step->res.value != 0)
+			return;
+	}
 }
 
-int forget_run_step(struct forget_step *step, enum past_records records,
-                    const struct forget_numbers *numbers)
+void forget_run_step(struct forget_step *step, enum past_records records,
+                     const struct forget_numbers *numbers)
 {
 	uint8_t part[8 * PAST_NUMBERS_MAX];
-	int rc = 0;
 
 	step->op.forget.records = records;
 	if (numbers == NULL)
-		return forget_repeat_step(step);
-	for (size_t at = 0; rc == 0 && at < numbers->n; at += PAST_NUMBERS_MAX) {
+		forget_repeat_step(step);
+	for (size_t at = 0; numbers != NULL && at < numbers->n; at += PAST_NUMBERS_MAX) {
 		const size_t n = MIN(numbers->n - at, PAST_NUMBERS_MAX);
 
 		for (size_t i = 0; i < n; i++)
 			put_le64(part + 8 * i, numbers->at[at + i]);
 		step->op.forget.numbers = part;
 		step->op.forget.numbers_len = (uint32_t)(8 * n);
-		rc = forget_repeat_step(step);
+		forget_repeat_step(step);
 	}
 	step->op.forget.numbers = NULL;
 	step->op.forget.numbers_len = 0;
-	return rc;
 }
