@@ -39,7 +39,7 @@ static struct fs_attr attr_of(const char *path, int size)
 static void check_groups(const struct row *rows, size_t n, const char *wanted)
 {
 	struct buf text = {0};
-	struct past_grouper *g = past_grouper_new("", false, note_group, &text);
+	struct past_grouper *g = past_grouper_new("", false, NULL, note_group, &text);
 
 	for (const struct row *r = rows + n; r-- > rows;) {
 		const struct past_change c = {r->from,

@@ -101,11 +101,10 @@ static int add_change(const struct past_change *c, void *ctx)
 
 int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb *cb, void *ctx)
 {
-	struct group_reader g = {ctl, .grouper = past_grouper_new(q->key, q->has_scratch, cb, ctx)};
-	int rc;
+	struct group_reader g = {
+	        ctl, .grouper = past_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
+	int rc = past_read_steps(ctl, q, add_change, &g);
 
-	past_grouper_choose(g.grouper, q->choice);
-	rc = past_read_steps(ctl, q, add_change, &g);
 	if (rc == 0)
 		rc = past_grouper_flush(g.grouper);
 	past_grouper_free(g.grouper);

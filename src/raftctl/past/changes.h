@@ -9,7 +9,7 @@ struct past_query {
 	const char *key;   /* without slashes at its ends; "": the whole tree */
 	uint64_t from, to; /* `to` may be PAST_NOW */
 	bool has_scratch;  /* for groups: also list the swap and probe files of editors */
-	const struct past_choice *choice; /* for groups, or NULL: see past_grouper_choose() */
+	const struct past_choice *choice; /* for groups, or NULL: see past_grouper_new() */
 };
 
 #define PAST_POINTS_PAGE 128u

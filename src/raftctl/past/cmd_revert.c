@@ -13,39 +13,24 @@
 #include "found.h"
 #include "undo.h"
 
-static int list_present(struct undo *u, struct undo_name *name)
-{
-	int status = undo_is_dir(name) && !name->is_frame ? undo_list_dir(u, name) : CTL_DONE;
-
-	UNDO_EACH_CHILD (child, name)
-		if (status == CTL_DONE)
-			status = list_present(u, child);
-	return status;
-}
-
 static int revert_key(struct undo *u, const char *key, uint64_t point)
 {
-	struct undo_name *now = NULL, *old = NULL;
 	const bool is_table = strcmp(key, KEY_TABLE_NAME) == 0; /* it stays for good */
-	int status = is_table ? CTL_DONE : undo_add_key(u, key, PAST_NOW, &now);
-	size_t n_table_keys = 0;
+	struct undo_name *now = is_table ? NULL : undo_add_key(u, key, PAST_NOW, NULL);
+	struct undo_name *old = is_table ? NULL : undo_add_key(u, key, point, NULL);
+	size_t n_table_keys = undo_add_table_keys(u, key, PAST_NOW);
 
-	if (status == CTL_DONE && !is_table)
-		status = undo_add_key(u, key, point, &old);
-	if (status == CTL_DONE)
-		status = undo_add_table_keys(u, key, PAST_NOW, &n_table_keys);
-	if (status == CTL_DONE)
-		status = undo_add_table_keys(u, key, point, &n_table_keys);
+	n_table_keys += undo_add_table_keys(u, key, point);
 	(void)progress_end(&u->progress);
-	if (status == CTL_DONE && now == NULL && old == NULL && n_table_keys == 0)
+	if (u->status == CTL_DONE && now == NULL && old == NULL && n_table_keys == 0)
 		return ctl_error(u->ctl, CTL_NO,
 		                 "%s: no such key, neither now nor at point %" PRIu64, key,
 		                 exact_index_of(point));
-	if (status == CTL_DONE && now != NULL)
-		status = list_present(u, now);
-	if (status == CTL_DONE && old != NULL)
-		status = undo_list_old(u, old);
-	return status == CTL_DONE ? undo_run(u, exact_index_of(point)) : status;
+	if (now != NULL)
+		undo_list_tree(u, now);
+	if (old != NULL)
+		undo_list_tree(u, old);
+	return undo_run(u, exact_index_of(point));
 }
 
 /* Returns 1 for a change that may have begun before the command. */
@@ -166,7 +151,7 @@ static int revert_run(struct ctl *ctl)
 {
 	const char *to = ctl_args_option(&ctl->args, "to"),
 	           *before = ctl_args_option(&ctl->args, "before");
-	char key[FS_PATH_BYTES_MAX + 1], *again;
+	char key[FS_PATH_BYTES_MAX + 1];
 	uint64_t point = PAST_NOW;
 	struct undo u;
 	int status;
@@ -182,14 +167,12 @@ static int revert_run(struct ctl *ctl)
 		return status;
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
-	again = mem_printf("raftctl revert %s --to %" PRIu64, words_quote_key(key).text,
-	                   exact_index_of(point));
 	status = undo_begin(&u, ctl);
-	u.again = again;
+	u.again = mem_printf("raftctl revert %s --to %" PRIu64, words_quote_key(key).text,
+	                     exact_index_of(point));
 	if (status == CTL_DONE)
 		status = revert_key(&u, key, point);
 	undo_end(&u);
-	free(again);
 	return status;
 }
 

@@ -16,7 +16,6 @@
 #include "own_undos.h"
 #include "undo.h"
 
-#define SEARCH_ENDED 1
 /* How far `undo KEY` looks for a command that a running program has covered with its own changes. */
 #define COVERED_NS_MAX     (600ll * 1000000000)
 #define COVERED_GROUPS_MAX 10000u
@@ -26,7 +25,6 @@ struct request {
 	struct past_spans *spans;
 	const char *key; /* NULL: undo all of `part` */
 	bool is_job;
-	char *who;
 	uint64_t cut_index;      /* only the changes after it are taken back; 0: all */
 	struct past_found part;  /* the changes to undo */
 	struct past_found all;   /* with a key: the whole command */
@@ -36,12 +34,6 @@ struct request {
 };
 
 /* ---- finding the command ---- */
-
-static int take_newest(const struct past_group *g, void *found)
-{
-	past_found_set(found, g);
-	return SEARCH_ENDED;
-}
 
 /* After an interrupted undo, the same command continues it. Sets r->u.number. */
 static int find_interrupted(struct request *r, const char *key)
@@ -68,14 +60,11 @@ static int find_by_key(struct request *r, const char *key)
 {
 	struct ctl *ctl = r->u.ctl;
 	const struct past_query q = {key, .to = r->u.number != 0 ? r->u.number : PAST_NOW};
-	const int rc = past_read_groups(ctl, &q, take_newest, &r->part);
+	int status = past_find_newest(ctl, &q, &r->part);
 	const struct past_stamp change = r->part.stamp;
-	int status = CTL_DONE;
 
-	if (rc < 0)
-		return ctl_past_failed(ctl, key, rc, false);
-	if (r->part.n == 0)
-		return CTL_DONE;
+	if (status != CTL_DONE || r->part.n == 0)
+		return status;
 	if (change.job == 0)
 		return r->key != NULL ? past_find_number(ctl, r->spans, change.index, &r->all)
 		                      : CTL_DONE;
@@ -271,21 +260,18 @@ static void note_then(struct undo_name *now, uint64_t point, const struct fs_att
 }
 
 /* `now`: the present attributes; NULL: not known. A line has those of a directory only from a later point. */
-static int add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
-                    bool is_of_undo)
+static void add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
+                     bool is_of_undo)
 {
-	struct undo_name *name = NULL;
-	int status = undo_add_known_key(u, line->path, PAST_NOW, now, &name);
+	struct undo_name *name = undo_add_key(u, line->path, PAST_NOW, now);
 
 	if (name != NULL) {
 		note_then(name, line->to, &line->after);
 		name->is_moved_back |= is_of_undo && line->verb == PAST_RENAMED;
 	}
-	if (status != CTL_DONE || (line->before.ino == 0 && !is_of_undo))
-		return status;
-	return undo_add_known_key(u, line->old_path, line->from,
-	                          is_of_undo || S_ISDIR(line->before.mode) ? NULL : &line->before,
-	                          &name);
+	if (line->before.ino != 0 || is_of_undo)
+		(void)undo_add_key(u, line->old_path, line->from,
+		                   is_of_undo || S_ISDIR(line->before.mode) ? NULL : &line->before);
 }
 
 struct present_key {
@@ -304,25 +290,24 @@ static int take_present(void *present_key, struct ctl_call *call)
 }
 
 /* A large command must not cost a round trip for each name. add_line() repeats a question that has failed. */
-static int add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
+static void add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
 {
 	struct present_key *keys = mem_calloc(g->n + 1, sizeof(*keys));
 	struct pipeline p = {.ctl = u->ctl};
-	int rc = 0, status;
 
-	for (size_t i = 0; rc == 0 && i < g->n; i++)
-		if (g->lines[i].path[0] != '\0' && strcmp(g->lines[i].path, KEY_TABLE_NAME) != 0)
-			rc = pipeline_send(
-			        &p,
-			        &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(g->lines[i].path)},
-			        take_present, &keys[i]);
-	rc = pipeline_drain(&p);
-	status = rc == 0 ? CTL_DONE : undo_failed(u, u->now.root, rc, false);
-	for (size_t i = 0; status == CTL_DONE && i < g->n; i++)
-		status = add_line(u, &g->lines[i], keys[i].is_known ? &keys[i].attr : NULL,
-		                  is_of_undo);
+	for (size_t i = 0; u->status == CTL_DONE && i < g->n; i++) {
+		const char *path = g->lines[i].path;
+
+		if (path[0] != '\0' && strcmp(path, KEY_TABLE_NAME) != 0)
+			(void)pipeline_send(&p,
+			                    &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
+			                    take_present, &keys[i]);
+	}
+	if (pipeline_drain(&p) != 0)
+		undo_fail(u, u->now.root, p.rc);
+	for (size_t i = 0; i < g->n; i++)
+		add_line(u, &g->lines[i], keys[i].is_known ? &keys[i].attr : NULL, is_of_undo);
 	free(keys);
-	return status;
 }
 
 static const struct undo_name *find_in(const struct undo_tree *t, const char *key)
@@ -371,7 +356,7 @@ static void note_lost_files(struct undo *u, const struct past_found *g,
 	}
 }
 
-static int compare_with_then(struct undo *u, struct undo_name *dir)
+static void compare_with_then(struct undo *u, struct undo_name *dir)
 {
 	const uint64_t point = dir->then_point,
 	               ino = dir->is_changed ? dir->then_ino : dir->file->attr.ino;
@@ -381,7 +366,7 @@ static int compare_with_then(struct undo *u, struct undo_name *dir)
 	UNDO_EACH_CHILD (child, dir)
 		if (child->then_point == 0)
 			child->is_changed = point != PAST_NOW || dir->is_changed;
-	if (point != PAST_NOW && ino != 0)
+	if (point != PAST_NOW && ino != 0 && u->status == CTL_DONE)
 		rc = undo_list_at(u, point, ino, &list);
 	for (size_t i = 0; i < list.n; i++) {
 		struct undo_name *child = undo_find_name(dir, list.at[i].name);
@@ -392,7 +377,8 @@ static int compare_with_then(struct undo *u, struct undo_name *dir)
 	UNDO_EACH_CHILD (child, dir)
 		child->then_point = child->then_point != 0 ? child->then_point : point;
 	ctl_dir_free(&list);
-	return rc == 0 || rc == -ENOTDIR ? CTL_DONE : undo_failed(u, dir, rc, false);
+	if (rc != 0 && rc != -ENOTDIR)
+		undo_fail(u, dir, rc);
 }
 
 /* For a present name that has a twin. */
@@ -408,20 +394,18 @@ static bool is_moved(const struct undo_name *name)
 
 /* Add the names in new directories. A directory that is only moved back takes its names along, unless
  * the command may also have changed these. */
-static int list_present(struct undo *u, struct undo_name *name, bool lists_moved)
+static void list_present(struct undo *u, struct undo_name *name, bool lists_moved)
 {
 	const bool lists = name->file->twin == NULL ||
 	                   (lists_moved && name->parent != NULL &&
 	                    (name->is_moved_back || is_moved(name) || name->parent->is_listed));
-	int status = CTL_DONE;
 
-	if (undo_is_dir(name) && !name->is_frame && lists &&
-	    (status = undo_list_dir(u, name)) == CTL_DONE)
-		status = compare_with_then(u, name);
+	if (undo_is_dir(name) && !name->is_frame && lists) {
+		undo_list_dir(u, name);
+		compare_with_then(u, name);
+	}
 	UNDO_EACH_CHILD (child, name)
-		if (status == CTL_DONE)
-			status = list_present(u, child, lists_moved);
-	return status;
+		list_present(u, child, lists_moved);
 }
 
 static bool is_at_or_below(const char *path, const char *dir)
@@ -430,17 +414,16 @@ static bool is_at_or_below(const char *path, const char *dir)
 }
 
 /* Add the other halves of renames into or out of the key, and set r->left_key. */
-static int add_partners(struct request *r)
+static void add_partners(struct request *r)
 {
 	struct undo *u = &r->u;
 	const char *key = r->key;
 	const struct past_found *all = &r->all;
 	bool *is_added = mem_calloc(all->n + 1, sizeof(bool)), has_grown = true;
-	int status = CTL_DONE;
 
-	while (status == CTL_DONE && has_grown) {
+	while (has_grown) {
 		has_grown = false;
-		for (size_t i = 0; status == CTL_DONE && i < all->n; i++) {
+		for (size_t i = 0; u->status == CTL_DONE && i < all->n; i++) {
 			const struct past_line *line = &all->lines[i];
 
 			if (is_added[i] || is_at_or_below(line->path, key))
@@ -449,14 +432,15 @@ static int add_partners(struct request *r)
 				is_added[i] = undo_find_file(&u->now, line->before.ino) != NULL ||
 				              undo_find_file(&u->old, line->after.ino) != NULL;
 				has_grown |= is_added[i];
-				status = is_added[i] ? add_line(u, line, NULL, false) : CTL_DONE;
+				if (is_added[i])
+					add_line(u, line, NULL, false);
 			} else if (line->verb == PAST_RENAMED || line->verb == PAST_MOVED_AWAY) {
 				(void)progress_end(&u->progress);
-				status = ctl_error(u->ctl, CTL_NO,
-				                   "the last change of %s is the rename of the "
-				                   "directory %s. To "
-				                   "undo that: raftctl undo %" PRIu64,
-				                   key, line->path, all->number);
+				u->status = ctl_error(
+				        u->ctl, CTL_NO,
+				        "the last change of %s is the rename of the directory %s. "
+				        "To undo that: raftctl undo %" PRIu64,
+				        key, line->path, all->number);
 			}
 		}
 	}
@@ -464,7 +448,6 @@ static int add_partners(struct request *r)
 		if (!is_added[i] && !is_at_or_below(all->lines[i].path, key))
 			r->left_key = all->lines[i].path;
 	free(is_added);
-	return status;
 }
 
 /* ---- the command ---- */
@@ -477,7 +460,7 @@ static int choose_extent(struct request *r)
 	char date[CTL_DATE_BYTES], *text;
 
 	(void)progress_end(&r->u.progress);
-	r->u.who = r->who = mem_strdup(g->who);
+	r->u.who = mem_strdup(g->who);
 	text = mem_printf("command %" PRIu64 " was run by %s at %s", g->number, g->who,
 	                  ctl_local_date(g->stamp.date_ns, date));
 	if (g->user[0] != '\0' && strcmp(g->user, me) != 0)
@@ -501,30 +484,24 @@ static int undo_found(struct request *r, bool is_by_key)
 {
 	struct undo *u = &r->u;
 	const struct past_found *g = &r->part;
-	int status = choose_extent(r);
-	char again[48];
+	int status;
 
-	if (status == CTL_DONE && (status = add_lines(u, g, false)) == CTL_DONE)
-		status = add_lines(u, &r->undos, true);
-	if (status == CTL_DONE && r->key != NULL)
-		status = add_partners(r);
+	u->status = choose_extent(r);
+	add_lines(u, g, false);
+	add_lines(u, &r->undos, true);
+	if (r->key != NULL)
+		add_partners(r);
 	note_lost_files(u, g, &r->undos);
-	if (status == CTL_DONE)
-		status = list_present(u, u->now.root, g->has_inner_changes);
-	if (status == CTL_DONE)
-		status = undo_list_old(u, u->old.root);
-	if (status != CTL_DONE)
-		return status;
+	list_present(u, u->now.root, g->has_inner_changes);
+	undo_list_tree(u, u->old.root);
+	if (u->status != CTL_DONE)
+		return u->status;
 	print_notices(r, is_by_key);
 	if ((status = check_unshared(r)) != CTL_DONE)
 		return status;
-	(void)snprintf(again, sizeof(again), "raftctl undo %s%" PRIu64, r->is_job ? "--job " : "",
-	               g->number);
-	u->again = again;
+	u->again = mem_printf("raftctl undo %s%" PRIu64, r->is_job ? "--job " : "", g->number);
 	u->number = u->number != 0 ? u->number : g->number;
-	status = undo_run(u, g->from);
-	u->again = NULL;
-	return status;
+	return undo_run(u, g->from);
 }
 
 static int undo_number(struct request *r, const char *text, uint64_t number)
@@ -587,7 +564,6 @@ static int undo_command(struct ctl *ctl)
 	past_found_free(&r.part);
 	past_found_free(&r.all);
 	past_found_free(&r.undos);
-	free(r.who);
 	past_spans_free(r.spans);
 	return status;
 }

@@ -58,17 +58,24 @@ static int take_any_group(const struct past_group *g, void *found)
 	return SEARCH_ENDED;
 }
 
+int past_find_newest(struct ctl *ctl, const struct past_query *q, struct past_found *found)
+{
+	int rc;
+
+	past_found_free(found);
+	rc = past_read_groups(ctl, q, take_any_group, found);
+	return rc >= 0 ? CTL_DONE : ctl_past_failed(ctl, q->key, rc, false);
+}
+
 int past_find_choice(struct ctl *ctl, const struct past_choice *choice,
                      const struct past_span *span, const char *key, struct past_found *found)
 {
 	const struct past_query q = {key, span->first - 1, span->last, .choice = choice};
-	int rc;
+	const int status = past_find_newest(ctl, &q, found);
 
-	past_found_free(found);
-	rc = past_read_groups(ctl, &q, take_any_group, found);
 	found->number = span->last;
 	found->span = *span;
-	return rc >= 0 ? CTL_DONE : ctl_past_failed(ctl, key, rc, false);
+	return status;
 }
 
 int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct past_stamp *change,

@@ -20,6 +20,7 @@ struct past_found {
 void past_found_set(struct past_found *found, const struct past_group *g);
 void past_found_free(struct past_found *found);
 
+int past_find_newest(struct ctl *ctl, const struct past_query *q, struct past_found *found);
 /* Find the whole command with a change that has this log index. */
 int past_find_number(struct ctl *ctl, struct past_spans *spans, uint64_t index,
                      struct past_found *found);

@@ -460,17 +460,13 @@ int past_grouper_add(struct past_grouper *g, const struct past_change *c,
 	return rc;
 }
 
-struct past_grouper *past_grouper_new(const char *key, bool has_scratch, past_group_cb *cb,
+struct past_grouper *past_grouper_new(const char *key, bool has_scratch,
+                                      const struct past_choice *choice, past_group_cb *cb,
                                       void *ctx)
 {
-	const struct past_grouper g = {key, has_scratch, cb, ctx, .oldest_ns = INT64_MAX};
+	const struct past_grouper g = {key, has_scratch, cb, ctx, choice, .oldest_ns = INT64_MAX};
 
 	return mem_dup(&g, sizeof(g));
-}
-
-void past_grouper_choose(struct past_grouper *g, const struct past_choice *choice)
-{
-	g->choice = choice;
 }
 
 void past_grouper_free(struct past_grouper *g)

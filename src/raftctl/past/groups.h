@@ -64,12 +64,11 @@ void past_find_renames(struct past_line *lines, size_t n);
 typedef int past_group_cb(const struct past_group *g, void *ctx);
 
 /* Without `has_scratch`, the swap and probe files of editors are left out, except for `key` itself.
- * Borrows `key`. */
-struct past_grouper *past_grouper_new(const char *key, bool has_scratch, past_group_cb *cb,
+ * Unless `choice` is NULL, there is only one group, of these commands. No line of it is below a directory
+ * that the commands have created, removed or moved. Borrows `key` and `choice`. */
+struct past_grouper *past_grouper_new(const char *key, bool has_scratch,
+                                      const struct past_choice *choice, past_group_cb *cb,
                                       void *ctx);
-/* Make one group of these commands, and no other group. No line of it is below a directory that the
- * commands have created, removed or moved. Borrows `choice`. */
-void past_grouper_choose(struct past_grouper *g, const struct past_choice *choice);
 /* Add a change of FS_F_EACH, the newest pair of points first. Calls `cb` for complete groups. */
 int past_grouper_add(struct past_grouper *g, const struct past_change *c,
                      const struct past_step *step);

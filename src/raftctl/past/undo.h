@@ -2,7 +2,8 @@
  * as it is (undo_trees.c). Then they pair the files of the two trees (undo_match.c), list the steps that
  * turn the present tree into the old one (undo_plan.c), and send them (undo_run.c).
  *
- * Functions that return an int return an exit code, and have printed the error. */
+ * A function that fails prints the error, and sets undo.status. Later ones then send no request, so a
+ * caller checks the status only before it prints or changes something. */
 #ifndef RFS_RAFTCTL_PAST_UNDO_H
 #define RFS_RAFTCTL_PAST_UNDO_H
 
@@ -71,9 +72,10 @@ struct undo_step {
 
 struct undo {
 	struct ctl *ctl;
-	const char *again; /* the command that continues after an interruption */
-	uint64_t number;   /* of the command that an undo takes back; else 0 */
-	const char *who;   /* has run that command */
+	int status;      /* the exit code of the first failure */
+	char *again;     /* the command that continues after an interruption */
+	uint64_t number; /* of the command that an undo takes back; else 0 */
+	char *who;       /* has run that command. undo_end() frees both strings. */
 	struct plan plan;
 	struct own_rights rights;
 	struct past_status history;
@@ -94,24 +96,23 @@ struct undo {
 
 /* ---- undo_trees.c ---- */
 
-/* Read the borders and the roots. Call undo_end() in any case. */
+/* Read the borders and the roots. Returns an exit code. Call undo_end() in any case. */
 int undo_begin(struct undo *u, struct ctl *ctl);
 void undo_end(struct undo *u);
 /* Add `key` as it was at `point` to the old tree, or with PAST_NOW to the present one. The directories
- * above it are added as frames. *out NULL: there is no such key. */
-int undo_add_key(struct undo *u, const char *key, uint64_t point, struct undo_name **out);
-/* The same without a question for the key itself, if its attributes are `known`. ino 0: it does not exist. */
-int undo_add_known_key(struct undo *u, const char *key, uint64_t point, const struct fs_attr *known,
-                       struct undo_name **out);
-/* The same for the keys of the table that are `key` or below it. Adds their number to *n. */
-int undo_add_table_keys(struct undo *u, const char *key, uint64_t point, size_t *n);
+ * above it are added as frames. Returns NULL if there is no such key. `known` is NULL, or has the key's
+ * attributes, which saves a request; ino 0: it does not exist. */
+struct undo_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
+                               const struct fs_attr *known);
+/* The same for the keys of the table that are `key` or below it. Returns their number. */
+size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point);
 /* Add the names in a directory of a tree. */
-int undo_list_dir(struct undo *u, struct undo_name *dir);
+void undo_list_dir(struct undo *u, struct undo_name *dir);
 int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list); /* -errno */
-/* Add all names below the old directories, except where the present twin is not listed. */
-int undo_list_old(struct undo *u, struct undo_name *name);
-/* Print why reading or changing `name` has failed. */
-int undo_failed(struct undo *u, const struct undo_name *name, int code, bool change);
+/* Add all names at and below `name`. An old directory is left out if its present twin is not listed. */
+void undo_list_tree(struct undo *u, struct undo_name *name);
+/* Print why reading `name` has failed, and set u->status. */
+void undo_fail(struct undo *u, const struct undo_name *name, int code);
 
 struct undo_file *undo_find_file(const struct undo_tree *t, uint64_t ino);
 struct undo_name *undo_find_name(const struct undo_name *dir,
@@ -136,10 +137,10 @@ static inline bool undo_vanishes(const struct undo_file *f)
 
 /* ---- the further stages ---- */
 
-int undo_match(struct undo *u);
+void undo_match(struct undo *u);
 void undo_plan(struct undo *u);
 /* Match, plan, ask the user if necessary, send the steps, and print the result. Uses the options
- * UNDO_OPTIONS. `point`: for --json. */
+ * UNDO_OPTIONS. `point`: for --json. Returns an exit code, also that of an earlier failure. */
 int undo_run(struct undo *u, uint64_t point);
 
 /* clang-format off */

@@ -55,23 +55,22 @@ static int ask_page(struct undo *u, struct questions *all, size_t *i)
 }
 
 /* Collect the questions about a tree with `ask`, and pass each answer to `take`. */
-static int ask_nodes(struct undo *u, struct undo_name *root,
-                     void (*ask)(struct questions *all, struct undo_name *name),
-                     int (*take)(struct undo *u, const struct question *q))
+static void ask_nodes(struct undo *u, struct undo_name *root,
+                      void (*ask)(struct questions *all, struct undo_name *name),
+                      void (*take)(struct undo *u, const struct question *q))
 {
 	struct questions all = {0};
-	int status = CTL_DONE, rc;
+	int rc;
 
 	ask(&all, root);
-	(void)progress_end(&u->progress);
 	progress_begin(&u->progress, "comparing", all.n, false);
-	for (size_t i = 0; status == CTL_DONE && i < all.n; progress_set(&u->progress, i))
+	for (size_t i = 0; u->status == CTL_DONE && i < all.n; progress_set(&u->progress, i))
 		if ((rc = ask_page(u, &all, &i)) != 0)
-			status = undo_failed(u, all.at[i].name, rc, false);
-	for (size_t i = 0; status == CTL_DONE && i < all.n; i++)
-		status = take(u, &all.at[i]);
+			undo_fail(u, all.at[i].name, rc);
+	(void)progress_end(&u->progress);
+	for (size_t i = 0; u->status == CTL_DONE && i < all.n; i++)
+		take(u, &all.at[i]);
 	free(all.at);
-	return status;
 }
 
 /* ---- a file that has changed, and has changed back, is no obstacle to an undo ---- */
@@ -85,11 +84,10 @@ static void ask_if_changed(struct questions *all, struct undo_name *name)
 		ask_if_changed(all, child);
 }
 
-static int take_if_changed(struct undo *u, const struct question *q)
+static void take_if_changed(struct undo *u, const struct question *q)
 {
 	(void)u;
 	q->name->is_changed = q->verdict.likeness != RESTORE_SAME;
-	return CTL_DONE;
 }
 
 /* ---- a removed hard link becomes a link again if its file still has other names ---- */
@@ -110,13 +108,12 @@ static void ask_if_alive(struct questions *all, struct undo_name *name)
 		ask_if_alive(all, child);
 }
 
-static int take_if_alive(struct undo *u, const struct question *q)
+static void take_if_alive(struct undo *u, const struct question *q)
 {
 	(void)u;
 	q->name->file->is_alive = q->verdict.likeness == RESTORE_SAME;
 	q->name->file->verdict = q->verdict;
 	q->name->file->version = q->index;
-	return CTL_DONE;
 }
 
 /* ---- twins ---- */
@@ -165,7 +162,7 @@ static void ask_if_same(struct questions *all, struct undo_name *name)
 		ask_if_same(all, child);
 }
 
-static int take_if_same(struct undo *u, const struct question *q)
+static void take_if_same(struct undo *u, const struct question *q)
 {
 	struct undo_file *f = q->name->file;
 	const int err = q->verdict.likeness != RESTORE_SAME ? q->verdict.err : 0;
@@ -176,13 +173,12 @@ static int take_if_same(struct undo *u, const struct question *q)
 		f->twin = NULL;
 	}
 	if (err != 0 && err != RFS_ENOTKEPT && err != RFS_EDESTROYED)
-		return undo_failed(u, q->name, err, false);
+		undo_fail(u, q->name, err);
 	for (struct undo_name *name = f->names; err != 0 && name != NULL; name = name->next_name) {
 		undo_skip(u, name, err);
 		/* The names in a directory are kept even if its extended attributes are not. */
 		name->is_skipped = f->twin == NULL;
 	}
-	return CTL_DONE;
 }
 
 /* ---- the names of files ---- */
@@ -216,20 +212,16 @@ static void match_moved(const struct undo_file *f)
 	}
 }
 
-int undo_match(struct undo *u)
+void undo_match(struct undo *u)
 {
-	int status = ask_nodes(u, u->now.root, ask_if_changed, take_if_changed);
-
-	if (status == CTL_DONE)
-		status = ask_nodes(u, u->old.root, ask_if_alive, take_if_alive);
+	(void)progress_end(&u->progress);
+	ask_nodes(u, u->now.root, ask_if_changed, take_if_changed);
+	ask_nodes(u, u->old.root, ask_if_alive, take_if_alive);
 	match_names(u->old.root, u->now.root);
 	pair_by_name(u->old.root);
-	if (status == CTL_DONE)
-		status = ask_nodes(u, u->old.root, ask_if_same, take_if_same);
-	(void)progress_end(&u->progress);
+	ask_nodes(u, u->old.root, ask_if_same, take_if_same);
 	match_in_place(u, u->old.root);
 	for (const struct undo_file *f = u->files; f != NULL; f = f->next)
 		if (f->twin != NULL && f->point != PAST_NOW)
 			match_moved(f);
-	return status;
 }

@@ -455,11 +455,12 @@ int undo_run(struct undo *u, uint64_t point)
 {
 	struct run r = {u, u->ctl->args.command->name, .limits = &direct};
 	struct buf b = {0};
-	int status = undo_match(u);
+	int status = CTL_DONE;
 
 	r.is_dry = has_option(&r, "dry-run");
-	if (status != CTL_DONE)
-		return status;
+	undo_match(u);
+	if (u->status != CTL_DONE)
+		return u->status;
 	undo_plan(u);
 	for (size_t i = 0; status == CTL_DONE && i < u->n_steps; i++)
 		status = check_step(&r, &u->steps[i]);

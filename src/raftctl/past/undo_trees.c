@@ -47,15 +47,18 @@ char *undo_path(const struct undo_name *name)
 	return path;
 }
 
-int undo_failed(struct undo *u, const struct undo_name *name, int code, bool change)
+static void fail_at_key(struct undo *u, const char *key, int code)
+{
+	(void)progress_end(&u->progress);
+	u->status = ctl_past_failed(u->ctl, key, code, false);
+}
+
+void undo_fail(struct undo *u, const struct undo_name *name, int code)
 {
 	char *path = undo_path(name);
-	int status;
 
-	(void)progress_end(&u->progress);
-	status = ctl_past_failed(u->ctl, path, code, change);
+	fail_at_key(u, path, code);
 	free(path);
-	return status;
 }
 
 void undo_skip(struct undo *u, const struct undo_name *name, int why)
@@ -147,21 +150,18 @@ static int resolve_at(struct undo *u, uint64_t point, const char *key, size_t le
 	return rc;
 }
 
-int undo_add_key(struct undo *u, const char *key, uint64_t point, struct undo_name **out)
-{
-	return undo_add_known_key(u, key, point, NULL, out);
-}
-
-int undo_add_known_key(struct undo *u, const char *key, uint64_t point, const struct fs_attr *known,
-                       struct undo_name **out)
+struct undo_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
+                               const struct fs_attr *known)
 {
 	struct undo_name *name = point == PAST_NOW ? u->now.root : u->old.root;
 	struct fs_str rest = fs_str_of(key), part;
 	char text[FS_NAME_BYTES_MAX + 1];
 	struct fs_attr attr;
-	int rc = key[0] == '\0' ? resolve_at(u, point, key, 0, &attr) : 0;
+	int rc = 0;
 
-	if (rc == 0 && key[0] == '\0') {
+	if (u->status != CTL_DONE)
+		return NULL;
+	if (key[0] == '\0' && (rc = resolve_at(u, point, key, 0, &attr)) == 0) {
 		name->is_frame = false;
 		attach_file(u, name, &attr, point);
 	}
@@ -180,12 +180,10 @@ int undo_add_known_key(struct undo *u, const char *key, uint64_t point, const st
 		else if ((rc = resolve_at(u, point, key, len, &attr)) == 0)
 			name = add_name(u, name, text, &attr, point, key[len] != '\0');
 	}
-	*out = rc == 0 ? name : NULL;
 	progress_set(&u->progress, ++u->n_listed);
-	if (rc == 0 || rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP)
-		return CTL_DONE;
-	(void)progress_end(&u->progress);
-	return ctl_past_failed(u->ctl, key, rc, false);
+	if (rc != 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -ELOOP)
+		fail_at_key(u, key, rc);
+	return rc == 0 ? name : NULL;
 }
 
 int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list)
@@ -210,31 +208,31 @@ static bool is_unkept_key(const struct undo *u, const char *name)
 	return past_find_off_dir(u->rights.table, key) != NULL;
 }
 
-int undo_add_table_keys(struct undo *u, const char *key, uint64_t point, size_t *n)
+size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
 {
 	char path[KEY_TABLE_PATH_BYTES_MAX + 1];
 	struct ctl_dir list = {0};
-	struct undo_name *name;
 	struct fs_attr table;
-	size_t n_added = 0;
-	int rc, status;
+	size_t n, n_added = 0;
+	int rc;
 
+	if (u->status != CTL_DONE)
+		return 0;
 	u->ctl->at = ctl_at(point);
 	rc = ctl_list_table(u->ctl, strcmp(key, KEY_TABLE_NAME) != 0 ? key : "", &table, &list);
 	u->ctl->at = 0;
-	status = rc == 0 ? CTL_DONE : ctl_past_failed(u->ctl, KEY_TABLE_NAME, rc, false);
-	for (size_t i = 0; status == CTL_DONE && i < list.n; i++) {
-		if (is_unkept_key(u, list.at[i].name))
+	if (rc != 0)
+		fail_at_key(u, KEY_TABLE_NAME, rc);
+	for (n = 0; n < list.n; n++) {
+		if (is_unkept_key(u, list.at[n].name))
 			continue;
-		(void)snprintf(path, sizeof(path), KEY_TABLE_NAME "/%s", list.at[i].name);
-		status = undo_add_key(u, path, point, &name);
-		if (status == CTL_DONE &&
-		    n_added++ == 0) /* the present tree needs the table as a frame */
-			status = undo_add_key(u, path, PAST_NOW, &name);
+		(void)snprintf(path, sizeof(path), KEY_TABLE_NAME "/%s", list.at[n].name);
+		(void)undo_add_key(u, path, point, NULL);
+		if (n_added++ == 0) /* the present tree needs the table as a frame */
+			(void)undo_add_key(u, path, PAST_NOW, NULL);
 	}
-	*n += list.n;
 	ctl_dir_free(&list);
-	return status;
+	return n;
 }
 
 /* The nodes list only what the caller may see, so the plan would be incomplete. */
@@ -248,19 +246,21 @@ static bool is_closed(const struct undo *u, const struct undo_name *dir)
 	return false;
 }
 
-int undo_list_dir(struct undo *u, struct undo_name *dir)
+void undo_list_dir(struct undo *u, struct undo_name *dir)
 {
 	const struct undo_file *f = dir->file;
 	struct ctl_dir list = {0};
 	int rc;
 
+	if (u->status != CTL_DONE)
+		return;
 	if (is_closed(u, dir)) {
 		char *path = undo_path(dir);
 
 		(void)progress_end(&u->progress);
-		rc = ctl_refuse_right(u->ctl, u->ctl->args.command->name, ACCESS_READ, path);
+		u->status = ctl_refuse_right(u->ctl, u->ctl->args.command->name, ACCESS_READ, path);
 		free(path);
-		return rc;
+		return;
 	}
 	rc = undo_list_at(u, f->point, f->attr.ino, &list);
 	for (size_t i = 0; rc == 0 && i < list.n; i++)
@@ -271,23 +271,19 @@ int undo_list_dir(struct undo *u, struct undo_name *dir)
 		dir->is_skipped = true;
 		undo_skip(u, dir, rc);
 	} else if (rc != 0) {
-		return undo_failed(u, dir, rc == -ESTALE && f->point == PAST_NOW ? -ENOENT : rc,
-		                   false);
+		undo_fail(u, dir, rc == -ESTALE && f->point == PAST_NOW ? -ENOENT : rc);
 	}
-	return CTL_DONE;
 }
 
-int undo_list_old(struct undo *u, struct undo_name *name)
+void undo_list_tree(struct undo *u, struct undo_name *name)
 {
-	const struct undo_file *twin = name->file->twin;
-	int status = CTL_DONE;
+	const struct undo_file *f = name->file;
 
-	if (undo_is_dir(name) && !name->is_frame && (twin == NULL || twin->names->is_listed))
-		status = undo_list_dir(u, name);
+	if (undo_is_dir(name) && !name->is_frame &&
+	    (f->point == PAST_NOW || f->twin == NULL || f->twin->names->is_listed))
+		undo_list_dir(u, name);
 	UNDO_EACH_CHILD (child, name)
-		if (status == CTL_DONE)
-			status = undo_list_old(u, child);
-	return status;
+		undo_list_tree(u, child);
 }
 
 /* ---- beginning and end ---- */
@@ -368,6 +364,8 @@ void undo_end(struct undo *u)
 		free(u->skips[i].key);
 	free(u->steps);
 	free(u->skips);
+	free(u->again);
+	free(u->who);
 	plan_free(&u->plan);
 	ctl_dir_free(&u->borders);
 	own_rights_free(&u->rights);
