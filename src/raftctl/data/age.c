@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../base/subprocess.h"
+#include "../keys/value.h"
 
 #define KEY_FD          3           /* age reads the private key from here */
 #define RECIPIENTS_MAX  (64u << 10) /* bytes of all keys */
@@ -280,13 +281,8 @@ int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err)
 	if (f == NULL)
 		return rfs_err_set(err, RFS_ECONFIG, "--identity %s: %s", path,
 		                   rfs_strerror(-errno));
-	if (read_key_file(f, &text, err) == 0 &&
-	    ((key = memfd_create("key", MFD_CLOEXEC)) < 0 ||
-	     pwrite(key, text.data, text.len, 0) != (ssize_t)text.len)) {
-		(void)rfs_err_set(err, -EIO, "cannot copy the key: %s", rfs_strerror(-errno));
-		(void)close(key);
-		key = -1;
-	}
+	if (read_key_file(f, &text, err) == 0 && (key = ctl_memory_file(text.data, text.len)) < 0)
+		(void)rfs_err_set(err, -EIO, "cannot copy the key: %s", rfs_strerror(key));
 	*needs_plugin = contains((const char *)text.data, "AGE-PLUGIN-");
 	(void)fclose(f);
 	buf_free(&text);

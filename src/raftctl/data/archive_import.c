@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <utlist.h>
@@ -403,14 +402,12 @@ static int store_key(struct importing *im, struct archive_entry *e, const struct
 
 static int store_from_memory(struct importing *im, struct archive_entry *e, const struct buf *value)
 {
-	const int fd = memfd_create("import", MFD_CLOEXEC);
+	const int fd = ctl_memory_file(value->data, value->len);
 	int rc;
 
-	if (fd < 0 || pwrite(fd, value->data, value->len, 0) != (ssize_t)value->len)
-		rc = rfs_err_set(&im->err, -errno, "cannot copy the file: %s",
-		                 rfs_strerror(-errno));
-	else
-		rc = import_file(im, e, 0, fd);
+	if (fd < 0)
+		return rfs_err_set(&im->err, fd, "cannot copy the file: %s", rfs_strerror(fd));
+	rc = import_file(im, e, 0, fd);
 	(void)close(fd);
 	return rc;
 }

@@ -3,11 +3,11 @@
  * Extended attributes in the copy have what the name of a file does not say. The keys of the table
  * are in the directory ARCHIVE_KEYS_DIR. An import puts such keys as a client of the API does, so the
  * cluster decides again which of them are ordinary files. */
+#include "../keys/list_dir.h"
 #include "archive.h"
 
 #include <errno.h>
 #include <string.h>
-#include "../keys/table_keys.h"
 
 /* The cluster's own attributes cannot be set, so the copy needs other names. */
 #define XATTR_SPELLING "user.raftfs.spelling" /* as FS_XATTR_SPELLING */

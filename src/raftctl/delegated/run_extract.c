@@ -5,7 +5,6 @@
 #include "../../datadir/backup_view.h"
 #include "../keys/cmd_ls.h"
 #include "../keys/failure.h"
-#include "../keys/table_keys.h"
 #include "../keys/take_key.h"
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"

@@ -3,8 +3,8 @@
 #include "../core/confirm.h"
 #include "call.h"
 #include "condition.h"
+#include "list_dir.h"
 #include "own_rights.h"
-#include "table_keys.h"
 #include "take_key.h"
 
 static void mention_table_keys(struct ctl *ctl, const char *key)

@@ -7,8 +7,8 @@
 #include "../core/output.h"
 #include "call.h"
 #include "failure.h"
+#include "list_dir.h"
 #include "point.h"
-#include "table_keys.h"
 #include "take_key.h"
 #include "value.h"
 

@@ -7,8 +7,8 @@
 #include <time.h>
 #include "../core/output.h"
 #include "failure.h"
+#include "list_dir.h"
 #include "point.h"
-#include "table_keys.h"
 #include "take_key.h"
 
 static void format_details(struct buf *b, const struct fs_attr *a)

@@ -11,7 +11,6 @@
 #include "list_dir.h"
 #include "own_rights.h"
 #include "point.h"
-#include "table_keys.h"
 #include "take_key.h"
 #include "tree_walk.h"
 #include "value.h"

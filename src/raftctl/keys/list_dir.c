@@ -6,10 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../../model/key_table.h"
 #include "call.h"
 
 #define PAGE_BYTES 262144u
+
+/* Get the attributes of the table of keys. -ENOENT: the cluster has none yet.
+ * Nodes of earlier releases refuse the table's name, because it has a slash. */
+static int find_table(struct ctl *ctl, struct fs_attr *table)
+{
+	const int rc = ctl_lookup(ctl, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME), table);
+
+	return rc == -EINVAL || rc == -EACCES ? -ENOENT : rc;
+}
 
 int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr)
 {
@@ -20,7 +28,7 @@ int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *att
 	int rc;
 
 	if (key_table_is_name(FS_ROOT_INO, etcd_path_of(by_path.path)))
-		return ctl_find_table(ctl, attr);
+		return find_table(ctl, attr);
 	rc = ctl_ask(ctl, is_root ? &root : &by_path, &result);
 	if (rc == 0 && !result.has_attr)
 		rc = -EIO;
@@ -36,14 +44,6 @@ int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr
 
 	*attr = result.attr;
 	return rc;
-}
-
-/* Nodes of earlier releases refuse the table's name, because it has a slash. */
-int ctl_find_table(struct ctl *ctl, struct fs_attr *table)
-{
-	const int rc = ctl_lookup(ctl, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME), table);
-
-	return rc == -EINVAL || rc == -EACCES ? -ENOENT : rc;
 }
 
 int ctl_read_link(struct ctl *ctl, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1])
@@ -126,4 +126,52 @@ void ctl_dir_free(struct ctl_dir *dir)
 	while (dir->n > 0)
 		free(dir->at[--dir->n].name);
 	free(dir->at);
+}
+
+/* ---- the table of keys ---- */
+
+int ctl_add_table(struct ctl *ctl, struct ctl_dir *top)
+{
+	struct fs_attr table;
+	const int rc = find_table(ctl, &table);
+
+	if (rc != 0)
+		return rc == -ENOENT ? 0 : rc;
+	ctl_dir_add(top, FS_STR(KEY_TABLE_NAME), &table);
+	ctl_dir_sort(top);
+	return 0;
+}
+
+int ctl_list_table(struct ctl *ctl, const char *dir, struct fs_attr *table, struct ctl_dir *list)
+{
+	int rc = find_table(ctl, table);
+	size_t kept = 0;
+
+	if (rc != 0)
+		return rc == -ENOENT ? 0 : rc;
+	rc = ctl_list_dir(ctl, table->ino, list);
+	for (size_t i = 0; i < list->n; i++) {
+		if (key_table_is_within(fs_str_of(list->at[i].name), fs_str_of(dir)))
+			list->at[kept++] = list->at[i];
+		else
+			free(list->at[i].name);
+	}
+	list->n = kept;
+	return rc;
+}
+
+int ctl_find_table_key(struct ctl *ctl, const char *key, char path[KEY_TABLE_PATH_BYTES_MAX + 1])
+{
+	enum etcd_spelling spelling = etcd_spelling_of(fs_str_of(key));
+	struct fs_attr table, file;
+	int rc = find_table(ctl, &table);
+
+	for (unsigned tries = rc == 0 ? 2 : 0; tries > 0; tries--) {
+		path[key_table_path(etcd_path_of(fs_str_of(key)), spelling, path).len] = '\0';
+		rc = ctl_lookup(ctl, table.ino, fs_str_of(path + sizeof(KEY_TABLE_NAME)), &file);
+		if (rc != -ENOENT)
+			break;
+		spelling = spelling == ETCD_BARE ? ETCD_SLASH : ETCD_BARE;
+	}
+	return rc;
 }

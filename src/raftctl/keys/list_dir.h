@@ -2,6 +2,7 @@
 #ifndef RFS_RAFTCTL_KEYS_LIST_DIR_H
 #define RFS_RAFTCTL_KEYS_LIST_DIR_H
 
+#include "../../model/key_table.h"
 #include "../core/ctl.h"
 
 /* Get the attributes of the file whose path is the first `n` bytes of `path`; "" and "/" are the
@@ -13,8 +14,6 @@ int ctl_read_link(struct ctl *ctl, uint64_t ino, char target[FS_PATH_BYTES_MAX +
 /* Find the first symbolic link in the first *n bytes of `path`. Sets *n to the length of the link's path.
  * Errors: -ENOENT: there is none; those of ctl_wait(). */
 int ctl_find_link(struct ctl *ctl, const char *path, size_t *n, char target[FS_PATH_BYTES_MAX + 1]);
-/* Get the attributes of the table of keys. -ENOENT: the cluster has none yet. */
-int ctl_find_table(struct ctl *ctl, struct fs_attr *table);
 
 const char *ctl_type_name(uint32_t mode); /* "file", "directory", "symlink" and so on */
 
@@ -30,5 +29,16 @@ int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir);
 void ctl_dir_add(struct ctl_dir *dir, struct fs_str name, const struct fs_attr *attr);
 void ctl_dir_sort(struct ctl_dir *dir);
 void ctl_dir_free(struct ctl_dir *dir);
+
+/* The table of keys has those of etcd's API that no ordinary file can have (model/key_table.h). Commands
+ * name them by their paths, such as .raft/keys/app%2F. Errors: those of ctl_wait(). */
+
+/* Add the table to a listing of the top directory, if there is one. */
+int ctl_add_table(struct ctl *ctl, struct ctl_dir *top);
+/* Fill the empty `list` with the files of the keys that are `dir` or below it; "": of all keys. */
+int ctl_list_table(struct ctl *ctl, const char *dir, struct fs_attr *table, struct ctl_dir *list);
+/* Find the file of `key`, or else of the same key with or without a slash in front. Errors: also
+ * -ENOENT. */
+int ctl_find_table_key(struct ctl *ctl, const char *key, char path[KEY_TABLE_PATH_BYTES_MAX + 1]);
 
 #endif

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
@@ -32,6 +33,18 @@ FILE *ctl_temporary_file(void)
 		(void)unlink(path);
 	free(path);
 	return fd >= 0 ? fdopen(fd, "w+") : NULL;
+}
+
+int ctl_memory_file(const void *p, size_t n)
+{
+	const int fd = memfd_create("raftctl", MFD_CLOEXEC);
+
+	if (fd < 0)
+		return -errno;
+	if (n == 0 || pwrite(fd, p, n, 0) == (ssize_t)n)
+		return fd;
+	(void)close(fd);
+	return -ENOMEM;
 }
 
 static int set_local_error(struct rfs_err *err, const char *what)

@@ -54,5 +54,7 @@ int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *er
 
 /* A file without a name in $TMPDIR or /tmp. NULL: see errno. */
 FILE *ctl_temporary_file(void);
+/* Put `n` bytes into a file in memory that has no name. Returns a descriptor at its beginning, or -errno. */
+int ctl_memory_file(const void *p, size_t n);
 
 #endif

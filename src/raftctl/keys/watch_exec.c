@@ -4,13 +4,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "program.h"
+#include "value.h"
 #include "who.h"
 
 #define QUIET_MS       250u  /* a burst has ended if nothing has changed for this time */
@@ -113,21 +113,20 @@ void watch_exec_free(struct watch_exec *x)
 
 /* ---- the command ---- */
 
-static int write_keys(struct watch_exec *x, int fd)
+/* Returns a file with the keys, or -errno. A pipe could block raftctl if the command does not read it. */
+static int write_keys(struct watch_exec *x)
 {
-	struct buf line = {0};
-	int rc = 0;
+	struct buf lines = {0};
+	int fd;
 
-	for (struct changed_key *k = x->keys; k != NULL && rc == 0; k = k->hh.next) {
+	for (struct changed_key *k = x->keys; k != NULL; k = k->hh.next) {
 		k->is_new = false;
-		buf_clear(&line);
-		text_put_escaped(&line, k->name, k->len);
-		if (dprintf(fd, "%.*s\n", (int)line.len, (const char *)line.data) < 0)
-			rc = -errno;
+		text_put_escaped(&lines, k->name, k->len);
+		buf_put_u8(&lines, '\n');
 	}
-	buf_free(&line);
-	(void)lseek(fd, 0, SEEK_SET);
-	return rc;
+	fd = ctl_memory_file(lines.data, lines.len);
+	buf_free(&lines);
+	return fd;
 }
 
 static void export_lines(struct watch_lines *all, const char *variable)
@@ -145,25 +144,20 @@ static void export_lines(struct watch_lines *all, const char *variable)
 
 static void drop_passed_lines(struct watch_lines *all)
 {
-	all->text.len -= all->passed;
-	if (all->passed > 0)
-		memmove(all->text.data, all->text.data + all->passed, all->text.len);
+	buf_consume(&all->text, all->passed);
 	all->passed = 0;
 }
 
-/* Pass the keys in a file: a pipe could block raftctl if the command does not read them. */
 static int start_command(struct watch_exec *x)
 {
 	char *argv[] = {"/bin/sh", "-c", (char *)x->command, NULL};
-	int fd = memfd_create("keys", MFD_CLOEXEC), rc;
+	int fd = write_keys(x), rc;
 
 	if (fd < 0)
-		return -errno;
-	rc = write_keys(x, fd);
+		return fd;
 	export_lines(&x->authors, AUTHORS_VARIABLE);
 	export_lines(&x->programs, PROGRAMS_VARIABLE);
-	if (rc == 0)
-		rc = program_start(PROGRAM_BACKGROUND, argv, fd);
+	rc = program_start(PROGRAM_BACKGROUND, argv, fd);
 	(void)unsetenv(AUTHORS_VARIABLE);
 	(void)unsetenv(PROGRAMS_VARIABLE);
 	(void)close(fd);

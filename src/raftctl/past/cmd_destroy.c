@@ -1,6 +1,7 @@
 /* The command 'raftctl destroy': removes a key and all its old values from every node. */
 #include "cmd_destroy.h"
 
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 #include <sys/stat.h>
@@ -13,7 +14,7 @@
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
-#include "destroyed_links.h"
+#include "../keys/tree_walk.h"
 #include "forget.h"
 
 #define WAIT_S_DEFAULT 600u
@@ -153,37 +154,33 @@ static bool is_complete(const struct destruction *d)
 
 /* ---- the report ---- */
 
-static void print_paths(FILE *to, const struct forget_paths *paths, const char *meaning)
+/* With `as_commands`, each line is the command that destroys the path. */
+static void print_paths(FILE *to, const struct forget_paths *paths, bool as_commands,
+                        const char *meaning)
 {
 	if (paths->n > 0)
 		(void)fprintf(to, "%s\n", meaning);
 	for (size_t i = 0; i < paths->n && i < SHOWN_MAX; i++)
-		text_print(to, "  %s\n", paths->at[i]);
+		if (as_commands)
+			text_print(to, "  raftctl destroy %s\n",
+			           words_quote_key(paths->at[i]).text);
+		else
+			text_print(to, "  %s\n", paths->at[i]);
 	if (paths->n > SHOWN_MAX)
 		(void)fprintf(to, "  and %zu more, which --json lists\n", paths->n - SHOWN_MAX);
 }
 
-static void print_suspects(FILE *to, const struct forget *f)
-{
-	if (f->suspects.n > 0)
-		(void)fputs("These files may be copies, and stay. To destroy them too:\n", to);
-	for (size_t i = 0; i < f->suspects.n && i < SHOWN_MAX; i++)
-		text_print(to, "  raftctl destroy %s\n", words_quote_key(f->suspects.at[i]).text);
-	if (f->suspects.n > SHOWN_MAX)
-		(void)fprintf(to, "  and %zu more, which --json lists\n",
-		              f->suspects.n - SHOWN_MAX);
-}
-
 static void print_other_names(FILE *to, const struct forget *f)
 {
-	print_paths(to, &f->copy_names,
+	print_paths(to, &f->copy_names, false,
 	            "These removed files were copies that tools have made. Their values go too:");
-	print_paths(to, &f->former,
+	print_paths(to, &f->former, false,
 	            "These files have also had other names. Their old values go there too:");
-	print_paths(to, &f->kept,
+	print_paths(to, &f->kept, false,
 	            "These files still have other names. Their old values go there too, but their\n"
 	            "present values stay until you destroy these names:");
-	print_suspects(to, f);
+	print_paths(to, &f->suspects, true,
+	            "These files may be copies, and stay. To destroy them too:");
 }
 
 static void print_report(const struct destruction *d)
@@ -291,6 +288,61 @@ static int report_missing_nodes(const struct destruction *d)
 	                 d->shown);
 }
 
+/* ---- symbolic links, whose targets remain ---- */
+
+/* `depth`: how many levels the link is below the destroyed key. */
+static int report_link(struct ctl *ctl, const char *key, uint64_t ino, size_t depth)
+{
+	char target[FS_PATH_BYTES_MAX + 1];
+	const int rc = ctl_read_link(ctl, ino, target);
+	const char *rest = target;
+
+	for (; depth > 1 && strncmp(rest, "../", 3) == 0; depth--)
+		rest += 3;
+	if (rc == 0 && (depth == 0 || target[0] == '/' || strstr(rest, "..") != NULL))
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "%s is a symbolic link to %s. That file remains with all its values, "
+		        "and needs a command of its own",
+		        key, target);
+	return rc == -ENOENT || rc == -ESTALE ? 0 : rc;
+}
+
+static int report_links_below(struct ctl *ctl, const char *key, uint64_t dir)
+{
+	struct buf path = {0};
+	struct tree_walk w = {.path = &path};
+	int rc;
+
+	buf_printf(&path, "%s", key);
+	rc = tree_walk_list(&w, ctl, dir, NULL);
+	while (w.depth > 0) {
+		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
+
+		if (e == NULL)
+			(void)tree_walk_leave(&w);
+		else if (S_ISDIR(e->attr.mode))
+			rc = tree_walk_list(&w, ctl, e->attr.ino, NULL);
+		else if (S_ISLNK(e->attr.mode))
+			rc = report_link(ctl, (const char *)path.data, e->attr.ino, w.depth);
+	}
+	buf_free(&path);
+	return rc;
+}
+
+/* Print a notice for each link at or below `key` that can lead out of it. Errors: those of ctl_wait(). */
+static int report_links(struct ctl *ctl, const char *key)
+{
+	struct fs_attr attr;
+	const int rc = ctl_resolve(ctl, key, strlen(key), &attr);
+
+	if (rc != 0)
+		return ctl_exit_of(rc) == CTL_NO && rc != -EINTR ? 0 : rc;
+	if (S_ISLNK(attr.mode))
+		return report_link(ctl, key, attr.ino, 0);
+	return S_ISDIR(attr.mode) && key[0] != '\0' ? report_links_below(ctl, key, attr.ino) : 0;
+}
+
 /* ---- the command ---- */
 
 static int take_arguments(struct destruction *d, size_t operand)
@@ -351,7 +403,7 @@ static int destroy_values(struct destruction *d)
 		                 "%s: this is or was a directory. Use --recursive to destroy the "
 		                 "values of all files in it",
 		                 d->shown);
-	if ((rc = destroyed_links_report(ctl, d->key)) != 0)
+	if ((rc = report_links(ctl, d->key)) != 0)
 		return ctl_past_failed(ctl, d->key, rc, false);
 	if (!is_confirmed(d))
 		return ctl_error(ctl, CTL_NO, "nothing was destroyed");

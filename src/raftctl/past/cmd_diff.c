@@ -13,7 +13,6 @@
 #include "../keys/take_key.h"
 #include "changes.h"
 #include "listing.h"
-#include "modes.h"
 #include "patch.h"
 
 #define OBSTACLES_SHOWN_MAX 10u

@@ -14,7 +14,6 @@
 #include "../keys/take_key.h"
 #include "changes.h"
 #include "listing.h"
-#include "modes.h"
 #include "patch.h"
 #include "spans.h"
 

@@ -33,4 +33,10 @@ struct fs_str past_user_name(const struct past_stamp *stamp);
 /* Append "web1 (deploy)", "web1 (uid 1000)", one half of these, or "-". The bytes are not escaped. */
 void past_put_host_and_user(struct buf *b, const struct past_stamp *stamp);
 
+/* The directory at or above `key` whose history is off; NULL: there is none. */
+const struct access_dir *past_find_off_dir(const struct access_table *t, const char *key);
+/* Print on standard error in which directories at, above or below `key` the history is off.
+ * Returns an exit code. */
+int past_report_off_dirs(struct ctl *ctl, const char *key);
+
 #endif

@@ -4,9 +4,9 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../keys/call.h"
+#include "../keys/list_dir.h"
 #include "../keys/point.h"
-#include "../keys/table_keys.h"
-#include "modes.h"
+#include "listing.h"
 #include "undo.h"
 
 /* ---- names and files ---- */
