@@ -6,17 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/hash.h"
+#include "../../base/log.h"
 #include "../../base/mem.h"
 
 #define COPY_BYTES 65536u
-
-/* The first path of a file with several names. */
-struct archive_name {
-	uint64_t id[2]; /* device and inode */
-	char *path;
-	UT_hash_handle hh;
-};
 
 int archive_failed(const struct copying *x)
 {
@@ -49,33 +42,20 @@ void archive_missing(struct copying *x, const char *name, const char *what, cons
 
 void archive_link(struct copying *x, struct archive_entry *e)
 {
-	const uint64_t id[2] = {archive_entry_dev(e), (uint64_t)archive_entry_ino64(e)};
 	mode_t type = archive_entry_filetype(e);
-	struct archive_name *first;
+	const char *first;
+	char id[40];
 
 	if (type == AE_IFDIR || type == AE_IFSOCK || archive_entry_nlink(e) < 2)
 		return;
-	HASH_FIND(hh, x->first_names, id, sizeof(id), first);
-	if (first != NULL) {
-		archive_entry_set_hardlink(e, first->path);
+	(void)snprintf(id, sizeof(id), "%llx:%llx", ull(archive_entry_dev(e)),
+	               ull((uint64_t)archive_entry_ino64(e)));
+	if ((first = json_string_value(json_object_get(x->first_names, id))) != NULL) {
+		archive_entry_set_hardlink(e, first);
 		archive_entry_unset_size(e);
-		return;
-	}
-	first = mem_alloc(sizeof(*first));
-	*first = (struct archive_name){{id[0], id[1]},
-	                               .path = mem_strdup(archive_entry_pathname(e))};
-	HASH_ADD(hh, x->first_names, id, sizeof(id), first);
-}
-
-void archive_forget_names(struct copying *x)
-{
-	struct archive_name *at = x->first_names, *next;
-
-	HASH_CLEAR(hh, x->first_names);
-	for (; at != NULL; at = next) {
-		next = at->hh.next;
-		free(at->path);
-		free(at);
+	} else {
+		(void)json_object_set_new(x->first_names, id,
+		                          json_string_nocheck(archive_entry_pathname(e)));
 	}
 }
 

@@ -34,7 +34,7 @@ struct copying {
 	const char *only;
 	struct archive *archive;          /* the open tar file */
 	int write_error;                  /* export: the errno of a failed write to it */
-	struct archive_name *first_names; /* see archive_link() */
+	json_t *first_names;              /* maps "DEVICE:INODE" to a path: see archive_link() */
 	struct read_ahead *ahead;         /* export */
 	struct buf key;                   /* of the file that is being copied */
 	size_t root_len;  /* length of the key of the copied directory; 0: the top directory */
@@ -66,12 +66,17 @@ int archive_choose_kind(struct copying *x);
  * file capabilities and device nodes are exported only with --privileges. */
 int archive_export(struct copying *x);
 
+// clang-format off
+#define EXPORT_OPTION_PRIVILEGES \
+	{"privileges", NULL, "also copy set-user-ID/set-group-ID bits, capabilities and devices"}
+// clang-format on
+
 /* Where an export goes. The files of a directory come between its `add` and its `leave`. `open` and
  * `close` do the same for the copied directory itself. */
 struct archive_sink {
 	int (*open)(struct copying *x, struct archive_entry *top);
 	int (*add)(struct copying *x, struct archive_entry *e, const struct ctl_value *v);
-	int (*leave)(struct copying *x, struct archive_entry *dir);
+	int (*leave)(struct copying *x, struct archive_entry *dir); /* may be NULL */
 	int (*close)(struct copying *x, struct archive_entry *top);
 };
 extern const struct archive_sink archive_to_dir, archive_to_tar;
@@ -169,7 +174,6 @@ int archive_read_file(struct archive_entry *e, int fd, struct buf *data, struct 
 void archive_count(struct copying *x, struct archive_entry *e); /* count a copied file */
 /* If an earlier entry was the same file as `e`, make `e` a hard link to it. */
 void archive_link(struct copying *x, struct archive_entry *e);
-void archive_forget_names(struct copying *x); /* free what archive_link() has stored */
 
 /* Pass a value to `write` in pieces; with `skips_holes`, only the parts that have data. */
 typedef int archive_write_fn(struct copying *x, void *ctx, const void *p, size_t n, off_t at);

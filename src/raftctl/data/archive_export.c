@@ -200,13 +200,6 @@ static int describe_file(struct copying *x, struct exported *f)
 
 /* ---- files ---- */
 
-/* Whether the error means that a file or its directory was removed or replaced meanwhile. */
-static bool is_gone(const struct copying *x, int rc)
-{
-	return x->ctl->at == 0 && (rc == -ENOENT || rc == -ESTALE || rc == -EISDIR ||
-	                           rc == -ENOTDIR || rc == -ELOOP || rc == -EINVAL);
-}
-
 static void free_exported(struct exported *f)
 {
 	archive_entry_free(f->entry);
@@ -234,7 +227,7 @@ static int read_file(struct copying *x, const struct tree_walk *w, const struct 
 		if (rc != 0)
 			return rc;
 		rc = describe_file(x, f);
-	} while (is_regular && is_gone(x, rc) && ++tries < REPLACED_TRIES);
+	} while (is_regular && ctl_is_gone(x->ctl, rc) && ++tries < REPLACED_TRIES);
 	return tries == REPLACED_TRIES ? -EAGAIN : rc;
 }
 
@@ -268,6 +261,8 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 	struct rfs_err err = {0};
 	int rc, status;
 
+	if (ctl_interrupted())
+		return ctl_error(x->ctl, CTL_NO, "interrupted");
 	if (S_ISSOCK(mode)) { /* archives cannot contain sockets */
 		x->skipped++;
 		return CTL_DONE;
@@ -280,8 +275,8 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 	if (rc != 0 && err.code != 0)
 		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
 	else if (rc != 0)
-		status = is_gone(x, rc) || ctl_skip_unkept(x->ctl, archive_key(x), rc,
-		                                           &x->unkept) == 0
+		status = ctl_is_gone(x->ctl, rc) || ctl_skip_unkept(x->ctl, archive_key(x), rc,
+		                                                    &x->unkept) == 0
 		                 ? CTL_DONE
 		                 : ctl_failed(x->ctl, archive_key(x), rc, false);
 	else if ((status = write_file(x, sink, &f)) == CTL_DONE && S_ISDIR(mode))
@@ -303,9 +298,8 @@ static int export_table_files(struct copying *x, const struct archive_sink *sink
 	status =
 	        rc == 0 ? write_file(x, sink, &dir) : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
 	while (status == CTL_DONE && (listed = tree_walk_next(w)) != NULL)
-		status = ctl_interrupted() ? ctl_error(x->ctl, CTL_NO, "interrupted")
-		                           : export_file(x, sink, w, listed);
-	if (status == CTL_DONE)
+		status = export_file(x, sink, w, listed);
+	if (status == CTL_DONE && sink->leave != NULL)
 		status = sink->leave(x, dir.entry);
 	free_exported(&dir);
 	return status;
@@ -357,15 +351,16 @@ static int export_tree(struct copying *x, const struct archive_sink *sink, struc
 		    access_level_of_path(view, fs_str_of(archive_key(x))) < ACCESS_PASS)
 			continue;
 		if (listed != NULL) {
-			status = ctl_interrupted() ? ctl_error(x->ctl, CTL_NO, "interrupted")
-			                           : export_file(x, sink, &w, listed);
+			status = export_file(x, sink, &w, listed);
 			continue;
 		}
 		dir = tree_walk_leave(&w);
 		if (status == CTL_DONE && w.depth == 0 && x->only == NULL)
 			status = export_table(x, sink);
-		if (status == CTL_DONE)
-			status = w.depth > 0 ? sink->leave(x, dir) : sink->close(x, dir);
+		if (status == CTL_DONE && w.depth == 0)
+			status = sink->close(x, dir);
+		else if (status == CTL_DONE && sink->leave != NULL)
+			status = sink->leave(x, dir);
 		archive_entry_free(dir);
 	}
 	return status;

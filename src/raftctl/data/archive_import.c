@@ -22,12 +22,6 @@
 
 #define TEMPORARY_BYTES 32u /* enough for the name of a temporary file */
 
-/* A directory whose times are set at the end, because adding files to it changes them. */
-struct later {
-	struct fs_op op;
-	struct later *next;
-};
-
 /* A file that is stored after all others: see enum archive_key_kind. */
 struct postponed {
 	struct archive_entry *entry;
@@ -41,7 +35,9 @@ struct importing {
 	bool has_top;            /* the directory that the user gave exists */
 	struct fs_result result; /* answer to the latest change */
 	struct rfs_err err;      /* an error of this machine */
-	struct later *later;
+	struct fs_op
+	        *later; /* set the times of directories at the end, because new files change them */
+	size_t n_later, cap_later;
 	struct postponed *table_keys, *no_keys;
 	/* The directory that was found last: its key with a slash after each name, and the inode of
 	 * each of these names. Most files are in the same directory as the one before. */
@@ -254,28 +250,23 @@ static int set_attributes(struct importing *im, struct archive_entry *e, uint64_
 	if (rc == 0)
 		rc = change(im, &op);
 	if (rc == 0 && S_ISDIR(op.attr.mode)) {
-		struct later *l = mem_zalloc(sizeof(*l));
-
-		*l = (struct later){.op = op, .next = im->later};
-		l->op.attr.valid = FS_SET_ATIME | FS_SET_MTIME;
-		im->later = l;
+		op.attr.valid = FS_SET_ATIME | FS_SET_MTIME;
+		im->later = mem_grow(im->later, &im->cap_later, im->n_later + 1, sizeof(op));
+		im->later[im->n_later++] = op;
 	}
 	return rc;
 }
 
 static int set_later(struct importing *im)
 {
-	struct later *l;
 	int rc = 0;
 
-	while ((l = im->later) != NULL) {
-		if (rc == 0)
-			rc = change(im, &l->op);
+	while (rc == 0 && im->n_later > 0) {
+		rc = change(im, &im->later[--im->n_later]);
 		if (rc == -ENOENT || rc == -ESTALE) /* another client has removed it */
 			rc = 0;
-		im->later = l->next;
-		free(l);
 	}
+	free(im->later);
 	return rc;
 }
 
@@ -291,7 +282,7 @@ static int create_regular(struct importing *im, struct archive_entry *e, struct 
 
 	if (rc != 0)
 		return rc;
-	rc = ctl_value_write_fd(im->ctl, ino, fd, &im->err);
+	rc = ctl_value_write_fd(im->ctl, ino, 0, fd, &im->err);
 	if (rc == 0)
 		rc = set_attributes(im, e, ino, true);
 	if (rc == 0)
@@ -314,7 +305,8 @@ static int import_regular(struct importing *im, struct archive_entry *e, struct 
 	if (rc != 0 || !S_ISREG(old.mode) || old.nlink > 1 ||
 	    im->x->key.len + TEMPORARY_BYTES > FS_PATH_BYTES_MAX)
 		return create_regular(im, e, p, fd);
-	rc = ctl_value_put_fd(im->ctl, archive_key(im->x), fd, NULL, &im->result, &im->err);
+	rc = ctl_value_store_fd(im->ctl, &(struct ctl_put){.key = archive_key(im->x)}, fd,
+	                        &im->result, &im->err);
 	return rc == 0 ? set_attributes(im, e, im->result.attr.ino, false) : rc;
 }
 

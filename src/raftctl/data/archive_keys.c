@@ -4,6 +4,7 @@
  * are in the directory ARCHIVE_KEYS_DIR. An import puts such keys as a client of the API does, so the
  * cluster decides again which of them are ordinary files. */
 #include "../keys/list_dir.h"
+#include "../keys/xattrs.h"
 #include "archive.h"
 
 #include <errno.h>
@@ -15,20 +16,10 @@
 
 /* ---- export ---- */
 
-static int get_xattr(struct copying *x, uint64_t ino, const char *name, struct fs_str *value)
-{
-	const struct fs_op op = {FS_OP_GETXATTR, .ino = ino, .xattr.name = fs_str_of(name)};
-	struct fs_result result;
-	const int rc = ctl_ask(x->ctl, &op, &result);
-
-	*value = (struct fs_str){result.data, result.data_len};
-	return rc;
-}
-
 static int describe_table_key(struct copying *x, struct archive_entry *e, uint64_t ino)
 {
 	struct fs_str key;
-	const int rc = get_xattr(x, ino, FS_XATTR_KEY, &key);
+	const int rc = xattrs_get(x->ctl, ino, FS_XATTR_KEY, &key);
 	const struct fs_str path = etcd_path_of(key);
 	const size_t skipped = x->is_in_table && x->root_len > 0 ? x->root_len + 1 : 0;
 
@@ -42,7 +33,7 @@ static int describe_table_key(struct copying *x, struct archive_entry *e, uint64
 int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t ino)
 {
 	struct fs_str spelling, name;
-	int rc = get_xattr(x, ino, FS_XATTR_SPELLING, &spelling);
+	int rc = xattrs_get(x->ctl, ino, FS_XATTR_SPELLING, &spelling);
 
 	if (rc == 0)
 		archive_entry_xattr_add_entry(e, XATTR_SPELLING, spelling.p, spelling.len);

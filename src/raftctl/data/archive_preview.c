@@ -61,8 +61,8 @@ static int compare_with_old(void *asked_file, struct ctl_call *call)
 	else if (S_ISDIR(old->mode) && S_ISDIR(st->st_mode) && differs)
 		note_affected(&f->preview->changed_dirs, f->key);
 	if (!S_ISDIR(old->mode) && !S_ISDIR(st->st_mode))
-		(void)plan_add(&f->preview->x->plan, f->key, old,
-		               PLAN_TAKES_NAME | (is_same_file(old, st) ? 0 : PLAN_ENDS_CONTENTS));
+		plan_add(&f->preview->x->plan, f->key, old,
+		         PLAN_TAKES_NAME | (is_same_file(old, st) ? 0 : PLAN_ENDS_CONTENTS));
 	return 0;
 }
 

@@ -17,9 +17,7 @@
 
 static const char *name_of(struct archive_entry *e)
 {
-	const char *path = archive_entry_pathname(e), *slash = strrchr(path, '/');
-
-	return slash != NULL ? slash + 1 : path;
+	return basename(archive_entry_pathname(e));
 }
 
 static int cannot_write(struct copying *x, struct archive_entry *e)

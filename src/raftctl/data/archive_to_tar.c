@@ -201,13 +201,6 @@ static int add_to_tar(struct copying *x, struct archive_entry *e, const struct c
 	                                       : status;
 }
 
-static int leave_in_tar(struct copying *x, struct archive_entry *dir)
-{
-	(void)x;
-	(void)dir;
-	return CTL_DONE;
-}
-
 static int close_tar(struct copying *x, struct archive_entry *top)
 {
 	(void)top;
@@ -216,4 +209,4 @@ static int close_tar(struct copying *x, struct archive_entry *top)
 	               : archive_failed(x);
 }
 
-const struct archive_sink archive_to_tar = {open_tar, add_to_tar, leave_in_tar, close_tar};
+const struct archive_sink archive_to_tar = {open_tar, add_to_tar, NULL, close_tar};

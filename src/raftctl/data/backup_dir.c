@@ -70,19 +70,14 @@ bool backup_name_is_of(const struct backup_name *name, const char *maker)
 	return parse_name(name->text, maker, &parsed);
 }
 
-static bool share_cluster_name(const struct backup_name *a, const struct backup_name *b)
-{
-	const char *of_a = a->text + strlen(DATE_SHAPE), *of_b = b->text + strlen(DATE_SHAPE);
-	const size_t n = strcspn(of_a, "@");
-
-	return n == strcspn(of_b, "@") && memcmp(of_a, of_b, n) == 0;
-}
-
 bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b)
 {
+	const char *of_a = a->text + strlen(DATE_SHAPE), *of_b = b->text + strlen(DATE_SHAPE);
 	const char *id_a = strchrnul(a->text, '~'), *id_b = strchrnul(b->text, '~');
+	const size_t n = strcspn(of_a, "@");
 
-	return share_cluster_name(a, b) && strncmp(id_a, id_b, strcspn(id_a, ".") + 1) == 0;
+	return n == strcspn(of_b, "@") && memcmp(of_a, of_b, n) == 0 &&
+	       strncmp(id_a, id_b, strcspn(id_a, ".") + 1) == 0;
 }
 
 int backup_name_compare_dates(const void *a, const void *b)

@@ -20,18 +20,6 @@
 #define DOWNLOAD_TIMEOUT_MS 30000u
 #define ONLY_FILE           "backup"
 
-/* The directory for a host without settings, which has left its cluster or is being restored. */
-static void find_dir_without_settings(const struct ctl *ctl, char dir[PATH_MAX])
-{
-	const char *given = ctl_args_option(&ctl->args, "backup-dir");
-	const char *data_dir = ctl->args.data_dir;
-
-	(void)snprintf(dir, PATH_MAX, "%s/" BACKUP_FOREGROUND_DIR,
-	               data_dir != NULL ? data_dir : "");
-	if (given != NULL || data_dir == NULL || access(dir, F_OK) != 0)
-		(void)snprintf(dir, PATH_MAX, "%s", given != NULL ? given : BACKUP_DEFAULT_DIR);
-}
-
 /* Load the settings of this host, if it has any, without the keys. */
 static int load_own_plan(const struct ctl *ctl, struct backup_plan *plan, struct rfs_err *err)
 {
@@ -48,16 +36,19 @@ static int load_own_plan(const struct ctl *ctl, struct backup_plan *plan, struct
 	return rc == 0 || rc == -ENOENT ? 0 : rfs_err_set(err, rc, "%s", why.msg);
 }
 
+/* A host that has left its cluster, or is being restored, has no settings. */
 static int find_own_dir(const struct ctl *ctl, char dir[PATH_MAX], struct rfs_err *err)
 {
+	const char *data_dir = ctl->args.data_dir, *given;
 	struct backup_plan plan = {0};
 
 	if (load_own_plan(ctl, &plan, err) != 0)
 		return err->code;
-	if (plan.dir[0] != '\0')
-		(void)snprintf(dir, PATH_MAX, "%s", plan.dir);
-	else
-		find_dir_without_settings(ctl, dir);
+	given = plan.dir[0] != '\0' ? plan.dir : ctl_args_option(&ctl->args, "backup-dir");
+	(void)snprintf(dir, PATH_MAX, "%s/" BACKUP_FOREGROUND_DIR,
+	               data_dir != NULL ? data_dir : "");
+	if (given != NULL || data_dir == NULL || access(dir, F_OK) != 0)
+		(void)snprintf(dir, PATH_MAX, "%s", given != NULL ? given : BACKUP_DEFAULT_DIR);
 	return 0;
 }
 

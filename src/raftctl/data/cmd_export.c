@@ -1,10 +1,9 @@
 /* The commands 'raftctl export' and 'raftctl import': copy files from the cluster to a local
  * directory or tar file, and back. */
-#include "cmd_export.h"
-
 #include "../core/command.h"
 #include "../core/confirm.h"
 #include "../keys/point.h"
+#include "archive.h"
 
 static const char export_details[] =
         "  raftctl export /srv/copy\n"

@@ -42,6 +42,7 @@ int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *)
 	    (status = refuse_copy_into_itself(x, key, copy != archive_export)) != CTL_DONE)
 		return status;
 	x->top_fd = -1;
+	x->first_names = json_object();
 	x->plan = (struct plan){ctl, .has_used_stdin = strcmp(x->path, "-") == 0};
 	buf_printf(&x->key, "%s", key);
 	x->root_len = x->key.len;
@@ -60,7 +61,7 @@ int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *)
 	(void)close(here);
 	(void)close(x->top_fd);
 	(void)archive_free(x->archive);
-	archive_forget_names(x);
+	json_decref(x->first_names);
 	buf_free(&x->key);
 	if (status == CTL_DONE && x->missing > 0)
 		return ctl_error(ctl, CTL_NO, "%s: the copy lacks the %" PRIu64 " attributes above",

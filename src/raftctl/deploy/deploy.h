@@ -57,7 +57,7 @@ struct deploy {
 	struct copying *x;
 	struct buf excluded;                         /* as for deploy_excludes() */
 	bool has_matched[DEPLOY_EXCLUDED_BYTES_MAX]; /* the pattern that begins at this byte */
-	json_t *unmatched;                           /* the other patterns; NULL: none */
+	json_t *unmatched;                           /* the other patterns */
 	char *source;                                /* its real path; NULL: it is no directory */
 	struct fs_modes owner;
 	struct own_rights rights;

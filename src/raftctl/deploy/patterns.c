@@ -120,16 +120,12 @@ static int add_line(struct deploy *d, char *line, const char *place)
 static int read_whole(struct deploy *d, const char *path, struct buf *text, struct rfs_err *err)
 {
 	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd >= 0 ? 1 : -errno;
+	const int rc = fd >= 0 ? ctl_read_text(d->ctl, fd, FILE_BYTES_MAX, text) : -errno;
 
-	while (n > 0 && text->len <= FILE_BYTES_MAX)
-		if ((n = ctl_read(d->ctl, fd, buf_reserve(text, 4096), 4096)) > 0)
-			text->len += (size_t)n;
 	if (fd >= 0)
 		(void)close(fd);
-	if (n != 0)
-		return rfs_err_set(err, -EIO, "%s", rfs_strerror(n < 0 ? (int)n : -EFBIG));
-	*buf_reserve(text, 1) = '\0';
+	if (rc != 0)
+		return rfs_err_set(err, rc, "%s", rfs_strerror(rc));
 	return words_check_encoding((const char *)text->data, text->len, err);
 }
 
@@ -228,13 +224,13 @@ int deploy_check_patterns(struct deploy *d)
 	const char *all = (const char *)d->excluded.data;
 	int status = CTL_DONE;
 
+	d->unmatched = json_array();
 	for (size_t at = sizeof(".git"); status == CTL_DONE && at < d->excluded.len;
 	     at += strlen(all + at) + 1) {
 		status = refuse_key_as_pattern(d, all + at, d->has_matched[at]);
 		if (status == CTL_DONE && !d->has_matched[at]) {
 			status = check_unmatched(d, all + at,
 			                         d->source != NULL ? basename(d->source) : "/");
-			d->unmatched = d->unmatched != NULL ? d->unmatched : json_array();
 			(void)json_array_append_new(d->unmatched, json_string(all + at));
 		}
 	}

@@ -82,8 +82,7 @@ static int plan_name(struct deploy *d, struct deploy_name *name)
 	status = check_action(d, name);
 	if ((name->action == DEPLOY_REMOVE || name->action == DEPLOY_REPLACE) &&
 	    !S_ISDIR(name->old.mode))
-		(void)plan_add(&d->x->plan, name->key, &name->old,
-		               PLAN_ENDS_CONTENTS | PLAN_TAKES_NAME);
+		plan_add(&d->x->plan, name->key, &name->old, PLAN_ENDS_CONTENTS | PLAN_TAKES_NAME);
 	HASH_SORT(name->children, compare_names);
 	DEPLOY_EACH_CHILD (child, name)
 		if (status == CTL_DONE)

@@ -73,9 +73,7 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 
 		ctl_json_set_nonzero(o, "index", d->index);
 		plan_put_json(&d->x->plan, o);
-		(void)json_object_set_new(o, "unmatched",
-		                          d->unmatched != NULL ? json_incref(d->unmatched)
-		                                               : json_array());
+		(void)json_object_set(o, "unmatched", d->unmatched);
 		ctl_json_print(o);
 	} else if (d->n_steps == 0) {
 		(void)fputs("nothing to change\n", out);

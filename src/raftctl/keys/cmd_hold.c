@@ -102,13 +102,6 @@ static int hold_during_program(struct holding *h, char *const argv[])
 	return status;
 }
 
-static int hold_until_signal(struct holding *h)
-{
-	while (!ctl_interrupted())
-		keep_key(h);
-	return CTL_DONE;
-}
-
 static int hold_key(struct holding *h, char *const argv[])
 {
 	int status = ctl_modes_fit_version(h->ctl, h->key, &h->modes), rc;
@@ -118,7 +111,10 @@ static int hold_key(struct holding *h, char *const argv[])
 	rc = store_key(h, NULL);
 	if (rc != 0)
 		return ctl_failed(h->ctl, h->key, rc, true);
-	status = argv != NULL ? hold_during_program(h, argv) : hold_until_signal(h);
+	if (argv != NULL)
+		status = hold_during_program(h, argv);
+	while (argv == NULL && !ctl_interrupted())
+		keep_key(h);
 	remove_key(h);
 	return status;
 }

@@ -29,9 +29,8 @@ static bool is_waiting(const struct fs_lock *l)
 
 static void print_locks_text(const struct fs_lock *l, const char *key, const struct past_stamp *who)
 {
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	if (key != NULL)
 		text_put_escaped(&b, key, strlen(key));
 	else

@@ -29,9 +29,8 @@ static void format_details(struct buf *b, const struct fs_attr *a)
 
 static void print_list_text(const struct ctl_dir *d, bool detailed)
 {
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	for (const struct ctl_entry *e = d->at; e < d->at + d->n; e++) {
 		if (detailed)
 			format_details(&b, &e->attr);
@@ -85,7 +84,6 @@ void ctl_print_dir(const struct ctl *ctl, const struct ctl_dir *d, bool detailed
 static int list_key(struct ctl *ctl, const char *key, struct ctl_dir *d)
 {
 	struct fs_attr attr;
-	const char *slash = strrchr(key, '/');
 	int rc = ctl_resolve(ctl, key, strlen(key), &attr);
 
 	if (rc == 0 && S_ISDIR(attr.mode)) {
@@ -93,7 +91,7 @@ static int list_key(struct ctl *ctl, const char *key, struct ctl_dir *d)
 		return rc == 0 && attr.ino == FS_ROOT_INO ? ctl_add_table(ctl, d) : rc;
 	}
 	if (rc == 0)
-		ctl_dir_add(d, fs_str_of(slash != NULL ? slash + 1 : key), &attr);
+		ctl_dir_add(d, fs_str_of(basename(key)), &attr);
 	return rc;
 }
 

@@ -17,18 +17,11 @@
 
 #define VALUES_WINDOW 32u /* values requested at a time */
 
-struct key {
-	char *path;
-	uint64_t parent;
-	struct fs_attr attr;
-};
-
 struct listing {
 	struct ctl *ctl;
 	const char *prefix;
 	struct own_rights rights;
-	struct key *keys;
-	size_t n, cap;
+	struct ctl_dir keys; /* their names are whole keys */
 	size_t printed;
 	uint64_t unkept; /* files and directories that the history lacks */
 };
@@ -40,11 +33,10 @@ static bool starts_with(const char *text, const char *prefix)
 	return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Takes key.path. */
-static void add_key(struct listing *l, struct key key)
+static void add_key(struct listing *l, const char *key, uint64_t parent, const struct fs_attr *attr)
 {
-	l->keys = mem_grow(l->keys, &l->cap, l->n + 1, sizeof(*l->keys));
-	l->keys[l->n++] = key;
+	ctl_dir_add(&l->keys, fs_str_of(key), attr);
+	l->keys.at[l->keys.n - 1].parent = parent;
 }
 
 /* Add the keys below the directory `ino` that start with l->prefix to `l`. `path` is the path of
@@ -68,7 +60,7 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 			rc = tree_walk_list(&w, l->ctl, e->attr.ino, NULL);
 			rc = ctl_skip_unkept(l->ctl, key, rc, &l->unkept);
 		} else {
-			add_key(l, (struct key){mem_strdup(key), tree_walk_parent(&w), e->attr});
+			add_key(l, key, tree_walk_parent(&w), &e->attr);
 		}
 	}
 	return rc;
@@ -86,17 +78,11 @@ static int list_table(struct listing *l)
 
 		if (starts_with(path, l->prefix) ||
 		    key_table_begins_with(fs_str_of(e->name), fs_str_of(l->prefix)))
-			add_key(l, (struct key){path, table.ino, e->attr});
-		else
-			free(path);
+			add_key(l, path, table.ino, &e->attr);
+		free(path);
 	}
 	ctl_dir_free(&files);
 	return rc;
-}
-
-static int by_path(const void *a, const void *b)
-{
-	return strcmp(((const struct key *)a)->path, ((const struct key *)b)->path);
 }
 
 /* List the keys that start with the prefix. Skips directories that cannot have any. */
@@ -114,8 +100,7 @@ static int list_keys(struct listing *l)
 	buf_free(&path);
 	if (rc == 0 || rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP)
 		rc = list_table(l);
-	if (l->n > 0)
-		qsort(l->keys, l->n, sizeof(*l->keys), by_path);
+	ctl_dir_sort(&l->keys);
 	return rc;
 }
 
@@ -159,14 +144,14 @@ static void print_key(struct listing *l, const char *key, const char *kind, cons
 }
 
 /* Whether the key is too long for a request. Its value is then read by directory and name. */
-static bool is_too_long(const struct key *k)
+static bool is_too_long(const struct ctl_entry *k)
 {
-	return strlen(k->path) > FS_PATH_BYTES_MAX;
+	return strlen(k->name) > FS_PATH_BYTES_MAX;
 }
 
-static void start_value(struct ctl *ctl, struct ctl_call *call, const struct key *k)
+static void start_value(struct ctl *ctl, struct ctl_call *call, const struct ctl_entry *k)
 {
-	const struct fs_op get = {.kind = FS_OP_GET, .path = fs_str_of(k->path)};
+	const struct fs_op get = {.kind = FS_OP_GET, .path = fs_str_of(k->name)};
 	const struct fs_op link = {.kind = FS_OP_READLINK, .ino = k->attr.ino};
 
 	if ((S_ISREG(k->attr.mode) && !is_too_long(k)) || S_ISLNK(k->attr.mode))
@@ -174,39 +159,34 @@ static void start_value(struct ctl *ctl, struct ctl_call *call, const struct key
 }
 
 /* Print a key and its value, which start_value() has requested. */
-static int finish_value(struct listing *l, struct ctl_call *call, const struct key *k,
+static int finish_value(struct listing *l, struct ctl_call *call, const struct ctl_entry *k,
                         struct rfs_err *err)
 {
-	const char *type = ctl_type_name(k->attr.mode), *slash = strrchr(k->path, '/');
+	const char *type = ctl_type_name(k->attr.mode);
 	struct ctl_value v = {0};
 	int rc;
 
 	if (!S_ISREG(k->attr.mode) && !S_ISLNK(k->attr.mode)) {
-		print_key(l, k->path, "type", type, strlen(type));
+		print_key(l, k->name, "type", type, strlen(type));
 		return 0;
 	}
 	rc = S_ISREG(k->attr.mode) && is_too_long(k) ? -EAGAIN : ctl_wait(l->ctl, call);
 	if (rc == 0 && S_ISLNK(k->attr.mode)) {
-		print_key(l, k->path, "target", call->data.data, call->data.len);
+		print_key(l, k->name, "target", call->data.data, call->data.len);
 		return 0;
 	}
 	if (rc == 0)
 		rc = ctl_value_finish(l->ctl, call, &v, err);
 	if (rc == -EAGAIN)
-		rc = ctl_value_get_at(l->ctl, k->parent, slash != NULL ? slash + 1 : k->path, &v,
-		                      err);
+		rc = ctl_value_get_at(l->ctl, k->parent, basename(k->name), &v, err);
 	if (rc == 0)
 		rc = ctl_value_load(&v, err);
 	if (rc == 0)
-		print_key(l, k->path, "value", v.data.data, v.data.len);
+		print_key(l, k->name, "value", v.data.data, v.data.len);
 	ctl_value_free(&v);
 	if (l->ctl->at != 0)
-		return ctl_skip_unkept(l->ctl, k->path, rc, &l->unkept);
-	/* Skip a key that was removed or replaced since it was listed. */
-	return rc == -ENOENT || rc == -ESTALE || rc == -EISDIR || rc == -ELOOP || rc == -ENOTDIR ||
-	                       rc == -EINVAL
-	               ? 0
-	               : rc;
+		return ctl_skip_unkept(l->ctl, k->name, rc, &l->unkept);
+	return ctl_is_gone(l->ctl, rc) ? 0 : rc;
 }
 
 static int print_values(struct listing *l, struct rfs_err *err)
@@ -215,12 +195,12 @@ static int print_values(struct listing *l, struct rfs_err *err)
 	size_t started = 0;
 	int rc = 0;
 
-	for (size_t i = 0; i < l->n && rc == 0 && l->ctl->stdout_error == 0; i++) {
+	for (size_t i = 0; i < l->keys.n && rc == 0 && l->ctl->stdout_error == 0; i++) {
 		struct ctl_call *call = &calls[i % VALUES_WINDOW];
 
-		for (; started < l->n && started - i < VALUES_WINDOW; started++)
-			start_value(l->ctl, &calls[started % VALUES_WINDOW], &l->keys[started]);
-		rc = finish_value(l, call, &l->keys[i], err);
+		for (; started < l->keys.n && started - i < VALUES_WINDOW; started++)
+			start_value(l->ctl, &calls[started % VALUES_WINDOW], &l->keys.at[started]);
+		rc = finish_value(l, call, &l->keys.at[i], err);
 		ctl_call_end(call);
 	}
 	for (size_t i = 0; i < VALUES_WINDOW; i++)
@@ -235,8 +215,8 @@ static int print_all(struct listing *l, struct rfs_err *err)
 	if (ctl_args_option(&l->ctl->args, "keys") == NULL)
 		rc = print_values(l, err);
 	else
-		for (size_t i = 0; i < l->n; i++)
-			print_key(l, l->keys[i].path, NULL, NULL, 0);
+		for (size_t i = 0; i < l->keys.n; i++)
+			print_key(l, l->keys.at[i].name, NULL, NULL, 0);
 	if (l->ctl->args.json)
 		(void)puts(l->printed > 0 ? "\n]" : "[]");
 	else if (l->printed == 0 && isatty(STDERR_FILENO) && rc == 0)
@@ -297,9 +277,7 @@ static int show_run(struct ctl *ctl)
 	if (rc == 0)
 		rc = list_and_print(&l);
 	own_rights_free(&l.rights);
-	for (size_t i = 0; i < l.n; i++)
-		free(l.keys[i].path);
-	free(l.keys);
+	ctl_dir_free(&l.keys);
 	return rc;
 }
 

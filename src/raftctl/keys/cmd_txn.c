@@ -14,6 +14,7 @@
 #include "failure.h"
 #include "modes.h"
 #include "take_key.h"
+#include "value.h"
 
 #define TEXT_BYTES_MAX (8u << 20)
 
@@ -77,25 +78,20 @@ static int parse_step(const struct words *w, struct fs_txn_step *step, struct rf
 	return rc;
 }
 
-/* Returns an exit code, like the next two functions. */
-static int take_step_key(struct ctl *ctl, const char *key, struct fs_txn_step *step)
-{
-	const int status = ctl_take_key(ctl, &key, CTL_KEY_NEW);
-
-	step->key = fs_str_of(key);
-	return status != CTL_DONE ? status : ctl_check_key(ctl, key);
-}
-
+/* Returns an exit code, like the next functions. */
 static int add_step(struct transaction *t, unsigned line, const char *text, const struct words *w)
 {
+	const char *key = w->at[1];
 	struct fs_txn_step step = {0};
 	struct rfs_err err = {0};
 	int status;
 
 	if (parse_step(w, &step, &err) != 0)
 		return ctl_error(t->ctl, CTL_USAGE, "%s", err.msg);
-	if ((status = take_step_key(t->ctl, w->at[1], &step)) != CTL_DONE)
+	if ((status = ctl_take_key(t->ctl, &key, CTL_KEY_NEW)) != CTL_DONE ||
+	    (status = ctl_check_key(t->ctl, key)) != CTL_DONE)
 		return status;
+	step.key = fs_str_of(key);
 	if (t->n == FS_TXN_STEPS_MAX)
 		return ctl_error(t->ctl, CTL_USAGE,
 		                 "too many steps: a transaction can have at most %u",
@@ -151,26 +147,6 @@ static int parse_text(struct transaction *t, char *text)
 
 /* ---- reading ---- */
 
-/* Read the whole file `fd`, and append a NUL byte. */
-static int read_all(struct ctl *ctl, int fd, struct buf *b, struct rfs_err *err)
-{
-	ssize_t n = 1;
-
-	while (b->len <= TEXT_BYTES_MAX &&
-	       (n = ctl_read(ctl, fd, buf_reserve(b, 65536), 65536)) > 0)
-		b->len += (size_t)n;
-	if (n < 0)
-		return rfs_err_set(err, (int)n, "%s",
-		                   n == -EINTR ? "interrupted; nothing was changed"
-		                               : rfs_strerror((int)n));
-	if (n > 0)
-		return rfs_err_set(err, -EFBIG, "larger than %u bytes", TEXT_BYTES_MAX);
-	if (words_check_encoding((const char *)b->data, b->len, err) != 0)
-		return err->code;
-	buf_put_u8(b, '\0');
-	return 0;
-}
-
 static int read_text(struct transaction *t, struct buf *text)
 {
 	struct ctl *ctl = t->ctl;
@@ -178,6 +154,7 @@ static int read_text(struct transaction *t, struct buf *text)
 	bool from_stdin = strcmp(file, "-") == 0;
 	int fd = from_stdin ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC);
 	struct rfs_err err = {0};
+	int rc;
 
 	t->file = from_stdin ? "standard input" : file;
 	if (from_stdin && ctl->reads_script)
@@ -186,10 +163,18 @@ static int read_text(struct transaction *t, struct buf *text)
 		        "txn: standard input is already used for the commands. Use txn FILE");
 	if (fd < 0)
 		return ctl_error(ctl, CTL_NO, "%s: %s", file, rfs_strerror(-errno));
-	(void)read_all(ctl, fd, text, &err);
+	rc = ctl_read_text(ctl, fd, TEXT_BYTES_MAX, text);
 	if (!from_stdin)
 		(void)close(fd);
-	return err.code == 0 ? CTL_DONE : ctl_error(ctl, CTL_NO, "%s: %s", t->file, err.msg);
+	if (rc == -EFBIG)
+		return ctl_error(ctl, CTL_NO, "%s: larger than %u bytes", t->file, TEXT_BYTES_MAX);
+	if (rc != 0)
+		return ctl_error(ctl, CTL_NO, "%s: %s", t->file,
+		                 rc == -EINTR ? "interrupted; nothing was changed"
+		                              : rfs_strerror(rc));
+	if (words_check_encoding((const char *)text->data, text->len, &err) != 0)
+		return ctl_error(ctl, CTL_NO, "%s: %s", t->file, err.msg);
+	return CTL_DONE;
 }
 
 /* ---- running it ---- */

@@ -5,10 +5,11 @@
 #include "../../base/text.h"
 #include "../../base/clock.h"
 #include "../core/output.h"
+#include "call.h"
+#include "own_rights.h"
 #include "program.h"
 #include "take_key.h"
 #include "watch_exec.h"
-#include "watch_rights.h"
 #include "watch_state.h"
 #include "who.h"
 
@@ -21,7 +22,13 @@ struct watching {
 	struct watch_pos next;    /* all earlier changes were printed, or added to `exec` */
 	struct watch_exec exec;   /* exec.command NULL: print the changes */
 	struct watch_state state; /* state.path NULL: there is no --state */
-	struct watch_rights rights;
+	struct {
+		struct ctl_call
+		        call; /* gets the rights; nothing waits for it, as it needs a quorum */
+		bool has_heard, is_due;
+		struct buf
+		        readable; /* what own_rights_put_readable() gave last; empty: not known yet */
+	} rights;
 	bool has_printed; /* since the position was saved */
 	bool allow_loss;
 	bool heard, ended;
@@ -161,18 +168,59 @@ static void finish_changes(struct watching *w)
 	}
 }
 
+static void on_rights_events(void *ctx, const struct wire_events *ev)
+{
+	struct watching *w = ctx;
+
+	w->rights.is_due |= !w->rights.has_heard || ev->lost_to != 0;
+	w->rights.has_heard = true;
+	for (size_t i = 0; i < ev->n; i++)
+		w->rights.is_due |= ev->events[i].kind == STORE_CHANGE_RIGHTS;
+}
+
+static void check_rights(struct watching *w, const struct own_rights *r)
+{
+	const struct buf *before = &w->rights.readable;
+	struct buf now = {0};
+
+	w->status = own_rights_check_prefix(w->ctl, r, w->prefix.p);
+	own_rights_put_readable(r, w->prefix.p, &now);
+	if (now.len != before->len || memcmp(now.data, before->data, now.len) != 0) {
+		if (before->len > 0 && w->exec.command != NULL)
+			watch_exec_add_unknown(&w->exec);
+		if (w->status == CTL_DONE)
+			(void)own_rights_report_gaps(w->ctl, r, w->prefix.p);
+	}
+	buf_free(&w->rights.readable);
+	w->rights.readable = now;
+}
+
+/* The nodes leave out the changes that the certificate may not read, so a watch without the right would
+ * wait for ever. Get the rights when the watch has begun, and again after each change of them. */
 static void follow_rights(struct watching *w)
 {
+	struct ctl_call *call = &w->rights.call;
 	struct client_info info;
-	bool differ = false;
+	struct own_rights r;
 
 	client_get_info(w->ctl->client, &info);
 	if (w->status == CTL_DONE && info.is_revoked)
 		w->status = ctl_error(w->ctl, CTL_REFUSED, "watch: %s", info.last_error);
-	if (w->status == CTL_DONE && !w->ended)
-		w->status = watch_rights_poll(&w->rights, &differ);
-	if (differ && w->exec.command != NULL)
-		watch_exec_add_unknown(&w->exec);
+	if (w->status != CTL_DONE || w->ended)
+		return;
+	if (call->done) {
+		const int rc = own_rights_decode(w->ctl, &call->result, &r);
+
+		if (rc == 0)
+			check_rights(w, &r);
+		w->rights.is_due |= ctl_exit_of(rc) == CTL_NO_ANSWER;
+		own_rights_free(&r);
+		ctl_call_end(call);
+	}
+	if (w->rights.is_due && call->req == NULL) {
+		w->rights.is_due = false;
+		ctl_start(w->ctl, call, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
+	}
 }
 
 static bool is_finished(const struct watching *w)
@@ -196,9 +244,14 @@ static int watch_changes(struct ctl *ctl, struct watching *w)
 	        .prefix = w->prefix, .from_index = w->next.index, .from_sub = w->next.sub};
 	uint64_t give_up_ms = clock_mono_ms() + ctl->timeout_ms;
 	struct client_watch *watch = client_watch(ctl->client, &opts, on_events, w);
+	/* A second watch, because an event does not say whether it is silent. No key has its prefix. */
+	const struct client_watch_opts silent = {.prefix = FS_STR(".raft/none"),
+	                                         .with_silent = true};
+	struct client_watch *rights =
+	        ctl_is_limited(ctl) ? client_watch(ctl->client, &silent, on_rights_events, w)
+	                            : NULL;
 	struct client_info info;
 
-	watch_rights_begin(&w->rights, ctl, w->prefix.p);
 	do {
 		ctl_turn(ctl, 1000);
 		follow_rights(w);
@@ -208,7 +261,10 @@ static int watch_changes(struct ctl *ctl, struct watching *w)
 	} while (!is_finished(w) &&
 	         (w->heard || (clock_mono_ms() < give_up_ms && info.refused == 0)));
 	client_watch_end(watch);
-	watch_rights_end(&w->rights);
+	if (rights != NULL)
+		client_watch_end(rights);
+	ctl_call_end(&w->rights.call);
+	buf_free(&w->rights.readable);
 	if (w->heard || is_finished(w))
 		return w->status;
 	if (info.refused != 0)
@@ -244,7 +300,7 @@ static int watch_with_clean_end(struct ctl *ctl, struct watching *w)
 	if (status == CTL_DONE)
 		status = watch_changes(ctl, w);
 	watch_exec_free(&w->exec);
-	watch_state_close(&w->state);
+	json_decref(w->state.json);
 	signum = program_release_signals();
 	if (signum != 0)
 		(void)raise(signum);

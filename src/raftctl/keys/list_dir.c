@@ -83,7 +83,7 @@ const char *ctl_type_name(uint32_t mode)
 void ctl_dir_add(struct ctl_dir *dir, struct fs_str name, const struct fs_attr *attr)
 {
 	dir->at = mem_grow(dir->at, &dir->cap, dir->n + 1, sizeof(*dir->at));
-	dir->at[dir->n++] = (struct ctl_entry){mem_strndup(name.p, name.len), *attr};
+	dir->at[dir->n++] = (struct ctl_entry){mem_strndup(name.p, name.len), .attr = *attr};
 }
 
 static int by_name(const void *a, const void *b)

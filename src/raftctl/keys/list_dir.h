@@ -21,7 +21,8 @@ struct ctl_dir {
 	struct ctl_entry {
 		char *name;
 		struct fs_attr attr;
-	} * at; /* sorted by name */
+		uint64_t parent; /* for a caller that collects the files of several directories */
+	} * at;                  /* sorted by name */
 	size_t n, cap;
 };
 /* Add the files in a directory to `dir`, which is all zero at first. Errors: as ctl_wait(). */

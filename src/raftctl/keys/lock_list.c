@@ -63,10 +63,14 @@ static int compare_inode(const void *ino, const void *l)
 	return (a > b) - (a < b);
 }
 
+struct named_lock *lock_list_find(const struct lock_list *all, uint64_t ino)
+{
+	return all->n > 0 ? bsearch(&ino, all->at, all->n, sizeof(*all->at), compare_inode) : NULL;
+}
+
 static void record_key(struct lock_list *all, uint64_t ino, const char *key)
 {
-	struct named_lock *l =
-	        all->n > 0 ? bsearch(&ino, all->at, all->n, sizeof(*l), compare_inode) : NULL;
+	struct named_lock *l = lock_list_find(all, ino);
 
 	while (l != NULL && l > all->at && l[-1].lock.ino == ino)
 		l--;

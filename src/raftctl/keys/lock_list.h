@@ -17,6 +17,7 @@ struct lock_list {
 
 /* Get the locks of one session, or with 0 all locks. Errors: those of ctl_wait(). */
 int lock_list_get(struct lock_list *all, uint64_t session);
+struct named_lock *lock_list_find(const struct lock_list *all, uint64_t ino); /* any, or NULL */
 /* Search the keys at and below `prefix`. Errors: those of ctl_wait(). */
 int lock_list_find_keys(struct lock_list *all, const char *prefix);
 /* The strings of the result are borrowed from `l`. */

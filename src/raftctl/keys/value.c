@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../model/modes.h"
 #include "call.h"
 #include "condition.h"
@@ -52,12 +53,6 @@ static int set_local_error(struct rfs_err *err, const char *what)
 	int code = errno != 0 ? -errno : -EIO;
 
 	return rfs_err_set(err, code, "%s: %s", what, rfs_strerror(code));
-}
-
-/* Size of the next operation, which starts at `from`: all bytes up to `end`, or the limit. */
-static uint32_t piece_of(uint64_t from, uint64_t end)
-{
-	return end - from < FS_WRITE_BYTES_MAX ? (uint32_t)(end - from) : FS_WRITE_BYTES_MAX;
 }
 
 /* ---- getting ---- */
@@ -109,7 +104,7 @@ static int read_rest(struct ctl *ctl, struct ctl_value *v, uint64_t at, struct r
 			continue;
 		}
 		op.range.offset = at;
-		op.range.size = piece_of(at, end);
+		op.range.size = min_u64(end - at, FS_WRITE_BYTES_MAX);
 		rc = read_file(ctl, &op, &v->attr, &piece);
 		if (rc == 0 && piece.data_len != op.range.size)
 			rc = -EAGAIN;
@@ -154,41 +149,26 @@ int ctl_value_finish(struct ctl *ctl, struct ctl_call *get, struct ctl_value *v,
 	return rc;
 }
 
-int ctl_value_get(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err)
+/* `dir` 0: `name` is a whole key. */
+static int get_once(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
+                    struct rfs_err *err)
 {
-	const struct fs_op op = {.kind = FS_OP_GET, .path = fs_str_of(key)};
-	uint64_t give_up_ms = clock_mono_ms() + ctl->timeout_ms;
-	int rc;
-
-	*v = (struct ctl_value){0};
-	do {
-		struct ctl_call get = {0};
-
-		rc = ctl_do(ctl, &get, &op);
-		if (rc == 0)
-			rc = ctl_value_finish(ctl, &get, v, err);
-		ctl_call_end(&get);
-	} while (rc == -EAGAIN && clock_mono_ms() < give_up_ms);
-	return rc;
-}
-
-static int get_by_name(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
-                       struct rfs_err *err)
-{
-	struct fs_op op = {.kind = FS_OP_READ, .range.size = FS_READ_BYTES_MAX};
+	struct fs_op op = {.kind = FS_OP_GET, .path = fs_str_of(name)};
 	struct ctl_call read = {0};
 	struct fs_attr attr;
-	int rc = ctl_lookup(ctl, dir, fs_str_of(name), &attr);
+	int rc;
 
-	if (rc != 0)
-		return rc;
-	op.ino = attr.ino;
+	if (dir != 0) {
+		if ((rc = ctl_lookup(ctl, dir, op.path, &attr)) != 0)
+			return rc;
+		op = (struct fs_op){FS_OP_READ, .ino = attr.ino, .range.size = FS_READ_BYTES_MAX};
+	}
 	rc = ctl_do(ctl, &read, &op);
 	if (rc == 0)
 		rc = ctl_value_finish(ctl, &read, v, err);
 	ctl_call_end(&read);
 	/* In the present, the name may belong to another file now. */
-	return rc == -ESTALE && ctl->at == 0 ? -EAGAIN : rc;
+	return rc == -ESTALE && dir != 0 && ctl->at == 0 ? -EAGAIN : rc;
 }
 
 int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
@@ -199,9 +179,20 @@ int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl
 
 	*v = (struct ctl_value){0};
 	do
-		rc = get_by_name(ctl, dir, name, v, err);
+		rc = get_once(ctl, dir, name, v, err);
 	while (rc == -EAGAIN && clock_mono_ms() < give_up_ms);
 	return rc;
+}
+
+int ctl_value_get(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err)
+{
+	return ctl_value_get_at(ctl, 0, key, v, err);
+}
+
+bool ctl_is_gone(const struct ctl *ctl, int rc)
+{
+	return ctl->at == 0 && (rc == -ENOENT || rc == -ESTALE || rc == -EISDIR || rc == -ENOTDIR ||
+	                        rc == -ELOOP || rc == -EINVAL);
 }
 
 int ctl_value_load(struct ctl_value *v, struct rfs_err *err)
@@ -263,6 +254,8 @@ void ctl_value_free(struct ctl_value *v)
 
 /* ---- putting ---- */
 
+static uint8_t next_bytes[FS_WRITE_BYTES_MAX]; /* of the value that is being stored */
+
 struct fs_op ctl_put_op(const char *key, const struct ctl_modes *modes, const void *p, size_t n)
 {
 	return (struct fs_op){.kind = FS_OP_PUT,
@@ -273,12 +266,6 @@ struct fs_op ctl_put_op(const char *key, const struct ctl_modes *modes, const vo
 	                              .gid = getegid(),
 	                              .data = p,
 	                              .data_len = (uint32_t)n}};
-}
-
-int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
-                  const struct ctl_condition *only_if, struct fs_result *result)
-{
-	return ctl_change(ctl, ctl_put_op(key, &(struct ctl_modes){0}, p, n), only_if, result);
 }
 
 /* Read `n` bytes, or less if the input ends. Returns their number, or -errno. */
@@ -296,6 +283,17 @@ static ssize_t read_full(struct ctl *ctl, int fd, uint8_t *to, size_t n, struct 
 		                   fd == STDIN_FILENO ? "standard input" : "the file",
 		                   rfs_strerror((int)got));
 	return (ssize_t)have;
+}
+
+int ctl_read_text(struct ctl *ctl, int fd, size_t bytes_max, struct buf *text)
+{
+	ssize_t n = 1;
+
+	while (text->len <= bytes_max &&
+	       (n = ctl_read(ctl, fd, buf_reserve(text, 65536), 65536)) > 0)
+		text->len += (size_t)n;
+	*buf_reserve(text, 1) = '\0';
+	return n > 0 ? -EFBIG : (int)n;
 }
 
 /* Whether `fd` is a large file with holes, and its offset is still 0. */
@@ -328,12 +326,11 @@ static int next_data(int fd, uint64_t *at, uint64_t *end, struct rfs_err *err)
 	return 0;
 }
 
-/* Copy the rest of `fd` to the inode `ino` of the cluster, from the offset `at` on. Skips holes. */
-static int write_rest(struct ctl *ctl, uint64_t ino, int fd, uint64_t at, bool sparse,
-                      uint8_t *piece, struct rfs_err *err)
+int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, uint64_t at, int fd, struct rfs_err *err)
 {
-	struct fs_op op = {.kind = FS_OP_WRITE, .ino = ino, .write = {.offset = at, .data = piece}};
-	uint64_t end = sparse ? at : UINT64_MAX; /* offset of the next hole in `fd` */
+	struct fs_op op = {
+	        .kind = FS_OP_WRITE, .ino = ino, .write = {.offset = at, .data = next_bytes}};
+	uint64_t end = is_sparse(fd) ? at : UINT64_MAX; /* offset of the next hole in `fd` */
 	int rc = 0;
 
 	while (rc == 0) {
@@ -343,7 +340,8 @@ static int write_rest(struct ctl *ctl, uint64_t ino, int fd, uint64_t at, bool s
 			rc = next_data(fd, &op.write.offset, &end, err);
 			continue;
 		}
-		n = read_full(ctl, fd, piece, piece_of(op.write.offset, end), err);
+		n = read_full(ctl, fd, next_bytes,
+		              min_u64(end - op.write.offset, sizeof(next_bytes)), err);
 		if (n <= 0)
 			return (int)n;
 		op.write.data_len = (uint32_t)n;
@@ -357,15 +355,6 @@ static int write_rest(struct ctl *ctl, uint64_t ino, int fd, uint64_t at, bool s
 	        .ino = ino,
 	        .attr = {.valid = FS_SET_SIZE, .size = (uint64_t)lseek(fd, 0, SEEK_END)}};
 	return ctl_ask(ctl, &op, NULL);
-}
-
-int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *err)
-{
-	uint8_t *piece = mem_alloc(FS_WRITE_BYTES_MAX);
-	int rc = write_rest(ctl, ino, fd, 0, is_sparse(fd), piece, err);
-
-	free(piece);
-	return rc;
 }
 
 /* Get the attributes of the file that will be replaced. old->mode 0: there is no such file. */
@@ -408,19 +397,16 @@ static int inherit_from_key(struct ctl *ctl, const struct ctl_put *put, const st
 	return is_removed && rc == -ESTALE ? 0 : rc;
 }
 
-/* Write a value to the file `temporary`, then rename it to the key. `piece` has the first `n` bytes
- * of the value, and `fd` has the rest. */
+/* Write a value to the file `temporary`, then rename it to the key. `next_bytes` has the first `n`
+ * bytes of the value, and `fd` has the rest. */
 static int write_and_rename(struct ctl *ctl, const struct ctl_put *put, const char *temporary,
-                            int fd, bool sparse, uint8_t *piece, size_t n, struct fs_result *result,
-                            struct rfs_err *err)
+                            int fd, size_t n, struct fs_result *result, struct rfs_err *err)
 {
 	struct ctl_modes modes = put->modes;
-	const char *key = put->key, *key_slash = strrchr(key, '/'),
-	           *slash = strrchr(temporary, '/');
-	struct fs_op rename = {
-	        .kind = FS_OP_RENAME,
-	        .entry = {.name = fs_str_of(slash != NULL ? slash + 1 : temporary),
-	                  .new_name = fs_str_of(key_slash != NULL ? key_slash + 1 : key)}};
+	const char *key = put->key, *slash = strrchr(key, '/');
+	struct fs_op rename = {.kind = FS_OP_RENAME,
+	                       .entry = {.name = fs_str_of(basename(temporary)),
+	                                 .new_name = fs_str_of(basename(key))}};
 	struct fs_attr old, dir;
 	uint64_t ino;
 	int rc = look_at_old(ctl, key, &old);
@@ -432,14 +418,14 @@ static int write_and_rename(struct ctl *ctl, const struct ctl_put *put, const ch
 		modes.new_file = 0600;
 		modes.more.mode &= 0600;
 	}
-	rc = ctl_change(ctl, ctl_put_op(temporary, &modes, piece, n), NULL, result);
+	rc = ctl_change(ctl, ctl_put_op(temporary, &modes, next_bytes, n), NULL, result);
 	ino = result->attr.ino;
 	if (rc == 0)
-		rc = result->has_attr ? write_rest(ctl, ino, fd, n, sparse, piece, err) : -EIO;
+		rc = result->has_attr ? ctl_value_write_fd(ctl, ino, n, fd, err) : -EIO;
 	if (rc == 0)
 		rc = inherit_from_key(ctl, put, &old, ino, &rename, err);
 	if (rc == 0)
-		rc = ctl_resolve(ctl, key, key_slash != NULL ? (size_t)(key_slash - key) : 0, &dir);
+		rc = ctl_resolve(ctl, key, slash != NULL ? (size_t)(slash - key) : 0, &dir);
 	if (rc == -EINTR)
 		return rfs_err_set(err, -EINTR, "interrupted; nothing was stored");
 	/* It is unknown whether the temporary file has changed, but `key` has certainly not. */
@@ -452,16 +438,15 @@ static int write_and_rename(struct ctl *ctl, const struct ctl_put *put, const ch
 }
 
 /* Store a large value through a temporary file next to the key, with a unique name. */
-static int upload(struct ctl *ctl, const struct ctl_put *put, int fd, bool sparse, uint8_t *piece,
-                  size_t n, struct fs_result *result, struct rfs_err *err)
+static int upload(struct ctl *ctl, const struct ctl_put *put, int fd, size_t n,
+                  struct fs_result *result, struct rfs_err *err)
 {
-	const char *key = put->key, *slash = strrchr(key, '/');
 	char *temporary =
-	        mem_printf("%.*s.raftctl-%016" PRIx64, slash != NULL ? (int)(slash + 1 - key) : 0,
-	                   key, clock_random_u64());
+	        mem_printf("%.*s.raftctl-%016" PRIx64, (int)(basename(put->key) - put->key),
+	                   put->key, clock_random_u64());
 	const struct fs_op discard = {.kind = FS_OP_DELETE, .path = fs_str_of(temporary)};
 	bool caught = ctl_catch_interrupts(ctl); /* delete the temporary file also after Ctrl-C */
-	int rc = write_and_rename(ctl, put, temporary, fd, sparse, piece, n, result, err);
+	int rc = write_and_rename(ctl, put, temporary, fd, n, result, err);
 
 	if (rc != 0 && rc != RFS_EUNKNOWN && rc != RFS_ESESSION) {
 		uint64_t timeout_ms = ctl->timeout_ms;
@@ -480,23 +465,13 @@ static int upload(struct ctl *ctl, const struct ctl_put *put, int fd, bool spars
 int ctl_value_store_fd(struct ctl *ctl, const struct ctl_put *put, int fd, struct fs_result *result,
                        struct rfs_err *err)
 {
-	uint8_t *piece = mem_alloc(FS_WRITE_BYTES_MAX);
-	bool sparse = is_sparse(fd);
-	ssize_t n = sparse ? 0 : read_full(ctl, fd, piece, FS_WRITE_BYTES_MAX, err);
-	int rc = (int)n;
+	const bool sparse = is_sparse(fd);
+	const ssize_t n = sparse ? 0 : read_full(ctl, fd, next_bytes, sizeof(next_bytes), err);
 
+	if (n < 0)
+		return (int)n;
 	if (sparse || n == FS_WRITE_BYTES_MAX) /* `fd` may have more bytes */
-		rc = upload(ctl, put, fd, sparse, piece, (size_t)n, result, err);
-	else if (n >= 0)
-		rc = ctl_change(ctl, ctl_put_op(put->key, &put->modes, piece, (size_t)n),
-		                put->only_if, result);
-	free(piece);
-	return rc;
-}
-
-int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_condition *only_if,
-                     struct fs_result *result, struct rfs_err *err)
-{
-	return ctl_value_store_fd(ctl, &(struct ctl_put){.key = key, .only_if = only_if}, fd,
-	                          result, err);
+		return upload(ctl, put, fd, (size_t)n, result, err);
+	return ctl_change(ctl, ctl_put_op(put->key, &put->modes, next_bytes, (size_t)n),
+	                  put->only_if, result);
 }

@@ -23,6 +23,8 @@ int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl
 /* Like ctl_value_get(), but `get` already has the answer to FS_OP_GET. Takes get->data. */
 int ctl_value_finish(struct ctl *ctl, struct ctl_call *get, struct ctl_value *v,
                      struct rfs_err *err);
+/* Whether the error of a read means that the file or its directory was removed or replaced meanwhile. */
+bool ctl_is_gone(const struct ctl *ctl, int rc);
 /* Load the whole value into memory. */
 int ctl_value_load(struct ctl_value *v, struct rfs_err *err);
 /* Write a value to a file. An error of standard output is not returned: main() reports it. */
@@ -38,20 +40,16 @@ struct ctl_put {
 
 /* Returns the operation that stores a value as the present user. */
 struct fs_op ctl_put_op(const char *key, const struct ctl_modes *modes, const void *p, size_t n);
-/* Store a value of at most FS_WRITE_BYTES_MAX bytes, with the default modes. `only_if`, `result`:
- * see ctl_change(). */
-int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
-                  const struct ctl_condition *only_if, struct fs_result *result);
 /* Store everything that can be read from `fd` as the value of a key, in one step. `err` is only set
  * for errors of this machine. */
 int ctl_value_store_fd(struct ctl *ctl, const struct ctl_put *put, int fd, struct fs_result *result,
                        struct rfs_err *err);
-/* The same with the default modes. */
-int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_condition *only_if,
-                     struct fs_result *result, struct rfs_err *err);
-/* Copy `fd` to the empty file `ino`, in several steps. `err`: as above. */
-int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *err);
+/* Append the rest of `fd` to the file `ino`, which has `at` bytes, in several steps. Skips holes.
+ * `err`: as above. */
+int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, uint64_t at, int fd, struct rfs_err *err);
 
+/* Append the rest of `fd` to `text`; a NUL follows it. Errors: -EFBIG, and those of ctl_read(). */
+int ctl_read_text(struct ctl *ctl, int fd, size_t bytes_max, struct buf *text);
 /* A file without a name in $TMPDIR or /tmp. NULL: see errno. */
 FILE *ctl_temporary_file(void);
 /* Put `n` bytes into a file in memory that has no name. Returns a descriptor at its beginning, or -errno. */

@@ -132,8 +132,3 @@ int watch_state_save(struct watch_state *s, const struct ctl *ctl, struct watch_
 	s->saved_ms = clock_mono_ms();
 	return CTL_DONE;
 }
-
-void watch_state_close(struct watch_state *s)
-{
-	json_decref(s->json);
-}

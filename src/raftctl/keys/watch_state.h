@@ -18,7 +18,7 @@ struct watch_pos {
 
 struct watch_state {
 	const char *path;
-	json_t *json;           /* the next content of the file; NULL: not open */
+	json_t *json;           /* the next content of the file, or NULL; the caller frees it */
 	struct watch_pos saved; /* index 0: the file's position is not valid for this watch */
 	uint64_t saved_ms;
 };
@@ -31,6 +31,5 @@ int watch_state_open(struct watch_state *s, struct ctl *ctl, struct fs_str prefi
                      struct watch_pos *next);
 /* Replace the file atomically, and sync it. Prints errors, and returns an exit code. */
 int watch_state_save(struct watch_state *s, const struct ctl *ctl, struct watch_pos next);
-void watch_state_close(struct watch_state *s);
 
 #endif

@@ -13,12 +13,12 @@ struct past_stamp who_of_event(const struct wire_event *e)
 	                           .user = e->user};
 }
 
-void who_put(struct buf *b, const char *prefix, const struct past_stamp *who)
+void who_put_on_terminal(struct buf *b, const char *prefix, const struct past_stamp *who)
 {
 	struct buf text = {0};
 
 	past_put_source(&text, who);
-	if (text.len > 0) {
+	if (text.len > 0 && isatty(STDOUT_FILENO)) {
 		buf_printf(b, "%s", prefix);
 		text_put_escaped(b, (const char *)text.data, text.len);
 	}
@@ -29,12 +29,6 @@ static void set_if_known(json_t *o, const char *field, struct fs_str name)
 {
 	if (name.len > 0)
 		ctl_json_set_bytes(o, field, name.p, name.len);
-}
-
-void who_put_on_terminal(struct buf *b, const char *prefix, const struct past_stamp *who)
-{
-	if (isatty(STDOUT_FILENO))
-		who_put(b, prefix, who);
 }
 
 void who_set_json(json_t *o, const struct past_stamp *who)

@@ -6,9 +6,8 @@
 
 /* The strings of the result are those of the event. */
 struct past_stamp who_of_event(const struct wire_event *e);
-/* Append `prefix` and "web1 (deploy) rsync", escaped, or nothing if nothing is known. */
-void who_put(struct buf *b, const char *prefix, const struct past_stamp *who);
-/* The same, but only if standard output is a terminal. Scripts count the columns of earlier releases. */
+/* Append `prefix` and "web1 (deploy) rsync", escaped, or nothing if nothing is known. Does nothing
+ * unless standard output is a terminal, because scripts count the columns of earlier releases. */
 void who_put_on_terminal(struct buf *b, const char *prefix, const struct past_stamp *who);
 /* Set the fields author, uid, user and program, as far as they are known. */
 void who_set_json(json_t *o, const struct past_stamp *who);

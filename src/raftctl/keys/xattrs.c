@@ -6,21 +6,14 @@
 #include <string.h>
 #include "../../model/acl.h"
 #include "call.h"
-#include "condition.h"
 
-static int visit_xattr(struct ctl *ctl, uint64_t ino, const char *name, xattrs_each_fn *each,
-                       void *ctx)
+int xattrs_get(struct ctl *ctl, uint64_t ino, const char *name, struct fs_str *value)
 {
 	const struct fs_op op = {.kind = FS_OP_GETXATTR, .ino = ino, .xattr.name = fs_str_of(name)};
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &op);
+	struct reader r;
+	const int rc = ctl_ask_data(ctl, &op, &r);
 
-	if (rc == 0)
-		rc = each(ctx, name, call.data.len > 0 ? (void *)call.data.data : "",
-		          call.data.len);
-	else if (rc == -ENODATA) /* another client has removed it */
-		rc = 0;
-	ctl_call_end(&call);
+	*value = (struct fs_str){(const char *)r.p, (uint32_t)reader_left(&r)};
 	return rc;
 }
 
@@ -33,8 +26,12 @@ int xattrs_each(struct ctl *ctl, uint64_t ino, xattrs_each_fn *each, void *ctx)
 	buf_put_u8(&list.data, 0);
 	for (size_t at = 0; rc == 0 && at < len;) {
 		const char *name = (const char *)list.data.data + at;
+		struct fs_str value;
 
-		rc = visit_xattr(ctl, ino, name, each, ctx);
+		if ((rc = xattrs_get(ctl, ino, name, &value)) == 0)
+			rc = each(ctx, name, value.p, value.len);
+		else if (rc == -ENODATA) /* another client has removed it */
+			rc = 0;
 		at += strlen(name) + 1;
 	}
 	ctl_call_end(&list);

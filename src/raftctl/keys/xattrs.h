@@ -4,6 +4,8 @@
 
 #include "../core/ctl.h"
 
+/* Values are valid until the next ctl_ask(). */
+int xattrs_get(struct ctl *ctl, uint64_t ino, const char *name, struct fs_str *value);
 /* Call `each` for every stored extended attribute of the inode, access control lists included. The
  * first result of `each` that is not 0 ends the calls, and is returned. */
 typedef int xattrs_each_fn(void *ctx, const char *name, const void *value, size_t len);

@@ -200,8 +200,9 @@ static int write_key(const struct demo *d, const char *key, const char *value)
 	FILE *f;
 
 	if (!d->mounted)
-		return ctl_value_put(d->client, key, value, strlen(value), NULL,
-		                     &(struct fs_result){0});
+		return ctl_change(d->client,
+		                  ctl_put_op(key, &(struct ctl_modes){0}, value, strlen(value)),
+		                  NULL, NULL);
 	(void)snprintf(path, sizeof(path), "%s/%s", d->mount, key);
 	f = fopen(path, "we");
 	if (f == NULL)

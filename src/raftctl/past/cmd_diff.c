@@ -73,13 +73,10 @@ static void find_renames(struct past_listing *l)
 
 static int try_listing(struct diff *d, uint64_t point, const struct fs_attr *attr)
 {
-	const struct fs_op op = {FS_OP_READDIR, .ino = attr->ino, .list.bytes_max = 1024};
-	int rc;
+	const struct fs_op op = {FS_OP_READDIR, .ino = attr->ino, .at = ctl_at(point),
+	                         .list.bytes_max = 1024};
 
-	d->ctl->at = ctl_at(point);
-	rc = S_ISDIR(attr->mode) ? ctl_ask(d->ctl, &op, NULL) : 0;
-	d->ctl->at = 0;
-	return rc;
+	return S_ISDIR(attr->mode) ? ctl_ask(d->ctl, &op, NULL) : 0;
 }
 
 /* The list of changes is empty for a key that does not exist, and for one that is not kept. */

@@ -17,6 +17,7 @@
 #include "../keys/own_rights.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
+#include "../plan/plan.h"
 #include "cmd_destroy.h"
 #include "listing.h"
 
@@ -178,25 +179,12 @@ static int confirm_deletion(struct ctl *ctl)
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
 
-/* Whether the history keeps contents in `dir`. If `inherits`, the mode of `dir` itself is ignored. */
-static bool keeps_contents(const struct access_table *t, enum past_mode top, const char *dir,
-                           bool inherits)
-{
-	bool is_exact;
-	const struct access_dir *d = access_find_path(t, fs_str_of(dir), &is_exact);
-
-	if (inherits && is_exact && d->parent != NULL)
-		d = d->parent;
-	while (d->parent != NULL && d->history == PAST_INHERIT)
-		d = d->parent;
-	return past_find_off_dir(t, dir) == NULL &&
-	       (d->parent != NULL ? d->history : top) == PAST_ON;
-}
-
 /* Snapshots share the contents of unchanged files with the present, so a mode that keeps no contents
  * also takes them from older snapshots. Ask before that. Returns an exit code. */
 static int confirm_loss_in_snapshots(struct ctl *ctl, const char *dir, enum past_mode mode)
 {
+	const char *slash = strrchr(dir, '/');
+	const struct fs_str above = {dir, slash != NULL ? (uint32_t)(slash - dir) : 0};
 	struct own_rights rights;
 	struct past_status st;
 	bool loses;
@@ -206,8 +194,9 @@ static int confirm_loss_in_snapshots(struct ctl *ctl, const char *dir, enum past
 		return CTL_DONE;
 	if (rc != 0 || (rc = own_rights_get(ctl, &rights)) != 0)
 		return ctl_past_failed(ctl, dir, rc, false);
-	loses = keeps_contents(rights.table, st.mode, dir, false) &&
-	        (mode != PAST_INHERIT || !keeps_contents(rights.table, st.mode, dir, true));
+	loses = plan_history_mode(rights.table, st.mode, fs_str_of(dir)) == PAST_ON &&
+	        (mode != PAST_INHERIT ||
+	         plan_history_mode(rights.table, st.mode, above) != PAST_ON);
 	own_rights_free(&rights);
 	if (!loses)
 		return CTL_DONE;

@@ -21,10 +21,8 @@
 #define LISTED_MAX  8u /* names of a new or removed directory in JSON and with -p, without --all */
 #define COUNTED_MAX 1000u /* and those that a summary counts */
 #define BUSY_JOBS   16u
-#define BUSY_NS                                                                                    \
-	(50 *                                                                                      \
-	 (int64_t)                                                                                 \
-	         NS_PER_S) /* a busy job gets one line in this time; samples are a minute apart */
+/* A busy job gets one line in this time; samples are a minute apart. */
+#define BUSY_NS    (50 * (int64_t)NS_PER_S)
 #define RECENT_NS  ((int64_t)NS_PER_S * 300 * 86400) /* older dates are printed with their year */
 #define HAS_ENOUGH 1
 

@@ -13,7 +13,6 @@
 #include "../keys/pipeline.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
-#include "own_undos.h"
 #include "undo.h"
 
 /* How far `undo KEY` looks for a command that a running program has covered with its own changes. */

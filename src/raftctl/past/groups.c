@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/mem.h"
+#include "../../model/access.h"
 #include "links.h"
 
 /* If there is no pause, groups end after so many changes, so that the memory is limited. */
@@ -64,13 +65,6 @@ int past_path_cmp(const char *a, const char *b)
 	if (*a == '\0' || *b == '\0' || (*a != '/' && *b != '/'))
 		return ORDER((unsigned char)*a, (unsigned char)*b);
 	return *a == '/' ? -1 : 1;
-}
-
-static bool is_below(const char *path, const char *dir)
-{
-	const size_t n = strlen(dir);
-
-	return strncmp(path, dir, n) == 0 && path[n] == '/';
 }
 
 /* Sum up the edits of one name, the oldest first. */
@@ -155,7 +149,8 @@ static size_t fold_directories(struct past_line *lines, size_t n,
 	size_t kept = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		const bool is_inside = dir != NULL && is_below(lines[i].path, dir->path);
+		const bool is_inside = dir != NULL && access_path_is_below(fs_str_of(lines[i].path),
+		                                                           fs_str_of(dir->path));
 
 		if (is_inside && folds(dir, &lines[i])) {
 			dir->from = MIN(dir->from, lines[i].from);

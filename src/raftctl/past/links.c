@@ -26,16 +26,9 @@
 
 /* ---- one edit ---- */
 
-static const char *base_name(struct fs_str path)
-{
-	const char *slash = strrchr(path.p, '/');
-
-	return slash != NULL ? slash + 1 : path.p;
-}
-
 bool past_change_is_scratch(const struct past_change *c)
 {
-	const char *name = base_name(c->path);
+	const char *name = basename(c->path.p);
 	const struct fs_attr *a = c->after.ino != 0 ? &c->after : &c->before;
 
 	if (S_ISLNK(a->mode))
@@ -149,7 +142,7 @@ static bool completes(const struct past_edit *last, const struct past_edit *e)
 /* Whether the rename `e` of a new file is the last step of writing it. */
 static bool publishes(const struct past_edit *e)
 {
-	const char *old_name = base_name(e->source->c.path);
+	const char *old_name = basename(e->source->c.path.p);
 
 	return e->c.before.ino != 0 || old_name[0] == '.' || strstr(old_name, "tmp") != NULL;
 }
@@ -168,7 +161,7 @@ static void link_same_entry(struct past_edit *a, struct past_edit *b)
 
 static struct fs_str dir_of(struct fs_str path)
 {
-	return (struct fs_str){path.p, (uint32_t)(base_name(path) - path.p)};
+	return (struct fs_str){path.p, (uint32_t)(basename(path.p) - path.p)};
 }
 
 /* Whether two changes of one step are probably the work of one program. */

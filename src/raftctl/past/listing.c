@@ -89,15 +89,10 @@ void past_listing_add(struct past_listing *l, const struct past_line *line)
 	l->at[l->n++] = copy;
 }
 
-static void free_line(struct past_line *line)
-{
-	free((void *)(uintptr_t)line->path);
-}
-
 void past_listing_free(struct past_listing *l)
 {
 	while (l->n > 0)
-		free_line(&l->at[--l->n]);
+		free((char *)l->at[--l->n].path);
 	free(l->at);
 	*l = (struct past_listing){0};
 }
@@ -190,7 +185,7 @@ int past_listing_expand(struct ctl *ctl, struct past_listing *l, size_t most)
 		qsort(l->at, l->n, sizeof(*l->at), by_path);
 	for (size_t i = 0; i < l->n; i++) {
 		if (kept > 0 && by_path(&l->at[kept - 1], &l->at[i]) == 0)
-			free_line(&l->at[i]);
+			free((char *)l->at[i].path);
 		else
 			l->at[kept++] = l->at[i];
 	}

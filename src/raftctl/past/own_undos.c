@@ -1,6 +1,4 @@
 /* The history does not say which command was an undo. But only an undo gives a file an older mtime. */
-#include "own_undos.h"
-
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +7,7 @@
 #include "../../client/uv/local_source.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
+#include "undo.h"
 
 #define MARK_PREFIX "unfinished-undo-"
 

@@ -22,7 +22,7 @@ struct version {
 	const struct buf *given; /* the contents of a file that is not in the cluster; or NULL */
 	struct buf data;         /* the contents, or the target of a link */
 	const char *lacks;       /* why there are no contents; NULL: there are */
-	struct buf xattrs; /* for each one: the name, a NUL, the length of the value, the value */
+	json_t *xattrs;          /* a map from names to values, which may be any bytes; or NULL */
 };
 
 static bool has_data(const struct version *v)
@@ -77,18 +77,16 @@ static int read_data(struct ctl *ctl, struct version *v)
 
 static int add_xattr(void *xattrs, const char *name, const void *value, size_t len)
 {
-	buf_put(xattrs, name, strlen(name) + 1);
-	buf_put_u32(xattrs, (uint32_t)len);
-	buf_put(xattrs, value, len);
-	return 0;
+	return json_object_set_new_nocheck(xattrs, name, json_stringn_nocheck(value, len));
 }
 
 static int read_xattrs(struct ctl *ctl, struct version *v)
 {
 	int rc;
 
+	v->xattrs = json_object();
 	ctl->at = ctl_at(v->point);
-	rc = xattrs_each(ctl, v->attr->ino, add_xattr, &v->xattrs);
+	rc = xattrs_each(ctl, v->attr->ino, add_xattr, v->xattrs);
 	ctl->at = 0;
 	return note_lack(v, rc);
 }
@@ -135,39 +133,19 @@ static struct buf *begin_note(struct past_patch *p, const struct version *v, con
 
 /* ---- attributes ---- */
 
-static bool next_xattr(struct reader *r, const char **name, struct fs_str *value)
-{
-	if (reader_left(r) == 0)
-		return false;
-	*name = (const char *)reader_bytes(r, strlen((const char *)r->p) + 1);
-	value->len = reader_u32(r);
-	value->p = (const char *)reader_bytes(r, value->len);
-	return true;
-}
-
-static bool find_xattr(const struct version *v, const char *wanted, struct fs_str *value)
-{
-	const char *name;
-
-	for (struct reader r = reader_of(v->xattrs.data, v->xattrs.len);
-	     next_xattr(&r, &name, value);)
-		if (strcmp(name, wanted) == 0)
-			return true;
-	return false;
-}
-
 /* Name the attributes that only `v` has, and with `lists_changed` those with another value. */
 static void put_xattrs(struct past_patch *p, const struct version *v, const struct version *other,
                        bool lists_changed)
 {
-	struct fs_str value, other_value;
+	const json_t *value;
 	const char *name;
 
-	for (struct reader r = reader_of(v->xattrs.data, v->xattrs.len);
-	     next_xattr(&r, &name, &value);) {
-		const bool is_in_both = find_xattr(other, name, &other_value);
+	json_object_foreach(v->xattrs, name, value)
+	{
+		const json_t *other_value = json_object_get(other->xattrs, name);
+		const bool is_in_both = other_value != NULL;
 
-		if (is_in_both && (!lists_changed || fs_str_cmp(value, other_value) == 0))
+		if (is_in_both && (!lists_changed || json_equal(value, other_value)))
 			continue;
 		buf_printf(begin_note(p, v, "change extended attributes"), "%s the attribute ",
 		           is_in_both      ? "changed"
@@ -436,8 +414,8 @@ int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_con
 		buf_printf(begin_note(p, &b, NULL), "differs\n");
 	buf_free(&a.data);
 	buf_free(&b.data);
-	buf_free(&a.xattrs);
-	buf_free(&b.xattrs);
+	json_decref(a.xattrs);
+	json_decref(b.xattrs);
 	return rc;
 }
 

@@ -271,8 +271,7 @@ static int match_change(const struct past_change *c, void *ctx)
 	    (stamp->index < search->index &&
 	     span_of_change(search->spans, c).last != search->index))
 		return 0;
-	*search->out = (struct past_stamp){stamp->index, stamp->date_ns, .job = stamp->job,
-	                                   .command = stamp->command};
+	*search->out = *stamp;
 	return stamp->index == search->index;
 }
 
@@ -285,8 +284,7 @@ int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_sta
 	if (rc != 0)
 		return rc;
 	if (p.stamp.index == index && p.stamp.job != 0) {
-		*out = (struct past_stamp){index, p.stamp.date_ns, .job = p.stamp.job,
-		                           .command = p.stamp.command};
+		*out = p.stamp;
 		return 0;
 	}
 	enter_step(s, &p, NULL);

@@ -20,7 +20,7 @@ struct past_span {
 struct past_spans *past_spans_new(struct ctl *ctl);
 void past_spans_free(struct past_spans *s);
 
-/* Find the change with this log index. out->job 0: there is none with a job. `out` has no strings. */
+/* Find the change with this log index. out->job 0: there is none with a job. Its strings are not valid. */
 int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_stamp *out);
 /* Follow the command of a change with a job, for about `back_ns` and `ahead_ns`. */
 int past_spans_find_command(struct past_spans *s, const struct past_stamp *change, int64_t back_ns,

@@ -10,7 +10,6 @@
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "../keys/staging.h"
-#include "own_undos.h"
 #include "undo.h"
 
 #define NOTHING_DONE "Nothing was changed"
@@ -166,7 +165,7 @@ static int confirm(const struct run *r)
 		char *key = find_effects(step) != 0 ? undo_path(step->name) : NULL;
 
 		if (key != NULL)
-			(void)plan_add(plan, key, &step->name->file->attr, find_effects(step));
+			plan_add(plan, key, &step->name->file->attr, find_effects(step));
 		free(key);
 	}
 	status = plan_show(plan);

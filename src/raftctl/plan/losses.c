@@ -9,8 +9,8 @@
 #define GRACE_MS     200u
 #define SURVEY_BYTES (1u << 20) /* less always fits the share of a disk that the history may use */
 
-static enum past_mode find_mode(const struct access_table *t, enum past_mode mode,
-                                struct fs_str path)
+enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mode,
+                                 struct fs_str path)
 {
 	struct fs_str in_table;
 	const bool is_in_table = key_table_has_path(path, &in_table);
@@ -35,7 +35,7 @@ static const char *find_sure_loss(const struct ctl *ctl, const struct access_tab
 	if (ctl_is_too_large_to_keep(ctl, f->size))
 		return ctl->keeps_large ? "the history does not keep files above 1.5 MiB"
 		                        : "the history does not keep files above 1 MiB";
-	mode = find_mode(t, mode, fs_str_of(f->key));
+	mode = plan_history_mode(t, mode, fs_str_of(f->key));
 	if (mode == PAST_OFF)
 		return "the history is off in this directory";
 	return mode == PAST_METADATA && f->size > 0

@@ -14,19 +14,15 @@
 
 static bool has_option(const struct plan *plan, const char *name)
 {
-	for (const struct ctl_option *o = plan->ctl->args.command->options; o->name != NULL; o++)
-		if (strcmp(o->name, name) == 0)
-			return ctl_args_option(&plan->ctl->args, name) != NULL;
-	return false;
+	return ctl_args_option(&plan->ctl->args, name) != NULL;
 }
 
-size_t plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects)
+void plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects)
 {
 	plan->files = mem_grow(plan->files, &plan->cap, plan->n + 1, sizeof(*plan->files));
-	plan->files[plan->n] =
+	plan->files[plan->n++] =
 	        (struct plan_file){mem_strdup(key), present->ino, present->size, effects,
 	                           .vanishes = present->owner != 0 || present->ttl_s != 0};
-	return plan->n++;
 }
 
 /* Returns the new element of the list. */
@@ -82,24 +78,14 @@ static void show_losses(struct plan *plan)
 	end_lines(plan, n);
 }
 
-static int compare_with_lock(const void *file, const void *named_lock)
-{
-	const uint64_t a = ((const struct plan_file *)file)->ino,
-	               b = ((const struct named_lock *)named_lock)->lock.ino;
-
-	return (a > b) - (a < b);
-}
-
 static int show_locks(struct plan *plan)
 {
 	struct lock_list locks = {.ctl = plan->ctl};
 	const int rc = lock_list_get(&locks, 0);
 	size_t n = 0;
 
-	for (const struct plan_file *f = plan->files; locks.n > 0 && f < plan->files + plan->n;
-	     f++) {
-		if ((f->effects & PLAN_TAKES_NAME) == 0 ||
-		    bsearch(f, locks.at, locks.n, sizeof(*locks.at), compare_with_lock) == NULL)
+	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++) {
+		if ((f->effects & PLAN_TAKES_NAME) == 0 || lock_list_find(&locks, f->ino) == NULL)
 			continue;
 		(void)add_element(&plan->locked, "key", f->key);
 		if (shows_line(plan, &n))

@@ -37,9 +37,7 @@ struct plan {
 	bool has_sure_loss; /* by the size of a file, or by the mode of its directory */
 };
 
-/* Returns the place of the file in plan->files. */
-size_t plan_add(struct plan *plan, const char *key, const struct fs_attr *present,
-                unsigned effects);
+void plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects);
 /* Print a risk that only this command knows. */
 void plan_warn(struct plan *plan, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Find and print what cannot be brought back, and what is locked. Returns an exit code. */
@@ -54,6 +52,9 @@ void plan_free(struct plan *plan);
 
 /* ---- losses.c ---- */
 
+/* The mode of the history that holds for `path`. `mode` is that of the whole tree. */
+enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mode,
+                                 struct fs_str path);
 /* Set `loss` in the files, and has_sure_loss. Errors: those of ctl_wait(). */
 int plan_find_losses(struct plan *plan);
 
