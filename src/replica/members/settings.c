@@ -106,7 +106,7 @@ int settings_check_version(const struct settings *st, uint32_t needed)
 
 bool settings_delays_request(struct settings *st, const struct fs_op *op)
 {
-	if (!core_leads(st->core) || !is_new_cluster(st))
+	if (!core_leads(st->core) || !is_new_cluster(st) || st->has_seen_older_member)
 		return false;
 	if (fs_op_has(op->kind, FS_CACHEABLE) && fs_op_fits(op, FS_VERSION_MIN))
 		return false; /* a mount can start at once */

@@ -32,7 +32,8 @@ struct settings *settings_new(struct core *core, struct changes *changes,
 void settings_propose(struct settings *st);
 uint64_t settings_wake_ms(const struct settings *st);
 
-/* Whether a client must send its request again, because this leader is still starting a new cluster. */
+/* Whether a client must send its request again, because this leader is still starting a new cluster.
+ * A cluster that has had a member of an older release delays nothing: its low version is no passing state. */
 bool settings_delays_request(struct settings *st, const struct fs_op *op);
 
 /* Whether this leader may propose a change of the protocol version `needed`. RFS_EBUSYLIMIT: not yet;
