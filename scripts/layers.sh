@@ -77,7 +77,7 @@ may_include() { # FILE
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
 	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/keys raftctl/data raftctl/host raftctl/doctor" ;;
-	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/shell" ;;
+	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;
 	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,keys,plan,data,deploy,host,start,delegated} ;;

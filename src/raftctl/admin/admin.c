@@ -2,6 +2,8 @@
 #include "admin.h"
 
 #include <stdio.h>
+#include <string.h>
+#include "../core/confirm.h"
 #include "../core/output.h"
 
 struct answer {
@@ -19,15 +21,29 @@ static void on_answer(void *ctx, int code, const char *text)
 	(void)snprintf(a->text, sizeof(a->text), "%s", text);
 }
 
-/* Wait for the answer, and print it if it is an error. Returns an exit code. */
-static int wait_for_answer(struct ctl *ctl, const struct answer *a)
+/* Ctrl-C cannot cancel a request, so this waits for its answer or its timeout. With `roster`, the
+ * request goes to the leader, and `roster` gets the bytes of the answer. */
+static struct answer send_request(struct ctl *ctl, const struct config_node *node,
+                                  const struct wire_admin *what, uint64_t timeout_ms,
+                                  struct buf *roster)
+{
+	struct answer a = {0};
+
+	if (roster != NULL)
+		client_admin_roster(ctl->client, what, timeout_ms, roster, on_answer, &a);
+	else
+		client_admin(ctl->client, node, what, timeout_ms, on_answer, &a);
+	while (!a.done)
+		ctl_turn(ctl, 1000);
+	return a;
+}
+
+/* Returns an exit code. */
+static int print_failure(const struct ctl *ctl, const struct answer *a)
 {
 	double seconds = (double)ctl->timeout_ms / 1000;
-	const char *colon;
+	const char *colon = a->text[0] != '\0' ? ": " : "";
 
-	while (!a->done) /* Ctrl-C cannot cancel the request, so wait for its answer or timeout */
-		ctl_turn(ctl, 1000);
-	colon = a->text[0] != '\0' ? ": " : "";
 	if (a->code == RFS_EUNKNOWN)
 		return ctl_error(ctl, CTL_NO_ANSWER,
 		                 "the cluster did not confirm the change within %g s%s%s. The "
@@ -39,70 +55,73 @@ static int wait_for_answer(struct ctl *ctl, const struct answer *a)
 		                 "no leader was found within %g s, so nothing was "
 		                 "changed%s%s\n'raftctl status' shows which nodes are up.",
 		                 seconds, colon, a->text);
-	if (a->code != 0)
-		return ctl_error(ctl, ctl_exit_of(a->code), "%s",
-		                 a->text[0] != '\0' ? a->text : rfs_strerror(a->code));
-	return CTL_DONE;
+	return ctl_error(ctl, ctl_exit_of(a->code), "%s",
+	                 a->text[0] != '\0' ? a->text : rfs_strerror(a->code));
 }
 
-static int print_done(const struct ctl *ctl, const char *text)
+/* Print the error of the answer, or else its text. Returns an exit code. */
+static int print_answer(const struct ctl *ctl, const struct answer *a)
 {
+	if (a->code != 0)
+		return print_failure(ctl, a);
 	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:b, s:s}", "done", 1, "text", text));
+		ctl_json_print(json_pack("{s:b, s:s}", "done", 1, "text", a->text));
 	else
-		text_print(stdout, "%s\n", text);
+		text_print(stdout, "%s\n", a->text);
 	return CTL_DONE;
 }
 
 int ctl_admin(struct ctl *ctl, const struct config_node *node, const struct wire_admin *what)
 {
-	struct answer a = {0};
-	int status;
+	const struct answer a = send_request(ctl, node, what, ctl->timeout_ms, NULL);
 
-	client_admin(ctl->client, node, what, ctl->timeout_ms, on_answer, &a);
-	status = wait_for_answer(ctl, &a);
-	return status == CTL_DONE ? print_done(ctl, a.text) : status;
+	return print_answer(ctl, &a);
 }
 
 int ctl_admin_roster(struct ctl *ctl, const struct wire_admin *what, struct roster *r)
 {
 	struct rfs_err err = {0};
-	struct answer a = {0};
 	struct buf bytes = {0};
-	int status;
+	const struct answer a = send_request(ctl, NULL, what, ctl->timeout_ms, &bytes);
+	int status = a.code == 0 ? CTL_DONE : print_failure(ctl, &a);
 
-	client_admin_roster(ctl->client, what, ctl->timeout_ms, &bytes, on_answer, &a);
-	status = wait_for_answer(ctl, &a);
 	if (status == CTL_DONE && roster_decode(r, bytes.data, bytes.len, &err) != 0)
 		status = ctl_error(ctl, CTL_NO, "%s", err.msg);
 	buf_free(&bytes);
 	return status;
 }
 
+bool ctl_try_roster(struct ctl *ctl, uint64_t timeout_ms, struct roster *r)
+{
+	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
+	struct buf bytes = {0};
+	const bool has_roster = send_request(ctl, NULL, &what, timeout_ms, &bytes).code == 0 &&
+	                        roster_decode(r, bytes.data, bytes.len, NULL) == 0;
+
+	buf_free(&bytes);
+	return has_roster;
+}
+
 int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name)
 {
 	struct wire_admin what = {.kind = kind};
-	struct answer a = {0};
-	int status;
+	struct answer a;
 
 	(void)snprintf(what.name, sizeof(what.name), "%s", name);
-	client_admin(ctl->client, NULL, &what, ctl->timeout_ms, on_answer, &a);
-	status = wait_for_answer(ctl, &a);
-	(void)snprintf(a.text, sizeof(a.text), "%s %s is revoked",
-	               kind == WIRE_ADMIN_TOKEN_REVOKE ? "token" : "the certificate of host",
-	               what.name);
-	return status == CTL_DONE ? print_done(ctl, a.text) : status;
+	a = send_request(ctl, NULL, &what, ctl->timeout_ms, NULL);
+	if (a.code == 0)
+		(void)snprintf(a.text, sizeof(a.text), "%s %s is revoked",
+		               kind == WIRE_ADMIN_TOKEN_REVOKE ? "token"
+		                                               : "the certificate of host",
+		               what.name);
+	return print_answer(ctl, &a);
 }
 
-int ctl_admin_request(struct ctl *ctl, const struct config_node *node,
-                      const struct wire_admin *what, char text[WIRE_TEXT_MAX])
+int ctl_admin_request(struct ctl *ctl, const struct wire_admin *what, char text[WIRE_TEXT_MAX])
 {
-	struct answer a = {0};
+	const struct answer a = send_request(ctl, NULL, what, ctl->timeout_ms, NULL);
 
-	client_admin(ctl->client, node, what, ctl->timeout_ms, on_answer, &a);
-	while (!a.done)
-		ctl_turn(ctl, 1000);
-	(void)snprintf(text, WIRE_TEXT_MAX, "%s", a.text);
+	memcpy(text, a.text, sizeof(a.text));
 	return a.code;
 }
 
@@ -110,4 +129,20 @@ void ctl_list_rule(struct buf *list, const struct access_rule *rule)
 {
 	buf_printf(list, "%s%s in /%.*s", list->len > 0 ? ", " : "", access_level_name(rule->level),
 	           (int)rule->path.len, rule->path.p);
+}
+
+int ctl_confirm_lost_rules(struct ctl *ctl, const struct access_table *t, uint64_t subject,
+                           const char *action, const char *name)
+{
+	struct buf rules = {0};
+	int status = CTL_DONE;
+
+	for (size_t i = 0; i < t->n_rules; i++)
+		if (t->rules[i].subject == subject)
+			ctl_list_rule(&rules, &t->rules[i]);
+	if (rules.len > 0)
+		status = ctl_confirm(ctl, "%s %s also deletes its rules: %s", action, name,
+		                     (const char *)rules.data);
+	buf_free(&rules);
+	return status;
 }

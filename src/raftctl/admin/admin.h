@@ -5,9 +5,8 @@
 #include "../../roster/roster.h"
 #include "../core/ctl.h"
 
-/* Like ctl_admin(), but prints nothing. Returns the code of client_admin_cb, and its `text`. */
-int ctl_admin_request(struct ctl *ctl, const struct config_node *node,
-                      const struct wire_admin *what, char text[WIRE_TEXT_MAX]);
+/* Send a request to the leader, and print nothing. Returns the code and the `text` of client_admin_cb. */
+int ctl_admin_request(struct ctl *ctl, const struct wire_admin *what, char text[WIRE_TEXT_MAX]);
 /* Send a request to `node`, or to the leader if that is NULL, wait for the answer and print it.
  * Returns an exit code. */
 int ctl_admin(struct ctl *ctl, const struct config_node *node, const struct wire_admin *what);
@@ -15,10 +14,15 @@ int ctl_admin(struct ctl *ctl, const struct config_node *node, const struct wire
 /* Send a request that concerns the roster, and get the roster after it. Prints only errors. Returns
  * an exit code; after CTL_DONE the caller frees `r` with roster_free(). */
 int ctl_admin_roster(struct ctl *ctl, const struct wire_admin *what, struct roster *r);
+/* Get the leader's roster, and print nothing. If that fails, returns false, and `r` stays empty. */
+bool ctl_try_roster(struct ctl *ctl, uint64_t timeout_ms, struct roster *r);
 /* Revoke a token or the certificate of a host, and print the outcome. Returns an exit code. */
 int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name);
 
 /* Append a rule to a list for a notice, such as "read in /web, write in /spool". */
 void ctl_list_rule(struct buf *list, const struct access_rule *rule);
+/* If `subject` has rules, say that "ACTION NAME" deletes them, and ask as ctl_confirm() does. */
+int ctl_confirm_lost_rules(struct ctl *ctl, const struct access_table *t, uint64_t subject,
+                           const char *action, const char *name);
 
 #endif

@@ -2,6 +2,7 @@
 #include "cmd_cert.h"
 
 #include <errno.h>
+#include "../keys/call.h"
 
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err)
 {
@@ -18,34 +19,22 @@ int cert_check_managed_options(const struct ctl *ctl)
 	                 "--days and --authority are only for clusters that are set up by hand");
 }
 
-struct cert_wait {
-	bool done;
-	int code;
-	struct buf *out;
-};
-
-static void on_result(void *ctx, const struct fs_result *r)
-{
-	struct cert_wait *w = ctx;
-
-	w->done = true;
-	w->code = r->err;
-	if (w->out != NULL)
-		buf_put(w->out, r->data, r->data_len);
-}
-
 int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
 {
-	struct cert_wait w = {.out = out};
+	struct ctl_call call = {0};
 	struct client_info info;
+	int rc;
 
-	uv_update_time(ctl->loop);
-	(void)client_submit(ctl->client, op, ctl->timeout_ms, on_result, &w);
-	while (!w.done)
+	ctl_start(ctl, &call, op);
+	while (!call.done) /* unlike ctl_wait(), this continues after Ctrl-C */
 		ctl_turn(ctl, ctl->timeout_ms);
-	if (w.code == 0)
+	rc = call.result.err;
+	if (out != NULL)
+		buf_put(out, call.data.data, call.data.len);
+	ctl_call_end(&call);
+	if (rc == 0)
 		return CTL_DONE;
 	client_get_info(ctl->client, &info);
-	return ctl_error(ctl, ctl_exit_of(w.code), "%s%s%s", rfs_strerror(w.code),
+	return ctl_error(ctl, ctl_exit_of(rc), "%s%s%s", rfs_strerror(rc),
 	                 info.last_error[0] != '\0' ? ": " : "", info.last_error);
 }

@@ -155,7 +155,7 @@ static bool remove_service(const struct creation *c)
 	roster_free(&r);
 	what.kind = WIRE_ADMIN_CERT_REVOKE;
 	memcpy(what.name, c->who.name, sizeof(c->who.name));
-	return !is_listed || ctl_admin_request(c->ctl, NULL, &what, text) == 0;
+	return !is_listed || ctl_admin_request(c->ctl, &what, text) == 0;
 }
 
 /* The token's secret never leaves this process, so nobody can use a token that stays behind. */

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <time.h>
+#include "../../base/minmax.h"
 #include "../../model/access.h"
 #include "../../tls/managed.h"
 #include "../core/confirm.h"
@@ -27,18 +28,6 @@ static int get_rights(struct ctl *ctl, struct access_table **rights)
 		                   "the table of rights in the leader's answer is damaged");
 	buf_free(&bytes);
 	return status;
-}
-
-static void put_groups(const struct access_table *rights, const struct roster_host *h,
-                       struct buf *out)
-{
-	size_t n = 0;
-	const struct access_member *m =
-	        rights != NULL ? access_find_groups(rights, access_id_of_key(h->key), &n) : NULL;
-
-	for (size_t i = 0; i < n; i++)
-		buf_printf(out, "%s%.*s", i > 0 ? "," : "", (int)m[i].group.len, m[i].group.p);
-	buf_put(out, "", 1);
 }
 
 static void put_host(const struct roster *r, const struct roster_host *h, const char *groups,
@@ -83,17 +72,6 @@ void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
 	buf_free(&names);
 }
 
-struct roster_wait {
-	bool done;
-	int code;
-};
-
-static void on_roster(void *ctx, int code, const char *text)
-{
-	(void)text;
-	*(struct roster_wait *)ctx = (struct roster_wait){true, code};
-}
-
 static bool removal_ends_authority(const struct roster_host *node)
 {
 	return node->has_voted && node->expected_until_s <= time(NULL);
@@ -101,22 +79,12 @@ static bool removal_ends_authority(const struct roster_host *node)
 
 void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
 {
-	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
 	const struct roster_host *node;
-	struct roster_wait w = {0};
-	struct buf bytes = {0};
 
 	*r = (struct roster){0};
-	if (tls_managed_roster(ctl->tls) == NULL)
+	if (tls_managed_roster(ctl->tls) == NULL ||
+	    !ctl_try_roster(ctl, min_u64(ctl->timeout_ms, NOTE_MS), r))
 		return;
-	client_admin_roster(ctl->client, &what,
-	                    ctl->timeout_ms < NOTE_MS ? ctl->timeout_ms : NOTE_MS, &bytes,
-	                    on_roster, &w);
-	while (!w.done)
-		ctl_turn(ctl, NOTE_MS);
-	if (w.code == 0)
-		(void)roster_decode(r, bytes.data, bytes.len, NULL);
-	buf_free(&bytes);
 	node = roster_find_node(r, id);
 	if (node != NULL && removal_ends_authority(node))
 		r->generation++;
@@ -141,26 +109,9 @@ int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id)
 }
 
 /* The rules belong to the key, so a new certificate with the same name does not get them back. */
-static int confirm_lost_rules(struct ctl *ctl, const struct roster_host *h)
-{
-	const uint64_t id = access_id_of_key(h->key);
-	struct access_table *t = NULL;
-	struct buf rules = {0};
-	int status = get_rights(ctl, &t);
-
-	for (size_t i = 0; t != NULL && i < t->n_rules; i++)
-		if (t->rules[i].subject == id)
-			ctl_list_rule(&rules, &t->rules[i]);
-	if (rules.len > 0)
-		status = ctl_confirm(ctl, "revoking %s also deletes its rules: %s", h->name,
-		                     (const char *)rules.data);
-	buf_free(&rules);
-	access_free(t);
-	return status;
-}
-
 int cert_revoke_run(struct ctl *ctl, const char *name)
 {
+	struct access_table *rights = NULL;
 	const struct roster_host *h;
 	struct roster r;
 	int status = ctl_admin_roster(ctl, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER}, &r);
@@ -169,7 +120,11 @@ int cert_revoke_run(struct ctl *ctl, const char *name)
 		return status;
 	h = roster_find_name(&r, name);
 	if (h != NULL && h->role != CERT_NODE)
-		status = confirm_lost_rules(ctl, h);
+		status = get_rights(ctl, &rights);
+	if (rights != NULL)
+		status = ctl_confirm_lost_rules(ctl, rights, access_id_of_key(h->key), "revoking",
+		                                h->name);
+	access_free(rights);
 	roster_free(&r);
 	return status == CTL_DONE ? ctl_revoke(ctl, WIRE_ADMIN_CERT_REVOKE, name) : status;
 }
@@ -190,7 +145,7 @@ int cert_list_run(struct ctl *ctl)
 		buf_printf(&cells, "name\trole\tnode\taddress\tkind\tgroups\texpires\n");
 		for (size_t i = 0; i < r.n_hosts; i++) {
 			buf_clear(&groups);
-			put_groups(rights, &r.hosts[i], &groups);
+			ctl_put_groups(rights, &r.hosts[i], &groups);
 			put_host(&r, &r.hosts[i], (const char *)groups.data, &cells, list);
 		}
 		ctl_print_list(ctl, "certificates", list, &cells);

@@ -82,6 +82,17 @@ void ctl_warn_of_unlimited_role(const struct ctl *ctl, enum cert_role role, cons
 		        cert_role_name(role), groups);
 }
 
+void ctl_put_groups(const struct access_table *rights, const struct roster_host *h, struct buf *out)
+{
+	size_t n = 0;
+	const struct access_member *m =
+	        rights != NULL ? access_find_groups(rights, access_id_of_key(h->key), &n) : NULL;
+
+	for (size_t i = 0; i < n; i++)
+		buf_printf(out, "%s%.*s", i > 0 ? "," : "", (int)m[i].group.len, m[i].group.p);
+	buf_put(out, "", 1);
+}
+
 json_t *ctl_json_groups(const char *groups)
 {
 	json_t *list = json_array();
@@ -102,7 +113,7 @@ int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed)
 	int rc;
 
 	memcpy(what.name, listed->hash, sizeof(what.name));
-	rc = ctl_admin_request(ctl, NULL, &what, text);
+	rc = ctl_admin_request(ctl, &what, text);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -169,19 +180,17 @@ static bool parse_ttl(const char *text, uint64_t *seconds)
 static int copy_groups(struct ctl *ctl, const struct roster_host *h, char out[ROSTER_GROUPS_BYTES])
 {
 	const uint64_t id = access_id_of_key(h->key);
-	const struct access_member *groups;
 	struct own_rights rights;
-	size_t n, len = 0;
+	struct buf groups = {0};
+	size_t len;
 	int rc = own_rights_get(ctl, &rights);
 
 	if (rc != 0)
 		return ctl_error(ctl, ctl_exit_of(rc), "cannot get the groups of %s: %s", h->name,
 		                 rfs_strerror(rc));
-	groups = access_find_groups(rights.table, id, &n);
-	for (size_t i = 0; i < n && len < ROSTER_GROUPS_BYTES; i++)
-		len += (size_t)snprintf(out + len, ROSTER_GROUPS_BYTES - len, "%s%.*s",
-		                        i > 0 ? "," : "", (int)groups[i].group.len,
-		                        groups[i].group.p);
+	ctl_put_groups(rights.table, h, &groups);
+	len = (size_t)snprintf(out, ROSTER_GROUPS_BYTES, "%s", (const char *)groups.data);
+	buf_free(&groups);
 	for (size_t i = 0; i < rights.table->n_rules; i++) {
 		const struct access_rule *rule = &rights.table->rules[i];
 

@@ -2,6 +2,7 @@
 #ifndef RFS_RAFTCTL_ADMIN_CMD_TOKEN_H
 #define RFS_RAFTCTL_ADMIN_CMD_TOKEN_H
 
+#include "../../model/access.h"
 #include "../../tls/token.h"
 #include "../core/output.h"
 
@@ -19,6 +20,9 @@ int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed);
 int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES]);
 /* Warn if there are groups, but rules do not limit the role. */
 void ctl_warn_of_unlimited_role(const struct ctl *ctl, enum cert_role role, const char *groups);
+/* Append the groups of a host as such a list, and a NUL. `rights` may be NULL. */
+void ctl_put_groups(const struct access_table *rights, const struct roster_host *h,
+                    struct buf *out);
 json_t *ctl_json_groups(const char *groups); /* the names in such a list, as an array */
 
 #endif

@@ -143,7 +143,7 @@ int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, stru
 	if (kind == WIRE_ADMIN_ADD)
 		(void)snprintf(what.address, sizeof(what.address), "%.*s",
 		               (int)sizeof(what.address) - 1, h->address);
-	rc = ctl_admin_request(client, NULL, &what, text);
+	rc = ctl_admin_request(client, &what, text);
 	ctl_free_second(h->ctl, client);
 	if (rc == 0 || (rc == -ENOENT && kind == WIRE_ADMIN_REMOVE))
 		return 0;

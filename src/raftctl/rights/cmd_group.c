@@ -190,22 +190,6 @@ static bool put_leaving(const struct access_table *t, const char *group, const c
 	return changes->len > before;
 }
 
-static int confirm_lost_rules(const struct rights *r, const struct subject *group)
-{
-	const struct access_table *t = r->own.table;
-	struct buf rules = {0};
-	int status = CTL_DONE;
-
-	for (const struct access_rule *rule = t->rules; rule < t->rules + t->n_rules; rule++)
-		if (rule->subject == group->id)
-			ctl_list_rule(&rules, rule);
-	if (rules.len > 0)
-		status = ctl_confirm(r->ctl, "removing the group %s also deletes its rules: %s",
-		                     group->name, (const char *)rules.data);
-	buf_free(&rules);
-	return status;
-}
-
 static int remove_run(struct rights *r)
 {
 	const struct ctl_args *args = &r->ctl->args;
@@ -235,7 +219,8 @@ static int remove_run(struct rights *r)
 	if (is_whole && rights_token_names_group(r, group.name))
 		rights_warn(r, "an unused token still names the group. See 'raftctl token list'");
 	if (status == CTL_DONE && is_whole)
-		status = confirm_lost_rules(r, &group);
+		status = ctl_confirm_lost_rules(r->ctl, r->own.table, group.id,
+		                                "removing the group", group.name);
 	if (status == CTL_DONE)
 		status = change_group(r, group.name, &changes, is_whole);
 	buf_free(&changes);

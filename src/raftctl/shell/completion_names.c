@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../tls/managed.h"
+#include "../admin/admin.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
@@ -80,32 +81,14 @@ void completion_add_addresses(struct completion *c, struct ctl *ctl)
 
 /* ---- the roster ---- */
 
-static void on_roster(void *done, int code, const char *text)
-{
-	(void)code;
-	(void)text;
-	*(bool *)done = true;
-}
-
 /* Get the leader's roster, or else this host's copy, or else an empty one. */
 static void get_roster(struct ctl *ctl, struct roster *r)
 {
-	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
-	struct rfs_err err = {0};
-	struct buf bytes = {0};
-	bool done = false;
-
 	*r = (struct roster){0};
 	/* A node would log a warning about the request of a certificate that is no admin. */
-	if (!ctl_is_limited(ctl)) {
-		client_admin_roster(ctl->client, &what, ctl->timeout_ms, &bytes, on_roster, &done);
-		while (!done)
-			ctl_turn(ctl, ctl->timeout_ms);
-	}
-	if ((bytes.len == 0 || roster_decode(r, bytes.data, bytes.len, &err) != 0) &&
+	if ((ctl_is_limited(ctl) || !ctl_try_roster(ctl, ctl->timeout_ms, r)) &&
 	    tls_managed_roster(ctl->tls) != NULL)
 		roster_copy(r, tls_managed_roster(ctl->tls));
-	buf_free(&bytes);
 }
 
 void completion_add_hosts(struct completion *c, struct ctl *ctl)
