@@ -352,8 +352,8 @@ static int take_over_name(struct host *h, struct rfs_err *err)
 		return 0;
 	host_print_step("this host now has the name %s", h->name);
 	/* The nodes name the author of changes when a mount connects. */
-	return h->runner->stop(h, HOST_MOUNT, err) != 0 ? err->code
-	                                                : host_start(h, HOST_MOUNT, err);
+	return host_control(h, RUNNER_STOP, HOST_MOUNT, err) != 0 ? err->code
+	                                                          : host_start(h, HOST_MOUNT, err);
 }
 
 static int add_node(struct host *h, void *ctx, struct rfs_err *err)

@@ -49,7 +49,8 @@ static bool stop_mount_early(const struct host *h, const struct host_view *view)
 {
 	struct rfs_err ignored = {0};
 
-	return view->has_leader && !h->is_witness && h->runner->stop(h, HOST_MOUNT, &ignored) == 0;
+	return view->has_leader && !h->is_witness &&
+	       host_control(h, RUNNER_STOP, HOST_MOUNT, &ignored) == 0;
 }
 
 /* Error: RFS_EIDENTITY if the cluster has removed this host earlier, or refuses it. */
@@ -124,7 +125,7 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 		host_print_step("leaving without the cluster's confirmation: %s", why.msg);
 	} else {
 		if (is_unmounted)
-			(void)h->runner->start(h, HOST_MOUNT, &ignored);
+			(void)host_control(h, RUNNER_START, HOST_MOUNT, &ignored);
 		return host_check_interrupt(err) != 0 ? err->code : refuse_to_leave(&why, err);
 	}
 	h->state = rc == 0 && !may_have_only_copy(h) ? HOST_REMOVED : HOST_ABANDONED;
@@ -191,7 +192,7 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 	if (!has_begun && (is_clone ? begin_leaving_as_clone(h, err) : begin_leaving(h, err)) != 0)
 		return err->code;
 	host_backups_remove(h);
-	if (h->runner->remove(h, err) != 0)
+	if (host_control(h, RUNNER_REMOVE, HOST_NODE, err) != 0)
 		return err->code;
 	if (h->is_witness)
 		host_print_step("stopped the witness");

@@ -235,9 +235,10 @@ static int restart_node(const struct move *m, const struct outlook *before, stru
 	const struct host *h = m->host;
 
 	if (host_has_node(h) && !(before->has_node && before->is_settled) &&
-	    (h->runner->stop(h, HOST_NODE, err) != 0 || host_start(h, HOST_NODE, err) != 0))
+	    (host_control(h, RUNNER_STOP, HOST_NODE, err) != 0 ||
+	     host_start(h, HOST_NODE, err) != 0))
 		return rfs_err_prefix(err, "the new address is saved, but the node does not run");
-	return h->runner->start(h, HOST_MOUNT, err);
+	return host_control(h, RUNNER_START, HOST_MOUNT, err);
 }
 
 static int wait_for_cluster(const struct move *m, struct rfs_err *err)

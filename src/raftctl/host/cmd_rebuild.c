@@ -30,7 +30,7 @@ static int check_other_nodes(const struct host *h, struct rfs_err *err)
 
 static int remove_stopped_node(const struct host *h, struct rfs_err *err)
 {
-	if (h->runner->stop(h, HOST_NODE, err) != 0)
+	if (host_control(h, RUNNER_STOP, HOST_NODE, err) != 0)
 		return err->code;
 	host_print_step("stopped node %" PRIu64, h->id);
 	/* WIRE_ADMIN_EXPECT keeps the certificate valid while the node is no member. */
@@ -66,7 +66,8 @@ static int rebuild_node(struct host *h, struct rfs_err *err)
 		return err->code;
 	if (remove_stopped_node(h, err) != 0 || move_data_aside(h, err) != 0 ||
 	    host_admin(h, WIRE_ADMIN_ADD, h->id, err) != 0) {
-		(void)h->runner->start(h, HOST_NODE, &ignored); /* it may still be a voter */
+		(void)host_control(h, RUNNER_START, HOST_NODE,
+		                   &ignored); /* it may still be a voter */
 		return rfs_err_prefix(err, "the rebuild is not finished, so repeat the command");
 	}
 	host_print_step("added node %" PRIu64 " to the cluster again", h->id);

@@ -50,7 +50,7 @@ static int write_default_file(struct host *h, struct rfs_err *err)
 
 	if (access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0)
 		return 0;
-	if ((stops && h->runner->stop(h, HOST_NODE, err) != 0) ||
+	if ((stops && host_control(h, RUNNER_STOP, HOST_NODE, err) != 0) ||
 	    (host_has_data(h) && host_choose_api_port(h, err) != 0) ||
 	    host_write_cluster_file(h, err) != 0)
 		return err->code;
@@ -90,8 +90,8 @@ static int start_programs(const struct host *h, struct rfs_err *err)
 {
 	if (host_create_mount_point(h, err) != 0 ||
 	    (!h->foreground && host_install_services(h, err) != 0) ||
-	    (host_has_node(h) && h->runner->start(h, HOST_NODE, err) != 0) ||
-	    h->runner->start(h, HOST_MOUNT, err) != 0)
+	    (host_has_node(h) && host_control(h, RUNNER_START, HOST_NODE, err) != 0) ||
+	    host_control(h, RUNNER_START, HOST_MOUNT, err) != 0)
 		return err->code;
 	host_backups_set_up(h);
 	return 0;
@@ -107,7 +107,7 @@ static int reconfigure_host(struct host *h, struct rfs_err *err)
 		host_print_step("changed nothing, because this host has its settings");
 		return 0;
 	}
-	h->runner = h->foreground ? &host_remote : &host_services;
+	h->runner = h->foreground ? host_remote : host_services;
 	if (check_host(h, loss, err) != 0 || host_lock(h, err) != 0 ||
 	    write_settings(h, loss, err) != 0 || (can_control(h) && start_programs(h, err) != 0))
 		return err->code;

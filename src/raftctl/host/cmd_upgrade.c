@@ -29,8 +29,8 @@ static int check_quorum(const struct host *h, struct rfs_err *err)
 /* Repeats the check, because the command may have waited for locks since the first one. */
 static int restart_node(const struct host *h, bool force, struct rfs_err *err)
 {
-	if ((!force && check_quorum(h, err) != 0) || h->runner->stop(h, HOST_NODE, err) != 0 ||
-	    host_start(h, HOST_NODE, err) != 0)
+	if ((!force && check_quorum(h, err) != 0) ||
+	    host_control(h, RUNNER_STOP, HOST_NODE, err) != 0 || host_start(h, HOST_NODE, err) != 0)
 		return err->code;
 	return force ? 0 : host_wait_for_vote(h, err);
 }

@@ -26,6 +26,17 @@ enum host_state {
 
 enum host_program { HOST_NODE, HOST_MOUNT, HOST_PROGRAMS };
 
+/* What host_control() does with a program. The numbers are sent to raftctl of other releases. */
+enum runner_action {
+	RUNNER_START =
+	        1,   /* unless it runs, or is the mount of a witness; does not wait for an answer */
+	RUNNER_STOP, /* if it runs, and wait for its end */
+	RUNNER_CHECK,         /* return an error if it has failed since its start */
+	RUNNER_REMOVE,        /* stop both programs permanently */
+	RUNNER_CAN_HAND_OVER, /* does nothing, but the --foreground of an older release refuses it */
+	RUNNER_HAND_OVER, /* start the installed raftfs, and wait until it has taken the mount over */
+};
+
 struct host {
 	/* host_save() writes the following fields to host.json: */
 	enum host_state state;
@@ -42,7 +53,9 @@ struct host {
 	uint16_t api_port;  /* port of etcd's API, only known during init and join; 0: none */
 	bool is_mount_only; /* only during join: --mount-only or the token says so */
 	struct ctl *ctl;
-	const struct host_runner *runner;
+	/* Runs the programs: host_services(), host_children() or host_remote(). */
+	int (*runner)(const struct host *h, enum runner_action action, enum host_program program,
+	              struct rfs_err *err);
 };
 
 static inline bool host_has_node(const struct host *h)
@@ -55,22 +68,13 @@ static inline bool host_has_data(const struct host *h)
 	return host_has_node(h) && !h->is_witness;
 }
 
-/* One way to run the node and the mount. */
-struct host_runner {
-	/* Start the program unless it runs, or is the mount of a witness. Does not wait until it answers. */
-	int (*start)(const struct host *h, enum host_program program, struct rfs_err *err);
-	/* Stop the program if it runs, and wait for its end. */
-	int (*stop)(const struct host *h, enum host_program program, struct rfs_err *err);
-	/* Return an error if the program has failed since its start. */
-	int (*check)(const struct host *h, enum host_program program, struct rfs_err *err);
-	/* Stop both programs permanently. */
-	int (*remove)(const struct host *h, struct rfs_err *err);
-	/* Get the mount options that hand_over() would use. -EOPNOTSUPP: it cannot hand over. */
-	int (*plan_handover)(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
-	                     struct rfs_err *err);
-	/* Start the installed raftfs, and wait until it has taken the mount over. */
-	int (*hand_over)(const struct host *h, struct rfs_err *err);
-};
+static inline int host_control(const struct host *h, enum runner_action action,
+                               enum host_program program, struct rfs_err *err)
+{
+	if (action == RUNNER_START && program == HOST_MOUNT && h->is_witness)
+		return 0;
+	return h->runner(h, action, program, err);
+}
 
 const char *host_option(const struct host *h, const char *name);
 void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES]);

@@ -90,7 +90,7 @@ int host_find(struct host *h, struct rfs_err *err)
 		                   "neither 'raftctl init' nor 'raftctl join' has set up a host in "
 		                   "%s. For another directory, use --data-dir DIR",
 		                   dir);
-	h->runner = h->foreground ? &host_remote : &host_services;
+	h->runner = h->foreground ? host_remote : host_services;
 	return rc;
 }
 

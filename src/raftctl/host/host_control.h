@@ -4,13 +4,14 @@
 
 #include "host.h"
 
-extern const struct host_runner host_remote;
+int host_remote(const struct host *h, enum runner_action action, enum host_program program,
+                struct rfs_err *err);
 bool host_is_supervised(const struct host *h);
 /* Listen for the requests that other raftctl processes send through host_remote. Returns the
  * listening socket, or an error. */
 int host_control_listen(const struct host *h, struct rfs_err *err);
-/* Accept one request of host_remote, and execute it with h->runner. Returns false if the request
- * was `remove`. Its sender then waits for the end of this process. */
+/* Accept one request of host_remote, and execute it with host_control(). Returns false if the request
+ * was RUNNER_REMOVE. Its sender then waits for the end of this process. */
 bool host_control_serve(const struct host *h, int listener);
 
 #endif

@@ -127,40 +127,36 @@ static int fork_mount(const struct host *h, struct rfs_err *err)
 
 static int start_child(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	if (supervisor.children[program].pid != 0 || (program == HOST_MOUNT && h->is_witness) ||
+	if (supervisor.children[program].pid != 0 ||
 	    (program == HOST_MOUNT ? fork_mount(h, err) : fork_child(h, program, err)) == 0)
 		return 0;
 	supervisor_plan_restart(&supervisor, program);
 	return err->code;
 }
 
-static int stop_child(const struct host *h, enum host_program program, struct rfs_err *err)
+static void stop_child(enum host_program program)
 {
-	(void)h;
-	(void)err;
 	receive_messages(); /* make room for the last messages of raftfs */
 	supervisor_stop(&supervisor, program);
 	receive_messages();
 	if (program == HOST_MOUNT)
 		manager_close_stored(&manager);
-	return 0;
 }
 
-static int check_child(const struct host *h, enum host_program program, struct rfs_err *err)
+static int check_child(enum host_program program, struct rfs_err *err)
 {
-	(void)h;
 	collect_children();
 	return supervisor.children[program].waits ? describe_end(program, err) : 0;
 }
 
-static int stop_children(const struct host *h, struct rfs_err *err)
+static void stop_children(const struct host *h)
 {
-	(void)stop_child(h, HOST_MOUNT, err); /* the mount needs the node to close its session */
+	stop_child(HOST_MOUNT); /* the mount needs the node to close its session */
 	if (!h->is_witness)
 		(void)host_detach_dead_mount(h);
 	if (is_guarded)
 		host_unguard_mount_point(h);
-	return stop_child(h, HOST_NODE, err);
+	stop_child(HOST_NODE);
 }
 
 static int hand_child_over(const struct host *h, struct rfs_err *err)
@@ -189,9 +185,21 @@ static int hand_child_over(const struct host *h, struct rfs_err *err)
 	return 0;
 }
 
-/* Only another raftctl plans a handover, through host_remote. */
-const struct host_runner host_children = {start_child, stop_child, check_child, stop_children,
-                                          .hand_over = hand_child_over};
+int host_children(const struct host *h, enum runner_action action, enum host_program program,
+                  struct rfs_err *err)
+{
+	switch (action) {
+	case RUNNER_START: return start_child(h, program, err);
+	case RUNNER_STOP: stop_child(program); return 0;
+	case RUNNER_CHECK: return check_child(program, err);
+	case RUNNER_REMOVE: stop_children(h); return 0;
+	case RUNNER_CAN_HAND_OVER: return 0;
+	case RUNNER_HAND_OVER: return hand_child_over(h, err);
+	}
+	return rfs_err_set(
+	        err, -EINVAL,
+	        "the raftctl that runs this host with --foreground does not support this request");
+}
 
 /* ---- supervising ---- */
 
@@ -212,7 +220,7 @@ static void restart_if_ended(const struct host *h, enum host_program program)
 {
 	struct rfs_err why = {0}, err = {0};
 
-	if (check_child(h, program, &why) == 0 || ctl_interrupted())
+	if (check_child(program, &why) == 0 || ctl_interrupted())
 		return;
 	guard_bare_directory(h);
 	if (!supervisor_is_due(&supervisor, program))
@@ -263,7 +271,7 @@ int host_supervise(struct host *h, int listener, struct rfs_err *err)
 			kill_mount_if_silent();
 		host_backup_start_if_due(h);
 	}
-	(void)stop_children(h, err);
+	stop_children(h);
 	(void)unlink(host_data_path(h, HOST_CONTROL_SOCKET, path));
 	host_print_step("stopped; the data stays in %s", h->data_dir);
 	return 0;

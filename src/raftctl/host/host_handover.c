@@ -11,6 +11,7 @@
 #include "../process/process.h"
 #include "host_cluster.h"
 #include "host_mount_point.h"
+#include "host_services.h"
 #include "host_wait.h"
 
 #define POLL_MS      100u
@@ -132,6 +133,21 @@ static int wait_for_locks(const struct host *h, struct rfs_err *err)
 
 /* ---- planning ---- */
 
+/* Get the mount options that a handover would use. -EOPNOTSUPP: the runner cannot hand over. */
+static int find_handover_options(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
+                                 struct rfs_err *err)
+{
+	if (!h->foreground)
+		return host_get_service_options(h, options, err);
+	host_mount_options(h, options);
+	if (host_control(h, RUNNER_CAN_HAND_OVER, HOST_MOUNT, err) == 0)
+		return 0;
+	return err->code != -EIO ? err->code
+	                         : rfs_err_set(err, -EOPNOTSUPP,
+	                                       "the raftctl that runs with --foreground is too old "
+	                                       "for a handover");
+}
+
 /* Ask the installed raftfs whether it could take over. -EOPNOTSUPP: no; it needs a new mount. */
 static int check_handover(const struct host *h, bool force, struct rfs_err *err)
 {
@@ -141,7 +157,7 @@ static int check_handover(const struct host *h, bool force, struct rfs_err *err)
 	                "-o", options,          NULL};
 	int code = 0;
 
-	if (h->runner->plan_handover(h, options, err) != 0)
+	if (find_handover_options(h, options, err) != 0)
 		return err->code;
 	process_find_program("raftfs", path);
 	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
@@ -193,7 +209,7 @@ static int hand_over(const struct host *h, struct rfs_err *err)
 
 	if (read_status(h, "pid: ", &before, err) != 0)
 		return err->code;
-	if (h->runner->hand_over(h, &why) == 0) {
+	if (host_control(h, RUNNER_HAND_OVER, HOST_MOUNT, &why) == 0) {
 		host_print_step("handed %s over to the new raftfs", h->mount);
 		return 0;
 	}
@@ -212,7 +228,7 @@ static int mount_again(const struct host *h, struct rfs_err *err)
 {
 	bool is_pinned = host_probe_mount(h) != -ENOENT && host_pin_mount(h) == 0;
 
-	if (h->runner->stop(h, HOST_MOUNT, err) == 0)
+	if (host_control(h, RUNNER_STOP, HOST_MOUNT, err) == 0)
 		return host_start(h, HOST_MOUNT, err);
 	if (is_pinned)
 		host_unpin_mount(h);

@@ -108,7 +108,7 @@ int host_parse_options(struct host *h, struct rfs_err *err)
 
 	h->foreground = host_option(h, "foreground") != NULL;
 	h->is_mount_only = host_option(h, "mount-only") != NULL;
-	h->runner = h->foreground ? &host_children : &host_services;
+	h->runner = h->foreground ? host_children : host_services;
 	if (id != NULL && !ctl_parse_id(id, &h->id))
 		return rfs_err_set(err, RFS_ECONFIG, "--id %s: must be a number above 0", id);
 	if (listen != NULL && host_parse_address(listen, h->address, err) != 0)

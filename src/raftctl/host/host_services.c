@@ -36,11 +36,6 @@ int host_systemctl(const char *verb, const char *unit, const char *option, struc
 	return read_systemctl(verb, unit, option, output, err);
 }
 
-static int run_systemctl(const char *verb, const char *unit, struct rfs_err *err)
-{
-	return host_systemctl(verb, unit, NULL, err);
-}
-
 int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],
                            struct rfs_err *err)
 {
@@ -126,8 +121,8 @@ int host_check_services(const struct host *h, struct rfs_err *err)
 		return err->code;
 	if (!host_name_unit(h, HOST_MOUNT, unit))
 		return rfs_err_set(err, RFS_ECONFIG, "--mount: the path is too long for systemd");
-	if ((!h->is_witness && run_systemctl("cat", HOST_MOUNT_UNIT ".service", err) != 0) ||
-	    (host_has_node(h) && run_systemctl("cat", HOST_NODE_UNIT ".service", err) != 0))
+	if ((!h->is_witness && host_systemctl("cat", HOST_MOUNT_UNIT ".service", NULL, err) != 0) ||
+	    (host_has_node(h) && host_systemctl("cat", HOST_NODE_UNIT ".service", NULL, err) != 0))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "the systemd units are missing. Install the packages raftfs and "
 		                   "raftd, or type 'make install'");
@@ -181,7 +176,7 @@ static int install_service(const struct host *h, enum host_program program, stru
 	buf_put_u8(&text, 0);
 	rc = host_write_file(path, (const char *)text.data, err);
 	buf_free(&text);
-	if (rc != 0 || run_systemctl("enable", unit, err) != 0) /* also reloads all units */
+	if (rc != 0 || host_systemctl("enable", unit, NULL, err) != 0) /* also reloads all units */
 		return err->code;
 	(void)fsdir_sync(HOST_UNITS_DIR "/multi-user.target.wants");
 	host_print_step("enabled %s", unit);
@@ -197,33 +192,19 @@ int host_install_services(const struct host *h, struct rfs_err *err)
 
 /* ---- the runner ---- */
 
-static int start_service(const struct host *h, enum host_program program, struct rfs_err *err)
+static int stop_service(const char *unit, struct rfs_err *err)
 {
-	char unit[HOST_UNIT_BYTES], output[OUTPUT_BYTES];
-
-	if (program == HOST_MOUNT && h->is_witness)
-		return 0;
-	(void)host_name_unit(h, program, unit);
-	(void)run_systemctl("reset-failed", unit, NULL);
-	return read_systemctl("start", unit, "--no-block", output, err);
-}
-
-static int stop_service(const struct host *h, enum host_program program, struct rfs_err *err)
-{
-	char unit[HOST_UNIT_BYTES];
-
-	(void)host_name_unit(h, program, unit);
 	/* `systemctl stop` also fails if the package with the unit was removed. */
-	if (run_systemctl("stop", unit, err) != 0 && run_systemctl("cat", unit, NULL) == 0)
+	if (host_systemctl("stop", unit, NULL, err) != 0 &&
+	    host_systemctl("cat", unit, NULL, NULL) == 0)
 		return err->code;
 	return 0;
 }
 
-static int check_service(const struct host *h, enum host_program program, struct rfs_err *err)
+static int check_service(const char *unit, struct rfs_err *err)
 {
-	char unit[HOST_UNIT_BYTES], output[OUTPUT_BYTES];
+	char output[OUTPUT_BYTES];
 
-	(void)host_name_unit(h, program, unit);
 	if (read_systemctl("show", unit, "--property=Result", output, err) != 0)
 		return err->code;
 	if (strcmp(output, "Result=success") != 0)
@@ -238,13 +219,13 @@ static int remove_service(const struct host *h, enum host_program program, struc
 
 	(void)host_name_unit(h, program, unit);
 	name_drop_in(unit, dir, path);
-	if (stop_service(h, program, err) != 0)
+	if (stop_service(unit, err) != 0)
 		return err->code;
-	(void)run_systemctl("reset-failed", unit, NULL);
+	(void)host_systemctl("reset-failed", unit, NULL, NULL);
 	(void)unlink(path);
 	(void)rmdir(dir);
 	/* Ignore errors: even an enabled unit does not start without the cluster file. */
-	(void)run_systemctl("disable", unit, NULL);
+	(void)host_systemctl("disable", unit, NULL, NULL);
 	return 0;
 }
 
@@ -275,8 +256,8 @@ static void put_variable(struct buf *out, const char *environment, const char *n
 	}
 }
 
-static int plan_service_handover(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
-                                 struct rfs_err *err)
+int host_get_service_options(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
+                             struct rfs_err *err)
 {
 	char unit[HOST_UNIT_BYTES], environment[HOST_ALL_OPTIONS_BYTES];
 	char *argv[] = {"systemctl", "show", "--value", "--property=Environment", unit, NULL};
@@ -284,7 +265,8 @@ static int plan_service_handover(const struct host *h, char options[HOST_ALL_OPT
 	int code = 0;
 
 	(void)host_name_unit(h, HOST_MOUNT, unit);
-	(void)run_systemctl("daemon-reload", NULL, NULL); /* somebody may have edited the unit */
+	(void)host_systemctl("daemon-reload", NULL, NULL,
+	                     NULL); /* somebody may have edited the unit */
 	if (process_run(argv, environment, sizeof(environment), &code, err) != 0)
 		return err->code;
 	if (code != 0 || strlen(environment) == sizeof(environment) - 1)
@@ -298,16 +280,24 @@ static int plan_service_handover(const struct host *h, char options[HOST_ALL_OPT
 	return 0;
 }
 
-static int hand_service_over(const struct host *h, struct rfs_err *err)
+int host_services(const struct host *h, enum runner_action action, enum host_program program,
+                  struct rfs_err *err)
 {
 	char unit[HOST_UNIT_BYTES];
 
-	(void)host_name_unit(h, HOST_MOUNT, unit);
-	if (run_systemctl("reload", unit, NULL) != 0)
-		return rfs_err_set(err, -EIO, "to see why, type: journalctl -u '%s'", unit);
+	(void)host_name_unit(h, program, unit);
+	switch (action) {
+	case RUNNER_START:
+		(void)host_systemctl("reset-failed", unit, NULL, NULL);
+		return host_systemctl("start", unit, "--no-block", err);
+	case RUNNER_STOP: return stop_service(unit, err);
+	case RUNNER_CHECK: return check_service(unit, err);
+	case RUNNER_REMOVE: return remove_services(h, err);
+	case RUNNER_CAN_HAND_OVER: break;
+	case RUNNER_HAND_OVER:
+		if (host_systemctl("reload", unit, NULL, NULL) != 0)
+			return rfs_err_set(err, -EIO, "to see why, type: journalctl -u '%s'", unit);
+		break;
+	}
 	return 0;
 }
-
-const struct host_runner host_services = {start_service,         stop_service,
-                                          check_service,         remove_services,
-                                          plan_service_handover, hand_service_over};

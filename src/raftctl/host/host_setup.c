@@ -57,7 +57,7 @@ static int follow_token(const struct attempt *a, const struct host *saved, struc
 static int leave_lost_cluster(struct host *h, struct host *saved, struct rfs_err *err)
 {
 	saved->state = HOST_ABANDONED;
-	if (host_save(saved, err) != 0 || saved->runner->remove(saved, err) != 0 ||
+	if (host_save(saved, err) != 0 || host_control(saved, RUNNER_REMOVE, HOST_NODE, err) != 0 ||
 	    host_delete_files(saved, err) != 0)
 		return err->code;
 	host_unlock();
@@ -245,11 +245,11 @@ static void undo_steps(const struct attempt *a)
 
 	if (a->is_continued || (a->may_be_member && !is_withdrawn)) {
 		if (h->foreground)
-			(void)h->runner->remove(h, &err);
+			(void)host_control(h, RUNNER_REMOVE, HOST_NODE, &err);
 		host_print_step(
 		        "undid nothing, because the cluster may depend on this host. Repeat "
 		        "the command to finish it, or type: raftctl leave");
-	} else if (h->runner->remove(h, &err) != 0 ||
+	} else if (host_control(h, RUNNER_REMOVE, HOST_NODE, &err) != 0 ||
 	           (is_withdrawn ? host_delete_files(h, &err) : host_delete_data(h, &err)) != 0) {
 		host_print_step("cannot undo the setup of this host: %s. To try again: raftctl "
 		                "leave --force",
@@ -302,8 +302,8 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	if (a->setup->check_cluster != NULL && a->setup->check_cluster(h, a->setup->ctx, err) != 0)
 		return err->code;
 	if (host_create_mount_point(h, err) != 0 || prepare_runner(a, err) != 0 ||
-	    (host_has_node(h) && h->runner->start(h, HOST_NODE, err) != 0) ||
-	    h->runner->start(h, HOST_MOUNT, err) != 0)
+	    (host_has_node(h) && host_control(h, RUNNER_START, HOST_NODE, err) != 0) ||
+	    host_control(h, RUNNER_START, HOST_MOUNT, err) != 0)
 		return err->code;
 	host_backups_set_up(h);
 	host_copy_settings(h);

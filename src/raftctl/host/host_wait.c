@@ -20,7 +20,7 @@ static int pause_step(const struct host *h, enum host_program program, uint64_t 
                       struct rfs_err *err)
 {
 	uv_sleep(POLL_MS);
-	if (host_check_interrupt(err) != 0 || h->runner->check(h, program, err) != 0)
+	if (host_check_interrupt(err) != 0 || host_control(h, RUNNER_CHECK, program, err) != 0)
 		return err->code;
 	if (clock_mono_ms() >= deadline_ms)
 		return rfs_err_set(err, RFS_ENOQUORUM, "the %s at %s did not get ready in time",
@@ -52,7 +52,7 @@ int host_start(const struct host *h, enum host_program program, struct rfs_err *
 
 	if (program == HOST_MOUNT && h->is_witness)
 		return 0;
-	if (h->runner->start(h, program, err) != 0)
+	if (host_control(h, RUNNER_START, program, err) != 0)
 		return err->code;
 	do {
 		if (pause_step(h, program, deadline_ms, err) != 0)
