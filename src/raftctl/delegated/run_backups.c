@@ -109,8 +109,6 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 	return rc == -ENOENT ? 0 : rc;
 }
 
-static bool was_declined; /* the user has answered no, and the message is printed */
-
 static int manage_backups(struct host *h, struct rfs_err *err)
 {
 	const char *verb = h->ctl->args.n_operands > 0 ? h->ctl->args.operands[0] : "";
@@ -133,9 +131,6 @@ static int manage_backups(struct host *h, struct rfs_err *err)
 	if (host_lock(h, err) != 0)
 		return err->code;
 	rc = host_backups_switch(h, strcmp(verb, "on") == 0, true, err);
-	was_declined = rc == -ECANCELED;
-	if (was_declined)
-		return 0;
 	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 
@@ -148,7 +143,6 @@ int run_backups(struct ctl *ctl)
 {
 	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
 	const bool turns_on = verb != NULL && strcmp(verb, "on") == 0;
-	int status;
 
 	if (verb != NULL && !turns_on && strcmp(verb, "off") != 0 && strcmp(verb, "now") != 0)
 		return ctl_usage_error(ctl, "the argument must be on, off or now", verb);
@@ -165,6 +159,5 @@ int run_backups(struct ctl *ctl)
 		return ctl_usage_error(
 		        ctl, "--for-cluster needs --encrypt-to, --no-encryption or --backup-keep",
 		        NULL);
-	status = host_run_command(ctl, manage_backups);
-	return was_declined ? CTL_NO : status;
+	return host_run_command(ctl, manage_backups);
 }

@@ -14,6 +14,7 @@
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
 #include "../core/probe.h"
+#include "../host/host_address.h"
 #include "gather.h"
 
 #define SYNCS_MAX 5u /* only the fastest counts, because other programs can delay any single one */
@@ -146,24 +147,17 @@ static void gather_owners(const struct facts *f, struct node_facts *node, uint64
 
 /* ---- addresses ---- */
 
-static int try_listening(const char *host, uint16_t port)
-{
-	int fd = listen_on(host, port, NULL);
-
-	return fd >= 0 ? close(fd) : fd;
-}
-
 /* A node opens its ports in the opposite order. So if it fails at one of them again and again, this
  * function finds that port before one that the node itself has for a moment. */
 static uint16_t find_busy_port(const struct config_node *at, bool has_failed)
 {
-	if (try_listening(at->host, at->port) == -EADDRINUSE)
+	if (host_try_port(at->host, at->port, NULL) == -EADDRINUSE)
 		return at->port;
-	if (at->api_port != 0 && try_listening(at->api_host, at->api_port) == -EADDRINUSE)
+	if (at->api_port != 0 && host_try_port(at->api_host, at->api_port, NULL) == -EADDRINUSE)
 		return at->api_port;
 	/* A node starts without its page, unless the cluster file demands that port. */
 	if (has_failed && at->metrics_port != 0 &&
-	    try_listening(at->metrics_host, at->metrics_port) == -EADDRINUSE)
+	    host_try_port(at->metrics_host, at->metrics_port, NULL) == -EADDRINUSE)
 		return at->metrics_port;
 	return 0;
 }

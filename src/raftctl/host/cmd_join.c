@@ -15,6 +15,7 @@
 #include "../core/survey.h"
 #include "../core/shell_words.h"
 #include "host_address.h"
+#include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_options.h"
@@ -38,13 +39,6 @@ struct joining {
 	char key_pem[ROSTER_PEM_BYTES]; /* the token is already bound to this key; or "" */
 };
 
-/* A file may have more than the token, such as the command that `raftctl token` has printed. */
-static char *find_token_in_file(FILE *f, char text[TOKEN_LINE_BYTES])
-{
-	text[fread(text, 1, TOKEN_LINE_BYTES - 1, f)] = '\0';
-	return strstr(text, "raftfs1-");
-}
-
 static int read_token(struct joining *j, struct rfs_err *err)
 {
 	const char *source = j->token_file != NULL ? j->token_file : "standard input";
@@ -55,9 +49,13 @@ static int read_token(struct joining *j, struct rfs_err *err)
 	if (strcmp(j->token, "-") != 0)
 		return 0;
 	f = j->token_file != NULL ? fopen(j->token_file, "re") : stdin;
-	if (f != NULL)
-		found = f == stdin ? fgets(j->line, sizeof(j->line), f)
-		                   : find_token_in_file(f, j->line);
+	if (f == stdin) {
+		found = fgets(j->line, sizeof(j->line), f);
+	} else if (f !=
+	           NULL) { /* a file may also have the command that `raftctl token` has printed */
+		j->line[fread(j->line, 1, sizeof(j->line) - 1, f)] = '\0';
+		found = strstr(j->line, "raftfs1-");
+	}
 	if (f == NULL || ferror(f))
 		rc = rfs_err_set(err, RFS_ECONFIG, "cannot read the token from %s: %s", source,
 		                 rfs_strerror(-errno));
@@ -101,9 +99,7 @@ static int follow_token(struct host *h, const struct host *saved, void *ctx, str
 		return err->code;
 	h->is_mount_only = token_is_mount_only(j->token) && find_node_option(h) == NULL;
 	h->is_witness = token_is_for_witness(j->token);
-	if (h->is_witness &&
-	    (host_option(h, "backup-dir") != NULL || host_option(h, "backup-keep") != NULL ||
-	     host_option(h, "encrypt-to") != NULL))
+	if (h->is_witness && host_has_backup_options(h))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "the token is for a witness, which has no data to back up");
 	if (saved != NULL && h->is_witness && !saved->is_witness)

@@ -102,7 +102,7 @@ static int check_api_address(const struct config_node *old, const struct config_
 {
 	if (node->api_port == 0 || strcmp(old->api_host, node->api_host) == 0 ||
 	    listen_probe(old->api_host) == 0 /* the node may hold the port, under another name */ ||
-	    host_is_port_free(node->api_host, node->api_port))
+	    host_try_port(node->api_host, node->api_port, NULL) == 0)
 		return 0;
 	return rfs_err_set(err, -EADDRINUSE,
 	                   "cannot serve etcd's API on %s port %u. Change api_port in the cluster "

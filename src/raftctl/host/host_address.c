@@ -137,24 +137,30 @@ int host_check_name(const char *address, struct rfs_err *err)
 	return listen_check_name(node.host, err) == 0 ? 0 : rfs_err_prefix(err, "--listen");
 }
 
+int host_try_port(const char *host, uint16_t port, struct rfs_err *err)
+{
+	const int fd = listen_on(host, port, err);
+
+	return fd >= 0 ? close(fd) : fd;
+}
+
 int host_check_address(const char *address, struct rfs_err *err)
 {
 	struct config_node node = {0};
 	struct rfs_err why = {0};
-	int fd;
+	int rc;
 
 	if (host_check_name(address, err) != 0)
 		return err->code;
 	(void)config_parse_endpoint(address, node.host, &node.port);
-	fd = listen_on(node.host, node.port, &why);
-	if (fd < 0)
-		return rfs_err_set(err, fd,
+	rc = host_try_port(node.host, node.port, &why);
+	if (rc != 0)
+		return rfs_err_set(err, rc,
 		                   "cannot listen on %s: %s. Choose another address with --listen "
 		                   "ADDRESS:PORT",
 		                   address,
-		                   fd == -EADDRNOTAVAIL ? "this host does not have that address"
+		                   rc == -EADDRNOTAVAIL ? "this host does not have that address"
 		                                        : why.msg);
-	(void)close(fd);
 	return 0;
 }
 
@@ -175,17 +181,10 @@ int host_check_unmoved(const struct host *h, struct rfs_err *err)
 	        node.host);
 }
 
-bool host_is_port_free(const char *host, uint16_t port)
-{
-	int fd = listen_on(host, port, NULL);
-
-	return fd >= 0 && close(fd) == 0;
-}
-
 static bool is_free_for_api(const struct config_node *node, uint64_t port)
 {
 	return port != node->port && port <= UINT16_MAX &&
-	       host_is_port_free(node->host, (uint16_t)port);
+	       host_try_port(node->host, (uint16_t)port, NULL) == 0;
 }
 
 int host_choose_api_port(struct host *h, struct rfs_err *err)

@@ -17,7 +17,8 @@ int host_check_name(const char *address, struct rfs_err *err);
 int host_check_address(const char *address, struct rfs_err *err);
 /* Check that this host is no clone, and still has the address of its node, if it has a node. */
 int host_check_unmoved(const struct host *h, struct rfs_err *err);
-bool host_is_port_free(const char *host, uint16_t port);
+int host_try_port(const char *host, uint16_t port,
+                  struct rfs_err *err); /* errors: of listen_on() */
 /* Set h->api_port to the value of --api-port, or choose a free port. */
 int host_choose_api_port(struct host *h, struct rfs_err *err);
 

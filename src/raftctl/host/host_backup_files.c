@@ -60,16 +60,6 @@ const char *host_backups_default_dir(const struct host *h, char path[PATH_MAX])
 	return h->foreground ? host_data_path(h, BACKUP_FOREGROUND_DIR, path) : BACKUP_DEFAULT_DIR;
 }
 
-int host_backups_make_default_dir(const struct host *h, const struct backup_plan *plan,
-                                  struct rfs_err *err)
-{
-	char path[PATH_MAX];
-
-	return strcmp(plan->dir, host_backups_default_dir(h, path)) == 0
-	               ? fsdir_make(plan->dir, err)
-	               : 0;
-}
-
 int host_backups_load(const struct host *h, struct backup_plan *plan, struct rfs_err *err)
 {
 	char path[PATH_MAX];

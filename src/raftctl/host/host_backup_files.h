@@ -17,10 +17,6 @@ int host_backups_set_dir(struct backup_plan *plan, const char *dir, struct rfs_e
 
 const char *host_backups_default_dir(const struct host *h,
                                      char path[PATH_MAX]); /* may use `path` */
-/* Create the directory of the backups if it is the default one. Another one may be on a disk that is
- * not mounted. */
-int host_backups_make_default_dir(const struct host *h, const struct backup_plan *plan,
-                                  struct rfs_err *err);
 
 /* Read and write the report for the node, as the node's user. See datadir/backup_report.h. */
 void host_backups_read_report(const struct host *h, struct wire_backup_report *r);

@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/fsdir.h"
 #include "../../datadir/paths.h"
 #include "../../datadir/lock.h"
 #include "../data/backup_order.h"
@@ -31,8 +32,13 @@ struct job {
 /* Wait for another backup in the same directory, whose unfinished file this job would delete. */
 static int lock_dir(struct job *j, struct rfs_err *err)
 {
-	if (host_backups_load(j->host, &j->plan, err) != 0 ||
-	    host_backups_make_default_dir(j->host, &j->plan, err) != 0)
+	char path[PATH_MAX];
+
+	if (host_backups_load(j->host, &j->plan, err) != 0)
+		return err->code;
+	/* Only the default directory is created. Another one may be on a disk that is not mounted. */
+	if (strcmp(j->plan.dir, host_backups_default_dir(j->host, path)) == 0 &&
+	    fsdir_make(j->plan.dir, err) != 0)
 		return err->code;
 	j->dir_fd = open(j->plan.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (j->dir_fd < 0)

@@ -34,13 +34,13 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
                         struct buf *answer, struct rfs_err *err)
 {
 	struct ctl *client = host_connect(h, err);
-	struct ctl_call first = {0}, call = {0};
+	struct ctl_call call = {0};
 	int rc;
 
 	if (client == NULL)
 		return err->code;
 	client->timeout_ms = timeout_ms;
-	rc = ctl_do(client, &first, &(struct fs_op){.kind = FS_OP_RENEW}); /* gets the version */
+	rc = ctl_ask(client, &(struct fs_op){.kind = FS_OP_RENEW}, NULL); /* gets the version */
 	if (rc == 0)
 		rc = client_protocol_version(client->client) >= FS_VERSION_0_3
 		             ? ctl_do(client, &call, op)
@@ -48,7 +48,6 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 	if (rc == 0 && answer != NULL && call.data.len > 0)
 		buf_put(answer, call.data.data, call.data.len);
 	ctl_call_end(&call);
-	ctl_call_end(&first);
 	ctl_free_second(h->ctl, client);
 	if (rc == -EOPNOTSUPP)
 		return rfs_err_set(err, rc, "first upgrade all nodes");

@@ -13,6 +13,7 @@
 #include "host_backup_copy.h"
 #include "host_backup_files.h"
 #include "host_backup_policy.h"
+#include "host_command.h"
 #include "host_options.h"
 #include "host_services.h"
 
@@ -24,7 +25,7 @@
 /* The keys of --encrypt-to. They are read only once, because their file may be a pipe. */
 static struct buf given_recipients;
 
-static bool has_options(const struct host *h)
+bool host_has_backup_options(const struct host *h)
 {
 	return host_option(h, "backup-dir") != NULL || host_option(h, "backup-keep") != NULL ||
 	       host_option(h, "encrypt-to") != NULL;
@@ -102,7 +103,7 @@ int host_backups_check_options(const struct host *h, struct rfs_err *err)
 	struct backup_plan plan = {0};
 	int rc;
 
-	if (has_options(h) &&
+	if (host_has_backup_options(h) &&
 	    (host_option(h, "mount-only") != NULL || host_option(h, "no-backups") != NULL))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "with --mount-only or --no-backups, this host makes no backups. "
@@ -154,7 +155,7 @@ static void describe_dropped_keys(const struct buf *before, const struct buf *af
 
 /* Without `may_ask`, only print the consequences. */
 static int confirm_plan(const struct host *h, const struct buf *old_keys,
-                        const struct backup_plan *plan, bool may_ask)
+                        const struct backup_plan *plan, bool may_ask, struct rfs_err *err)
 {
 	struct buf text = {0};
 	int rc = 0;
@@ -163,8 +164,8 @@ static int confirm_plan(const struct host *h, const struct buf *old_keys,
 	describe_dropped_keys(old_keys, &plan->recipients, &text);
 	if (text.len > 0 && !may_ask)
 		(void)ctl_error(h->ctl, CTL_DONE, "%s", (const char *)text.data);
-	else if (text.len > 0 && ctl_confirm(h->ctl, "%s", (const char *)text.data) != CTL_DONE)
-		rc = -ECANCELED;
+	else if (text.len > 0)
+		rc = host_check_consent(ctl_confirm(h->ctl, "%s", (const char *)text.data), err);
 	buf_free(&text);
 	return rc;
 }
@@ -264,7 +265,7 @@ static int change_plan(const struct host *h, struct backup_plan *plan, struct ba
 	if (rc == 0 && may_ask)
 		rc = host_target_parse_options(h, plan, err);
 	if (rc == 0)
-		rc = confirm_plan(h, &old_keys, plan, may_ask);
+		rc = confirm_plan(h, &old_keys, plan, may_ask, err);
 	buf_free(&old_keys);
 	return rc;
 }
@@ -320,7 +321,8 @@ void host_backups_set_up(const struct host *h)
 
 	if (!host_has_data(h))
 		return;
-	if (on && !has_options(h) && access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
+	if (on && !host_has_backup_options(h) &&
+	    access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		enable_timer_again(h);
 	else if (host_backups_switch(h, on, false, &err) != 0)
 		host_print_step("warning: cannot set up the daily backups: %s. To try again, type "

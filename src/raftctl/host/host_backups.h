@@ -5,6 +5,7 @@
 
 #include "host.h"
 
+bool host_has_backup_options(const struct host *h); /* any of HOST_BACKUP_OPTIONS */
 /* For init and join, before they change anything. Creates the directory of --backup-dir. */
 int host_backups_check_options(const struct host *h, struct rfs_err *err);
 /* For init, join and upgrade: apply the options. Without options, turn the backups on if the host has
@@ -12,7 +13,7 @@ int host_backups_check_options(const struct host *h, struct rfs_err *err);
  * printed, because the host works without backups. */
 void host_backups_set_up(const struct host *h);
 /* Apply the options, and turn the backups on or off. Says which backups or keys the options
- * drop. With `may_ask`, the user can decline: that is printed, and returns -ECANCELED without `err`. */
+ * drop. With `may_ask`, the user can decline: see host_check_consent(). */
 int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_err *err);
 /* For leave: remove the timer and the settings, but not the backups. */
 void host_backups_remove(const struct host *h);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include "../../base/clock.h"
 #include "../../base/files.h"
 #include "../keys/lock_list.h"
@@ -42,20 +43,6 @@ static int read_status(const struct host *h, const char *key, uint64_t *number, 
 
 /* ---- locks ---- */
 
-static bool is_held(const struct named_lock *l)
-{
-	return (l->lock.flags & FS_F_LOCK_WAIT) == 0;
-}
-
-static size_t count_held(const struct lock_list *locks)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < locks->n; i++)
-		n += is_held(&locks->at[i]);
-	return n;
-}
-
 static void print_lock(const struct host *h, const struct named_lock *l)
 {
 	char path[64], name[32];
@@ -79,12 +66,15 @@ static int find_locks(const struct host *h, struct ctl *client, bool prints, siz
 	if (read_status(h, "session: ", &session, err) != 0)
 		return err->code;
 	rc = session != 0 ? lock_list_get(&locks, session) : 0;
-	*n = count_held(&locks);
-	if (rc == 0 && prints && *n > 0) {
+	if (rc == 0 && prints && locks.n > 0)
 		(void)lock_list_find_keys(&locks, "");
-		for (size_t i = 0; i < locks.n; i++)
-			if (is_held(&locks.at[i]))
-				print_lock(h, &locks.at[i]);
+	*n = 0;
+	for (size_t i = 0; i < locks.n && rc == 0; i++) {
+		if (locks.at[i].lock.flags & FS_F_LOCK_WAIT)
+			continue;
+		(*n)++;
+		if (prints)
+			print_lock(h, &locks.at[i]);
 	}
 	lock_list_free(&locks);
 	if (rc != 0)
@@ -224,14 +214,17 @@ static int hand_over(const struct host *h, struct rfs_err *err)
 	                   why.msg);
 }
 
+/* raftfs unmounts only if its own mount is the topmost one. So below a bind mount it leaves a dead
+ * mount instead of the empty directory. The next raftfs removes the bind mount. */
 static int mount_again(const struct host *h, struct rfs_err *err)
 {
-	bool is_pinned = host_probe_mount(h) != -ENOENT && host_pin_mount(h) == 0;
+	bool is_pinned = host_probe_mount(h) != -ENOENT &&
+	                 mount(h->mount, h->mount, NULL, MS_BIND, NULL) == 0;
 
 	if (host_control(h, RUNNER_STOP, HOST_MOUNT, err) == 0)
 		return host_start(h, HOST_MOUNT, err);
 	if (is_pinned)
-		host_unpin_mount(h);
+		(void)umount2(h->mount, MNT_DETACH | UMOUNT_NOFOLLOW);
 	return err->code;
 }
 

@@ -62,17 +62,6 @@ bool host_detach_dead_mount(const struct host *h)
 	return found;
 }
 
-/* raftfs unmounts only if its own mount is the topmost one. */
-int host_pin_mount(const struct host *h)
-{
-	return mount(h->mount, h->mount, NULL, MS_BIND, NULL) == 0 ? 0 : -errno;
-}
-
-void host_unpin_mount(const struct host *h)
-{
-	(void)umount2(h->mount, MNT_DETACH | UMOUNT_NOFOLLOW);
-}
-
 /* ---- the local directory ---- */
 
 int host_check_mount_point(const struct host *h, struct rfs_err *err)

@@ -20,9 +20,4 @@ bool host_mount_is_fresh(const struct host *h);
 /* Unmount all mounts whose raftfs has died. Returns whether there was one. */
 bool host_detach_dead_mount(const struct host *h);
 
-/* Keep raftfs from unmounting when it stops: it leaves a dead mount instead of the empty directory.
- * The next raftfs removes the pin. Returns 0 or -errno. */
-int host_pin_mount(const struct host *h);
-void host_unpin_mount(const struct host *h);
-
 #endif

@@ -70,18 +70,16 @@ static int copy_lines(const char *path, FILE *out, const struct config_node *old
 static int check_copy(const char *copy, const char *path, const struct config_node *node,
                       struct rfs_err *err)
 {
-	struct config *cfg = mem_zalloc(sizeof(*cfg));
-	int rc = config_load(cfg, copy, err);
+	static struct config cfg;
 
-	if (rc != 0)
-		(void)rfs_err_prefix(err, "%s would not be valid with the new address", path);
-	else if (!config_same_address(&cfg->nodes[0], node))
-		rc = rfs_err_set(err, RFS_ECONFIG,
-		                 "cannot find the node's address in %s. Write each key of [[node]] "
-		                 "on its own line, and repeat the command",
-		                 path);
-	free(cfg);
-	return rc;
+	if (config_load(&cfg, copy, err) != 0)
+		return rfs_err_prefix(err, "%s would not be valid with the new address", path);
+	if (config_same_address(&cfg.nodes[0], node))
+		return 0;
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "cannot find the node's address in %s. Write each key of [[node]] "
+	                   "on its own line, and repeat the command",
+	                   path);
 }
 
 int host_rewrite_node(const struct host *h, const struct config_node *old,

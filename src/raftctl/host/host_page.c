@@ -3,10 +3,9 @@
 
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
-#include "../../base/listen.h"
 #include "../../config/page_address.h"
 #include "../../tls/host_files.h"
+#include "host_address.h"
 
 #define PORTS_TRIED 100
 
@@ -33,26 +32,20 @@ static bool parse_page_address(const char *text, struct config_node *node)
 
 static int try_page_address(const struct config_node *node, struct rfs_err *err)
 {
-	int fd;
-
 	if (node->metrics_port == node->port || node->metrics_port == node->api_port)
 		return rfs_err_set(err, -EADDRINUSE, "the node needs port %u for %s",
 		                   node->metrics_port,
 		                   node->metrics_port == node->port ? "other hosts" : "etcd's API");
-	fd = listen_on(node->metrics_host, node->metrics_port, err);
-	if (fd >= 0)
-		(void)close(fd);
-	return fd < 0 ? fd : 0;
+	return host_try_port(node->metrics_host, node->metrics_port, err);
 }
 
 /* If no port is free, the default stays: the node also starts without its page. */
 static void find_free_port(struct config_node *node)
 {
 	struct config_node next = *node;
-	struct rfs_err err = {0};
 
 	for (int i = 0; i < PORTS_TRIED && next.metrics_port != 0; i++, next.metrics_port++) {
-		if (try_page_address(&next, &err) == 0) {
+		if (try_page_address(&next, NULL) == 0) {
 			node->metrics_port = next.metrics_port;
 			return;
 		}

@@ -1,17 +1,16 @@
 /* demo: start a temporary cluster, kill its leader, and show that nothing is lost */
 #include <errno.h>
 #include <inttypes.h>
-#include <netinet/in.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
+#include "../../base/listen.h"
 #include "../../base/mem.h"
 #include "../../base/subprocess.h"
 #include "../core/output.h"
@@ -64,14 +63,9 @@ static int report_demo_failure(const struct demo *d, const char *what, const cha
 
 static bool is_free(uint16_t port)
 {
-	const struct sockaddr_in at = {.sin_family = AF_INET,
-	                               .sin_port = htons(port),
-	                               .sin_addr = {.s_addr = htonl(INADDR_LOOPBACK)}};
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	bool is = fd >= 0 && bind(fd, (const struct sockaddr *)&at, sizeof(at)) == 0;
+	const int fd = listen_on("127.0.0.1", port, NULL);
 
-	(void)close(fd);
-	return is;
+	return fd >= 0 && close(fd) == 0;
 }
 
 static int write_toml(const struct demo *d)
