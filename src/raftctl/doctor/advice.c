@@ -8,80 +8,89 @@
 #define TOKEN_COMMENT ADVICE_ON_WORKING_HOST "; prints ADDRESS and TOKEN"
 #define TOKEN_STEP    "raftctl token  # " TOKEN_COMMENT
 
-/* Add the step in `text`, and free the buffer. */
-static void add_step(struct diagnosis *d, struct buf *text, const char *comment)
+/* A part of a command line. */
+struct command_part {
+	char text[4 * sizeof(struct shell_word)];
+};
+
+/* Append " NAME VALUE", with the value as one word for the shell. */
+static void add_option(struct command_part *o, const char *name, const char *value)
 {
-	report_step(d->report, "%.*s%s%s", (int)text->len, (const char *)text->data,
-	            comment != NULL ? "  # " : "", comment != NULL ? comment : "");
-	buf_free(text);
+	const size_t len = strlen(o->text);
+
+	(void)snprintf(o->text + len, sizeof(o->text) - len, " %s %s", name,
+	               words_quote(value).text);
 }
 
 /* ---- commands for a host from init or join ---- */
 
-static void put_data_dir(const struct host *h, struct buf *text)
+static void add_data_dir(struct command_part *o, const struct host *h)
 {
 	if (strcmp(h->data_dir, HOST_DEFAULT_DATA_DIR) != 0)
-		buf_printf(text, " --data-dir %s", words_quote(h->data_dir).text);
+		add_option(o, "--data-dir", h->data_dir);
 }
 
 void advise_host_command(struct diagnosis *d, const char *command, const char *comment)
 {
-	struct buf text = {0};
+	struct command_part o = {""};
 
-	buf_printf(&text, "raftctl %s", command);
-	put_data_dir(&d->facts->host, &text);
-	add_step(d, &text, comment);
+	add_data_dir(&o, &d->facts->host);
+	report_step(d->report, "raftctl %s%s%s%s", command, o.text, comment != NULL ? "  # " : "",
+	            comment != NULL ? comment : "");
 }
 
-/* Append the options that set up the host as it is now. A host that `is_set_up` has a record, from
- * which the command takes the mount point and the address. */
-static void put_setup_options(const struct host *h, bool is_set_up, struct buf *text)
+/* The options that set up the host as it is now. A host that `is_set_up` has a record, from which
+ * the command takes the mount point and the address. */
+static struct command_part setup_options(const struct host *h, bool is_set_up)
 {
-	buf_printf(text, "%s%s", host_has_node(h) ? "" : " --mount-only",
-	           h->foreground ? " --foreground" : "");
-	put_data_dir(h, text);
-	if (is_set_up)
-		return;
-	if (strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
-		buf_printf(text, " --mount %s", words_quote(h->mount).text);
-	if (host_has_node(h))
-		buf_printf(text, " --listen %s", words_quote(h->address).text);
+	struct command_part o;
+
+	(void)snprintf(o.text, sizeof(o.text), "%s%s", host_has_node(h) ? "" : " --mount-only",
+	               h->foreground ? " --foreground" : "");
+	add_data_dir(&o, h);
+	if (!is_set_up && strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
+		add_option(&o, "--mount", h->mount);
+	if (!is_set_up && host_has_node(h))
+		add_option(&o, "--listen", h->address);
+	return o;
 }
 
 void advise_setup(struct diagnosis *d)
 {
 	const struct host *h = &d->facts->host;
 	const char *backup = strstr(h->origin, " --restore ");
-	bool is_ready = h->state == HOST_READY, has_joined = strncmp(h->origin, "join ", 5) == 0;
-	bool needs_token = has_joined && !is_ready && d->facts->config_path[0] == '\0';
-	struct buf text = {0};
+	const bool is_ready = h->state == HOST_READY;
+	const struct command_part o = setup_options(h, is_ready);
 
-	if (has_joined)
-		buf_printf(&text, "raftctl join %s TOKEN", words_quote(h->origin + 5).text);
+	if (strncmp(h->origin, "join ", 5) == 0)
+		report_step(d->report, "raftctl join %s TOKEN%s  # %s",
+		            words_quote(h->origin + 5).text, o.text,
+		            !is_ready && d->facts->config_path[0] == '\0'
+		                    ? "with the token of the first attempt, or a new one"
+		                    : "any word serves as TOKEN");
 	else if (backup != NULL && !(is_ready && h->foreground))
-		buf_printf(&text, "raftctl init --restore %s",
-		           words_quote(backup + strlen(" --restore ")).text);
+		report_step(d->report, "raftctl init --restore %s%s",
+		            words_quote(backup + strlen(" --restore ")).text, o.text);
 	else
-		buf_printf(&text, "raftctl init");
-	put_setup_options(h, is_ready, &text);
-	add_step(d, &text,
-	         needs_token  ? "with the token of the first attempt, or a new one"
-	         : has_joined ? "any word serves as TOKEN"
-	                      : NULL);
+		report_step(d->report, "raftctl init%s", o.text);
 }
 
-/* Append the options that give a new certificate the role and the groups of the present one. */
-static void put_role_and_groups(const struct facts *f, struct buf *text)
+/* Add a step with the options that give a new certificate the role and the groups of the present one. */
+static void advise_same_role(struct diagnosis *d, const char *before, const char *after)
 {
+	const struct facts *f = d->facts;
 	char group[ACCESS_NAME_BYTES_MAX + 1];
+	struct buf text = {0};
 
-	buf_printf(text, " --role %s", cert_role_name(f->role != 0 ? f->role : CERT_READER));
+	buf_printf(&text, "--role %s", cert_role_name(f->role != 0 ? f->role : CERT_READER));
 	for (size_t i = 0; f->rights != NULL && i < f->rights->n_members; i++) {
 		const struct fs_str name = f->rights->members[i].group;
 
 		(void)snprintf(group, sizeof(group), "%.*s", (int)name.len, name.p);
-		buf_printf(text, " --group %s", words_quote(group).text);
+		buf_printf(&text, " --group %s", words_quote(group).text);
 	}
+	report_step(d->report, "%s %s%s", before, (const char *)text.data, after);
+	buf_free(&text);
 }
 
 /* `is_listed`: the cluster still has the old certificate, and so knows its role and groups. */
@@ -89,7 +98,6 @@ static void advise_same_token(struct diagnosis *d, bool is_listed)
 {
 	const struct facts *f = d->facts;
 	const struct shell_word name = words_quote(f->host.name);
-	struct buf text = {0};
 
 	if (f->host.is_witness) {
 		report_step(d->report, "raftctl token --role witness  # " TOKEN_COMMENT);
@@ -99,12 +107,11 @@ static void advise_same_token(struct diagnosis *d, bool is_listed)
 		report_step(d->report, "raftctl token --like %s  # " TOKEN_COMMENT, name.text);
 		report_step(d->report, "raftctl cert revoke %s  # " ADVICE_ON_WORKING_HOST,
 		            name.text);
+	} else if (f->rights != NULL || f->role >= CERT_ADMIN) {
+		advise_same_role(d, "raftctl token", "  # " TOKEN_COMMENT);
 	} else {
-		buf_printf(&text, "raftctl token");
-		put_role_and_groups(f, &text);
-		add_step(d, &text,
-		         f->rights != NULL || f->role >= CERT_ADMIN ? TOKEN_COMMENT
-		                                                    : TOKEN_COMMENT
+		advise_same_role(d, "raftctl token",
+		                 "  # " TOKEN_COMMENT
 		                 ". Add --group for each group that this host had");
 	}
 }
@@ -133,19 +140,25 @@ static void advise_same_rules(struct diagnosis *d)
 void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 {
 	const struct host *h = &d->facts->host;
-	struct buf text = {0};
+	struct command_part o = setup_options(h, false);
+	char replace[32] = "";
 
 	advise_host_command(d, force ? "leave --force" : "leave",
 	                    "renames the data of this host, and deletes none");
 	advise_same_token(d, replaces);
-	buf_printf(&text, "raftctl join ADDRESS TOKEN");
 	if (replaces && h->id != 0)
-		buf_printf(&text, " --replace %llu", ull(h->id));
-	put_setup_options(h, false, &text);
+		(void)snprintf(replace, sizeof(replace), " --replace %llu", ull(h->id));
 	if (h->name[0] != '\0' && strcmp(h->name, d->facts->hostname) != 0)
-		buf_printf(&text, " --name %s", words_quote(h->name).text);
-	add_step(d, &text, NULL);
+		add_option(&o, "--name", h->name);
+	report_step(d->report, "raftctl join ADDRESS TOKEN%s%s", replace, o.text);
 	advise_same_rules(d);
+}
+
+void advise_stopping_left_out(struct diagnosis *d, const struct survey_node *n)
+{
+	report_step(d->report,
+	            "# stop node %llu on %s until this host is done; it was also left out",
+	            ull(n->at.id), n->at.host);
 }
 
 /* Nodes that `recover` has left out together may still accept each other. Without a proof of the
@@ -159,10 +172,7 @@ void advise_returning(struct diagnosis *d)
 
 		if (n->reachable && !n->hidden && facts_own_node(f, n->at.id) == NULL &&
 		    host_has_node(&f->host))
-			report_step(d->report,
-			            "# stop node %llu on %s until this host is done; it was also "
-			            "left out",
-			            ull(n->at.id), n->at.host);
+			advise_stopping_left_out(d, n);
 	}
 	advise_joining_again(d, false, false);
 	if (host_has_node(&f->host))
@@ -173,27 +183,24 @@ void advise_returning(struct diagnosis *d)
 
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max)
 {
-	struct buf text = {0};
+	char bytes[32] = "", inodes[32] = "";
+	struct command_part o = {""};
 
-	buf_printf(&text, "raftctl quota set /");
 	if (bytes_max != 0)
-		buf_printf(&text, " --bytes %llu", ull(bytes_max));
+		(void)snprintf(bytes, sizeof(bytes), " --bytes %llu", ull(bytes_max));
 	if (inodes_max != 0)
-		buf_printf(&text, " --inodes %llu", ull(inodes_max));
+		(void)snprintf(inodes, sizeof(inodes), " --inodes %llu", ull(inodes_max));
 	if (d->facts->has_record)
-		put_data_dir(&d->facts->host, &text);
+		add_data_dir(&o, &d->facts->host);
 	else if (d->facts->cfg.path[0] != '\0')
-		buf_printf(&text, " --cluster %s", words_quote(d->facts->cfg.path).text);
-	add_step(d, &text, "as an admin; or delete files");
+		add_option(&o, "--cluster", d->facts->cfg.path);
+	report_step(d->report, "raftctl quota set /%s%s%s  # as an admin; or delete files", bytes,
+	            inodes, o.text);
 }
 
 void advise_new_service(struct diagnosis *d)
 {
-	struct buf text = {0};
-
-	buf_printf(&text, "raftctl cert create --help  # shows how to get a new one. Use");
-	put_role_and_groups(d->facts, &text);
-	add_step(d, &text, NULL);
+	advise_same_role(d, "raftctl cert create --help  # shows how to get a new one. Use", "");
 }
 
 /* ---- commands that only show something ---- */
@@ -222,30 +229,28 @@ void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *
 /* ---- commands for a node ---- */
 
 /* Files that root creates in the data directory would keep the node from starting. */
-static void put_user(const struct node_facts *node, struct buf *text)
+static struct command_part as_user_of(const struct node_facts *node)
 {
+	struct command_part o = {""};
+
 	if (node->user_name[0] != '\0')
-		buf_printf(text, "runuser -u %s -- ", words_quote(node->user_name).text);
+		(void)snprintf(o.text, sizeof(o.text), "runuser -u %s -- ",
+		               words_quote(node->user_name).text);
+	return o;
 }
 
-static void put_raftd(const struct facts *f, const struct node_facts *node, struct buf *text)
+static void advise_raftd(struct diagnosis *d, const struct node_facts *node, const char *more)
 {
-	put_user(node, text);
-	buf_printf(text, "raftd --cluster %s --id %llu", words_quote(f->cfg.path).text,
-	           ull(node->at.id));
+	report_step(d->report, "%sraftd --cluster %s --id %llu%s", as_user_of(node).text,
+	            words_quote(d->facts->cfg.path).text, ull(node->at.id), more);
 }
 
 void advise_node_start(struct diagnosis *d, const struct node_facts *node)
 {
-	const struct facts *f = d->facts;
-	struct buf text = {0};
-
-	if (f->has_services) {
+	if (d->facts->has_services)
 		report_step(d->report, "systemctl restart --no-block %s", node->unit.name);
-	} else if (!f->has_record) {
-		put_raftd(f, node, &text);
-		add_step(d, &text, NULL);
-	}
+	else if (!d->facts->has_record)
+		advise_raftd(d, node, "");
 }
 
 void advise_node_restart(struct diagnosis *d, const struct node_facts *node)
@@ -276,29 +281,23 @@ void advise_node_resume(struct diagnosis *d, const struct node_facts *node)
 
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
 {
-	struct buf text = {0};
-
 	if (d->facts->has_record) {
 		advise_host_command(d, "rebuild", "gets a copy from the other nodes");
-		return;
-	}
-	advise_node_stop(d, node);
-	put_raftd(d->facts, node, &text);
-	buf_printf(&text, " --rebuild");
-	add_step(d, &text,
-	         d->facts->has_services
-	                 ? "press Ctrl-C when 'raftctl member list' shows it as a voter"
-	                 : NULL);
-	if (d->facts->has_services)
+	} else if (d->facts->has_services) {
+		advise_node_stop(d, node);
+		advise_raftd(d, node,
+		             " --rebuild  # press Ctrl-C when 'raftctl member list' shows it as a "
+		             "voter");
 		advise_node_start(d, node);
+	} else {
+		advise_node_stop(d, node);
+		advise_raftd(d, node, " --rebuild");
+	}
 }
 
 void advise_replacing_host(struct diagnosis *d, raft_id lost)
 {
-	const struct wire_member *m =
-	        d->facts->survey != NULL
-	                ? survey_member_of(tolerance_members(d->facts->survey), lost)
-	                : NULL;
+	const struct wire_member *m = survey_member_of(tolerance_members(d->survey), lost);
 
 	if (facts_is_managed(d->facts) && m != NULL && m->is_witness) {
 		report_step(d->report, "raftctl member remove %llu", ull(lost));
@@ -326,15 +325,12 @@ void advise_adding_hosts(struct diagnosis *d)
 
 void advise_recover_command(struct diagnosis *d, const struct node_facts *node, const char *kept)
 {
-	const struct facts *f = d->facts;
-	struct buf text = {0};
-
 	advise_node_stop(d, node);
-	put_user(node, &text);
-	buf_printf(&text, "raftctl recover %s", words_quote(node->data_dir).text);
-	buf_printf(&text, " --cluster %s%s%s", words_quote(f->cfg.path).text,
-	           kept[0] != '\0' ? " --keep " : "", kept);
-	add_step(d, &text, "shows what may be lost, and the option that confirms it");
+	report_step(d->report,
+	            "%sraftctl recover %s --cluster %s%s%s  # shows what may be lost, and the "
+	            "option that confirms it",
+	            as_user_of(node).text, words_quote(node->data_dir).text,
+	            words_quote(d->facts->cfg.path).text, kept[0] != '\0' ? " --keep " : "", kept);
 	advise_node_resume(d, node);
 }
 
@@ -349,15 +345,14 @@ void advise_recover(struct diagnosis *d, const struct node_facts *node, const ch
 
 void advise_restore(struct diagnosis *d)
 {
-	struct buf text = {0};
-
 	if (!d->facts->has_record) {
 		report_step(d->report, "raftctl restore --help  # shows how to restore a backup");
 		return;
 	}
 	advise_host_command(d, "leave --force", "renames the data of this host, and deletes none");
-	buf_printf(&text, "raftctl init --restore BACKUP");
-	put_setup_options(&d->facts->host, false, &text);
-	add_step(d, &text, "BACKUP is a file, or a directory of backups. Later changes are lost");
+	report_step(d->report,
+	            "raftctl init --restore BACKUP%s  # BACKUP is a file, or a directory of "
+	            "backups. Later changes are lost",
+	            setup_options(&d->facts->host, false).text);
 	advise_adding_hosts(d);
 }

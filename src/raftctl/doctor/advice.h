@@ -35,6 +35,7 @@ void advise_rebuild(struct diagnosis *d, const struct node_facts *node);
 /* Let this host leave and join again, with its name and rights. `replaces`: the cluster still lists it. */
 void advise_joining_again(struct diagnosis *d, bool force, bool replaces);
 void advise_returning(struct diagnosis *d); /* the same for a host that the cluster refuses */
+void advise_stopping_left_out(struct diagnosis *d, const struct survey_node *n);
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max); /* 0: no limit */
 void advise_new_service(struct diagnosis *d); /* the same for a directory from `cert create` */
 void advise_replacing_host(struct diagnosis *d, raft_id lost);

@@ -1,4 +1,6 @@
 /* Runs the checks in the order of cause and effect. */
+#include "../../client/tolerance.h"
+#include "../core/survey.h"
 #include "diagnose.h"
 
 static const struct check {
@@ -53,8 +55,12 @@ static void report_running_command(const struct facts *f, struct report *r)
 
 void diagnose(const struct facts *f, struct report *r)
 {
-	struct diagnosis d = {.facts = f, .report = r};
+	struct diagnosis d = {.facts = f, .report = r, .survey = f->survey};
 
+	if (f->survey != NULL) {
+		d.n_sorted = ctl_sort_nodes(f->survey, d.sorted);
+		d.has_quorum = tolerance_of_survey(f->survey).has_quorum;
+	}
 	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
 		run_check(&d, &checks[i]);
 	if (f->is_being_changed && r->n_problems > 0)

@@ -23,6 +23,12 @@ struct diagnosis {
 	const struct facts *facts;
 	struct report *report;
 
+	/* What most checks need of the facts: */
+	const struct survey *survey;                        /* NULL: the nodes could not be asked */
+	const struct survey_node *sorted[SURVEY_NODES_MAX]; /* see ctl_sort_nodes() */
+	size_t n_sorted;
+	bool has_quorum;
+
 	/* What the problems that were found so far explain: */
 	bool explains_all;
 	bool explains_stopped_node;
@@ -41,7 +47,6 @@ void diagnose_certificates(struct diagnosis *d);
 void diagnose_disks(struct diagnosis *d);
 void diagnose_services(struct diagnosis *d);
 void diagnose_stores(struct diagnosis *d);
-void diagnose_history(struct diagnosis *d); /* a part of diagnose_stores() */
 void diagnose_agreement(struct diagnosis *d);
 void diagnose_ports(struct diagnosis *d);
 void diagnose_progress(struct diagnosis *d);
@@ -52,18 +57,12 @@ void diagnose_clock(struct diagnosis *d);
 void diagnose_versions(struct diagnosis *d);
 void diagnose_rights(struct diagnosis *d);
 
-/* diagnose_node.c: report on a unit whose program works. */
-void diagnose_running_unit(struct diagnosis *d, const struct unit_facts *unit,
-                           enum finding_result if_wrong);
-
 /* ---- diagnose_data.c ---- */
 
 /* Report on a node whose data is damaged or lost. Returns false if it is not. */
 bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node);
-/* Add the last resort to a finding about a node that cannot read one of its files. */
-void diagnose_unreadable_data(struct diagnosis *d, const struct node_facts *node);
-/* The same for a node that makes no progress. The caller has stated a condition. */
-void diagnose_stuck_data(struct diagnosis *d, const struct node_facts *node);
+/* Whether the other nodes can give the node new data: they have a leader, and a majority without it. */
+bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *node);
 /* Add the last resort to a finding about a majority that is missing. */
 void diagnose_lost_majority(struct diagnosis *d);
 

@@ -44,7 +44,7 @@ static void find_other_side(const struct survey *s, struct sides *sides)
 /* Without a leader, each missing node may decide the matter. Returns whether there is one. */
 static bool advise_starting_others(struct diagnosis *d)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 	bool is_any_missing = false;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
@@ -99,7 +99,7 @@ static bool stays_voter(const struct sides *sides, const struct survey_node *n)
 /* `verb`: "stop" or "start". The leader keeps running: alone, it accepts no change. */
 static void advise_other_nodes(struct diagnosis *d, const struct sides *sides, const char *verb)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (n->hidden || n == sides->diverged || n == sides->other || !n->reachable ||
@@ -118,7 +118,7 @@ static void advise_other_nodes(struct diagnosis *d, const struct sides *sides, c
 static void advise_keeping_diverged(struct diagnosis *d, const struct node_facts *node,
                                     const struct sides *sides)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 	const bool has_working_side = sides->other != NULL && !sides->other->status.is_diverged;
 	struct buf kept = {0};
 
@@ -201,7 +201,7 @@ static void advise_starting_own(struct diagnosis *d, const struct node_facts *no
 
 static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 	const struct node_facts *own = facts_own_node(d->facts, n->at.id);
 	struct sides sides = {.diverged = n};
 	struct buf text = {0};
@@ -244,8 +244,7 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
 {
 	const bool has_leader = n->status.leader_id != 0;
-	const bool is_cause =
-	        !tolerance_of_survey(d->facts->survey).has_quorum && !d->explains_no_quorum;
+	const bool is_cause = !d->has_quorum && !d->explains_no_quorum;
 
 	report_add(d->report, is_cause ? FINDING_PROBLEM : FINDING_WARNING,
 	           "node %llu has gone back in time, for example to a snapshot of its machine. It "
@@ -299,29 +298,27 @@ static void report_outsider(struct diagnosis *d)
 
 void diagnose_agreement(struct diagnosis *d)
 {
-	const struct survey *s = d->facts->survey;
-	const struct survey_node *nodes[SURVEY_NODES_MAX], *first = find_main_diverged(d->facts);
-	const size_t n = ctl_sort_nodes(s, nodes);
-	const bool has_quorum = tolerance_of_survey(s).has_quorum;
+	const struct survey *s = d->survey;
+	const struct survey_node *first = find_main_diverged(d->facts);
 	bool is_well = first == NULL && d->facts->outsider.id == 0, has_compared = false;
 
 	if (d->facts->outsider.id != 0)
 		report_outsider(d);
 	if (first != NULL)
 		report_diverged(d, first);
-	for (size_t i = 0; i < n; i++) {
-		const enum node_health health = tolerance_health_of(s, nodes[i]->at.id);
-		const struct wire_status *st = &nodes[i]->status;
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		const enum node_health health = tolerance_health_of(s, d->sorted[i]->at.id);
+		const struct wire_status *st = &d->sorted[i]->status;
 
-		if (health == NODE_DIVERGED && nodes[i] != first &&
-		    (has_quorum || facts_own_node(d->facts, nodes[i]->at.id) != NULL))
-			report_diverged(d, nodes[i]);
+		if (health == NODE_DIVERGED && d->sorted[i] != first &&
+		    (d->has_quorum || facts_own_node(d->facts, d->sorted[i]->at.id) != NULL))
+			report_diverged(d, d->sorted[i]);
 		else if (health == NODE_ROLLED_BACK)
-			report_rolled_back(d, nodes[i]);
+			report_rolled_back(d, d->sorted[i]);
 		else if (health == NODE_WORKS && st->rollbacks > 0)
 			report_add(d->report, FINDING_OK,
 			           "node %llu had gone back in time, and has caught up",
-			           ull(nodes[i]->at.id));
+			           ull(d->sorted[i]->at.id));
 		is_well &= health != NODE_ROLLED_BACK;
 		for (size_t k = 0; k < st->n_members; k++)
 			has_compared |= st->members[k].agrees && st->members[k].id != st->node_id;

@@ -56,7 +56,7 @@ static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 {
 	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record)
 		return;
-	if (tolerance_of_survey(d->facts->survey).has_quorum && n->at.id != 0) {
+	if (d->has_quorum && n->at.id != 0) {
 		report_only_if(d->report,
 		               "node %llu was recovered, and you keep the data of this side",
 		               ull(n->at.id));
@@ -84,7 +84,7 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 		            n->at.host);
 		advise_doctor_on(d, n);
 		advise_if_left_out(d, n);
-	} else if (is_reached_by_leader(d->facts->survey, n->at.id)) {
+	} else if (is_reached_by_leader(d->survey, n->at.id)) {
 		advise_opening_port(d, n);
 	} else {
 		advise_doctor_on(d, n);
@@ -105,11 +105,10 @@ static bool is_refused(const struct survey_node *from, const struct survey_node 
 /* Returns whether it has found two nodes that reach each other, but do not accept each other. */
 static bool check_refusals(struct diagnosis *d)
 {
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	const size_t n = ctl_sort_nodes(d->facts->survey, nodes);
+	const size_t n = d->n_sorted;
 
 	for (size_t i = 0; i < n * n; i++) {
-		const struct survey_node *from = nodes[i / n], *to = nodes[i % n];
+		const struct survey_node *from = d->sorted[i / n], *to = d->sorted[i % n];
 
 		if (!has_data(from) || !has_data(to) || !is_refused(from, to))
 			continue;
@@ -138,23 +137,23 @@ static bool cannot_connect(const struct survey_node *from, const struct survey_n
 
 static void check_connections_to(struct diagnosis *d, const struct survey_node *to)
 {
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(d->facts->survey, nodes), found = 0;
+	size_t found = 0;
 	struct buf ids = {0};
 
-	for (size_t i = 0; i < n; i++)
-		if (nodes[i] != to && cannot_connect(nodes[i], to))
-			buf_printf(&ids, "%s%llu", found++ > 0 ? ", " : "", ull(nodes[i]->at.id));
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (d->sorted[i] != to && cannot_connect(d->sorted[i], to))
+			buf_printf(&ids, "%s%llu", found++ > 0 ? ", " : "",
+			           ull(d->sorted[i]->at.id));
 	if (found > 0) {
 		report_add(d->report, FINDING_PROBLEM,
 		           "node%s %.*s cannot reach node %llu at %s, although it runs",
 		           found > 1 ? "s" : "", (int)ids.len, (const char *)ids.data,
 		           ull(to->at.id), to->address);
-		if (to->status.last != 0 || is_reached_by_a_node(d->facts->survey, to->at.id))
+		if (to->status.last != 0 || is_reached_by_a_node(d->survey, to->at.id))
 			advise_opening_port(d, to);
 		else
 			advise_doctor_on(d, to); /* it may have lost its data */
-		if (found == 1 && !is_reached_by_a_node(d->facts->survey, to->at.id)) {
+		if (found == 1 && !is_reached_by_a_node(d->survey, to->at.id)) {
 			report_only_if(d->report, "the port is open there");
 			report_step(d->report,
 			            "# allow outgoing connections on the host of node %.*s",
@@ -243,19 +242,18 @@ static bool check_outgoing(struct diagnosis *d)
 void diagnose_ports(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(f->survey, nodes), problems_before = d->report->n_problems;
-	bool has_quorum = tolerance_of_survey(f->survey).has_quorum, is_complete = true;
+	const size_t problems_before = d->report->n_problems;
+	bool is_complete = true;
 
 	if (check_refusals(d) || check_outgoing(d))
 		return;
-	for (size_t i = 0; i < n; i++) {
-		const struct survey_node *to = nodes[i];
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		const struct survey_node *to = d->sorted[i];
 		bool is_explained = facts_own_node(f, to->at.id) != NULL && problems_before > 0;
 
 		if (is_removed(to))
 			continue;
-		if (!has_data(to) && (is_explained || !has_quorum))
+		if (!has_data(to) && (is_explained || !d->has_quorum))
 			is_complete = false;
 		else if (to->reachable)
 			check_connections_to(d, to);
@@ -277,15 +275,13 @@ void diagnose_ports(struct diagnosis *d)
 static void advise_examining_nodes(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(f->survey, nodes);
 
 	for (size_t i = 0; i < f->n_nodes; i++)
 		advise_log(d, &f->nodes[i].unit, "raftd");
-	for (size_t i = 0; i < n; i++)
-		if (facts_own_node(f, nodes[i]->at.id) == NULL)
-			advise_doctor_on(d, nodes[i]);
-	if (n == 0 && f->n_nodes == 0)
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (facts_own_node(f, d->sorted[i]->at.id) == NULL)
+			advise_doctor_on(d, d->sorted[i]);
+	if (d->n_sorted == 0 && f->n_nodes == 0)
 		report_step(d->report, "raftctl doctor  # on a host with a node");
 	report_only_if(d->report, "no log and no other host names a cause");
 	for (size_t i = 0; i < f->n_nodes; i++)
@@ -295,17 +291,18 @@ static void advise_examining_nodes(struct diagnosis *d)
 static void report_missing_majority(struct diagnosis *d, struct buf *text)
 {
 	const struct facts *f = d->facts;
-	const struct survey_node *nodes[SURVEY_NODES_MAX], *missing[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(f->survey, nodes), n_missing = 0;
+	const struct survey_node *missing[SURVEY_NODES_MAX];
+	size_t n_missing = 0;
 	bool may_have_moved = false;
 
-	for (size_t i = 0; i < n; i++) {
-		if (has_data(nodes[i]) || is_removed(nodes[i]))
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		if (has_data(d->sorted[i]) || is_removed(d->sorted[i]))
 			continue;
-		missing[n_missing++] = nodes[i];
-		may_have_moved |= !nodes[i]->reachable && nodes[i]->err.code != -ECONNREFUSED;
-		buf_printf(text, "; node %llu: %s", ull(nodes[i]->at.id),
-		           nodes[i]->reachable ? "no data" : nodes[i]->err.msg);
+		missing[n_missing++] = d->sorted[i];
+		may_have_moved |=
+		        !d->sorted[i]->reachable && d->sorted[i]->err.code != -ECONNREFUSED;
+		buf_printf(text, "; node %llu: %s", ull(d->sorted[i]->at.id),
+		           d->sorted[i]->reachable ? "no data" : d->sorted[i]->err.msg);
 	}
 	report_add(d->report, FINDING_PROBLEM, "%.*s", (int)text->len, (const char *)text->data);
 	for (size_t i = 0; i < n_missing; i++)
@@ -332,7 +329,7 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 
 void diagnose_quorum(struct diagnosis *d)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 	const struct tolerance t = tolerance_of_survey(s);
 	bool is_healthy = t.has_quorum && t.working == t.voters;
 	struct report *r = d->report;

@@ -26,12 +26,11 @@ static void report_clock_offset(struct diagnosis *d, const struct survey_node *n
 
 void diagnose_clock(struct diagnosis *d)
 {
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(d->facts->survey, nodes), known = 0, different = 0;
+	size_t known = 0, different = 0;
 
-	for (size_t i = 0; i < n; i++) {
-		known += nodes[i]->status.date_ms != 0;
-		different += has_other_time(nodes[i]);
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		known += d->sorted[i]->status.date_ms != 0;
+		different += has_other_time(d->sorted[i]);
 	}
 	if (known == 0)
 		report_add(d->report, FINDING_SKIPPED,
@@ -39,9 +38,9 @@ void diagnose_clock(struct diagnosis *d)
 	else if (different == 0)
 		report_add(d->report, FINDING_OK,
 		           "this host has the same time as the nodes that answer");
-	for (size_t i = 0; i < n; i++)
-		if (has_other_time(nodes[i]))
-			report_clock_offset(d, nodes[i], 2 * different >= known);
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (has_other_time(d->sorted[i]))
+			report_clock_offset(d, d->sorted[i], 2 * different >= known);
 }
 
 /* Different versions work together, as they must during an upgrade. So this is only a warning. */
@@ -65,13 +64,13 @@ static void report_other_version(struct diagnosis *d, const struct survey_node *
 
 void diagnose_versions(struct diagnosis *d)
 {
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(d->facts->survey, nodes), warnings_before = d->report->n_warnings;
+	const size_t warnings_before = d->report->n_warnings;
 
-	for (size_t i = 0; i < n; i++)
-		if (nodes[i]->reachable && strcmp(nodes[i]->status.version, RAFTFS_VERSION) != 0)
-			report_other_version(d, nodes[i]);
-	if (!d->facts->survey->answered)
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (d->sorted[i]->reachable &&
+		    strcmp(d->sorted[i]->status.version, RAFTFS_VERSION) != 0)
+			report_other_version(d, d->sorted[i]);
+	if (!d->survey->answered)
 		report_add(d->report, FINDING_SKIPPED,
 		           "cannot compare the versions: no node has sent its version");
 	else if (d->report->n_warnings == warnings_before)

@@ -1,8 +1,10 @@
 /* Decides what may be advised when data is damaged or lost: a rebuild, a recovery, or a restore. */
+#include <stdio.h>
 #include <string.h>
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
 #include "../../model/repair_failure.h"
+#include "../core/output.h"
 #include "advice.h"
 
 /* A summary of the answers of the voters on other hosts. */
@@ -10,7 +12,7 @@ struct other_voters {
 	unsigned all, with_data;
 	bool some_refuse;                 /* so the cluster may work without this host */
 	const struct survey_node *newest; /* has the newest log; NULL: none has data */
-	struct buf ids;                   /* of those with data, such as "4,5"; ends with a NUL */
+	char ids[SURVEY_NODES_MAX * 21];  /* of those with data, such as "4,5" */
 };
 
 /* As in an election, the term of the last entry counts. Nodes before 0.4.0 report only their own term. */
@@ -34,10 +36,10 @@ static bool is_voter(const struct survey *s, raft_id id)
 	return members == NULL || (m != NULL && !m->learner);
 }
 
-/* The caller frees `ids`. */
 static struct other_voters find_other_voters(const struct survey *s, raft_id own)
 {
 	struct other_voters v = {0};
+	size_t len = 0;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (n->hidden || n->at.id == own || !is_voter(s, n->at.id))
@@ -50,37 +52,38 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 		v.with_data++;
 		if (n->status.is_witness) /* it helps to a majority, but cannot be recovered */
 			continue;
-		buf_printf(&v.ids, "%s%llu", v.ids.len > 0 ? "," : "", ull(n->at.id));
+		len += (size_t)snprintf(v.ids + len, sizeof(v.ids) - len, "%s%llu",
+		                        len > 0 ? "," : "", ull(n->at.id));
 		if (v.newest == NULL || is_newer(&n->status, &v.newest->status))
 			v.newest = n;
 	}
-	buf_put_u8(&v.ids, 0);
 	return v;
 }
 
 /* ---- a node of this host ---- */
 
-static bool can_rebuild(const struct survey *s, raft_id id, const struct other_voters *others)
+bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *node)
 {
+	const struct other_voters others = find_other_voters(d->survey, node->at.id);
 	struct survey_leader leader;
 
-	survey_get_leader(s, &leader);
-	return leader.known && leader.id != id &&
-	       2 * others->with_data > others->all + is_voter(s, id);
+	survey_get_leader(d->survey, &leader);
+	return leader.known && leader.id != node->at.id &&
+	       2 * others.with_data > others.all + is_voter(d->survey, node->at.id);
 }
 
 /* The data of this node may be the only copy of some changes. */
-static void advise_without_majority(struct diagnosis *d, const struct node_facts *node,
-                                    const struct other_voters *others)
+static void advise_without_majority(struct diagnosis *d, const struct node_facts *node)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
+	const struct other_voters others = find_other_voters(s, node->at.id);
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (!n->hidden && n->at.id != node->at.id)
 			advise_doctor_on(d, n);
 	report_step(d->report, "ls -l %s  # if its disk is not mounted, mount it",
 	            words_quote(node->data_dir).text);
-	if (others->newest != NULL || others->some_refuse)
+	if (others.newest != NULL || others.some_refuse)
 		return;
 	report_only_if(d->report, "the data of all nodes is lost for good");
 	advise_restore(d);
@@ -88,11 +91,8 @@ static void advise_without_majority(struct diagnosis *d, const struct node_facts
 
 static void advise_new_data(struct diagnosis *d, const struct node_facts *node, bool is_proven)
 {
-	const struct survey *s = d->facts->survey;
-	struct other_voters others = find_other_voters(s, node->at.id);
-
-	if (!can_rebuild(s, node->at.id, &others)) {
-		advise_without_majority(d, node, &others);
+	if (!diagnose_can_rebuild(d, node)) {
+		advise_without_majority(d, node);
 	} else if (is_proven) {
 		advise_rebuild(d, node);
 	} else {
@@ -101,31 +101,7 @@ static void advise_new_data(struct diagnosis *d, const struct node_facts *node, 
 		               ull(node->at.id));
 		advise_rebuild(d, node);
 	}
-	buf_free(&others.ids);
 	d->explains_no_quorum = true;
-}
-
-void diagnose_unreadable_data(struct diagnosis *d, const struct node_facts *node)
-{
-	struct other_voters others;
-
-	if (d->facts->survey == NULL)
-		return;
-	others = find_other_voters(d->facts->survey, node->at.id);
-	if (can_rebuild(d->facts->survey, node->at.id, &others)) {
-		report_only_if(d->report, "the disk works, and the node fails again");
-		advise_rebuild(d, node);
-	}
-	buf_free(&others.ids);
-}
-
-void diagnose_stuck_data(struct diagnosis *d, const struct node_facts *node)
-{
-	struct other_voters others = find_other_voters(d->facts->survey, node->at.id);
-
-	if (can_rebuild(d->facts->survey, node->at.id, &others))
-		advise_rebuild(d, node);
-	buf_free(&others.ids);
 }
 
 /* With init and join, a node gets its vote after its first data. A cluster that was set up by hand
@@ -152,10 +128,8 @@ static bool has_damaged_data(const struct facts *f, const struct node_facts *nod
 static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
 {
 	const char *why = node->lock.failure.msg;
-	struct other_voters others = find_other_voters(d->facts->survey, node->at.id);
-	const bool has_source = can_rebuild(d->facts->survey, node->at.id, &others);
+	const bool has_source = diagnose_can_rebuild(d, node);
 
-	buf_free(&others.ids);
 	if (strstr(why, REPAIR_FAILED) == NULL ||
 	    (!has_source && strstr(why, REPAIR_WHOLE_LOG) == NULL))
 		return false;
@@ -193,7 +167,7 @@ bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 
 static void report_damaged_store(struct diagnosis *d, const struct survey_node *n)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 	const struct survey_node *leader = survey_answer_of(s, n->status.leader_id);
 	const bool has_source = leader != NULL && !leader->status.is_damaged;
 
@@ -226,19 +200,38 @@ static void report_replaced_store(struct diagnosis *d, const struct survey_node 
 	            words_quote(st->set_aside).text);
 }
 
+/* Report a history that cannot keep the newest changes. */
+static void check_history(struct diagnosis *d)
+{
+	const struct wire_status *st = ctl_newest_status(d->survey);
+
+	if (st != NULL && st->history.is_full) {
+		report_add(d->report, FINDING_WARNING,
+		           "the history is full, and keeps no new versions");
+		report_step(d->report,
+		            "raftctl history  # then delete snapshots, or raise --bytes");
+	}
+	if (st != NULL && st->history.lost_ns != 0) {
+		const struct ctl_history_loss loss = ctl_history_loss(&st->history);
+
+		report_add(d->report, FINDING_WARNING, "%s", loss.what);
+		report_step(d->report, "raftctl log --since 1d  # shows the files. If you need "
+		                       "them, get them from a backup");
+		report_step(d->report, "%s  # for the next time", loss.command);
+	}
+}
+
 void diagnose_stores(struct diagnosis *d)
 {
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	const size_t n = ctl_sort_nodes(d->facts->survey, nodes);
 	bool is_intact = true, is_checked = false;
 
-	for (size_t i = 0; i < n; i++) {
-		const struct wire_status *st = &nodes[i]->status;
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		const struct wire_status *st = &d->sorted[i]->status;
 
 		if (st->is_damaged)
-			report_damaged_store(d, nodes[i]);
+			report_damaged_store(d, d->sorted[i]);
 		else if (ctl_keeps_damaged_store(st))
-			report_replaced_store(d, nodes[i]);
+			report_replaced_store(d, d->sorted[i]);
 		is_intact &= !st->is_damaged && !ctl_keeps_damaged_store(st);
 		is_checked |= st->checked_s != 0;
 	}
@@ -246,7 +239,7 @@ void diagnose_stores(struct diagnosis *d)
 		report_add(d->report, is_checked ? FINDING_OK : FINDING_SKIPPED, "%s",
 		           is_checked ? "no node that answers has found damage in its store"
 		                      : "no node that answers has checked its store yet");
-	diagnose_history(d);
+	check_history(d);
 }
 
 /* ---- the majority ---- */
@@ -271,7 +264,6 @@ void diagnose_lost_majority(struct diagnosis *d)
 		if (others.newest != NULL && is_newer(&others.newest->status, &own->status))
 			advise_doctor_on(d, others.newest);
 		else
-			advise_recover(d, &f->nodes[0], (const char *)others.ids.data);
+			advise_recover(d, &f->nodes[0], others.ids);
 	}
-	buf_free(&others.ids);
 }

@@ -229,7 +229,7 @@ static const struct survey_node *find_leader_without(const struct facts *f, raft
 static void report_left_out_node(struct diagnosis *d, const struct node_facts *node,
                                  const struct survey_node *leader)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 	struct report *r = d->report;
 
 	report_add(r, FINDING_PROBLEM,
@@ -239,10 +239,7 @@ static void report_left_out_node(struct diagnosis *d, const struct node_facts *n
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (n->reachable && !n->hidden && n->at.id != node->at.id &&
 		    survey_member_of(&leader->status, n->at.id) == NULL)
-			report_step(r,
-			            "# stop node %llu on %s until this host is done; it was also "
-			            "left out",
-			            ull(n->at.id), n->at.host);
+			advise_stopping_left_out(d, n);
 	advise_rebuild(d, node);
 	report_step(r, "# %s.* then has " ADVICE_OLD_DATA, node->data_dir);
 }
@@ -263,7 +260,6 @@ void diagnose_membership(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
 	const struct reception reception = find_reception(f);
-	bool has_quorum = f->survey != NULL && tolerance_of_survey(f->survey).has_quorum;
 	bool is_stopped = f->has_record && f->host.foreground && !f->is_supervised;
 	bool has_moved = f->n_nodes > 0 && f->nodes[0].lacks_address;
 
@@ -282,9 +278,9 @@ void diagnose_membership(struct diagnosis *d)
 	if (f->is_revoked && (!reception.is_accepted || reception.refusing != NULL))
 		report_revocation(d);
 	else if (f->has_record && reception.refusing != NULL && !reception.is_accepted &&
-	         !has_quorum && !has_moved)
+	         !d->has_quorum && !has_moved)
 		report_refusal(d, reception.refusing);
-	else if (has_quorum && !is_stopped)
+	else if (d->has_quorum && !is_stopped)
 		check_nodes_are_members(d);
 	d->explains_all = d->report->n_problems > 0;
 }

@@ -7,8 +7,9 @@
 
 #define RECENT_MS 60000u /* a restart by systemd causes a warning for this long */
 
-void diagnose_running_unit(struct diagnosis *d, const struct unit_facts *unit,
-                           enum finding_result if_wrong)
+/* Report on a unit whose program works. */
+static void check_running_unit(struct diagnosis *d, const struct unit_facts *unit,
+                               enum finding_result if_wrong)
 {
 	const struct shell_word name = words_quote(unit->name);
 	struct report *r = d->report;
@@ -38,8 +39,8 @@ static void report_running_node(struct diagnosis *d, const struct node_facts *no
 		return;
 	}
 	/* With a cluster file that was written by hand, a node needs no unit. */
-	diagnose_running_unit(d, &node->unit,
-	                      d->facts->has_record ? FINDING_PROBLEM : FINDING_WARNING);
+	check_running_unit(d, &node->unit,
+	                   d->facts->has_record ? FINDING_PROBLEM : FINDING_WARNING);
 	if (answer != NULL && node->unit.restarts > 0 && answer->status.uptime_ms < RECENT_MS) {
 		report_add(d->report, FINDING_WARNING,
 		           "node %llu has failed, and was started again %llu s ago; restarts by "
@@ -119,8 +120,11 @@ static void report_failure(struct diagnosis *d, const struct node_facts *node)
 	else
 		advise_log(d, &node->unit, "raftd");
 	advise_node_start(d, node);
-	if (failure->code == -EIO || failure->code == -ENOENT || failure->code == RFS_ECORRUPT)
-		diagnose_unreadable_data(d, node);
+	if ((failure->code == -EIO || failure->code == -ENOENT || failure->code == RFS_ECORRUPT) &&
+	    d->survey != NULL && diagnose_can_rebuild(d, node)) {
+		report_only_if(r, "the disk works, and the node fails again");
+		advise_rebuild(d, node);
+	}
 }
 
 static void report_silent_node(struct diagnosis *d, const struct node_facts *node)
@@ -237,7 +241,7 @@ void diagnose_services(struct diagnosis *d)
 	if (f->is_supervised)
 		report_add(d->report, FINDING_OK, "'raftctl %s --foreground' runs", f->host.origin);
 	else if (f->has_record && f->n_mounts > 0 && f->mounts[0].code == 0)
-		diagnose_running_unit(d, &f->mount_unit, FINDING_PROBLEM);
+		check_running_unit(d, &f->mount_unit, FINDING_PROBLEM);
 	else if (!f->has_record && f->n_nodes == 0)
 		report_add(d->report, FINDING_SKIPPED,
 		           "found no node with an address of this host");

@@ -32,13 +32,14 @@ static void advise_for_stuck_node(struct diagnosis *d, const struct survey_node 
 	if (leader != NULL && leader != n) {
 		report_only_if(d->report, "the node is still stuck after its restart");
 		report_step(d->report, "# read the log of the leader, on %s", leader->at.host);
-		diagnose_stuck_data(d, own);
+		if (diagnose_can_rebuild(d, own))
+			advise_rebuild(d, own);
 	}
 }
 
 static void check_member(struct diagnosis *d, const struct survey_node *n)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 	const enum node_health health = tolerance_health_of(s, n->at.id);
 	const uint64_t stood_ms = stood_ms_of(d->facts, n->at.id);
 	const struct catch_up c = catch_up_of(s, n->at.id);
@@ -58,10 +59,10 @@ static void check_member(struct diagnosis *d, const struct survey_node *n)
 
 void diagnose_progress(struct diagnosis *d)
 {
-	const struct survey *s = d->facts->survey;
+	const struct survey *s = d->survey;
 	const struct wire_status *st = tolerance_members(s);
 
-	if (d->report->n_problems > 0 || !tolerance_of_survey(s).has_quorum) {
+	if (d->report->n_problems > 0 || !d->has_quorum) {
 		report_add(d->report, FINDING_SKIPPED, "%s",
 		           d->report->n_problems > 0 ? "see the problem above"
 		                                     : "there is no quorum");

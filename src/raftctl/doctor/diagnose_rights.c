@@ -38,25 +38,24 @@ static void report_closed_mount(struct diagnosis *d, const struct mount_facts *m
 
 void diagnose_rights(struct diagnosis *d)
 {
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(d->facts->survey, nodes), warnings_before = d->report->n_warnings;
+	const size_t warnings_before = d->report->n_warnings;
 
-	if (!ctl_is_restricted(d->facts->survey))
+	if (!ctl_is_restricted(d->survey))
 		return;
 	for (size_t i = 0; d->facts->rights_id != 0 && i < d->facts->n_mounts; i++)
 		if (!may_read_in(d->facts, d->facts->mounts[i].subdir))
 			report_closed_mount(d, &d->facts->mounts[i]);
-	for (size_t i = 0; i < n; i++) {
-		if (!nodes[i]->reachable || !nodes[i]->status.accepts_plain)
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		if (!d->sorted[i]->reachable || !d->sorted[i]->status.accepts_plain)
 			continue;
 		report_add(d->report, FINDING_WARNING,
 		           "the cluster is restricted, but node %llu accepts connections without "
 		           "TLS, which may read and change everything",
-		           ull(nodes[i]->at.id));
+		           ull(d->sorted[i]->at.id));
 		report_step(d->report,
 		            "systemctl restart raftd@%llu  # on %s, after setting mode = "
 		            "\"required\" in [tls] of its cluster file",
-		            ull(nodes[i]->at.id), nodes[i]->at.host);
+		            ull(d->sorted[i]->at.id), d->sorted[i]->at.host);
 	}
 	if (d->report->n_warnings == warnings_before)
 		report_add(d->report, FINDING_OK,

@@ -81,8 +81,7 @@ static void forget_outdated_nodes(struct facts *f)
 		const struct node_facts *own = facts_own_node(f, n->at.id);
 
 		if (own != NULL && n->hidden && !own->lacks_address &&
-		    own->lock.failure.code != -ENOTUNIQ && strcmp(own->at.host, n->at.host) == 0 &&
-		    own->at.port == n->at.port)
+		    own->lock.failure.code != -ENOTUNIQ && config_same_address(&own->at, &n->at))
 			f->nodes[own - f->nodes] = f->nodes[--f->n_nodes];
 	}
 }

@@ -10,11 +10,6 @@ static int probe_list(const void *dir, void *list)
 	return 0;
 }
 
-static bool is_same_address(const struct config_node *a, const struct config_node *b)
-{
-	return a->port == b->port && strcmp(a->host, b->host) == 0;
-}
-
 /* The host may have joined again. */
 static bool belongs_to_member(const struct facts *f, const struct config_node *at)
 {
@@ -22,7 +17,7 @@ static bool belongs_to_member(const struct facts *f, const struct config_node *a
 
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
 	     n++)
-		if (is_same_address(&n->at, at) && survey_member_of(members, n->at.id) != NULL)
+		if (config_same_address(&n->at, at) && survey_member_of(members, n->at.id) != NULL)
 			return true;
 	return false;
 }
@@ -31,7 +26,8 @@ static bool belongs_to_member(const struct facts *f, const struct config_node *a
 static void take_answer(struct facts *f, const struct config_node *at, const struct survey *s)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (is_same_address(&n->at, at) && (n->reachable || n->err.code == RFS_EIDENTITY))
+		if (config_same_address(&n->at, at) &&
+		    (n->reachable || n->err.code == RFS_EIDENTITY))
 			f->outsider = *at;
 }
 

@@ -136,25 +136,14 @@ static void add_mount(struct facts *f, const char *path, const char *source)
 	(void)snprintf(m->subdir, sizeof(m->subdir), "%s", subdir != NULL ? subdir + 1 : "");
 }
 
-/* Add the cluster's mounts of this type in `table`, except for those that the table `except`
- * (NULL: none) lists. */
-static void add_listed_mounts(struct facts *f, const char *table, const char *type,
-                              const char *except)
+static void note_missing_mount(struct facts *f, const struct mntent *e)
 {
-	FILE *file = setmntent(table, "re");
-	char line[2 * PATH_MAX];
-	struct mntent e;
-
-	while (file != NULL && getmntent_r(file, &e, line, sizeof(line)) != NULL)
-		if (strcmp(e.mnt_type, type) == 0 && hasmntopt(&e, "noauto") == NULL &&
-		    is_of_cluster(f, e.mnt_fsname) &&
-		    (except == NULL || !lists_mount(except, e.mnt_dir)))
-			add_mount(f, e.mnt_dir, e.mnt_fsname);
-	if (file != NULL)
-		(void)endmntent(file);
+	if (hasmntopt(e, "noauto") == NULL && !lists_mount("/proc/self/mounts", e->mnt_dir))
+		add_mount(f, e->mnt_dir, e->mnt_fsname);
 }
 
-static void note_mount_flags(struct facts *f, const struct mntent *e)
+/* On a host from `raftctl init` or `join`, only the flags of further mounts are checked. */
+static void note_mount(struct facts *f, const struct mntent *e)
 {
 	struct unsafe_mount m = {.allows_suid = hasmntopt(e, "nosuid") == NULL,
 	                         .allows_devices = hasmntopt(e, "nodev") == NULL};
@@ -167,18 +156,21 @@ static void note_mount_flags(struct facts *f, const struct mntent *e)
 		f->unsafe_mounts = mem_realloc(f->unsafe_mounts, ++f->n_unsafe_mounts * sizeof(m));
 	if (i < f->n_unsafe_mounts)
 		f->unsafe_mounts[i] = m;
+	if (!f->has_record)
+		add_mount(f, e->mnt_dir, e->mnt_fsname);
 }
 
-/* This includes further mounts on a host that `raftctl init` or `join` has set up. */
-static void find_unsafe_mounts(struct facts *f)
+/* Call `fn` for each mount of the cluster that has this type in `table`. */
+static void scan_table(struct facts *f, const char *table, const char *type,
+                       void (*fn)(struct facts *f, const struct mntent *e))
 {
-	FILE *file = setmntent("/proc/self/mounts", "re");
+	FILE *file = setmntent(table, "re");
 	char line[2 * PATH_MAX];
 	struct mntent e;
 
 	while (file != NULL && getmntent_r(file, &e, line, sizeof(line)) != NULL)
-		if (strcmp(e.mnt_type, MOUNT_TYPE) == 0 && is_of_cluster(f, e.mnt_fsname))
-			note_mount_flags(f, &e);
+		if (strcmp(e.mnt_type, type) == 0 && is_of_cluster(f, e.mnt_fsname))
+			fn(f, &e);
 	if (file != NULL)
 		(void)endmntent(file);
 }
@@ -187,13 +179,11 @@ void gather_mounts(struct facts *f, uint64_t timeout_ms)
 {
 	if (f->has_record && f->host.is_witness)
 		return;
-	find_unsafe_mounts(f);
-	if (f->has_record) {
+	scan_table(f, "/proc/self/mounts", MOUNT_TYPE, note_mount);
+	if (f->has_record)
 		add_mount(f, f->host.mount, "");
-	} else {
-		add_listed_mounts(f, "/proc/self/mounts", MOUNT_TYPE, NULL);
-		add_listed_mounts(f, "/etc/fstab", "raftfs", "/proc/self/mounts");
-	}
+	else
+		scan_table(f, "/etc/fstab", "raftfs", note_missing_mount);
 	for (size_t i = 0; i < f->n_mounts && !ctl_interrupted(); i++)
 		read_status(f, &f->mounts[i], timeout_ms);
 	if (f->has_record && f->has_services &&
