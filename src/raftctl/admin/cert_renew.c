@@ -103,20 +103,15 @@ static int renew_by_hand(const struct ctl *ctl, const struct config *cfg, int da
 
 int cert_renew_run(struct ctl *ctl, const char *dir, int days)
 {
-	struct config *cfg = mem_zalloc(sizeof(*cfg));
+	static struct config cfg;
 	char path[TLS_PATH_MAX];
 	struct rfs_err err = {0};
 	int status;
 
 	if (host_files_path(dir, CERT_CLUSTER_FILE, path, &err) != 0 ||
-	    config_load(cfg, path, &err) != 0)
-		status = cert_report_error(ctl, &err);
-	else if (cfg->tls.managed[0] != '\0')
-		status = renew_from_cluster(ctl, cfg);
-	else
-		status = renew_by_hand(ctl, cfg, days);
-	if (status == CTL_DONE)
-		status = print_renewed(ctl, cfg->tls.client_cert);
-	free(cfg);
-	return status;
+	    config_load(&cfg, path, &err) != 0)
+		return cert_report_error(ctl, &err);
+	status = cfg.tls.managed[0] != '\0' ? renew_from_cluster(ctl, &cfg)
+	                                    : renew_by_hand(ctl, &cfg, days);
+	return status == CTL_DONE ? print_renewed(ctl, cfg.tls.client_cert) : status;
 }

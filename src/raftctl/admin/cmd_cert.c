@@ -20,28 +20,26 @@
 
 static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *who, int days)
 {
-	struct tls_files *made = mem_zalloc(sizeof(*made));
+	struct tls_files made = {0};
 	struct issue_facts facts = {0};
 	char text[CERT_URI_MAX], date[CTL_DATE_BYTES];
 	struct rfs_err err = {0};
-	int status = CTL_DONE;
 
-	if (issue_cert(dir, who, days, made, &err) != 0 ||
-	    issue_show(made->cert, &facts, &err) != 0) {
-		status = cert_report_error(ctl, &err);
-	} else if (ctl->args.json) {
+	if (issue_cert(dir, who, days, &made, &err) != 0 ||
+	    issue_show(made.cert, &facts, &err) != 0)
+		return cert_report_error(ctl, &err);
+	if (ctl->args.json) {
 		cert_name_uri(who, text);
 		ctl_json_print(json_pack("{s:s, s:s, s:s, s:s, s:s}", "uri", text, "role",
 		                         cert_role_label(who->role, who->is_witness), "cert",
-		                         made->cert, "key", made->key, "expires",
+		                         made.cert, "key", made.key, "expires",
 		                         ctl_format_date(facts.ends_s, date)));
 	} else {
 		cert_name_describe(who, text);
-		text_print(stdout, "%s: %s, until %.10s\n", made->cert, text,
+		text_print(stdout, "%s: %s, until %.10s\n", made.cert, text,
 		           ctl_format_date(facts.ends_s, date));
 	}
-	free(made);
-	return status;
+	return CTL_DONE;
 }
 
 static int issue_run(struct ctl *ctl, enum cert_role role, int days)

@@ -22,17 +22,10 @@ static void warn_of_two_voters(const struct ctl *ctl, const struct survey *s)
 
 /* ---- list ---- */
 
-static const char *role_of(const struct survey *s, uint64_t id)
-{
-	for (size_t i = 0; i < s->n; i++)
-		if (s->nodes[i].reachable && s->nodes[i].status.node_id == id)
-			return s->nodes[i].status.role;
-	return "unreachable";
-}
-
 static void print_member(const struct survey *s, const struct wire_member *m, json_t *list)
 {
-	const char *kind = wire_member_kind(m), *role = role_of(s, m->id);
+	const struct survey_node *n = survey_answer_of(s, m->id);
+	const char *kind = wire_member_kind(m), *role = n != NULL ? n->status.role : "unreachable";
 	json_t *o;
 
 	if (list == NULL) {

@@ -21,11 +21,11 @@ static const char *reason_of(const struct survey_node *n, const char *address)
 	               : text;
 }
 
-static void print_table(const struct survey *s)
+static void print_table(const struct ctl *ctl, const struct survey *s)
 {
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	size_t n = ctl_sort_nodes(s, nodes);
-	struct buf cells = {0}, table = {0};
+	struct buf cells = {0};
 
 	buf_printf(&cells, "id\taddress\trole\tterm\tlast\tcommit\tapplied\tdigest\tprotocol\t"
 	                   "reachable\n");
@@ -53,10 +53,7 @@ static void print_table(const struct survey *s)
 		           st->is_diverged ? ", diverged" : "",
 		           st->is_rolled_back ? ", rolled back" : "");
 	}
-	ctl_put_table(&table, (const char *)cells.data);
-	(void)fwrite(table.data, 1, table.len, stdout);
-	buf_free(&cells);
-	buf_free(&table);
+	ctl_print_list(ctl, "", NULL, &cells);
 }
 
 static void print_hosts(const struct ctl *ctl, const struct survey *s,
@@ -130,7 +127,7 @@ static void print_store_checks(const struct survey *s)
 static void print_text(const struct ctl *ctl, const struct survey *s,
                        const struct mount_list *mounts, const struct verdict *v)
 {
-	print_table(s);
+	print_table(ctl, s);
 	if (!s->answered)
 		return;
 	print_hosts(ctl, s, mounts);

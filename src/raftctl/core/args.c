@@ -163,15 +163,13 @@ static int parse_option(const struct parse *p, int *i)
 		return rc != 0 ? rc : set_common_option(p, o->name, value);
 	}
 	o = find_option(own, arg);
-	if (o != NULL && p->a->n_given == CTL_GIVEN_MAX)
+	if (o == NULL)
+		return refuse_option(p, arg);
+	if (p->a->n_given == CTL_GIVEN_MAX)
 		return rfs_err_set(p->err, -EINVAL, "too many options");
-	if (o != NULL) {
-		rc = get_option_value(p, i, o, &value);
-		p->a->options[o - own] = value;
-		p->a->given[p->a->n_given++] = (struct ctl_given){o->name, value};
-		return rc;
-	}
-	return refuse_option(p, arg);
+	rc = get_option_value(p, i, o, &value);
+	p->a->given[p->a->n_given++] = (struct ctl_given){o->name, value};
+	return rc;
 }
 
 static bool begins_program(const struct ctl_args *a, const char *arg)
@@ -267,11 +265,9 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 
 const char *ctl_args_option(const struct ctl_args *a, const char *name)
 {
-	const struct ctl_option *o = a->command->options;
-
-	for (size_t i = 0; o != NULL && o[i].name != NULL; i++)
-		if (strcmp(o[i].name, name) == 0)
-			return a->options[i];
+	for (size_t i = a->n_given; i-- > 0;)
+		if (strcmp(a->given[i].name, name) == 0)
+			return a->given[i].value;
 	return NULL;
 }
 

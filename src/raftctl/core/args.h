@@ -24,8 +24,6 @@ struct ctl_args {
 	const char
 	        *like_option; /* the first operand before "--" such as -y, but no VALUE; or NULL */
 	char **program;       /* a program and its arguments, up to the NULL of argv; NULL: none */
-	/* Values of command->options: "" if an option has no value, NULL if it was not given. */
-	const char *options[CTL_OPTIONS_MAX];
 	struct ctl_given {
 		const char *name, *value;
 	} given[CTL_GIVEN_MAX]; /* each use of one of command->options, in order */
@@ -36,7 +34,7 @@ struct ctl_args {
  * "-5" are no options. Borrows from argv. Error: -EINVAL. */
 int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);
 
-/* Get the value of a command's option: "" if it has none, NULL if the option was not given. */
+/* Get the last value of a command's option: "" if it has none, NULL if the option was not given. */
 const char *ctl_args_option(const struct ctl_args *a, const char *name);
 /* Get the value of use number `i`, from 0, of an option that may be repeated; NULL: there is none. */
 const char *ctl_args_repeated(const struct ctl_args *a, const char *name, size_t i);

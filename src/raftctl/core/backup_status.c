@@ -8,6 +8,16 @@
 
 /* ---- as text ---- */
 
+static void put_age(struct buf *text, const struct wire_status *st, uint64_t date_s)
+{
+	if (backup_status_is_misdated(st, date_s)) {
+		buf_printf(text, "of unknown age, because its date is in the future");
+		return;
+	}
+	backup_status_put_age(text, backup_status_age_s(st, date_s));
+	buf_printf(text, " ago");
+}
+
 void backup_status_describe(const struct survey *s, struct buf *text)
 {
 	const struct survey_node *newest = backup_status_newest(s);
@@ -20,12 +30,7 @@ void backup_status_describe(const struct survey *s, struct buf *text)
 	if (newest != NULL) {
 		const struct wire_status *st = &newest->status;
 
-		if (backup_status_is_misdated(st, st->backup.good_s)) {
-			buf_printf(text, "of unknown age, because its date is in the future");
-		} else {
-			backup_status_put_age(text, backup_status_age_s(st, st->backup.good_s));
-			buf_printf(text, " ago");
-		}
+		put_age(text, st, st->backup.good_s);
 		buf_printf(text, ", on node %" PRIu64 ": %s%s", st->node_id, st->backup.file,
 		           st->backup.without_majority
 		                   ? "; it was made without a majority, and may lack changes"
@@ -47,14 +52,10 @@ bool backup_status_describe_copy(const struct survey *s, struct buf *text)
 	if (n == NULL)
 		return false;
 	r = &n->status.backup.copy;
-	if (r->good_s == 0) {
+	if (r->good_s == 0)
 		buf_printf(text, "none yet");
-	} else if (backup_status_is_misdated(&n->status, r->good_s)) {
-		buf_printf(text, "of unknown age, because its date is in the future");
-	} else {
-		backup_status_put_age(text, backup_status_age_s(&n->status, r->good_s));
-		buf_printf(text, " ago");
-	}
+	else
+		put_age(text, &n->status, r->good_s);
 	buf_printf(text, ", from node %" PRIu64 " to %s", n->status.node_id, r->target);
 	return true;
 }

@@ -102,12 +102,6 @@ static int find_embedded(struct ctl *ctl, const struct rfs_err *none, struct rfs
 	return 0;
 }
 
-static void use_nodes(struct ctl *ctl, const struct config_node *nodes, size_t n)
-{
-	memcpy(ctl->nodes, nodes, n * sizeof(*nodes));
-	ctl->n_nodes = n;
-}
-
 static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 {
 	bool has_endpoints = ctl->args.n_endpoints > 0;
@@ -140,7 +134,8 @@ static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 		return 0;
 	}
 	/* The nodes of --endpoint may belong to another cluster than the cluster file. */
-	use_nodes(ctl, ctl->args.endpoints, ctl->args.n_endpoints);
+	memcpy(ctl->nodes, ctl->args.endpoints, ctl->args.n_endpoints * sizeof(*ctl->nodes));
+	ctl->n_nodes = ctl->args.n_endpoints;
 	cfg->name[0] = '\0';
 	cfg->session_timeout_ms = 0; /* the default */
 	/* With the path of a file without [tls], config_tls_override() would ignore $RAFTFS_CA. */

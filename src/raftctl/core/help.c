@@ -62,8 +62,12 @@ static void help_tool(void)
 	             lookup_text, exits_text);
 }
 
-static void help_command(const struct ctl_command *c)
+void ctl_help(const struct ctl_command *c)
 {
+	if (c == NULL) {
+		help_tool();
+		return;
+	}
 	(void)printf("usage: raftctl [OPTION]... %s%s%s\n\n%c%s.\n", c->name,
 	             c->operands[0] != '\0' ? " " : "", c->operands,
 	             toupper((unsigned char)c->summary[0]), c->summary + 1);
@@ -71,12 +75,4 @@ static void help_command(const struct ctl_command *c)
 		(void)printf("\n%s", c->details);
 	(void)printf("\noptions:\n");
 	print_options(c);
-}
-
-void ctl_help(const struct ctl_command *command)
-{
-	if (command == NULL)
-		help_tool();
-	else
-		help_command(command);
 }

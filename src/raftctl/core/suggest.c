@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define WORD_MAX        31u /* longer words resemble nothing */
 #define SUGGESTIONS_MAX 3u
@@ -16,11 +17,6 @@ struct search {
 	char best[SUGGESTIONS_MAX][WORD_MAX + 1];
 	size_t n;
 };
-
-static unsigned smaller(unsigned a, unsigned b)
-{
-	return a < b ? a : b;
-}
 
 /* How many letters must be inserted, deleted, replaced or swapped with their neighbour to turn `a`
  * into `b` (optimal string alignment). d[i][k] is that number for the first i and k letters. */
@@ -35,10 +31,10 @@ static unsigned count_edits(const char *a, const char *b)
 				d[i][k] = (unsigned)(i + k);
 				continue;
 			}
-			d[i][k] = smaller(smaller(d[i - 1][k], d[i][k - 1]) + 1,
-			                  d[i - 1][k - 1] + (a[i - 1] != b[k - 1]));
+			d[i][k] = MIN(d[i - 1][k], d[i][k - 1]) + 1;
+			d[i][k] = MIN(d[i][k], d[i - 1][k - 1] + (a[i - 1] != b[k - 1]));
 			if (i > 1 && k > 1 && a[i - 1] == b[k - 2] && a[i - 2] == b[k - 1])
-				d[i][k] = smaller(d[i][k], d[i - 2][k - 2] + 1);
+				d[i][k] = MIN(d[i][k], d[i - 2][k - 2] + 1);
 		}
 	}
 	return d[n][m];
@@ -59,7 +55,7 @@ static void consider(struct search *s, const char *name)
 	unsigned distance = count_edits(s->word, name);
 
 	if (strncmp(name, s->word, strlen(s->word)) == 0)
-		distance = smaller(distance, 1);
+		distance = MIN(distance, 1);
 	if (s->word[0] == '\0' || distance > s->distance)
 		return;
 	if (distance < s->distance)

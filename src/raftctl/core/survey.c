@@ -172,7 +172,6 @@ static json_t *agreement_json(const struct wire_status *st)
 json_t *ctl_node_json(const struct survey_node *n)
 {
 	const struct wire_status *st = &n->status;
-	char digest[17];
 	const struct {
 		const char *name;
 		uint64_t value;
@@ -204,11 +203,10 @@ json_t *ctl_node_json(const struct survey_node *n)
 		ctl_json_set_bytes(o, "error", n->err.msg, strlen(n->err.msg));
 		return o;
 	}
-	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, st->digest);
-	(void)json_object_update_new(o,
-	                             json_pack("{s:s, s:s?, s:b, s:s}", "role", st->role, "digest",
-	                                       st->digest != 0 ? digest : NULL, "disk_full",
-	                                       ctl_disk_is_full(st), "version", st->version));
+	(void)json_object_update_new(
+	        o, json_pack("{s:s, s:o?, s:b, s:s}", "role", st->role, "digest",
+	                     st->digest != 0 ? json_sprintf("%016" PRIx64, st->digest) : NULL,
+	                     "disk_full", ctl_disk_is_full(st), "version", st->version));
 	(void)json_object_set_new(o, "disk_slow", json_boolean(st->is_disk_slow));
 	(void)json_object_set_new(o, "backup", backup_status_node_json(st));
 	(void)json_object_set_new(o, "agreement", agreement_json(st));

@@ -51,29 +51,21 @@ static void judge_member(struct verdict *v, const struct survey *s, const struct
 	verdict_add_warning(v, &text, !(catches_up && m->learner)); /* every new node catches up */
 }
 
-static void judge_repairs(struct verdict *v, const struct survey *s, raft_id id)
+static void judge_disk(struct verdict *v, const struct survey *s, const struct survey_node *n)
 {
-	const struct survey_node *n = survey_answer_of(s, id);
 	struct buf text = {0};
 
-	if (n == NULL || !ctl_keeps_damaged_store(&n->status))
-		return;
-	ctl_put_node(&text, s, id);
-	buf_printf(&text, " has replaced its damaged store");
-	verdict_add_warning(v, &text, true);
-}
-
-static void judge_disk_speed(struct verdict *v, const struct survey *s, raft_id id)
-{
-	const struct survey_node *n = survey_answer_of(s, id);
-	struct buf text = {0};
-
-	if (n == NULL || !n->status.is_disk_slow || n->status.disk_hangs)
-		return;
-	ctl_put_node(&text, s, id);
-	buf_printf(&text, " has a slow disk: a sync takes %.1f ms",
-	           (double)n->status.sync_us / 1000);
-	verdict_add_warning(v, &text, true);
+	if (ctl_keeps_damaged_store(&n->status)) {
+		ctl_put_node(&text, s, n->at.id);
+		buf_printf(&text, " has replaced its damaged store");
+		verdict_add_warning(v, &text, true);
+	}
+	if (n->status.is_disk_slow && !n->status.disk_hangs) {
+		ctl_put_node(&text, s, n->at.id);
+		buf_printf(&text, " has a slow disk: a sync takes %.1f ms",
+		           (double)n->status.sync_us / 1000);
+		verdict_add_warning(v, &text, true);
+	}
 }
 
 static void judge_clone(struct verdict *v, const struct survey *s, raft_id id)
@@ -134,9 +126,11 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 	*v = (struct verdict){.tolerance = tolerance_of_survey(s), .warnings = json_array()};
 	v->needs_doctor = !v->tolerance.takes_writes;
 	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		const struct survey_node *n = survey_answer_of(s, st->members[i].id);
+
 		judge_member(v, s, &st->members[i]);
-		judge_repairs(v, s, st->members[i].id);
-		judge_disk_speed(v, s, st->members[i].id);
+		if (n != NULL)
+			judge_disk(v, s, n);
 		judge_clone(v, s, st->members[i].id);
 	}
 	judge_former_members(v, s);

@@ -11,24 +11,24 @@ static void print_backup(const struct ctl *ctl, const struct backup_source *from
                          const struct backup_output *m)
 {
 	const uint64_t ms = m->ms;
-	char size[32], rate[32], digest[17];
+	char size[32], rate[32];
 
-	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, m->info.digest);
 	if (ctl->args.json) {
-		ctl_json_print(json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:s, s:b, s:b}",
-		                         "file", m->path, "index", (json_int_t)m->info.pos.index,
-		                         "term", (json_int_t)m->info.pos.term, "inodes",
-		                         (json_int_t)m->info.inodes, "bytes", (json_int_t)m->bytes,
-		                         "chunks", (json_int_t)m->chunks, "ms", (json_int_t)ms,
-		                         "digest", digest, "encrypted", m->recipients->len > 0,
-		                         "without_majority", from->without_majority));
+		ctl_json_print(json_pack(
+		        "{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:b}", "file", m->path,
+		        "index", (json_int_t)m->info.pos.index, "term",
+		        (json_int_t)m->info.pos.term, "inodes", (json_int_t)m->info.inodes, "bytes",
+		        (json_int_t)m->bytes, "chunks", (json_int_t)m->chunks, "ms", (json_int_t)ms,
+		        "digest", json_sprintf("%016" PRIx64, m->info.digest), "encrypted",
+		        m->recipients->len > 0, "without_majority", from->without_majority));
 		return;
 	}
 	progress_format_bytes(m->bytes, size, sizeof(size));
 	progress_format_bytes(m->bytes * 1000 / (ms > 0 ? ms : 1), rate, sizeof(rate));
 	text_print(stdout,
-	           "%s: state of index %" PRIu64 ", digest %s, %" PRIu64 " inodes, %s (%s/s)\n",
-	           m->path, m->info.pos.index, digest, m->info.inodes, size, rate);
+	           "%s: state of index %" PRIu64 ", digest %016" PRIx64 ", %" PRIu64
+	           " inodes, %s (%s/s)\n",
+	           m->path, m->info.pos.index, m->info.digest, m->info.inodes, size, rate);
 }
 
 static int choose_source(struct ctl *ctl, struct backup_source *from)

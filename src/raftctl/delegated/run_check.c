@@ -18,24 +18,25 @@ static const char *const sources[] = {
         [DATADIR_STATE_MISSING] = "none",
 };
 
-static void print_dir_json(const char *dir, const struct datadir_finding *f, const char *digest)
+static void print_dir_json(const char *dir, const struct datadir_finding *f)
 {
 	json_t *o = json_pack("{s:s, s:s, s:s}", "path", dir, "kind", "data directory", "state",
 	                      sources[f->state]);
 
 	if (!f->unmade)
 		(void)json_object_update_new(
-		        o, json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:s, s:I}",
+		        o, json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:o, s:I}",
 		                     "cluster", f->cluster, "id", (json_int_t)f->node_id, "term",
 		                     (json_int_t)f->term, "log_first", (json_int_t)f->log_first,
 		                     "log_last", (json_int_t)f->log_last, "segments",
 		                     (json_int_t)f->segments, "log_bytes", (json_int_t)f->log_bytes,
 		                     "torn", f->torn, "applied", (json_int_t)f->applied, "digest",
-		                     digest, "inodes", (json_int_t)f->inodes));
+		                     json_sprintf("%016" PRIx64, f->digest), "inodes",
+		                     (json_int_t)f->inodes));
 	ctl_json_print(o);
 }
 
-static void print_dir(const char *dir, const struct datadir_finding *f, const char *digest)
+static void print_dir(const char *dir, const struct datadir_finding *f)
 {
 	char size[32];
 
@@ -60,27 +61,26 @@ static void print_dir(const char *dir, const struct datadir_finding *f, const ch
 		(void)printf("state: none yet; the node builds it from the log when it starts\n");
 	else
 		(void)printf("state: good, with all changes up to log entry %" PRIu64
-		             ", digest %s, %" PRIu64 " inodes\n",
-		             f->applied, digest, f->inodes);
+		             ", digest %016" PRIx64 ", %" PRIu64 " inodes\n",
+		             f->applied, f->digest, f->inodes);
 	if (f->state == DATADIR_STATE_RECEIVED)
 		(void)printf("  it is a complete snapshot from the leader; the node switches to it "
 		             "when it starts\n");
 }
 
-static void print_backup(const struct ctl *ctl, const char *path, const struct backup_info *i,
-                         const char *digest)
+static void print_backup(const struct ctl *ctl, const char *path, const struct backup_info *i)
 {
 	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:s, s:I, s:b}", "path", path,
+		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:o, s:I, s:b}", "path", path,
 		                         "kind", "backup", "index", (json_int_t)i->pos.index,
-		                         "term", (json_int_t)i->pos.term, "digest", digest,
-		                         "inodes", (json_int_t)i->inodes, "history",
-		                         i->has_history));
+		                         "term", (json_int_t)i->pos.term, "digest",
+		                         json_sprintf("%016" PRIx64, i->digest), "inodes",
+		                         (json_int_t)i->inodes, "history", i->has_history));
 	else
 		text_print(stdout,
 		           "%s: a good backup of the state at log index %" PRIu64
-		           ", digest %s, %" PRIu64 " inodes%s\n",
-		           path, i->pos.index, digest, i->inodes,
+		           ", digest %016" PRIx64 ", %" PRIu64 " inodes%s\n",
+		           path, i->pos.index, i->digest, i->inodes,
 		           i->has_history ? ", with the history" : "");
 }
 
@@ -100,14 +100,12 @@ static int check_backup(struct ctl *ctl, const char *name)
 	struct backup_input in;
 	struct backup_info info = {0};
 	struct rfs_err err = {0};
-	char digest[17];
 
 	if (backup_input_open(&in, ctl, name, &err) != 0 ||
 	    backup_input_close(&in, backup_import(in.file, in.path, "backup", NULL, &info, &err),
 	                       &err) != 0)
 		return check_failed(ctl, &err);
-	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, info.digest);
-	print_backup(ctl, in.path, &info, digest);
+	print_backup(ctl, in.path, &info);
 	return CTL_DONE;
 }
 
@@ -115,7 +113,6 @@ static int check_data_dir(const struct ctl *ctl, const char *path)
 {
 	struct datadir_finding f;
 	struct rfs_err err = {0};
-	char digest[17];
 	int rc = datadir_check(path, &f, &err);
 
 	if (rc == RFS_ECORRUPT)
@@ -127,8 +124,7 @@ static int check_data_dir(const struct ctl *ctl, const char *path)
 		        err.msg);
 	if (rc != 0)
 		return check_failed(ctl, &err);
-	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, f.digest);
-	(ctl->args.json ? print_dir_json : print_dir)(path, &f, digest);
+	(ctl->args.json ? print_dir_json : print_dir)(path, &f);
 	return CTL_DONE;
 }
 

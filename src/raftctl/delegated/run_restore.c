@@ -53,20 +53,19 @@ static void print_restored(const struct ctl *ctl, const struct restoring *r)
 {
 	const struct backup_info *info = &r->info;
 	uint64_t id = r->node->id;
-	char digest[17];
 
-	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, info->digest);
 	if (ctl->args.json) {
-		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:s, s:I}", "data_dir", r->dir,
+		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:o, s:I}", "data_dir", r->dir,
 		                         "cluster", r->config.name, "id", (json_int_t)id, "index",
-		                         (json_int_t)info->pos.index, "digest", digest, "inodes",
+		                         (json_int_t)info->pos.index, "digest",
+		                         json_sprintf("%016" PRIx64, info->digest), "inodes",
 		                         (json_int_t)info->inodes));
 		return;
 	}
 	text_print(stdout,
 	           "%s: cluster %s, node %" PRIu64 ", state of index %" PRIu64
-	           ", digest %s, %" PRIu64 " inodes\n",
-	           r->dir, r->config.name, id, info->pos.index, digest, info->inodes);
+	           ", digest %016" PRIx64 ", %" PRIu64 " inodes\n",
+	           r->dir, r->config.name, id, info->pos.index, info->digest, info->inodes);
 	text_print(stdout,
 	           "The new cluster has only this node. Start it, then start each other node "
 	           "with --rebuild:\n  raftd --cluster %s --id %" PRIu64

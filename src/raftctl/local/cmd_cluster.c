@@ -126,9 +126,8 @@ static int cluster_run(struct ctl *ctl)
 	            {"restart", restart_node}};
 	const char *sub = ctl->args.operands[0];
 	struct rfs_err err = {0};
-	struct cluster *c;
+	struct cluster c = {.ctl = ctl};
 	size_t k = 0;
-	int status;
 
 	while (k < 4 && strcmp(subs[k].name, sub) != 0)
 		k++;
@@ -144,13 +143,9 @@ static int cluster_run(struct ctl *ctl)
 		return ctl_error(
 		        ctl, CTL_USAGE,
 		        "cluster %s: needs a cluster file (--cluster FILE), not --endpoint", sub);
-	c = mem_zalloc(sizeof(*c));
-	c->ctl = ctl;
-	status = cluster_load(c, ctl->args.cluster, &err) == 0
-	                 ? subs[k].run(c)
-	                 : ctl_error(ctl, CTL_USAGE, "%s", err.msg);
-	free(c);
-	return status;
+	if (cluster_load(&c, ctl->args.cluster, &err) != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	return subs[k].run(&c);
 }
 
 static const struct ctl_option options[] = {

@@ -397,11 +397,10 @@ static void clean_up(struct demo *d)
 
 static int demo_run(struct ctl *ctl)
 {
-	struct cluster *cluster = mem_zalloc(sizeof(*cluster));
-	struct demo d = {.ctl = ctl, .cluster = cluster, .started_ms = clock_mono_ms()};
+	struct cluster cluster = {.ctl = ctl};
+	struct demo d = {.ctl = ctl, .cluster = &cluster, .started_ms = clock_mono_ms()};
 	int status;
 
-	cluster->ctl = ctl;
 	(void)ctl_catch_interrupts(ctl); /* Ctrl-C must not prevent clean_up() */
 	status = run_steps(&d);
 	clean_up(&d);
@@ -415,7 +414,6 @@ static int demo_run(struct ctl *ctl)
 		              "\nThe nodes are stopped, and %s is deleted. The demo took %.1f s.\n"
 		              "To start your own cluster: make up, or raftctl cluster start\n",
 		              d.dir, (double)(clock_mono_ms() - d.started_ms) / 1000);
-	free(cluster);
 	return status;
 }
 

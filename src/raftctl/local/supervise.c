@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
+#include "../../base/subprocess.h"
 #include "../process/process.h"
 #include "../process/supervisor.h"
 #include "processes.h"
@@ -153,13 +153,12 @@ static void collect_ended(struct local_nodes *s)
 	size_t i;
 
 	while (supervisor_collect(&s->supervisor, &i)) {
-		int status = s->supervisor.children[i].status;
 		struct local_node *c = &s->nodes[i];
 		char path[CLUSTER_PATH_MAX];
 
 		while (c->output >= 0)
 			copy_output(c, i);
-		c->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+		c->status = subprocess_exit_code(s->supervisor.children[i].status);
 		cluster_path(s->cluster, "raftd", c->id, "pid", path);
 		(void)unlink(path);
 		report_end(c);

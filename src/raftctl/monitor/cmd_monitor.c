@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../core/survey.h"
 #include "monitor.h"
 
 static void print_status_text(const struct monitor *m)
@@ -61,7 +62,7 @@ static int monitor_run(struct ctl *ctl)
 	m = (struct monitor){.ctl = ctl};
 	memcpy(m.cluster, ctl->cluster, sizeof(m.cluster));
 	status = text ? print_monitor_once(&m) : monitor_screen(&m);
-	monitor_end(&m);
+	ctl_surveys_end(ctl);
 	return status;
 }
 

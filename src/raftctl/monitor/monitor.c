@@ -36,9 +36,8 @@ static const struct survey_node *find_before(const struct monitor *m, const stru
 		const struct survey_node *was = &m->before->nodes[i];
 
 		if (!was->hidden &&
-		    (n->at.id != 0 && was->at.id != 0
-		             ? was->at.id == n->at.id
-		             : was->at.port == n->at.port && strcmp(was->at.host, n->at.host) == 0))
+		    (n->at.id != 0 && was->at.id != 0 ? was->at.id == n->at.id
+		                                      : config_same_address(&was->at, &n->at)))
 			return was;
 	}
 	return NULL;
@@ -79,14 +78,6 @@ static void update_leader(struct monitor *m)
 	m->term = leader.term > m->term ? leader.term : m->term;
 }
 
-static const struct wire_member *find_member(const struct wire_status *st, uint64_t id)
-{
-	for (size_t i = 0; i < st->n_members; i++)
-		if (st->members[i].id == id)
-			return &st->members[i];
-	return NULL;
-}
-
 static void update_members(struct monitor *m)
 {
 	const struct wire_status *was = &m->membership, *now = survey_membership(m->now);
@@ -95,7 +86,7 @@ static void update_members(struct monitor *m)
 		return;
 	for (size_t i = 0; i < now->n_members && was->n_members > 0; i++) {
 		const struct wire_member *member = &now->members[i];
-		const struct wire_member *old = find_member(was, member->id);
+		const struct wire_member *old = survey_member_of(was, member->id);
 		const char *kind = wire_member_kind(member);
 
 		if (old == NULL)
@@ -105,7 +96,7 @@ static void update_members(struct monitor *m)
 			monitor_add_event(m, "node %" PRIu64 " became a %s", member->id, kind);
 	}
 	for (size_t i = 0; i < was->n_members; i++)
-		if (find_member(now, was->members[i].id) == NULL)
+		if (survey_member_of(now, was->members[i].id) == NULL)
 			monitor_add_event(m, "node %" PRIu64 " was removed", was->members[i].id);
 	m->membership = *now;
 }
@@ -195,15 +186,6 @@ bool monitor_work(struct monitor *m)
 		                        GRACE_MS, NULL, NULL);
 	}
 	return false;
-}
-
-void monitor_end(struct monitor *m)
-{
-	struct survey *all[] = {m->asked, m->now, m->before};
-
-	for (size_t i = 0; i < 3; i++)
-		if (all[i] != NULL)
-			survey_end(all[i]);
 }
 
 /* ---- formatting ---- */

@@ -127,14 +127,6 @@ static int make_change(struct rights *r, struct change *c)
 
 /* ---- warnings ---- */
 
-static bool has_members(const struct access_table *t, const char *group)
-{
-	for (size_t i = 0; i < t->n_members; i++)
-		if (fs_str_cmp(t->members[i].group, fs_str_of(group)) == 0)
-			return true;
-	return false;
-}
-
 static void warn_about_subject(struct rights *r, const struct change *c)
 {
 	const struct subject *s = &c->who;
@@ -152,7 +144,7 @@ static void warn_about_subject(struct rights *r, const struct change *c)
 		            "certificates with the name %s",
 		            s->name, s->name);
 	else if (c->how == FS_ACCESS_GRANT && r->has_roster && !access_id_is_key(s->id) &&
-	         !subject_is_everyone(s->id) && !has_members(r->own.table, s->name) &&
+	         !subject_is_everyone(s->id) && !rights_has_members(r->own.table, s->name) &&
 	         !rights_token_names_group(r, s->name))
 		rights_warn(
 		        r, "the group %s has no members yet. To add one: raftctl group add %s NAME",

@@ -45,6 +45,7 @@ int rights_find_group(const struct rights *r, const char *who, struct subject *s
 /* The role of the certificate `id`; 0: unknown, or `id` is a group. */
 enum cert_role rights_role_of(const struct rights *r, uint64_t id);
 bool rights_token_names_group(const struct rights *r, const char *group); /* an unused one */
+bool rights_has_members(const struct access_table *t, const char *group);
 bool subject_is_everyone(uint64_t id);
 /* A subject as the user must type it: "everyone", "web" or "cert:web1". Returns `out`. */
 const char *subject_text(uint64_t id, struct fs_str name, char out[SUBJECT_TEXT_BYTES]);

@@ -68,22 +68,22 @@ bool rights_token_names_group(const struct rights *r, const char *group)
 	return false;
 }
 
-static bool is_known_group(const struct rights *r, const struct subject *s)
+bool rights_has_members(const struct access_table *t, const char *group)
 {
-	const struct access_table *t = r->own.table;
-
 	for (size_t i = 0; i < t->n_members; i++)
-		if (fs_str_cmp(t->members[i].group, fs_str_of(s->name)) == 0)
+		if (fs_str_cmp(t->members[i].group, fs_str_of(group)) == 0)
 			return true;
-	return subject_is_everyone(s->id) || access_mentions(t, s->id) ||
-	       rights_token_names_group(r, s->name);
+	return false;
 }
 
 int rights_find_group(const struct rights *r, const char *who, struct subject *s)
 {
 	int status = take_name(r, who, GROUP_PREFIX, s);
 
-	s->is_unknown = status == CTL_DONE && !is_known_group(r, s);
+	s->is_unknown = status == CTL_DONE && !subject_is_everyone(s->id) &&
+	                !rights_has_members(r->own.table, s->name) &&
+	                !access_mentions(r->own.table, s->id) &&
+	                !rights_token_names_group(r, s->name);
 	return status;
 }
 

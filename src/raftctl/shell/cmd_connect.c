@@ -29,21 +29,18 @@ static int parse_node(const struct ctl_args *a, struct config_node *at)
 static void copy_tls_files(struct ctl *trial, const struct ctl *ctl)
 {
 	char path[CONFIG_PATH_MAX];
-	struct config *cfg;
+	static struct config cfg;
 	struct rfs_err none;
 
 	trial->args.tls = ctl->args.tls;
 	trial->tls_files = ctl->tls_files;
 	trial->tls_settled = ctl->tls_settled;
-	if (ctl->tls_settled || config_find(ctl->args.cluster, path, &none) != 0)
+	if (ctl->tls_settled || config_find(ctl->args.cluster, path, &none) != 0 ||
+	    config_load(&cfg, path, &none) != 0 ||
+	    config_tls_override(&cfg, &ctl->args.tls, &none) != 0)
 		return;
-	cfg = mem_zalloc(sizeof(*cfg));
-	if (config_load(cfg, path, &none) == 0 &&
-	    config_tls_override(cfg, &ctl->args.tls, &none) == 0) {
-		trial->tls_files = cfg->tls;
-		trial->tls_settled = true;
-	}
-	free(cfg);
+	trial->tls_files = cfg.tls;
+	trial->tls_settled = true;
 }
 
 /* Ask a node for its status. This uses a second client: if the node does not answer, the shell
@@ -99,23 +96,20 @@ static void print_connected(const struct ctl *ctl, const struct config_node *at,
 
 static int connect_run(struct ctl *ctl)
 {
-	struct wire_status *st = mem_zalloc(sizeof(*st));
+	struct wire_status st = {0};
 	struct config_node at = {0};
 	struct rfs_err err = {0};
-	int rc = parse_node(&ctl->args, &at);
+	int rc;
 
-	if (rc != 0) {
-		free(st);
+	if (parse_node(&ctl->args, &at) != 0)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "connect: invalid address. Use HOST PORT, for example: connect "
 		                 "127.0.0.1 7001");
-	}
-	rc = request_status(ctl, &at, st, &err);
+	rc = request_status(ctl, &at, &st, &err);
 	if (rc == 0 && ctl->shell != NULL)
 		rc = shell_choose(ctl->shell, &at, &err);
 	if (rc == 0)
-		print_connected(ctl, &at, st);
-	free(st);
+		print_connected(ctl, &at, &st);
 	if (rc == RFS_ECONFIG)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	if (rc == RFS_EIDENTITY || rc == RFS_EVERSION)

@@ -28,7 +28,7 @@ static void copy_known_nodes(struct ctl *ctl, const struct client_info *info)
 static bool is_known_node(const struct ctl *ctl, const struct config_node *at)
 {
 	for (const struct config_node *n = ctl->nodes; n < ctl->nodes + ctl->n_nodes; n++)
-		if (n->port == at->port && strcmp(n->host, at->host) == 0)
+		if (config_same_address(n, at))
 			return true;
 	return false;
 }
