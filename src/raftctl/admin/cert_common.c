@@ -2,6 +2,11 @@
 #include "cmd_cert.h"
 
 #include <errno.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/fsdir.h"
+#include "../../model/access.h"
+#include "../../tls/host_files.h"
 #include "../keys/call.h"
 
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err)
@@ -17,6 +22,25 @@ int cert_check_managed_options(const struct ctl *ctl)
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_USAGE,
 	                 "--days and --authority are only for clusters that are set up by hand");
+}
+
+int cert_find_authority(const struct ctl *ctl, const struct config *cfg, char dir[CONFIG_PATH_MAX])
+{
+	const char *given = ctl_args_option(&ctl->args, "authority");
+	char key[TLS_PATH_MAX];
+
+	if (given != NULL)
+		(void)snprintf(dir, CONFIG_PATH_MAX, "%s", given);
+	else if (fsdir_parent(cfg->tls.ca, dir) != 0)
+		dir[0] = '\0';
+	if (host_files_path(dir, HOST_CA_KEY_FILE, key, NULL) == 0 && access(key, F_OK) == 0)
+		return CTL_DONE;
+	return ctl_error(
+	        ctl, CTL_USAGE,
+	        "this cluster is set up by hand, so only the key of its authority can issue "
+	        "a certificate, and %s has no " HOST_CA_KEY_FILE ". On the machine where "
+	        "'raftctl cert init CA-DIR' has run, repeat this command with --authority CA-DIR",
+	        dir);
 }
 
 int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)

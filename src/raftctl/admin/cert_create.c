@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../client/uv/enroll.h"
+#include "../../model/access.h"
 #include "../../tls/authority.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
@@ -208,6 +209,36 @@ static void list_files_and_nodes(struct creation *c)
 		           n->host, n->port);
 }
 
+/* Check that the cluster has groups, and add the certificate `name` to those in the list. */
+static int join_groups(struct ctl *ctl, const char *name, const char *groups)
+{
+	struct access_change c = {ACCESS_JOIN,
+	                          {access_id_of_name(fs_str_of(name)), .name = fs_str_of(name)}};
+	struct fs_op op = {.kind = FS_OP_GROUPS_SET};
+	struct buf changes = {0};
+	int status;
+
+	if (tls_context_name(ctl->tls)->role < CERT_ADMIN)
+		return ctl_error(ctl, CTL_REFUSED,
+		                 "--group: permission denied: this needs an admin certificate "
+		                 "(--cert FILE --key FILE)");
+	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL); /* gets the version */
+	if (status != CTL_DONE)
+		return status;
+	if (client_protocol_version(ctl->client) < FS_VERSION_0_2)
+		return ctl_error(ctl, CTL_NO, ROSTER_NEEDS_UPGRADE);
+	for (const char *at = groups; *at != '\0'; at += strspn(at, ",")) {
+		c.member.group = (struct fs_str){at, (uint32_t)strcspn(at, ",")};
+		at += c.member.group.len;
+		access_change_put(&changes, &c);
+	}
+	op.groups.changes = changes.data;
+	op.groups.changes_len = (uint32_t)changes.len;
+	status = cert_call(ctl, &op, NULL);
+	buf_free(&changes);
+	return status;
+}
+
 static int create_by_hand(struct creation *c, const char *authority, int days)
 {
 	char copy[TLS_PATH_MAX];
@@ -221,7 +252,7 @@ static int create_by_hand(struct creation *c, const char *authority, int days)
 	list_files_and_nodes(c);
 	status = write_files(c);
 	if (status == CTL_DONE && c->groups[0] != '\0')
-		status = cert_join_groups(c->ctl, c->who.name, c->groups);
+		status = join_groups(c->ctl, c->who.name, c->groups);
 	if (status != CTL_DONE)
 		(void)unlink(copy);
 	return status;

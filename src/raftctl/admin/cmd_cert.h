@@ -24,14 +24,10 @@ void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r);
 /* Say what else ends with node `id` of the roster, and ask as ctl_confirm() does. */
 int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id);
 
-/* ---- cert_by_hand.c: clusters that are set up by hand ---- */
+/* ---- cert_common.c ---- */
 
 /* Get the directory with the authority's key: --authority, or that of the cluster's ca.pem. */
 int cert_find_authority(const struct ctl *ctl, const struct config *cfg, char dir[CONFIG_PATH_MAX]);
-/* Check that the cluster has groups, and add the certificate `name` to those in the list. */
-int cert_join_groups(struct ctl *ctl, const char *name, const char *groups);
-
-/* ---- cert_common.c ---- */
 
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err);
 /* Refuse the options that only a cluster without a roster has. */

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include "../../base/clock.h"
 #include "../../model/when.h"
-#include "../core/node_names.h"
+#include "../core/survey.h"
 #include "admin.h"
 
 #define SUSPEND_SECONDS_MAX 3600

@@ -1,5 +1,5 @@
 /* The command 'raftctl transfer': makes another node the leader of the cluster. */
-#include "../core/node_names.h"
+#include "../core/survey.h"
 #include "admin.h"
 
 static int transfer_run(struct ctl *ctl)

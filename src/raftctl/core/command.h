@@ -65,6 +65,8 @@ const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i);
 const char *ctl_subcommand_at(const struct ctl_command *c, size_t i,
                               char name[CTL_SUBCOMMAND_BYTES]);
 
+void ctl_help(const struct ctl_command *c); /* help.c: print the --help text; NULL: of raftctl */
+
 /* ---- ../commands.c: the list of commands ---- */
 
 /* The commands for one task. */

@@ -1,8 +1,7 @@
 /* Print the --help text of raftctl and of each command. */
-#include "help.h"
-
 #include <ctype.h>
 #include <stdio.h>
+#include "command.h"
 
 #define HELP_COLUMN 24 /* column of the descriptions */
 

@@ -2,8 +2,8 @@
 #include <unistd.h>
 #include "../../datadir/restore.h"
 #include "../data/backup_input.h"
-#include "../host/cmd_init.h"
 #include "../host/host_command.h"
+#include "../host/host_setup.h"
 #include "run.h"
 
 static int restore_data(const struct host *h, struct rfs_err *err)

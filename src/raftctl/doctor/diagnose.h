@@ -42,7 +42,6 @@ struct diagnosis {
 /* The checks, in their order. From diagnose_stores() on, all but diagnose_mounts() need a survey. */
 void diagnose_config(struct diagnosis *d);
 void diagnose_membership(struct diagnosis *d);
-void diagnose_clones(struct diagnosis *d); /* a part of diagnose_membership() */
 void diagnose_certificates(struct diagnosis *d);
 void diagnose_disks(struct diagnosis *d);
 void diagnose_services(struct diagnosis *d);

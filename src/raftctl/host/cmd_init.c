@@ -1,6 +1,4 @@
 /* The command 'raftctl init': makes this host the first one of a new cluster. */
-#include "cmd_init.h"
-
 #include <inttypes.h>
 #include <string.h>
 #include "../../base/clock.h"

@@ -2,18 +2,25 @@
  * nodes are now. It only changes files and restarts the node, so it needs no majority. The nodes do
  * the rest: see src/replica/members/addresses.h. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/fsdir.h"
 #include "../../base/listen.h"
 #include "../../base/log.h"
+#include "../../base/mem.h"
+#include "../../tls/host_files.h"
 #include "../../tls/managed.h"
 #include "../core/survey.h"
+#include "host.h"
 #include "host_address.h"
 #include "host_clone.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_control.h"
-#include "host_move_files.h"
+#include "host_data.h"
 #include "host_record.h"
 #include "host_wait.h"
 
@@ -204,6 +211,119 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 	return 0;
 }
 
+/* ---- the cluster file and the contacts ---- */
+
+/* Returns where the value begins if `line` sets `key`, otherwise NULL. */
+static const char *find_value(const char *line, const char *key)
+{
+	const char *at = line + strspn(line, " \t");
+
+	if (strncmp(at, key, strlen(key)) != 0)
+		return NULL;
+	at += strlen(key);
+	at += strspn(at, " \t");
+	return *at == '=' ? at + 1 + strspn(at + 1, " \t") : NULL;
+}
+
+/* Copy `line` to `out`, with the new value if it has one. Only [[node]] has keys with these names. */
+static void put_line(FILE *out, const char *line, const struct config_node *old,
+                     const struct config_node *node)
+{
+	const struct {
+		const char *key, *old, *value;
+	} hosts[] = {{"host", old->host, node->host},
+	             {"api_host", old->api_host, node->api_host},
+	             {"metrics_host", old->metrics_host, node->metrics_host}};
+	const char *value = find_value(line, "port");
+
+	if (value != NULL)
+		(void)fprintf(out, "%.*s%u", (int)(value - line), line, node->port);
+	for (size_t i = 0; value == NULL && i < sizeof(hosts) / sizeof(hosts[0]); i++)
+		if (strcmp(hosts[i].old, hosts[i].value) != 0 &&
+		    (value = find_value(line, hosts[i].key)) != NULL)
+			(void)fprintf(out, "%.*s\"%s\"", (int)(value - line), line, hosts[i].value);
+	(void)fputs(value != NULL ? value + strcspn(value, " \t\r\n#") : line, out);
+}
+
+static int copy_lines(const char *path, FILE *out, const struct config_node *old,
+                      const struct config_node *node, struct rfs_err *err)
+{
+	FILE *in = fopen(path, "re");
+	char *line = NULL;
+	size_t size = 0;
+	struct stat st;
+	int rc = 0;
+
+	if (in == NULL)
+		return host_errno(err, "read", path);
+	while (getline(&line, &size, in) >= 0)
+		put_line(out, line, old, node);
+	if (ferror(in) || fflush(out) != 0 || fstat(fileno(in), &st) != 0 ||
+	    fchmod(fileno(out), st.st_mode & 0777) != 0)
+		rc = host_errno(err, "copy", path);
+	free(line);
+	(void)fclose(in);
+	return rc;
+}
+
+/* TOML has other ways to write a table, which put_line() does not understand. */
+static int check_copy(const char *copy, const char *path, const struct config_node *node,
+                      struct rfs_err *err)
+{
+	static struct config cfg;
+
+	if (config_load(&cfg, copy, err) != 0)
+		return rfs_err_prefix(err, "%s would not be valid with the new address", path);
+	if (config_same_address(&cfg.nodes[0], node))
+		return 0;
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "cannot find the node's address in %s. Write each key of [[node]] "
+	                   "on its own line, and repeat the command",
+	                   path);
+}
+
+/* Replace the addresses of the node in the cluster file, which are `old`. All other text stays. */
+static int rewrite_node(const struct host *h, const struct config_node *old,
+                        const struct config_node *node, struct rfs_err *err)
+{
+	char path[PATH_MAX], copy[PATH_MAX];
+	FILE *out = fsdir_new_file(host_config_path(h, HOST_CLUSTER_FILE, path), copy, err);
+	int rc;
+
+	if (out == NULL)
+		return err->code;
+	rc = copy_lines(path, out, old, node, err);
+	if (rc == 0)
+		rc = check_copy(copy, path, node, err);
+	return fsdir_finish_file(out, copy, path, rc, err);
+}
+
+/* Replace HOST_CONTACTS_FILE. If `n` is 0, delete it. */
+static int write_contacts(const struct host *h, const struct config_node *contacts, size_t n,
+                          struct rfs_err *err)
+{
+	char address[CONFIG_ENDPOINT_BYTES], path[PATH_MAX];
+	struct buf text = {0};
+	int rc = host_begin_node_user(h, err);
+
+	for (size_t i = 0; i < n; i++) {
+		config_format_endpoint(contacts[i].host, contacts[i].port, address,
+		                       sizeof(address));
+		buf_printf(&text, "%s\n", address);
+	}
+	buf_put_u8(&text, 0);
+	if (rc == 0 && n > 0)
+		rc = host_files_write(host_data_path(h, HOST_TLS_DIR, path), HOST_CONTACTS_FILE,
+		                      (const char *)text.data, err);
+	else if (rc == 0 &&
+	         unlink(host_data_path(h, HOST_TLS_DIR "/" HOST_CONTACTS_FILE, path)) != 0 &&
+	         errno != ENOENT)
+		rc = host_errno(err, "delete", path);
+	host_end_node_user();
+	buf_free(&text);
+	return rc;
+}
+
 /* ---- the steps ---- */
 
 static int write_files(const struct move *m, struct rfs_err *err)
@@ -212,7 +332,7 @@ static int write_files(const struct move *m, struct rfs_err *err)
 	const struct host *h = m->host;
 	char address[CTL_ADDRESS_BYTES];
 
-	if (m->n_contacts > 0 && host_write_contacts(h, m->contacts, m->n_contacts, err) != 0)
+	if (m->n_contacts > 0 && write_contacts(h, m->contacts, m->n_contacts, err) != 0)
 		return err->code;
 	if (!host_has_node(h))
 		return 0;
@@ -221,7 +341,7 @@ static int write_files(const struct move *m, struct rfs_err *err)
 		                ull(h->id), h->address);
 		return host_save(h, err);
 	}
-	if (host_rewrite_node(h, old, &m->node, err) != 0 || host_save(h, err) != 0)
+	if (rewrite_node(h, old, &m->node, err) != 0 || host_save(h, err) != 0)
 		return err->code;
 	config_format_endpoint(old->host, old->port, address, sizeof(address));
 	host_print_step("changed the address of node %llu from %s to %s", ull(h->id), address,
@@ -256,7 +376,7 @@ static int wait_for_cluster(const struct move *m, struct rfs_err *err)
 	if (now.is_settled) {
 		host_print_step("done: cluster %s has a leader, and has recorded the addresses",
 		                h->cluster);
-		return host_write_contacts(h, NULL, 0, err);
+		return write_contacts(h, NULL, 0, err);
 	}
 	if (now.has_other || m->n_contacts > 0)
 		host_print_step("done on this host; %s. The cluster continues by itself when a "

@@ -1,10 +1,10 @@
 /* The command 'raftctl upgrade': replaces the mount and the node by the installed programs. */
+#include "host_address.h"
 #include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_handover.h"
 #include "host_mount_point.h"
-#include "host_page.h"
 #include "host_services.h"
 #include "host_wait.h"
 

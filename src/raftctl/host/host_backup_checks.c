@@ -7,8 +7,8 @@
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
 #include "../../datadir/lock.h"
+#include "../core/survey.h"
 #include "../data/age.h"
-#include "../core/node_names.h"
 #include "host_cluster.h"
 #include "host_services.h"
 

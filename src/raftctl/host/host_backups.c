@@ -12,7 +12,6 @@
 #include "host_backup_checks.h"
 #include "host_backup_copy.h"
 #include "host_backup_files.h"
-#include "host_backup_policy.h"
 #include "host_command.h"
 #include "host_options.h"
 #include "host_services.h"

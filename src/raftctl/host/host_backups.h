@@ -1,5 +1,5 @@
 /* The daily backups of a host with a node (docs/operate/backups.md). A timer of systemd, or the supervisor of
- * --foreground, runs `raftctl backups now` (host_backup_job.h). */
+ * --foreground, runs `raftctl backups now` (host_backup_job.c). */
 #ifndef RFS_RAFTCTL_HOST_HOST_BACKUPS_H
 #define RFS_RAFTCTL_HOST_HOST_BACKUPS_H
 
@@ -17,5 +17,8 @@ void host_backups_set_up(const struct host *h);
 int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_err *err);
 /* For leave: remove the timer and the settings, but not the backups. */
 void host_backups_remove(const struct host *h);
+
+/* Make and check a backup, delete old ones, copy it to the target, and report the result to the node. */
+int host_backup_run(const struct host *h, struct rfs_err *err);
 
 #endif

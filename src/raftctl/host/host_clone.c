@@ -10,7 +10,6 @@
 #include "../admin/mount_list.h"
 #include "host_cluster.h"
 #include "host_mount_point.h"
-#include "host_original.h"
 #include "../core/shell_words.h"
 
 #define ASK_MS   2000u /* less than --timeout: a host must be able to leave a dead cluster quickly */

@@ -3,6 +3,7 @@
 #define RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 
 #include "../core/catch_up.h"
+#include "../core/survey.h"
 #include "host.h"
 
 /* What the nodes report about one node and the other members. */
@@ -38,5 +39,22 @@ bool host_others_have_quorum(const struct host_view *view);
 int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err);
 /* Give the cluster's top directory to the user of this process, if it still belongs to root. */
 int host_take_top_directory(const struct host *h, struct rfs_err *err);
+
+/* ---- another machine that runs the node of this host ---- */
+
+enum host_original {
+	HOST_ORIGINAL_NONE,
+	/* Another node hears a process that this host does not run. That is also true for a moment after
+	 * this host has lost power or its address. */
+	HOST_ORIGINAL_HEARD,
+	HOST_ORIGINAL_ANSWERS, /* at an address that this host does not have */
+};
+
+/* What `s` says about another machine that runs the node of this host. Looking up a name blocks. */
+enum host_original host_find_original(const struct host *h, const struct survey *s);
+/* Whether `s` shows that the cluster uses the node that this machine runs. */
+bool host_is_original(const struct host *h, const struct survey *s);
+/* The error that this host's node has recorded last, or 0. `is_running` may be NULL. */
+int host_node_failure(const struct host *h, bool *is_running);
 
 #endif

@@ -10,8 +10,8 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../data/backup_plan.h"
+#include "host_address.h"
 #include "host_mount_point.h"
-#include "host_page.h"
 
 /* ---- the user who runs the node ---- */
 

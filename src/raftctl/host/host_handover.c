@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/mount.h>
 #include "../../base/clock.h"
-#include "../../base/files.h"
 #include "../keys/lock_list.h"
 #include "../process/process.h"
 #include "host_cluster.h"
@@ -45,14 +44,13 @@ static int read_status(const struct host *h, const char *key, uint64_t *number, 
 
 static void print_lock(const struct host *h, const struct named_lock *l)
 {
-	char path[64], name[32];
+	char name[PROCESS_NAME_BYTES];
 
-	(void)snprintf(path, sizeof(path), "/proc/%u/comm", l->lock.pid);
-	(void)files_read_start(path, name, sizeof(name));
-	name[strcspn(name, "\n")] = '\0';
 	host_print_step("  %s/%s, locked by process %u (%s)", h->mount,
 	                l->key != NULL ? l->key : "(a file without a name)", l->lock.pid,
-	                name[0] != '\0' ? name : "unknown, or ended: a child may hold the lock");
+	                process_get_name((pid_t)l->lock.pid, name)
+	                        ? name
+	                        : "unknown, or ended: a child may hold the lock");
 }
 
 /* Count the locks that programs hold through the mount. If `prints`, also list them. */

@@ -24,7 +24,6 @@
 #include "host_lost_settings.h"
 #include "host_mount_point.h"
 #include "host_options.h"
-#include "host_page.h"
 #include "host_record.h"
 #include "host_services.h"
 #include "host_wait.h"

@@ -1,17 +1,22 @@
 /* Finds and prints what `raftctl leave` will break. */
 #include "leave_effects.h"
 
+#include <dirent.h>
+#include <fcntl.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../client/tolerance.h"
 #include "../admin/mount_list.h"
 #include "../keys/call.h"
 #include "../keys/lock_list.h"
+#include "../process/process.h"
+#include "host_address.h"
 #include "host_cluster.h"
-#include "host_page.h"
-#include "host_users.h"
 
 #define SURVEY_MS                                                                                  \
 	2000u /* less than --timeout: a host must be able to leave a dead cluster quickly */
@@ -29,7 +34,7 @@ struct effects {
 	const struct host *host;
 	struct ctl *client; /* NULL: the host has no usable certificate or cluster file */
 	uint64_t session;   /* of the mount; 0: none, or not known */
-	pid_t last_pid;
+	struct statx mount;
 	struct open_file {
 		uint64_t ino;
 		char *path;
@@ -97,6 +102,37 @@ static void print_backups(const struct host *h, const struct survey *s)
 	                        : "");
 }
 
+/* A line begins like "0: 0100007F:094B 0100007F:C350 01": number, local end, remote end, state. */
+static bool is_connection_to(char *line, uint16_t port)
+{
+	char *words[6], *rest = NULL;
+
+	for (size_t i = 0; i < 6; i++)
+		if ((words[i] = strtok_r(i == 0 ? line : NULL, " :", &rest)) == NULL)
+			return false;
+	return strtoul(words[2], NULL, 16) == port &&
+	       strtoul(words[5], NULL, 16) == TCP_ESTABLISHED;
+}
+
+/* The number of established TCP connections to a port of this host. */
+static unsigned count_connections(uint16_t port)
+{
+	static const char *const tables[] = {"/proc/net/tcp", "/proc/net/tcp6"};
+	unsigned count = 0;
+	char line[256];
+
+	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+		FILE *f = fopen(tables[i], "re");
+
+		if (f == NULL)
+			continue;
+		while (fgets(line, sizeof(line), f) != NULL)
+			count += is_connection_to(line, port);
+		(void)fclose(f);
+	}
+	return count;
+}
+
 /* Returns the number of connections to etcd's API. */
 static unsigned print_api_clients(const struct host *h)
 {
@@ -105,7 +141,7 @@ static unsigned print_api_clients(const struct host *h)
 
 	if (node == NULL || node->api_port == 0)
 		return 0;
-	n = host_count_connections(node->api_port);
+	n = count_connections(node->api_port);
 	host_print_step("- clients of etcd's API must use another host than this one; port %u has "
 	                "%u connection%s",
 	                node->api_port, n, n == 1 ? "" : "s");
@@ -122,15 +158,61 @@ static const char *path_of(const struct effects *e, uint64_t ino)
 	return NULL;
 }
 
-static void note_use(void *ctx, const struct host_use *use)
+/* Nothing here sends a request to the mount, so a mount that hangs does not block the search. With
+ * AT_STATX_DONT_SYNC the kernel answers from its cache. */
+static bool stat_cached(int dir, const char *name, struct statx *st)
 {
-	struct effects *e = ctx;
+	return statx(dir, name, AT_STATX_DONT_SYNC, STATX_INO, st) == 0;
+}
 
-	if (use->pid != e->last_pid)
-		add_name(&e->programs, use->program, (uint32_t)use->pid);
-	e->last_pid = use->pid;
-	if (e->n_files < FILES_MAX && path_of(e, use->ino) == NULL)
-		e->files[e->n_files++] = (struct open_file){use->ino, mem_strdup(use->path)};
+/* Note the file behind a link in /proc if it is in the mount, also through a bind mount. */
+static bool note_link(struct effects *e, int dir, const char *name)
+{
+	char path[PATH_MAX] = "";
+	struct statx st;
+
+	if (!stat_cached(dir, name, &st) || st.stx_dev_major != e->mount.stx_dev_major ||
+	    st.stx_dev_minor != e->mount.stx_dev_minor ||
+	    readlinkat(dir, name, path, sizeof(path) - 1) < 0)
+		return false;
+	if (e->n_files < FILES_MAX && path_of(e, st.stx_ino) == NULL)
+		e->files[e->n_files++] = (struct open_file){st.stx_ino, mem_strdup(path)};
+	return true;
+}
+
+static void note_process(struct effects *e, uint32_t pid)
+{
+	const struct dirent *entry;
+	char path[64], program[PROCESS_NAME_BYTES];
+	bool uses_mount;
+	DIR *fds;
+
+	(void)snprintf(path, sizeof(path), "/proc/%u/fd", pid);
+	fds = opendir(path);
+	if (fds == NULL) /* the process has ended, or this user may not inspect it */
+		return;
+	uses_mount = note_link(e, dirfd(fds), "../cwd");
+	uses_mount |= note_link(e, dirfd(fds), "../exe");
+	while ((entry = readdir(fds)) != NULL)
+		uses_mount |= note_link(e, dirfd(fds), entry->d_name);
+	(void)closedir(fds);
+	if (uses_mount && process_get_name((pid_t)pid, program))
+		add_name(&e->programs, program, pid);
+}
+
+static void find_programs(struct effects *e)
+{
+	const struct dirent *entry;
+	uint64_t pid;
+	DIR *proc;
+
+	if (!stat_cached(AT_FDCWD, e->host->mount, &e->mount) ||
+	    !(e->mount.stx_attributes & STATX_ATTR_MOUNT_ROOT) || (proc = opendir("/proc")) == NULL)
+		return;
+	while ((entry = readdir(proc)) != NULL)
+		if (text_to_number(entry->d_name, &pid) && (pid_t)pid != getpid())
+			note_process(e, (uint32_t)pid);
+	(void)closedir(proc);
 }
 
 static void find_locks(struct effects *e)
@@ -188,7 +270,7 @@ static void print_mount(struct effects *e, const struct survey *s)
 	if (e->host->is_witness)
 		return;
 	host_print_step("- %s is unmounted", e->host->mount);
-	host_for_each_use(e->host, note_use, e);
+	find_programs(e);
 	if (e->n_files > 0 && s != NULL && tolerance_of_survey(s).has_quorum)
 		find_session(e, s);
 	if (e->session != 0)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/fsdir.h"
+#include "../../base/local_host.h"
 
 #define ASK_MS 1000u
 
@@ -62,6 +63,20 @@ int cluster_choose(const struct cluster *c, const char *text, struct cluster_cho
 		text += n + 1;
 	}
 	return 0;
+}
+
+bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES])
+{
+	struct rfs_err err = {0};
+	bool here = local_host_is(node->host, &err);
+
+	if (err.code != 0)
+		(void)snprintf(why, CLUSTER_WHY_BYTES, "its host %s is unknown: %.80s", node->host,
+		               err.msg);
+	else
+		(void)snprintf(why, CLUSTER_WHY_BYTES, "its host %s is another machine",
+		               node->host);
+	return here;
 }
 
 /* ---- asking the nodes ---- */

@@ -35,4 +35,23 @@ int cluster_choose(const struct cluster *c, const char *text, struct cluster_cho
 /* Create a client for the cluster; free it with ctl_free_second(). NULL: an error was printed. */
 struct ctl *cluster_client_open(const struct cluster *c);
 
+#define CLUSTER_WHY_BYTES 512
+
+/* Returns whether the host of a node is this machine. If not, `why` is the reason. */
+bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES]);
+
+/* cluster_start.c: the command 'raftctl cluster start'. */
+int cluster_start(const struct cluster *c);
+
+/* supervise.c: start nodes, and restart them after a crash, until SIGINT, SIGTERM or SIGHUP. Returns an exit
+ * code. Closes the file descriptor `lock` (-1: none) as soon as supervisor.pid is written. */
+int supervise(const struct cluster *c, const struct cluster_choice *choice, int lock);
+
+/* ---- node_settings.c ---- */
+
+/* Write the settings with which a node is started to a file. */
+void settings_record(const struct cluster *c, raft_id id);
+/* List the settings of the cluster file that have changed since the node was started: "a = 1". */
+void settings_changed(const struct cluster *c, raft_id id, struct buf *changed);
+
 #endif

@@ -1,6 +1,4 @@
 /* cluster start: choose the nodes to start, start them, and wait until they are up. */
-#include "cluster_start.h"
-
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,10 +11,8 @@
 #include "../core/survey.h"
 #include "../core/shell_words.h"
 #include "../process/process.h"
-#include "local_host.h"
-#include "node_settings.h"
+#include "cluster.h"
 #include "processes.h"
-#include "supervise.h"
 
 #define READY_MS   15000u
 #define ROUND_MS   300u

@@ -6,8 +6,6 @@
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "cluster.h"
-#include "cluster_start.h"
-#include "local_host.h"
 #include "processes.h"
 
 #define STATUS_MS 1000u

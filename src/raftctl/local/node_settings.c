@@ -1,8 +1,6 @@
 /* Record the settings with which a node was started, to notice later changes of the cluster
  * file. raftd-N.settings has a line "key = value" for each setting. It does not contain the
  * members, because those are in the log. */
-#include "node_settings.h"
-
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +8,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "cluster.h"
 
 static void put_id(struct buf *b, const char *key, uint32_t id)
 {

@@ -16,7 +16,7 @@
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
 #include "../process/process.h"
-#include "node_settings.h"
+#include "cluster.h"
 
 #define POLL_MS       20u
 #define CMDLINE_BYTES 16384u

@@ -1,7 +1,5 @@
 /* Run nodes as child processes: start them, copy their output, start them again after a crash,
  * and stop them together. */
-#include "supervise.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -16,6 +14,7 @@
 #include "../../base/subprocess.h"
 #include "../process/process.h"
 #include "../process/supervisor.h"
+#include "cluster.h"
 #include "processes.h"
 
 #define LINE_BYTES_MAX 65536u

@@ -11,6 +11,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "../../base/files.h"
 #include "../../base/subprocess.h"
 
 void process_find_program(const char *name, char path[PROCESS_PATH_MAX])
@@ -81,4 +82,16 @@ void process_wait_end(pid_t pid, uint64_t ms)
 	}
 	(void)close(pidfd);
 	(void)waitpid(pid, NULL, WNOHANG); /* otherwise a child would remain as a zombie */
+}
+
+bool process_get_name(pid_t pid, char name[PROCESS_NAME_BYTES])
+{
+	char path[64];
+	ssize_t n;
+
+	(void)snprintf(path, sizeof(path), "/proc/%ld/comm", (long)pid);
+	n = files_read_start(path, name, PROCESS_NAME_BYTES);
+	if (n > 0)
+		name[n - 1] = '\0'; /* the newline */
+	return n > 0;
 }

@@ -3,6 +3,7 @@
 #define RFS_RAFTCTL_PROCESS_PROCESS_H
 
 #include <limits.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../../base/err.h"
@@ -19,5 +20,9 @@ int process_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *er
 int process_run(char *const argv[], char *output, size_t size, int *code, struct rfs_err *err);
 /* Wait until the process has ended. Kill it after `ms` milliseconds. */
 void process_wait_end(pid_t pid, uint64_t ms);
+
+#define PROCESS_NAME_BYTES 32
+/* Get the name of any process, as ps(1) shows it. Returns false if there is no such process. */
+bool process_get_name(pid_t pid, char name[PROCESS_NAME_BYTES]);
 
 #endif

@@ -9,11 +9,6 @@ int access_run_grant(struct rights *r);
 int access_run_revoke(struct rights *r);
 int access_run_reset(struct rights *r);
 
-/* access_confirm.c: if the change does more than it names, say so and ask, as ctl_confirm() does. */
-int access_confirm_reset(const struct rights *r, const char *path);
-int access_confirm_grant(const struct rights *r, const struct subject *s,
-                         const char *path); /* of write */
-
 /* access_show.c */
 int access_run_list(struct rights *r);
 int access_run_check(struct rights *r);

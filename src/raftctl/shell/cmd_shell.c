@@ -6,11 +6,10 @@
 #include <unistd.h>
 #include "../../base/check.h"
 #include "../../base/clock.h"
+#include "../core/command.h"
 #include "../core/confirm.h"
-#include "../core/help.h"
 #include "../core/shell_words.h"
 #include "../core/survey.h"
-#include "line_editor.h"
 #include "shell.h"
 
 #define CHOSEN_UP_MS 2000u

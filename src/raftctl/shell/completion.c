@@ -2,67 +2,27 @@
 #include "completion.h"
 
 #include <fnmatch.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../tls/managed.h"
+#include "../admin/admin.h"
+#include "../core/survey.h"
+#include "../keys/call.h"
+#include "../keys/list_dir.h"
+#include "../keys/own_rights.h"
 #include "shell.h"
 
 #define ANSWER_MS  700u /* how long the cluster may take */
 #define FORM_BYTES 128u
 
-/* What may stand for a placeholder. The first row that matches counts. */
-static const struct kind {
-	const char *placeholder; /* a pattern for fnmatch(3) */
-	const char *words;
-	void (*add[2])(struct completion *c, struct ctl *ctl);
-	bool is_file;
-} kinds[] = {
-        {"KEY*", .add = {completion_add_keys}},
-        {"PREFIX", .add = {completion_add_keys}},
-        {"NODE", .add = {completion_add_nodes}},
-        {"ENDPOINT", .add = {completion_add_addresses}},
-        {"AUTHOR", .add = {completion_add_hosts}},
-        {"CERT*", .add = {completion_add_hosts}},
-        {"TOKEN-ID", .add = {completion_add_tokens}},
-        {"GROUP", .add = {completion_add_groups}},
-        {"WHO", "everyone", .add = {completion_add_groups, completion_add_hosts}},
-        {"SNAPSHOT", .add = {completion_add_snapshots}},
-        {"POINT", "now yesterday 1h-ago", .add = {completion_add_snapshots}},
-        {"RIGHT", .words = "read write"},
-        {"ROLE", .words = "reader client admin node"},
-        {"SERVICE-ROLE", .words = "reader client admin"},
-        {"*FILE*", .is_file = true},
-        {"*DIR*", .is_file = true},
-        {"*BACKUP*", .is_file = true},
-};
-
-/* Placeholders for operands and options of which --help says too little. "..." repeats. */
-static const char *const forms[][2] = {
-        {"* --endpoint", "ENDPOINT"},
-        {"connect", "ENDPOINT"},
-        {"cert --role", "SERVICE-ROLE"},
-        {"cert revoke", "CERT"},
-        {"cert node", "DIR"},
-        {"cert admin", "DIR"},
-        {"cert client", "DIR"},
-        {"cert reader", "DIR"},
-        {"token revoke", "TOKEN-ID"},
-        {"group list", "GROUP"},
-        {"group *", "GROUP CERT..."},
-        {"access grant", "WHO RIGHT KEY"},
-        {"access revoke", "WHO KEY"},
-        {"access check", "WHO KEY RIGHT"},
-        {"access *", "KEY"},
-        {"quota [gsr]*", "KEY"},
-        {"history *", "KEY"},
-        {"revert", "KEY"},
-        {"snapshot delete", "SNAPSHOT"},
-};
-
 /* ---- the list of names ---- */
 
-void completion_add(struct completion *c, const char *name, size_t len)
+/* Add the first `len` bytes of `name`, if they complete the word. */
+static void add_name(struct completion *c, const char *name, size_t len)
 {
 	size_t typed = strlen(c->typed);
 	char *copy;
@@ -82,7 +42,7 @@ static void add_words(struct completion *c, const char *words)
 {
 	for (size_t n; words != NULL && *words != '\0'; words += n + (words[n] == ' ')) {
 		n = strcspn(words, " ");
-		completion_add(c, words, n);
+		add_name(c, words, n);
 	}
 }
 
@@ -114,7 +74,187 @@ void completion_free(struct completion *c)
 	*c = (struct completion){0};
 }
 
+/* ---- names from the cluster; after an error there are just fewer names ---- */
+
+#define GRACE_MS 100u /* one answer has all members */
+
+static void add_text(struct completion *c, const char *name)
+{
+	add_name(c, name, strlen(name));
+}
+
+/* For app/co, adds the names in app/ that begin with co. */
+static void add_keys(struct completion *c, struct ctl *ctl)
+{
+	const char *word = c->typed, *slash = strrchr(word, '/');
+	struct ctl_dir dir = {0};
+	struct buf name = {0};
+	struct fs_attr attr;
+
+	c->typed = slash != NULL ? slash + 1 : word;
+	if (ctl_resolve(ctl, word, slash != NULL ? (size_t)(slash - word) : 0, &attr) == 0 &&
+	    S_ISDIR(attr.mode))
+		(void)ctl_list_dir(ctl, attr.ino, &dir);
+	for (size_t i = 0; i < dir.n; i++) {
+		buf_clear(&name);
+		buf_printf(&name, "%s%s", dir.at[i].name, S_ISDIR(dir.at[i].attr.mode) ? "/" : "");
+		add_name(c, (const char *)name.data, name.len);
+	}
+	buf_free(&name);
+	ctl_dir_free(&dir);
+}
+
+static void add_id(struct completion *c, raft_id id)
+{
+	char text[24];
+
+	(void)snprintf(text, sizeof(text), "%" PRIu64, id);
+	if (id != 0)
+		add_text(c, text);
+}
+
+/* Nodes are named most often when some are down. So this host's own files count, too. */
+static void add_nodes(struct completion *c, struct ctl *ctl)
+{
+	struct survey *s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+	const struct wire_status *st = survey_membership(s);
+	const struct roster *r = st == NULL ? tls_managed_roster(ctl->tls) : NULL;
+
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		add_id(c, st->members[i].id);
+		add_text(c, survey_name_of(s, st->members[i].id));
+	}
+	for (size_t i = 0; st == NULL && i < ctl->n_nodes; i++)
+		add_id(c, ctl->nodes[i].id);
+	for (size_t i = 0; r != NULL && i < r->n_hosts; i++)
+		if (r->hosts[i].role == CERT_NODE)
+			add_text(c, r->hosts[i].name);
+	survey_end(s);
+}
+
+static void add_addresses(struct completion *c, struct ctl *ctl)
+{
+	char address[CTL_ADDRESS_BYTES];
+
+	for (size_t i = 0; i < ctl->n_nodes; i++) {
+		config_format_endpoint(ctl->nodes[i].host, ctl->nodes[i].port, address,
+		                       sizeof(address));
+		add_text(c, address);
+	}
+}
+
+/* Get the leader's roster, or else this host's copy, or else an empty one. */
+static void get_roster(struct ctl *ctl, struct roster *r)
+{
+	*r = (struct roster){0};
+	/* A node would log a warning about the request of a certificate that is no admin. */
+	if ((ctl_is_limited(ctl) || !ctl_try_roster(ctl, ctl->timeout_ms, r)) &&
+	    tls_managed_roster(ctl->tls) != NULL)
+		roster_copy(r, tls_managed_roster(ctl->tls));
+}
+
+static void add_hosts(struct completion *c, struct ctl *ctl)
+{
+	static struct roster r;
+
+	get_roster(ctl, &r);
+	for (size_t i = 0; i < r.n_hosts; i++)
+		add_text(c, r.hosts[i].name);
+	roster_free(&r);
+}
+
+static void add_tokens(struct completion *c, struct ctl *ctl)
+{
+	static struct roster r;
+
+	get_roster(ctl, &r);
+	for (size_t i = 0; i < r.n_tokens; i++)
+		if (r.tokens[i].key[0] == '\0')
+			add_name(c, r.tokens[i].hash, ROSTER_TOKEN_ID_CHARS);
+	roster_free(&r);
+}
+
+static void add_groups(struct completion *c, struct ctl *ctl)
+{
+	struct own_rights rights;
+	const struct access_table *t;
+
+	if (own_rights_get(ctl, &rights) != 0)
+		return;
+	t = rights.table;
+	for (const struct access_member *m = t->members; m < t->members + t->n_members; m++)
+		add_name(c, m->group.p, m->group.len);
+	for (const struct access_rule *r = t->rules; r < t->rules + t->n_rules; r++)
+		if (!access_id_is_key(r->subject) &&
+		    r->subject != access_id_of_name(FS_STR(ACCESS_EVERYONE)))
+			add_name(c, r->name.p, r->name.len);
+	own_rights_free(&rights);
+}
+
+static void add_snapshots(struct completion *c, struct ctl *ctl)
+{
+	struct ctl_call call = {0};
+	int rc = ctl_do(ctl, &call, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
+	struct reader r = reader_of(call.data.data, call.data.len);
+	struct past_status status;
+	struct past_point point;
+
+	if (rc == 0 && past_status_next(&r, &status))
+		while (past_point_next(&r, &point))
+			add_name(c, point.name.p, point.name.len);
+	ctl_call_end(&call);
+}
+
 /* ---- names for a placeholder ---- */
+
+/* What may stand for a placeholder. The first row that matches counts. */
+static const struct kind {
+	const char *placeholder; /* a pattern for fnmatch(3) */
+	const char *words;
+	void (*add[2])(struct completion *c, struct ctl *ctl);
+	bool is_file;
+} kinds[] = {
+        {"KEY*", .add = {add_keys}},
+        {"PREFIX", .add = {add_keys}},
+        {"NODE", .add = {add_nodes}},
+        {"ENDPOINT", .add = {add_addresses}},
+        {"AUTHOR", .add = {add_hosts}},
+        {"CERT*", .add = {add_hosts}},
+        {"TOKEN-ID", .add = {add_tokens}},
+        {"GROUP", .add = {add_groups}},
+        {"WHO", "everyone", .add = {add_groups, add_hosts}},
+        {"SNAPSHOT", .add = {add_snapshots}},
+        {"POINT", "now yesterday 1h-ago", .add = {add_snapshots}},
+        {"RIGHT", .words = "read write"},
+        {"ROLE", .words = "reader client admin node"},
+        {"SERVICE-ROLE", .words = "reader client admin"},
+        {"*FILE*", .is_file = true},
+        {"*DIR*", .is_file = true},
+        {"*BACKUP*", .is_file = true},
+};
+
+/* Placeholders for operands and options of which --help says too little. "..." repeats. */
+static const char *const forms[][2] = {
+        {"* --endpoint", "ENDPOINT"},
+        {"connect", "ENDPOINT"},
+        {"cert --role", "SERVICE-ROLE"},
+        {"cert revoke", "CERT"},
+        {"cert node", "DIR"},
+        {"cert admin", "DIR"},
+        {"cert client", "DIR"},
+        {"cert reader", "DIR"},
+        {"token revoke", "TOKEN-ID"},
+        {"group list", "GROUP"},
+        {"group *", "GROUP CERT..."},
+        {"access grant", "WHO RIGHT KEY"},
+        {"access revoke", "WHO KEY"},
+        {"access check", "WHO KEY RIGHT"},
+        {"access *", "KEY"},
+        {"quota [gsr]*", "KEY"},
+        {"history *", "KEY"},
+        {"revert", "KEY"},
+        {"snapshot delete", "SNAPSHOT"},
+};
 
 static void ask_cluster(struct completion *c, struct ctl *ctl, const struct kind *k)
 {
@@ -147,7 +287,7 @@ static void add_kind(struct completion *c, struct ctl *ctl, const struct ctl_arg
 {
 	struct ctl *other;
 
-	c->is_file = k->is_file || (k->add[0] == completion_add_keys && is_local_path(c->typed));
+	c->is_file = k->is_file || (k->add[0] == add_keys && is_local_path(c->typed));
 	add_words(c, k->words);
 	if (k->add[0] == NULL || c->is_file)
 		return;

@@ -21,18 +21,4 @@ struct completion {
 void completion_find(struct completion *c, struct ctl *ctl, char *const *words, size_t n);
 void completion_free(struct completion *c);
 
-/* ---- between completion.c and completion_names.c ---- */
-
-/* Add the first `len` bytes of `name`, if they complete the word. */
-void completion_add(struct completion *c, const char *name, size_t len);
-
-/* These add names of the cluster to which `ctl` is connected. */
-void completion_add_keys(struct completion *c, struct ctl *ctl);
-void completion_add_nodes(struct completion *c, struct ctl *ctl); /* ids and names */
-void completion_add_addresses(struct completion *c, struct ctl *ctl);
-void completion_add_hosts(struct completion *c, struct ctl *ctl); /* also services */
-void completion_add_tokens(struct completion *c, struct ctl *ctl);
-void completion_add_groups(struct completion *c, struct ctl *ctl);
-void completion_add_snapshots(struct completion *c, struct ctl *ctl);
-
 #endif

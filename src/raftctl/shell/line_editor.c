@@ -1,7 +1,5 @@
 /* Read lines from a terminal with libedit. The event loop runs while libedit waits for keys, so
  * the session stays alive. */
-#include "line_editor.h"
-
 #include <histedit.h>
 #include <locale.h>
 #include <stdlib.h>

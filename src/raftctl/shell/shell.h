@@ -26,4 +26,14 @@ struct shell {
 /* Let the shell send its next commands to this node. */
 int shell_choose(struct shell *sh, const struct config_node *at, struct rfs_err *err);
 
+/* ---- line_editor.c: reads lines from a terminal, with history and completion ---- */
+
+struct edit;
+
+struct edit *edit_new(struct shell *sh);
+/* Read a line. Returns it without the newline, borrowed until the next call; "" after Ctrl-C; NULL
+ * at the end of input. */
+const char *edit_line(struct edit *e);
+void edit_free(struct edit *e); /* also saves the history */
+
 #endif

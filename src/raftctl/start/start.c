@@ -11,9 +11,9 @@
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../base/subprocess.h"
+#include "../core/command.h"
 #include "../core/confirm.h"
 #include "../core/ctl.h"
-#include "../core/help.h"
 #include "../process/process.h"
 
 /* Flush standard output. Returns `status`, or an error if the output is incomplete. */
