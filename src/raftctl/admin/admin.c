@@ -91,15 +91,15 @@ int ctl_admin_roster(struct ctl *ctl, const struct wire_admin *what, struct rost
 	return status;
 }
 
-bool ctl_try_roster(struct ctl *ctl, uint64_t timeout_ms, struct roster *r)
+void ctl_try_roster(struct ctl *ctl, uint64_t timeout_ms, struct roster *r)
 {
 	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
 	struct buf bytes = {0};
-	const bool has_roster = send_request(ctl, NULL, &what, timeout_ms, &bytes).code == 0 &&
-	                        roster_decode(r, bytes.data, bytes.len, NULL) == 0;
 
+	*r = (struct roster){0};
+	if (send_request(ctl, NULL, &what, timeout_ms, &bytes).code == 0)
+		(void)roster_decode(r, bytes.data, bytes.len, NULL);
 	buf_free(&bytes);
-	return has_roster;
 }
 
 int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name)

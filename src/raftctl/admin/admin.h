@@ -14,8 +14,8 @@ int ctl_admin(struct ctl *ctl, const struct config_node *node, const struct wire
 /* Send a request that concerns the roster, and get the roster after it. Prints only errors. Returns
  * an exit code; after CTL_DONE the caller frees `r` with roster_free(). */
 int ctl_admin_roster(struct ctl *ctl, const struct wire_admin *what, struct roster *r);
-/* Get the leader's roster, and print nothing. If that fails, returns false, and `r` stays empty. */
-bool ctl_try_roster(struct ctl *ctl, uint64_t timeout_ms, struct roster *r);
+/* Get the leader's roster, and print nothing. If that fails, `r` is empty. */
+void ctl_try_roster(struct ctl *ctl, uint64_t timeout_ms, struct roster *r);
 /* Revoke a token or the certificate of a host, and print the outcome. Returns an exit code. */
 int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name);
 

@@ -82,9 +82,8 @@ void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
 	const struct roster_host *node;
 
 	*r = (struct roster){0};
-	if (tls_managed_roster(ctl->tls) == NULL ||
-	    !ctl_try_roster(ctl, min_u64(ctl->timeout_ms, NOTE_MS), r))
-		return;
+	if (tls_managed_roster(ctl->tls) != NULL)
+		ctl_try_roster(ctl, min_u64(ctl->timeout_ms, NOTE_MS), r);
 	node = roster_find_node(r, id);
 	if (node != NULL && removal_ends_authority(node))
 		r->generation++;

@@ -5,7 +5,7 @@
 #include "../../base/progress.h"
 #include "../core/backup_status.h"
 #include "../core/output.h"
-#include "host_table.h"
+#include "mount_list.h"
 
 #define STATUS_TIMEOUT_MS 2000u
 #define STATUS_GRACE_MS   700u /* how long to wait for other nodes after the first answer */

@@ -10,18 +10,13 @@
 #define GRACE_MS            100u
 #define ANOTHER_MS          3000u /* how long to wait for the election of a new leader */
 
-/* Get the address of node `id`, if it has answered. Prints errors and returns an exit code. */
-static int find_node(const struct ctl *ctl, const struct survey *s, raft_id id,
-                     const struct config_node **node)
+/* Print why node `id` cannot be suspended. Returns an exit code. */
+static int refuse_silent_node(const struct ctl *ctl, const struct survey *s, raft_id id)
 {
 	bool known = !s->answered;
 
-	for (size_t i = 0; i < s->n; i++) {
-		*node = &s->nodes[i].at;
-		if (s->nodes[i].reachable && s->nodes[i].at.id == id)
-			return CTL_DONE;
+	for (size_t i = 0; i < s->n; i++)
 		known = known || s->nodes[i].at.id == id;
-	}
 	if (!known)
 		return ctl_error(ctl, CTL_NO, "node %" PRIu64 " is not a member of this cluster",
 		                 id);
@@ -48,7 +43,7 @@ static int suspend_run(struct ctl *ctl)
 {
 	struct wire_admin what = {.kind = WIRE_ADMIN_SUSPEND};
 	const char *period = ctl->args.operands[ctl->args.n_operands - 1];
-	const struct config_node *node = NULL;
+	const struct survey_node *node;
 	struct survey_leader leader;
 	struct survey *s;
 	raft_id id = 0;
@@ -72,10 +67,10 @@ static int suspend_run(struct ctl *ctl)
 		        ctl, CTL_NO_ANSWER,
 		        "suspend: there is no leader to suspend. Name a node: suspend NODE "
 		        "SECONDS\n'raftctl status' shows which nodes are up.");
-	rc = find_node(ctl, s, id, &node);
-	if (rc != CTL_DONE)
-		return rc;
-	rc = ctl_admin(ctl, node, &what);
+	node = survey_answer_of(s, id);
+	if (node == NULL)
+		return refuse_silent_node(ctl, s, id);
+	rc = ctl_admin(ctl, &node->at, &what);
 	if (rc == CTL_DONE && id == leader.id)
 		wait_for_new_leader(ctl, id, what.period_ms);
 	return rc;

@@ -3,6 +3,7 @@
 #define RFS_RAFTCTL_ADMIN_MOUNT_LIST_H
 
 #include "../core/survey.h"
+#include "../core/verdict.h"
 
 /* A mount that runs has reported within this time. */
 #define MOUNT_HEARD_MS (WIRE_MOUNT_REPORT_MS + 500u)
@@ -24,5 +25,14 @@ bool mount_is_running(const struct wire_mount *m);
 bool mount_is_heard(const struct wire_mount *m);          /* it runs, and has missed no report */
 const char *mount_state_name(const struct wire_mount *m); /* "ok", "stale", "lost" */
 json_t *mount_list_json(const struct mount_list *list);
+
+/* ---- host_table.c: the table of hosts in `raftctl status` ---- */
+
+/* Append the table. Unless `shows_all`, a long list is shortened; mounts with a problem come first. */
+void host_table_put(const struct survey *s, const struct mount_list *mounts, bool shows_all,
+                    struct buf *out);
+/* Add a warning if mounts have a problem. */
+void host_table_judge_mounts(const struct survey *s, const struct mount_list *mounts,
+                             struct verdict *v);
 
 #endif

@@ -250,6 +250,8 @@ struct ctl *ctl_new_second(const struct ctl *ctl)
 
 void ctl_free_second(struct ctl *ctl, struct ctl *second)
 {
+	if (second == NULL)
+		return;
 	if (second->client != NULL)
 		ctl_close(second);
 	ctl->has_lookup |= second->has_lookup;

@@ -77,7 +77,8 @@ struct ctl {
 int ctl_open(struct ctl *ctl, struct rfs_err *err);
 void ctl_close(struct ctl *ctl);
 /* A second `struct ctl` that talks to another cluster or node while `ctl` is in use. Its messages
- * have the same prefix, and Ctrl-C has the same effect. ctl_free_second() closes and frees it. */
+ * have the same prefix, and Ctrl-C has the same effect. ctl_free_second() closes and frees it, and
+ * accepts NULL. */
 struct ctl *ctl_new_second(const struct ctl *ctl);
 void ctl_free_second(struct ctl *ctl, struct ctl *second);
 

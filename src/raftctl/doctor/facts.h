@@ -13,7 +13,7 @@
 #include "../core/survey.h"
 #include "../host/host.h"
 #include "../host/host_lost_settings.h"
-#include "../host/host_services.h"
+#include "../host/host_runner.h"
 
 #define FACTS_PATH_MAX     (CONFIG_PATH_MAX + 64)
 #define FACTS_STATUS_BYTES 16384

@@ -96,13 +96,12 @@ static void gather_backups(struct facts *f, uint64_t timeout_ms)
 {
 	const struct survey_node *own = facts_answer_of(f, f->host.id);
 	struct unit_facts timer = {.name = HOST_BACKUP_TIMER};
-	char none = 0;
 
 	if (!f->has_record || own == NULL)
 		return;
 	f->lacks_backup_file =
-	        own->status.backup.good_s != 0 &&
-	        probe_run(own->status.backup.file, &none, 1, timeout_ms, probe_file) == -ENOENT;
+	        own->status.backup.good_s != 0 && probe_run(own->status.backup.file, &(char){0}, 1,
+	                                                    timeout_ms, probe_file) == -ENOENT;
 	if (!f->has_services)
 		return;
 	gather_unit(&timer);

@@ -7,8 +7,8 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../tls/host_files.h"
-#include "../host/host_control.h"
-#include "../host/host_record.h"
+#include "../host/host.h"
+#include "../host/host_runner.h"
 #include "gather.h"
 
 void gather_unit(struct unit_facts *unit)

@@ -204,8 +204,7 @@ static bool does_cluster_answer(const struct host *h)
 	struct ctl *client = host_connect(h, &ignored);
 	const bool answers = client == NULL || ctl_survey(client, ASK_MS, 0)->answered;
 
-	if (client != NULL)
-		ctl_free_second(h->ctl, client);
+	ctl_free_second(h->ctl, client);
 	return answers;
 }
 

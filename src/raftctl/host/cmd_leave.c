@@ -8,12 +8,12 @@
 #include "../../client/uv/enroll.h"
 #include "../../datadir/paths.h"
 #include "../core/confirm.h"
+#include "host.h"
 #include "host_backups.h"
 #include "host_clone.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_data.h"
-#include "host_record.h"
 #include "leave_effects.h"
 
 /* Check that the cluster can remove the node. Error: RFS_EIDENTITY if the cluster refuses this host. */

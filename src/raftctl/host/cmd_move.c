@@ -19,9 +19,8 @@
 #include "host_clone.h"
 #include "host_cluster.h"
 #include "host_command.h"
-#include "host_control.h"
 #include "host_data.h"
-#include "host_record.h"
+#include "host_runner.h"
 #include "host_wait.h"
 
 #define ASK_MS   1500u /* old addresses are often silent, so do not wait long for answers */

@@ -5,14 +5,13 @@
 #include "host_address.h"
 #include "host_backups.h"
 #include "host_command.h"
-#include "host_control.h"
 #include "host_data.h"
 #include "host_lost_settings.h"
 #include "host_mount_point.h"
 #include "host_options.h"
-#include "host_record.h"
-#include "host_services.h"
 #include "../core/shell_words.h"
+#include "host.h"
+#include "host_runner.h"
 
 static int check_host(struct host *h, enum host_loss loss, struct rfs_err *err)
 {

@@ -5,7 +5,7 @@
 #include "host_command.h"
 #include "host_handover.h"
 #include "host_mount_point.h"
-#include "host_services.h"
+#include "host_runner.h"
 #include "host_wait.h"
 
 /* Refuse a restart that would cost the quorum, unless all other voters run: a cluster of one or two

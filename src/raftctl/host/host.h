@@ -95,4 +95,11 @@ int host_make_dir(const char *dir, struct rfs_err *err);
 /* Replace a file atomically. Everybody may read the file. */
 int host_write_file(const char *path, const char *text, struct rfs_err *err);
 
+/* ---- host_record.c: the file host.json, which records how this host was set up ---- */
+
+/* Read the record in `dir`. Errors: -ENOENT, -EACCES (another user owns it), RFS_ECORRUPT. */
+int host_load(struct host *h, const char *dir, struct rfs_err *err);
+int host_load_file(struct host *h, const char *path, struct rfs_err *err); /* a copy of it */
+int host_save(const struct host *h, struct rfs_err *err);
+
 #endif

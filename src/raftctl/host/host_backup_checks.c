@@ -10,7 +10,7 @@
 #include "../core/survey.h"
 #include "../data/age.h"
 #include "host_cluster.h"
-#include "host_services.h"
+#include "host_runner.h"
 
 #define SYSTEMD_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 

@@ -14,7 +14,7 @@
 #include "host_backup_files.h"
 #include "host_command.h"
 #include "host_options.h"
-#include "host_services.h"
+#include "host_runner.h"
 
 #define KEEP_MAX        100000u
 #define KEY_SHOWN_BYTES 100u

@@ -8,11 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../core/shell_words.h"
-#include "host_control.h"
+#include "host.h"
 #include "host_lost_settings.h"
 #include "host_options.h"
-#include "host_record.h"
-#include "host_services.h"
+#include "host_runner.h"
 
 static int lock_fd = -1;
 

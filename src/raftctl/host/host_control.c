@@ -2,8 +2,6 @@
  *
  * Each connection to the socket in the data directory carries one request of two bytes: the action
  * and the program. The reply is "ok" or an error message. */
-#include "host_control.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -11,6 +9,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "host_runner.h"
 
 #define REPLY_OK "ok"
 

@@ -6,8 +6,6 @@
  * For the mount, this process does what the unit raftfs@.service lets systemd do: it keeps the
  * connection to the kernel after a crash, and kills a raftfs that hangs. It also replaces the timer
  * of the daily backup. */
-#include "host_foreground.h"
-
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -23,10 +21,9 @@
 #include "../process/supervisor.h"
 #include "host.h"
 #include "host_backup_files.h"
-#include "host_control.h"
 #include "host_data.h"
 #include "host_mount_point.h"
-#include "host_record.h"
+#include "host_runner.h"
 
 #define TICK_MS     100
 #define WATCHDOG_MS 15000u

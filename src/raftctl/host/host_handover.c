@@ -11,7 +11,7 @@
 #include "../process/process.h"
 #include "host_cluster.h"
 #include "host_mount_point.h"
-#include "host_services.h"
+#include "host_runner.h"
 #include "host_wait.h"
 
 #define POLL_MS      100u
@@ -84,11 +84,12 @@ static int find_locks(const struct host *h, struct ctl *client, bool prints, siz
 	return 0;
 }
 
-static int poll_locks(const struct host *h, struct ctl *client, struct rfs_err *err)
+static int wait_for_locks(const struct host *h, struct rfs_err *err)
 {
+	struct ctl *client = host_connect(h, err);
 	const uint64_t deadline_ms = clock_mono_ms() + h->ctl->timeout_ms;
 	size_t n = 0;
-	int rc = find_locks(h, client, false, &n, err);
+	int rc = client == NULL ? err->code : find_locks(h, client, false, &n, err);
 
 	if (rc == 0 && n > 0)
 		host_print_step("waiting up to %g s (--timeout) until programs release their locks",
@@ -99,24 +100,13 @@ static int poll_locks(const struct host *h, struct ctl *client, struct rfs_err *
 		rc = host_check_interrupt(err) != 0 ? err->code
 		                                    : find_locks(h, client, is_last, &n, err);
 	}
+	ctl_free_second(h->ctl, client);
 	if (rc != 0 || n == 0)
 		return rc;
 	return rfs_err_set(err, -EBUSY,
 	                   "the programs above would lose their locks, so the old mount continues. "
 	                   "Stop these programs, wait longer with --timeout, "
 	                   "or add --force");
-}
-
-static int wait_for_locks(const struct host *h, struct rfs_err *err)
-{
-	struct ctl *client = host_connect(h, err);
-	int rc;
-
-	if (client == NULL)
-		return err->code;
-	rc = poll_locks(h, client, err);
-	ctl_free_second(h->ctl, client);
-	return rc;
 }
 
 /* ---- planning ---- */

@@ -6,9 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 #include "host_address.h"
-#include "host_foreground.h"
-#include "host_services.h"
 #include "../core/shell_words.h"
+#include "host_runner.h"
 
 /* These characters need no quotes in the cluster file, in a unit and in mount options. */
 #define PATH_PUNCTUATION "/._-+@=~"

@@ -1,7 +1,5 @@
 /* The record of a host: a JSON file that says how the host was set up, and how far. It is the first
  * file that init and join create, and the last one that leave deletes. */
-#include "host_record.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -9,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <jansson.h>
+#include "host.h"
 
 static const char *const state_names[] = {
         [HOST_UNFINISHED] = "unfinished",

@@ -1,7 +1,5 @@
 /* Runs the node and the mount as systemd services. The packages contain the units
  * (contrib/systemd). A drop-in file for each unit adds what depends on the host. */
-#include "host_services.h"
-
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -10,6 +8,7 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../process/process.h"
+#include "host_runner.h"
 
 #define OUTPUT_BYTES 300
 #define SYSTEMD_MIN  "246" /* also in install.sh */

@@ -14,18 +14,16 @@
 #include <unistd.h>
 #include "../../tls/host_files.h"
 #include "../admin/cmd_token.h"
+#include "host.h"
 #include "host_address.h"
 #include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
-#include "host_control.h"
 #include "host_data.h"
-#include "host_foreground.h"
 #include "host_lost_settings.h"
 #include "host_mount_point.h"
 #include "host_options.h"
-#include "host_record.h"
-#include "host_services.h"
+#include "host_runner.h"
 #include "host_wait.h"
 
 #define REVOKED_TEXT                                                                               \
@@ -210,8 +208,7 @@ static void print_next_command(const struct host *h)
 	host_print_step("to add another host, run this command on that host within a day:");
 	if (client == NULL || ctl_print_join_command(client) != CTL_DONE)
 		host_print_step("no token was created. To create one, type: raftctl token");
-	if (client != NULL)
-		ctl_free_second(h->ctl, client);
+	ctl_free_second(h->ctl, client);
 }
 
 /* ---- undoing ---- */

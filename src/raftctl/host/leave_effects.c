@@ -309,8 +309,7 @@ bool leave_print_effects(const struct host *h)
 		        "- its certificate is revoked, also for templates and clones of this "
 		        "host. To keep it valid for them, add --clone");
 	print_mount(&e, s);
-	if (e.client != NULL)
-		ctl_free_second(h->ctl, e.client);
+	ctl_free_second(h->ctl, e.client);
 	return votes || connections > 0 || e.programs.n > 0;
 }
 

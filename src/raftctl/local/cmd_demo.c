@@ -385,8 +385,7 @@ static void clean_up(struct demo *d)
 
 	if (d->mounted && umount2(d->mount, MNT_DETACH) != 0)
 		(void)run_program(argv);
-	if (d->client != NULL)
-		ctl_free_second(d->ctl, d->client);
+	ctl_free_second(d->ctl, d->client);
 	if (d->cluster->cfg.n_nodes > 0)
 		(void)cluster_stop_all(d->cluster, &n);
 	rc = d->dir[0] != '\0' ? fsdir_remove_tree(d->dir) : 0;

@@ -148,8 +148,9 @@ static void get_roster(struct ctl *ctl, struct roster *r)
 {
 	*r = (struct roster){0};
 	/* A node would log a warning about the request of a certificate that is no admin. */
-	if ((ctl_is_limited(ctl) || !ctl_try_roster(ctl, ctl->timeout_ms, r)) &&
-	    tls_managed_roster(ctl->tls) != NULL)
+	if (!ctl_is_limited(ctl))
+		ctl_try_roster(ctl, ctl->timeout_ms, r);
+	if (r->n_hosts == 0 && tls_managed_roster(ctl->tls) != NULL)
 		roster_copy(r, tls_managed_roster(ctl->tls));
 }
 

@@ -1,0 +1,49 @@
+/* The three ways to run the node and the mount. host_control() uses the one of a host. */
+#ifndef RFS_RAFTCTL_HOST_HOST_RUNNER_H
+#define RFS_RAFTCTL_HOST_HOST_RUNNER_H
+
+#include "host.h"
+
+/* ---- host_services.c: systemd runs the programs ---- */
+
+#define HOST_UNIT_BYTES     254 /* "UNIT.d" must be a valid file name */
+#define HOST_PROPERTY_BYTES 300
+
+int host_services(const struct host *h, enum runner_action action, enum host_program program,
+                  struct rfs_err *err);
+/* Name the unit of a program. The mount point is escaped as by `systemd-escape --path`. Returns
+ * false if the name is too long. */
+bool host_name_unit(const struct host *h, enum host_program program, char unit[HOST_UNIT_BYTES]);
+/* Run `systemctl VERB UNIT [OPTION]`. */
+int host_systemctl(const char *verb, const char *unit, const char *option, struct rfs_err *err);
+/* Ask systemd for a property of a unit, such as "SubState". */
+int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],
+                           struct rfs_err *err);
+/* Get the mount options with which the unit would start raftfs now. */
+int host_get_service_options(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
+                             struct rfs_err *err);
+int host_check_services(const struct host *h, struct rfs_err *err);
+/* Configure the units, and enable them for the next boot. */
+int host_install_services(const struct host *h, struct rfs_err *err);
+
+/* ---- host_foreground.c: this process runs them ---- */
+
+int host_children(const struct host *h, enum runner_action action, enum host_program program,
+                  struct rfs_err *err);
+/* Keep the programs running, until a signal arrives or the host leaves. `listener` comes from
+ * host_control_listen(). */
+int host_supervise(struct host *h, int listener, struct rfs_err *err);
+
+/* ---- host_control.c: another raftctl runs them, with --foreground ---- */
+
+int host_remote(const struct host *h, enum runner_action action, enum host_program program,
+                struct rfs_err *err);
+bool host_is_supervised(const struct host *h);
+/* Listen for the requests that other raftctl processes send through host_remote. Returns the
+ * listening socket, or an error. */
+int host_control_listen(const struct host *h, struct rfs_err *err);
+/* Accept one request of host_remote, and execute it with host_control(). Returns false if the request
+ * was RUNNER_REMOVE. Its sender then waits for the end of this process. */
+bool host_control_serve(const struct host *h, int listener);
+
+#endif
