@@ -2,7 +2,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../base/progress.h"
 #include "../core/backup_status.h"
 #include "../core/output.h"
 #include "mount_list.h"
@@ -78,15 +77,14 @@ static bool has_history(const struct wire_status *st)
 
 static void print_history(const struct wire_status *st)
 {
-	char bytes[32], most[32], date[CTL_DATE_BYTES];
+	char date[CTL_DATE_BYTES];
 
 	if (st->history.n_points == 0) {
 		(void)printf("history: %s\n", past_mode_name(st->history.mode));
 		return;
 	}
-	progress_format_bytes(st->history.bytes, bytes, sizeof(bytes));
-	progress_format_bytes(st->history.bytes_max, most, sizeof(most));
-	(void)printf("history: %s of %s, back to %s%s\n", bytes, most,
+	(void)printf("history: %s of %s, back to %s%s\n", ctl_size(st->history.bytes).text,
+	             ctl_size(st->history.bytes_max).text,
 	             ctl_local_date(st->history.oldest_ns, date),
 	             st->is_history_short || st->history.is_full
 	                     ? "; it is at its limit: 'raftctl history' shows what uses the space"

@@ -5,8 +5,8 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
-#include "../../base/progress.h"
 #include "../../client/tolerance.h"
+#include "output.h"
 
 #define FIRST_MS    1000u /* until the progress is shown */
 #define TERMINAL_MS 200u  /* between two updates */
@@ -33,10 +33,7 @@ struct catch_up catch_up_of(const struct survey *s, raft_id id)
 const char *catch_up_describe(const struct catch_up *c, char out[CATCH_UP_TEXT_BYTES])
 {
 	const size_t size = CATCH_UP_TEXT_BYTES;
-	char done[32], total[32];
 
-	progress_format_bytes(c->done, done, sizeof(done));
-	progress_format_bytes(c->total, total, sizeof(total));
 	if (c->total == 0)
 		(void)snprintf(out, size,
 		               c->is_snapshot ? "receiving a snapshot" : "waiting for a leader");
@@ -44,9 +41,10 @@ const char *catch_up_describe(const struct catch_up *c, char out[CATCH_UP_TEXT_B
 		(void)snprintf(out, size, "applied %llu of %llu log entries", ull(c->done),
 		               ull(c->total));
 	else if (c->done >= c->total)
-		(void)snprintf(out, size, "received %s", done);
+		(void)snprintf(out, size, "received %s", ctl_size(c->done).text);
 	else
-		(void)snprintf(out, size, "received %s of about %s (%u %%)", done, total,
+		(void)snprintf(out, size, "received %s of about %s (%u %%)", ctl_size(c->done).text,
+		               ctl_size(c->total).text,
 		               (unsigned)(100 * (double)c->done / (double)c->total));
 	return out;
 }

@@ -80,6 +80,14 @@ void ctl_json_print(json_t *value)
 	json_decref(value);
 }
 
+struct ctl_size ctl_size(uint64_t bytes)
+{
+	struct ctl_size size;
+
+	progress_format_bytes(bytes, size.text, sizeof(size.text));
+	return size;
+}
+
 const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES])
 {
 	time_t t = (time_t)at_s;
@@ -118,14 +126,13 @@ json_t *ctl_history_json(const struct past_status *st)
 struct ctl_history_loss ctl_history_loss(const struct past_status *st)
 {
 	const uint64_t enough = MAX(st->lost_bytes, st->bytes_max) * 2;
-	char date[CTL_DATE_BYTES], bytes[32];
+	char date[CTL_DATE_BYTES];
 	struct ctl_history_loss loss;
 
-	progress_format_bytes(st->lost_bytes, bytes, sizeof(bytes));
 	(void)snprintf(loss.what, sizeof(loss.what),
 	               "the command or script of %s has removed or overwritten %s. That is too "
 	               "much for the history, so old contents of these files were not kept",
-	               ctl_local_date(st->lost_ns, date), bytes);
+	               ctl_local_date(st->lost_ns, date), ctl_size(st->lost_bytes).text);
 	(void)snprintf(loss.command, sizeof(loss.command), "raftctl history set --bytes %lluM",
 	               (unsigned long long)(enough >> 20) + 1);
 	return loss;

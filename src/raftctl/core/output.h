@@ -12,6 +12,12 @@ void ctl_put_table(struct buf *out, const char *cells);
 /* Print `cells` as a table, or with --json an object whose member `name` is `list`. Frees both. */
 void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells);
 
+/* Use ctl_size(bytes).text for a size such as "1.5 MiB". */
+struct ctl_size {
+	char text[32];
+};
+struct ctl_size ctl_size(uint64_t bytes);
+
 #define CTL_DATE_BYTES 32
 /* Write a time in seconds since 1970 as "2026-11-20T12:00:00Z". Returns `out`. */
 const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES]);

@@ -11,7 +11,6 @@ static void print_backup(const struct ctl *ctl, const struct backup_source *from
                          const struct backup_output *m)
 {
 	const uint64_t ms = m->ms;
-	char size[32], rate[32];
 
 	if (ctl->args.json) {
 		ctl_json_print(json_pack(
@@ -23,12 +22,11 @@ static void print_backup(const struct ctl *ctl, const struct backup_source *from
 		        m->recipients->len > 0, "without_majority", from->without_majority));
 		return;
 	}
-	progress_format_bytes(m->bytes, size, sizeof(size));
-	progress_format_bytes(m->bytes * 1000 / (ms > 0 ? ms : 1), rate, sizeof(rate));
 	text_print(stdout,
 	           "%s: state of index %" PRIu64 ", digest %016" PRIx64 ", %" PRIu64
 	           " inodes, %s (%s/s)\n",
-	           m->path, m->info.pos.index, m->info.digest, m->info.inodes, size, rate);
+	           m->path, m->info.pos.index, m->info.digest, m->info.inodes,
+	           ctl_size(m->bytes).text, ctl_size(m->bytes * 1000 / (ms > 0 ? ms : 1)).text);
 }
 
 static int choose_source(struct ctl *ctl, struct backup_source *from)

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../base/progress.h"
 #include "../core/output.h"
 #include "../data/backup_order.h"
 #include "../host/host_backup_files.h"
@@ -57,10 +56,8 @@ static void print_policy(const struct backup_plan *plan, const struct backup_pol
 static void print_files(const struct backup_plan *plan, const struct backup_list *list)
 {
 	for (size_t i = list->n; i-- > 0;) {
-		char size[32];
-
-		progress_format_bytes(list->at[i].bytes, size, sizeof(size));
-		host_print_step("%10s  %s/%s", size, plan->dir, list->at[i].text);
+		host_print_step("%10s  %s/%s", ctl_size(list->at[i].bytes).text, plan->dir,
+		                list->at[i].text);
 	}
 }
 

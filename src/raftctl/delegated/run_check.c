@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../../base/progress.h"
 #include "../../datadir/check.h"
 #include "../../datadir/paths.h"
 #include "../core/output.h"
@@ -38,8 +37,6 @@ static void print_dir_json(const char *dir, const struct datadir_finding *f)
 
 static void print_dir(const char *dir, const struct datadir_finding *f)
 {
-	char size[32];
-
 	if (f->unmade) {
 		text_print(stdout,
 		           "%s: new and empty: the node was stopped before it created its log. "
@@ -47,12 +44,11 @@ static void print_dir(const char *dir, const struct datadir_finding *f)
 		           dir);
 		return;
 	}
-	progress_format_bytes(f->log_bytes, size, sizeof(size));
 	text_print(stdout,
 	           "%s: cluster %s, node %" PRIu64 "\nlog: good, entries %" PRIu64 " to %" PRIu64
 	           ", term %" PRIu64 ", %" PRIu64 " segments, %s\n",
 	           dir, f->cluster, f->node_id, f->log_first, f->log_last, f->term, f->segments,
-	           size);
+	           ctl_size(f->log_bytes).text);
 	if (f->torn)
 		(void)printf("  the last write is incomplete, as after a power failure. It was "
 		             "never acknowledged, and the node removes it when it starts: %s\n",

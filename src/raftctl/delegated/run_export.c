@@ -71,8 +71,6 @@ int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *)
 
 static void print_counts(const struct copying *x)
 {
-	char size[32];
-
 	if (x->ctl->args.json) {
 		json_t *o = json_object();
 
@@ -88,11 +86,10 @@ static void print_counts(const struct copying *x)
 		ctl_json_print(o);
 		return;
 	}
-	progress_format_bytes(x->bytes, size, sizeof(size));
 	text_print(stdout,
 	           "%s: %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " links, %" PRIu64
 	           " others, %s\n",
-	           x->path, x->files, x->directories, x->links, x->others, size);
+	           x->path, x->files, x->directories, x->links, x->others, ctl_size(x->bytes).text);
 	if (x->skipped > 0)
 		(void)printf("skipped %" PRIu64 " sockets, which raftctl does not copy\n",
 		             x->skipped);

@@ -10,6 +10,7 @@
 #include "../../base/fsdir.h"
 #include "../../datadir/paths.h"
 #include "../../datadir/lock.h"
+#include "../core/output.h"
 #include "../data/backup_order.h"
 #include "../data/backup_source.h"
 #include "host_backup_copy.h"
@@ -94,7 +95,7 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
                         struct rfs_err *err)
 {
 	struct backup_output to = {.recipients = &j->plan.recipients, .spares_disk = true};
-	char dir[PATH_MAX], path[sizeof(j->report.file)], size[32];
+	char dir[PATH_MAX], path[sizeof(j->report.file)];
 	struct backup_source from = {0};
 
 	if (choose_source(client, host_node_path(j->host, dir), &from, err) != 0 ||
@@ -115,8 +116,7 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 	j->report.is_encrypted = name->is_encrypted;
 	j->report.without_majority = name->without_majority;
 	memcpy(j->report.file, path, sizeof(path));
-	progress_format_bytes(to.bytes, size, sizeof(size));
-	host_print_step("wrote and checked %s (%s)", path, size);
+	host_print_step("wrote and checked %s (%s)", path, ctl_size(to.bytes).text);
 	backup_source_warn(&from, j->host->ctl, &to);
 	return 0;
 }

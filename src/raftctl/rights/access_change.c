@@ -22,7 +22,7 @@
 struct change {
 	enum fs_access_how how;
 	struct subject who;
-	char who_text[SUBJECT_TEXT_BYTES];
+	struct subject_text who_text;
 	enum access_level level; /* what `who` should have afterwards */
 	char path[FS_PATH_BYTES_MAX + 1];
 	bool was_missing, changed;
@@ -46,7 +46,6 @@ static void put_gain(const struct rights *r, const struct access_dir *top,
 	const enum cert_role role = rights_role_of(r, next->subject);
 	const enum access_level level = rights_level_for_role(next, role);
 	const struct access_rule *present = access_find_rule(top, next->subject);
-	char who[SUBJECT_TEXT_BYTES];
 
 	for (const struct access_dir *dir = top; dir < t->dirs + t->n_dirs; dir++) {
 		if ((dir != top && !access_path_is_below(dir->path, top->path)) ||
@@ -54,7 +53,7 @@ static void put_gain(const struct rights *r, const struct access_dir *top,
 		    rights_level_for_role(rights_best_rule(t, next->subject, dir), role) >= level)
 			continue;
 		buf_printf(gains, "%s%s may %s /%.*s", gains->len > 0 ? ", " : "",
-		           subject_text(next->subject, next->name, who),
+		           subject_text(next->subject, next->name).text,
 		           level == ACCESS_WRITE ? "read and write" : "read", (int)dir->path.len,
 		           dir->path.p);
 		return;
@@ -91,7 +90,6 @@ static int confirm_reset(const struct rights *r, const char *path)
 static int confirm_grant(const struct rights *r, const struct subject *s, const char *path)
 {
 	const struct access_table *t = r->own.table;
-	char who[SUBJECT_TEXT_BYTES];
 	struct buf ended = {0};
 	int status = CTL_DONE;
 
@@ -106,7 +104,7 @@ static int confirm_grant(const struct rights *r, const struct subject *s, const 
 		status = ctl_confirm(r->ctl,
 		                     "this also deletes rules for %s further down: %s. To keep a "
 		                     "directory read-only, grant read for it again afterwards",
-		                     subject_text(s->id, fs_str_of(s->name), who),
+		                     subject_text(s->id, fs_str_of(s->name)).text,
 		                     (const char *)ended.data);
 	buf_free(&ended);
 	return status;
@@ -173,7 +171,7 @@ static int confirm_change(const struct rights *r, const struct change *c)
 		return ctl_confirm(r->ctl,
 		                   "there is no directory /%s. This creates it with the rule none "
 		                   "for %s, and closes no existing file",
-		                   c->path, c->who_text);
+		                   c->path, c->who_text.text);
 	return CTL_DONE;
 }
 
@@ -255,13 +253,12 @@ static bool warn_about_kept_right(struct rights *r, const struct change *c, uint
                                   struct fs_str name, const struct access_dir *dir)
 {
 	const struct access_rule *best = rights_best_rule(r->own.table, id, dir);
-	char who[SUBJECT_TEXT_BYTES], through[SUBJECT_TEXT_BYTES];
 
 	if (best == NULL || best->level <= c->level)
 		return false;
 	rights_warn(r, "%s keeps the right %s through the rule for %s in /%.*s",
-	            subject_text(id, name, who), access_level_name(best->level),
-	            subject_text(best->subject, best->name, through), (int)best->path.len,
+	            subject_text(id, name).text, access_level_name(best->level),
+	            subject_text(best->subject, best->name).text, (int)best->path.len,
 	            best->path.p);
 	return true;
 }
@@ -314,7 +311,7 @@ static void warn_about_rules_below(struct rights *r, const struct change *c)
 		if (rule->subject == c->who.id && rule->level != c->level &&
 		    access_path_is_below(rule->path, fs_str_of(c->path)) && n++ < WARNINGS_MAX)
 			rights_warn(r, "a rule for %s further down stays: %s in /%.*s%s",
-			            c->who_text, access_level_name(rule->level),
+			            c->who_text.text, access_level_name(rule->level),
 			            (int)rule->path.len, rule->path.p,
 			            c->how == FS_ACCESS_REVOKE ? ". To remove it too: --recursive"
 			                                       : "");
@@ -341,7 +338,7 @@ static void warn_about_shared_rules_below(struct rights *r, const struct change 
 		rights_warn(r,
 		            "%s keeps a right in %u more directories. 'raftctl access list' shows "
 		            "the rules",
-		            c->who_text, n - WARNINGS_MAX);
+		            c->who_text.text, n - WARNINGS_MAX);
 }
 
 /* ---- the subcommands ---- */
@@ -355,7 +352,7 @@ static int change_rule(struct rights *r, struct change *c)
 
 	if (status != CTL_DONE)
 		return status;
-	(void)subject_text(c->who.id, fs_str_of(c->who.name), c->who_text);
+	c->who_text = subject_text(c->who.id, fs_str_of(c->who.name));
 	if ((status = make_change(r, c)) != CTL_DONE)
 		return status;
 	dir = access_find_path(r->own.table, fs_str_of(c->path), &is_exact);

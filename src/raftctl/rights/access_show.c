@@ -39,9 +39,8 @@ void access_print_level(const struct subject *s, enum access_level level, const 
                         const char *why)
 {
 	const char *may = level == ACCESS_WRITE ? "may read and write" : "may read";
-	char who[SUBJECT_TEXT_BYTES];
 
-	text_print(stdout, "%s %s /%s%s\n", subject_text(s->id, fs_str_of(s->name), who),
+	text_print(stdout, "%s %s /%s%s\n", subject_text(s->id, fs_str_of(s->name)).text,
 	           level != ACCESS_NONE ? may : "has no right for", path, why);
 }
 
@@ -70,12 +69,11 @@ json_t *access_list_rules(const struct access_table *t, const char *path, struct
 	qsort(shown, n, sizeof(*shown), by_path_and_name);
 	buf_printf(cells, "directory\twho\tright\n");
 	for (size_t i = 0; i < n; i++) {
-		char who[SUBJECT_TEXT_BYTES];
+		const struct subject_text who = subject_text(shown[i].subject, shown[i].name);
 
 		rights_put_path(cells, shown[i].path);
 		buf_put_u8(cells, '\t');
-		(void)subject_text(shown[i].subject, shown[i].name, who);
-		text_put_escaped(cells, who, strlen(who));
+		text_put_escaped(cells, who.text, strlen(who.text));
 		buf_printf(cells, "\t%s\n", access_level_name(shown[i].level));
 		(void)json_array_append_new(list, rule_json(&shown[i]));
 	}
@@ -118,15 +116,13 @@ static int find_checked_subject(struct rights *r, struct subject *s)
 
 static void put_reason(struct buf *b, const struct subject *s, const struct access_rule *rule)
 {
-	char who[SUBJECT_TEXT_BYTES];
-
 	if (s->role >= CERT_ADMIN) {
 		buf_printf(b, ": rules do not limit the role %s", cert_role_name(s->role));
 	} else if (rule == NULL) {
 		buf_printf(b, ": no rule applies");
 	} else {
 		buf_printf(b, ": the rule for %s in ",
-		           subject_text(rule->subject, rule->name, who));
+		           subject_text(rule->subject, rule->name).text);
 		rights_put_path(b, rule->path);
 		buf_printf(b, " says %s%s", access_level_name(rule->level),
 		           rights_level_for_role(rule, s->role) < rule->level

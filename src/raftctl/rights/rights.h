@@ -25,8 +25,6 @@ int rights_change(struct rights *r, const struct fs_op *op, const char *what, bo
 
 /* ---- subjects ---- */
 
-#define SUBJECT_TEXT_BYTES (CERT_WORD_MAX + 8)
-
 struct subject {
 	uint64_t id;
 	char name[CERT_WORD_MAX + 1];
@@ -47,8 +45,11 @@ enum cert_role rights_role_of(const struct rights *r, uint64_t id);
 bool rights_token_names_group(const struct rights *r, const char *group); /* an unused one */
 bool rights_has_members(const struct access_table *t, const char *group);
 bool subject_is_everyone(uint64_t id);
-/* A subject as the user must type it: "everyone", "web" or "cert:web1". Returns `out`. */
-const char *subject_text(uint64_t id, struct fs_str name, char out[SUBJECT_TEXT_BYTES]);
+/* A subject as the user must type it: "everyone", "web" or "cert:web1". */
+struct subject_text {
+	char text[CERT_WORD_MAX + 8];
+};
+struct subject_text subject_text(uint64_t id, struct fs_str name);
 
 /* ---- levels ---- */
 

@@ -17,11 +17,13 @@ bool subject_is_everyone(uint64_t id)
 	return id == access_id_of_name(FS_STR(ACCESS_EVERYONE));
 }
 
-const char *subject_text(uint64_t id, struct fs_str name, char out[SUBJECT_TEXT_BYTES])
+struct subject_text subject_text(uint64_t id, struct fs_str name)
 {
-	(void)snprintf(out, SUBJECT_TEXT_BYTES, "%s%.*s", access_id_is_key(id) ? CERT_PREFIX : "",
+	struct subject_text t;
+
+	(void)snprintf(t.text, sizeof(t.text), "%s%.*s", access_id_is_key(id) ? CERT_PREFIX : "",
 	               (int)name.len, name.p);
-	return out;
+	return t;
 }
 
 enum cert_role rights_role_of(const struct rights *r, uint64_t id)
