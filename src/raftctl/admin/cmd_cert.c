@@ -150,19 +150,17 @@ static int init_run(struct ctl *ctl, int days)
 {
 	const char *dir = ctl->args.operands[1];
 	bool all = ctl_args_option(&ctl->args, "all") != NULL;
-	struct config *cfg = mem_zalloc(sizeof(*cfg));
+	struct config cfg = {0};
 	struct rfs_err err = {0};
-	int status = CTL_DONE;
+	int status;
 
-	if (find_cluster(ctl, cfg, &err) != 0 || issue_ca(dir, cfg->name, &err) != 0)
-		status = cert_report_error(ctl, &err);
-	else if (all)
-		status = issue_all(ctl, cfg, dir, days);
-	if (status == CTL_DONE && ctl->args.json && !all)
-		ctl_json_print(json_pack("{s:s, s:s}", "cluster", cfg->name, "directory", dir));
+	if (find_cluster(ctl, &cfg, &err) != 0 || issue_ca(dir, cfg.name, &err) != 0)
+		return cert_report_error(ctl, &err);
+	status = all ? issue_all(ctl, &cfg, dir, days) : CTL_DONE;
+	if (ctl->args.json && !all)
+		ctl_json_print(json_pack("{s:s, s:s}", "cluster", cfg.name, "directory", dir));
 	else if (status == CTL_DONE && !ctl->args.json)
-		print_config_example(cfg, dir);
-	free(cfg);
+		print_config_example(&cfg, dir);
 	return status;
 }
 

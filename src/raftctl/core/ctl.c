@@ -390,18 +390,13 @@ void ctl_turn(struct ctl *ctl, uint64_t ms)
 	(void)ctl_poll(ctl, -1, ms < INTERRUPT_TURN_MS ? (int)ms : INTERRUPT_TURN_MS);
 }
 
-void ctl_wait_readable(struct ctl *ctl, int fd)
-{
-	while (!ctl_interrupted() && ctl_poll(ctl, fd, INTERRUPT_TURN_MS) == 0)
-		;
-}
-
 ssize_t ctl_read(struct ctl *ctl, int fd, void *to, size_t n)
 {
 	ssize_t got;
 
 	do {
-		ctl_wait_readable(ctl, fd);
+		while (!ctl_interrupted() && ctl_poll(ctl, fd, INTERRUPT_TURN_MS) == 0)
+			continue;
 		if (ctl_interrupted())
 			return -EINTR;
 		got = read(fd, to, n);

@@ -113,11 +113,9 @@ void ctl_turn(struct ctl *ctl, uint64_t ms);
 /* Run the event loop, if there is one, until an event such as an answer arrives or `fd` is
  * readable, at most `ms` milliseconds. Returns what poll(2) reports about `fd`. */
 int ctl_poll(struct ctl *ctl, int fd, int ms);
-/* Wait until `fd` is readable or the user presses Ctrl-C. The event loop runs meanwhile, so that
- * the session stays alive. */
-void ctl_wait_readable(struct ctl *ctl, int fd);
 /* Wait until `fd` is readable, and read at most `n` bytes. Returns their number, 0 at the end,
- * -EINTR after Ctrl-C, or another -errno. */
+ * -EINTR after Ctrl-C, or another -errno. The event loop runs meanwhile, so that the session stays
+ * alive. */
 ssize_t ctl_read(struct ctl *ctl, int fd, void *to, size_t n);
 
 /* Remember errno after a failed write to standard output. main() reports it at the end. */

@@ -91,20 +91,6 @@ static void judge_former_members(struct verdict *v, const struct survey *s)
 			judge_member(v, s, &(struct wire_member){.id = n->at.id});
 }
 
-void verdict_put_change(struct buf *out, const struct wire_change *c)
-{
-	char date[CTL_DATE_BYTES];
-
-	buf_printf(out, "%s",
-	           c->date_ns != 0 ? ctl_local_date((int64_t)c->date_ns, date) : "not known");
-	if (c->path[0] != '\0')
-		buf_printf(out, ", ");
-	text_put_escaped(out, c->path, strlen(c->path));
-	if (c->author[0] != '\0')
-		buf_printf(out, ", by ");
-	text_put_escaped(out, c->author, strlen(c->author));
-}
-
 bool verdict_has_two_voters(const struct survey *s)
 {
 	const struct wire_status *st = tolerance_members(s);

@@ -23,9 +23,6 @@ void verdict_put_text(const struct verdict *v, struct buf *out);
 void verdict_print(const struct verdict *v); /* the same on standard output */
 void verdict_put_json(const struct verdict *v, json_t *object);
 
-/* Append "DATE, PATH, by AUTHOR", as far as these are known. */
-void verdict_put_change(struct buf *out, const struct wire_change *c);
-
 /* Whether there are two voters when the changes of members that are in progress have ended. */
 bool verdict_has_two_voters(const struct survey *s);
 

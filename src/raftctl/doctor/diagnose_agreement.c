@@ -6,8 +6,8 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
-#include "../core/verdict.h"
 #include "../../datadir/paths.h"
+#include "../core/output.h"
 #include "advice.h"
 
 struct sides {
@@ -199,6 +199,21 @@ static void advise_starting_own(struct diagnosis *d, const struct node_facts *no
 	            ull(node->at.id));
 }
 
+/* Append "DATE, PATH, by AUTHOR", as far as these are known. */
+static void put_change(struct buf *out, const struct wire_change *c)
+{
+	char date[CTL_DATE_BYTES];
+
+	buf_printf(out, "%s",
+	           c->date_ns != 0 ? ctl_local_date((int64_t)c->date_ns, date) : "not known");
+	if (c->path[0] != '\0')
+		buf_printf(out, ", ");
+	text_put_escaped(out, c->path, strlen(c->path));
+	if (c->author[0] != '\0')
+		buf_printf(out, ", by ");
+	text_put_escaped(out, c->author, strlen(c->author));
+}
+
 static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 {
 	const struct survey *s = d->survey;
@@ -221,12 +236,12 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 	buf_printf(&text, ", so node %llu serves nothing", ull(n->at.id));
 	if (n->reachable) {
 		buf_printf(&text, ". Last change on node %llu: ", ull(n->at.id));
-		verdict_put_change(&text, &n->status.last_change);
+		put_change(&text, &n->status.last_change);
 	}
 	if (sides.other != NULL) {
 		buf_printf(&text, ". Last change on node %llu%s: ", ull(sides.other->at.id),
 		           sides.has_majority ? ", of the majority" : "");
-		verdict_put_change(&text, &sides.other->status.last_change);
+		put_change(&text, &sides.other->status.last_change);
 	}
 	report_add(d->report, FINDING_PROBLEM, "%.*s", (int)text.len, (const char *)text.data);
 	buf_free(&text);

@@ -27,8 +27,6 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 bool gather_progress(struct facts *f, uint64_t now_ms);
 void gather_senders(struct facts *f, uint64_t timeout_ms); /* sets f->heard_node */
 
-void gather_left_out(struct facts *f, struct ctl *connection,
-                     uint64_t timeout_ms); /* sets f->outsider */
 void gather_certificates(struct facts *f, uint64_t timeout_ms);
 void gather_mounts(struct facts *f, uint64_t timeout_ms);
 

@@ -49,7 +49,6 @@ static void gather_record(struct facts *f, const char *dir)
 	f->has_record = true;
 	f->has_services = !f->host.foreground;
 	f->is_being_changed = is_locked(&f->host);
-	f->is_supervised = f->host.foreground && host_is_supervised(&f->host);
 	(void)host_data_path(&f->host, HOST_TLS_DIR "/" HOST_KEY_FILE, key);
 	f->lacks_key = access(key, F_OK) != 0 && errno == ENOENT;
 }
@@ -117,6 +116,6 @@ void gather_host(struct facts *f, const struct ctl_args *args)
 	gather_files(f, args);
 	if (find_data_dir(f, args, dir))
 		f->loss = host_find_loss(&f->host, dir[0] != '\0' ? dir : NULL);
-	if (f->loss != HOST_LOST_NOTHING)
+	if (f->has_record || f->loss != HOST_LOST_NOTHING)
 		f->is_supervised = f->host.foreground && host_is_supervised(&f->host);
 }

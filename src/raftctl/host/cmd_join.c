@@ -200,8 +200,7 @@ static int join_on_retry(void *ctx, uint64_t waited_ms, const char *why, struct 
 
 static bool does_cluster_answer(const struct host *h)
 {
-	struct rfs_err ignored = {0};
-	struct ctl *client = host_connect(h, &ignored);
+	struct ctl *client = host_connect(h, NULL);
 	const bool answers = client == NULL || ctl_survey(client, ASK_MS, 0)->answered;
 
 	ctl_free_second(h->ctl, client);

@@ -310,7 +310,6 @@ static int write_contacts(const struct host *h, const struct config_node *contac
 		                       sizeof(address));
 		buf_printf(&text, "%s\n", address);
 	}
-	buf_put_u8(&text, 0);
 	if (rc == 0 && n > 0)
 		rc = host_files_write(host_data_path(h, HOST_TLS_DIR, path), HOST_CONTACTS_FILE,
 		                      (const char *)text.data, err);

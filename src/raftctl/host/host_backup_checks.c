@@ -1,6 +1,4 @@
 /* Tries the directory and the keys of the daily backups under the conditions of the night. */
-#include "host_backup_checks.h"
-
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,6 +7,7 @@
 #include "../../datadir/lock.h"
 #include "../core/survey.h"
 #include "../data/age.h"
+#include "host_backups.h"
 #include "host_cluster.h"
 #include "host_runner.h"
 
@@ -49,12 +48,11 @@ int host_backups_prepare_dir(const struct host *h, const char *dir, struct rfs_e
 static void find_variables_of_service(struct buf *text)
 {
 	char settings[HOST_PROPERTY_BYTES] = "", *rest = settings;
-	struct rfs_err ignored = {0};
 
-	(void)host_get_unit_property(HOST_BACKUP_SERVICE, "EnvironmentFiles", settings, &ignored);
+	(void)host_get_unit_property(HOST_BACKUP_SERVICE, "EnvironmentFiles", settings, NULL);
 	if (settings[0] != '\0')
 		return;
-	(void)host_get_unit_property(HOST_BACKUP_SERVICE, "Environment", settings, &ignored);
+	(void)host_get_unit_property(HOST_BACKUP_SERVICE, "Environment", settings, NULL);
 	for (const char *word; (word = strsep(&rest, " ")) != NULL;)
 		if (strchr(word, '=') != NULL)
 			buf_put(text, word, strlen(word) + 1);

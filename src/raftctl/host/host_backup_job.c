@@ -13,7 +13,6 @@
 #include "../core/output.h"
 #include "../data/backup_order.h"
 #include "../data/backup_source.h"
-#include "host_backup_copy.h"
 #include "host_backup_files.h"
 #include "host_backups.h"
 #include "host_clone.h"

@@ -9,8 +9,6 @@
 #include "../../base/clock.h"
 #include "../core/confirm.h"
 #include "../data/backup_dir.h"
-#include "host_backup_checks.h"
-#include "host_backup_copy.h"
 #include "host_backup_files.h"
 #include "host_command.h"
 #include "host_options.h"

@@ -43,8 +43,7 @@ static enum host_original find_other_mount(const struct host *h, struct ctl *cli
 
 static enum host_original ask_nodes(const struct host *h)
 {
-	struct rfs_err ignored = {0};
-	struct ctl *client = host_connect(h, &ignored);
+	struct ctl *client = host_connect(h, NULL);
 	enum host_original found;
 	const struct survey *s;
 
@@ -101,8 +100,7 @@ int host_check_not_clone(const struct host *h, struct rfs_err *err)
 
 int host_check_not_original(const struct host *h, struct rfs_err *err)
 {
-	struct rfs_err ignored = {0};
-	struct ctl *client = host_has_node(h) ? host_connect(h, &ignored) : NULL;
+	struct ctl *client = host_has_node(h) ? host_connect(h, NULL) : NULL;
 	bool is_original;
 
 	if (client == NULL)

@@ -98,7 +98,7 @@ struct ctl *host_connect(const struct host *h, struct rfs_err *err)
 	client->args.command = h->ctl->args.command;
 	client->args.cluster = host_config_path(h, HOST_CLUSTER_FILE, file);
 	client->timeout_ms = h->ctl->timeout_ms;
-	if (ctl_open(client, err) == 0)
+	if (ctl_open(client, err != NULL ? err : &(struct rfs_err){0}) == 0)
 		return client;
 	ctl_free_second(h->ctl, client);
 	return NULL;
@@ -185,8 +185,7 @@ int host_find_node(const struct host *h, const char *text, raft_id *id, struct r
 
 void host_print_verdict(const struct host *h)
 {
-	struct rfs_err ignored = {0};
-	struct ctl *client = host_connect(h, &ignored);
+	struct ctl *client = host_connect(h, NULL);
 	struct verdict v;
 
 	if (client == NULL)

@@ -24,7 +24,8 @@ struct host_view {
 
 /* Whether a node has proved to this host that its certificate is revoked. */
 bool host_is_revoked(const struct host *h);
-/* Create a client with this host's certificate. Free it with ctl_free_second(). NULL: error. */
+/* Create a client with this host's certificate. Free it with ctl_free_second(). Returns NULL
+ * after an error; `err` may be NULL. */
 struct ctl *host_connect(const struct host *h, struct rfs_err *err);
 /* Ask all nodes for their status. The result belongs to `client`. */
 const struct survey *host_survey(struct ctl *client);

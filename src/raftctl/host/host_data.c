@@ -138,7 +138,6 @@ int host_write_cluster_file(const struct host *h, struct rfs_err *err)
 	if (h->api_port != 0)
 		buf_printf(&text, "api_host = \"%s\"\napi_port = %u\n", node.host, h->api_port);
 	rc = host_put_page_settings(h, &text, err);
-	buf_put_u8(&text, 0);
 	if (rc == 0)
 		rc = host_write_file(path, (const char *)text.data, err);
 	buf_free(&text);

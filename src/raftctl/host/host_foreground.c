@@ -153,7 +153,7 @@ static void stop_children(const struct host *h)
 {
 	stop_child(HOST_MOUNT); /* the mount needs the node to close its session */
 	if (!h->is_witness)
-		(void)host_detach_dead_mount(h);
+		host_detach_dead_mount(h);
 	if (is_guarded)
 		host_unguard_mount_point(h);
 	stop_child(HOST_NODE);

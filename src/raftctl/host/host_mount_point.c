@@ -52,14 +52,11 @@ bool host_mount_is_fresh(const struct host *h)
 
 /* ---- mounts ---- */
 
-bool host_detach_dead_mount(const struct host *h)
+void host_detach_dead_mount(const struct host *h)
 {
-	bool found = false;
-
 	while (host_probe_mount(h) == -ENOTCONN &&
 	       umount2(h->mount, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
-		found = true;
-	return found;
+		continue;
 }
 
 /* ---- the local directory ---- */
@@ -74,7 +71,7 @@ int host_check_mount_point(const struct host *h, struct rfs_err *err)
 		                   "container with --device /dev/fuse --cap-add SYS_ADMIN",
 		                   rfs_strerror(-errno));
 	(void)close(fuse);
-	(void)host_detach_dead_mount(h);
+	host_detach_dead_mount(h);
 	if (host_probe_mount(h) == 0)
 		return rfs_err_set(err, -EBUSY,
 		                   "another raftfs is mounted at %s. Choose another directory with "
@@ -133,7 +130,7 @@ int host_create_mount_point(const struct host *h, struct rfs_err *err)
 
 void host_remove_mount_point(const struct host *h)
 {
-	(void)host_detach_dead_mount(h);
+	host_detach_dead_mount(h);
 	host_unguard_mount_point(h);
 	if (h->created_mount)
 		(void)rmdir(h->mount);

@@ -17,7 +17,7 @@ void host_unguard_mount_point(const struct host *h);
 int host_probe_mount(const struct host *h);
 /* Whether raftfs serves the mount point, and its answers are not stale. */
 bool host_mount_is_fresh(const struct host *h);
-/* Unmount all mounts whose raftfs has died. Returns whether there was one. */
-bool host_detach_dead_mount(const struct host *h);
+/* Unmount all mounts whose raftfs has died. */
+void host_detach_dead_mount(const struct host *h);
 
 #endif

@@ -172,7 +172,6 @@ static int install_service(const struct host *h, enum host_program program, stru
 	if (host_make_dir(dir, err) != 0)
 		return err->code;
 	put_drop_in(h, program, &text);
-	buf_put_u8(&text, 0);
 	rc = host_write_file(path, (const char *)text.data, err);
 	buf_free(&text);
 	if (rc != 0 || host_systemctl("enable", unit, NULL, err) != 0) /* also reloads all units */

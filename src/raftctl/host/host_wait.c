@@ -32,8 +32,7 @@ static int pause_step(const struct host *h, enum host_program program, uint64_t 
 /* Asks only this host's node, so that a dead member does not delay the answer. */
 static bool node_answers(const struct host *h)
 {
-	struct rfs_err ignored = {0};
-	struct ctl *client = host_connect(h, &ignored);
+	struct ctl *client = host_connect(h, NULL);
 	bool answers;
 
 	if (client == NULL)

@@ -289,8 +289,7 @@ static void print_mount(struct effects *e, const struct survey *s)
 
 bool leave_print_effects(const struct host *h)
 {
-	struct rfs_err ignored = {0};
-	struct effects e = {.host = h, .client = host_connect(h, &ignored)};
+	struct effects e = {.host = h, .client = host_connect(h, NULL)};
 	const struct survey *s =
 	        e.client != NULL ? ctl_survey(e.client, SURVEY_MS, GRACE_MS) : NULL;
 	unsigned connections = 0;

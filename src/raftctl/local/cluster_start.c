@@ -147,8 +147,7 @@ static int update_running(struct start *s, const struct config_node *node, bool 
 		                 "back, or stop the node: kill %ld",
 		                 node->id, (long)pid, s->c->file, (long)pid);
 	settings_changed(s->c, node->id, &changed);
-	buf_put_u8(&changed, 0);
-	if (changed.len > 1)
+	if (changed.len > 0)
 		status = restart_changed(s, node, (const char *)changed.data);
 	else
 		(void)fprintf(s->notes, "node %" PRIu64 " already runs, pid %ld\n", node->id,

@@ -53,7 +53,6 @@ static void put_settings(const struct config *c, raft_id id, struct buf *b)
 	                             : "required");
 	buf_printf(b, "tls.ca = %s\ntls.cert = %s\ntls.key = %s\n", c->tls.ca, c->tls.cert,
 	           c->tls.key);
-	*buf_reserve(b, 1) = '\0';
 }
 
 /* This does not use c->cfg: the cluster file may have changed since this process read it, and the

@@ -172,7 +172,8 @@ int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *p
 
 /* ---- stopping ---- */
 
-int cluster_terminate(const struct cluster *c, pid_t pid, const char *what)
+/* Send SIGTERM to a process. If that fails, print an error about `what`; returns CTL_REFUSED. */
+static int terminate_process(const struct cluster *c, pid_t pid, const char *what)
 {
 	if (kill(pid, SIGTERM) != 0 && errno != ESRCH)
 		return ctl_error(c->ctl, CTL_REFUSED,
@@ -199,12 +200,12 @@ int cluster_stop_all(const struct cluster *c, size_t *n)
 	}
 	supervisor = cluster_supervisor_pid(c);
 	if (supervisor != 0)
-		status = cluster_terminate(c, supervisor, "'raftctl cluster start'");
+		status = terminate_process(c, supervisor, "'raftctl cluster start'");
 	if (supervisor != 0 && status == CTL_DONE) /* the supervisor stops its nodes */
 		process_wait_end(supervisor, PROCESS_STOP_MS + 2000);
 	for (size_t i = 0; i < c->cfg.n_nodes && status == CTL_DONE; i++)
 		if (pids[i] != 0 && cluster_node_pid(c, nodes[i].id) == pids[i])
-			status = cluster_terminate(c, pids[i], "a node");
+			status = terminate_process(c, pids[i], "a node");
 	for (size_t i = 0; i < c->cfg.n_nodes && status == CTL_DONE; i++) {
 		char path[CLUSTER_PATH_MAX];
 
@@ -225,7 +226,7 @@ int cluster_restart_node(const struct cluster *c, const struct config_node *node
 	pid_t old = cluster_node_pid(c, node->id), supervisor = cluster_supervisor_pid(c);
 	struct rfs_err err = {0};
 
-	if (old != 0 && cluster_terminate(c, old, "the node") != CTL_DONE)
+	if (old != 0 && terminate_process(c, old, "the node") != CTL_DONE)
 		return CTL_REFUSED;
 	if (old != 0)
 		process_wait_end(old, PROCESS_STOP_MS);

@@ -25,8 +25,6 @@ int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *p
 /* Open the file NAME-ID.log in the data directory, to append messages. Error: -errno. */
 int cluster_open_log(const struct cluster *c, const char *name, raft_id id, struct rfs_err *err);
 
-/* Send SIGTERM to a process. If that fails, print an error about `what`; returns CTL_REFUSED. */
-int cluster_terminate(const struct cluster *c, pid_t pid, const char *what);
 /* Stop the supervisor and nodes of this machine. *n: how many nodes ran. Returns an exit code. */
 int cluster_stop_all(const struct cluster *c, size_t *n);
 /* Start a node, after stopping it if it runs. Sets *pid. Prints errors; returns an exit code. */

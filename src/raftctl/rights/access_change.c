@@ -1,7 +1,5 @@
 /* 'raftctl access grant', 'revoke' and 'reset': change the rules of a directory, print what is true
  * afterwards, and warn where that is not what the command seems to say. */
-#include "access.h"
-
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,6 +13,7 @@
 #include "../core/survey.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
+#include "rights.h"
 
 #define SURVEY_GRACE_MS 2000u /* how long to wait for other nodes after the first answer */
 #define WARNINGS_MAX    10u   /* of one kind */

@@ -1,10 +1,9 @@
 /* 'raftctl access list' and 'check': show the rules, and what follows from them. */
-#include "access.h"
-
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
 #include "../core/output.h"
+#include "rights.h"
 
 static json_t *subject_json(uint64_t id, struct fs_str name, enum access_level level)
 {

@@ -70,4 +70,29 @@ void rights_print_json(const struct rights *r, json_t *object);
 void rights_put_path(struct buf *b, struct fs_str path);
 void rights_json_set_path(json_t *object, const char *name, struct fs_str path);
 
+/* ---- the subcommands of 'raftctl access'; each returns an exit code ---- */
+
+/* access_change.c */
+int access_run_grant(struct rights *r);
+int access_run_revoke(struct rights *r);
+int access_run_reset(struct rights *r);
+
+/* access_show.c */
+int access_run_list(struct rights *r);
+int access_run_check(struct rights *r);
+
+/* Get the rules that count in the directory `path`, and all rules below it. Appends them to `cells`
+ * as a table, and returns them as a JSON array. */
+json_t *access_list_rules(const struct access_table *t, const char *path, struct buf *cells);
+/* Print a line such as "web may read /app". `why` follows it. */
+void access_print_level(const struct subject *s, enum access_level level, const char *path,
+                        const char *why);
+/* The same as a JSON object. The path becomes its member `path_name`. */
+json_t *access_level_json(const struct subject *s, enum access_level level, const char *path_name,
+                          const char *path);
+
+/* cmd_access.c: get an operand of the command. These print errors. */
+int access_take_path(struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MAX + 1]);
+int access_take_level(const struct ctl *ctl, size_t operand, enum access_level *level);
+
 #endif
