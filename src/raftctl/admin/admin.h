@@ -5,7 +5,7 @@
 #include "../../roster/roster.h"
 #include "../core/ctl.h"
 
-/* Send a request to the leader, and print nothing. Returns the code and the `text` of client_admin_cb. */
+/* Send a request to the leader, and print nothing. Returns the code and `text` of client_admin_cb. */
 int ctl_admin_request(struct ctl *ctl, const struct wire_admin *what, char text[WIRE_TEXT_MAX]);
 /* Send a request to `node`, or to the leader if that is NULL, wait for the answer and print it.
  * Returns an exit code. */

@@ -49,10 +49,9 @@ static int read_token(struct joining *j, struct rfs_err *err)
 	if (strcmp(j->token, "-") != 0)
 		return 0;
 	f = j->token_file != NULL ? fopen(j->token_file, "re") : stdin;
-	if (f == stdin) {
+	if (f != NULL && j->token_file == NULL) {
 		found = fgets(j->line, sizeof(j->line), f);
-	} else if (f !=
-	           NULL) { /* a file may also have the command that `raftctl token` has printed */
+	} else if (f != NULL) { /* the file may have the whole command of `raftctl token` */
 		j->line[fread(j->line, 1, sizeof(j->line) - 1, f)] = '\0';
 		found = strstr(j->line, "raftfs1-");
 	}

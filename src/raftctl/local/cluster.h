@@ -43,8 +43,8 @@ bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES]
 /* cluster_start.c: the command 'raftctl cluster start'. */
 int cluster_start(const struct cluster *c);
 
-/* supervise.c: start nodes, and restart them after a crash, until SIGINT, SIGTERM or SIGHUP. Returns an exit
- * code. Closes the file descriptor `lock` (-1: none) as soon as supervisor.pid is written. */
+/* supervise.c: start nodes, and restart them after a crash, until SIGINT, SIGTERM or SIGHUP.
+ * Returns an exit code. Closes `lock` (-1: none) as soon as supervisor.pid is written. */
 int supervise(const struct cluster *c, const struct cluster_choice *choice, int lock);
 
 /* ---- node_settings.c ---- */
