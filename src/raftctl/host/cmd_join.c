@@ -62,8 +62,10 @@ static int read_token(struct joining *j, struct rfs_err *err)
 		(void)fclose(f);
 	if (rc != 0)
 		return rc;
-	j->token = found != NULL ? strtok_r(found, " \t\r\n\"'", &rest) : NULL;
-	return j->token != NULL ? 0 : rfs_err_set(err, RFS_ECONFIG, "%s contains no token", source);
+	if (found == NULL || (found = strtok_r(found, " \t\r\n\"'", &rest)) == NULL)
+		return rfs_err_set(err, RFS_ECONFIG, "%s contains no token", source);
+	j->token = found;
+	return 0;
 }
 
 /* Get the name of a given option that asks for something that only a node has; NULL: there is none. */
