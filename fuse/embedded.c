@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
+#include "../src/base/files.h"
 #include "../src/base/fsdir.h"
 
 int embedded_config(struct embedded *e, struct config *cfg, struct rfs_err *err)
@@ -34,25 +34,17 @@ int embedded_write_endpoint(const struct embedded *e, uint16_t port, struct rfs_
 	return fsdir_finish_file(f, temporary, e->endpoint_file, 0, err);
 }
 
-void embedded_remove_endpoint(const struct embedded *e)
-{
-	(void)unlink(e->endpoint_file);
-}
-
 int embedded_read_endpoint(const struct embedded *e, struct config *cfg, struct rfs_err *err)
 {
 	struct config_node *n = &cfg->nodes[0];
-	char line[CONFIG_HOST_MAX + 16] = "";
-	FILE *f = fopen(e->endpoint_file, "re");
+	char line[CONFIG_ENDPOINT_BYTES];
+	const int rc = (int)files_read_start(e->endpoint_file, line, sizeof(line));
 
-	if (f == NULL)
-		return rfs_err_set(err, -errno,
+	if (rc < 0)
+		return rfs_err_set(err, rc,
 		                   "another raftfs uses the data in %s, but its address cannot be "
 		                   "read from %s: %s",
-		                   e->dir, e->endpoint_file, strerror(errno));
-	if (fgets(line, sizeof(line), f) == NULL)
-		line[0] = '\0';
-	(void)fclose(f);
+		                   e->dir, e->endpoint_file, strerror(-rc));
 	line[strcspn(line, "\n")] = '\0';
 	if (config_parse_endpoint(line, n->host, &n->port) != 0)
 		return rfs_err_set(err, -EINVAL, "%s must contain HOST:PORT, but contains \"%s\"",

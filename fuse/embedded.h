@@ -14,9 +14,8 @@ struct embedded {
 /* Find or create the embedded node's data directory, and configure the node. 0 or -errno. */
 int embedded_config(struct embedded *e, struct config *cfg, struct rfs_err *err);
 
-/* Write the embedded node's address to its file, atomically; or remove this file. */
+/* Write the embedded node's address to its file, atomically. */
 int embedded_write_endpoint(const struct embedded *e, uint16_t port, struct rfs_err *err);
-void embedded_remove_endpoint(const struct embedded *e);
 
 /* Set cfg->nodes[0] to the address of the node that another process runs. 0 or -errno. */
 int embedded_read_endpoint(const struct embedded *e, struct config *cfg, struct rfs_err *err);

@@ -1,17 +1,17 @@
 /* Finds the directory to mount, mounts it, and checks that the mount answers. */
-#include "first_mount.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "predecessor.h"
 #include "../available/available.h"
+#include "../core/past_choice.h"
 #include "../daemon.h"
 #include "../probe.h"
+#include "program.h"
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
 #include "../../src/base/text.h"
+#include "../../src/model/etcd.h"
 
 #define RIGHTS_QUERY_MS 1000u /* the start does not wait longer to learn the host's rights */
 
@@ -55,34 +55,122 @@ static void on_probe(void *ctx, int result);
 static void on_root_found(void *ctx, const struct fs_result *res);
 static void start_root_lookup(struct program *p);
 
-static int start_probe(struct program *p)
+static void start_probe(struct program *p)
 {
 	struct rfs_err err = {0};
 
 	p->probe = probe_start(&p->loop, p->mountpoint, on_probe, p, &err);
-	return p->probe != NULL ? 0 : print_error(&err, EXIT_MOUNT);
+	if (p->probe == NULL)
+		program_stop(p, print_error(&err, EXIT_MOUNT));
 }
 
-static void on_point_found(void *ctx, const struct past_point *point, const struct rfs_err *why)
+static void send_request(struct program *p, struct fs_op op, client_cb cb)
+{
+	p->request = client_submit(p->client, &op, p->options.timeout_ms, cb, p);
+}
+
+/* ---- the point of -o at= ---- */
+
+static void use_point(struct program *p, uint64_t index)
+{
+	p->at = index;
+	start_root_lookup(p);
+}
+
+/* If the client has failed, as with RFS_ENOQUORUM, `why` has no message. */
+static void report_no_point(struct program *p, int code, const struct rfs_err *why)
+{
+	if (why->msg[0] == '\0') {
+		on_root_found(p, &(struct fs_result){.err = code});
+		return;
+	}
+	text_print(stderr, "raftfs: cannot mount -o at=%s: %s\n", p->options.at, why->msg);
+	program_stop(p, EXIT_MOUNT);
+}
+
+static void on_history_status(void *ctx, const struct fs_result *res)
 {
 	struct program *p = ctx;
+	struct rfs_err why = {0};
 
-	if (point != NULL) {
-		if (point->kind == PAST_PENDING)
-			log_warn(
-			        "-o at=%s is the present tree, which the history may not keep: "
-			        "after the next change of a busy file, calls can fail with ESTALE. "
-			        "To keep it, run 'raftctl snapshot create NAME', and mount NAME",
-			        p->options.at);
-		p->at = point->stamp.index;
-		start_root_lookup(p);
-	} else if (why->msg[0] != '\0') {
-		text_print(stderr, "raftfs: cannot mount -o at=%s: %s\n", p->options.at, why->msg);
-		program_stop(p, EXIT_MOUNT);
-	} else {
-		on_root_found(p, &(struct fs_result){.err = why->code});
-	}
+	p->request = NULL;
+	past_choice_explain(res, &why);
+	report_no_point(p, why.code, &why);
 }
+
+static void on_search_result(void *ctx, const struct fs_result *res)
+{
+	struct program *p = ctx;
+	struct rfs_err why = {0};
+	const int rc = exact_search_take(&p->search, res);
+
+	p->request = NULL;
+	if (rc == 1)
+		send_request(p, p->search.op, on_search_result);
+	else if (rc != 0 || p->search.at == 0)
+		report_no_point(p, rc != 0 ? rc : exact_search_explain(&p->search, &why), &why);
+	else
+		use_point(p, p->search.at);
+}
+
+/* A subdir= must be exact as a whole. Without one, each file is exact or fails on its own. */
+static void start_search(struct program *p)
+{
+	const char *subdir = p->options.subdir;
+
+	p->search = subdir != NULL
+	                    ? exact_search_key(&p->when, etcd_path_of(fs_str_of(subdir)), false)
+	                    : exact_search_each(&p->when);
+	if (subdir == NULL && p->when.by == PAST_BY_INDEX)
+		use_point(p, EXACT_BETWEEN | p->when.value);
+	else
+		send_request(p, p->search.op, on_search_result);
+}
+
+static void on_point_result(void *ctx, const struct fs_result *res)
+{
+	struct program *p = ctx;
+	struct rfs_err why = {0};
+	struct past_point found;
+	const int rc =
+	        past_choice_take(&p->when, client_protocol_version(p->client), res, &found, &why);
+
+	p->request = NULL;
+	if (rc == 0 && when_is_ahead(&p->when, &found))
+		log_warn("the time of -o at= lies in the future, so the mount shows the newest "
+		         "point");
+	if (rc == 0 && found.kind == PAST_PENDING)
+		log_warn("-o at=%s is the present tree, which the history may not keep: "
+		         "after the next change of a busy file, calls can fail with ESTALE. "
+		         "To keep it, run 'raftctl snapshot create NAME', and mount NAME",
+		         p->options.at);
+	if (res->err == RFS_ENOTKEPT)
+		send_request(p, (struct fs_op){.kind = FS_OP_PAST_LIST}, on_history_status);
+	else if (rc == 1)
+		start_search(p);
+	else if (rc != 0)
+		report_no_point(p, rc, &why);
+	else
+		use_point(p, found.stamp.index);
+}
+
+/* Every reply names the cluster's protocol version. */
+static void on_first_reply(void *ctx, const struct fs_result *res)
+{
+	struct program *p = ctx;
+	struct rfs_err why = {0};
+	int rc = res->err;
+
+	p->request = NULL;
+	if (rc == 0)
+		rc = past_choice_check_version(client_protocol_version(p->client), &why);
+	if (rc == 0)
+		send_request(p, when_find_op(&p->when), on_point_result);
+	else
+		report_no_point(p, rc, &why);
+}
+
+/* ---- the mount ---- */
 
 /* Find the directory to mount: the cluster's root, or that of -o subdir=. This happens before
  * mounting, because a mount whose cluster does not answer blocks every process that uses it. At
@@ -93,11 +181,10 @@ static void start_root_lookup(struct program *p)
 	const char *key = p->options.subdir != NULL ? p->options.subdir : "";
 	const struct fs_op op = {.kind = FS_OP_RESOLVE, .path = fs_str_of(key), .at = p->at};
 
-	if (p->options.at != NULL && p->at == 0) {
-		point_query_start(&p->point_query);
-		return;
-	}
-	p->root_lookup = client_submit(p->client, &op, p->options.timeout_ms, on_root_found, p);
+	if (p->options.at != NULL && p->at == 0)
+		send_request(p, (struct fs_op){.kind = FS_OP_STATFS}, on_first_reply);
+	else
+		send_request(p, op, on_root_found);
 }
 
 /* The cluster did not answer in time. Without --id, raftfs ends. With --id, it reports the problem
@@ -114,8 +201,8 @@ static void handle_no_quorum(struct program *p)
 		program_stop(p, EXIT_MOUNT);
 	else if (p->mount == NULL)
 		start_root_lookup(p);
-	else if (start_probe(p) != 0)
-		program_stop(p, EXIT_MOUNT);
+	else
+		start_probe(p);
 	p->waits_for_quorum = true;
 }
 
@@ -168,31 +255,22 @@ static void on_probe(void *ctx, int result)
 	p->probe = NULL;
 	if (program_is_revoked(p)) {
 		program_stop_because_revoked(p);
-		return;
-	}
-	if (is_refused_after_mounting(p)) {
+	} else if (is_refused_after_mounting(p)) {
 		report_refusal(p);
-		return;
-	}
-	if (result == -ETIMEDOUT && p->available != NULL) { /* the mount is not stale yet */
-		if (start_probe(p) != 0)
-			program_stop(p, EXIT_MOUNT);
-		return;
-	}
-	if (result == -ETIMEDOUT) {
+	} else if (result == -ETIMEDOUT && p->available != NULL) { /* the mount is not stale yet */
+		start_probe(p);
+	} else if (result == -ETIMEDOUT) {
 		handle_no_quorum(p);
-		return;
-	}
-	if (result != 0) {
+	} else if (result != 0) {
 		text_print(stderr, "raftfs: the mount at %s does not answer: %s\n", p->mountpoint,
 		           rfs_strerror(result));
 		program_stop(p, EXIT_MOUNT);
-		return;
+	} else {
+		check_rights_at_start(p);
 	}
-	check_rights_at_start(p);
 }
 
-static int start_mount(struct program *p)
+static void start_mount(struct program *p)
 {
 	const struct mount_settings settings = program_mount_settings(p);
 	struct rfs_err err = {0};
@@ -200,51 +278,42 @@ static int start_mount(struct program *p)
 	/* From now on, keep trying even if the cluster refuses this host. The mount works again
 	 * when somebody has corrected the configuration. */
 	client_set_fails_refused(p->client, false);
-	if (mount_start(&p->mount, &p->loop, p->client, &settings, &err) != 0)
-		return print_error(&err, EXIT_MOUNT);
+	if (mount_start(&p->mount, &p->loop, p->client, &settings, &err) != 0) {
+		program_stop(p, print_error(&err, EXIT_MOUNT));
+		return;
+	}
 	mountpoint_is_mounted();
 	predecessor_listen(p);
-	return start_probe(p);
+	start_probe(p);
 }
 
 /* raftfs does not create the directory of subdir=, because that would hide a misspelt name. */
 static void on_root_found(void *ctx, const struct fs_result *res)
 {
 	struct program *p = ctx;
-	int status;
 
-	p->root_lookup = NULL;
+	p->request = NULL;
 	if (res->err == RFS_ENOQUORUM) {
 		handle_no_quorum(p);
-		return;
-	}
-	if (res->err == RFS_EIDENTITY || res->err == RFS_EVERSION) {
+	} else if (res->err == RFS_EIDENTITY || res->err == RFS_EVERSION) {
 		report_refusal(p);
-		return;
-	}
-	if (res->err != 0 || !res->has_attr || !S_ISDIR(res->attr.mode)) {
+	} else if (res->err != 0 || !res->has_attr || !S_ISDIR(res->attr.mode)) {
 		program_report_bad_root(p, res);
-		return;
+	} else {
+		p->root = res->attr.ino;
+		start_mount(p);
 	}
-	p->root = res->attr.ino;
-	status = start_mount(p);
-	if (status != 0)
-		program_stop(p, status);
 }
 
-int first_mount_start(struct program *p)
+void first_mount_start(struct program *p)
 {
-	p->point_query =
-	        (struct point_query){p->client, p->options.timeout_ms, .done = on_point_found,
-	                             .ctx = p, .subdir = p->options.subdir};
 	if (p->options.at != NULL) /* options_parse() has checked the text */
-		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(),
-		                 &p->point_query.when);
+		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(), &p->when);
 	/* Do not wait for a quorum with read=available, or if this process runs a node and has no
 	 * subdir= or at= to look up. */
 	if (p->available != NULL ||
 	    (p->node != NULL && p->options.subdir == NULL && p->options.at == NULL))
-		return start_mount(p);
-	start_root_lookup(p);
-	return 0;
+		start_mount(p);
+	else
+		start_root_lookup(p);
 }

@@ -9,11 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include "first_mount.h"
-#include "restart.h"
+#include "program.h"
 #include "service.h"
 #include "standby.h"
-#include "successor.h"
 #include "../daemon.h"
 #include "../kernel_mount.h"
 #include "../notify/notifier.h"
@@ -53,7 +51,7 @@ static int run_loop(struct program *p)
 	} else if (status == 0 && p->inherited != NULL) {
 		status = restart_resume(p);
 	} else if (status == 0) {
-		status = first_mount_start(p);
+		first_mount_start(p);
 	}
 	if (status != 0)
 		program_stop(p, status);
@@ -172,12 +170,13 @@ static int check_configuration(struct program *p)
 int main(int argc, char **argv)
 {
 	static struct program p = {.root = FS_ROOT_INO, .takes_signal = restart_handle_signal};
+	const char *name = argc > 0 ? basename(argv[0]) : "";
 	struct rfs_err err = {0};
 	int status = 0;
 
-	if (program_has_name(argc, argv, NOTIFIER_NAME))
+	if (strcmp(name, NOTIFIER_NAME) == 0)
 		return notifier_main(argc, argv);
-	if (program_has_name(argc, argv, STANDBY_NAME))
+	if (strcmp(name, STANDBY_NAME) == 0)
 		return standby_main(argc, argv);
 	if (delegated_is_asked(argc, argv))
 		return delegated_main(argc, argv);

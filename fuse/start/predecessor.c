@@ -1,6 +1,5 @@
-/* Offers the mount to a new process, hands it over, and continues if that fails. */
-#include "predecessor.h"
-
+/* Offers the mount to a new process, hands it over, and continues if that fails
+ * (docs/internals/handover.md). */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -9,6 +8,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include "program.h"
 #include "takeover.h"
 #include "service.h"
 #include "standby.h"

@@ -11,8 +11,8 @@
 #include "../core/locks.h"
 #include "../core/going_back.h"
 #include "../daemon.h"
-#include "../mount_report.h"
 #include "../probe.h"
+#include "../../src/base/clock.h"
 #include "../../src/base/log.h"
 #include "../../src/base/text.h"
 #include "../../src/client/handover.h"
@@ -49,8 +49,8 @@ static void stop_next(void *ctx)
 		client_close(client, stop_next, p);
 	} else if (node != NULL) {
 		p->node = NULL;
-		if (p->has_endpoint_file)
-			embedded_remove_endpoint(&p->embedded);
+		if (p->is_embedded)
+			(void)unlink(p->embedded.endpoint_file);
 		node_stop(node, stop_next, p);
 	} else {
 		tls_keeper_stop(&p->client_keeper);
@@ -66,14 +66,13 @@ void program_stop(struct program *p, int status)
 	p->status = status;
 	if (p->ready) /* a successor that fails must leave its predecessor's mount stored */
 		service_discard();
-	if (p->root_lookup != NULL)
-		client_cancel(p->root_lookup);
-	p->root_lookup = NULL;
+	if (p->request != NULL)
+		client_cancel(p->request);
+	p->request = NULL;
 	if (p->probe != NULL)
 		probe_end(p->probe);
 	p->probe = NULL;
 	rights_query_cancel(&p->rights_query);
-	point_query_cancel(&p->point_query);
 	if (p->available != NULL)
 		available_freeze(p->available);
 	stop_next(p);
@@ -223,16 +222,9 @@ static void on_revocation(void *ctx)
 
 /* ---- starting ---- */
 
-bool program_has_name(int argc, char **argv, const char *name)
-{
-	const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
-
-	return argc > 0 && strcmp(slash != NULL ? slash + 1 : argv[0], name) == 0;
-}
-
 int program_parse_arguments(struct program *p, int argc, char **argv, struct rfs_err *err)
 {
-	const bool is_helper = program_has_name(argc, argv, "mount.raftfs");
+	const bool is_helper = argc > 0 && strcmp(basename(argv[0]), "mount.raftfs") == 0;
 
 	buf_clear(&p->args);
 	for (int i = 0; i < argc; i++)
@@ -350,8 +342,28 @@ int program_start_node(struct program *p)
 		return 0;
 	p->config.nodes[0].port = node_port(p->node);
 	rc = embedded_write_endpoint(&p->embedded, p->config.nodes[0].port, &err);
-	p->has_endpoint_file = rc == 0;
 	return rc == 0 ? 0 : print_error(&err, EXIT_MOUNT);
+}
+
+/* Describe the mount to its client, which reports it to the nodes for `raftctl status`. */
+static void report_mount(const struct program *p)
+{
+	static uint64_t run;
+	struct wire_mount m = {.version = RAFTFS_VERSION};
+	const size_t size = sizeof(m.mount_point);
+
+	if (run == 0)
+		run = clock_random_u64();
+	m.run = run;
+	(void)gethostname(m.hostname, sizeof(m.hostname) - 1);
+	if ((size_t)snprintf(m.mount_point, size, "%s", p->mountpoint) >= size)
+		memcpy(m.mount_point + size - sizeof("..."), "...", sizeof("..."));
+	if (p->available != NULL) {
+		m.state = available_state(p->available).stale ? WIRE_MOUNT_STALE : WIRE_MOUNT_OK;
+		m.fallback =
+		        available_has_copy(p->available) ? WIRE_FALLBACK_COPY : WIRE_FALLBACK_NODE;
+	}
+	client_set_mount(p->client, &m);
 }
 
 static void on_available_change(void *ctx)
@@ -361,7 +373,7 @@ static void on_available_change(void *ctx)
 	if (p->mount == NULL) /* a successor has not got the mount yet */
 		return;
 	mount_update_available(p->mount);
-	mount_report(p->client, p->mountpoint, p->available);
+	report_mount(p);
 }
 
 static int start_available(struct program *p, const struct client_opts *client_opts)
@@ -441,7 +453,7 @@ int program_adopt_mount(struct program *p, int device, const struct saved_mount 
 void program_become_ready(struct program *p)
 {
 	p->ready = true;
-	mount_report(p->client, p->mountpoint, p->available);
+	report_mount(p);
 	service_become_ready(&(struct standby_owner){&p->loop, p->mountpoint, &p->args}, p->mount,
 	                     p->inherited != NULL);
 	log_set_level(p->options.level);

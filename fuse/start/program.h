@@ -18,7 +18,7 @@
 #include "../mount.h"
 #include "../mountpoint.h"
 #include "../own_rights.h"
-#include "../point_query.h"
+#include "../../src/model/exact.h"
 #include "../../src/tls/keeper.h"
 
 enum {
@@ -34,9 +34,8 @@ struct program {
 	struct mount_options options;
 	struct config config;
 	struct embedded embedded;
-	bool is_embedded;       /* there is no cluster file */
-	bool has_endpoint_file; /* this process runs the embedded node */
-	bool runs_node;         /* also while it is stopped for a successor */
+	bool is_embedded; /* there is no cluster file */
+	bool runs_node;   /* also while it is stopped for a successor */
 	char mountpoint[MOUNTPOINT_PATH_MAX];
 
 	/* For a successor that uses the same arguments: */
@@ -48,16 +47,17 @@ struct program {
 	bool (*takes_signal)(struct program *p, int number); /* true: the signal stops nothing */
 	struct tls_keeper node_keeper, client_keeper;        /* certificates */
 	struct rights_query rights_query;
-	struct point_query point_query;
+	struct when when; /* of -o at= */
+	struct exact_search search;
 	struct probe *probe; /* NULL: no check is running */
 	struct node *node;
 	struct client *client;
 	struct available *available; /* NULL: without read=available */
 	struct mount *mount;
-	struct client_req *root_lookup; /* unanswered request, or NULL */
-	uint64_t root;                  /* the inode to mount */
-	uint64_t at;                    /* the point of -o at=; 0: none, or not found yet */
-	bool ready;                     /* the mount has answered */
+	struct client_req *request; /* for `root` or `at`; NULL: none is unanswered */
+	uint64_t root;              /* the inode to mount */
+	uint64_t at;                /* the point of -o at=; 0: none, or not found yet */
+	bool ready;                 /* the mount has answered */
 	bool ending;
 	bool waits_for_quorum; /* in the background */
 	int status;            /* exit code */
@@ -91,7 +91,6 @@ void program_become_ready(struct program *p);
 int program_load_client_certificate(const struct program *p, struct tls_context **tls,
                                     struct rfs_err *err);
 bool program_is_revoked(const struct program *p);
-bool program_has_name(int argc, char **argv, const char *name); /* by argv[0] */
 
 /* ---- stopping ---- */
 
@@ -110,5 +109,37 @@ void program_stop_because_revoked(struct program *p);
 void program_report_closed_subdir(struct program *p); /* this host may read nothing in subdir= */
 /* The path to mount cannot be looked up, or is not a directory. `ctx` is the program. */
 void program_report_bad_root(void *ctx, const struct fs_result *res);
+
+/* ---- first_mount.c ---- */
+
+/* Make a new mount, once the client runs. program_become_ready() or program_stop() follows. */
+void first_mount_start(struct program *p);
+
+/* ---- successor.c ---- */
+
+/* Ask the process that serves the mountpoint for its offer, and set p->inherited. If the command line
+ * names no cluster, node or option, replace p->options by those of that process. */
+int successor_find_mount(struct program *p);
+/* When the cluster file is loaded: refuse options that the mount cannot change. */
+int successor_check_options(struct program *p);
+/* Once the client runs: take the mount over. After an error the process exits, perhaps later. */
+void successor_start(struct program *p);
+/* After program_adopt_mount(), and in the same event: serve the mount, and become ready. */
+void successor_serve(struct program *p);
+
+/* ---- predecessor.c ---- */
+
+/* Once p->mount exists: wait for a successor. If one takes the mount over, the process exits with 0
+ * inside the event loop. This does not keep the loop running. A failure is only logged. */
+void predecessor_listen(struct program *p);
+
+/* ---- restart.c ---- */
+
+/* If this signal asks for a restart, return true: the process then stores the mount and exits. */
+bool restart_handle_signal(struct program *p, int number);
+/* If an earlier process has left a mount that this one can continue, set p->mountpoint and
+ * p->inherited, and return true. Until restart_resume(), calls in that mount wait. */
+bool restart_find_mount(struct program *p);
+int restart_resume(struct program *p); /* serves that mount; the client must have started */
 
 #endif

@@ -10,7 +10,7 @@
  *     FUSE_NOTIFY_RESEND, because that needs Linux 6.9, and a change could be made twice.
  *     If it has room, the keeper also has the device itself, which the next process closes after it has
  *     answered the lookups (../crash_journal.h).
- *   - For a restart (restart.h), it gets the device itself and the whole state.
+ *   - For a restart (restart.c), it gets the device itself and the whole state.
  *
  * The next process first takes them from the keeper. If it then fails, the mount is dead, and a later
  * process mounts on top of it (mountpoint.h). */
