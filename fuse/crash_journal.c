@@ -36,8 +36,9 @@ static void choose_next_slot(struct crash_journal *j, const struct mount *m)
 	}
 }
 
-int crash_journal_start(struct crash_journal *j, const struct mount *m)
+int crash_journal_start(const struct mount *m)
 {
+	struct crash_journal *j = &linux_mount_of(m)->journal;
 	void *memory = MAP_FAILED;
 	int rc;
 
@@ -134,9 +135,9 @@ static bool is_unanswered(int device, uint64_t unique)
 	return write(device, &reply, sizeof(reply)) >= 0;
 }
 
-void crash_journal_resume(struct crash_journal *j, struct mount *m, struct fuse_session *session,
-                          int old_journal, int old_device)
+void crash_journal_resume(struct mount *m, int old_journal, int old_device)
 {
+	struct crash_journal *j = &linux_mount_of(m)->journal;
 	struct journal_slot s;
 
 	j->old_device = old_device;
@@ -146,7 +147,7 @@ void crash_journal_resume(struct crash_journal *j, struct mount *m, struct fuse_
 		if (!is_lookup(&s) || !is_unanswered(old_device, s.head.unique))
 			continue;
 		j->n_old++;
-		messages_process(m, session, &s, s.head.len);
+		messages_process(m, linux_mount_of(m)->session, &s, s.head.len);
 	}
 	(void)close(old_journal);
 	end_old_lookup(j);

@@ -7,18 +7,10 @@
 #define RFS_FUSE_CRASH_JOURNAL_H
 
 #include <sys/uio.h>
-#include "core/mount_state.h"
-
-struct crash_journal {
-	struct journal_slot *slots; /* NULL: there is no journal */
-	int fd;                     /* of their memory */
-	unsigned next;
-	unsigned n_old; /* unanswered lookups of a dead process; 0: `old_device` is not open */
-	int old_device;
-};
+#include "linux_mount.h"
 
 /* Start the journal of `m`, unless it exists. Returns its descriptor, which it keeps, or -errno. */
-int crash_journal_start(struct crash_journal *j, const struct mount *m);
+int crash_journal_start(const struct mount *m);
 void crash_journal_free(struct crash_journal *j);
 
 /* Read a request like read(2), and keep it if it is a lookup. */
@@ -34,7 +26,6 @@ void crash_journal_note_notified(struct crash_journal *j, uint64_t index);
 uint64_t crash_journal_notified(int old_journal);
 
 /* After a crash: start the unanswered lookups of the dead process again. Takes both descriptors. */
-void crash_journal_resume(struct crash_journal *j, struct mount *m, struct fuse_session *session,
-                          int old_journal, int old_device);
+void crash_journal_resume(struct mount *m, int old_journal, int old_device);
 
 #endif

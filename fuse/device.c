@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "core/messages.h"
+#include "crash_journal.h"
 #include "reply_deadline.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"

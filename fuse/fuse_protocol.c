@@ -13,7 +13,9 @@
 #include <unistd.h>
 #include "core/messages.h"
 #include "core/ops.h"
+#include "crash_journal.h"
 #include "device.h"
+#include "../src/base/files.h"
 #include "../src/base/log.h"
 
 /* Since Linux 6.6: files that are open for direct I/O can be mapped shared. */
@@ -28,13 +30,6 @@
 
 /* Since Linux 6.1. */
 #define FUSE_TMPFILE_OPCODE 51u
-
-/* Since Linux 6.18: FUSE_NOTIFY_PRUNE and struct fuse_notify_prune_out. */
-#define NOTIFY_PRUNE_CODE 9
-struct prune_header {
-	uint32_t count, padding;
-	uint64_t spare;
-};
 
 #define PAGE_LIMIT_FILE "/proc/sys/fs/fuse/max_pages_limit"
 #define PAGES_DEFAULT   256u
@@ -51,13 +46,10 @@ static bool write_page_limit(unsigned limit)
 
 void protocol_raise_page_limit(struct fuse_protocol *p)
 {
-	FILE *f = fopen(PAGE_LIMIT_FILE, "re");
-	unsigned limit = PAGES_DEFAULT;
-	/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote this text */
-	bool has_limit = f != NULL && fscanf(f, "%u", &limit) == 1;
+	char text[16];
+	const bool has_limit = files_read_start(PAGE_LIMIT_FILE, text, sizeof(text)) > 0;
+	const unsigned limit = has_limit ? (unsigned)strtoul(text, NULL, 10) : PAGES_DEFAULT;
 
-	if (f != NULL)
-		(void)fclose(f);
 	p->pages = limit < PROTOCOL_PAGES_MAX ? limit : PROTOCOL_PAGES_MAX;
 	if (!has_limit || limit >= PROTOCOL_PAGES_MAX) /* Before Linux 6.12 it is always 256. */
 		return;
@@ -86,8 +78,10 @@ static unsigned choose_acl_features(struct fuse_protocol *p, const struct fuse_c
 	return needed;
 }
 
-void protocol_choose_features(struct fuse_protocol *p, struct fuse_conn_info *conn)
+void protocol_on_init(void *userdata, struct fuse_conn_info *conn)
 {
+	struct linux_mount *m = linux_mount_of(userdata);
+	struct fuse_protocol *p = &m->protocol;
 	const unsigned wanted = FUSE_CAP_ASYNC_READ | FUSE_CAP_ATOMIC_O_TRUNC |
 	                        FUSE_CAP_AUTO_INVAL_DATA | FUSE_CAP_PARALLEL_DIROPS |
 	                        FUSE_CAP_EXPORT_SUPPORT | FUSE_CAP_POSIX_LOCKS |
@@ -105,6 +99,9 @@ void protocol_choose_features(struct fuse_protocol *p, struct fuse_conn_info *co
 	conn->max_background = BACKGROUND_MAX;
 	conn->congestion_threshold = CONGESTION_AT;
 	conn->time_gran = 1;
+	m->core.kernel_refuses_mappings = (p->offered & FUSE_DIRECT_IO_ALLOW_MMAP) == 0;
+	if (p->acl)
+		ops_learn_root_acl(&m->core);
 }
 
 /* Store the INIT request, and the features that the kernel offers in it. */
@@ -235,24 +232,8 @@ int protocol_install(struct fuse_session *se, int device)
 	return fuse_session_custom_io(se, &io, device);
 }
 
-bool protocol_maps_direct_files(const struct fuse_protocol *p)
-{
-	return (p->offered & FUSE_DIRECT_IO_ALLOW_MMAP) != 0;
-}
-
 /* Linux has done so since 5.8, and offers this unrelated flag since 5.11. */
 bool protocol_orders_attributes(const struct fuse_protocol *p)
 {
 	return (p->offered & FUSE_HANDLE_KILLPRIV_V2) != 0;
-}
-
-bool protocol_prune(struct fuse_session *se, const struct buf *inos)
-{
-	struct prune_header prune = {.count = (uint32_t)(inos->len / sizeof(uint64_t))};
-	struct fuse_out_header head = {.len = (uint32_t)(sizeof(head) + sizeof(prune) + inos->len),
-	                               .error = NOTIFY_PRUNE_CODE};
-	const struct iovec iov[] = {
-	        {&head, sizeof(head)}, {&prune, sizeof(prune)}, {inos->data, inos->len}};
-
-	return writev(fuse_session_fd(se), iov, 3) >= 0;
 }

@@ -13,8 +13,8 @@
 /* Before mounting: raise the system's limit for the size of FUSE requests if it is too low. */
 void protocol_raise_page_limit(struct fuse_protocol *p);
 
-/* In libfuse's init callback: choose the features of the session. */
-void protocol_choose_features(struct fuse_protocol *p, struct fuse_conn_info *conn);
+/* libfuse's init callback: choose the features of the session. */
+void protocol_on_init(void *userdata, struct fuse_conn_info *conn);
 
 /* Called after mounting: from now on, convert the FUSE messages that libfuse does not know. */
 int protocol_install(struct fuse_session *se, int device);
@@ -24,18 +24,7 @@ int protocol_install(struct fuse_session *se, int device);
 bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t n);
 void protocol_repeat_init(struct linux_mount *m);
 
-/* Whether files that are open for direct I/O can be mapped shared. */
-bool protocol_maps_direct_files(const struct fuse_protocol *p);
-
 /* Whether the kernel ignores the attributes in a reply that an invalidation has overtaken. */
 bool protocol_orders_attributes(const struct fuse_protocol *p);
-
-/* Ask the kernel to drop the inodes `inos` (an array of uint64_t) from its cache, with their names,
- * unless processes use them. False: the kernel is older than Linux 6.18.
- *
- * This never waits for other requests. Rejected: invalidating names, which also works with older
- * kernels. That call waits for the directory's lock, and if raftfs is killed meanwhile, it can never
- * end. It can also hit a newer file of the same name, and detach what is mounted there. */
-bool protocol_prune(struct fuse_session *se, const struct buf *inos);
 
 #endif

@@ -4,7 +4,6 @@
 
 #include <uv.h>
 #include "core/mount_state.h"
-#include "crash_journal.h"
 
 struct available;
 struct linux_mount;
@@ -46,6 +45,15 @@ struct submounts {
 	struct buf paths; /* from the top of this mount, each with a NUL at its end */
 	uint64_t scanned_ms;
 	char device[24]; /* of this mount, as "MAJOR:MINOR"; empty: not known yet */
+};
+
+/* See crash_journal.h. */
+struct crash_journal {
+	struct journal_slot *slots; /* NULL: there is no journal */
+	int fd;                     /* of their memory */
+	unsigned next;
+	unsigned n_old; /* unanswered lookups of a dead process; 0: `old_device` is not open */
+	int old_device;
 };
 
 struct linux_mount {

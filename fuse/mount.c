@@ -11,15 +11,15 @@
 #include <unistd.h>
 #include "available/available.h"
 #include "proc/processes.h"
+#include "crash_journal.h"
+#include "older/inherited_names.h"
 #include "core/core.h"
 #include "core/kernel_cache.h"
-#include "core/ops.h"
 #include "core/request.h"
 #include "core/resume.h"
 #include "core/saved_core.h"
 #include "device.h"
 #include "fuse_protocol.h"
-#include "inherited_names.h"
 #include "kernel_mount.h"
 #include "mountpoint.h"
 #include "notify/notify.h"
@@ -42,29 +42,16 @@ __attribute__((format(printf, 2, 0))) static void on_libfuse_log(enum fuse_log_l
 {
 	static struct log_limit limit;
 	char line[sizeof(libfuse_message)];
-	size_t len;
 
 	(void)vsnprintf(line, sizeof(line), fmt, args);
-	len = strcspn(line, "\n");
-	line[len] = '\0';
-	if (level <= FUSE_LOG_WARNING)
-		(void)snprintf(libfuse_message, sizeof(libfuse_message), "%s", line);
+	line[strcspn(line, "\n")] = '\0';
 	if (level <= FUSE_LOG_WARNING) {
+		(void)snprintf(libfuse_message, sizeof(libfuse_message), "%s", line);
 		if (log_limit_allows(&limit, "warnings of libfuse"))
 			log_warn("%s", line);
-	} else if (len > 0) {
+	} else if (line[0] != '\0') {
 		log_debug("%s", line);
 	}
-}
-
-static void op_init(void *userdata, struct fuse_conn_info *conn)
-{
-	struct linux_mount *m = linux_mount_of(userdata);
-
-	protocol_choose_features(&m->protocol, conn);
-	m->core.kernel_refuses_mappings = !protocol_maps_direct_files(&m->protocol);
-	if (m->core.options->acl)
-		ops_learn_root_acl(&m->core);
 }
 
 /* ---- stopping ---- */
@@ -251,7 +238,7 @@ static int create_session(struct linux_mount *m, const struct kernel_mount *kern
 
 	fuse_set_log_func(on_libfuse_log);
 	libfuse_message[0] = '\0';
-	ops.init = op_init;
+	ops.init = protocol_on_init;
 	if (kernel->options->notify)
 		notify_wrap_operations(&ops);
 	m->session = fuse_session_new(&args, &ops, sizeof(ops), m);
@@ -408,18 +395,6 @@ void mount_serve(struct mount *core)
 int mount_device(const struct mount *m)
 {
 	return fuse_session_fd(linux_mount_of(m)->session);
-}
-
-int mount_crash_journal(const struct mount *m)
-{
-	return crash_journal_start(&linux_mount_of(m)->journal, m);
-}
-
-void mount_resume_lookups(struct mount *core, int old_journal, int old_device)
-{
-	struct linux_mount *m = linux_mount_of(core);
-
-	crash_journal_resume(&m->journal, core, m->session, old_journal, old_device);
 }
 
 static void begin_saving(const struct linux_mount *m, struct buf *state)

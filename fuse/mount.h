@@ -9,7 +9,7 @@
  *   start/             the program raftfs: starts a node, the client and the mount
  *   mount.c            mounts and unmounts
  *   saved_mount.c      describes the mount for the next process; memory_file.c carries that
- *   inherited_names.c  waits for the names that release 0.2.0 has left in the kernel
+ *   older/             only for a takeover from release 0.2.0
  *   shell.c            gives the core its clocks and timers, and passes on its questions
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
@@ -17,7 +17,7 @@
  *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
  *   device.c           reads requests from /dev/fuse, and writes replies
  *   reply_deadline.c   takes the timeouts out of a reply that is written too late
- *   page_cache.c       sends the messages that change the kernel's pages
+ *   page_cache.c       sends the messages that change the kernel's pages and inodes
  *   crash_journal.c    keeps lookups and the position of -o notify for the process after a crash
  *   proc/              asks /proc about other processes; see proc/files.h
  *   linux_mount.h      the state of the shell
@@ -120,9 +120,6 @@ void mount_save(const struct mount *m, struct buf *state);
 /* The same without files, locks and session. False: the kernel has not begun the session yet. */
 bool mount_save_connection(const struct mount *m, struct buf *state);
 int mount_device(const struct mount *m); /* the descriptor of /dev/fuse */
-/* These two call crash_journal_start() and crash_journal_resume(). */
-int mount_crash_journal(const struct mount *m);
-void mount_resume_lookups(struct mount *m, int old_journal, int old_device);
 
 /* Like mount_start(), but continue a saved mount, and take its `device`. Neither the kernel nor the
  * cluster notices that before mount_serve(), which must follow in the same event unless the process

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../src/base/fsdir.h"
 #include "../src/base/mountinfo.h"
 #include "../src/base/subprocess.h"
 
@@ -81,27 +83,18 @@ int mountpoint_detach(const char *path, int mount_id)
 /* Like realpath(3), but also works for the path of a dead mount. */
 static int resolve_path(const char *path, char resolved[MOUNTPOINT_PATH_MAX], struct rfs_err *err)
 {
-	char copy[MOUNTPOINT_PATH_MAX], parent[PATH_MAX], *slash;
-	size_t len = strlen(path);
+	char copy[MOUNTPOINT_PATH_MAX], parent[PATH_MAX];
 
-	if (len >= sizeof(copy))
+	if (fsdir_parent(path, copy) != 0)
 		return rfs_err_set(err, -ENAMETOOLONG, "the mountpoint's path is too long");
 	if (realpath(path, resolved) != NULL)
 		return 0;
-	if (errno != ENOTCONN && errno != ECONNABORTED)
+	if ((errno != ENOTCONN && errno != ECONNABORTED) || realpath(copy, parent) == NULL)
 		return rfs_err_set(err, -errno, "cannot use the mountpoint %s: %s", path,
 		                   strerror(errno));
-	memcpy(copy, path, len + 1);
-	while (len > 1 && copy[len - 1] == '/')
-		copy[--len] = '\0';
-	slash = strrchr(copy, '/');
-	if (slash != NULL)
-		*slash = '\0';
-	if (realpath(slash == NULL ? "." : slash == copy ? "/" : copy, parent) == NULL)
-		return rfs_err_set(err, -errno, "cannot use the mountpoint %s: %s", path,
-		                   strerror(errno));
+	(void)snprintf(copy, sizeof(copy), "%s", path);
 	if (snprintf(resolved, MOUNTPOINT_PATH_MAX, "%s/%s", strcmp(parent, "/") == 0 ? "" : parent,
-	             slash == NULL ? copy : slash + 1) >= MOUNTPOINT_PATH_MAX)
+	             basename(copy)) >= MOUNTPOINT_PATH_MAX)
 		return rfs_err_set(err, -ENAMETOOLONG, "the mountpoint's path is too long");
 	return 0;
 }

@@ -9,28 +9,41 @@
 #include <uv.h>
 #include "proc/processes.h"
 
-/* `missing`: so many more bytes belong to the message, but the kernel cannot read them. */
-static bool notify(int fd, enum fuse_notify_code code, void *body, size_t len, size_t missing)
+/* Since Linux 6.18: FUSE_NOTIFY_PRUNE and struct fuse_notify_prune_out. */
+#define NOTIFY_PRUNE_CODE 9
+struct prune_header {
+	uint32_t count, padding;
+	uint64_t spare;
+};
+
+static bool notify(int fd, int code, void *body, size_t len, void *data, size_t data_len)
 {
-	struct fuse_out_header head = {.len = (uint32_t)(sizeof(head) + len + missing),
-	                               .error = (int)code};
-	const struct iovec iov[] = {{&head, sizeof(head)}, {body, len}, {NULL, missing}};
+	struct fuse_out_header head = {.len = (uint32_t)(sizeof(head) + len + data_len),
+	                               .error = code};
+	const struct iovec iov[] = {{&head, sizeof(head)}, {body, len}, {data, data_len}};
 
 	return writev(fd, iov, 3) >= 0;
+}
+
+bool page_cache_prune(int fd, const struct buf *inos)
+{
+	struct prune_header prune = {.count = (uint32_t)(inos->len / sizeof(uint64_t))};
+
+	return notify(fd, NOTIFY_PRUNE_CODE, &prune, sizeof(prune), inos->data, inos->len);
 }
 
 void page_cache_remove(int fd, uint64_t ino)
 {
 	struct fuse_notify_inval_inode_out inval = {.ino = ino};
 
-	(void)notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), 0);
+	(void)notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), NULL, 0);
 }
 
 bool page_cache_expire_attributes(int fd, uint64_t ino)
 {
 	struct fuse_notify_inval_inode_out inval = {.ino = ino, .off = -1};
 
-	return notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), 0);
+	return notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), NULL, 0);
 }
 
 struct growth {
@@ -50,7 +63,7 @@ static void *store_last_byte(void *arg)
 
 	g->tid = gettid();
 	uv_sem_post(&g->started);
-	(void)notify(fd, FUSE_NOTIFY_STORE, &last_byte, sizeof(last_byte), 1);
+	(void)notify(fd, FUSE_NOTIFY_STORE, &last_byte, sizeof(last_byte), NULL, 1);
 	return NULL;
 }
 

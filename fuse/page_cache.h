@@ -1,10 +1,11 @@
-/* Messages that change the kernel's pages of a file. `fd` is /dev/fuse. They have no result: they
- * fail only if the kernel has forgotten the inode, and so has no pages of it. */
+/* Messages that change the kernel's pages and inodes. `fd` is /dev/fuse. Those without a result fail
+ * only if the kernel has forgotten the inode, and so has no pages of it. */
 #ifndef RFS_FUSE_PAGE_CACHE_H
 #define RFS_FUSE_PAGE_CACHE_H
 
 #include <stdbool.h>
 #include <stdint.h>
+#include "../src/base/buf.h"
 
 /* Remove all pages. Not for the event loop: the kernel may need replies before this returns. */
 void page_cache_remove(int fd, uint64_t ino);
@@ -15,5 +16,13 @@ void page_cache_grow(int fd, uint64_t ino, uint64_t size);
 
 /* Expire only the attributes; see mount_kernel.expire_attributes(). */
 bool page_cache_expire_attributes(int fd, uint64_t ino);
+
+/* Ask the kernel to drop the inodes `inos` (an array of uint64_t) from its cache, with their names,
+ * unless processes use them. False: the kernel is older than Linux 6.18.
+ *
+ * This never waits for other requests. Rejected: invalidating names, which also works with older
+ * kernels. That call waits for the directory's lock, and if raftfs is killed meanwhile, it can never
+ * end. It can also hit a newer file of the same name, and detach what is mounted there. */
+bool page_cache_prune(int fd, const struct buf *inos);
 
 #endif

@@ -101,7 +101,7 @@ static void grow_file(struct mount *m, uint64_t ino, uint64_t size)
 
 static bool prune_inodes(struct mount *m, const struct buf *inos)
 {
-	return protocol_prune(linux_mount_of(m)->session, inos);
+	return page_cache_prune(fuse_session_fd(linux_mount_of(m)->session), inos);
 }
 
 static bool has_submounts(struct mount *m, uint64_t parent, const char *name)

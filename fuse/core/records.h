@@ -34,7 +34,7 @@ enum record_kind {
 	RECORD_REQUESTS = 19,           /* bytes; see resume.h */
 	RECORD_CLIENT = 20,             /* bytes; see client/handover.h. This is the last record. */
 	RECORD_TIMED_REPLY = 21,        /* struct timed_reply */
-	RECORD_HELD_REPLIES = 22,       /* bytes; only from 0.2.0: fuse/inherited_names.h */
+	RECORD_HELD_REPLIES = 22,       /* bytes; only from 0.2.0: fuse/older/inherited_names.h */
 };
 
 struct saved_bytes {

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <utlist.h>
+#include "../crash_journal.h"
 #include "closes.h"
 #include "../core/handle.h"
 #include "../core/lost_inodes.h"

@@ -120,7 +120,7 @@ int restart_resume(struct program *p)
 	}
 	successor_serve(p);
 	if (left.fds[SERVICE_OLD_DEVICE] >= 0)
-		mount_resume_lookups(p->mount, left.fds[SERVICE_JOURNAL],
+		crash_journal_resume(p->mount, left.fds[SERVICE_JOURNAL],
 		                     left.fds[SERVICE_OLD_DEVICE]);
 	memory_file_unmap(&left.map);
 	return 0;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "../crash_journal.h"
 #include "../memory_file.h"
 #include "../mountpoint.h"
 #include "../proc/processes.h"
@@ -98,7 +99,7 @@ static bool keeper_has_room_for_all(void)
 void service_store_for_crash(void)
 {
 	int clone = clone_device(mount_device(served)), rc = clone;
-	const int journal = keeper_has_room_for_all() ? mount_crash_journal(served) : -1;
+	const int journal = keeper_has_room_for_all() ? crash_journal_start(served) : -1;
 	struct buf state = {0};
 
 	if (clone >= 0) {

@@ -13,7 +13,7 @@
 #include "../../fuse/core/records.h"
 #include "../../fuse/core/resume.h"
 #include "../../fuse/core/saved_core.h"
-#include "../../fuse/inherited_names.h"
+#include "../../fuse/older/inherited_names.h"
 #include "../../fuse/saved_mount.h"
 #include "../../src/base/clock.h"
 #include "../../src/base/mem.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <uv.h>
-#include "core/kernel_cache.h"
+#include "../core/kernel_cache.h"
 
 /* kernel_cache_check() finds out when the last timeout has begun, but assumes a shorter one. */
 static void await_expiry(struct mount *m)

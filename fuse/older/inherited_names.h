@@ -1,10 +1,10 @@
 /* A takeover from release 0.2.0 with read=local. That release lets the kernel keep names and attributes
  * for 100 ms without a cache lease. While the kernel has a changed name, it delays replies with newer data, and
  * hands them over (mount.inherited_replies). */
-#ifndef RFS_FUSE_INHERITED_NAMES_H
-#define RFS_FUSE_INHERITED_NAMES_H
+#ifndef RFS_FUSE_OLDER_INHERITED_NAMES_H
+#define RFS_FUSE_OLDER_INHERITED_NAMES_H
 
-#include "core/mount_state.h"
+#include "../core/mount_state.h"
 
 #define INHERITED_NAMES_MS 100u
 
