@@ -5,7 +5,7 @@
  *   available.c   chooses the source, and says where each request must go; request.c sends it
  *   quorum.c      finds out whether a quorum answers
  *   saver.c       keeps the saved copy current; fetch.c reads one inode from the cluster
- *   rights_monitor.c  follows the host's rights; copy_rights.c applies them to the saved copy
+ *   copy_rights.c removes from the saved copy what the host may not read
  *   copy.c        the saved copy in memory; copy_file.c stores it on disk
  *
  * Thread: the event loop's. */

@@ -316,7 +316,6 @@ void copy_update_add(struct copy_update *update, struct copy_inode *n)
 {
 	shrink_buffer(&n->content);
 	LL_PREPEND(update->inodes, n);
-	update->n_inodes++;
 }
 
 static struct copy_inode *take_from_update(struct copy_update *update)
@@ -324,7 +323,6 @@ static struct copy_inode *take_from_update(struct copy_update *update)
 	struct copy_inode *n = update->inodes;
 
 	update->inodes = n->next;
-	update->n_inodes--;
 	return n;
 }
 

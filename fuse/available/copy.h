@@ -47,7 +47,6 @@ struct copy_inode {
 /* Inodes that become part of the copy together. All zeros is an empty update. */
 struct copy_update {
 	struct copy_inode *inodes;
-	size_t n_inodes;
 	uint64_t root, index; /* see struct copy */
 };
 

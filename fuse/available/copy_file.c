@@ -89,10 +89,11 @@ static int lock_dir(struct copy_file *f, unsigned tries, struct rfs_err *err)
 	return 0;
 }
 
-int copy_file_inherit(struct copy_file **out, const char *dir, const struct copy_origin *origin,
-                      struct rfs_err *err)
+int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
+                   bool is_inherited, struct rfs_err *err)
 {
 	int rc = fsdir_make(dir, err);
+	struct copy_file *f;
 	DIR *opened;
 
 	if (rc != 0)
@@ -100,29 +101,15 @@ int copy_file_inherit(struct copy_file **out, const char *dir, const struct copy
 	opened = opendir(dir);
 	if (opened == NULL)
 		return rfs_err_set(err, -errno, "cannot open %s: %s", dir, rfs_strerror(-errno));
+	f = mem_alloc(sizeof(*f));
+	*f = (struct copy_file){.path = mem_strdup(dir),
+	                        .dir = opened,
+	                        .cluster = mem_strdup(origin->cluster),
+	                        .subdir = mem_strdup(origin->subdir),
+	                        .nodes = mem_strdup(origin->nodes)};
 	rc = make_private(opened, dir, err);
-	if (rc != 0) {
-		(void)closedir(opened);
-		return rc;
-	}
-	*out = mem_alloc(sizeof(**out));
-	**out = (struct copy_file){.path = mem_strdup(dir),
-	                           .dir = opened,
-	                           .cluster = mem_strdup(origin->cluster),
-	                           .subdir = mem_strdup(origin->subdir),
-	                           .nodes = mem_strdup(origin->nodes)};
-	return 0;
-}
-
-int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
-                   struct rfs_err *err)
-{
-	struct copy_file *f = NULL;
-	int rc = copy_file_inherit(&f, dir, origin, err);
-
-	if (f == NULL)
-		return rc;
-	rc = lock_dir(f, 1, err);
+	if (rc == 0 && !is_inherited)
+		rc = lock_dir(f, 1, err);
 	if (rc == 0)
 		*out = f;
 	else
@@ -185,11 +172,6 @@ static struct fs_str read_string(struct reader *r)
 	return r->bad ? FS_STR("") : (struct fs_str){p, len};
 }
 
-static bool is_same_string(struct fs_str a, struct fs_str b)
-{
-	return a.len == b.len && memcmp(a.p, b.p, a.len) == 0;
-}
-
 /* Move the first address of `list` to `address`. Returns false if there is none. */
 static bool next_address(struct fs_str *list, struct fs_str *address)
 {
@@ -208,7 +190,7 @@ static bool have_common_address(struct fs_str ours, struct fs_str theirs)
 
 	while (next_address(&ours, &a))
 		for (struct fs_str rest = theirs; next_address(&rest, &b);)
-			if (is_same_string(a, b))
+			if (fs_str_cmp(a, b) == 0)
 				return true;
 	return false;
 }
@@ -222,8 +204,8 @@ static int check_header(const struct copy_file *f, struct reader *r)
 	format = reader_u32(r);
 	if (format < FORMAT_MIN || format > FORMAT)
 		return RFS_EVERSION;
-	if (!is_same_string(fs_str_of(f->cluster), read_string(r)) ||
-	    !is_same_string(fs_str_of(f->subdir), read_string(r)) ||
+	if (fs_str_cmp(fs_str_of(f->cluster), read_string(r)) != 0 ||
+	    fs_str_cmp(fs_str_of(f->subdir), read_string(r)) != 0 ||
 	    !have_common_address(fs_str_of(f->nodes), read_string(r)))
 		return RFS_EIDENTITY;
 	return 0;
@@ -351,30 +333,19 @@ static void write_header(struct copy_file *f)
 	write_record(f);
 }
 
-static void begin_inode(struct copy_file *f, uint8_t kind, const struct copy_inode *n)
+static void write_inode(struct copy_file *f, const struct copy_inode *n, bool only_patch)
 {
-	buf_put_u8(&f->body, kind);
-	fs_attr_put(&f->body, &n->attr);
-	buf_put_u32(&f->body, n->flags);
-	put_string(&f->body, n->xattrs.data, n->xattrs.len);
-}
-
-static void write_inode(struct copy_file *f, const struct copy_inode *n)
-{
+	const struct buf *content = only_patch ? &n->patch : &n->content;
 	struct copy_listing_cursor at = copy_listing_seek(&n->listing, 0);
 	struct fs_dirent d;
 
-	begin_inode(f, RECORD_INODE, n);
-	buf_put(&f->body, n->content.data, n->content.len);
-	while (copy_listing_next(&at, &d))
+	buf_put_u8(&f->body, only_patch ? RECORD_PATCH : RECORD_INODE);
+	fs_attr_put(&f->body, &n->attr);
+	buf_put_u32(&f->body, n->flags);
+	put_string(&f->body, n->xattrs.data, n->xattrs.len);
+	buf_put(&f->body, content->data, content->len);
+	while (!only_patch && copy_listing_next(&at, &d))
 		fs_dirent_put(&f->body, &d);
-	write_record(f);
-}
-
-static void write_patch(struct copy_file *f, const struct copy_inode *n)
-{
-	begin_inode(f, RECORD_PATCH, n);
-	buf_put(&f->body, n->patch.data, n->patch.len);
 	write_record(f);
 }
 
@@ -406,7 +377,7 @@ static int write_new_file(struct copy_file *f, const struct copy *c)
 	f->out_error = 0;
 	write_header(f);
 	for (const struct copy_inode *n = c->inodes; n != NULL; n = n->hh.next)
-		write_inode(f, n);
+		write_inode(f, n, false);
 	rc = write_commit(f, c);
 	if (rc == 0 && (renameat(dir, NEW_FILE_NAME, dir, FILE_NAME) != 0 || fsync(dir) != 0))
 		rc = -errno;
@@ -421,10 +392,8 @@ static int append_update(struct copy_file *f, const struct copy *c, const uint64
 	for (size_t i = 0; i < n; i++) {
 		const struct copy_inode *inode = copy_find(c, changed[i]);
 
-		if (inode != NULL && inode->has_patch)
-			write_patch(f, inode);
-		else if (inode != NULL)
-			write_inode(f, inode);
+		if (inode != NULL)
+			write_inode(f, inode, inode->has_patch);
 	}
 	return write_commit(f, c);
 }

@@ -38,13 +38,12 @@ struct copy_origin {
 
 /* Create the directory `dir` if necessary, make it private, and lock it. Copies `origin`. Errors:
  * -EBUSY: another mount uses it; -EPERM: it belongs to another user, or it is not private and
- * contains other files; -errno. */
-int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
-                   struct rfs_err *err);
-/* The same, but the previous process of the mount may still have the lock. Loading does not need it.
+ * contains other files; -errno.
+ *
+ * `is_inherited`: the previous process of the mount may still have the lock. Loading does not need it.
  * Storing waits for it, and fails with -EBUSY after some seconds. */
-int copy_file_inherit(struct copy_file **out, const char *dir, const struct copy_origin *origin,
-                      struct rfs_err *err);
+int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
+                   bool is_inherited, struct rfs_err *err);
 void copy_file_close(struct copy_file *f);
 
 /* Load the file into the empty copy `c`. A missing file is no error. After an error, `c` contains

@@ -79,13 +79,6 @@ static void remove_page(struct copy_listing *l, size_t at)
 
 /* ---- changes ---- */
 
-static void forget_names(struct copy_listing *l)
-{
-	free(l->by_name);
-	l->by_name = NULL;
-	l->n_names = 0;
-}
-
 void copy_listing_fill(struct copy_listing *l, struct reader entries)
 {
 	insert_pages(l, 0, entries);
@@ -111,7 +104,9 @@ void copy_listing_replace(struct copy_listing *l, uint64_t group, struct reader 
 	buf_put(&page, entries.p, reader_left(&entries));
 	buf_put(&page, later.data, later.len);
 	insert_pages(l, at, reader_of(page.data, page.len));
-	forget_names(l);
+	free(l->by_name);
+	l->by_name = NULL;
+	l->n_names = 0;
 	buf_free(&page);
 	buf_free(&later);
 }

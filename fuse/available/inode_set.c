@@ -17,27 +17,17 @@ struct inode_item *inode_set_add(struct inode_item **set, uint64_t ino)
 	return item;
 }
 
-static void free_item(struct inode_item *item)
+void inode_set_remove(struct inode_item **set, struct inode_item *item)
 {
+	HASH_DEL(*set, item);
 	free(item->groups);
 	free(item);
 }
 
-void inode_set_remove(struct inode_item **set, struct inode_item *item)
-{
-	HASH_DEL(*set, item);
-	free_item(item);
-}
-
 void inode_set_clear(struct inode_item **set)
 {
-	struct inode_item *item = *set, *next;
-
-	HASH_CLEAR(hh, *set);
-	for (; item != NULL; item = next) {
-		next = item->hh.next;
-		free_item(item);
-	}
+	while (*set != NULL)
+		inode_set_remove(set, *set);
 }
 
 void inode_item_add_name(struct inode_item *item, struct fs_str name)

@@ -4,9 +4,10 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../own_rights.h"
+#include "copy_rights.h"
 #include "fetch.h"
 #include "inode_set.h"
-#include "rights_monitor.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 
@@ -33,10 +34,15 @@ struct saver {
 	uint64_t pause_ms;
 	bool closing;
 	bool has_updated; /* since this process has started */
-	struct rights_monitor rights;
 	bool wants_restriction, wants_deletion; /* both wait until no thread reads the copy */
 	bool has_closed_data; /* the file may have data that the host may not read any more */
 	bool too_small;       /* an inode exceeded saved_max=, in or after the last full update */
+
+	struct copy_rights rights; /* the latest known rights of this host */
+	struct rights_query rights_query;
+	bool must_ask_rights;         /* at the next message of the watch */
+	uint64_t rights_event_index;  /* of the latest change of rights; 0: none */
+	uint64_t rights_answer_index; /* of the first answer after that change; 0: none yet */
 
 	/* For the next update: */
 	struct client_watch *watch;
@@ -59,8 +65,7 @@ struct saver {
 	/* While a thread writes the update to disk, that thread reads `copy`, and owns `file` and
 	 * the following members. */
 	uv_work_t work;
-	uint64_t *updated;
-	size_t n_updated;
+	struct buf updated; /* an array of inode numbers */
 	bool replaces_file;
 	struct rfs_err work_err;
 
@@ -77,7 +82,8 @@ static void begin_update(uv_timer_t *timer);
 static void schedule_update(struct saver *s)
 {
 	if (s->state == SAVER_IDLE && s->watched_index != 0 && (s->wants_update || s->wants_full) &&
-	    rights_monitor_is_current(&s->rights) && !uv_is_active((uv_handle_t *)&s->timer))
+	    !s->must_ask_rights && s->rights_query.req == NULL &&
+	    !uv_is_active((uv_handle_t *)&s->timer))
 		(void)uv_timer_start(&s->timer, begin_update, s->pause_ms, 0);
 }
 
@@ -108,9 +114,21 @@ static void note_changed_name(struct saver *s, uint64_t dir, struct fs_str path)
 		inode_item_add_name(item, (struct fs_str){path.p + skip, path.len - skip});
 }
 
+/* If the host may have had rights in between that it has never seen, the nodes may have hidden events
+ * from it. */
+static void note_changed_rights(struct saver *s, uint64_t index)
+{
+	s->wants_full |= s->rights_event_index != 0 &&
+	                 (s->rights_answer_index == 0 || s->rights_answer_index >= index);
+	s->rights_event_index = index;
+	s->rights_answer_index = 0;
+	s->must_ask_rights = true;
+}
+
 static void on_changes(void *ctx, const struct wire_events *ev)
 {
 	struct saver *s = ctx;
+	const bool is_limited = rights_can_limit(s->client);
 	/* More events of log entry next_index may follow, so only earlier entries are complete. */
 	uint64_t index = ev->next_index > 0 ? ev->next_index - 1 : 0;
 
@@ -118,6 +136,8 @@ static void on_changes(void *ctx, const struct wire_events *ev)
 		const struct wire_event *e = &ev->events[i];
 
 		s->wants_scrub |= e->kind == STORE_CHANGE_SCRUB;
+		if (e->kind == STORE_CHANGE_RIGHTS && is_limited)
+			note_changed_rights(s, e->index);
 		if (e->kind == STORE_CHANGE_RIGHTS || e->kind == STORE_CHANGE_SCRUB)
 			continue;
 		(void)note_changed(s, e->ino);
@@ -126,7 +146,11 @@ static void on_changes(void *ctx, const struct wire_events *ev)
 		if (e->old_parent != 0)
 			note_changed_name(s, e->old_parent, e->old_path);
 	}
-	s->wants_full |= rights_monitor_take_events(&s->rights, ev) || ev->lost_to != 0;
+	if (is_limited && (s->must_ask_rights || ev->lost_to != 0)) {
+		s->must_ask_rights = false;
+		rights_query_start(&s->rights_query);
+	}
+	s->wants_full |= ev->lost_to != 0;
 	s->wants_scrub |= ev->lost_to != 0;
 	s->wants_update |= index != s->watched_index; /* see on_root_checked() */
 	s->watched_index = index;
@@ -139,7 +163,9 @@ static void stop_watching(struct saver *s)
 		client_watch_end(s->watch);
 	s->watch = NULL;
 	s->watched_index = 0;
-	rights_monitor_reset(&s->rights);
+	rights_query_cancel(&s->rights_query);
+	s->must_ask_rights = rights_can_limit(s->client);
+	s->rights_event_index = 0;
 	(void)uv_timer_stop(&s->timer);
 }
 
@@ -160,7 +186,7 @@ static void free_saver(uv_handle_t *timer)
 	struct saver *s = timer->data;
 
 	copy_file_close(s->file);
-	rights_monitor_free(&s->rights);
+	copy_rights_clear(&s->rights);
 	copy_clear(&s->copy);
 	copy_update_clear(&s->update);
 	inode_set_clear(&s->changed);
@@ -192,9 +218,9 @@ static void store_update_work(uv_work_t *work)
 	if (s->replaces_file)
 		(void)copy_file_replace(s->file, &s->copy, &s->work_err);
 	else
-		(void)copy_file_store(s->file, &s->copy, s->updated, s->n_updated, &s->work_err);
-	free(s->updated);
-	s->updated = NULL;
+		(void)copy_file_store(s->file, &s->copy, (const uint64_t *)s->updated.data,
+		                      s->updated.len / sizeof(uint64_t), &s->work_err);
+	buf_free(&s->updated);
 }
 
 static void drop_forbidden_data(struct saver *s);
@@ -245,10 +271,8 @@ static void commit_update(struct saver *s)
 		end_update(s);
 		return;
 	}
-	s->updated = mem_calloc(s->update.n_inodes, sizeof(*s->updated));
-	s->n_updated = 0;
 	for (const struct copy_inode *n = s->update.inodes; n != NULL; n = n->next)
-		s->updated[s->n_updated++] = n->attr.ino;
+		buf_put(&s->updated, &n->attr.ino, sizeof(n->attr.ino));
 	copy_merge(&s->copy, &s->update);
 	s->copy.seen = client_seen(s->client);
 	s->has_updated = true;
@@ -296,7 +320,7 @@ static void drop_forbidden_data(struct saver *s)
 		delete_copy(s);
 	s->wants_restriction = s->wants_deletion = false;
 	s->began_ms = uv_now(s->timer.loop);
-	if (restricts && copy_rights_restrict(&s->rights.rights, &s->copy)) {
+	if (restricts && copy_rights_restrict(&s->rights, &s->copy)) {
 		s->has_closed_data = true;
 		store_update(s, true);
 	}
@@ -304,10 +328,18 @@ static void drop_forbidden_data(struct saver *s)
 	schedule_update(s);
 }
 
-static void on_rights_known(void *ctx, bool has_changed)
+static void on_rights_known(void *ctx, const struct own_rights *own)
 {
 	struct saver *s = ctx;
+	bool has_changed;
 
+	if (own == NULL) {
+		s->must_ask_rights = true;
+		return;
+	}
+	if (s->rights_answer_index == 0)
+		s->rights_answer_index = own->index;
+	has_changed = copy_rights_set(&s->rights, own->table, own->view);
 	s->wants_restriction |= has_changed;
 	/* The first update of a process writes a new file anyway. */
 	s->has_closed_data |= has_changed && s->has_updated;
@@ -404,7 +436,7 @@ static void start_next_fetch(struct saver *s, struct fetch *f)
 	*f = (struct fetch){.client = s->client,
 	                    .budget = &s->budget,
 	                    .ino = item->ino,
-	                    .flags = copy_rights_flags(&s->rights.rights, item->ino),
+	                    .flags = copy_rights_flags(&s->rights, item->ino),
 	                    .old_bytes = old != NULL ? copy_inode_bytes(old) : 0,
 	                    .done = on_fetched,
 	                    .ctx = s};
@@ -490,7 +522,7 @@ int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char
 	struct rfs_err load_err = {0};
 	struct copy_file *file;
 	struct saver *s;
-	int rc = (is_inherited ? copy_file_inherit : copy_file_open)(&file, dir, origin, err);
+	int rc = copy_file_open(&file, dir, origin, is_inherited, err);
 
 	if (rc != 0)
 		return rc;
@@ -499,7 +531,7 @@ int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char
 	s->dir = mem_strdup(dir);
 	s->file = file;
 	s->budget.bytes_max = bytes_max;
-	rights_monitor_init(&s->rights, c, on_rights_known, s);
+	s->rights_query = (struct rights_query){c, UINT64_MAX, on_rights_known, .ctx = s};
 	if (copy_file_load(file, &s->copy, bytes_max, &load_err) != 0)
 		log_warn("%s; the mount saves a new copy when a quorum answers", load_err.msg);
 	s->stored_index = s->copy.index;

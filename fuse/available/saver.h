@@ -22,7 +22,7 @@
 struct saver;
 
 /* Load the copy in `dir`. If it cannot be loaded, log why, and begin with an empty one. Borrows `c`
- * until saver_close(). `is_inherited`: see copy_file_inherit(). Errors: those of copy_file_open(). */
+ * until saver_close(). `is_inherited` and the errors: see copy_file_open(). */
 int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char *dir,
                const struct copy_origin *origin, uint64_t bytes_max, bool is_inherited,
                struct rfs_err *err);

@@ -21,8 +21,8 @@ static uint64_t model[GROUPS][ORDINALS]; /* the inodes of the root's entries; 0:
 static void set_up(void)
 {
 	ck_assert_ptr_nonnull(mkdtemp(dir));
-	ck_assert_int_eq(copy_file_open(&file, dir, &(struct copy_origin){"a", "", "a:1 "}, &err),
-	                 0);
+	ck_assert_int_eq(
+	        copy_file_open(&file, dir, &(struct copy_origin){"a", "", "a:1 "}, false, &err), 0);
 }
 
 static void tear_down(void)
