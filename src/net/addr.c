@@ -5,28 +5,12 @@
 #include <string.h>
 #include "conn_priv.h"
 
-bool addr_parse(const char *host, uint16_t port, struct sockaddr_storage *addr)
-{
-	memset(addr, 0, sizeof(*addr));
-	return uv_ip4_addr(host, port, (struct sockaddr_in *)addr) == 0 ||
-	       uv_ip6_addr(host, port, (struct sockaddr_in6 *)addr) == 0;
-}
-
 void addr_name_of(const char *host, uint16_t port, char *name, size_t size)
 {
 	bool v6 = strchr(host, ':') != NULL;
 
 	/* The text is used only in messages, so a long host name may be cut. */
 	(void)snprintf(name, size, "%s%.255s%s:%u", v6 ? "[" : "", host, v6 ? "]" : "", port);
-}
-
-void addr_name(const struct sockaddr *addr, char *name, size_t size)
-{
-	char host[INET6_ADDRSTRLEN];
-
-	if (uv_ip_name(addr, host, sizeof(host)) != 0)
-		(void)snprintf(host, sizeof(host), "?");
-	addr_name_of(host, addr_get_port(addr), name, size);
 }
 
 void addr_set_port(struct sockaddr *addr, uint16_t port)

@@ -101,10 +101,7 @@ void conn_end(struct net_conn *c, const struct rfs_err *why)
 {
 	if (c->state == CONN_CLOSING)
 		return;
-	if (why != NULL && why != &c->why)
-		c->why = *why;
-	else if (why == NULL)
-		c->why = (struct rfs_err){0};
+	c->why = why != NULL ? *why : (struct rfs_err){0};
 	c->state = CONN_CLOSING;
 	conn_end_lookup(c);
 	listener_forget_frame(c);
@@ -132,7 +129,7 @@ void conn_fail(struct net_conn *c, int code, const char *fmt, ...)
 
 bool conn_refuse_witness(struct net_conn *c)
 {
-	if (c->peer.witness == 0 || (c->self->accepts_witness && c->self->client_role == 0))
+	if (c->peer.witness == 0 || (c->self->accepts_witness && c->self->hello.client_role == 0))
 		return false;
 	conn_fail(c, RFS_EIDENTITY, "node %llu is a witness, which has no data. Use another node",
 	          (unsigned long long)c->peer.witness);
@@ -206,12 +203,6 @@ static int conn_start_write(struct net_conn *c, struct buf *out, size_t sent)
 	return rc;
 }
 
-static void end_refused_conn(struct net_conn *c)
-{
-	if (c->state == CONN_REFUSING && !c->writing && c->out.len == 0)
-		conn_end(c, &c->why);
-}
-
 /* Get the frames to send, encrypted if TLS is used. Returns NULL if the connection has failed. */
 static struct buf *encrypt_output(struct net_conn *c)
 {
@@ -264,8 +255,8 @@ void conn_write_out(struct net_conn *c)
 		conn_fail(c, -ENOBUFS,
 		          "the peer reads too slowly: %zu unsent bytes, the limit is %zu",
 		          net_conn_queued(c), c->limits->queue_bytes_max);
-	else
-		end_refused_conn(c);
+	else if (c->state == CONN_REFUSING && !c->writing && c->out.len == 0)
+		conn_end(c, &c->why);
 }
 
 static void conn_on_written(uv_write_t *req, int status)

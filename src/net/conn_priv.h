@@ -226,10 +226,7 @@ bool intake_check(struct net_conn *c, uint64_t now_ms);
 
 /* ---- addr.c ---- */
 
-/* If `host` is an IPv4 or IPv6 address, write it with `port` to *addr and return true. */
-bool addr_parse(const char *host, uint16_t port, struct sockaddr_storage *addr);
 /* "127.0.0.1:7001", "[::1]:7001" */
-void addr_name(const struct sockaddr *addr, char *name, size_t size);
 void addr_name_of(const char *host, uint16_t port, char *name, size_t size);
 void addr_set_port(struct sockaddr *addr, uint16_t port);
 uint16_t addr_get_port(const struct sockaddr *addr);

@@ -3,7 +3,6 @@
 #include <string.h>
 #include "../base/check.h"
 #include "../base/clock.h"
-#include "../base/retry.h"
 #include "conn_priv.h"
 
 #define POLL_MS_MAX 20u /* longest pause between two checks whether a lookup has ended */
@@ -121,14 +120,6 @@ static void dial_on_lookup_timer(uv_timer_t *timer)
 	}
 }
 
-static void dial_look_up(struct net_conn *c, const char *host)
-{
-	c->state = CONN_LOOKUP;
-	c->dialled_ms = clock_mono_ms();
-	c->lookup = lookup_begin(host);
-	(void)uv_timer_start(&c->timer, dial_on_lookup_timer, 0, 0);
-}
-
 uint64_t net_conn_lookup_ms(const struct net_conn *c)
 {
 	return c->lookup_ms;
@@ -147,14 +138,14 @@ struct net_conn *net_dial(uv_loop_t *loop, const struct net_identity *self,
 	c->to_node = to_node;
 	c->port = port;
 	addr_name_of(host, port, c->peer.name, sizeof(c->peer.name));
-	if (addr_parse(host, port, &addr))
+	if (uv_ip4_addr(host, port, (struct sockaddr_in *)&addr) == 0 ||
+	    uv_ip6_addr(host, port, (struct sockaddr_in6 *)&addr) == 0) {
 		dial_try(c, (const struct sockaddr *)&addr);
-	else
-		dial_look_up(c, host);
+		return c;
+	}
+	c->state = CONN_LOOKUP;
+	c->dialled_ms = clock_mono_ms();
+	c->lookup = lookup_begin(host);
+	(void)uv_timer_start(&c->timer, dial_on_lookup_timer, 0, 0);
 	return c;
-}
-
-uint32_t net_retry_ms(uint32_t *span_ms, uint32_t min_ms, uint32_t max_ms)
-{
-	return retry_ms(span_ms, min_ms, max_ms, clock_random_u64());
 }

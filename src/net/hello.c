@@ -16,13 +16,21 @@ struct versions {
 	uint32_t min, max;
 };
 
-static struct versions own_versions(const struct net_identity *self, bool with_node)
+/* Whether the connecting program is a node that connects for itself, and not a client, nor a node
+ * that forwards for a client. */
+static bool dials_as_node(const struct wire_hello *h)
+{
+	return h->node_id != 0 && h->client_role == 0;
+}
+
+/* `h`: the hello of the connecting program, which may be this one. */
+static struct versions own_versions(const struct net_identity *self, const struct wire_hello *h)
 {
 	struct versions v = {WIRE_VERSION_MIN, WIRE_VERSION_MAX};
 
-	if (self->version_max != 0)
-		v.max = self->version_max;
-	if (with_node && self->peer_version_min > v.min)
+	if (self->hello.version_max != 0)
+		v.max = self->hello.version_max;
+	if (dials_as_node(h) && self->peer_version_min > v.min)
 		v.min = self->peer_version_min;
 	return v;
 }
@@ -38,18 +46,6 @@ static uint32_t common_version(struct versions a, struct versions b)
 	return low <= high ? high : 0;
 }
 
-/* Whether the connecting program is a node that connects for itself, and not a client, nor a node
- * that forwards for a client. */
-static bool dials_as_node(uint64_t node_id, uint32_t client_role)
-{
-	return node_id != 0 && client_role == 0;
-}
-
-static struct versions versions_to_dial(const struct net_identity *self)
-{
-	return own_versions(self, dials_as_node(self->node_id, self->client_role));
-}
-
 /* Replace control characters in a text from an unknown peer: it may be shown on a terminal. */
 static void make_printable(char *s)
 {
@@ -58,40 +54,19 @@ static void make_printable(char *s)
 			*s = '?';
 }
 
-static void put_author(const struct net_conn *c, char author[WIRE_AUTHOR_BYTES])
-{
-	struct utsname host;
-
-	if (c->self->client_role != 0)
-		memcpy(author, c->self->client_author, WIRE_AUTHOR_BYTES);
-	else if (c->tls == NULL && uname(&host) == 0)
-		(void)snprintf(author, WIRE_AUTHOR_BYTES, "%.*s", (int)WIRE_AUTHOR_BYTES - 1,
-		               host.nodename);
-}
-
 static void hello_send(struct net_conn *c)
 {
-	struct versions own = versions_to_dial(c->self);
-	struct wire_hello h = {
-	        .forward = c->self->forward,
-	        .client_role = c->self->client_role,
-	        .client_id = c->self->client_id,
-	        .version_min = own.min,
-	        .version_max = own.max,
-	        .version_known = WIRE_VERSION_MAX,
-	        .node_id = c->self->node_id,
-	        .incarnation = c->self->incarnation,
-	        .run = c->self->run,
-	        .to_node = c->to_node,
-	        .is_witness = c->self->is_witness,
-	};
+	const struct versions own = own_versions(c->self, &c->self->hello);
+	struct wire_hello h = c->self->hello;
+	struct utsname host;
 
-	memcpy(h.cluster, c->self->cluster, sizeof(h.cluster));
-	memcpy(h.address, c->self->address, sizeof(h.address));
-	memcpy(h.api_address, c->self->api_address, sizeof(h.api_address));
-	memcpy(h.client_name, c->self->client_name, sizeof(h.client_name));
-	memcpy(h.voter_proof, c->self->voter_proof, sizeof(h.voter_proof));
-	put_author(c, h.author);
+	h.version_min = own.min;
+	h.version_max = own.max;
+	h.version_known = WIRE_VERSION_MAX;
+	h.to_node = c->to_node;
+	if (h.client_role == 0 && c->tls == NULL && uname(&host) == 0)
+		(void)snprintf(h.author, sizeof(h.author), "%.*s", (int)sizeof(h.author) - 1,
+		               host.nodename);
 	if (c->self->enrollment != NULL)
 		wire_put(&c->out, FRAME_ENROLLMENT, c->self->enrollment);
 	else
@@ -158,7 +133,7 @@ static int check_client_cert(const struct net_conn *c, const struct wire_hello *
 	    tls_stream_is_later_node(c->tls, c->self->tls) &&
 	    c->self->on_later_node(c->self->judge_ctx, who->node_id))
 		return rc;
-	if (rc != 0 && dials_as_node(node_id, h->client_role) &&
+	if (rc != 0 && dials_as_node(h) &&
 	    tls_stream_is_voter(c->tls, c->self->tls, h->voter_proof)) {
 		*err = (struct rfs_err){0};
 		rc = 0;
@@ -198,7 +173,7 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
                        struct rfs_err *err)
 {
 	const struct net_identity *self = c->self;
-	const struct versions own = own_versions(self, dials_as_node(h->node_id, h->client_role));
+	const struct versions own = own_versions(self, h);
 	int rc = check_owner(c, err);
 
 	if (rc == 0)
@@ -221,19 +196,19 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
 		                   "this node supports protocol versions %u to %u, the connecting "
 		                   "program %u to %u",
 		                   own.min, own.max, h->version_min, h->version_max);
-	if (h->cluster[0] != '\0' && strcmp(h->cluster, self->cluster) != 0)
+	if (h->cluster[0] != '\0' && strcmp(h->cluster, self->hello.cluster) != 0)
 		return rfs_err_set(
 		        err, RFS_EIDENTITY,
 		        "this node belongs to cluster \"%s\", the connecting program to \"%s\"",
-		        self->cluster, h->cluster);
-	if (h->to_node != 0 && h->to_node != self->node_id)
+		        self->hello.cluster, h->cluster);
+	if (h->to_node != 0 && h->to_node != self->hello.node_id)
 		return rfs_err_set(err, RFS_EIDENTITY, "this is node %llu, not node %llu",
-		                   (unsigned long long)self->node_id,
+		                   (unsigned long long)self->hello.node_id,
 		                   (unsigned long long)h->to_node);
-	if (h->node_id != 0 && h->node_id == self->node_id)
+	if (h->node_id != 0 && h->node_id == self->hello.node_id)
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "this node and the connecting one both have the id %llu",
-		                   (unsigned long long)self->node_id);
+		                   (unsigned long long)self->hello.node_id);
 	rc = check_peer_allowed(self, h->node_id, h->incarnation, err);
 	if (rc != 0 || self->judge_hello == NULL)
 		return rc;
@@ -244,7 +219,7 @@ static void send_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 {
 	const struct roster *roster = c->tls != NULL ? tls_managed_roster(c->self->tls) : NULL;
 
-	if (roster != NULL && !c->self->is_witness) {
+	if (roster != NULL && !c->self->hello.is_witness) {
 		r->roster_generation = roster->generation;
 		r->roster_version = roster->version;
 		r->is_unlisted = roster_find_key(roster, c->peer.key) == NULL;
@@ -323,10 +298,10 @@ static int admit_caller(struct net_conn *c, bool is_node, struct rfs_err *err)
 
 static void handle_hello(struct net_conn *c, struct wire_hello *h)
 {
-	struct wire_hello_reply r = {.node_id = c->self->node_id,
-	                             .incarnation = c->self->incarnation,
-	                             .run = c->self->run,
-	                             .is_witness = c->self->is_witness,
+	struct wire_hello_reply r = {.node_id = c->self->hello.node_id,
+	                             .incarnation = c->self->hello.incarnation,
+	                             .run = c->self->hello.run,
+	                             .is_witness = c->self->hello.is_witness,
 	                             .version_known = WIRE_VERSION_MAX};
 	struct net_peer *p = &c->peer;
 	struct rfs_err err = {0};
@@ -338,11 +313,11 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	if (c->tls == NULL && h->is_witness)
 		p->witness = h->node_id;
 	if (check_hello(c, h, &r.version, &err) != 0 ||
-	    admit_caller(c, dials_as_node(h->node_id, h->client_role), &err) != 0) {
+	    admit_caller(c, dials_as_node(h), &err) != 0) {
 		reject(c, err.code, err.msg, err.msg);
 		return;
 	}
-	memcpy(r.cluster, c->self->cluster, sizeof(r.cluster));
+	memcpy(r.cluster, c->self->hello.cluster, sizeof(r.cluster));
 	send_hello_reply(c, &r);
 	p->version = r.version;
 	p->wants_leader = h->forward;
@@ -382,7 +357,7 @@ static bool cert_is_for_node(const struct net_conn *c, uint64_t node_id)
 
 static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 {
-	struct versions own = versions_to_dial(c->self);
+	struct versions own = own_versions(c->self, &c->self->hello);
 	struct rfs_err err = {0};
 
 	make_printable(r->cluster);
@@ -407,9 +382,10 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		          "the server answered with protocol version %u, but this program supports "
 		          "%u to %u",
 		          r->version, own.min, own.max);
-	else if (c->self->cluster[0] != '\0' && strcmp(r->cluster, c->self->cluster) != 0)
+	else if (c->self->hello.cluster[0] != '\0' &&
+	         strcmp(r->cluster, c->self->hello.cluster) != 0)
 		conn_fail(c, RFS_EIDENTITY, "the server belongs to cluster \"%s\", not \"%s\"",
-		          r->cluster, c->self->cluster);
+		          r->cluster, c->self->hello.cluster);
 	else if (c->to_node != 0 && r->node_id != c->to_node)
 		conn_fail(c, RFS_EIDENTITY, "the server is node %llu, not node %llu",
 		          (unsigned long long)r->node_id, (unsigned long long)c->to_node);

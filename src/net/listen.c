@@ -58,11 +58,14 @@ static void resume_accepting(struct net_listener *l)
 
 static void set_peer_name(struct net_conn *c)
 {
-	struct sockaddr_storage addr = {0};
-	int len = sizeof(addr);
+	struct sockaddr_storage storage = {0};
+	struct sockaddr *addr = (struct sockaddr *)&storage;
+	char host[INET6_ADDRSTRLEN];
+	int len = sizeof(storage);
 
-	if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&addr, &len) == 0)
-		addr_name((const struct sockaddr *)&addr, c->peer.name, sizeof(c->peer.name));
+	if (uv_tcp_getpeername(&c->tcp, addr, &len) == 0 &&
+	    uv_ip_name(addr, host, sizeof(host)) == 0)
+		addr_name_of(host, addr_get_port(addr), c->peer.name, sizeof(c->peer.name));
 	else
 		(void)snprintf(c->peer.name, sizeof(c->peer.name), "?");
 }

@@ -32,30 +32,16 @@ struct revocation;
 /* How this program describes itself in a hello, the first message on a connection. Must be valid
  * until all connections and listeners that use it are closed. */
 struct net_identity {
-	char cluster[64]; /* the cluster's name; "": connect to any */
-	uint64_t node_id; /* 0: a client */
-	uint64_t incarnation;
-	uint64_t run; /* see struct wire_hello */
-	/* `version_max`: the highest protocol version that this program offers; 0:
-	 * WIRE_VERSION_MAX. `peer_version_min`: the lowest one that it accepts from another node;
-	 * 0: WIRE_VERSION_MIN. A node raises `peer_version_min` with the cluster's version. New
-	 * connections then use the new value. */
-	uint32_t version_max, peer_version_min;
-	bool is_witness;
+	/* A cluster "" connects to any. version_max is the highest protocol version that this program
+	 * offers; 0: WIRE_VERSION_MAX. Each connection sets the other versions, to_node and, unless it
+	 * forwards for a client, the author. */
+	struct wire_hello hello;
+	/* The lowest protocol version that this program accepts from another node; 0: WIRE_VERSION_MIN.
+	 * A node raises it with the cluster's version. New connections then use the new value. */
+	uint32_t peer_version_min;
 	/* A witness may answer. Only for a node, and for a client that asks for nothing but the status. */
 	bool accepts_witness;
-	bool was_migrated;               /* of a node: see struct datadir */
-	char address[WIRE_TEXT_MAX];     /* where this node accepts connections */
-	char api_address[WIRE_TEXT_MAX]; /* address of this node's etcd API; "": none */
-	char voter_proof[WIRE_PROOF_MAX]; /* see struct wire_hello */
-	/* Set by a client that cannot reach the leader: the node at the other end must forward all
-	 * messages of the connection to the leader. */
-	bool forward;
-	/* If this node forwards a client's messages to the leader: the client's role, id and name. The
-	 * leader treats the connection as the client's. Role 0: no forwarding. */
-	enum cert_role client_role;
-	uint64_t client_id;
-	char client_name[WIRE_TEXT_MAX], client_author[WIRE_AUTHOR_BYTES];
+	bool was_migrated; /* of a node: see struct datadir */
 	/* The TLS settings. NULL: plain TCP, and the peer's hello is believed. With TLS:
 	 *   - a server must show a certificate of a node of the same cluster, and of the node
 	 *     that was dialled;
@@ -224,8 +210,5 @@ void net_listener_close(struct net_listener *l, void (*done)(void *ctx), void *c
 /* Ignore SIGPIPE, unless the program has its own handler: otherwise a peer that closes its
  * connection could end the process. net_dial() and net_listen() call this. */
 void net_ignore_sigpipe(void);
-
-/* retry_ms() of base/retry.h, with a random number from the kernel. */
-uint32_t net_retry_ms(uint32_t *span_ms, uint32_t min_ms, uint32_t max_ms);
 
 #endif

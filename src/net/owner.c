@@ -12,9 +12,11 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "../base/files.h"
 
 /* One end of a connection. An IPv4-mapped IPv6 address is stored as an IPv4 address. */
 struct end {
@@ -201,25 +203,17 @@ static bool is_established(int fd)
  * does not map have the same id. */
 static bool uid_is_ambiguous(uint32_t uid)
 {
-	unsigned overflow = 65534, first = 1, outside = 1, count = 0;
-	FILE *f = fopen("/proc/sys/kernel/overflowuid", "re");
+	const char *overflow = "/proc/sys/kernel/overflowuid";
+	unsigned first, outside, count;
+	char text[64];
 
-	if (f != NULL) {
-		/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote this text */
-		if (fscanf(f, "%u", &overflow) != 1)
-			overflow = 65534;
-		(void)fclose(f);
-	}
-	if (uid != overflow)
+	if (uid !=
+	    (files_read_start(overflow, text, sizeof(text)) > 0 ? strtoul(text, NULL, 10) : 65534))
 		return false;
-	f = fopen("/proc/self/uid_map", "re");
-	if (f != NULL) {
-		/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote this text */
-		if (fscanf(f, "%u %u %u", &first, &outside, &count) != 3)
-			count = 0;
-		(void)fclose(f);
-	}
-	return first != 0 || outside != 0 || count != UINT32_MAX; /* some users are not mapped */
+	(void)files_read_start("/proc/self/uid_map", text, sizeof(text));
+	/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote this text */
+	return sscanf(text, "%u %u %u", &first, &outside, &count) != 3 || first != 0 ||
+	       outside != 0 || count != UINT32_MAX; /* some users are not mapped */
 }
 
 /* The name of the user of this process. It is looked up only once, because the lookup may ask a

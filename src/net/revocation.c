@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../base/mem.h"
@@ -56,14 +57,10 @@ const char *revocation_reason(const struct revocation *r)
 /* Returns zeros if the file is missing, is damaged, or is about another key. */
 static struct roster_mark read_proof(const struct revocation *r)
 {
-	char line[ROSTER_KEY_BYTES + 64] = "", *rest;
-	FILE *f = fopen(r->path, "re");
+	char line[ROSTER_KEY_BYTES + 64], *rest;
 	struct roster_mark proof;
 
-	if (f != NULL && fgets(line, sizeof(line), f) == NULL)
-		line[0] = '\0';
-	if (f != NULL)
-		(void)fclose(f);
+	(void)files_read_start(r->path, line, sizeof(line));
 	line[strcspn(line, "\n")] = '\0';
 	proof.generation = strtoull(line, &rest, 10);
 	proof.version = strtoull(rest, &rest, 10);

@@ -54,7 +54,7 @@ int clone_check_hello(void *node, const struct wire_hello *h, const char *name, 
 	char host[NET_NAME_BYTES];
 	struct node *n = node;
 
-	if (h->node_id == 0 && h->run != 0 && h->run == n->probe.identity.run) {
+	if (h->node_id == 0 && h->run != 0 && h->run == n->probe.identity.hello.run) {
 		n->probe.has_reached_self = true;
 		return 0;
 	}
@@ -68,8 +68,8 @@ void clone_take_client(struct node *n, const struct net_peer *peer)
 {
 	char host[NET_NAME_BYTES];
 
-	if (peer->run == 0 || peer->run == n->probe.identity.run || peer->role != CERT_NODE ||
-	    (!n->has_roster && peer->incarnation != n->identity.incarnation))
+	if (peer->run == 0 || peer->run == n->probe.identity.hello.run || peer->role != CERT_NODE ||
+	    (!n->has_roster && peer->incarnation != n->identity.hello.incarnation))
 		return;
 	node_set_time(n);
 	replica_note_own_clone(n->replica, strip_port(peer->name, host));
@@ -87,7 +87,7 @@ static void probe_on_ready(struct net_conn *c)
 	/* Without a roster, another cluster may have the same name. */
 	n->probe.has_found =
 	        !n->probe.has_reached_self &&
-	        (n->has_roster || net_conn_peer(c)->incarnation == n->identity.incarnation);
+	        (n->has_roster || net_conn_peer(c)->incarnation == n->identity.hello.incarnation);
 	replica_set_original_found(n->replica, n->probe.has_found);
 	net_conn_close(c);
 }
@@ -145,8 +145,8 @@ void clone_look_for_original(struct node *n)
 		return;
 	}
 	p->identity = n->identity;
-	p->identity.node_id = 0;
-	p->identity.run = clock_random_u64() | 1;
+	p->identity.hello.node_id = 0;
+	p->identity.hello.run = clock_random_u64() | 1;
 	p->identity.judge = NULL;
 	p->has_reached_self = false;
 	n->closing++;

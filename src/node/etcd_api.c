@@ -59,7 +59,7 @@ int node_api_start(struct node *n, struct rfs_err *err)
 	                              .stopped = on_api_stopped,
 	                              .ctx = n};
 
-	format_api_address(&n->self, n->identity.api_address);
+	format_api_address(&n->self, n->identity.hello.api_address);
 	n->api = api_new(n->loop, &opts);
 	return api_listen(n->api, err);
 }

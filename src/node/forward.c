@@ -1,6 +1,6 @@
 /* Forwards the messages of clients that cannot reach the leader.
  *
- * Such a client connects to any node, and asks for the leader in its hello (net_identity.forward).
+ * Such a client connects to any node, and asks for the leader in its hello (wire_hello.forward).
  * This node opens a connection to the leader for this client, and copies all frames in both
  * directions without reading them. When one connection ends, this node closes the other. The client
  * then connects again and repeats its unanswered requests.
@@ -80,12 +80,12 @@ void forward_begin(struct node *n, struct node_conn *c)
 	f->client = c;
 	f->to = st.leader;
 	f->identity = n->identity;
-	f->identity.version_max = net_conn_peer(c->net)->version;
-	f->identity.client_role = net_conn_peer(c->net)->role;
-	f->identity.client_id = net_conn_peer(c->net)->caller_id;
-	(void)snprintf(f->identity.client_name, sizeof(f->identity.client_name), "%.*s",
-	               (int)sizeof(f->identity.client_name) - 1, net_conn_peer(c->net)->who);
-	memcpy(f->identity.client_author, net_conn_peer(c->net)->author, WIRE_AUTHOR_BYTES);
+	f->identity.hello.version_max = net_conn_peer(c->net)->version;
+	f->identity.hello.client_role = net_conn_peer(c->net)->role;
+	f->identity.hello.client_id = net_conn_peer(c->net)->caller_id;
+	(void)snprintf(f->identity.hello.client_name, sizeof(f->identity.hello.client_name), "%.*s",
+	               (int)sizeof(f->identity.hello.client_name) - 1, net_conn_peer(c->net)->who);
+	memcpy(f->identity.hello.author, net_conn_peer(c->net)->author, WIRE_AUTHOR_BYTES);
 	c->forward = f;
 	DL_APPEND(n->forwards, f);
 	n->n_forwards++;

@@ -93,7 +93,7 @@ static void load_authority_key(void *ctx, char key[ROSTER_PEM_BYTES])
 	struct rfs_err err = {0};
 	int rc = host_files_read_ca_key(n->config.tls.managed, key, &err);
 
-	voter_proof_make(key, get_own_key(n), n->identity.voter_proof);
+	voter_proof_make(key, get_own_key(n), n->identity.hello.voter_proof);
 	if (rc != 0 && rc != -ENOENT)
 		log_warn("this node cannot sign certificates yet: %s", err.msg);
 }
@@ -103,7 +103,7 @@ static void save_authority_key(void *ctx, const char *key)
 	struct node *n = ctx;
 	struct rfs_err err = {0};
 
-	voter_proof_make(key, get_own_key(n), n->identity.voter_proof);
+	voter_proof_make(key, get_own_key(n), n->identity.hello.voter_proof);
 	if (host_files_write(n->config.tls.managed, HOST_CA_KEY_FILE, key, &err) != 0)
 		log_error("cannot save the key of the authority: %s", err.msg);
 }

@@ -201,7 +201,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .log_name = DATADIR_LOG,
 	        .incarnations_name = DATADIR_INCARNATIONS,
 	        .lineage_name = DATADIR_LINEAGE,
-	        .run = n->identity.run,
+	        .run = n->identity.hello.run,
 	        .raft = {.id = n->id,
 	                 .seed = clock_random_u64(),
 	                 .election_min_ms = c->election_min_ms,
@@ -277,19 +277,19 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	const char *announced;
 	int rc;
 
-	memcpy(self->cluster, n->config.name, sizeof(n->config.name));
-	self->node_id = n->id;
-	self->is_witness = n->dir.is_witness;
+	memcpy(self->hello.cluster, n->config.name, sizeof(n->config.name));
+	self->hello.node_id = n->id;
+	self->hello.is_witness = n->dir.is_witness;
 	self->accepts_witness = true;
 	self->was_migrated = n->dir.was_migrated;
-	self->incarnation = replica_incarnation(n->replica);
-	self->version_max = n->config.protocol_version_max;
+	self->hello.incarnation = replica_incarnation(n->replica);
+	self->hello.version_max = n->config.protocol_version_max;
 	self->judge = accept_node;
 	self->judge_hello = clone_check_hello;
 	self->on_later_node = on_later_node;
 	self->judge_ctx = n;
 	self->answer_enrollment =
-	        n->has_roster && !self->is_witness ? node_answer_enrollment : NULL;
+	        n->has_roster && !self->hello.is_witness ? node_answer_enrollment : NULL;
 	self->tls = n->tls;
 	self->revocation =
 	        revocation_start(n->loop, n->tls, n->config.tls.managed, on_revocation_change, n);
@@ -305,7 +305,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	n->self.port = net_listener_port(n->listener);
 	config_format_endpoint(n->self.host, n->self.port, n->address, sizeof(n->address));
 	announced = n->proxy[0] != '\0' ? n->proxy : n->address;
-	(void)snprintf(self->address, sizeof(self->address), "%s", announced);
+	(void)snprintf(self->hello.address, sizeof(self->hello.address), "%s", announced);
 	replica_set_address(n->replica, announced, n->is_address_configured);
 	peers_add_listed(n);
 	return 0;
@@ -352,7 +352,7 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	n->loop = loop;
 	n->config = *opts->config;
 	n->id = opts->id;
-	n->identity.run = clock_random_u64() | 1;
+	n->identity.hello.run = clock_random_u64() | 1;
 	n->on_fatal = opts->on_fatal;
 	n->on_leader = opts->on_leader;
 	n->tls = opts->tls;

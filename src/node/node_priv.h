@@ -78,7 +78,7 @@ struct node_peer {
 	bool member;      /* a cluster member; others are removed from n->peers at leave_ms */
 	bool dropped;     /* removed from n->peers; freed when its libuv handles are closed */
 	uint64_t leave_ms;
-	uint32_t retry_span_ms; /* see net_retry_ms() */
+	uint32_t retry_span_ms; /* see retry_ms() */
 	struct log_limit changes;
 	uv_timer_t retry;
 	struct node_peer *prev, *next;

@@ -15,6 +15,7 @@
 #include "../base/clock.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../base/retry.h"
 
 #define PEER_MAGIC 0x70656572u
 /* How long to wait before connecting again, in milliseconds. */
@@ -273,12 +274,12 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 		replica_lost_node(n->replica, p->id);
 	else if (err->code == -EEXIST)
 		replica_note_refused_run(n->replica);
-	(void)uv_timer_start(
-	        &p->retry, on_retry,
-	        p->is_refused && !replica_has_untried_address(n->replica, p->id)
-	                ? PEER_RETRY_REFUSED
-	                : net_retry_ms(&p->retry_span_ms, PEER_RETRY_MIN, PEER_RETRY_MAX),
-	        0);
+	(void)uv_timer_start(&p->retry, on_retry,
+	                     p->is_refused && !replica_has_untried_address(n->replica, p->id)
+	                             ? PEER_RETRY_REFUSED
+	                             : retry_ms(&p->retry_span_ms, PEER_RETRY_MIN, PEER_RETRY_MAX,
+	                                        clock_random_u64()),
+	                     0);
 }
 
 static const struct net_handler peer_handler = {

@@ -100,7 +100,8 @@ static double cpu_s(int who)
 static void serve(struct tls_context *tls, int port_to)
 {
 	static const struct net_handler handler = {on_accepted, on_frame, on_close};
-	struct net_identity self = {.cluster = "bench", .node_id = 1, .incarnation = 1, .tls = tls};
+	struct net_identity self = {.hello = {.cluster = "bench", .node_id = 1, .incarnation = 1},
+	                            .tls = tls};
 	struct net_listener *l;
 	struct rfs_err err;
 	uint16_t port;
@@ -120,7 +121,7 @@ static void measure(struct tls_context *node, struct tls_context *client, double
                     double *cpu_us)
 {
 	static const struct net_handler handler = {on_dialled, on_frame, on_close};
-	struct net_identity self = {.cluster = "bench", .tls = client};
+	struct net_identity self = {.hello = {.cluster = "bench"}, .tls = client};
 	double before;
 	uint16_t port = 0;
 	pid_t child;

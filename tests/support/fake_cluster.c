@@ -271,7 +271,7 @@ static void take_status(struct fake_conn *c, const struct wire_status_request *q
 	if (st->leader_id != 0)
 		address_of(fake_node(f, st->leader_id), st->leader_address,
 		           sizeof(st->leader_address));
-	(void)snprintf(st->cluster, sizeof(st->cluster), "%s", n->identity.cluster);
+	(void)snprintf(st->cluster, sizeof(st->cluster), "%s", n->identity.hello.cluster);
 	for (size_t i = 0; i < f->n_members; i++) {
 		st->members[i].id = f->nodes[i].id;
 		address_of(&f->nodes[i], st->members[i].address, sizeof(st->members[i].address));
@@ -552,8 +552,10 @@ struct fake_cluster *fake_cluster_new(uv_loop_t *loop, const char *name, size_t 
 		node->cluster = f;
 		node->id = i + 1;
 		node->seen = mem_calloc(FAKE_SEEN_MAX, sizeof(*node->seen));
-		node->identity = (struct net_identity){.node_id = node->id, .incarnation = 1};
-		(void)snprintf(node->identity.cluster, sizeof(node->identity.cluster), "%s", name);
+		node->identity =
+		        (struct net_identity){.hello = {.node_id = node->id, .incarnation = 1}};
+		(void)snprintf(node->identity.hello.cluster, sizeof(node->identity.hello.cluster),
+		               "%s", name);
 		fake_start(node);
 	}
 	return f;

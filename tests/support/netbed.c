@@ -94,8 +94,9 @@ void bed_setup(void)
 	ck_assert_int_eq(uv_timer_init(&bed.loop, &bed.watchdog), 0);
 	bed_begin_wait();
 	uv_unref((uv_handle_t *)&bed.watchdog);
-	bed.node = (struct net_identity){.cluster = "demo", .node_id = 1, .incarnation = 11};
-	bed.dialler = (struct net_identity){.cluster = "demo"};
+	bed.node = (struct net_identity){
+	        .hello = {.cluster = "demo", .node_id = 1, .incarnation = 11}};
+	bed.dialler = (struct net_identity){.hello = {.cluster = "demo"}};
 	bed.limits = NET_LIMITS_DEFAULT;
 	for (unsigned i = 0; i < BED_ENDS_MAX; i++)
 		bed.accepted[i].in_order = bed.dialled[i].in_order = true;

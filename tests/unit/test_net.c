@@ -9,6 +9,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 #include "../support/netbed.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/retry.h"
 
 static struct buf b;
 
@@ -289,10 +291,10 @@ START_TEST(test_a_client_beyond_the_limit_is_refused_with_a_reason_but_nodes_can
 	ck_assert_int_eq(d[2]->why.code, RFS_EBUSYLIMIT);
 	ck_assert_ptr_nonnull(strstr(d[2]->why.msg, "refused: this node already has 2 clients"));
 	ck_assert_uint_eq(d[0]->closed + d[1]->closed, 0);
-	bed.dialler.node_id = 2;
+	bed.dialler.hello.node_id = 2;
 	node = bed_dial(1);
 	BED_UNTIL(node->ready == 1);
-	bed.dialler.node_id = 0;
+	bed.dialler.hello.node_id = 0;
 	/* the node accepts at most two clients; when one closes its connection, another one can
 	 * connect */
 	net_conn_close(d[0]->conn);
@@ -306,7 +308,7 @@ START_TEST(test_a_returning_node_replaces_the_oldest_connection_of_nodes)
 	struct end *d[3];
 
 	bed.limits.nodes_max = 2;
-	bed.dialler.node_id = 2;
+	bed.dialler.hello.node_id = 2;
 	for (int i = 0; i < 3; i++) {
 		d[i] = bed_dial(1);
 		BED_UNTIL(d[i]->ready == 1);
@@ -398,22 +400,23 @@ START_TEST(test_backoff_doubles_between_its_bounds)
 {
 	uint32_t ms, span = 0, seen_max = 0;
 
-	ck_assert_uint_eq(net_retry_ms(&span, 50, 1000), 50);
+	ck_assert_uint_eq(retry_ms(&span, 50, 1000, clock_random_u64()), 50);
 	for (uint32_t top = 100; top <= 800; top *= 2) {
-		ms = net_retry_ms(&span, 50, 1000);
+		ms = retry_ms(&span, 50, 1000, clock_random_u64());
 		ck_assert(ms >= top / 2 && ms <= top);
 	}
 	for (int i = 0; i < 1000; i++) {
-		ms = net_retry_ms(&span, 50, 1000);
+		ms = retry_ms(&span, 50, 1000, clock_random_u64());
 		ck_assert(ms >= 500 && ms <= 1000);
 		seen_max = ms > seen_max ? ms : seen_max;
 	}
 	ck_assert_uint_gt(seen_max, 900);
 	span = 0;
-	ck_assert_uint_eq(net_retry_ms(&span, 50, 1000), 50);
+	ck_assert_uint_eq(retry_ms(&span, 50, 1000, clock_random_u64()), 50);
 	span = 0;
 	for (int i = 0; i < 5; i++)
-		ck_assert_uint_ge(net_retry_ms(&span, UINT32_MAX - 1, UINT32_MAX), UINT32_MAX - 1);
+		ck_assert_uint_ge(retry_ms(&span, UINT32_MAX - 1, UINT32_MAX, clock_random_u64()),
+		                  UINT32_MAX - 1);
 }
 END_TEST
 

@@ -26,7 +26,8 @@ START_TEST(test_after_the_hello_each_side_knows_the_other)
 	struct end *d, *a;
 	char name[64];
 
-	bed.dialler = (struct net_identity){.cluster = "demo", .node_id = 2, .incarnation = 22};
+	bed.dialler = (struct net_identity){
+	        .hello = {.cluster = "demo", .node_id = 2, .incarnation = 22}};
 	d = bed_dial(1);
 	BED_UNTIL(d->ready == 1);
 	a = &bed.accepted[0];
@@ -45,7 +46,7 @@ START_TEST(test_a_client_without_a_cluster_name_accepts_any_cluster)
 {
 	struct end *d;
 
-	bed.dialler.cluster[0] = '\0';
+	bed.dialler.hello.cluster[0] = '\0';
 	d = bed_dial(0);
 	BED_UNTIL(d->ready == 1);
 	ck_assert_uint_eq(bed.accepted[0].peer_id, 0);
@@ -56,9 +57,9 @@ START_TEST(test_the_connection_of_a_node_that_forwards_is_its_clients)
 {
 	struct end *d, *a;
 
-	bed.dialler.node_id = 2;
-	bed.dialler.client_role = CERT_READER;
-	memcpy(bed.dialler.client_name, "client alice", 13);
+	bed.dialler.hello.node_id = 2;
+	bed.dialler.hello.client_role = CERT_READER;
+	memcpy(bed.dialler.hello.client_name, "client alice", 13);
 	bed_connect(&d, &a);
 	ck_assert_uint_eq(a->peer_id, 0);
 	ck_assert(!net_conn_peer(a->conn)->wants_leader);
@@ -72,7 +73,7 @@ START_TEST(test_a_client_can_ask_for_the_leader)
 {
 	struct end *d, *a;
 
-	bed.dialler.forward = true;
+	bed.dialler.hello.forward = true;
 	bed_connect(&d, &a);
 	ck_assert(net_conn_peer(a->conn)->wants_leader);
 }
@@ -93,7 +94,7 @@ static void expect_refusal(uint64_t to_node, int code, const char *words)
 
 START_TEST(test_another_cluster_is_refused_with_both_names)
 {
-	memcpy(bed.dialler.cluster, "other", 6);
+	memcpy(bed.dialler.hello.cluster, "other", 6);
 	expect_refusal(
 	        0, RFS_EIDENTITY,
 	        "this node belongs to cluster \"demo\", the connecting program to \"other\"");
@@ -112,9 +113,9 @@ START_TEST(test_only_nodes_can_forward_and_only_once)
 	             {2, true, CERT_CLIENT}};
 
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
-		bed.dialler.node_id = wrong[i].node_id;
-		bed.dialler.forward = wrong[i].forward;
-		bed.dialler.client_role = (enum cert_role)wrong[i].client_role;
+		bed.dialler.hello.node_id = wrong[i].node_id;
+		bed.dialler.hello.forward = wrong[i].forward;
+		bed.dialler.hello.client_role = (enum cert_role)wrong[i].client_role;
 		expect_refusal(0, RFS_EPROTO, "invalid combination of forwarding fields");
 	}
 }
@@ -128,7 +129,7 @@ END_TEST
 
 START_TEST(test_a_second_node_of_the_same_id_is_refused)
 {
-	bed.dialler.node_id = 1;
+	bed.dialler.hello.node_id = 1;
 	expect_refusal(0, RFS_EIDENTITY, "this node and the connecting one both have the id 1");
 }
 END_TEST
@@ -206,39 +207,39 @@ static void expect_version(uint32_t version)
 START_TEST(test_each_side_can_be_limited_to_an_older_version)
 {
 	expect_version(WIRE_VERSION_MAX);
-	bed.dialler.version_max = bed.node.version_max = 3;
+	bed.dialler.hello.version_max = bed.node.hello.version_max = 3;
 	expect_version(3);
-	bed.dialler.version_max = 1;
+	bed.dialler.hello.version_max = 1;
 	expect_version(1);
-	bed.dialler.version_max = 3;
-	bed.node.version_max = 1;
+	bed.dialler.hello.version_max = 3;
+	bed.node.hello.version_max = 1;
 	expect_version(1);
-	bed.dialler.version_max = 1;
+	bed.dialler.hello.version_max = 1;
 	expect_version(1);
 }
 END_TEST
 
 START_TEST(test_a_node_that_does_not_support_the_clusters_version_is_refused)
 {
-	bed.node.peer_version_min = bed.node.version_max = 3;
-	bed.dialler.version_max = 1;
-	bed.dialler.node_id = 2;
+	bed.node.peer_version_min = bed.node.hello.version_max = 3;
+	bed.dialler.hello.version_max = 1;
+	bed.dialler.hello.node_id = 2;
 	expect_refusal(
 	        0, RFS_EVERSION,
 	        "the cluster uses protocol version 3, the connecting program supports 1 to 1");
-	bed.dialler.version_max = 3;
+	bed.dialler.hello.version_max = 3;
 	expect_version(3);
-	bed.dialler.version_max = 1;
-	bed.dialler.node_id = 0;
+	bed.dialler.hello.version_max = 1;
+	bed.dialler.hello.node_id = 0;
 	expect_version(1); /* a client need not speak it */
 }
 END_TEST
 
 START_TEST(test_a_node_refuses_peers_that_do_not_support_its_clusters_version)
 {
-	bed.node.version_max = 1;
-	bed.dialler.node_id = 2;
-	bed.dialler.peer_version_min = bed.dialler.version_max = 3;
+	bed.node.hello.version_max = 1;
+	bed.dialler.hello.node_id = 2;
+	bed.dialler.peer_version_min = bed.dialler.hello.version_max = 3;
 	expect_refusal(
 	        1, RFS_EVERSION,
 	        "this node supports protocol versions 1 to 1, the connecting program 3 to 3");

@@ -293,7 +293,7 @@ START_TEST(test_unfinished_frames_of_clients_share_a_budget)
 	for (int i = 0; i < 6; i++)
 		fds[i] = send_part(0, 100000);
 	/* the limit for incomplete frames does not apply to connections of other nodes */
-	bed.dialler.node_id = 2;
+	bed.dialler.hello.node_id = 2;
 	node = bed_dial(1);
 	BED_UNTIL(node->ready == 1);
 	bed_put_frame(net_conn_out(node->conn), 0, 4u << 20);

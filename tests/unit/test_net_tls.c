@@ -37,7 +37,7 @@ static void call_as(struct cert_name who)
 {
 	bed.dialler.tls = certs_context(ca, who);
 	if (who.role == CERT_NODE)
-		bed.dialler.node_id = who.node_id;
+		bed.dialler.hello.node_id = who.node_id;
 }
 
 /* ---- which certificates are accepted ---- */
@@ -76,7 +76,7 @@ START_TEST(test_a_client_whose_requests_are_forwarded_keeps_its_role)
 	struct end *d, *a;
 
 	call_as(certs_node(2));
-	bed.dialler.client_role = CERT_READER;
+	bed.dialler.hello.client_role = CERT_READER;
 	bed_connect(&d, &a);
 	ck_assert_int_eq(net_conn_peer(a->conn)->role, CERT_READER);
 }
@@ -98,7 +98,7 @@ static struct end *expect_refusal(uint64_t to_node, const char *words)
 START_TEST(test_a_client_that_says_it_is_a_node_is_refused)
 {
 	call_as(certs_named(CERT_ADMIN, "mallory"));
-	bed.dialler.node_id = 2;
+	bed.dialler.hello.node_id = 2;
 	expect_refusal(
 	        1,
 	        "the connecting program says that it is node 2, but its certificate is for admin "
@@ -109,8 +109,8 @@ END_TEST
 START_TEST(test_a_client_cannot_forward_for_another_one)
 {
 	call_as(certs_named(CERT_CLIENT, "mallory"));
-	bed.dialler.node_id = 2;
-	bed.dialler.client_role = CERT_ADMIN;
+	bed.dialler.hello.node_id = 2;
+	bed.dialler.hello.client_role = CERT_ADMIN;
 	expect_refusal(
 	        1,
 	        "the connecting program says that it is node 2, but its certificate is for client "
@@ -121,7 +121,7 @@ END_TEST
 START_TEST(test_a_node_that_says_it_is_another_one_is_refused)
 {
 	call_as(certs_node(3));
-	bed.dialler.node_id = 2;
+	bed.dialler.hello.node_id = 2;
 	expect_refusal(1, "its certificate is for node 3");
 }
 END_TEST
@@ -135,7 +135,7 @@ END_TEST
 
 START_TEST(test_a_node_must_have_the_id_in_its_certificate)
 {
-	bed.node.node_id = 4;
+	bed.node.hello.node_id = 4;
 	call_as(certs_named(CERT_CLIENT, "alice"));
 	bed.n_accepted = 0;
 	struct end *d = bed_dial(0);
@@ -210,7 +210,7 @@ START_TEST(test_where_tls_is_optional_all_combinations_connect)
 	        {NULL, bob, true},
 	};
 
-	bed.node.node_id = 5;
+	bed.node.hello.node_id = 5;
 	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct end *d, *a;
 
@@ -297,9 +297,9 @@ START_TEST(test_a_certificate_of_another_cluster_is_refused_by_both)
 	               ours.ca);
 	ck_assert_int_eq(system(cmd), 0);
 	bed.node.tls = certs_load(&ours, false);
-	bed.node.node_id = 2;
+	bed.node.hello.node_id = 2;
 	bed.dialler.tls = certs_load(&theirs, false);
-	bed.dialler.cluster[0] = '\0';
+	bed.dialler.hello.cluster[0] = '\0';
 	expect_refusal(
 	        0, "the server's certificate is for node 2 of cluster demo, not for cluster prod");
 	/* if a client ignores the wrong cluster name, the node refuses the client */

@@ -206,12 +206,13 @@ static struct client_conn *dial_node(void *ctx, const struct client_dial *to)
 
 	RFS_MAGIC_SET(conn, CONN_MAGIC);
 	conn->shell = sh;
-	conn->identity = (struct net_identity){.forward = to->forward,
+	conn->identity = (struct net_identity){.hello.forward = to->forward,
 	                                       .accepts_witness = to->is_for_status,
 	                                       .tls = sh->tls,
 	                                       .revocation = sh->revocation,
 	                                       .owner = sh->owner};
-	(void)snprintf(conn->identity.cluster, sizeof(conn->identity.cluster), "%s", to->cluster);
+	(void)snprintf(conn->identity.hello.cluster, sizeof(conn->identity.hello.cluster), "%s",
+	               to->cluster);
 	conn->net = net_dial(sh->loop, &conn->identity, &sh->limits, to->host, to->port, to->node,
 	                     &handler, conn);
 	DL_APPEND(sh->conns, conn);
