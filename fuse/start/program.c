@@ -303,15 +303,9 @@ int program_load_certificates(struct program *p)
 		tls_context_free(node);
 		return print_error(&err, EXIT_USAGE);
 	}
-	rc = tls_keeper_start(&p->node_keeper, &p->loop, node);
-	if (rc == 0)
-		rc = tls_keeper_start(&p->client_keeper, &p->loop, client);
-	else
-		tls_context_free(client);
-	if (rc == 0)
-		return 0;
-	(void)rfs_err_set(&err, rc, "cannot watch for SIGHUP: %s", rfs_strerror(rc));
-	return print_error(&err, EXIT_MOUNT);
+	tls_keeper_start(&p->node_keeper, &p->loop, node);
+	tls_keeper_start(&p->client_keeper, &p->loop, client);
+	return 0;
 }
 
 int program_start_node(struct program *p)

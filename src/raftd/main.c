@@ -35,7 +35,6 @@ struct daemon {
 	uv_work_t
 	        lookup; /* looking up a name blocks, and the isolated node must answer meanwhile */
 	int lookup_result;
-	raft_id id;
 	bool ready, stopping, is_restarting;
 	int status;
 };
@@ -238,7 +237,7 @@ static void on_leader(void *ctx, raft_id leader)
 
 	if (leader == 0)
 		(void)snprintf(state, sizeof(state), "STATUS=no leader is known");
-	else if (leader == d->id)
+	else if (leader == d->opts.id)
 		(void)snprintf(state, sizeof(state), "STATUS=leads");
 	else
 		(void)snprintf(state, sizeof(state), "STATUS=follows node %llu",
@@ -274,17 +273,6 @@ static void raise_priority(void)
 	if (getpriority(PRIO_PROCESS, 0) == 0 && errno == 0 &&
 	    setpriority(PRIO_PROCESS, 0, PRIORITY) != 0)
 		log_debug("cannot raise the priority of this process: %s", rfs_strerror(-errno));
-}
-
-/* Create the event loop, and handle signals in it. Takes `tls`. Returns an exit code. */
-static int start_loop(struct daemon *d, struct tls_context *tls)
-{
-	if (uv_loop_init(&d->loop) != 0) {
-		tls_context_free(tls);
-		return EXIT_FAILED;
-	}
-	start_signals(d); /* a signal that arrives while data is loaded is handled afterwards */
-	return tls_keeper_start(&d->keeper, &d->loop, tls) == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
 static void start_node(struct daemon *d);
@@ -363,8 +351,16 @@ static void start_node(struct daemon *d)
 	}
 }
 
-static int run(struct daemon *d, const struct config *config, const struct args *a)
+/* Takes `tls`. Returns an exit code. */
+static int run(struct daemon *d, const struct config *config, const struct args *a,
+               struct tls_context *tls)
 {
+	if (uv_loop_init(&d->loop) != 0) {
+		tls_context_free(tls);
+		return EXIT_FAILED;
+	}
+	start_signals(d); /* a signal that arrives while data is loaded is handled afterwards */
+	tls_keeper_start(&d->keeper, &d->loop, tls);
 	d->opts = (struct node_opts){
 	        .config = config,
 	        .id = a->id,
@@ -380,7 +376,6 @@ static int run(struct daemon *d, const struct config *config, const struct args 
 	        .on_leader = on_leader,
 	        .ctx = d,
 	};
-	d->id = a->id;
 	raise_priority(); /* before any thread starts: threads inherit the priority */
 	(void)uv_timer_init(&d->loop, &d->probe);
 	d->probe.data = d->lookup.data = d;
@@ -460,8 +455,5 @@ int main(int argc, char **argv)
 		tls_context_free(tls);
 		return exit_code_of(err.code);
 	}
-	rc = start_loop(&daemon, tls);
-	if (rc != EXIT_DONE)
-		return rc;
-	return run(&daemon, &config, &args);
+	return run(&daemon, &config, &args, tls);
 }

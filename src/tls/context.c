@@ -307,15 +307,18 @@ int tls_context_new(struct tls_context **out, const struct tls_opts *opts, struc
 	return 0;
 }
 
-/* Frees `key`. If that is NULL, `err` is set already. */
-static int create_joining(struct tls_context **out, EVP_PKEY *key, const char *name,
-                          const char *fingerprint, struct rfs_err *err)
+int tls_context_new_joining(struct tls_context **out, const char *dir, const char *key_pem,
+                            const char *name, const char *fingerprint, struct rfs_err *err)
 {
+	EVP_PKEY *key = key_pem != NULL ? tls_key_of_pem(key_pem)
+	                                : tls_read_host_key(dir, HOST_KEY_FILE, err);
 	struct cert_name who = {.cluster = "none", .role = CERT_READER};
 	struct tls_context *t;
 	X509 *cert;
 	bool ok;
 
+	if (key == NULL && key_pem != NULL)
+		return rfs_err_set(err, -EINVAL, "the private key is not valid: %s", tls_reason());
 	if (key == NULL || cert_word_check(name, "name for a host", err) != 0) {
 		EVP_PKEY_free(key);
 		return err->code;
@@ -335,23 +338,6 @@ static int create_joining(struct tls_context **out, EVP_PKEY *key, const char *n
 	}
 	*out = t;
 	return 0;
-}
-
-int tls_context_new_joining(struct tls_context **out, const char *dir, const char *name,
-                            const char *fingerprint, struct rfs_err *err)
-{
-	return create_joining(out, tls_read_host_key(dir, HOST_KEY_FILE, err), name, fingerprint,
-	                      err);
-}
-
-int tls_context_new_joining_with(struct tls_context **out, const char *key_pem, const char *name,
-                                 const char *fingerprint, struct rfs_err *err)
-{
-	EVP_PKEY *key = tls_key_of_pem(key_pem);
-
-	if (key == NULL)
-		return rfs_err_set(err, -EINVAL, "the private key is not valid: %s", tls_reason());
-	return create_joining(out, key, name, fingerprint, err);
 }
 
 void tls_context_free(struct tls_context *t)

@@ -67,27 +67,6 @@ static int write_new_file(const char *path, X509 *cert, EVP_PKEY *key, struct rf
 	return rfs_err_set(err, rc, "%s: %s", path, rfs_strerror(rc));
 }
 
-/* Write a certificate and its key to files. The key is written first, because a key without a
- * certificate does no harm. */
-static int write_pair(const char *cert_path, X509 *cert, const char *key_path, EVP_PKEY *key,
-                      struct rfs_err *err)
-{
-	int rc;
-
-	if (access(cert_path, F_OK) == 0)
-		return rfs_err_set(err, -EEXIST, "%s: the file exists and was not changed",
-		                   cert_path);
-	rc = write_new_file(key_path, NULL, key, err);
-	if (rc != 0)
-		return rc;
-	rc = write_new_file(cert_path, cert, NULL, err);
-	if (rc != 0) {
-		(void)unlink(key_path);
-		return rc;
-	}
-	return fsdir_sync_parent(cert_path, err);
-}
-
 /* ---- a certificate ---- */
 
 struct draft {
@@ -158,16 +137,25 @@ EVP_PKEY *tls_new_key(void)
 	return EVP_EC_gen("P-256");
 }
 
-/* Write a new certificate and its key to files, and free both. `cert` NULL: OpenSSL has failed. */
+/* Write a new certificate and its key to files, and free both. `cert` NULL: OpenSSL has failed. The
+ * key is written first, because a key without a certificate does no harm. */
 static int save_pair(const char *cert_path, X509 *cert, const char *key_path, EVP_PKEY *key,
                      struct rfs_err *err)
 {
-	int rc = cert != NULL ? write_pair(cert_path, cert, key_path, key, err)
-	                      : rfs_err_set(err, -EIO, "OpenSSL: %s", tls_reason());
+	int rc;
 
+	if (cert == NULL)
+		rc = rfs_err_set(err, -EIO, "OpenSSL: %s", tls_reason());
+	else if (access(cert_path, F_OK) == 0)
+		rc = rfs_err_set(err, -EEXIST, "%s: the file exists and was not changed",
+		                 cert_path);
+	else
+		rc = write_new_file(key_path, NULL, key, err);
+	if (rc == 0 && (rc = write_new_file(cert_path, cert, NULL, err)) != 0)
+		(void)unlink(key_path);
 	X509_free(cert);
 	EVP_PKEY_free(key);
-	return rc;
+	return rc == 0 ? fsdir_sync_parent(cert_path, err) : rc;
 }
 
 /* ---- the authority ---- */

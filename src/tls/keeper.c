@@ -3,6 +3,7 @@
 
 #include <signal.h>
 #include <time.h>
+#include "../base/check.h"
 #include "../base/log.h"
 #include "managed.h"
 
@@ -69,19 +70,12 @@ static void on_hangup(uv_signal_t *signal, int number)
 	warn_of_expiry(k);
 }
 
-int tls_keeper_start(struct tls_keeper *k, uv_loop_t *loop, struct tls_context *tls)
+void tls_keeper_start(struct tls_keeper *k, uv_loop_t *loop, struct tls_context *tls)
 {
-	int rc;
-
-	*k = (struct tls_keeper){0};
+	*k = (struct tls_keeper){.tls = tls};
 	if (tls == NULL)
-		return 0;
-	rc = uv_signal_init(loop, &k->hangup);
-	if (rc != 0) {
-		tls_context_free(tls);
-		return rc;
-	}
-	k->tls = tls;
+		return;
+	rfs_check(uv_signal_init(loop, &k->hangup) == 0); /* uv_loop_init() has made its pipe */
 	k->hangup.data = k->timer.data = k;
 	(void)uv_timer_init(loop, &k->timer);
 	(void)uv_signal_start(&k->hangup, on_hangup, SIGHUP);
@@ -92,7 +86,6 @@ int tls_keeper_start(struct tls_keeper *k, uv_loop_t *loop, struct tls_context *
 	uv_unref((uv_handle_t *)&k->hangup);
 	uv_unref((uv_handle_t *)&k->timer);
 	warn_of_expiry(k);
-	return 0;
 }
 
 void tls_keeper_stop(struct tls_keeper *k)

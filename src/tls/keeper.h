@@ -16,8 +16,8 @@ struct tls_keeper {
 };
 
 /* Start to watch the certificate in `tls`, which tls_keeper_stop() frees. NULL: there is no
- * certificate to watch. Returns 0, or an error of libuv; then `tls` is already freed. */
-int tls_keeper_start(struct tls_keeper *k, uv_loop_t *loop, struct tls_context *tls);
+ * certificate to watch. */
+void tls_keeper_start(struct tls_keeper *k, uv_loop_t *loop, struct tls_context *tls);
 /* Free the TLS settings, which must not be used for new connections any more. SIGHUP is ignored
  * until the process ends, and its signal handle does not keep the loop alive. */
 void tls_keeper_stop(struct tls_keeper *k);

@@ -17,13 +17,11 @@
 #include "../roster/roster.h"
 
 /* Create the TLS settings of a host that asks to join or to leave. It shows a self-signed
- * certificate with `name` and the key in `dir`. It accepts only servers whose certificate is signed
- * by the authority with this fingerprint. Errors: -EINVAL, -EIO, -errno. */
-int tls_context_new_joining(struct tls_context **out, const char *dir, const char *name,
-                            const char *fingerprint, struct rfs_err *err);
-/* The same, with a private key that is in no file. */
-int tls_context_new_joining_with(struct tls_context **out, const char *key_pem, const char *name,
-                                 const char *fingerprint, struct rfs_err *err);
+ * certificate with `name` and the private key `key_pem` or, if that is NULL, the key in `dir`. It
+ * accepts only servers whose certificate is signed by the authority with this fingerprint.
+ * Errors: -EINVAL, -EIO, -errno. */
+int tls_context_new_joining(struct tls_context **out, const char *dir, const char *key_pem,
+                            const char *name, const char *fingerprint, struct rfs_err *err);
 
 /* The newest roster that this process knows; NULL: `t` is NULL or not managed. */
 const struct roster *tls_managed_roster(const struct tls_context *t);

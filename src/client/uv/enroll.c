@@ -151,10 +151,8 @@ static int ask_with_token(struct enrolling *e, const struct enroll_opts *opts, s
 		return rfs_err_set(err, -EINVAL, "the address of the cluster must be HOST:PORT");
 	if (token_parse(&token, opts->token, err) != 0)
 		return err->code;
-	rc = e->key_pem != NULL ? tls_context_new_joining_with(&e->tls, e->key_pem, opts->name,
-	                                                       token.fingerprint, err)
-	                        : tls_context_new_joining(&e->tls, opts->dir, opts->name,
-	                                                  token.fingerprint, err);
+	rc = tls_context_new_joining(&e->tls, opts->dir, e->key_pem, opts->name, token.fingerprint,
+	                             err);
 	if (rc != 0)
 		return rc;
 	memcpy(e->request.secret, token.secret, sizeof(token.secret));
