@@ -92,12 +92,6 @@ static void probe_on_ready(struct net_conn *c)
 	net_conn_close(c);
 }
 
-static void probe_on_frame(struct net_conn *c, const struct frame *f)
-{
-	(void)f;
-	net_conn_close(c);
-}
-
 static void probe_on_close(struct net_conn *c, const struct rfs_err *err)
 {
 	struct node *n = net_conn_ctx(c);
@@ -109,9 +103,9 @@ static void probe_on_close(struct net_conn *c, const struct rfs_err *err)
 	node_closed_one(n);
 }
 
+/* No frame arrives, because probe_on_ready() closes the connection. */
 static const struct net_handler probe_handler = {
         .on_ready = probe_on_ready,
-        .on_frame = probe_on_frame,
         .on_close = probe_on_close,
 };
 
@@ -187,10 +181,4 @@ void clone_work(struct node *n)
 		report_change(n);
 	if (n->was_clone)
 		close_connections(n);
-}
-
-void clone_stop(struct node *n)
-{
-	if (n->probe.conn != NULL)
-		net_conn_close(n->probe.conn);
 }

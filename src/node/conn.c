@@ -151,17 +151,6 @@ const struct net_handler node_accept_handler = {
 
 /* ---- the end of the turn ---- */
 
-/* Read from a paused client again when it is below half of the limits. */
-static void try_resume(struct node_conn *c)
-{
-	if (replica_unanswered(c->client) > NODE_CLIENT_REQUESTS_MAX / 2 ||
-	    net_conn_queued(c->net) > NODE_CLIENT_QUEUE_BYTES / 2)
-		return;
-	c->paused = false;
-	DL_DELETE2(c->node->paused, c, paused_prev, paused_next);
-	net_conn_pause(c->net, false);
-}
-
 void conns_flush(struct node *n)
 {
 	struct node_conn *c, *next;
@@ -174,21 +163,18 @@ void conns_flush(struct node *n)
 	}
 }
 
+/* Read from a paused client again when it is below half of the limits. */
 void conns_resume(struct node *n)
 {
 	struct node_conn *c, *next;
 
 	DL_FOREACH_SAFE2(n->paused, c, next, paused_next)
 	{
-		try_resume(c);
+		if (replica_unanswered(c->client) > NODE_CLIENT_REQUESTS_MAX / 2 ||
+		    net_conn_queued(c->net) > NODE_CLIENT_QUEUE_BYTES / 2)
+			continue;
+		c->paused = false;
+		DL_DELETE2(n->paused, c, paused_prev, paused_next);
+		net_conn_pause(c->net, false);
 	}
-}
-
-void conns_end_older(struct node *n, uint32_t version)
-{
-	struct node_conn *c;
-
-	DL_FOREACH (n->conns, c)
-		if (c->peer_id != 0 && net_conn_peer(c->net)->version < version)
-			net_conn_close(c->net);
 }

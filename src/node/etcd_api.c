@@ -42,11 +42,6 @@ static void get_api_address(void *node, raft_id id, char address[WIRE_TEXT_MAX])
 		                   address);
 }
 
-static void on_api_stopped(void *node)
-{
-	node_closed_one(node);
-}
-
 int node_api_start(struct node *n, struct rfs_err *err)
 {
 	const struct api_opts opts = {.replica = n->replica,
@@ -56,7 +51,7 @@ int node_api_start(struct node *n, struct rfs_err *err)
 	                              .tls = n->tls,
 	                              .files_max = n->api_files_max,
 	                              .get_address = get_api_address,
-	                              .stopped = on_api_stopped,
+	                              .stopped = node_closed_one,
 	                              .ctx = n};
 
 	format_api_address(&n->self, n->identity.hello.api_address);

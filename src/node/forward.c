@@ -29,7 +29,6 @@ struct node_forward {
 	struct net_conn *leader;  /* NULL: its connection has ended */
 	raft_id to;
 	struct net_identity identity; /* for the hello to the leader */
-	bool up, dirty;               /* of `leader` */
 	struct node_forward *prev, *next;
 };
 
@@ -131,10 +130,9 @@ void forward_frame(struct node_conn *c, const struct frame *fr)
 {
 	struct node_forward *f = c->forward;
 
-	if (f->leader == NULL || !f->up)
+	if (f->leader == NULL || !net_conn_is_ready(f->leader))
 		return; /* drop the message: both connections are being closed */
 	copy_frame(net_conn_out(f->leader), fr);
-	f->dirty = true;
 	if (net_conn_queued(f->leader) > NODE_FORWARD_QUEUE_BYTES)
 		net_conn_pause(c->net, true);
 }
@@ -144,11 +142,9 @@ void forwards_flush(struct node *n)
 	struct node_forward *f;
 
 	DL_FOREACH (n->forwards, f) {
-		if (!f->up || f->client == NULL || f->client->net == NULL)
+		if (f->client == NULL || f->leader == NULL || !net_conn_is_ready(f->leader))
 			continue;
-		if (f->dirty)
-			net_conn_flush(f->leader);
-		f->dirty = false;
+		net_conn_flush(f->leader);
 		if (net_conn_queued(f->leader) <= NODE_FORWARD_QUEUE_BYTES / 2)
 			net_conn_pause(f->client->net, false);
 		if (net_conn_queued(f->client->net) <= NODE_FORWARD_QUEUE_BYTES / 2)
@@ -170,7 +166,6 @@ static void leader_on_ready(struct net_conn *net)
 {
 	struct node_forward *f = forward_of(net);
 
-	f->up = true;
 	if (f->client != NULL)
 		net_conn_pause(f->client->net, false);
 }
@@ -192,7 +187,6 @@ static void leader_on_close(struct net_conn *net, const struct rfs_err *err)
 	struct node_forward *f = forward_of(net);
 
 	f->leader = NULL;
-	f->up = false;
 	if (f->client != NULL) {
 		log_debug("forwarding the messages of %s to the leader ends: %s",
 		          net_conn_peer(f->client->net)->who,

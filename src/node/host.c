@@ -58,8 +58,12 @@ static void version_raised(void *ctx, uint32_t version)
 
 	n->identity.peer_version_min = version;
 	log_info("the cluster now uses protocol version %u", version);
-	peers_end_older(n, version);
-	conns_end_older(n, version);
+	for (struct node_peer *p = n->peers; p != NULL; p = p->next)
+		if (p->up && net_conn_peer(p->net)->version < version)
+			net_conn_close(p->net);
+	for (struct node_conn *c = n->conns; c != NULL; c = c->next)
+		if (c->peer_id != 0 && net_conn_peer(c->net)->version < version)
+			net_conn_close(c->net);
 }
 
 /* ---- jobs, in libuv's thread pool ---- */

@@ -67,12 +67,7 @@ static void on_log_news(uv_async_t *a)
 	replica_poll_log(n->replica);
 }
 
-/* on_again() and on_turn_timer() only wake the event loop. on_end_of_turn() does the work. */
-static void on_again(uv_async_t *a)
-{
-	(void)a;
-}
-
+/* This only wakes the event loop. on_end_of_turn() does the work. */
 static void on_turn_timer(uv_timer_t *t)
 {
 	(void)t;
@@ -140,6 +135,7 @@ static void propose_and_send(struct node *n)
 static void on_end_of_turn(uv_prepare_t *p)
 {
 	struct node *n = p->data;
+	bool has_more;
 
 	if (n->failed || n->stopping)
 		return;
@@ -147,8 +143,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 	replica_check_log_stall(n->replica, wal_stalled_ms(replica_wal(n->replica)));
 	propose_and_send(n);
 	forwards_flush(n);
-	if (apply_entries(n))
-		uv_async_send(&n->again);
+	has_more = apply_entries(n);
 	node_set_time(n);
 	replica_end_turn(n->replica);
 	conns_flush(n);
@@ -160,7 +155,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 		clone_work(n);
 		api_work(n->api);
 	}
-	sleep_until(n, replica_wake_ms(n->replica));
+	sleep_until(n, has_more ? 0 : replica_wake_ms(n->replica));
 }
 
 /* ---- start ---- */
@@ -168,12 +163,10 @@ static void on_end_of_turn(uv_prepare_t *p)
 static void init_handles(struct node *n)
 {
 	rfs_check(uv_async_init(n->loop, &n->log_news, on_log_news) == 0);
-	rfs_check(uv_async_init(n->loop, &n->again, on_again) == 0);
 	(void)uv_timer_init(n->loop, &n->wake);
 	(void)uv_timer_init(n->loop, &n->handover);
 	(void)uv_prepare_init(n->loop, &n->end_of_turn);
-	n->log_news.data = n->again.data = n->wake.data = n->handover.data = n->end_of_turn.data =
-	        n;
+	n->log_news.data = n->wake.data = n->handover.data = n->end_of_turn.data = n;
 }
 
 /* Wake the event loop. Called from the writer thread of the log. */
@@ -408,7 +401,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		rc = listen_and_identify(n, err);
 	datadir_note_failure(n->dir.lock_fd, rc != 0 || n->is_isolated ? err : NULL);
 	if (rc != 0) {
-		node_abort_start(n);
+		node_stop_now(n);
 		return rc;
 	}
 	if (!n->is_isolated) {
@@ -418,7 +411,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	}
 	clone_look_for_original(n);
 	(void)uv_prepare_start(&n->end_of_turn, on_end_of_turn);
-	uv_async_send(&n->again);
+	sleep_until(n, 0);
 	*out = n;
 	return 0;
 }

@@ -71,7 +71,7 @@ struct node_peer {
 	char recorded[WIRE_TEXT_MAX];    /* in the configuration in force */
 	char api_address[WIRE_TEXT_MAX]; /* from its last hello; "": unknown */
 	struct net_conn *net;            /* NULL while waiting to connect again */
-	bool up, dirty;
+	bool up;
 	bool is_refused; /* the last connection has ended with a refusal */
 	int logged_error; /* last logged error of connecting; 0: connected since then */
 	uint64_t down_ms; /* since when there is no connection */
@@ -113,7 +113,6 @@ struct node {
 
 	struct replica *replica;
 	uv_async_t log_news; /* the log has written something */
-	uv_async_t again;    /* starts another turn at once */
 	uv_timer_t wake;     /* starts the next turn at replica_wake_ms() */
 	uv_prepare_t end_of_turn;
 
@@ -157,7 +156,7 @@ struct node {
 
 /* state.c */
 /* Call this when something that n->closing counts has ended. The last call frees the node. */
-void node_closed_one(struct node *n);
+void node_closed_one(void *node);
 /* Pass the current time to the replica. Call this before each event for the replica. */
 void node_set_time(struct node *n);
 /* The size and the free space of the disk. Returns false, and sets nothing, on an error. */
@@ -166,7 +165,7 @@ bool node_is_ready(const struct node *n);  /* whether the node knows a leader */
 void conn_mark_dirty(struct node_conn *c); /* it has bytes to send */
 
 /* stop.c */
-void node_abort_start(struct node *n); /* free a node whose start has failed; asynchronous */
+void node_stop_now(struct node *n); /* also after a failed start; frees `n` later */
 void node_leader_changed(struct node *n, raft_id leader); /* 0: unknown */
 
 /* host.c */
@@ -195,7 +194,6 @@ int clone_check_hello(void *node, const struct wire_hello *h, const char *name,
 void clone_take_client(struct node *n, const struct net_peer *peer); /* it may be a clone */
 void clone_look_for_original(struct node *n);                        /* if there is a reason */
 void clone_work(struct node *n);                                     /* in each turn */
-void clone_stop(struct node *n); /* asynchronous: see n->closing */
 
 /* keyring.c */
 extern const struct replica_keyring node_keyring;
@@ -218,15 +216,12 @@ int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rf
 /* The process `run` of another node has connected to this node. */
 void peer_take_hello(struct node *n, const struct net_peer *from, const struct replica_run *run);
 void peers_flush(struct node *n);
-/* Close the connections with a protocol version below `version`. */
-void peers_end_older(struct node *n, uint32_t version);
 void peers_stop(struct node *n);
 
 /* conn.c */
 extern const struct net_handler node_accept_handler;
 void conns_flush(struct node *n);
 void conns_resume(struct node *n); /* read again from paused clients, if there is room now */
-void conns_end_older(struct node *n, uint32_t version); /* only those of nodes */
 
 /* forward.c */
 /* Forward the messages of a client that cannot reach the leader, unless this node leads. */

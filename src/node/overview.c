@@ -58,16 +58,11 @@ void overview_tick(struct overview *o, struct node *n)
 		start_survey(o, n);
 }
 
-static void on_client_closed(void *node)
-{
-	node_closed_one(node);
-}
-
 void overview_stop(struct overview *o, struct node *n)
 {
 	if (o->client == NULL)
 		return;
 	n->closing++;
-	client_close(o->client, on_client_closed, n); /* also frees the surveys */
+	client_close(o->client, node_closed_one, n); /* also frees the surveys */
 	*o = (struct overview){0};
 }

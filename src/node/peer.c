@@ -167,7 +167,7 @@ static void peer_drop(struct node_peer *p)
 	rfs_check(!p->dropped);
 	DL_DELETE(n->peers, p);
 	p->dropped = true;
-	p->up = p->dirty = false;
+	p->up = false;
 	n->closing++;
 	if (p->net != NULL)
 		net_conn_close(p->net);
@@ -263,7 +263,7 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 
 	p->is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION;
 	p->net = NULL;
-	p->up = p->dirty = false;
+	p->up = false;
 	if (p->dropped) {
 		free_if_gone(p);
 		return;
@@ -313,10 +313,8 @@ void peer_send(void *node, raft_id to, const struct wire_message *m)
 		return;
 	if (!p->member)
 		p->leave_ms = clock_mono_ms() + PEER_LEAVE_MS;
-	if (!p->up)
-		return;
-	wire_put(net_conn_out(p->net), m->type, m->any);
-	p->dirty = true;
+	if (p->up)
+		wire_put(net_conn_out(p->net), m->type, m->any);
 }
 
 static struct node_peer *first_to_leave(const struct node *n)
@@ -334,11 +332,9 @@ void peers_flush(struct node *n)
 {
 	struct node_peer *p;
 
-	DL_FOREACH (n->peers, p) {
-		if (p->dirty && p->up)
+	DL_FOREACH (n->peers, p)
+		if (p->up)
 			net_conn_flush(p->net);
-		p->dirty = false;
-	}
 	while ((p = first_to_leave(n)) != NULL) {
 		replica_lost_node(n->replica, p->id);
 		peer_drop(p);
@@ -376,13 +372,4 @@ void peers_update(void *node, const struct raft_conf *conf)
 	for (unsigned i = 0; i < conf->n_members; i++)
 		if (raft_conf_is_member(conf, conf->members[i].id))
 			keep_or_dial(n, conf, conf->members[i].id);
-}
-
-void peers_end_older(struct node *n, uint32_t version)
-{
-	struct node_peer *p;
-
-	DL_FOREACH (n->peers, p)
-		if (p->up && net_conn_peer(p->net)->version < version)
-			net_conn_close(p->net);
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/fields.h"
+#include "../base/files.h"
 #include "../datadir/backup_report.h"
 #include "../metrics/expo.h"
 #include "../store/history.h"
@@ -323,14 +324,10 @@ static void put_events(struct node *n, struct buf *b)
 static void put_process(struct buf *b)
 {
 	struct rusage use = {0};
-	char line[128] = "", *resident = line;
-	FILE *f = fopen("/proc/self/statm", "re");
+	char line[128], *resident;
 
-	if (f != NULL) {
-		if (fgets(line, sizeof(line), f) != NULL)
-			(void)strtoull(line, &resident, 10); /* skip the first number */
-		(void)fclose(f);
-	}
+	(void)files_read_start("/proc/self/statm", line, sizeof(line));
+	(void)strtoull(line, &resident, 10); /* skip the first number */
 	(void)getrusage(RUSAGE_SELF, &use);
 	expo_gauge(b, "process_resident_memory_bytes", "Resident memory of the process.",
 	           strtoull(resident, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE));

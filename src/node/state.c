@@ -51,8 +51,9 @@ static void free_node(struct node *n)
 	free(n);
 }
 
-void node_closed_one(struct node *n)
+void node_closed_one(void *node)
 {
+	struct node *n = node;
 	void (*stopped)(void *ctx) = n->stopped;
 	void *ctx = n->stopped_ctx;
 

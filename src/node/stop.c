@@ -9,63 +9,45 @@ static void handle_closed(uv_handle_t *h)
 	node_closed_one(h->data);
 }
 
-static void close_handles(struct node *n)
-{
-	uv_handle_t *handles[] = {(uv_handle_t *)&n->log_news, (uv_handle_t *)&n->again,
-	                          (uv_handle_t *)&n->wake, (uv_handle_t *)&n->handover,
-	                          (uv_handle_t *)&n->end_of_turn};
-
-	for (size_t i = 0; i < sizeof(handles) / sizeof(handles[0]); i++) {
-		n->closing++;
-		uv_close(handles[i], handle_closed);
-	}
-	clone_stop(n);
-	web_stop(n);
-	node_api_stop(n);
-	revocation_stop(n->identity.revocation);
-}
-
-void node_abort_start(struct node *n)
-{
-	n->stopping = true;
-	if (n->replica != NULL)
-		replica_stop(n->replica);
-	peers_stop(n);
-	close_handles(n);
-	node_closed_one(n);
-}
-
-static void listener_closed(void *ctx)
-{
-	node_closed_one(ctx);
-}
-
 static void close_listener(struct node *n, struct net_listener *l)
 {
 	if (l == NULL)
 		return;
 	n->closing++;
-	net_listener_close(l, listener_closed, n);
+	net_listener_close(l, node_closed_one, n);
 }
 
-static void stop_now(struct node *n)
+void node_stop_now(struct node *n)
 {
+	uv_handle_t *handles[] = {(uv_handle_t *)&n->log_news, (uv_handle_t *)&n->wake,
+	                          (uv_handle_t *)&n->handover, (uv_handle_t *)&n->end_of_turn};
+
 	n->leaving = false;
 	n->stopping = true;
-	node_set_time(n);
-	replica_stop(n->replica);
+	if (n->replica != NULL) {
+		node_set_time(n);
+		replica_stop(n->replica);
+	}
 	conns_flush(n);
 	peers_stop(n);
 	forwards_close(n, 0);
 	close_listener(n, n->listener);
 	close_listener(n, n->spare);
-	close_handles(n);
+	for (size_t i = 0; i < sizeof(handles) / sizeof(handles[0]); i++) {
+		n->closing++;
+		uv_close(handles[i], handle_closed);
+	}
+	if (n->probe.conn != NULL)
+		net_conn_close(n->probe.conn);
+	web_stop(n);
+	node_api_stop(n);
+	revocation_stop(n->identity.revocation);
 	node_closed_one(n);
 }
 
 static void on_handover_end(uv_timer_t *t)
 {
-	stop_now(t->data);
+	node_stop_now(t->data);
 }
 
 void node_leader_changed(struct node *n, raft_id leader)
@@ -100,5 +82,5 @@ void node_stop(struct node *n, void (*stopped)(void *ctx), void *ctx)
 	n->stopped = stopped;
 	n->stopped_ctx = ctx;
 	if (!transfer_leadership(n))
-		stop_now(n);
+		node_stop_now(n);
 }

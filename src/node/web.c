@@ -20,8 +20,6 @@
 /* The web page metrics/page.html, which the Makefile links into the program. */
 extern const char _binary_src_metrics_page_html_start[], _binary_src_metrics_page_html_end[];
 
-/* ---- information about nodes ---- */
-
 /* ---- paths ---- */
 
 /* Only web pages of this cluster's nodes may read the status, no other web sites. */
