@@ -408,7 +408,7 @@ static void begin_saving(const struct linux_mount *m, struct buf *state)
 	                        .stale = m->core.stale,
 	                        .stale_since_s = m->core.stale_since_s};
 
-	if (m->available != NULL && !available_knows_root(m->available))
+	if (m->available != NULL && !available_state(m->available).is_root_confirmed)
 		s.root = 0;
 	saved_mount_begin(state, &s, m->core.options, m->core.cluster);
 }

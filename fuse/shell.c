@@ -111,35 +111,9 @@ static bool has_submounts(struct mount *m, uint64_t parent, const char *name)
 
 /* ---- read=available ---- */
 
-static enum available_route find_route(const struct mount *m, const struct fs_op *op)
-{
-	return available_route(linux_mount_of(m)->available, op);
-}
-
-static struct client_req *read_stale(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
-                                     struct fs_result *res, client_cb cb, void *ctx)
-{
-	return available_read(linux_mount_of(m)->available, op, timeout_ms, res, cb, ctx);
-}
-
-static void note_answer(struct mount *m)
-{
-	available_note_answer(linux_mount_of(m)->available);
-}
-
-static void note_stale_answer(struct mount *m)
-{
-	available_note_stale_answer(linux_mount_of(m)->available);
-}
-
 static void set_root(struct mount *m, uint64_t ino)
 {
 	available_set_root(linux_mount_of(m)->available, ino);
-}
-
-static void put_source_status(const struct mount *m, struct buf *b)
-{
-	available_put_status(linux_mount_of(m)->available, b);
 }
 
 /* ---- the shell ---- */
@@ -156,12 +130,12 @@ const struct mount_shell linux_shell = {
                    .grow_file = grow_file,
                    .prune = prune_inodes,
                    .has_submounts = has_submounts},
-        .available = {.route = find_route,
-                      .note_stale_answer = note_stale_answer,
+        .available = {.route = available_route,
+                      .note_stale_answer = available_note_stale_answer,
                       .set_root = set_root,
-                      .read = read_stale,
-                      .note_answer = note_answer,
-                      .put_status = put_source_status},
+                      .read = available_read,
+                      .note_answer = available_note_answer,
+                      .put_status = available_put_status},
 };
 
 void shell_open(struct linux_mount *m)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
+#include "../linux_mount.h"
 #include "quorum.h"
 #include "saver.h"
 #include "../../src/base/clock.h"
@@ -169,12 +170,12 @@ void available_set_revoked(struct available *a, bool is_revoked)
 
 struct available_state available_state(const struct available *a)
 {
-	return a->state;
-}
+	struct available_state state = a->state;
 
-bool available_knows_root(const struct available *a)
-{
-	return a->root_lookup == NULL && a->state.root != 0;
+	state.is_root_confirmed = a->root_lookup == NULL && state.root != 0;
+	state.has_copy = a->saver != NULL;
+	state.has_saved_files = a->saver != NULL && saver_copy(a->saver)->root != 0;
+	return state;
 }
 
 void available_assume_stale(struct available *a, time_t since_s)
@@ -184,18 +185,15 @@ void available_assume_stale(struct available *a, time_t since_s)
 		a->state.stale_since_s = since_s;
 }
 
-bool available_has_copy(const struct available *a)
+void available_note_answer(struct mount *m)
 {
-	return a->saver != NULL;
+	quorum_note_answer(linux_mount_of(m)->available->monitor);
 }
 
-void available_note_answer(struct available *a)
+void available_note_stale_answer(struct mount *m)
 {
-	quorum_note_answer(a->monitor);
-}
+	const struct available *a = linux_mount_of(m)->available;
 
-void available_note_stale_answer(struct available *a)
-{
 	if (a->local != NULL)
 		pass_on_seen(a->local, a->settings.client);
 }
@@ -208,8 +206,10 @@ static bool reads_history(const struct fs_op *op)
 	return op->at != 0 || op->kind == FS_OP_PAST_LIST || op->kind == FS_OP_PAST_FIND;
 }
 
-enum available_route available_route(const struct available *a, const struct fs_op *op)
+enum available_route available_route(const struct mount *m, const struct fs_op *op)
 {
+	const struct available *a = linux_mount_of(m)->available;
+
 	/* RELEASE only frees a closed file, and no process waits for it. */
 	if (!a->state.stale || op->kind == FS_OP_RELEASE)
 		return a->state.root != 0 ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
@@ -220,9 +220,10 @@ enum available_route available_route(const struct available *a, const struct fs_
 	return a->local_root_lookup != NULL ? AVAILABLE_WAIT : AVAILABLE_REFUSE;
 }
 
-struct client_req *available_read(struct available *a, const struct fs_op *op, uint64_t timeout_ms,
+struct client_req *available_read(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
                                   struct fs_result *res, client_cb cb, void *ctx)
 {
+	const struct available *a = linux_mount_of(m)->available;
 	const struct buf *space = quorum_last_space(a->monitor);
 	struct client_info info;
 
@@ -241,13 +242,10 @@ struct client_req *available_read(struct available *a, const struct fs_op *op, u
 	return NULL;
 }
 
-bool available_has_saved_files(const struct available *a)
+void available_put_status(const struct mount *m, struct buf *b)
 {
-	return a->saver != NULL && saver_copy(a->saver)->root != 0;
-}
+	const struct available *a = linux_mount_of(m)->available;
 
-void available_put_status(const struct available *a, struct buf *b)
-{
 	buf_printf(b, "patience_ms: %llu\nreads_without_quorum: from %s\n",
 	           (unsigned long long)a->settings.options->patience_ms, source_name(a));
 	if (a->saver != NULL)

@@ -30,7 +30,7 @@ struct available_settings {
 	raft_id own_id;    /* the node of this host; 0: only addresses can show which one it is */
 	bool is_inherited; /* another process has made the mount, and may still use the saved copy */
 	uint64_t root;     /* the inode that it has found for subdir=; or 0 */
-	/* Called when the result of available_state() has changed. */
+	/* Called when `stale` or `root` of available_state() has changed. */
 	void (*on_change)(void *ctx);
 	/* Called if a quorum answers that subdir= is not a directory. `res` is that answer. */
 	void (*on_bad_subdir)(void *ctx, const struct fs_result *res);
@@ -63,27 +63,29 @@ struct available_state {
 	/* Inode of the mounted directory; 0: not known yet. With subdir=, a mount that starts
 	 * without a quorum gets it from the source, and the first quorum may correct it. */
 	uint64_t root;
+	bool is_root_confirmed; /* by a quorum */
+	bool has_copy;          /* if not, the source is the local node */
+	bool has_saved_files;
 };
 struct available_state available_state(const struct available *a);
-bool available_knows_root(const struct available *a); /* a quorum has confirmed state.root */
 /* The previous process had no quorum. Become stale at once, unless a quorum has answered this one. */
 void available_assume_stale(struct available *a, time_t since_s);
-bool available_has_copy(const struct available *a); /* if not, the source is the local node */
-bool available_has_saved_files(const struct available *a);
 
-enum available_route available_route(const struct available *a, const struct fs_op *op);
+/* ---- for struct mount_available; they use the struct available of `m` ---- */
+
+enum available_route available_route(const struct mount *m, const struct fs_op *op);
 
 /* Execute a stale read. With a local node, this returns the request, as client_submit() does. With
  * the saved copy, it returns NULL and fills `res`, whose data is borrowed until the next call. */
-struct client_req *available_read(struct available *a, const struct fs_op *op, uint64_t timeout_ms,
+struct client_req *available_read(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
                                   struct fs_result *res, client_cb cb, void *ctx);
 
 /* Record that a quorum has answered a request of the mount. */
-void available_note_answer(struct available *a);
+void available_note_answer(struct mount *m);
 /* The source has answered a read. The next quorum must confirm that the cluster has the source's state. */
-void available_note_stale_answer(struct available *a);
+void available_note_stale_answer(struct mount *m);
 
 /* Append the lines of .raft/status that describe the source. */
-void available_put_status(const struct available *a, struct buf *b);
+void available_put_status(const struct mount *m, struct buf *b);
 
 #endif

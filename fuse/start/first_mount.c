@@ -213,7 +213,7 @@ static bool is_refused_after_mounting(const struct program *p)
 
 	client_get_info(p->client, &info);
 	return p->available != NULL && p->options.id == 0 && info.refused != 0 &&
-	       !(info.finds_only_strangers && available_has_saved_files(p->available));
+	       !(info.finds_only_strangers && available_state(p->available).has_saved_files);
 }
 
 /* A host without any right still gets its mount, because it often joins before it gets rights. */
@@ -253,9 +253,9 @@ static void on_probe(void *ctx, int result)
 	struct program *p = ctx;
 
 	p->probe = NULL;
-	if (program_is_revoked(p)) {
-		program_stop_because_revoked(p);
-	} else if (is_refused_after_mounting(p)) {
+	if (program_stop_if_revoked(p))
+		return;
+	if (is_refused_after_mounting(p)) {
 		report_refusal(p);
 	} else if (result == -ETIMEDOUT && p->available != NULL) { /* the mount is not stale yet */
 		start_probe(p);

@@ -44,14 +44,13 @@ static int run_loop(struct program *p)
 		status = program_start_node(p);
 	if (status == 0)
 		status = program_start_client(p);
-	if (status == 0 && program_is_revoked(p)) {
-		program_stop_because_revoked(p);
-	} else if (status == 0 && p->successor != NULL) {
-		successor_start(p);
-	} else if (status == 0 && p->inherited != NULL) {
-		status = restart_resume(p);
-	} else if (status == 0) {
-		first_mount_start(p);
+	if (status == 0 && !program_stop_if_revoked(p)) {
+		if (p->successor != NULL)
+			successor_start(p);
+		else if (p->inherited != NULL)
+			status = restart_resume(p);
+		else
+			first_mount_start(p);
 	}
 	if (status != 0)
 		program_stop(p, status);

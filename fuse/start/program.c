@@ -180,23 +180,18 @@ static void on_went_back(void *ctx, uint64_t index)
 #define REVOKED_ADVICE                                                                             \
 	"To use the cluster again, this host needs a new certificate: 'raftctl doctor' says how"
 
-bool program_is_revoked(const struct program *p)
+bool program_stop_if_revoked(struct program *p)
 {
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	return info.is_revoked;
-}
-
-void program_stop_because_revoked(struct program *p)
-{
-	struct client_info info;
-
-	client_get_info(p->client, &info);
+	if (!info.is_revoked)
+		return false;
 	text_print(stderr, "raftfs: %s; nothing is mounted. " REVOKED_ADVICE "\n", info.last_error);
 	if (p->available != NULL)
 		available_delete_copy(p->available);
 	program_stop(p, EXIT_REFUSED);
+	return true;
 }
 
 static void on_revocation(void *ctx)
@@ -207,7 +202,7 @@ static void on_revocation(void *ctx)
 	client_get_info(p->client, &info);
 	if (info.is_revoked && !p->ready) {
 		if (!p->ending)
-			program_stop_because_revoked(p);
+			(void)program_stop_if_revoked(p);
 		return;
 	}
 	if (p->available != NULL)
@@ -252,10 +247,8 @@ void program_report_bad_root(void *ctx, const struct fs_result *res)
 {
 	struct program *p = ctx;
 
-	if (program_is_revoked(p)) {
-		program_stop_because_revoked(p);
+	if (program_stop_if_revoked(p))
 		return;
-	}
 	if (res->err == -EACCES && p->options.subdir != NULL && rights_can_limit(p->client)) {
 		program_report_closed_subdir(p);
 		return;
@@ -354,8 +347,8 @@ static void report_mount(const struct program *p)
 		memcpy(m.mount_point + size - sizeof("..."), "...", sizeof("..."));
 	if (p->available != NULL) {
 		m.state = available_state(p->available).stale ? WIRE_MOUNT_STALE : WIRE_MOUNT_OK;
-		m.fallback =
-		        available_has_copy(p->available) ? WIRE_FALLBACK_COPY : WIRE_FALLBACK_NODE;
+		m.fallback = available_state(p->available).has_copy ? WIRE_FALLBACK_COPY
+		                                                    : WIRE_FALLBACK_NODE;
 	}
 	client_set_mount(p->client, &m);
 }

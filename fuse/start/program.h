@@ -90,7 +90,6 @@ void program_become_ready(struct program *p);
 /* Returns 0 or a negative error code. */
 int program_load_client_certificate(const struct program *p, struct tls_context **tls,
                                     struct rfs_err *err);
-bool program_is_revoked(const struct program *p);
 
 /* ---- stopping ---- */
 
@@ -105,7 +104,7 @@ void program_stop_on_signals(struct program *p);
 void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx);
 
 /* These three print why raftfs cannot mount, and call program_stop(). */
-void program_stop_because_revoked(struct program *p);
+bool program_stop_if_revoked(struct program *p);      /* false: the certificate is not revoked */
 void program_report_closed_subdir(struct program *p); /* this host may read nothing in subdir= */
 /* The path to mount cannot be looked up, or is not a directory. `ctx` is the program. */
 void program_report_bad_root(void *ctx, const struct fs_result *res);
