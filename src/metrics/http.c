@@ -24,8 +24,6 @@ struct http {
 	http_serve serve;
 	void *ctx;
 	unsigned closing;
-	void (*stopped)(void *ctx);
-	void *stopped_ctx;
 };
 
 /* ---- requests ---- */
@@ -215,26 +213,20 @@ int http_start(struct http **out, uv_loop_t *loop, const char *host, uint16_t po
 static void on_closed(uv_handle_t *handle)
 {
 	struct http *h = handle->data;
-	void (*stopped)(void *ctx) = h->stopped;
-	void *ctx = h->stopped_ctx;
 
 	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
 	if (--h->closing > 0)
 		return;
 	h->magic = 0;
 	free(h);
-	stopped(ctx);
 }
 
-void http_stop(struct http *h, void (*stopped)(void *ctx), void *ctx)
+void http_stop(struct http *h)
 {
 	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
-	h->stopped = stopped;
-	h->stopped_ctx = ctx;
 	h->closing = 2;
 	/* Stop polling the epoll descriptor before MHD_stop_daemon() closes it. */
 	uv_close((uv_handle_t *)&h->poll, on_closed);
 	uv_close((uv_handle_t *)&h->timer, on_closed);
 	MHD_stop_daemon(h->daemon);
-	h->daemon = NULL;
 }

@@ -40,7 +40,7 @@ typedef void (*http_serve)(void *ctx, const struct http_request *rq, struct http
  * -errno. */
 int http_start(struct http **out, uv_loop_t *loop, const char *host, uint16_t port,
                http_serve serve, void *ctx, struct rfs_err *err);
-/* Stop and free the HTTP server. `stopped` is called in a later turn of the loop. */
-void http_stop(struct http *h, void (*stopped)(void *ctx), void *ctx);
+/* Stop the HTTP server at once. A later turn of the loop frees it. */
+void http_stop(struct http *h);
 
 #endif

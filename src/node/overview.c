@@ -1,10 +1,9 @@
-/* Asks all nodes for their status once a second, while a web page is open. */
-#include "overview.h"
-
+/* Asks all nodes for their status once a second, while a web page is open. A browser may reach only
+ * this node, so this node asks the others, with the code that `raftctl status` uses. */
 #include <string.h>
 #include "../base/clock.h"
 #include "../client/uv/client_uv.h"
-#include "node_priv.h"
+#include "web.h"
 
 /* The times of `raftctl status`, so that both consider the same nodes to be down. */
 #define SURVEY_MS 2000u

@@ -231,30 +231,16 @@ int web_start(struct node *n, struct rfs_err *err)
 
 static void on_timer_closed(uv_handle_t *h)
 {
-	struct node_web *w = h->data;
-	struct node *n = w->node;
-
-	free(w);
-	node_closed_one(n);
-}
-
-static void on_http_stopped(void *ctx)
-{
-	struct node_web *w = ctx;
-
-	uv_close((uv_handle_t *)&w->second, on_timer_closed);
+	free(h->data);
 }
 
 void web_stop(struct node *n)
 {
 	if (n->web == NULL)
 		return;
-	n->closing++;
-	(void)uv_timer_stop(&n->web->second);
 	overview_stop(&n->web->overview, n);
 	if (n->web->http != NULL)
-		http_stop(n->web->http, on_http_stopped, n->web);
-	else
-		on_http_stopped(n->web);
+		http_stop(n->web->http);
+	uv_close((uv_handle_t *)&n->web->second, on_timer_closed);
 	n->web = NULL;
 }

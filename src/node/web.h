@@ -15,10 +15,18 @@
 #define RFS_NODE_WEB_H
 
 #include "node_priv.h"
+#include "../client/survey.h"
 #include "../config/page_address.h"
 #include "../metrics/history.h"
 #include "../metrics/http.h"
-#include "overview.h"
+
+/* The state of all nodes. Zeros are a valid, idle overview. */
+struct overview {
+	struct client *client;          /* NULL while no page is open */
+	struct survey *running;         /* NULL: none */
+	struct survey *latest, *before; /* the last two finished surveys, or NULL */
+	uint64_t wanted_ms;             /* when a page has last asked */
+};
 
 struct node_web {
 	struct node *node;
@@ -32,5 +40,11 @@ struct node_web {
 
 void report_metrics(struct node *n, struct buf *out);
 void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_ms, struct buf *out);
+
+/* Keep surveying for a while. Returns false until the first survey has finished. */
+bool overview_want(struct overview *o, struct node *n);
+/* Call this once a second. It starts the next survey, or stops if no page is open any more. */
+void overview_tick(struct overview *o, struct node *n);
+void overview_stop(struct overview *o, struct node *n); /* asynchronous: see n->closing */
 
 #endif

@@ -130,7 +130,6 @@ int join_config(struct config *cfg, const char *endpoint, raft_id id, const char
 {
 	static struct asker a;
 	struct client_opts opts = {.n_nodes = 1};
-	struct tls_context *tls = NULL;
 	char path[DATADIR_PATH_MAX];
 	int rc;
 
@@ -143,18 +142,14 @@ int join_config(struct config *cfg, const char *endpoint, raft_id id, const char
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--ca, --cert, --key: the path must not contain single quotes "
 		                   "or control characters");
-	if (config_tls_node(cfg, id, &tls, err) != 0)
+	if (config_tls_node(cfg, id, &opts.tls, err) != 0 || fsdir_make(dir, err) != 0) {
+		tls_context_free(opts.tls);
 		return err->code;
-	rc = fsdir_make(dir, err);
-	if (rc != 0) {
-		tls_context_free(tls);
-		return rc;
 	}
-	opts.tls = tls;
 	asker_open(&a, &opts);
 	ask_until_answered(&a, &opts.nodes[0], endpoint);
 	asker_close(&a);
-	tls_context_free(tls);
+	tls_context_free(opts.tls);
 	rc = write_cluster_file(&a.status, &cfg->tls, path, err);
 	return rc == 0 ? config_load(cfg, path, err) : rc;
 }
