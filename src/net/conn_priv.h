@@ -117,7 +117,8 @@ struct net_listener {
 	const struct net_handler *handler;
 	void *ctx;
 	char name[NET_NAME_BYTES];
-	uint16_t port;
+	struct sockaddr_storage address; /* to which `fd` is bound */
+	socklen_t address_len;
 
 	struct net_conn *conns; /* all accepted connections that are not freed yet */
 	struct {

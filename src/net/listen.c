@@ -171,16 +171,6 @@ void net_ignore_sigpipe(void)
 		(void)signal(SIGPIPE, SIG_IGN);
 }
 
-static uint16_t get_socket_port(int fd)
-{
-	struct sockaddr_storage addr = {0};
-	socklen_t len = sizeof(addr);
-
-	if (getsockname(fd, (struct sockaddr *)&addr, &len) != 0)
-		return 0;
-	return addr_get_port((const struct sockaddr *)&addr);
-}
-
 int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_identity *self,
                const struct net_limits *limits, const char *host, uint16_t port,
                const struct net_handler *handler, void *ctx, struct rfs_err *err)
@@ -207,8 +197,9 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
 	l->handler = handler;
 	l->ctx = ctx;
 	l->on_stranger_left = resume_accepting;
-	l->port = get_socket_port(fd);
-	addr_name_of(host, l->port, l->name, sizeof(l->name));
+	l->address_len = sizeof(l->address);
+	(void)getsockname(fd, (struct sockaddr *)&l->address, &l->address_len);
+	addr_name_of(host, net_listener_port(l), l->name, sizeof(l->name));
 	l->fd = fd;
 	l->poll.data = l->accept_timer.data = l->shake_timer.data = l->frame_timer.data = l;
 	rfs_check(uv_poll_init(loop, &l->poll, fd) == 0);
@@ -223,16 +214,13 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
 
 uint16_t net_listener_port(const struct net_listener *l)
 {
-	return l->port;
+	return addr_get_port((const struct sockaddr *)&l->address);
 }
 
 bool net_listener_is_stranded(const struct net_listener *l)
 {
-	struct sockaddr_storage addr = {0};
-	socklen_t len = sizeof(addr);
+	struct sockaddr_storage addr = l->address;
 
-	if (getsockname(l->fd, (struct sockaddr *)&addr, &len) != 0)
-		return false;
 	addr_set_port((struct sockaddr *)&addr, 0);
-	return listen_lacks_address((const struct sockaddr *)&addr, len);
+	return listen_lacks_address((const struct sockaddr *)&addr, l->address_len);
 }
