@@ -72,12 +72,12 @@ static void end_fuse_session(struct linux_mount *m)
 	fuse_session_destroy(m->session);
 }
 
-static void free_if_stopped(struct linux_mount *m)
+static void release_handle(struct linux_mount *m)
 {
 	void (*stopped)(void *ctx) = m->stopped;
 	void *ctx = m->stopped_ctx;
 
-	if (m->n_handles > 0)
+	if (--m->n_handles > 0)
 		return;
 	end_fuse_session(m);
 	mount_free(&m->core);
@@ -90,10 +90,7 @@ static void free_if_stopped(struct linux_mount *m)
 
 static void on_handle_closed(uv_handle_t *h)
 {
-	struct linux_mount *m = linux_mount_of(h->data);
-
-	m->n_handles--;
-	free_if_stopped(m);
+	release_handle(linux_mount_of(h->data));
 }
 
 static void on_notify_stopped(struct mount *core)
@@ -102,8 +99,7 @@ static void on_notify_stopped(struct mount *core)
 
 	free(m->notify);
 	m->notify = NULL;
-	m->n_handles--;
-	free_if_stopped(m);
+	release_handle(m);
 }
 
 static void close_mount(struct linux_mount *m)
