@@ -13,7 +13,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../fuse/available/available.h"
-#include "../../fuse/mount_report.h"
 #include "../../src/base/files.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/uv/client_uv.h"
@@ -47,6 +46,10 @@ static void keep_saved_copy(struct client *c)
 	        .options = options, .client = c, .client_opts = &opts, .on_change = ignore_change};
 	struct available *available;
 	struct rfs_err err = {0};
+	struct wire_mount report = {.version = RAFTFS_VERSION,
+	                            .run = (uint64_t)getpid(),
+	                            .state = WIRE_MOUNT_OK,
+	                            .fallback = WIRE_FALLBACK_COPY};
 
 	options_init(options);
 	options->read = READ_AVAILABLE;
@@ -54,7 +57,9 @@ static void keep_saved_copy(struct client *c)
 	if (options_finish(options, true, &err) != 0 ||
 	    available_start(&available, uv_default_loop(), &settings, &err) != 0)
 		fail(&err);
-	mount_report(c, options->saved, available);
+	(void)gethostname(report.hostname, sizeof(report.hostname) - 1);
+	(void)snprintf(report.mount_point, sizeof(report.mount_point), "%s", options->saved);
+	client_set_mount(c, &report);
 }
 
 static void add_clients(uv_timer_t *timer)
