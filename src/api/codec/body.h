@@ -17,7 +17,6 @@ struct body {
 	struct api_error *error;
 
 	/* private */
-	const struct body_decoder *decoder;
 	struct reader rest;   /* the bytes that are not parsed yet */
 	bool has_begun;       /* body_next() was called */
 	size_t n_fields;      /* protobuf: in all messages that were opened */

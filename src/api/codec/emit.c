@@ -5,7 +5,6 @@
 #include <openssl/evp.h>
 #include <string.h>
 #include "../../base/text.h"
-#include "protobuf.h"
 
 /* ---- JSON ---- */
 
