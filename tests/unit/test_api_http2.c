@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include "../../src/api/exchange/grpc.h"
+#include "../../src/api/transport/http2_head.h"
 #include "../support/echo_api.h"
 #include "../support/grpc_client.h"
 

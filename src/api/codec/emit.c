@@ -42,7 +42,7 @@ static void put_json_text(struct buf *b, const char *name, const char *text)
 	put_string(b, "\"");
 }
 
-static void put_base64(struct buf *b, struct fs_str bytes)
+void emit_base64(struct buf *b, struct fs_str bytes)
 {
 	uint8_t *room = buf_reserve(b, ((size_t)bytes.len + 2) / 3 * 4 + 1);
 
@@ -207,7 +207,7 @@ static void begin_bytes(struct emitter *e, uint32_t number, const char *name, si
 void emit_value_part(struct emitter *e, struct fs_str part)
 {
 	if (e->format == API_JSON)
-		put_base64(&e->bytes, part);
+		emit_base64(&e->bytes, part);
 	else
 		buf_put(&e->bytes, part.p, part.len);
 }

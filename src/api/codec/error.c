@@ -115,12 +115,19 @@ void api_error_emit_details(const struct api_error *error, struct emitter *e)
 {
 	size_t detail;
 
-	if (error->detail[0] == '\0' || e->format != API_JSON)
+	if (error->detail[0] == '\0')
 		return;
 	emit_begin_list(e, "details");
 	detail = emit_begin(e, 3, NULL);
 	emit_text(e, 1, "@type", "type.googleapis.com/google.protobuf.StringValue");
-	emit_text(e, 2, "value", error->detail);
+	if (e->format == API_JSON) {
+		emit_text(e, 2, "value", error->detail);
+	} else {
+		const size_t string = emit_begin(e, 2, "value");
+
+		emit_text(e, 1, "value", error->detail);
+		emit_end(e, string);
+	}
 	emit_end(e, detail);
 	emit_end_list(e);
 }

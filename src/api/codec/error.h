@@ -44,7 +44,7 @@ void api_error_deny_key(struct api_error *e, enum access_level needed, struct fs
 unsigned api_error_http_status(const struct api_error *e);
 /* Append the error as a JSON answer. */
 void api_error_emit(const struct api_error *error, struct buf *b);
-/* In JSON, write the field "details" as in gRPC's message google.rpc.Status, if the error has a detail. */
+/* Write the field "details" of gRPC's message google.rpc.Status, if the error has a detail. */
 void api_error_emit_details(const struct api_error *error, struct emitter *e);
 
 #endif

@@ -32,9 +32,9 @@ void budget_set(struct budget *b, struct budget_share *s, size_t bytes)
 	DL_APPEND(b->shares, s);
 }
 
-void budget_grow(struct budget *b, struct budget_share *s, size_t bytes)
+void budget_update(struct budget *b, struct budget_share *s, size_t bytes, bool is_progress)
 {
-	if (s->bytes == 0)
+	if (is_progress || s->bytes == 0 || bytes < s->bytes)
 		budget_set(b, s, bytes);
 	else
 		resize_share(b, s, bytes);

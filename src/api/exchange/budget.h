@@ -67,8 +67,8 @@ struct budget_waiter {
 /* Record that `s` now uses `bytes` of memory and has made progress, so `s` is evicted last.
  * Call this with 0 bytes before freeing `s`. */
 void budget_set(struct budget *b, struct budget_share *s, size_t bytes);
-/* Record that the memory of `s` has grown to `bytes`. Unlike budget_set(), this is no progress. */
-void budget_grow(struct budget *b, struct budget_share *s, size_t bytes);
+/* The same, but a share that does not shrink has made progress only if `is_progress` is set. */
+void budget_update(struct budget *b, struct budget_share *s, size_t bytes, bool is_progress);
 /* Record that the account's client has accepted bytes, although no share shows that yet. */
 void budget_note_progress(struct budget_account *a);
 

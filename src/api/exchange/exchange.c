@@ -2,17 +2,19 @@
 #include "exchange.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "exchange_priv.h"
-#include "grpc.h"
 
-#define BODY_BYTES_MAX     (GRPC_REQUEST_BYTES_MAX / 3 * 4) /* the same limit, as base64 */
-#define REQUESTS_BYTES_MAX (48u << 20)                      /* see struct api */
-#define BUFFERS_BYTES_MAX  (64u << 20)
+#define GRPC_REQUEST_BYTES_MAX (2u << 20)                       /* as in etcd */
+#define BODY_BYTES_MAX         (GRPC_REQUEST_BYTES_MAX / 3 * 4) /* the same limit, as base64 */
+#define REQUESTS_BYTES_MAX     (48u << 20)                      /* see struct api */
+#define BUFFERS_BYTES_MAX      (64u << 20)
 /* All budgets of answers together. The send queues and streams may always use half of it. */
 #define ANSWERS_BYTES_MAX (128u << 20)
 #define RETRY_MS          20u
@@ -24,16 +26,13 @@
 static void evict_exchange(void *exchange)
 {
 	struct exchange *x = exchange;
-	struct api_error error = {0};
 
 	/* An error would tell the client that a request had no effect. Clients of gRPC repeat a change
 	 * only if its stream is reset. */
-	if (x->has_received || x->has_output || x->head.is_grpc) {
+	if (x->has_received || x->has_output || x->head.is_grpc)
 		exchange_abort(x);
-		return;
-	}
-	api_error_translate(&error, RFS_EBUSYLIMIT);
-	exchange_end(x, &error);
+	else
+		exchange_fail(x, RFS_EBUSYLIMIT);
 }
 
 static bool must_reserve(const struct exchange *x)
@@ -42,14 +41,6 @@ static bool must_reserve(const struct exchange *x)
 
 	return !x->has_reserved && missing > 0 &&
 	       x->in.len - x->in_complete + missing > EXCHANGE_WINDOW_BYTES;
-}
-
-static void count_share(struct budget *b, struct budget_share *s, size_t bytes, bool is_progress)
-{
-	if (is_progress || bytes < s->bytes)
-		budget_set(b, s, bytes);
-	else
-		budget_grow(b, s, bytes);
 }
 
 /* This may evict any exchange, also `x`. */
@@ -63,10 +54,10 @@ static void count_memory(struct exchange *x, bool is_progress)
 	bool is_running = x->has_received && x->input_ended && !x->is_stream && !x->is_ended;
 
 	x->request.evict = x->buffers.evict = is_running ? NULL : evict_exchange;
-	count_share(&a->requests, &x->request, is_request ? in : 0, is_progress);
-	count_share(&a->answers, &x->answer, is_answer ? x->out.len : 0, is_progress);
-	count_share(&a->buffers, &x->buffers, (is_request ? 0 : in) + (is_answer ? 0 : x->out.len),
-	            is_progress);
+	budget_update(&a->requests, &x->request, is_request ? in : 0, is_progress);
+	budget_update(&a->answers, &x->answer, is_answer ? x->out.len : 0, is_progress);
+	budget_update(&a->buffers, &x->buffers,
+	              (is_request ? 0 : in) + (is_answer ? 0 : x->out.len), is_progress);
 	budget_enforce(&a->requests, REQUESTS_BYTES_MAX);
 	budget_enforce(&a->buffers, BUFFERS_BYTES_MAX);
 }
@@ -127,7 +118,6 @@ void exchange_begin(struct exchange *x, struct api_conn *conn, struct api_client
 		return;
 	x->head.client = client;
 	x->answer.account = &client->answers;
-	x->head.rights = &client->rights;
 	x->head.verb = verb;
 	x->head.path = path;
 	x->head.api->begin_method(x);
@@ -184,28 +174,30 @@ void exchange_free(struct exchange *x)
 
 /* ---- refusals ---- */
 
-static void refuse_with(struct exchange *x, const struct api_error *error)
-{
-	drop_input(x);
-	exchange_end(x, error);
-}
-
-void exchange_refuse(struct exchange *x, enum api_code code, const char *text)
+void exchange_fail(struct exchange *x, int err)
 {
 	struct api_error error = {0};
 
-	api_error_set(&error, code, "%s", text);
-	refuse_with(x, &error);
+	api_error_translate(&error, err);
+	exchange_end(x, &error);
+}
+
+void exchange_refuse(struct exchange *x, enum api_code code, const char *fmt, ...)
+{
+	struct api_error error = {.code = code};
+	va_list args;
+
+	va_start(args, fmt);
+	(void)vsnprintf(error.text, sizeof(error.text), fmt, args);
+	va_end(args);
+	exchange_end(x, &error);
 }
 
 static void refuse_large_body(struct exchange *x)
 {
-	struct api_error error = {0};
-
-	api_error_set(&error, API_EXHAUSTED,
-	              "raftfs: the request is too large: its body may have at most %u bytes",
-	              BODY_BYTES_MAX);
-	refuse_with(x, &error);
+	exchange_refuse(x, API_EXHAUSTED,
+	                "raftfs: the request is too large: its body may have at most %u bytes",
+	                BODY_BYTES_MAX);
 }
 
 void exchange_check_body(struct exchange *x, bool has_origin, uint64_t bytes)
@@ -229,7 +221,7 @@ static bool has_partial_prefix(const struct exchange *x)
 
 static size_t framed_bytes_at(const struct exchange *x, size_t offset)
 {
-	return GRPC_PREFIX_BYTES + (size_t)grpc_message_bytes(x->in.data + offset);
+	return GRPC_PREFIX_BYTES + (size_t)get_be32(x->in.data + offset + 1);
 }
 
 bool exchange_has_message(const struct exchange *x)
@@ -293,17 +285,30 @@ void exchanges_work(struct api *a)
 		api_wake(a, RETRY_MS);
 }
 
+static void check_prefix(struct exchange *x, const uint8_t *prefix)
+{
+	if (prefix[0] == 1)
+		exchange_refuse(
+		        x, API_UNIMPLEMENTED,
+		        "raftfs: compressed requests are not supported; turn off compression "
+		        "in the client");
+	else if (prefix[0] != 0)
+		exchange_refuse(
+		        x, API_INTERNAL,
+		        "raftfs: a message begins with the byte %u, which gRPC does not allow",
+		        prefix[0]);
+	else if (get_be32(prefix + 1) > GRPC_REQUEST_BYTES_MAX)
+		/* Kubernetes looks for the words of etcd's gRPC library. */
+		exchange_refuse(x, API_EXHAUSTED,
+		                "grpc: received message larger than max (%u vs. %u)",
+		                get_be32(prefix + 1), GRPC_REQUEST_BYTES_MAX);
+}
+
 static void find_complete_messages(struct exchange *x)
 {
 	while (!has_partial_prefix(x)) {
-		if (!grpc_prefix_is_valid(x->in.data + x->in_complete)) {
-			struct api_error error = {0};
-
-			grpc_explain_prefix(x->in.data + x->in_complete, &error);
-			refuse_with(x, &error);
-			return;
-		}
-		if (x->in.len - x->in_complete < framed_bytes_at(x, x->in_complete))
+		check_prefix(x, x->in.data + x->in_complete);
+		if (x->is_ended || x->in.len - x->in_complete < framed_bytes_at(x, x->in_complete))
 			return;
 		x->in_complete += framed_bytes_at(x, x->in_complete);
 		x->has_reserved = false;
@@ -423,10 +428,14 @@ static void begin_message(struct exchange *x, uint64_t bytes)
 	buf_consume(&x->out, x->out_read);
 	x->out_read = 0;
 	x->has_output = true;
-	if (x->head.is_grpc)
-		grpc_put_prefix(&x->out, (uint32_t)bytes);
-	else if (x->is_chunked)
+	if (x->head.is_grpc) {
+		uint8_t prefix[GRPC_PREFIX_BYTES] = {0};
+
+		put_be32(prefix + 1, (uint32_t)bytes);
+		buf_put(&x->out, prefix, sizeof(prefix));
+	} else if (x->is_chunked) {
 		buf_printf(&x->out, "%" PRIx64 "\r\n", bytes);
+	}
 }
 
 static void end_message(struct exchange *x)

@@ -49,9 +49,13 @@ void exchange_send(struct exchange *x, struct buf *message);
 /* Queue a message that the transport reads later. Its context is borrowed until exchange_can_send()
  * is true again, or the exchange is closed. Until then, no further message may be sent. */
 void exchange_send_pulled(struct exchange *x, struct exchange_source source);
-/* End the answer after the queued messages. `error` is copied, and may be NULL. With JSON, an error
- * reaches the client only if nothing was sent and no stream has begun. */
+/* End the answer after the queued messages, and discard all input. `error` is copied, and may be NULL.
+ * With JSON, an error reaches the client only if nothing was sent and no stream has begun. */
 void exchange_end(struct exchange *x, const struct api_error *error);
+/* The same with an error that has this text, or that api_error_translate() gives for `err`. */
+void exchange_refuse(struct exchange *x, enum api_code code, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+void exchange_fail(struct exchange *x, int err);
 /* Declare that the request has changed nothing. After exchange_abort(), clients then repeat it. */
 void exchange_allow_repeat(struct exchange *x);
 /* Drop the queued messages and close the exchange soon, because its memory is needed. */

@@ -9,6 +9,11 @@
  * small, because thousands of messages may wait with that much. */
 #define EXCHANGE_WINDOW_BYTES 8192u
 
+/* The formats of gRPC are those of doc/PROTOCOL-HTTP2.md in its repository. In the prefix of a message,
+ * one byte says whether the message is compressed, and four bytes hold its length, big-endian. */
+#define GRPC_PREFIX_BYTES 5u
+#define GRPC_CONTENT_TYPE "application/grpc"
+
 struct api_conn;
 
 /* The handler causes these calls, so they must not call the handler. */
@@ -63,8 +68,6 @@ void exchange_begin(struct exchange *x, struct api_conn *conn, struct api_client
 void exchange_close(struct exchange *x);
 void exchange_free(struct exchange *x); /* closes `x`, and frees its contents */
 
-/* Discard the input, now and later, and end the answer with an error. */
-void exchange_refuse(struct exchange *x, enum api_code code, const char *text);
 /* Refuse a JSON request that a web page has sent, or whose body is too large. */
 void exchange_check_body(struct exchange *x, bool has_origin, uint64_t bytes);
 

@@ -24,7 +24,6 @@ unsigned exchange_query_bit(const char *name, const char *value);
 /* What the headers of the request say. */
 struct exchange_head {
 	struct api *api;
-	const struct api_rights *rights;
 	struct api_client *client;
 	bool is_grpc;      /* false: JSON */
 	bool needs_leader; /* the metadata "hasleader: true" */

@@ -31,12 +31,12 @@ struct api_backup {
 
 static void end_backup(struct api_backup *b, const char *failure)
 {
-	struct api_error error = {0};
-
-	if (failure != NULL) /* etcd's clients would repeat the request after API_UNAVAILABLE */
-		api_error_set(&error, API_UNKNOWN, "raftfs: the snapshot has failed: %s", failure);
 	b->has_ended = true;
-	exchange_end(b->exchange, failure != NULL ? &error : NULL);
+	if (failure != NULL) /* etcd's clients would repeat the request after API_UNAVAILABLE */
+		exchange_refuse(b->exchange, API_UNKNOWN, "raftfs: the snapshot has failed: %s",
+		                failure);
+	else
+		exchange_end(b->exchange, NULL);
 }
 
 /* ---- to the client ---- */

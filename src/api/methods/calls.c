@@ -228,7 +228,7 @@ void call_start(struct exchange *x, call_fn method, enum call_kind kind)
 	*c = (struct call){.api = head->api,
 	                   .exchange = x,
 	                   .format = format,
-	                   .rights = *head->rights,
+	                   .rights = head->client->rights,
 	                   .timeout_ms = CALL_TIMEOUT_MS,
 	                   .state = is_stream ? CALL_RUNNABLE : CALL_RECEIVING,
 	                   .is_stream = is_stream,

@@ -3,7 +3,6 @@
 
 #include <microhttpd.h>
 #include <string.h>
-#include "unserved.h"
 
 #define GRPC_PREFIX "/etcdserverpb."
 
@@ -115,21 +114,36 @@ static const struct route *find_grpc_route(const char *path)
 	return NULL;
 }
 
-static void refuse_method(struct exchange *x)
-{
-	struct api_error error = {0};
+/* What replaces each missing method of etcd. The first row that has a part of the path is used. */
+static const struct {
+	const char *in_grpc, *in_json, *advice;
+} replacements[] = {
+        {".Auth/Role", "/auth/role/", "to give rights, use 'raftctl access' and 'raftctl group'"},
+        {".Auth/UserGrantRole", "/auth/user/grant", "use 'raftctl group add'"},
+        {".Auth/UserRevokeRole", "/auth/user/revoke", "use 'raftctl group remove'"},
+        {".Auth/", "/auth/", "clients have certificates; use 'raftctl cert' and 'raftctl access'"},
+        {"/MemberAdd", "/member/add", "use 'raftctl join' or 'raftctl member add'"},
+        {"/MemberRemove", "/member/remove", "use 'raftctl leave' or 'raftctl member remove'"},
+        {"/MemberUpdate", "/member/update", "use 'raftctl move' on the member's host"},
+        {"/MemberPromote", "/member/promote", "use 'raftctl member promote'"},
+        {"/Downgrade", "/downgrade", "'raftctl upgrade --help' explains how versions change"},
+};
 
-	unserved_explain(exchange_head(x)->path, &error);
-	exchange_end(x, &error);
+static const char *find_advice(const char *path)
+{
+	for (size_t i = 0; i < sizeof(replacements) / sizeof(replacements[0]); i++)
+		if (strstr(path, replacements[i].in_grpc) != NULL ||
+		    strstr(path, replacements[i].in_json) != NULL)
+			return replacements[i].advice;
+	return NULL;
 }
 
-/* Nothing was executed, so the client may try another node. */
-static void refuse_without_leader(struct exchange *x)
+static void refuse_method(struct exchange *x)
 {
-	struct api_error error = {0};
+	const char *advice = find_advice(exchange_head(x)->path);
 
-	api_error_translate(&error, RFS_ENOQUORUM);
-	exchange_end(x, &error);
+	exchange_refuse(x, API_UNIMPLEMENTED, "raftfs: this method is not implemented; %s",
+	                advice != NULL ? advice : "'raftctl help' lists the commands of raftfs");
 }
 
 static void begin_json_method(struct exchange *x, const struct exchange_head *head)
@@ -139,7 +153,7 @@ static void begin_json_method(struct exchange *x, const struct exchange_head *he
 
 	if (method == method_lock || method == method_campaign)
 		exchange_may_wait_long(x);
-	if (method == refuse_path && unserved_is_known(head->path))
+	if (method == refuse_path && find_advice(head->path) != NULL)
 		refuse_method(x);
 	else
 		call_start(x, method, route.kind == CALL_STREAM ? CALL_PLAIN : route.kind);
@@ -155,7 +169,7 @@ void method_begin(struct exchange *x)
 	else if ((route = find_grpc_route(head->path)) == NULL)
 		refuse_method(x);
 	else if (head->needs_leader && !api_knows_leader(head->api))
-		refuse_without_leader(x);
+		exchange_fail(x, RFS_ENOQUORUM); /* the client may try another node */
 	else
 		call_start(x, route->method, route->kind);
 }

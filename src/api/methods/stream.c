@@ -93,7 +93,8 @@ static void emit_denial(struct stream *s, const struct watch *w)
 
 	api_error_deny_key(&why, ACCESS_READ, w->range.key, false);
 	emit_canceled(s, DENIED_REASON);
-	api_error_emit_details(&why, &s->message);
+	if (is_json(s))
+		api_error_emit_details(&why, &s->message);
 	exchange_log_refusal(s->exchange, why.detail);
 }
 
@@ -524,7 +525,7 @@ struct stream *stream_new(struct stream_context *ctx, struct exchange *x)
 	const struct exchange_head *head = exchange_head(x);
 	const struct stream s = {.ctx = ctx,
 	                         .exchange = x,
-	                         .caller = head->rights->caller,
+	                         .caller = head->client->rights.caller,
 	                         .message.format = head->is_grpc ? API_PROTOBUF : API_JSON,
 	                         .progress_ms = clock_mono_ms() + PROGRESS_MS};
 

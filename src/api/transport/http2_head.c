@@ -5,10 +5,10 @@
 #include <string.h>
 #include "../exchange/exchange_types.h"
 #include "../../base/text.h"
-#include "../exchange/grpc.h"
 
 #define FIELD_OVERHEAD_BYTES 32u /* RFC 9113, 6.5.2 */
 #define FIELDS_MAX           6u
+#define TIMEOUT_DIGITS_MAX   8u
 
 /* ---- requests ---- */
 
@@ -34,6 +34,35 @@ static unsigned parse_query(const char *text)
 	return query;
 }
 
+static bool is_grpc_type(const char *value)
+{
+	size_t n = strlen(GRPC_CONTENT_TYPE);
+
+	return strncmp(value, GRPC_CONTENT_TYPE, n) == 0 &&
+	       (value[n] == '\0' || value[n] == '+' || value[n] == ';');
+}
+
+bool grpc_parse_timeout(const char *value, uint64_t *ms)
+{
+	static const struct {
+		char letter;
+		uint32_t times, per; /* milliseconds of the unit, as a fraction */
+	} units[] = {{'n', 1, 1000000}, {'u', 1, 1000},  {'m', 1, 1},
+	             {'S', 1000, 1},    {'M', 60000, 1}, {'H', 3600000, 1}};
+	uint64_t number = 0;
+	size_t n = 0;
+
+	for (; n < TIMEOUT_DIGITS_MAX && value[n] >= '0' && value[n] <= '9'; n++)
+		number = number * 10 + (uint64_t)(value[n] - '0');
+	for (size_t i = 0; n > 0 && i < sizeof(units) / sizeof(units[0]); i++) {
+		if (value[n] == units[i].letter && value[n + 1] == '\0') {
+			*ms = (number * units[i].times + units[i].per - 1) / units[i].per;
+			return true;
+		}
+	}
+	return false;
+}
+
 static void read_header(struct http2_head *head, const char *name, const char *value)
 {
 	if (strcmp(name, ":method") == 0) {
@@ -42,7 +71,7 @@ static void read_header(struct http2_head *head, const char *name, const char *v
 		copy_if_it_fits(head->path, sizeof(head->path), value, strcspn(value, "?"));
 		head->query = parse_query(value + strcspn(value, "?"));
 	} else if (strcmp(name, "content-type") == 0) {
-		head->is_grpc = grpc_is_content_type(value);
+		head->is_grpc = is_grpc_type(value);
 	} else if (strcmp(name, "grpc-timeout") == 0) {
 		head->has_timeout = grpc_parse_timeout(value, &head->timeout_ms);
 		head->has_bad_timeout = !head->has_timeout;
@@ -85,6 +114,33 @@ static void add_text(struct fields *f, const char *name, const char *value)
 	add_bytes(f, name, value, strlen(value));
 }
 
+static void put_error_text(struct buf *b, const struct api_error *error)
+{
+	for (const char *p = error->text; *p != '\0'; p++) {
+		uint8_t c = (uint8_t)*p;
+		/* HTTP/2 forbids a space at either end of a value. */
+		bool is_outer_space = c == ' ' && (p == error->text || p[1] == '\0');
+
+		if (c < ' ' || c > '~' || c == '%' || is_outer_space)
+			buf_printf(b, "%%%02X", c);
+		else
+			buf_put_u8(b, c);
+	}
+}
+
+/* Append the message google.rpc.Status in base64. */
+static void put_error_details(struct buf *b, const struct api_error *error)
+{
+	struct emitter status = {.format = API_PROTOBUF};
+
+	emit_number(&status, 1, "code", error->code);
+	emit_text(&status, 2, "message", error->text);
+	api_error_emit_details(error, &status);
+	emit_base64(b,
+	            (struct fs_str){(const char *)status.bytes.data, (uint32_t)status.bytes.len});
+	buf_free(&status.bytes);
+}
+
 static void add_grpc_status(struct fields *f, const struct api_error *error)
 {
 	if (error == NULL) {
@@ -93,12 +149,12 @@ static void add_grpc_status(struct fields *f, const struct api_error *error)
 	}
 	(void)snprintf(f->grpc_status, sizeof(f->grpc_status), "%d", (int)error->code);
 	add_text(f, "grpc-status", f->grpc_status);
-	grpc_put_error_text(&f->text, error);
+	put_error_text(&f->text, error);
 	add_bytes(f, "grpc-message", f->text.data, f->text.len);
 	if (error->code == API_UNIMPLEMENTED) /* required in the refusal of a compression */
 		add_text(f, "grpc-accept-encoding", "identity");
 	if (error->detail[0] != '\0') {
-		grpc_put_error_details(&f->details, error);
+		put_error_details(&f->details, error);
 		add_bytes(f, "grpc-status-details-bin", f->details.data, f->details.len);
 	}
 }

@@ -20,6 +20,8 @@ struct http2_head {
 /* Both strings end with a NUL; a header with another NUL is ignored. Returns false if all headers together are too large. */
 bool http2_head_add(struct http2_head *head, const char *name, size_t name_len, const char *value,
                     size_t value_len);
+/* Parse the header grpc-timeout, such as "250m", and round up. false: the value is malformed. */
+bool grpc_parse_timeout(const char *value, uint64_t *ms);
 
 /* Submit the headers of the answer of `x`. `body` NULL: the answer has ended without any bytes.
  * Both functions return 0, or an error of nghttp2. */
