@@ -7,7 +7,6 @@
 #include "methods/call.h"
 #include "transport/conns.h"
 #include "transport/http.h"
-#include "transport/http2.h"
 #include "transport/listener.h"
 #include "methods/methods.h"
 #include "methods/streams.h"
@@ -22,13 +21,13 @@ void api_work(struct api *a)
 	if (replica_refuses_reads(a->opts.replica)) /* the clients then use another node */
 		api_conns_close_all(a->conns);
 	api_conns_receive(a->conns);
-	(void)api_http_work(a->http); /* receives requests */
+	(void)api_http_work(a); /* receives requests */
 	waiters_work(a->waiters);
 	calls_work(a->calls);
 	api_backups_work(a);
 	streams_work(a->streams);
 	exchanges_work(a);
-	(void)api_http_work(a->http); /* sends answers */
+	(void)api_http_work(a); /* sends answers */
 	api_conns_send(a->conns);
 }
 
@@ -59,8 +58,6 @@ struct api *api_new(uv_loop_t *loop, const struct api_opts *opts)
 	api_init_budgets(a);
 	(void)uv_timer_init(loop, &a->wake);
 	a->conns = api_conns_new(a);
-	a->http = api_http_new(a);
-	a->http2 = http2_server_new(a);
 	a->calls = calls_new(a);
 	a->streams = streams_new(a);
 	a->waiters = waiters_new(a);
@@ -84,8 +81,7 @@ void api_stop(struct api *a)
 	api_listener_close(a->tcp);
 	api_listener_close(a->local);
 	api_conns_free(a->conns);
-	api_http_free(a->http);
-	http2_server_free(a->http2);
+	api_http_stop(a);
 	streams_free(a->streams);
 	waiters_free(a->waiters);
 	calls_free(a->calls);

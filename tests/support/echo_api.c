@@ -10,7 +10,6 @@
 #include "../../src/api/exchange/exchange.h"
 #include "../../src/api/exchange/exchange_priv.h"
 #include "../../src/api/transport/http.h"
-#include "../../src/api/transport/http2.h"
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 
@@ -115,7 +114,7 @@ bool echo_api_turn(struct echo_api *all)
 
 	(void)uv_run(&all->loop, UV_RUN_NOWAIT);
 	api_conns_receive(a->conns);
-	(void)api_http_work(a->http);
+	(void)api_http_work(a);
 	while (all->ready != NULL) {
 		struct echo *e = all->ready;
 
@@ -124,7 +123,7 @@ bool echo_api_turn(struct echo_api *all)
 		send_back(e);
 	}
 	exchanges_work(a);
-	(void)api_http_work(a->http);
+	(void)api_http_work(a);
 	api_conns_send(a->conns);
 	return uv_is_active((uv_handle_t *)&a->wake) && uv_timer_get_due_in(&a->wake) == 0;
 }
@@ -139,8 +138,6 @@ struct echo_api *echo_api_new(unsigned files_max)
 	rfs_check(uv_loop_init(&e->loop) == 0 && uv_timer_init(&e->loop, &a->wake) == 0);
 	api_init_budgets(a);
 	a->conns = api_conns_new(a);
-	a->http = api_http_new(a);
-	a->http2 = http2_server_new(a);
 	return e;
 }
 
@@ -149,8 +146,7 @@ void echo_api_free(struct echo_api *e)
 	struct api *a = &e->api;
 
 	api_conns_free(a->conns);
-	api_http_free(a->http);
-	http2_server_free(a->http2);
+	api_http_stop(a);
 	uv_close((uv_handle_t *)&a->wake, NULL);
 	(void)uv_run(&e->loop, UV_RUN_DEFAULT);
 	rfs_check(uv_loop_close(&e->loop) == 0);

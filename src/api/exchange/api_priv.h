@@ -48,9 +48,9 @@ struct api {
 
 	struct api_listener *tcp, *local; /* NULL: none */
 	struct api_conns *conns;
-	struct api_http *http;
+	struct MHD_Daemon *http; /* NULL until the first connection of HTTP/1 */
 	bool http_has_work; /* see api_conns_wake_http() */
-	struct http2_server *http2;
+	unsigned n_http2_streams;
 	struct calls *calls;
 	struct streams *streams;
 	struct waiters *waiters;

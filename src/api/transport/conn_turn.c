@@ -122,7 +122,7 @@ static void send_produced(struct api_conn *c)
  * answer, so it learns of the end only after it has answered all complete requests. */
 static void pass_on_end_of_input(struct api_conn *c)
 {
-	if (!api_http_work(c->all->api->http)) {
+	if (!api_http_work(c->all->api)) {
 		api_conn_mark_ready(c);
 	} else if (c->http != NULL && c->request == NULL) {
 		channel_shut_down(c->http);
@@ -142,7 +142,7 @@ static void send_to_http(struct api_conn *c)
 
 static void begin_http(struct api_conn *c)
 {
-	int fd = api_http_connect(c->all->api->http, c->id);
+	int fd = api_http_connect(c->all->api, c->id);
 
 	api_conn_set_state(c, fd >= 0 ? STATE_HTTP : STATE_FINISHING);
 	if (fd >= 0)
@@ -157,7 +157,7 @@ static void choose_protocol(struct api_conn *c)
 		begin_http(c);
 	} else if (c->opening.len >= n) {
 		api_conn_set_state(c, STATE_HTTP2);
-		c->http2 = http2_new(c->all->api->http2, c);
+		c->http2 = http2_new(c->all->api, c);
 	}
 }
 

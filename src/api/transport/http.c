@@ -19,11 +19,6 @@
 #define DISCARDED_BYTES_MAX (128u << 20)
 #define BLOCK_BYTES         16384u
 
-struct api_http {
-	struct api *api;
-	struct MHD_Daemon *daemon; /* NULL until the first connection */
-};
-
 /* libmicrohttpd suspends the connection while the body waits for memory, and from the end of the
  * body until there is an answer. A request is freed when neither libmicrohttpd nor the client's connection refers to it. */
 struct http_request {
@@ -276,18 +271,18 @@ static struct MHD_Daemon *start_daemon(struct api *a)
 	                        a->opts.files_max, MHD_OPTION_END);
 }
 
-int api_http_connect(struct api_http *h, uint64_t conn_id)
+int api_http_connect(struct api *a, uint64_t conn_id)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	int pair[2];
 
-	if (h->daemon == NULL && (h->daemon = start_daemon(h->api)) == NULL)
+	if (a->http == NULL && (a->http = start_daemon(a)) == NULL)
 		return -EIO;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0)
 		return -errno;
 	/* libmicrohttpd takes no context with a socket, so pass conn_id as the peer's address. */
 	put_le64(address.sun_path, conn_id);
-	if (MHD_add_connection(h->daemon, pair[1], (struct sockaddr *)&address, sizeof(address)) ==
+	if (MHD_add_connection(a->http, pair[1], (struct sockaddr *)&address, sizeof(address)) ==
 	    MHD_YES)
 		return pair[0];
 	(void)close(pair[0]); /* libmicrohttpd has closed the other end */
@@ -306,30 +301,24 @@ static bool needs_another_run(struct MHD_Daemon *daemon)
 	       poll(&events, 1, 0) != 0;
 }
 
-bool api_http_work(struct api_http *h)
+bool api_http_work(struct api *a)
 {
 	uint64_t end_ns;
 
-	if (!h->api->http_has_work)
+	if (!a->http_has_work)
 		return true;
 	end_ns = clock_mono_ns() + API_SLICE_NS;
 	do {
-		h->api->http_has_work = false;
-		(void)MHD_run(h->daemon);
-		if (needs_another_run(h->daemon))
-			api_conns_wake_http(h->api);
-	} while (h->api->http_has_work && clock_mono_ns() < end_ns);
-	return !h->api->http_has_work;
+		a->http_has_work = false;
+		(void)MHD_run(a->http);
+		if (needs_another_run(a->http))
+			api_conns_wake_http(a);
+	} while (a->http_has_work && clock_mono_ns() < end_ns);
+	return !a->http_has_work;
 }
 
-struct api_http *api_http_new(struct api *a)
+void api_http_stop(struct api *a)
 {
-	return mem_dup(&(struct api_http){.api = a}, sizeof(struct api_http));
-}
-
-void api_http_free(struct api_http *h)
-{
-	if (h->daemon != NULL)
-		MHD_stop_daemon(h->daemon);
-	free(h);
+	if (a->http != NULL)
+		MHD_stop_daemon(a->http);
 }

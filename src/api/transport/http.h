@@ -6,14 +6,13 @@
 
 struct http_request;
 
-struct api_http *api_http_new(struct api *a);
-void api_http_free(struct api_http *h); /* after all connections */
+void api_http_stop(struct api *a); /* after all connections are closed */
 
 /* Create a socket pair for the connection `conn_id`, and serve HTTP on one end. Returns the other
  * end, which the caller closes, or -errno. */
-int api_http_connect(struct api_http *h, uint64_t conn_id);
+int api_http_connect(struct api *a, uint64_t conn_id);
 /* Let libmicrohttpd process its sockets. Returns false if it needs more time. */
-bool api_http_work(struct api_http *h);
+bool api_http_work(struct api *a);
 
 bool api_http_waits_for_memory(const struct http_request *r); /* before it takes its body */
 /* Whether the request still waits, and ends with the client's output (exchange_may_wait_long()). */

@@ -41,7 +41,7 @@ struct stream {
 };
 
 struct http2 {
-	struct http2_server *all;
+	struct api *api;
 	struct api_conn *conn;
 	nghttp2_session *session;
 	struct http2_filter filter;
@@ -51,13 +51,6 @@ struct http2 {
 	unsigned n_streams;
 	struct budget_account requests;
 	uint64_t now_ms;
-};
-
-struct http2_server {
-	struct api *api;
-	nghttp2_session_callbacks *callbacks;
-	nghttp2_option *option;
-	unsigned n_streams;
 };
 
 /* ---- streams ---- */
@@ -93,10 +86,10 @@ static struct stream *new_stream(struct http2 *h, int32_t id)
 	struct stream *s = mem_alloc(sizeof(*s));
 
 	*s = (struct stream){.h = h, .id = id, .progress_ms = h->now_ms};
-	exchange_init(&s->x, h->all->api, &transport, &h->requests);
+	exchange_init(&s->x, h->api, &transport, &h->requests);
 	DL_APPEND(h->streams, s);
 	h->n_streams++;
-	h->all->n_streams++;
+	h->api->n_http2_streams++;
 	(void)nghttp2_session_set_stream_user_data(h->session, id, s);
 	(void)nghttp2_session_change_extpri_stream_priority(h->session, id, &in_turns, 1);
 	return s;
@@ -110,7 +103,7 @@ static void free_stream(struct http2 *h, struct stream *s)
 	unmark_changed(h, s);
 	DL_DELETE(h->streams, s);
 	h->n_streams--;
-	h->all->n_streams--;
+	h->api->n_http2_streams--;
 	free(s->head);
 	free(s);
 }
@@ -151,7 +144,7 @@ static void begin_request(struct http2 *h, int32_t id)
 	const struct http2_head *head = &h->head;
 	struct stream *s;
 
-	if (h->all->n_streams >= NODE_STREAMS_MAX && h->n_streams >= CONN_STREAMS_FREE) {
+	if (h->api->n_http2_streams >= NODE_STREAMS_MAX && h->n_streams >= CONN_STREAMS_FREE) {
 		(void)nghttp2_submit_rst_stream(h->session, NGHTTP2_FLAG_NONE, id,
 		                                NGHTTP2_REFUSED_STREAM);
 		return;
@@ -438,7 +431,33 @@ void http2_check_deadlines(struct http2 *h, uint64_t now_ms)
 
 /* ---- connections ---- */
 
-struct http2 *http2_new(struct http2_server *all, struct api_conn *conn)
+/* The session copies the callbacks and the options. These calls fail only if memory runs out. */
+static void create_session(struct http2 *h)
+{
+	nghttp2_session_callbacks *callbacks;
+	nghttp2_option *option;
+
+	rfs_check(nghttp2_session_callbacks_new(&callbacks) == 0);
+	nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
+	nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+	nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+	nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame_received);
+	nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
+	nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
+	rfs_check(nghttp2_option_new(&option) == 0);
+	/* etcd's clients put URLs and paths of sockets into :authority, which nghttp2 would refuse. */
+	nghttp2_option_set_no_http_messaging(option, 1);
+	nghttp2_option_set_no_auto_window_update(option, 1);
+	nghttp2_option_set_no_closed_streams(option, 1);
+	/* The default of nghttp2 is below the limit of the filter. */
+	nghttp2_option_set_stream_reset_rate_limit(option, HTTP2_RESETS_BURST,
+	                                           HTTP2_RESETS_PER_SECOND);
+	rfs_check(nghttp2_session_server_new2(&h->session, callbacks, h, option) == 0);
+	nghttp2_session_callbacks_del(callbacks);
+	nghttp2_option_del(option);
+}
+
+struct http2 *http2_new(struct api *a, struct api_conn *conn)
 {
 	static const nghttp2_settings_entry settings[] = {
 	        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, CONN_STREAMS_MAX},
@@ -448,10 +467,11 @@ struct http2 *http2_new(struct http2_server *all, struct api_conn *conn)
 	};
 	struct http2 *h = mem_alloc(sizeof(*h));
 
-	*h = (struct http2){.all = all, .conn = conn, .requests.budget = &all->api->requests};
-	http2_filter_init(&h->filter);
-	/* These calls fail only if memory runs out. */
-	rfs_check(nghttp2_session_server_new2(&h->session, all->callbacks, h, all->option) == 0);
+	*h = (struct http2){.api = a,
+	                    .conn = conn,
+	                    .filter = HTTP2_FILTER_INIT,
+	                    .requests.budget = &a->requests};
+	create_session(h);
 	rfs_check(nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings,
 	                                  sizeof(settings) / sizeof(settings[0])) == 0);
 	rfs_check(nghttp2_session_set_local_window_size(h->session, NGHTTP2_FLAG_NONE, 0,
@@ -467,36 +487,4 @@ void http2_free(struct http2 *h)
 		free_stream(h, h->streams);
 	nghttp2_session_del(h->session);
 	free(h);
-}
-
-struct http2_server *http2_server_new(struct api *a)
-{
-	struct http2_server *all = mem_zalloc(sizeof(*all));
-	nghttp2_session_callbacks *callbacks;
-
-	rfs_check(nghttp2_session_callbacks_new(&callbacks) == 0);
-	nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
-	nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
-	nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
-	nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame_received);
-	nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
-	nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
-	all->api = a;
-	all->callbacks = callbacks;
-	rfs_check(nghttp2_option_new(&all->option) == 0);
-	/* etcd's clients put URLs and paths of sockets into :authority, which nghttp2 would refuse. */
-	nghttp2_option_set_no_http_messaging(all->option, 1);
-	nghttp2_option_set_no_auto_window_update(all->option, 1);
-	nghttp2_option_set_no_closed_streams(all->option, 1);
-	/* The default of nghttp2 is below the limit of the filter. */
-	nghttp2_option_set_stream_reset_rate_limit(all->option, HTTP2_RESETS_BURST,
-	                                           HTTP2_RESETS_PER_SECOND);
-	return all;
-}
-
-void http2_server_free(struct http2_server *all)
-{
-	nghttp2_session_callbacks_del(all->callbacks);
-	nghttp2_option_del(all->option);
-	free(all);
 }

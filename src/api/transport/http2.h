@@ -11,11 +11,7 @@
 struct api_conn;
 struct http2;
 
-/* The state that all connections share. */
-struct http2_server *http2_server_new(struct api *a);
-void http2_server_free(struct http2_server *all); /* after all connections */
-
-struct http2 *http2_new(struct http2_server *all, struct api_conn *conn);
+struct http2 *http2_new(struct api *a, struct api_conn *conn);
 void http2_free(struct http2 *h); /* closes its exchanges; `h` may be NULL */
 
 bool http2_has_streams(const struct http2 *h);

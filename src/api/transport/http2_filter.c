@@ -6,11 +6,6 @@
 
 #define RESET_PAYLOAD_BYTES 4u
 
-void http2_filter_init(struct http2_filter *f)
-{
-	*f = (struct http2_filter){.rest_bytes = NGHTTP2_CLIENT_MAGIC_LEN};
-}
-
 /* Returns false if the client is over its limit. */
 static bool count_reset(struct http2_filter *f, uint64_t now_ms)
 {

@@ -25,7 +25,8 @@ struct http2_filter {
 	uint64_t reset_ms;
 };
 
-void http2_filter_init(struct http2_filter *f);
+#define HTTP2_FILTER_INIT ((struct http2_filter){.rest_bytes = NGHTTP2_CLIENT_MAGIC_LEN})
+
 /* The input may be split anywhere. Returns 0, or an error of nghttp2 after which the connection must
  * end. NGHTTP2_ERR_FLOODED also means that the client has canceled too many streams, open or not. */
 int http2_filter_receive(struct http2_filter *f, nghttp2_session *session, const uint8_t *p,
