@@ -1,6 +1,5 @@
 /* A stream is the endless answer to one request for Watch. It carries the messages of all watches
- * that its client creates (stream.h). This file decides which stream is served when. method_watch()
- * creates a stream. */
+ * that its client creates. method_watch() creates a stream. */
 #ifndef RFS_API_STREAMS_H
 #define RFS_API_STREAMS_H
 
