@@ -3,7 +3,6 @@
 
 #include "../base/mem.h"
 #include "exchange/exchange_priv.h"
-#include "methods/backups.h"
 #include "methods/call.h"
 #include "transport/conns.h"
 #include "transport/http.h"

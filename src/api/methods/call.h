@@ -35,6 +35,7 @@ struct call {
 	enum api_format format;
 	struct body body; /* the request; its parsed messages are freed when a call_fn returns */
 	struct api_rights rights;
+	unsigned variant;  /* of a method that serves several paths: see methods.h */
 	uint32_t command;  /* see model/source.h; 0: the call has sent nothing to the leader yet */
 	struct buf steps;  /* see model/etcd.h */
 	bool serializable; /* call_read() may return an old state */
@@ -48,7 +49,7 @@ struct call {
 	/* private */
 	uint64_t id; /* of the read */
 	enum call_state state;
-	bool is_stream;
+	bool is_stream, has_begun_answer;
 	bool is_local;      /* its method has not run yet, and will wait for api.acknowledged */
 	bool is_confirmed;  /* the read needs no majority any more, and runs when it has its turn */
 	uint32_t bytes_max; /* of the read's result; 0: the read only gets its confirmation */
@@ -114,8 +115,10 @@ void call_take_kept_result(struct call *c);
 /* Answer one request with many messages, which the method sends itself. May be repeated. Returns
  * false after it has set c->error. */
 bool call_begin_stream(struct call *c);
-/* Begin the answer, and write its header. End it with emit_end_answer(). */
+/* Begin the answer, and write its header. The answer ends with the call. */
 struct emitter *call_begin_answer(struct call *c, raft_index revision);
+/* Answer with the header only, or with the error of the last operation. */
+void call_answer_header(struct call *c);
 
 enum call_kind {
 	CALL_PLAIN,
@@ -125,7 +128,7 @@ enum call_kind {
 
 /* Create a call that runs `method` when the request has arrived; for a stream, it runs at once. The
  * call frees itself when the exchange is closed. */
-void call_start(struct exchange *x, call_fn method, enum call_kind kind);
+void call_start(struct exchange *x, call_fn method, enum call_kind kind, unsigned variant);
 
 /* ---- for api.c ---- */
 

@@ -40,7 +40,14 @@ struct emitter *call_begin_answer(struct call *c, raft_index revision)
 	(void)buf_reserve(&c->answer.text.bytes, SMALL_ANSWER_BYTES);
 	emit_begin_answer(&c->answer.text);
 	api_emit_header(c->api, &c->answer.text, revision);
+	c->has_begun_answer = true;
 	return &c->answer.text;
+}
+
+void call_answer_header(struct call *c)
+{
+	if (call_check_result(c))
+		(void)call_begin_answer(c, c->result.index);
 }
 
 /* ---- the client ---- */
@@ -86,6 +93,8 @@ static void end_call(struct call *c)
 {
 	call_set_state(c, CALL_ENDED);
 	call_move_to_queue(c, NULL);
+	if (c->has_begun_answer)
+		emit_end_answer(&c->answer.text);
 	if (c->command == 0 && !c->is_stream)
 		exchange_allow_repeat(c->exchange);
 	if (c->error.code == API_DENIED)
@@ -217,7 +226,7 @@ static void on_client_ready(void *call)
 		call_wake(c);
 }
 
-void call_start(struct exchange *x, call_fn method, enum call_kind kind)
+void call_start(struct exchange *x, call_fn method, enum call_kind kind, unsigned variant)
 {
 	const bool is_stream = kind == CALL_STREAM;
 	static const struct exchange_handler handler = {on_client_ready, free_call};
@@ -229,6 +238,7 @@ void call_start(struct exchange *x, call_fn method, enum call_kind kind)
 	                   .exchange = x,
 	                   .format = format,
 	                   .rights = head->client->rights,
+	                   .variant = variant,
 	                   .timeout_ms = CALL_TIMEOUT_MS,
 	                   .state = is_stream ? CALL_RUNNABLE : CALL_RECEIVING,
 	                   .is_stream = is_stream,

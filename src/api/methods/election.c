@@ -114,7 +114,6 @@ static void answer_leader(struct call *c)
 	} else {
 		emit_key(call_begin_answer(c, c->result.index), 2, "kv", &key,
 		         recipe_has_slash(&step.range, &key));
-		emit_end_answer(&c->answer.text);
 	}
 	buf_free(&value);
 }

@@ -54,33 +54,13 @@ static void answer_checks(struct call *c)
 	}
 }
 
-static void run_checks(struct call *c, unsigned checks)
+void method_check(struct call *c)
 {
-	c->awaited = checks & ~exchange_head(c->exchange)->query;
+	c->awaited = c->variant & ~exchange_head(c->exchange)->query;
 	if ((c->awaited & QUERY_LINEARIZABLE_CHECK) != 0)
 		read_with_majority(c, answer_checks);
 	else
 		answer_checks(c);
-}
-
-void method_live(struct call *c)
-{
-	run_checks(c, QUERY_SERIALIZABLE_CHECK);
-}
-
-void method_not_corrupt(struct call *c)
-{
-	run_checks(c, QUERY_CORRUPTION_CHECK);
-}
-
-void method_has_majority(struct call *c)
-{
-	run_checks(c, QUERY_LINEARIZABLE_CHECK);
-}
-
-void method_ready(struct call *c)
-{
-	run_checks(c, QUERY_CORRUPTION_CHECK | QUERY_SERIALIZABLE_CHECK | QUERY_LINEARIZABLE_CHECK);
 }
 
 /* ---- grpc.health.v1.Health ---- */

@@ -67,7 +67,6 @@ void method_status(struct call *c)
 	emit_number(e, 9, "dbSizeInUse", st.store_bytes + st.log_bytes);
 	emit_flag(e, 10, "isLearner",
 	          raft_conf_is_learner(raft_get_conf(replica_raft(r)), st.node_id));
-	emit_end_answer(e);
 }
 
 /* ---- the members ---- */
@@ -153,7 +152,6 @@ static void answer_members(struct call *c)
 		if (!st.members[i].is_witness)
 			emit_member(&c->api->opts, e, &st.members[i]);
 	emit_end_list(e);
-	emit_end_answer(e);
 }
 
 void method_members(struct call *c)
@@ -174,5 +172,5 @@ void method_authenticate(struct call *c)
 void method_auth_status(struct call *c)
 {
 	(void)body_next(&c->body);
-	emit_end_answer(call_begin_answer(c, api_applied(c->api)));
+	(void)call_begin_answer(c, api_applied(c->api));
 }

@@ -27,7 +27,6 @@ static void answer_result(struct call *c)
 		              "raftfs: the request was executed at revision %llu, but its large "
 		              "answer was lost; the request must not be repeated",
 		              ull(r->index));
-	emit_end_answer(&c->answer.text);
 }
 
 static void send_change(struct call *c, bool is_large, call_fn next)
@@ -108,8 +107,9 @@ static bool returns_values(const struct call *c)
 	return false;
 }
 
-static void execute_request(struct call *c, enum etcd_step_kind kind)
+void method_keys(struct call *c)
 {
+	const enum etcd_step_kind kind = c->variant;
 	const enum etcd_dialect dialect = call_may_read_any_key(c) ? call_dialect(c) : ETCD_PATHS;
 	const enum kv_access access = kv_request_parse(&c->body, kind, dialect, &c->steps);
 
@@ -123,32 +123,6 @@ static void execute_request(struct call *c, enum etcd_step_kind kind)
 	}
 }
 
-void method_range(struct call *c)
-{
-	execute_request(c, ETCD_RANGE);
-}
-
-void method_put(struct call *c)
-{
-	execute_request(c, ETCD_PUT);
-}
-
-void method_delete_range(struct call *c)
-{
-	execute_request(c, ETCD_DELETE);
-}
-
-void method_txn(struct call *c)
-{
-	execute_request(c, ETCD_TXN);
-}
-
-static void answer_compaction(struct call *c)
-{
-	if (call_check_result(c))
-		emit_end_answer(call_begin_answer(c, c->result.index));
-}
-
 void method_compact(struct call *c)
 {
 	const int64_t revision = body_number(body_next(&c->body), 1, "revision");
@@ -156,5 +130,5 @@ void method_compact(struct call *c)
 
 	if (revision < 0)
 		api_error_translate(&c->error, -ESTALE);
-	call_leader(c, &op, answer_compaction);
+	call_leader(c, &op, call_answer_header);
 }

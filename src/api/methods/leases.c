@@ -38,7 +38,6 @@ static void answer_grant(struct call *c)
 	e = call_begin_answer(c, c->result.index);
 	emit_number(e, 2, "ID", c->lease_id);
 	emit_number(e, 3, "TTL", c->lease_ttl_s);
-	emit_end_answer(e);
 }
 
 void method_grant(struct call *c)
@@ -53,16 +52,10 @@ void method_grant(struct call *c)
 	send_lease_op(c, FS_OP_ETCD_GRANT, 0, answer_grant);
 }
 
-static void answer_revoke(struct call *c)
-{
-	if (call_check_result(c))
-		emit_end_answer(call_begin_answer(c, c->result.index));
-}
-
 void method_revoke(struct call *c)
 {
 	(void)parse_lease_request(c, 1);
-	send_lease_op(c, FS_OP_ETCD_REVOKE, 0, answer_revoke);
+	send_lease_op(c, FS_OP_ETCD_REVOKE, 0, call_answer_header);
 }
 
 /* ---- keepalive ---- */
@@ -126,7 +119,6 @@ static void answer_time_to_live(struct call *c)
 			emit_bytes(e, 5, NULL, key.path);
 		emit_end_list(e);
 	}
-	emit_end_answer(e);
 }
 
 void method_time_to_live(struct call *c)
@@ -154,7 +146,6 @@ static void answer_leases(struct call *c)
 		}
 		emit_end_list(e);
 	}
-	emit_end_answer(e);
 }
 
 void method_leases(struct call *c)

@@ -10,14 +10,6 @@
 
 /* ---- waiting ---- */
 
-static void answer_lock(struct call *c)
-{
-	struct emitter *e = call_begin_answer(c, c->result.index);
-
-	emit_bytes(e, 2, "key", recipe_str_of(&c->wait->key));
-	emit_end_answer(e);
-}
-
 static void answer_campaign(struct call *c, uint64_t create_revision)
 {
 	struct emitter *e = call_begin_answer(c, c->wait->joined);
@@ -28,7 +20,6 @@ static void answer_campaign(struct call *c, uint64_t create_revision)
 	emit_number(e, 3, "rev", create_revision);
 	emit_number(e, 4, "lease", c->lease_id);
 	emit_end(e, leader);
-	emit_end_answer(e);
 }
 
 static void check_read(struct call *c);
@@ -86,7 +77,7 @@ static void find_blocker(struct call *c)
 /* `create_revision` is that of the own key. 0: the key is lost. */
 static void end_waiting(struct call *c, uint64_t create_revision)
 {
-	const bool is_campaign = c->wait->is_campaign;
+	const bool is_campaign = c->variant;
 
 	c->wait->is_queued = false;
 	if (create_revision == 0)
@@ -95,7 +86,8 @@ static void end_waiting(struct call *c, uint64_t create_revision)
 	else if (is_campaign)
 		answer_campaign(c, create_revision);
 	else
-		answer_lock(c);
+		emit_bytes(call_begin_answer(c, c->result.index), 2, "key",
+		           recipe_str_of(&c->wait->key));
 }
 
 static void check_place(struct call *c)
@@ -223,8 +215,9 @@ static void check_lease(struct call *c)
 		send_join(c, check_join);
 }
 
-static void join_queue(struct call *c, bool is_campaign)
+void method_lock(struct call *c)
 {
+	const bool is_campaign = c->variant;
 	const struct body_message m = body_next(&c->body);
 	const struct fs_str name = body_bytes(m, 1, "name");
 	const int64_t lease = body_number(m, 2, "lease");
@@ -233,7 +226,6 @@ static void join_queue(struct call *c, bool is_campaign)
 
 	if (w == NULL)
 		return;
-	w->is_campaign = is_campaign;
 	recipe_choose_lease(c, lease);
 	buf_put(&w->key, name.p, name.len);
 	/* Go prints a negative number with a sign. */
@@ -242,16 +234,6 @@ static void join_queue(struct call *c, bool is_campaign)
 	buf_put(&w->value, value.p, value.len);
 	add_join_steps(c, false);
 	recipe_grant_lease(c, check_lease);
-}
-
-void method_lock(struct call *c)
-{
-	join_queue(c, false);
-}
-
-void method_campaign(struct call *c)
-{
-	join_queue(c, true);
 }
 
 void method_unlock(struct call *c)

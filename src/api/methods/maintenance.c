@@ -74,7 +74,6 @@ void method_alarm(struct call *c)
 	e = call_begin_answer(c, st.applied);
 	if (action == ALARM_GET && st.n_members > 0)
 		emit_alarms(e, &st);
-	emit_end_answer(e);
 }
 
 /* ---- hashes ---- */
@@ -112,11 +111,9 @@ static struct emitter *begin_hash(struct call *c)
 
 void method_hash(struct call *c)
 {
-	struct emitter *e;
-
 	(void)body_next(&c->body);
-	if (call_check_admin(c, "a hash of all data") && (e = begin_hash(c)) != NULL)
-		emit_end_answer(e);
+	if (call_check_admin(c, "a hash of all data"))
+		(void)begin_hash(c);
 }
 
 static void answer_hash_kv(struct call *c)
@@ -124,10 +121,8 @@ static void answer_hash_kv(struct call *c)
 	const raft_index compacted = store_history_compacted(api_store(c->api), c->rights.caller);
 	struct emitter *e = begin_hash(c);
 
-	if (e == NULL)
-		return;
-	emit_number(e, 3, "compact_revision", compacted != 0 ? compacted : (uint64_t)-1);
-	emit_end_answer(e);
+	if (e != NULL)
+		emit_number(e, 3, "compact_revision", compacted != 0 ? compacted : (uint64_t)-1);
 }
 
 void method_hash_kv(struct call *c)
@@ -150,7 +145,7 @@ static void await_reclaim(struct call *c)
 	if (replica_reclaims_ended(c->api->opts.replica) < c->awaited)
 		call_wait(c, POLL_MS, await_reclaim);
 	else
-		emit_end_answer(call_begin_answer(c, api_applied(c->api)));
+		(void)call_begin_answer(c, api_applied(c->api));
 }
 
 void method_defragment(struct call *c)

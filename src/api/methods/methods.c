@@ -5,33 +5,39 @@
 #include <string.h>
 
 #define GRPC_PREFIX "/etcdserverpb."
+#define ALL_CHECKS  (QUERY_CORRUPTION_CHECK | QUERY_SERIALIZABLE_CHECK | QUERY_LINEARIZABLE_CHECK)
 
 struct route {
 	const char *path;      /* for JSON; NULL: none */
 	const char *grpc_path; /* after GRPC_PREFIX, unless it begins with a slash; NULL: none */
 	call_fn method;        /* NULL: the end of the table */
 	enum call_kind kind;
+	unsigned variant;
 };
 
 static const struct route get_routes[] = {
         {"/version", NULL, .method = method_version},
         {"/health", NULL, .method = method_health},
-        {"/livez", NULL, .method = method_live},
-        {"/livez/serializable_read", NULL, .method = method_live},
-        {"/readyz", NULL, .method = method_ready},
-        {"/readyz/data_corruption", NULL, .method = method_not_corrupt},
-        {"/readyz/serializable_read", NULL, .method = method_live},
-        {"/readyz/linearizable_read", NULL, .method = method_has_majority},
+        {"/livez", NULL, .method = method_check, .variant = QUERY_SERIALIZABLE_CHECK},
+        {"/livez/serializable_read", NULL, .method = method_check,
+         .variant = QUERY_SERIALIZABLE_CHECK},
+        {"/readyz", NULL, .method = method_check, .variant = ALL_CHECKS},
+        {"/readyz/data_corruption", NULL, .method = method_check,
+         .variant = QUERY_CORRUPTION_CHECK},
+        {"/readyz/serializable_read", NULL, .method = method_check,
+         .variant = QUERY_SERIALIZABLE_CHECK},
+        {"/readyz/linearizable_read", NULL, .method = method_check,
+         .variant = QUERY_LINEARIZABLE_CHECK},
         {0},
 };
 
 static const char *const post_prefixes[] = {"/v3/", "/v3beta/", "/v3alpha/", NULL};
 
 static const struct route post_routes[] = {
-        {"kv/range", "KV/Range", .method = method_range},
-        {"kv/put", "KV/Put", .method = method_put},
-        {"kv/deleterange", "KV/DeleteRange", .method = method_delete_range},
-        {"kv/txn", "KV/Txn", .method = method_txn},
+        {"kv/range", "KV/Range", .method = method_keys, .variant = ETCD_RANGE},
+        {"kv/put", "KV/Put", .method = method_keys, .variant = ETCD_PUT},
+        {"kv/deleterange", "KV/DeleteRange", .method = method_keys, .variant = ETCD_DELETE},
+        {"kv/txn", "KV/Txn", .method = method_keys, .variant = ETCD_TXN},
         {"kv/compaction", "KV/Compact", .method = method_compact},
         {"watch", "Watch/Watch", .method = method_watch, CALL_STREAM},
         {"lease/grant", "Lease/LeaseGrant", .method = method_grant},
@@ -44,7 +50,8 @@ static const struct route post_routes[] = {
         {"kv/lease/leases", NULL, .method = method_leases},
         {"lock/lock", "/v3lockpb.Lock/Lock", .method = method_lock},
         {"lock/unlock", "/v3lockpb.Lock/Unlock", .method = method_unlock},
-        {"election/campaign", "/v3electionpb.Election/Campaign", .method = method_campaign},
+        {"election/campaign", "/v3electionpb.Election/Campaign", .method = method_lock,
+         .variant = true},
         {"election/proclaim", "/v3electionpb.Election/Proclaim", .method = method_proclaim},
         {"election/leader", "/v3electionpb.Election/Leader", .method = method_leader},
         {"election/observe", "/v3electionpb.Election/Observe", .method = method_observe},
@@ -65,28 +72,22 @@ static const struct route post_routes[] = {
         {0},
 };
 
-static void answer_with_status(struct call *c, unsigned status)
+/* The variant is an HTTP status. */
+static void refuse_request(struct call *c)
 {
-	exchange_set_http_status(c->exchange, status, true);
-	buf_printf(&c->answer.text.bytes, "%s\n", MHD_get_reason_phrase_for(status));
+	exchange_set_http_status(c->exchange, c->variant, true);
+	buf_printf(&c->answer.text.bytes, "%s\n", MHD_get_reason_phrase_for(c->variant));
 }
 
-static void refuse_path(struct call *c)
+static struct route find_route(const struct route *r, const char *path, bool is_right_verb)
 {
-	answer_with_status(c, MHD_HTTP_NOT_FOUND);
-}
-
-static void refuse_verb(struct call *c)
-{
-	answer_with_status(c, MHD_HTTP_METHOD_NOT_ALLOWED);
-}
-
-static struct route find_route(const struct route *routes, const char *path, bool is_right_verb)
-{
-	for (const struct route *r = routes; r->method != NULL; r++)
-		if (r->path != NULL && strcmp(path, r->path) == 0)
-			return is_right_verb ? *r : (struct route){.method = refuse_verb};
-	return (struct route){.method = refuse_path};
+	while (r->method != NULL && (r->path == NULL || strcmp(path, r->path) != 0))
+		r++;
+	if (r->method != NULL && is_right_verb)
+		return *r;
+	return (struct route){.method = refuse_request,
+	                      .variant = r->method != NULL ? MHD_HTTP_METHOD_NOT_ALLOWED
+	                                                   : MHD_HTTP_NOT_FOUND};
 }
 
 static struct route find_json_route(const char *verb, const char *path)
@@ -148,15 +149,15 @@ static void refuse_method(struct exchange *x)
 
 static void begin_json_method(struct exchange *x, const struct exchange_head *head)
 {
-	const struct route route = find_json_route(head->verb, head->path);
-	const call_fn method = route.method;
+	const struct route r = find_json_route(head->verb, head->path);
 
-	if (method == method_lock || method == method_campaign)
+	if (r.method == method_lock)
 		exchange_may_wait_long(x);
-	if (method == refuse_path && find_advice(head->path) != NULL)
+	if (r.method == refuse_request && r.variant == MHD_HTTP_NOT_FOUND &&
+	    find_advice(head->path) != NULL)
 		refuse_method(x);
 	else
-		call_start(x, method, route.kind == CALL_STREAM ? CALL_PLAIN : route.kind);
+		call_start(x, r.method, r.kind == CALL_STREAM ? CALL_PLAIN : r.kind, r.variant);
 }
 
 void method_begin(struct exchange *x)
@@ -171,5 +172,5 @@ void method_begin(struct exchange *x)
 	else if (head->needs_leader && !api_knows_leader(head->api))
 		exchange_fail(x, RFS_ENOQUORUM); /* the client may try another node */
 	else
-		call_start(x, route->method, route->kind);
+		call_start(x, route->method, route->kind, route->variant);
 }

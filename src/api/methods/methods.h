@@ -8,10 +8,7 @@
 void method_begin(struct exchange *x);
 
 /* kv.c */
-void method_range(struct call *c);
-void method_put(struct call *c);
-void method_delete_range(struct call *c);
-void method_txn(struct call *c);
+void method_keys(struct call *c); /* variant: the enum etcd_step_kind of the request */
 void method_compact(struct call *c);
 
 /* leases.c */
@@ -22,9 +19,8 @@ void method_time_to_live(struct call *c);
 void method_leases(struct call *c);
 
 /* lock.c */
-void method_lock(struct call *c);
+void method_lock(struct call *c); /* variant: whether it is a Campaign */
 void method_unlock(struct call *c);
-void method_campaign(struct call *c);
 
 /* election.c */
 void method_proclaim(struct call *c);
@@ -41,10 +37,7 @@ void method_auth_status(struct call *c);
 
 /* health.c */
 void method_health(struct call *c);
-void method_live(struct call *c);
-void method_ready(struct call *c);
-void method_not_corrupt(struct call *c);
-void method_has_majority(struct call *c);
+void method_check(struct call *c); /* variant: the checks, as bits of enum exchange_query */
 void method_health_check(struct call *c);
 void method_health_watch(struct call *c);
 
@@ -57,6 +50,10 @@ void method_move_leader(struct call *c);
 
 /* backups.c */
 void method_snapshot(struct call *c);
+/* Request further chunks for the clients that have accepted the earlier ones. */
+void api_backups_work(struct api *a);
+/* Send a part that the replica has read. Does not call the replica. */
+void api_backups_take_part(struct api *a, const struct wire_backup_part *part);
 
 /* streams.c */
 void method_watch(struct call *c);

@@ -102,5 +102,5 @@ bool recipe_check_result(struct call *c)
 void recipe_answer(struct call *c)
 {
 	if (recipe_check_result(c))
-		emit_end_answer(call_begin_answer(c, c->result.index));
+		(void)call_begin_answer(c, c->result.index);
 }

@@ -24,7 +24,7 @@ struct waiter {
 
 	uint64_t revision; /* the create_revision of the own key, or of the observed one; or 0 */
 	/* Lock and Campaign */
-	bool is_campaign, is_queued;
+	bool is_queued;
 	struct buf key, blocker;
 	struct buf value;  /* only until the key is written */
 	raft_index joined; /* the revision of the transaction that has joined the queue */
