@@ -38,6 +38,24 @@ void api_emit_header(const struct api *a, struct emitter *e, raft_index revision
 	emit_end(e, header);
 }
 
+void api_send_read(struct api *a, struct replica_client *from, struct wire_request *request)
+{
+	struct buf empty = {0};
+
+	request->in_process = true;
+	request->op.kind = FS_OP_ETCD_READ;
+	if (request->op.etcd.steps_len == 0) {
+		etcd_step_put(&empty, &(struct etcd_step){.kind = ETCD_TXN});
+		request->op.etcd.steps = empty.data;
+		request->op.etcd.steps_len = (uint32_t)empty.len;
+	}
+	replica_set_time(a->opts.replica, clock_mono_ns(), clock_real_ns());
+	(void)replica_receive_request(
+	        from, &(struct wire_message){.type = FRAME_REQUEST, .request = request}, NULL);
+	buf_free(&empty);
+	api_wake(a, 0);
+}
+
 /* The timer only wakes the loop. The node then calls api_work(). */
 static void on_wake(uv_timer_t *t)
 {

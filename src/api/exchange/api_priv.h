@@ -68,6 +68,9 @@ void api_unref(void *api);
 struct store *api_store(const struct api *a); /* borrowed until api_work() returns */
 raft_index api_applied(const struct api *a);
 bool api_knows_leader(const struct api *a);
+/* Complete `request` as an FS_OP_ETCD_READ, and pass it to this node's replica. A read without steps
+ * only waits until the node has applied all acknowledged changes. */
+void api_send_read(struct api *a, struct replica_client *from, struct wire_request *request);
 /* Write the field "header", with which each answer begins. */
 void api_emit_header(const struct api *a, struct emitter *e, raft_index revision);
 

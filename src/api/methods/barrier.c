@@ -17,36 +17,19 @@ bool barrier_is_passed(const struct barrier *b, uint64_t number)
 	return b->passed >= number;
 }
 
-static void send_read(struct barrier *b)
-{
-	struct replica *r = b->api->opts.replica;
-	struct wire_request request = {
-	        .id = ID_MARK | ++b->sent, .in_process = true, .op.kind = FS_OP_ETCD_READ};
-	struct buf steps = {0};
-
-	etcd_step_put(&steps, &(struct etcd_step){.kind = ETCD_TXN});
-	request.op.etcd.steps = steps.data;
-	request.op.etcd.steps_len = (uint32_t)steps.len;
-	if (b->replica == NULL)
-		b->replica = replica_add_client(r, b->api, FS_RIGHT_NODE, 0, "etcd's watches");
-	replica_set_time(r, clock_mono_ns(), clock_real_ns());
-	(void)replica_receive_request(
-	        b->replica, &(struct wire_message){.type = FRAME_REQUEST, .request = &request},
-	        NULL);
-	buf_free(&steps);
-	api_wake(b->api, 0);
-}
-
 void barrier_work(struct barrier *b, uint64_t now_ms)
 {
 	if (b->passed >= b->wanted)
 		return;
-	if (now_ms >= b->resend_ms) {
-		b->resend_ms = now_ms + RESEND_MS;
-		send_read(b);
-	} else {
+	if (now_ms < b->resend_ms) {
 		api_wake(b->api, b->resend_ms - now_ms);
+		return;
 	}
+	if (b->replica == NULL)
+		b->replica = replica_add_client(b->api->opts.replica, b->api, FS_RIGHT_NODE, 0,
+		                                "etcd's watches");
+	b->resend_ms = now_ms + RESEND_MS;
+	api_send_read(b->api, b->replica, &(struct wire_request){.id = ID_MARK | ++b->sent});
 }
 
 bool barrier_take_reply(struct barrier *b, const struct wire_reply *reply)

@@ -90,7 +90,7 @@ void call_wait(struct call *c, uint64_t ms, call_fn next);
 /* Free the request, the steps and the result. Run `next` after call_wake(), or when the client has
  * become ready (exchange_handler.on_ready). */
 void call_sleep(struct call *c, call_fn next);
-void call_wake(struct call *c); /* the call must be asleep */
+void call_wake(struct call *c); /* ends the sleep */
 /* For a stream: run `next` when c->body has another message. At the end of the input, the call ends.
  * gRPC first sends c->answer, if there is one; JSON sends all messages together at the end. */
 void call_receive(struct call *c, call_fn next);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <utlist.h>
 #include "../../client/uv/client_uv.h"
 #include "../../model/op_codec.h"
 #include "../../model/op_table.h"
@@ -24,6 +25,35 @@
  * So beyond these numbers of waiting reads, a read only gets its confirmation. */
 #define DIRECT_GETS_MAX   256u
 #define DIRECT_RANGES_MAX 16u
+
+/* ---- states and queues ---- */
+
+void call_move_to_queue(struct call *c, struct call **queue)
+{
+	if (c->queue != NULL)
+		DL_DELETE(*c->queue, c);
+	c->queue = queue;
+	if (queue != NULL)
+		DL_APPEND(*queue, c);
+}
+
+void call_set_state(struct call *c, enum call_state state)
+{
+	struct calls *all = c->api->calls;
+
+	if (c->state == CALL_READING)
+		HASH_DEL(all->reading, c);
+	budget_stop_waiting(&c->waiter);
+	c->state = state;
+	if (state == CALL_READING)
+		HASH_ADD(hh, all->reading, id, sizeof(c->id), c);
+}
+
+void call_wake(struct call *c)
+{
+	call_set_state(c, CALL_RUNNABLE);
+	call_move_to_queue(c, &c->api->calls->ready);
+}
 
 /* ---- results ---- */
 
@@ -63,7 +93,7 @@ void call_set_result(struct call *c, const struct fs_result *result)
 	buf_put(&c->result_bytes, result->data, result->data_len);
 	c->result = *result;
 	c->result.data = c->result_bytes.data;
-	call_make_runnable(c);
+	call_wake(c);
 	call_count_memory(c);
 	budget_enforce(c->memory.account->budget, RESULTS_BYTES_MAX);
 	api_wake(c->api, 0);
@@ -128,7 +158,7 @@ static void reserve_for_change(struct call *c)
 {
 	c->memory.evict = NULL;
 	budget_set(&c->api->changes, &c->memory, CHANGE_BYTES);
-	call_make_runnable(c);
+	call_wake(c);
 }
 
 void call_wait_for_memory(struct call *c, call_fn next)
@@ -244,27 +274,20 @@ void call_new_revision(struct call *c, call_fn next)
 
 /* ---- reads ---- */
 
+bool call_may_read_any_key(const struct call *c)
+{
+	return c->api->opts.config->protocol_version_max >= FS_VERSION_0_2;
+}
+
 void call_read(struct call *c, call_fn next)
 {
 	if (c->error.code != API_OK)
 		return;
-	if (c->steps.len == 0)
-		etcd_step_put(&c->steps, &(struct etcd_step){.kind = ETCD_TXN});
 	call_release_values(c);
 	call_set_state(c, CALL_MUST_READ);
 	c->then = next;
 	c->deadline_ms = clock_mono_ms() + c->timeout_ms;
 	c->min_index = c->serializable ? c->api->acknowledged : 0;
-}
-
-static bool may_send_read(struct calls *all, const struct call *c)
-{
-	/* If the leader has died, only the next one can tell this node that min_index is committed. */
-	if (api_applied(all->api) < c->min_index) {
-		all->awaited = all->awaited != 0 ? MIN(all->awaited, c->min_index) : c->min_index;
-		return false;
-	}
-	return true;
 }
 
 static bool is_large(const struct call *c)
@@ -274,40 +297,26 @@ static bool is_large(const struct call *c)
 
 static void send_read(struct calls *all, struct call *c, uint32_t bytes_max)
 {
-	struct replica *r = all->api->opts.replica;
-	struct buf empty = {0};
-	const struct buf *steps = bytes_max > 0 ? &c->steps : &empty;
+	struct wire_request request = {
+	        .id = ++all->last_id,
+	        .local = c->is_confirmed,
+	        .origin.caller = c->rights.caller,
+	        .op.flags = call_may_read_any_key(c) ? FS_F_ANY_KEY : 0,
+	        .op.etcd = {c->steps.data, bytes_max > 0 ? (uint32_t)c->steps.len : 0,
+	                    .bytes_max = bytes_max},
+	};
 
-	if (bytes_max == 0)
-		etcd_step_put(&empty, &(struct etcd_step){.kind = ETCD_TXN});
 	if (all->replica == NULL)
-		all->replica = replica_add_client(r, all->api, FS_RIGHT_NODE, 0, "etcd's API");
-	c->id = ++all->last_id;
+		all->replica = replica_add_client(all->api->opts.replica, all->api, FS_RIGHT_NODE,
+		                                  0, "etcd's API");
+	c->id = request.id;
 	c->bytes_max = bytes_max;
 	if (is_large(c)) {
 		all->large_read_id = c->id;
 		c->deadline_ms = all->large_read_deadline_ms = clock_mono_ms() + LARGE_READ_MS;
 	}
 	call_set_state(c, CALL_READING);
-	replica_set_time(r, clock_mono_ns(), clock_real_ns());
-	(void)replica_receive_request(
-	        all->replica,
-	        &(struct wire_message){
-	                .type = FRAME_REQUEST,
-	                .request =
-	                        &(struct wire_request){
-	                                .id = c->id,
-	                                .local = c->is_confirmed,
-	                                .in_process = true,
-	                                .origin.caller = c->rights.caller,
-	                                .op.kind = FS_OP_ETCD_READ,
-	                                .op.flags = call_may_read_any_key(c) ? FS_F_ANY_KEY : 0,
-	                                .op.etcd = {.steps = steps->data,
-	                                            .steps_len = (uint32_t)steps->len,
-	                                            .bytes_max = bytes_max}}},
-	        NULL);
-	buf_free(&empty);
-	api_wake(all->api, 0);
+	api_send_read(all->api, all->replica, &request);
 }
 
 /* The limit for a read that has not waited for memory. */
@@ -382,11 +391,14 @@ void call_try_read(struct call *c)
 {
 	struct calls *all = c->api->calls;
 
-	if (!may_send_read(all, c))
+	/* If the leader has died, only the next one can tell this node that min_index is committed. */
+	if (api_applied(all->api) < c->min_index) {
+		all->awaited = all->awaited != 0 ? MIN(all->awaited, c->min_index) : c->min_index;
 		return;
+	}
 	if (c->is_local) {
 		c->is_local = false;
-		call_make_runnable(c);
+		call_wake(c);
 		return;
 	}
 	use_account(c, &c->client->medium_reads);

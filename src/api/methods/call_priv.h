@@ -1,4 +1,4 @@
-/* What calls.c and the files call_*.c share. */
+/* What calls.c and call_ops.c share. */
 #ifndef RFS_API_CALL_PRIV_H
 #define RFS_API_CALL_PRIV_H
 
@@ -22,12 +22,9 @@ struct calls {
 	uint64_t large_read_id, large_read_deadline_ms; /* deadline 0: no large read runs */
 };
 
-/* call_state.c */
+/* call_ops.c */
 void call_move_to_queue(struct call *c, struct call **queue); /* `queue` may be NULL */
 void call_set_state(struct call *c, enum call_state state);
-void call_make_runnable(struct call *c);
-
-/* call_ops.c */
 /* Let the call go on whose turn in `b` it is, and return it; NULL: none. */
 struct call *calls_take_turn(struct calls *all, struct budget *b);
 /* Record the size of the answer in the budget, and that the answer has made progress. */

@@ -168,11 +168,6 @@ void call_sleep(struct call *c, call_fn next)
 	c->then = next;
 }
 
-void call_wake(struct call *c)
-{
-	call_make_runnable(c);
-}
-
 bool call_begin_stream(struct call *c)
 {
 	c->is_stream = exchange_begin_stream(c->exchange);
@@ -326,7 +321,7 @@ static void check_timed_calls(struct calls *all, uint64_t now_ms)
 		if (c->state == CALL_QUEUED && (c->is_confirmed || err != RFS_ENOQUORUM))
 			continue;
 		if (now_ms >= c->deadline_ms && c->state == CALL_WAITING)
-			call_make_runnable(c);
+			call_wake(c);
 		else if (now_ms >= c->deadline_ms)
 			call_set_result(c, &(struct fs_result){.err = err});
 		else if (c->state == CALL_MUST_READ)
