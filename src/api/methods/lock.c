@@ -1,12 +1,163 @@
 /* Lock and Campaign put a key, and wait until all older keys of the name are gone (recipe.h). Each
- * waiter watches only its own key and the one before it, so a release wakes one waiter. */
+ * waiter watches only its own key and the one before it, so a release wakes one waiter.
+ * waiter.revision is 0 until the waiter has found another key before its own.
+ *
+ * Requests with the same lease share a key, and their steps can reach the log in any order. So a
+ * canceled request removes the key only if no other request can have got the lock with it:
+ * - the request has created the key behind another one, and the key was not written since; or
+ * - the request has written the key last, and an older key still exists.
+ * For the first rule, a request must write a key that has ever waited before it answers with it. */
 #include <inttypes.h>
 #include <sys/param.h>
+#include "../../client/client.h"
+#include "call_priv.h"
 #include "methods.h"
-#include "queue.h"
 #include "recipe.h"
+#include "waiters.h"
 
-#define RETRY_MS 100u
+#define RETRY_MS          100u
+#define QUEUE_PLACE_STEPS 2u
+
+/* ---- the place ---- */
+
+struct queue_place {
+	bool has_key, is_first;
+	struct etcd_key key, other;
+	uint64_t n_keys; /* in the whole queue */
+};
+
+static struct etcd_range own_key_of(const struct waiter *w)
+{
+	return recipe_one_key(recipe_str_of(&w->key));
+}
+
+/* Append the steps that find the own key, and the key before it; or the first key, if w->revision is 0. */
+static void add_place_steps(const struct waiter *w, struct buf *steps)
+{
+	struct etcd_step other = recipe_find_first(w->all);
+
+	other.keys_only = true;
+	if (w->revision != 0) {
+		other.descending = true;
+		other.create_max = (int64_t)w->revision - 1;
+	}
+	etcd_step_put(steps, &(struct etcd_step){ETCD_TXN, .n_success = QUEUE_PLACE_STEPS});
+	etcd_step_put(steps, &(struct etcd_step){ETCD_RANGE, own_key_of(w), .keys_only = true});
+	etcd_step_put(steps, &other);
+}
+
+/* Parse a result that ends with the two steps for the own key and for others. `p` points into it.
+ * false: it has no data. */
+static bool parse_place(const struct fs_result *result, struct queue_place *p)
+{
+	struct reader r = reader_of(result->data, result->data_len);
+	struct etcd_result step;
+	bool has_other = false;
+	unsigned n = 0;
+
+	*p = (struct queue_place){0};
+	for (; result->err == 0 && etcd_result_next(&r, &step); n++) {
+		p->n_keys = step.count;
+		p->has_key = has_other;
+		p->key = p->other;
+		has_other = step.n_keys > 0 && etcd_key_next(&r, &p->other);
+	}
+	p->is_first = !has_other || p->other.create_revision == p->key.create_revision;
+	return n >= QUEUE_PLACE_STEPS;
+}
+
+/* ---- leaving ---- */
+
+/* Frees `steps`. */
+static void send_without_call(struct waiter *w, struct buf *steps, client_cb cb)
+{
+	const struct fs_op op = {FS_OP_ETCD_CHANGE, .flags = FS_F_ANY_KEY,
+	                         .etcd = {steps->data, (uint32_t)steps->len}};
+
+	w->at_leader = client_submit(w->api->calls->leader, &op, CALL_TIMEOUT_MS, cb, w);
+	client_act_for(w->at_leader, w->rights.caller, w->rights.author);
+	client_set_source(w->at_leader, &w->source);
+	buf_free(steps);
+	api_wake(w->api, 0);
+}
+
+static void on_key_removed(void *waiter, const struct fs_result *result)
+{
+	struct waiter *w = waiter;
+
+	(void)result;
+	w->at_leader = NULL;
+	waiter_free(w);
+}
+
+static void remove_key(struct waiter *w)
+{
+	const struct etcd_range key = own_key_of(w);
+	const bool is_creator = w->joined == w->revision && w->written == w->revision;
+	struct waiter *twin = waiter_find_twin(w);
+	struct buf steps = {0};
+
+	if (twin != NULL) { /* it still needs the key */
+		twin->written = MAX(twin->written, w->written);
+		waiter_free(w);
+		return;
+	}
+	etcd_step_put(&steps, &(struct etcd_step){ETCD_TXN, .n_compare = 1, .n_success = 1});
+	etcd_step_put(&steps, &(struct etcd_step){ETCD_COMPARE, key, .target = ETCD_MOD,
+	                                          .number = (int64_t)w->written});
+	if (!is_creator) {
+		etcd_step_put(&steps,
+		              &(struct etcd_step){ETCD_TXN, .n_compare = 1, .n_failure = 1});
+		etcd_step_put(&steps,
+		              &(struct etcd_step){ETCD_COMPARE, w->all, .target = ETCD_CREATE,
+		                                  .relation = ETCD_GREATER,
+		                                  .number = (int64_t)w->revision - 1});
+	}
+	etcd_step_put(&steps, &(struct etcd_step){.kind = ETCD_DELETE, .range = key});
+	send_without_call(w, &steps, on_key_removed);
+}
+
+/* A key that never had to wait stays, because an earlier call may hold the lock with it. */
+static void on_place_found(void *waiter, const struct fs_result *result)
+{
+	struct waiter *w = waiter;
+	struct queue_place p;
+
+	w->at_leader = NULL;
+	if (parse_place(result, &p) && p.has_key && !p.is_first) {
+		w->revision = p.key.create_revision;
+		if (w->written == 0) /* a key that was written twice may have another waiter */
+			w->written = w->revision;
+		remove_key(w);
+	} else {
+		waiter_free(w);
+	}
+}
+
+/* These steps go through the log, so that they follow the put whose result is not known. */
+static void find_place(struct waiter *w)
+{
+	struct buf steps = {0};
+
+	add_place_steps(w, &steps);
+	send_without_call(w, &steps, on_place_found);
+}
+
+/* If the call ends while w->is_queued is set, the key is removed by the rules above. */
+static void leave_queue(struct call *c)
+{
+	struct waiter *w = c->wait;
+
+	w->call = NULL;
+	w->rights = c->rights;
+	w->source = (struct change_source){c->rights.job, .command = c->command};
+	if (!w->is_queued || store_version(api_store(c->api)) < FS_VERSION_0_2)
+		waiter_free(w);
+	else if (w->revision != 0)
+		remove_key(w);
+	else
+		find_place(w);
+}
 
 /* ---- waiting ---- */
 
@@ -27,15 +178,14 @@ static void check_read(struct call *c);
 static void read_place(struct call *c)
 {
 	buf_clear(&c->steps);
-	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = QUEUE_PLACE_STEPS});
-	queue_add_place_steps(c->wait, &c->steps);
+	add_place_steps(c->wait, &c->steps);
 	call_read(c, check_read);
 }
 
 /* Sleep until the own key or one in `blocker` is deleted, at `index` or later. */
 static void wait_for_deletion(struct waiter *w, struct etcd_range blocker, raft_index index)
 {
-	w->ranges[0] = queue_own_key(w);
+	w->ranges[0] = own_key_of(w);
 	w->ranges[1] = blocker;
 	w->n_ranges = 2;
 	w->ignores_puts = true;
@@ -95,7 +245,7 @@ static void check_place(struct call *c)
 	struct waiter *w = c->wait;
 	struct queue_place p;
 
-	if (!queue_parse_place(&c->result, &p)) {
+	if (!parse_place(&c->result, &p)) {
 		read_place(c);
 	} else if (!p.has_key || p.key.create_revision > w->joined || p.key.lease != c->lease_id) {
 		end_waiting(c, 0);
@@ -125,7 +275,7 @@ static void check_read(struct call *c)
 static void add_join_steps(struct call *c, bool must_write)
 {
 	const struct waiter *w = c->wait;
-	const struct etcd_range key = queue_own_key(w);
+	const struct etcd_range key = own_key_of(w);
 	const struct fs_str value = recipe_str_of(&w->value);
 
 	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = 3});
@@ -145,15 +295,18 @@ static void add_join_steps(struct call *c, bool must_write)
 static void send_join(struct call *c, call_fn next)
 {
 	recipe_send_change(c, next);
-	if (c->error.code == API_OK)
-		queue_enter(c->wait);
+	if (c->error.code != API_OK)
+		return;
+	c->wait->is_queued = true;
+	c->on_free = leave_queue;
+	waiter_mark_twins(c->wait);
 }
 
 static void check_write(struct call *c)
 {
 	struct waiter *w = c->wait;
 	struct queue_place p;
-	const bool has_key = queue_parse_place(&c->result, &p) && p.has_key;
+	const bool has_key = parse_place(&c->result, &p) && p.has_key;
 
 	buf_free(&w->value);
 	w->joined = c->result.index;
@@ -176,7 +329,7 @@ static void write_key(struct call *c)
 	send_join(c, check_write);
 }
 
-/* If the key was created behind another one, its creator could still remove it (queue.h). */
+/* If the key was created behind another one, its creator could still remove it (see the rules above). */
 static void check_creation(struct call *c)
 {
 	struct reader r = reader_of(c->result.data, c->result.data_len);
@@ -192,7 +345,7 @@ static void check_join(struct call *c)
 {
 	struct waiter *w = c->wait;
 	struct queue_place p;
-	const bool has_key = queue_parse_place(&c->result, &p) && p.has_key;
+	const bool has_key = parse_place(&c->result, &p) && p.has_key;
 
 	if (c->result.err != 0 || (has_key && p.key.mod_revision == c->result.index)) {
 		check_write(c);
