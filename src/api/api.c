@@ -18,7 +18,7 @@ void api_work(struct api *a)
 	api_listener_work(a->tcp);
 	api_listener_work(a->local);
 	if (replica_refuses_reads(a->opts.replica)) /* the clients then use another node */
-		api_conns_close_all(a->conns);
+		api_conns_close(a->conns, NULL);
 	api_conns_receive(a->conns);
 	(void)api_http_work(a); /* receives requests */
 	waiters_work(a->waiters);
@@ -40,7 +40,7 @@ void api_take_reply(struct api *a, const struct wire_message *m)
 
 void api_close_revoked(struct api *a, const char *key)
 {
-	api_conns_close_revoked(a->conns, key);
+	api_conns_close(a->conns, key);
 }
 
 /* ---- start and stop ---- */

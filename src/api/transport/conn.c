@@ -125,7 +125,7 @@ struct api_conn *api_conns_find(struct api_conns *all, uint64_t id)
 	return c != NULL && c->state == STATE_HTTP ? c : NULL;
 }
 
-void api_conn_set_request(struct api_conn *c, struct http_request *request)
+void api_conn_set_request(struct api_conn *c, struct exchange *request)
 {
 	c->request = request;
 	c->progress_ms = clock_mono_ms();

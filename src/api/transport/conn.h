@@ -17,7 +17,6 @@
 #define API_CONN_IDLE_MS    600000u /* during an answer, and with HTTP/1 also after it */
 
 struct api_conn;
-struct http_request;
 
 /* These functions are for the protocols, and call no handler of an exchange. */
 
@@ -41,7 +40,7 @@ void api_conns_wake_http(struct api *a);
 /* libmicrohttpd can outlive a connection, so it keeps only the id. NULL: HTTP/1 has ended there. */
 struct api_conn *api_conns_find(struct api_conns *all, uint64_t id);
 /* Name the request of HTTP/1 that waits for memory, for its answer, or for a part of it; NULL: none. */
-void api_conn_set_request(struct api_conn *c, struct http_request *request);
+void api_conn_set_request(struct api_conn *c, struct exchange *request);
 /* Disconnect libmicrohttpd, and get all further output from api_http_send_stream(). Pins `c`, and
  * returns false if that fails. */
 bool api_conn_take_over(struct api_conn *c);

@@ -27,7 +27,7 @@ struct api_conn {
 	struct tls_stream *tls; /* NULL: no encryption */
 	struct buf opening;     /* the first bytes; only in STATE_OPENING */
 	struct channel *http;   /* only in STATE_HTTP */
-	struct http_request *request;
+	struct exchange *request;
 	struct http2 *http2;
 	struct api_client user;
 	unsigned pins;

@@ -10,6 +10,7 @@
 #include "../../roster/callers.h"
 #include "../../tls/managed.h"
 #include "../../tls/stream.h"
+#include "../exchange/exchange_priv.h"
 #include "channel.h"
 #include "conn.h"
 #include "http.h"
@@ -200,7 +201,7 @@ static bool wants_input(const struct api_conn *c)
 		return false;
 	if (c->state == STATE_HTTP2) /* a long answer must not delay the other streams */
 		return http2_wants_input(c->http2);
-	if (c->request != NULL && api_http_waits_for_memory(c->request))
+	if (c->request != NULL && exchange_is_waiting(c->request))
 		return false;
 	return !api_conn_has_unsent(c) && (c->http == NULL || channel_queued(c->http) == 0);
 }
@@ -228,7 +229,8 @@ void api_conn_send(struct api_conn *c)
 		send_produced(c);
 	else if (c->http != NULL && !api_conn_has_unsent(c))
 		(void)api_conn_pass_on_http(c);
-	if (c->input_ended && c->request != NULL && api_http_waits_long(c->request))
+	if (c->input_ended && c->request != NULL && c->request->may_wait_long &&
+	    !c->request->is_ended)
 		api_conn_set_state(c, STATE_FINISHING);
 	if (c->state == STATE_FINISHING)
 		close_exchanges(c);

@@ -166,21 +166,14 @@ void api_conns_add(struct api_conns *all, int fd)
 
 /* ---- all connections ---- */
 
-void api_conns_close_revoked(struct api_conns *all, const char *key)
+void api_conns_close(struct api_conns *all, const char *key)
 {
 	struct api_conn *c, *next;
 
 	HASH_ITER (hh, all->by_id, c, next)
-		if (c->tls != NULL && strcmp(tls_stream_peer_key(c->tls), key) == 0)
+		if (key == NULL ||
+		    (c->tls != NULL && strcmp(tls_stream_peer_key(c->tls), key) == 0))
 			api_conn_close(c);
-}
-
-void api_conns_close_all(struct api_conns *all)
-{
-	struct api_conn *c, *next;
-
-	HASH_ITER (hh, all->by_id, c, next)
-		api_conn_close(c);
 }
 
 struct api_conns *api_conns_new(struct api *a)

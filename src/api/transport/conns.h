@@ -10,8 +10,8 @@ void api_conns_free(struct api_conns *all); /* closes all connections */
 void api_conns_receive(struct api_conns *all);
 /* Send what the exchanges have queued, with one system call for each connection. */
 void api_conns_send(struct api_conns *all);
-void api_conns_close_revoked(struct api_conns *all, const char *key);
-void api_conns_close_all(struct api_conns *all);
+/* Close the connections of the certificate with this public key; NULL: all connections. */
+void api_conns_close(struct api_conns *all, const char *key);
 
 /* Whether another connection may be added. At a limit, an idle connection is closed for it. */
 bool api_conns_make_room(struct api_conns *all);

@@ -94,18 +94,13 @@ static bool begin_stream(struct exchange *x)
 	return true;
 }
 
-bool api_http_waits_for_memory(const struct http_request *r)
+bool api_http_send_stream(struct exchange *x, struct buf *out, size_t bytes)
 {
-	return exchange_is_waiting(&r->x);
-}
-
-bool api_http_send_stream(struct http_request *r, struct buf *out, size_t bytes)
-{
-	while (out->len < bytes && exchange_has_unsent(&r->x))
-		out->len += exchange_read(&r->x, buf_reserve(out, BLOCK_BYTES), BLOCK_BYTES);
-	if (!r->x.is_ended || exchange_has_unsent(&r->x))
+	while (out->len < bytes && exchange_has_unsent(x))
+		out->len += exchange_read(x, buf_reserve(out, BLOCK_BYTES), BLOCK_BYTES);
+	if (!x->is_ended || exchange_has_unsent(x))
 		return true;
-	if (r->x.is_chunked && !r->x.is_aborted)
+	if (x->is_chunked && !x->is_aborted)
 		buf_printf(out, "0\r\n\r\n");
 	return false;
 }
@@ -174,7 +169,7 @@ static enum MHD_Result receive_body(struct http_request *r, const char *data, si
 		return r->received_bytes <= DISCARDED_BYTES_MAX ? MHD_YES : MHD_NO;
 	if ((r->x.conn = find_conn(r)) == NULL)
 		return MHD_NO;
-	api_conn_set_request(r->x.conn, r);
+	api_conn_set_request(r->x.conn, &r->x);
 	return suspend_request(r);
 }
 
@@ -193,7 +188,7 @@ static enum MHD_Result begin_request(struct http_request *r, const char *verb, c
 
 	if (conn == NULL)
 		return MHD_NO;
-	api_conn_set_request(conn, r);
+	api_conn_set_request(conn, &r->x);
 	(void)MHD_get_connection_values(r->connection, MHD_GET_ARGUMENT_KIND, take_parameter,
 	                                &r->x.head);
 	exchange_end_input(&r->x);
@@ -245,17 +240,14 @@ static void on_request_ended(void *unused, struct MHD_Connection *connection, vo
 	free_request(r);
 }
 
-bool api_http_waits_long(const struct http_request *r)
+void api_http_cancel(struct exchange *x)
 {
-	return r->x.may_wait_long && !r->x.is_ended;
-}
+	struct http_request *r = (struct http_request *)x;
 
-void api_http_cancel(struct http_request *r)
-{
-	if (r->x.is_stream)
-		api_conn_unpin(r->x.conn);
+	if (x->is_stream)
+		api_conn_unpin(x->conn);
 	r->is_canceled = true;
-	exchange_close(&r->x);
+	exchange_close(x);
 	resume_request(r);
 	if (r->connection == NULL)
 		free_request(r);
