@@ -3,23 +3,17 @@
 #include "acl.h"
 
 #include <errno.h>
-#include <string.h>
 #include "../base/check.h"
 
 #define VERSION     2u
 #define ENTRY_BYTES 8u
 #define PERM_ALL    07u
 
-static bool str_equal(struct fs_str a, struct fs_str b)
-{
-	return a.len == b.len && memcmp(a.p, b.p, a.len) == 0;
-}
-
 enum acl_kind acl_kind_of(struct fs_str name)
 {
-	if (str_equal(name, FS_STR(ACL_XATTR_ACCESS)))
+	if (fs_str_cmp(name, FS_STR(ACL_XATTR_ACCESS)) == 0)
 		return ACL_ACCESS;
-	return str_equal(name, FS_STR(ACL_XATTR_DEFAULT)) ? ACL_DEFAULT : ACL_NONE;
+	return fs_str_cmp(name, FS_STR(ACL_XATTR_DEFAULT)) == 0 ? ACL_DEFAULT : ACL_NONE;
 }
 
 static bool has_id(uint16_t tag)
@@ -44,11 +38,6 @@ static uint16_t may_follow(uint16_t tag, bool needs_mask)
 	}
 }
 
-static bool is_one_tag(uint16_t tag)
-{
-	return tag != 0 && (tag & (tag - 1)) == 0;
-}
-
 static bool is_valid(const struct acl *a)
 {
 	bool needs_mask = false;
@@ -57,8 +46,9 @@ static bool is_valid(const struct acl *a)
 	for (uint32_t i = 0; i < a->n; i++) {
 		const struct acl_entry *e = &a->entries[i];
 
-		if (!is_one_tag(e->tag) || (e->tag & may_follow(before, needs_mask)) == 0 ||
-		    (e->perm & ~PERM_ALL) != 0 || (has_id(e->tag) && e->id == ACL_ID_NONE))
+		if (__builtin_popcount(e->tag) != 1 ||
+		    (e->tag & may_follow(before, needs_mask)) == 0 || (e->perm & ~PERM_ALL) != 0 ||
+		    (has_id(e->tag) && e->id == ACL_ID_NONE))
 			return false;
 		needs_mask = needs_mask || has_id(e->tag);
 		before = e->tag;
@@ -114,22 +104,17 @@ struct classes {
 
 static struct classes find_classes(struct acl *a)
 {
-	struct classes c = {.minimal = true};
+	struct classes c = {.minimal = a->n == 3};
 
 	for (uint32_t i = 0; i < a->n; i++) {
 		struct acl_entry *e = &a->entries[i];
 
-		switch ((enum acl_tag)e->tag) {
-		case ACL_USER_OBJ: c.owner = e; break;
-		case ACL_GROUP_OBJ: c.group = e; break;
-		case ACL_OTHER: c.other = e; break;
-		case ACL_MASK:
-			c.group = e; /* the mode's group bits equal MASK, not GROUP_OBJ */
-			c.minimal = false;
-			break;
-		case ACL_USER:
-		case ACL_GROUP: c.minimal = false; break;
-		}
+		if (e->tag == ACL_USER_OBJ)
+			c.owner = e;
+		else if (e->tag == ACL_GROUP_OBJ || e->tag == ACL_MASK) /* MASK comes later */
+			c.group = e;
+		else if (e->tag == ACL_OTHER)
+			c.other = e;
 	}
 	/* acl_get() rejects an access control list without USER_OBJ, GROUP_OBJ or OTHER. */
 	rfs_check(c.owner != NULL && c.group != NULL && c.other != NULL);

@@ -6,25 +6,22 @@
 
 /* The payload of a log entry. */
 struct command {
-	uint64_t session, seq, lowest, time_ns;
+	struct store_cmd cmd; /* steady_ns and origin exist since FS_VERSION_0_2 */
 	const void *op_bytes;
 	uint32_t op_len;
-	/* since FS_VERSION_0_2: */
-	uint64_t steady_ns;
-	struct store_origin origin;
 };
 
 /* clang-format off */
 #define STRUCT command
 static const struct field command[] = {
-	[1] = FIELD(session), FIELD(seq), FIELD(lowest), FIELD(time_ns),
-	[FS_OP_FIELD] = FIELD_ENCODED(op_bytes, op_len), FIELD(steady_ns),
-	[9] = FIELD(origin.caller.id), FIELD(origin.caller.is_limited), FIELD(origin.via),
-	[12] = FIELD(origin.has_uid), FIELD(origin.uid), FIELD(origin.is_refused), FIELD(origin.author),
-	[16] = FIELD(origin.lacks_room),
-	[17] = FIELD(origin.source.job), FIELD(origin.source.command), FIELD(origin.source.program),
-	FIELD(origin.source.user),
-	[21] = FIELD(origin.wish.keep), FIELD(origin.wish.sample_s), FIELD(origin.wish.owner),
+	[1] = FIELD(cmd.session), FIELD(cmd.seq), FIELD(cmd.lowest), FIELD(cmd.time_ns),
+	[FS_OP_FIELD] = FIELD_ENCODED(op_bytes, op_len), FIELD(cmd.steady_ns),
+	[9] = FIELD(cmd.origin.caller.id), FIELD(cmd.origin.caller.is_limited), FIELD(cmd.origin.via),
+	[12] = FIELD(cmd.origin.has_uid), FIELD(cmd.origin.uid), FIELD(cmd.origin.is_refused),
+	[15] = FIELD(cmd.origin.author), FIELD(cmd.origin.lacks_room),
+	[17] = FIELD(cmd.origin.source.job), FIELD(cmd.origin.source.command),
+	[19] = FIELD(cmd.origin.source.program), FIELD(cmd.origin.source.user),
+	[21] = FIELD(cmd.origin.wish.keep), FIELD(cmd.origin.wish.sample_s), FIELD(cmd.origin.wish.owner),
 };
 #undef STRUCT
 /* clang-format on */
@@ -34,13 +31,7 @@ void wire_put_encoded_command(struct buf *b, const struct store_cmd *cmd, const 
                               uint32_t op_len)
 {
 	const struct command c = {
-	        .session = cmd->session,
-	        .seq = cmd->seq,
-	        .lowest = cmd->lowest,
-	        .time_ns = cmd->time_ns,
-	        .op_bytes = op_bytes,
-	        .op_len = op_len,
-	};
+	        {cmd->session, cmd->seq, cmd->lowest, .time_ns = cmd->time_ns}, op_bytes, op_len};
 
 	fields_put(b, &command_fields, &c);
 }
@@ -55,13 +46,13 @@ void wire_put_command(struct buf *b, const struct store_cmd *cmd)
 void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin)
 {
 	fields_put(b, &command_fields,
-	           &(const struct command){.steady_ns = steady_ns, .origin = *origin});
+	           &(const struct command){.cmd = {.steady_ns = steady_ns, .origin = *origin}});
 }
 
 int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op *op,
                      struct rfs_err *err)
 {
-	struct command got = {0};
+	struct command got = {.cmd.op = op};
 	int rc;
 
 	if (n > RAFT_ENTRY_BYTES_MAX)
@@ -71,15 +62,7 @@ int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op 
 	rc = fields_get(p, n, &command_fields, &got, err);
 	if (rc != 0)
 		return rc;
-	*c = (struct store_cmd){
-	        .session = got.session,
-	        .seq = got.seq,
-	        .lowest = got.lowest,
-	        .time_ns = got.time_ns,
-	        .op = op,
-	        .steady_ns = got.steady_ns,
-	        .origin = got.origin,
-	};
+	*c = got.cmd;
 	return fs_op_get(got.op_bytes, got.op_len, op, err);
 }
 

@@ -79,14 +79,9 @@ _Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0
 
 uint32_t fs_op_version(const struct fs_op *op)
 {
-	const struct fields f = fs_op_fields(op->kind);
-	uint32_t flags = op->flags, needed = fs_op_row(op->kind)->version;
-
-	for (size_t i = 0; i < sizeof(additions) / sizeof(additions[0]); i++) {
-		flags &= ~additions[i].flags;
-		if (flags == 0 && !fields_has_from(&f, op, additions[i].fields_end))
-			return needed > additions[i].version ? needed : additions[i].version;
-	}
+	for (size_t i = 0; i < sizeof(additions) / sizeof(additions[0]); i++)
+		if (fs_op_fits(op, additions[i].version))
+			return additions[i].version;
 	return UINT32_MAX;
 }
 
