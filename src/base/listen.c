@@ -97,14 +97,16 @@ int listen_check_name(const char *host, struct rfs_err *err)
 
 /* ---- listening ---- */
 
-static int listen_on_address(const struct addrinfo *at)
+static int listen_at(const struct sockaddr *at, socklen_t size)
 {
-	int one = 1, rc, fd = socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int one = 1, rc, fd = socket(at->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -errno;
-	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) == 0 &&
-	    bind(fd, at->ai_addr, at->ai_addrlen) == 0 && listen(fd, BACKLOG) == 0)
+	/* On Linux, bind() creates the file of a Unix socket with the mode of the socket. */
+	rc = at->sa_family == AF_UNIX ? fchmod(fd, 0600)
+	                              : setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+	if (rc == 0 && bind(fd, at, size) == 0 && listen(fd, BACKLOG) == 0)
 		return fd;
 	rc = -errno;
 	(void)close(fd);
@@ -121,29 +123,13 @@ int listen_on(const char *host, uint16_t port, struct rfs_err *err)
 		                   gai_strerror(rc));
 	for (const struct addrinfo *a = found; a != NULL && fd < 0; a = a->ai_next)
 		if (!is_loopback(a))
-			fd = listen_on_address(a);
+			fd = listen_at(a->ai_addr, a->ai_addrlen);
 	for (const struct addrinfo *a = found; a != NULL && fd < 0 && fd != -EADDRINUSE;
 	     a = a->ai_next)
 		if (is_loopback(a))
-			fd = listen_on_address(a);
+			fd = listen_at(a->ai_addr, a->ai_addrlen);
 	freeaddrinfo(found);
 	return fd >= 0 ? fd : rfs_err_set(err, fd, "%s", rfs_strerror(fd));
-}
-
-static int listen_on_path(const struct sockaddr_un *at)
-{
-	int rc, fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-
-	if (fd < 0)
-		return -errno;
-	(void)unlink(at->sun_path);
-	/* On Linux, bind() creates the file with the mode of the socket. */
-	if (fchmod(fd, 0600) == 0 && bind(fd, (const struct sockaddr *)at, sizeof(*at)) == 0 &&
-	    listen(fd, BACKLOG) == 0)
-		return fd;
-	rc = -errno;
-	(void)close(fd);
-	return rc;
 }
 
 int listen_in_directory(const char *dir, const char *name)
@@ -155,8 +141,10 @@ int listen_in_directory(const char *dir, const char *name)
 	if (dir_fd < 0)
 		return -errno;
 	if ((size_t)snprintf(at.sun_path, size, "%s/%s", dir, name) < size ||
-	    (size_t)snprintf(at.sun_path, size, "/proc/self/fd/%d/%s", dir_fd, name) < size)
-		fd = listen_on_path(&at);
+	    (size_t)snprintf(at.sun_path, size, "/proc/self/fd/%d/%s", dir_fd, name) < size) {
+		(void)unlink(at.sun_path);
+		fd = listen_at((const struct sockaddr *)&at, sizeof(at));
+	}
 	(void)close(dir_fd);
 	return fd;
 }

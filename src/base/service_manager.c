@@ -93,8 +93,7 @@ static void send_unsent(int flags)
 		if (rc == -EAGAIN)
 			return;
 		(void)warn_if_failed(rc);
-		unsent.len -= len;
-		memmove(unsent.data, unsent.data + len, unsent.len);
+		buf_consume(&unsent, len);
 	}
 }
 

@@ -100,48 +100,36 @@ bool text_is_printable(const char *text)
 	return is_same;
 }
 
-/* Append the result of a format, without escapes. */
-__attribute__((format(printf, 2, 0))) static void put_formatted(struct buf *b, const char *fmt,
-                                                                va_list ap)
-{
-	va_list measured, written;
-	int n;
-
-	va_copy(measured, ap);
-	va_copy(written, ap);
-	n = vsnprintf(NULL, 0, fmt, measured);
-	if (n > 0 &&
-	    vsnprintf((char *)buf_reserve(b, (size_t)n + 1), (size_t)n + 1, fmt, written) == n)
-		b->len += (size_t)n;
-	va_end(written);
-	va_end(measured);
-}
-
 /* To tell the newlines of the format from those of the arguments, this function formats ever longer
  * beginnings of `fmt`, each up to the next newline, and prints what each one adds. */
 void text_vprint(FILE *f, const char *fmt, va_list ap)
 {
-	struct buf raw = {0}, shown = {0};
+	struct buf shown = {0};
 	size_t fmt_done = 0, raw_done = 0;
 
 	while (fmt[fmt_done] != '\0') {
 		size_t end = fmt_done + strcspn(fmt + fmt_done, "\n");
-		char *beginning = mem_strndup(fmt, end);
+		char *beginning = mem_strndup(fmt, end), *raw;
+		va_list copy;
+		int n;
 
-		buf_clear(&raw);
-		put_formatted(&raw, beginning, ap);
+		va_copy(copy, ap);
+		n = vasprintf(&raw, beginning, copy);
+		va_end(copy);
 		free(beginning);
-		if (raw.len > raw_done)
-			text_put_printable(&shown, raw.data + raw_done, raw.len - raw_done);
+		if (n < 0)
+			break;
+		if ((size_t)n > raw_done)
+			text_put_printable(&shown, raw + raw_done, (size_t)n - raw_done);
+		free(raw);
 		if (fmt[end] == '\0')
 			break;
 		buf_put_u8(&shown, '\n');
 		fmt_done = end + 1;
-		raw_done = raw.len + 1;
+		raw_done = (size_t)n + 1;
 	}
 	if (shown.len > 0)
 		(void)fwrite(shown.data, 1, shown.len, f);
-	buf_free(&raw);
 	buf_free(&shown);
 }
 
