@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../base/minmax.h"
 #include "../store/inodes/content.h"
 #include "../store/inodes/file.h"
 #include "../store/inodes/quota.h"
@@ -23,11 +24,6 @@ struct adoption {
 	bool swaps, appends;
 	uint64_t size; /* of the target afterwards */
 };
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 /* Whether the ranges are ascending, apart, and within the source. *end: where the last one ends. */
 static bool measure_ranges(const struct old_op *old, uint64_t size, uint64_t *end, uint64_t *sum)
@@ -52,8 +48,8 @@ static bool measure_ranges(const struct old_op *old, uint64_t size, uint64_t *en
 static bool quotas_allow(const struct store *s, const struct adoption *a)
 {
 	const struct record_quota *q = &s->quotas->at[a->to.quota];
-	uint64_t growth = larger(a->size, a->to.attr.size) - a->to.attr.size;
-	uint64_t net = larger(growth, a->from.attr.size) - a->from.attr.size;
+	uint64_t growth = max_u64(a->size, a->to.attr.size) - a->to.attr.size;
+	uint64_t net = max_u64(growth, a->from.attr.size) - a->from.attr.size;
 
 	if (store_quota_check(s, a->to.quota, 0, net) != 0)
 		return false;
@@ -76,7 +72,7 @@ static bool plan_adoption(struct store *s, const struct old_op *old, struct adop
 		copied = a->from.attr.size;
 		end = a->to.attr.size + copied;
 	}
-	a->size = a->swaps ? a->from.attr.size : larger(end, a->to.attr.size);
+	a->size = a->swaps ? a->from.attr.size : max_u64(end, a->to.attr.size);
 	return (a->swaps || (copied <= COPIED_BYTES_MAX && end <= FS_FILE_BYTES_MAX)) &&
 	       quotas_allow(s, a);
 }
@@ -100,9 +96,8 @@ static void copy_range(struct store *s, struct adoption *a, uint64_t from, uint6
                        uint64_t len)
 {
 	while (len > 0 && s->fail.code == 0) {
-		uint64_t part = FS_COPY_BYTES_MAX - to % FS_COPY_BYTES_MAX;
+		uint64_t part = min_u64(FS_COPY_BYTES_MAX - to % FS_COPY_BYTES_MAX, len);
 
-		part = part < len ? part : len;
 		buf_clear(&s->out);
 		store_file_read(s, &a->from, from, part, &s->out);
 		store_file_write(s, &a->to, to, s->out.data, s->out.len);

@@ -88,8 +88,5 @@ int legacy_convert_backup(struct buf *chunk, const char *store_dir,
 	*info = (struct store_snapshot_info){head.applied, head.digest, head.counts};
 	while (rc == 0 && (rc = read_next(&c, chunk, read, ctx, err)) == 0 && c.kind != CHUNK_END)
 		rc = convert_records(to, c.body, err);
-	if (rc == 0)
-		return conversion_finish(to, &head, &old_version, err);
-	conversion_abandon(to);
-	return rc;
+	return conversion_finish(to, rc, &head, &old_version, err);
 }

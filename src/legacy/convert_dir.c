@@ -9,6 +9,7 @@
 #include <xxhash.h>
 #include "../base/check.h"
 #include "../base/crc.h"
+#include "../base/files.h"
 #include "../engine/engine.h"
 #include "../wal/wal.h"
 #include "command.h"
@@ -100,11 +101,7 @@ static int convert_open_store(struct store_engine *e, const char *to, struct old
 		rc = conversion_begin(&c, to, err);
 	if (rc != 0)
 		return rc;
-	rc = convert_records(e, c, err);
-	if (rc == 0)
-		return conversion_finish(c, &state->meta, &state->version, err);
-	conversion_abandon(c);
-	return rc;
+	return conversion_finish(c, convert_records(e, c, err), &state->meta, &state->version, err);
 }
 
 static int convert_store(const char *dir, const struct convert_target *to, struct old_state *state,
@@ -278,20 +275,17 @@ static int convert_log(const char *dir, const struct convert_target *to,
 static int read_peers(const char *dir, struct buf *text, struct rfs_err *err)
 {
 	char path[PATH_MAX];
-	FILE *f;
-	int rc = 1;
+	ssize_t n;
 
 	convert_path(path, dir, "peers");
-	f = fopen(path, "re");
-	if (f == NULL)
-		return errno == ENOENT
+	n = files_read_start(path, (char *)buf_reserve(text, PEERS_BYTES_MAX + 1),
+	                     PEERS_BYTES_MAX + 1);
+	if (n < 0)
+		return n == -ENOENT
 		               ? 0
-		               : rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	text->len = fread(buf_reserve(text, PEERS_BYTES_MAX), 1, PEERS_BYTES_MAX, f);
-	if (ferror(f) != 0)
-		rc = rfs_err_set(err, -EIO, "%s cannot be read", path);
-	(void)fclose(f);
-	return rc;
+		               : rfs_err_set(err, (int)n, "%s: %s", path, rfs_strerror((int)n));
+	text->len = (size_t)n;
+	return 1;
 }
 
 static bool has_checksum(const struct buf *text)

@@ -182,13 +182,12 @@ static const char *convert_reply(struct conversion *c, const struct old_record *
 
 static const char *convert_session(struct conversion *c, const struct old_record *old)
 {
-	const struct record_key k = record_key(RECORD_SESSION, old->key.first, 0);
 	struct reader r = reader_of(old->value.p, old->value.len);
 	const struct record_session session = {.timeout_ms = reader_u64(&r)};
 
 	buf_clear(&c->s->rec);
 	record_put_session(&c->s->rec, &session);
-	(void)store_state_add(c->s, &k, c->s->rec.data, c->s->rec.len);
+	add_record(c, old, c->s->rec.data, c->s->rec.len);
 	return check_read_all(&r);
 }
 
@@ -253,17 +252,6 @@ int conversion_add(struct conversion *c, struct engine_bytes key, struct engine_
 	return engine_wants_flush(c->s->e) ? engine_flush(c->s->e, err) : 0;
 }
 
-void conversion_abandon(struct conversion *c)
-{
-	if (c->s != NULL) {
-		engine_drop_memory(c->s->e);
-		store_close(c->s);
-	}
-	free(c->names);
-	free(c->dir);
-	free(c);
-}
-
 static int write_store(struct conversion *c, const struct record_meta *old, struct rfs_err *err)
 {
 	struct store *s = c->s;
@@ -275,14 +263,7 @@ static int write_store(struct conversion *c, const struct record_meta *old, stru
 	s->m.next_ino = old->next_ino;
 	s->m.counts = old->counts;
 	rc = store_commit(s, err);
-	if (rc == 0)
-		rc = engine_flush(s->e, err);
-	if (rc == 0) {
-		engine_drop_memory(s->e);
-		store_close(s);
-		c->s = NULL;
-	}
-	return rc;
+	return rc == 0 ? engine_flush(s->e, err) : rc;
 }
 
 static int verify_store(const char *dir, struct rfs_err *err)
@@ -296,14 +277,18 @@ static int verify_store(const char *dir, struct rfs_err *err)
 	return rc;
 }
 
-int conversion_finish(struct conversion *c, const struct record_meta *old, uint32_t *old_version,
-                      struct rfs_err *err)
+int conversion_finish(struct conversion *c, int rc, const struct record_meta *old,
+                      uint32_t *old_version, struct rfs_err *err)
 {
-	int rc = write_store(c, old, err);
-
+	if (rc == 0)
+		rc = write_store(c, old, err);
+	engine_drop_memory(c->s->e);
+	store_close(c->s);
 	if (rc == 0)
 		rc = verify_store(c->dir, err);
 	*old_version = c->old_version;
-	conversion_abandon(c);
+	free(c->names);
+	free(c->dir);
+	free(c);
 	return rc;
 }

@@ -15,10 +15,10 @@ int conversion_add(struct conversion *c, struct engine_bytes key, struct engine_
                    struct rfs_err *err);
 
 /* Compare the old records with the digest in `old`, their main record. Then write the new store to
- * disk, and check all its records. *old_version: the protocol version in the old records. Takes `c`. */
-int conversion_finish(struct conversion *c, const struct record_meta *old, uint32_t *old_version,
-                      struct rfs_err *err);
-void conversion_abandon(struct conversion *c);
+ * disk, and check all its records. *old_version: the protocol version in the old records. Takes `c`.
+ * If `rc` is an error, only free `c`, and return `rc`. */
+int conversion_finish(struct conversion *c, int rc, const struct record_meta *old,
+                      uint32_t *old_version, struct rfs_err *err);
 
 /* Whether the first release wrote stores with this format number. */
 static inline bool conversion_reads_format(uint64_t format)

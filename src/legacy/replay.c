@@ -6,10 +6,8 @@
 #include "legacy.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../base/mem.h"
 #include "../model/txn.h"
 #include "../store/inodes/content.h"
 #include "../store/inodes/inode.h"
@@ -65,17 +63,7 @@ static void trim_leftovers(struct store *s, uint64_t age_ms)
 
 /* ---- DELETE removed a whole tree at once ---- */
 
-struct dir_stack {
-	uint64_t *at;
-	size_t n, cap;
-};
-
-static void push_dir(struct dir_stack *dirs, uint64_t ino)
-{
-	dirs->at = mem_grow(dirs->at, &dirs->cap, dirs->n + 1, sizeof(*dirs->at));
-	dirs->at[dirs->n++] = ino;
-}
-
+/* `dirs` is a stack of the inode numbers of directories, 8 bytes each. */
 static const char *remove_tree_name(struct store *s, const struct store_walk *w, void *dirs)
 {
 	const struct record_key k = record_key(RECORD_DENTRY, w->key.first, w->key.second);
@@ -90,7 +78,7 @@ static const char *remove_tree_name(struct store *s, const struct store_walk *w,
 		        s, &n,
 		        &(struct store_name){w->key.first, w->key.second, d.since, .text = d.name});
 		if (S_ISDIR(n.attr.mode)) {
-			push_dir(dirs, d.ino);
+			buf_put_u64(dirs, d.ino);
 			store_inode_free(s, &n);
 		} else {
 			(void)store_drop_link(s, &n, 0);
@@ -103,20 +91,22 @@ static const char *remove_tree_name(struct store *s, const struct store_walk *w,
 /* If `op` removes a directory with everything in it, remove the latter now. */
 static void empty_tree(struct store *s, const struct fs_op *op)
 {
-	struct dir_stack dirs = {0};
+	struct buf dirs = {0};
 	struct store_inode top;
 
 	if ((op->flags & FS_F_RECURSIVE) == 0 || store_path_load(s, op->path, &top) != 0 ||
 	    top.entries == 0 ||
 	    ((op->flags & FS_F_IF_VERSION) != 0 && op->version != top.attr.version))
 		return;
-	push_dir(&dirs, top.attr.ino);
-	while (dirs.n > 0) {
-		const struct record_key names = record_prefix_of(RECORD_DENTRY, dirs.at[--dirs.n]);
+	buf_put_u64(&dirs, top.attr.ino);
+	while (dirs.len > 0) {
+		const struct record_key names =
+		        record_prefix_of(RECORD_DENTRY, get_le64(dirs.data + dirs.len - 8));
 
+		dirs.len -= 8;
 		(void)store_each_record(s, &names, remove_tree_name, &dirs);
 	}
-	free(dirs.at);
+	buf_free(&dirs);
 	top.entries = 0;
 	store_inode_save(s, &top);
 }
