@@ -56,6 +56,12 @@ void api_send_read(struct api *a, struct replica_client *from, struct wire_reque
 	api_wake(a, 0);
 }
 
+void api_log_refusal(struct api *a, const struct api_client *c, const char *why)
+{
+	if (c->name[0] != '\0' && log_limit_allows(&a->refusals, API_REFUSALS))
+		log_info("etcd's API: refused a request of %s: %s", c->name, why);
+}
+
 /* The timer only wakes the loop. The node then calls api_work(). */
 static void on_wake(uv_timer_t *t)
 {

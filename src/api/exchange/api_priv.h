@@ -4,6 +4,7 @@
 
 #include <uv.h>
 #include "../../base/clock.h"
+#include "../../base/log.h"
 #include "../../store/access.h"
 #include "budget.h"
 #include "opts.h"
@@ -11,6 +12,7 @@
 
 /* How long each part of api_work() may continue with further connections, calls or watches. */
 #define API_SLICE_NS 2000000u
+#define API_REFUSALS "messages about refused clients of the API"
 
 /* What the certificate of a client allows. Without TLS, the client may do everything. */
 struct api_rights {
@@ -25,6 +27,7 @@ struct api_rights {
 /* What the layers above the transport know of a connection. */
 struct api_client {
 	struct api_rights rights;
+	char name[CERT_URI_MAX]; /* of its certificate; "" without TLS */
 	struct budget_account buffers, answers, medium_reads, large_reads,
 	        changes; /* see struct api */
 };
@@ -45,6 +48,7 @@ struct api {
 	/* The highest log index in the leader's answers to this node's calls. A request that this node answers
 	 * from its own state first waits until it has applied what was acknowledged before the request. */
 	raft_index acknowledged;
+	struct log_limit refusals;
 
 	struct api_listener *tcp, *local; /* NULL: none */
 	struct api_conns *conns;
@@ -60,6 +64,8 @@ struct api {
 void api_init_budgets(struct api *a);
 void api_client_init(struct api_client *c, struct api *a); /* except for its rights */
 void api_client_note_progress(struct api_client *c);       /* it has accepted bytes of an answer */
+/* Log why a request was refused, unless that happens too often. */
+void api_log_refusal(struct api *a, const struct api_client *c, const char *why);
 
 /* Let api_work() run again after `ms` at the latest. */
 void api_wake(struct api *a, uint64_t ms);

@@ -146,11 +146,6 @@ static void notify_handler(const struct exchange *x)
 		x->handler->on_ready(x->ctx);
 }
 
-void exchange_log_refusal(struct exchange *x, const char *why)
-{
-	x->transport->log_refusal(x->conn, why);
-}
-
 void exchange_close(struct exchange *x)
 {
 	const struct exchange_handler *handler = x->handler;

@@ -21,8 +21,6 @@ const struct exchange_head *exchange_head(const struct exchange *x);
 /* Replaces the previous handler, which is then not called any more. Borrows `handler`, which may be
  * NULL after exchange_end(). */
 void exchange_attach(struct exchange *x, const struct exchange_handler *handler, void *ctx);
-/* Log why the client's certificate does not allow the request, unless that happens too often. */
-void exchange_log_refusal(struct exchange *x, const char *why);
 /* Call this in method_begin() if the answer can take any time. A client of HTTP/1 that ends its
  * output has then canceled the request, because it cannot be told from one that is gone. */
 void exchange_may_wait_long(struct exchange *x);

@@ -21,7 +21,6 @@ struct exchange_transport {
 	bool (*begin_stream)(struct exchange *x);
 	/* There is new output, the answer has ended, or the input has room again. */
 	void (*on_change)(struct exchange *x);
-	void (*log_refusal)(struct api_conn *conn, const char *why);
 };
 
 struct exchange {

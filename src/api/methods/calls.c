@@ -98,7 +98,7 @@ static void end_call(struct call *c)
 	if (c->command == 0 && !c->is_stream)
 		exchange_allow_repeat(c->exchange);
 	if (c->error.code == API_DENIED)
-		exchange_log_refusal(c->exchange, c->error.detail);
+		api_log_refusal(c->api, c->client, c->error.detail);
 	if (c->error.code != API_OK)
 		free_answer(c);
 	else if (!c->is_stream)

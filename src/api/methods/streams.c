@@ -43,7 +43,7 @@ struct request {
 struct stream {
 	struct streams *all;
 	struct exchange *exchange;
-	struct fs_caller caller;
+	struct api_client *client;
 	struct emitter message; /* being written */
 	bool has_begun, has_ended, lacks_memory;
 
@@ -94,7 +94,7 @@ static bool needs_leader(const struct stream *s)
 
 static struct watch_source source_of(const struct stream *s)
 {
-	return watch_source_for(api_store(s->all->api), s->caller);
+	return watch_source_for(api_store(s->all->api), s->client->rights.caller);
 }
 
 /* ---- messages ---- */
@@ -127,7 +127,7 @@ static void emit_denial(struct stream *s, const struct watch *w)
 	emit_canceled(s, DENIED_REASON);
 	if (is_json(s))
 		api_error_emit_details(&why, &s->message);
-	exchange_log_refusal(s->exchange, why.detail);
+	api_log_refusal(s->all->api, s->client, why.detail);
 }
 
 static void end_stream(struct stream *s, const struct api_error *error)
@@ -358,7 +358,7 @@ static void create_watch(struct stream *s, struct request *r)
 	const bool is_added = !is_denied && refusal == NULL;
 
 	if (is_added) {
-		watch_begin(w, api_store(s->all->api), s->caller);
+		watch_begin(w, api_store(s->all->api), s->client->rights.caller);
 		add_watch(s, w);
 		r->watch = NULL;
 	}
@@ -460,8 +460,7 @@ static void advance_watch(struct stream *s, struct watch *w)
 		cancel_as_compacted(s, w, batch.end);
 		return;
 	}
-	s->lacks_memory = batch.bytes > BUDGET_FREE_BYTES &&
-	                  !budget_make_room(&exchange_head(s->exchange)->client->answers);
+	s->lacks_memory = batch.bytes > BUDGET_FREE_BYTES && !budget_make_room(&s->client->answers);
 	if (s->lacks_memory)
 		return;
 	if (batch.bytes > 0)
@@ -696,7 +695,7 @@ void method_watch(struct call *c)
 	}
 	*s = (struct stream){.all = all,
 	                     .exchange = call_hand_over(c),
-	                     .caller = c->rights.caller,
+	                     .client = c->client,
 	                     .message.format = c->format,
 	                     .progress_ms = clock_mono_ms() + PROGRESS_MS};
 	DL_APPEND(all->list, s);

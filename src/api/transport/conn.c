@@ -11,6 +11,11 @@
 
 /* ---- queues and states ---- */
 
+struct api_client *api_conn_client(struct api_conn *c)
+{
+	return &c->user;
+}
+
 void api_conn_mark_ready(void *conn)
 {
 	struct api_conn *c = conn;
@@ -155,23 +160,4 @@ bool api_conn_take_over(struct api_conn *c)
 	if (c->state == STATE_HTTP)
 		api_conn_set_state(c, STATE_TAKEN_OVER);
 	return true;
-}
-
-/* ---- the client ---- */
-
-struct api_client *api_conn_client(struct api_conn *c)
-{
-	return &c->user;
-}
-
-void api_conn_log_refusal(struct api_conn *c, const char *why)
-{
-	struct rfs_err err = {0};
-	const struct cert_name *who = c->tls != NULL ? tls_stream_peer(c->tls, &err) : NULL;
-	char name[CERT_URI_MAX];
-
-	if (who == NULL || !log_limit_allows(&c->all->refusals, REFUSALS))
-		return;
-	cert_name_describe(who, name);
-	log_info("etcd's API: refused a request of %s: %s", name, why);
 }

@@ -21,8 +21,6 @@ struct api_conn;
 /* These functions are for the protocols, and call no handler of an exchange. */
 
 struct api_client *api_conn_client(struct api_conn *c);
-/* Log why a request of this client was refused, unless there are too many such messages. */
-void api_conn_log_refusal(struct api_conn *c, const char *why);
 /* Let api_conns_send() ask the protocol for its output. */
 void api_conn_has_output(struct api_conn *c);
 /* Let http2_check_deadlines() run at this time, or soon after it. */

@@ -3,11 +3,9 @@
 #define RFS_API_CONN_PRIV_H
 
 #include "../../base/hash.h"
-#include "../../base/log.h"
 #include "../exchange/api_priv.h"
 
 #define HTTP_FILES 3u /* the client's socket and the socket pair */
-#define REFUSALS   "messages about refused clients of the API"
 
 enum conn_state {
 	STATE_HANDSHAKE,
@@ -49,7 +47,6 @@ struct api_conns {
 	unsigned count[STATES], n_pinned;
 	uint64_t last_id, swept_ms, sweep_ms;
 	struct buf received, decrypted, produced; /* reused for each connection */
-	struct log_limit refusals;
 };
 
 /* conn.c */

@@ -78,6 +78,7 @@ static int admit_client(struct api_conn *c, struct rfs_err *err)
 	                                     .job = c->user.rights.job};
 	cert_author(who, tls_stream_peer_key(c->tls), tls_managed_roster(opts->tls),
 	            c->user.rights.author);
+	cert_name_describe(who, c->user.name);
 	api_conn_set_state(c, STATE_OPENING);
 	return 0;
 }
@@ -92,7 +93,7 @@ static bool decrypt_input(struct api_conn *c, const struct buf *bytes, struct bu
 	if (rc == 0 && c->state == STATE_HANDSHAKE && tls_stream_is_ready(c->tls))
 		rc = admit_client(c, &err);
 	if (rc != 0 && rc != -EPIPE) {
-		if (log_limit_allows(&c->all->refusals, REFUSALS))
+		if (log_limit_allows(&c->all->api->refusals, API_REFUSALS))
 			log_warn("etcd's API: refused a client: %s", err.msg);
 		api_conn_set_state(c, STATE_FINISHING);
 	}

@@ -110,8 +110,7 @@ bool api_http_send_stream(struct exchange *x, struct buf *out, size_t bytes)
 static struct http_request *new_request(struct api *a, struct MHD_Connection *connection,
                                         const char *version)
 {
-	static const struct exchange_transport transport = {begin_stream, on_exchange_changed,
-	                                                    api_conn_log_refusal};
+	static const struct exchange_transport transport = {begin_stream, on_exchange_changed};
 	struct http_request *r = mem_alloc(sizeof(*r));
 
 	*r = (struct http_request){.connection = connection,

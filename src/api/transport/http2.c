@@ -79,8 +79,7 @@ static bool begin_stream(struct exchange *x)
 
 static struct stream *new_stream(struct http2 *h, int32_t id)
 {
-	static const struct exchange_transport transport = {begin_stream, mark_changed,
-	                                                    api_conn_log_refusal};
+	static const struct exchange_transport transport = {begin_stream, mark_changed};
 	/* All answers share the connection frame by frame, whatever priority the client asks for. */
 	static const nghttp2_extpri in_turns = {NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
 	struct stream *s = mem_alloc(sizeof(*s));
