@@ -11,7 +11,7 @@
  *   records.c      converts the records of an old store
  *   inodes.c       fills in what today's inodes have and the old ones lacked
  *   command.c      decodes an old command
- *   replay.c       applies an old command as the first release did; adopt.c is a part of it
+ *   replay.c       applies an old command as the first release did
  *   hello.h        recognizes a program of the first release
  *
  * docs/internals/formats.md describes the old formats. */
