@@ -1,4 +1,4 @@
-/* What conn.c, conn_turn.c and conns.c share. */
+/* What conn.c and conns.c share. */
 #ifndef RFS_API_CONN_PRIV_H
 #define RFS_API_CONN_PRIV_H
 
@@ -50,20 +50,12 @@ struct api_conns {
 };
 
 /* conn.c */
-void api_conn_mark_ready(void *conn); /* for api_conn_receive() */
+void api_conn_mark_ready(void *conn); /* for api_conns_receive() */
 void api_conn_set_state(struct api_conn *c, enum conn_state state);
 bool api_conn_has_unsent(const struct api_conn *c);
 void api_conn_note_progress(struct api_conn *c, bool answered);
 void api_conn_note_sent(struct api_conn *c, ssize_t n); /* takes a result of channel_flush() */
 void api_conn_send_bytes(struct api_conn *c, struct buf *bytes); /* empties `bytes` */
 bool api_conn_pass_on_http(struct api_conn *c); /* false: libmicrohttpd had no output */
-
-/* conn_turn.c */
-/* One turn of a connection. Each function removes it from its queue; the second may close it. */
-void api_conn_receive(struct api_conn *c);
-void api_conn_send(struct api_conn *c);
-void api_conn_close(struct api_conn *c); /* frees `c` */
-/* The same, but first send GOAWAY to a client of HTTP/2, if its socket has room for that. */
-void api_conn_close_politely(struct api_conn *c);
 
 #endif
