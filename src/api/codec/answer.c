@@ -26,11 +26,6 @@ struct key_list {
 	struct key_list *prev, *next;
 };
 
-static bool has_slash(const struct etcd_range *range, const struct etcd_key *key)
-{
-	return etcd_range_shows(range, key->path, key->spelling) == ETCD_SLASH;
-}
-
 /* A deferred value gets its length, so that it can be measured like any other value. */
 static bool read_key(struct reader *keys, struct etcd_key *key)
 {
@@ -124,7 +119,7 @@ static void add_keys(struct writer *w, uint32_t number, const char *name,
 	struct etcd_key key;
 
 	while (w->is_small && next_key(w, &key))
-		emit_key(&a->text, number, name, &key, has_slash(range, &key));
+		emit_key(&a->text, number, name, &key, emit_has_slash(range, &key));
 	if (w->keys_to_skip == 0)
 		return;
 	list = mem_alloc(sizeof(*list));
@@ -136,7 +131,7 @@ static void add_keys(struct writer *w, uint32_t number, const char *name,
 	                          .range = *range};
 	DL_APPEND(a->lists, list);
 	while (a->text.format == API_PROTOBUF && next_key(w, &key))
-		a->lists_bytes += emit_key_size(&key, has_slash(range, &key));
+		a->lists_bytes += emit_key_size(&key, emit_has_slash(range, &key));
 }
 
 static void add_key_list(struct writer *w, uint32_t number, const char *name,
@@ -249,7 +244,7 @@ static void begin_next_key(struct answer *a)
 	list->has_begun = true;
 	list->value_done = 0;
 	emit_key_head(&a->piece, list->number, list->name, &list->key,
-	              has_slash(&list->range, &list->key));
+	              emit_has_slash(&list->range, &list->key));
 }
 
 /* The bytes of the current value from list->value_done on. NULL: they are no longer available. */

@@ -223,6 +223,11 @@ void emit_bytes(struct emitter *e, uint32_t number, const char *name, struct fs_
 
 /* ---- keys ---- */
 
+bool emit_has_slash(const struct etcd_range *range, const struct etcd_key *key)
+{
+	return etcd_range_shows(range, key->path, key->spelling) == ETCD_SLASH;
+}
+
 static size_t key_fields_size(const struct etcd_key *key, bool slash)
 {
 	return bytes_size((size_t)key->path.len + slash) + number_size(key->create_revision) +
@@ -256,13 +261,6 @@ static void emit_key_name(struct emitter *e, struct fs_str path, bool slash)
 	close_json(e, "\"");
 }
 
-/* In JSON the value is the last field. In protobuf, the fields are in the order of their numbers. */
-static void emit_lease_if(struct emitter *e, enum api_format format, const struct etcd_key *key)
-{
-	if (e->format == format)
-		emit_number(e, 6, "lease", key->lease);
-}
-
 void emit_key_head(struct emitter *e, uint32_t number, const char *name, const struct etcd_key *key,
                    bool slash)
 {
@@ -274,14 +272,16 @@ void emit_key_head(struct emitter *e, uint32_t number, const char *name, const s
 	emit_number(e, 2, "create_revision", key->create_revision);
 	emit_number(e, 3, "mod_revision", key->mod_revision);
 	emit_number(e, 4, "version", key->version);
-	emit_lease_if(e, API_JSON, key);
+	if (e->format == API_JSON) /* the value is last; in protobuf, the highest number is */
+		emit_number(e, 6, "lease", key->lease);
 	if (key->value.len > 0)
 		begin_bytes(e, 5, "value", key->value.len);
 }
 
 void emit_key_tail(struct emitter *e, const struct etcd_key *key)
 {
-	emit_lease_if(e, API_PROTOBUF, key);
+	if (e->format == API_PROTOBUF)
+		emit_number(e, 6, "lease", key->lease);
 	close_json(e, key->value.len > 0 ? "\"}" : "}");
 }
 

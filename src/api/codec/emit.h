@@ -37,6 +37,8 @@ void emit_bytes(struct emitter *e, uint32_t number, const char *name, struct fs_
 /* Write a KeyValue message. `slash`: put a slash in front of the path. */
 void emit_key(struct emitter *e, uint32_t number, const char *name, const struct etcd_key *key,
               bool slash);
+/* Whether `range` shows the key with that slash. */
+bool emit_has_slash(const struct etcd_range *range, const struct etcd_key *key);
 /* Write a field that only JSON has, with `json` unchanged as its value. */
 void emit_json(struct emitter *e, const char *name, const char *json);
 void emit_base64(struct buf *b, struct fs_str bytes); /* appends only the digits */

@@ -113,7 +113,7 @@ static void answer_leader(struct call *c)
 		call_wait(c, RETRY_MS, find_leader);
 	} else {
 		emit_key(call_begin_answer(c, c->result.index), 2, "kv", &key,
-		         recipe_has_slash(&step.range, &key));
+		         emit_has_slash(&step.range, &key));
 	}
 	buf_free(&value);
 }
@@ -152,7 +152,7 @@ static void send_leader(struct call *c, const struct etcd_key *key, raft_index r
 	w->path_hash = hash_path(key);
 	emit_begin_streamed(e);
 	api_emit_header(c->api, e, revision);
-	emit_key(e, 2, "kv", key, recipe_has_slash(&w->all, key));
+	emit_key(e, 2, "kv", key, emit_has_slash(&w->all, key));
 	emit_end_streamed(e);
 	exchange_send(c->exchange, &e->bytes);
 }

@@ -3,7 +3,6 @@
 #include "../../base/log.h"
 #include "../codec/kv_request.h"
 #include "methods.h"
-#include "new_keys.h"
 #include "watch.h"
 
 #define EMPTY_CHANGE_TIMEOUT_MS 1000u
@@ -31,12 +30,7 @@ static void answer_result(struct call *c)
 
 static void send_change(struct call *c, bool is_large, call_fn next)
 {
-	struct fs_op op = {FS_OP_ETCD_CHANGE, .etcd = {c->steps.data, (uint32_t)c->steps.len}};
-
-	op.etcd.is_large = is_large;
-	op.flags = call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0;
-	new_keys_set_modes(&op, c->api->opts.config, c->format == API_PROTOBUF);
-	call_leader(c, &op, next);
+	call_change(c, call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0, is_large, next);
 }
 
 /* The leader's reply lacks a large result. This node computes the result when it applies the change. */

@@ -201,7 +201,7 @@ static void wait_for_blocker(struct call *c, const struct etcd_key *blocker)
 
 	if (blocker->path.len <= w->name.len + WAITER_SUFFIX_BYTES_MAX) {
 		buf_clear(&w->blocker);
-		buf_put(&w->blocker, "/", recipe_has_slash(&w->all, blocker) ? 1 : 0);
+		buf_put(&w->blocker, "/", emit_has_slash(&w->all, blocker) ? 1 : 0);
 		buf_put(&w->blocker, blocker->path.p, blocker->path.len);
 		range = recipe_one_key(recipe_str_of(&w->blocker));
 	}

@@ -43,17 +43,6 @@ static void emit_alarms(struct emitter *e, const struct wire_status *st)
 	emit_end_list(e);
 }
 
-static void refuse_to_disarm(struct call *c, const struct wire_status *st, raft_id id)
-{
-	for (size_t i = 0; i < st->n_members; i++)
-		if (st->members[i].id == id)
-			api_error_set(
-			        &c->error, API_PRECONDITION,
-			        "raftfs: the disk of node %llu is still full; the alarm ends by "
-			        "itself when the disk has room",
-			        ull(id));
-}
-
 /* An alarm is no stored state, as it is in etcd. It lasts exactly as long as a disk is full. */
 void method_alarm(struct call *c)
 {
@@ -69,8 +58,13 @@ void method_alarm(struct call *c)
 		api_error_set(&c->error, API_UNIMPLEMENTED,
 		              "raftfs: only a full disk raises an alarm; to limit the size of the "
 		              "keys, use 'raftctl quota'");
-	else if (action == ALARM_DEACTIVATE)
-		refuse_to_disarm(c, &st, id);
+	for (size_t i = 0; action == ALARM_DEACTIVATE && i < st.n_members; i++)
+		if (st.members[i].id == id)
+			api_error_set(
+			        &c->error, API_PRECONDITION,
+			        "raftfs: the disk of node %llu is still full; the alarm ends by "
+			        "itself when the disk has room",
+			        ull(id));
 	e = call_begin_answer(c, st.applied);
 	if (action == ALARM_GET && st.n_members > 0)
 		emit_alarms(e, &st);

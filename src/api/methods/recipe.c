@@ -2,7 +2,6 @@
 #include "recipe.h"
 
 #include <errno.h>
-#include "new_keys.h"
 
 #define NEW_LEASE_TTL_S 60u
 
@@ -30,11 +29,6 @@ struct etcd_range recipe_range_of(struct fs_str name, struct buf *bounds)
 	range = recipe_one_key((struct fs_str){(const char *)bounds->data, name.len + 1});
 	range.end = (struct fs_str){range.key.p + range.key.len, range.key.len};
 	return range;
-}
-
-bool recipe_has_slash(const struct etcd_range *range, const struct etcd_key *key)
-{
-	return etcd_range_shows(range, key->path, key->spelling) == ETCD_SLASH;
 }
 
 /* ---- steps ---- */
@@ -78,11 +72,7 @@ void recipe_grant_lease(struct call *c, call_fn next)
 
 void recipe_send_change(struct call *c, call_fn next)
 {
-	struct fs_op op = {FS_OP_ETCD_CHANGE, .flags = FS_F_ANY_KEY,
-	                   .etcd = {c->steps.data, (uint32_t)c->steps.len}};
-
-	new_keys_set_modes(&op, c->api->opts.config, c->format == API_PROTOBUF);
-	call_leader(c, &op, next);
+	call_change(c, FS_F_ANY_KEY, false, next);
 }
 
 /* ---- results ---- */

@@ -11,8 +11,6 @@ struct fs_str recipe_str_of(const struct buf *b);
 /* The range of all candidates. It points into `bounds`, which must be empty. */
 struct etcd_range recipe_range_of(struct fs_str name, struct buf *bounds);
 struct etcd_range recipe_one_key(struct fs_str key);
-/* Whether `range` shows the key with a slash in front of its path. */
-bool recipe_has_slash(const struct etcd_range *range, const struct etcd_key *key);
 
 /* Append a step to c->steps. Sets c->error if the step has no key, or the request is too large. */
 void recipe_add_step(struct call *c, struct etcd_step step);

@@ -158,7 +158,7 @@ struct watch_batch watch_next_batch(const struct watch *w, struct watch_source f
 
 void watch_emit_event(const struct watch *w, const struct history_event *e, struct emitter *out)
 {
-	const bool slash = etcd_range_shows(&w->range, e->key.path, e->key.spelling) == ETCD_SLASH;
+	const bool slash = emit_has_slash(&w->range, &e->key);
 	const size_t event = emit_begin(out, 11, NULL);
 
 	emit_enum(out, 1, "type", e->kind == HISTORY_DELETE, "DELETE");
