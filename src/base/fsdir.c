@@ -13,20 +13,13 @@
 #include <unistd.h>
 #include "files.h"
 
-static int open_dir(const char *path)
+static int sync_with(const char *path, int (*sync)(int fd))
 {
-	int fd;
+	int fd, rc = 0;
 
 	do
 		fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	while (fd < 0 && files_wait(errno));
-	return fd;
-}
-
-static int sync_with(const char *path, int (*sync)(int fd))
-{
-	int fd = open_dir(path), rc = 0;
-
 	if (fd < 0)
 		return -errno;
 	/* Ignore EINVAL: the file system cannot sync directories. */

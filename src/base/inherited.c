@@ -24,12 +24,6 @@ static void open_standard_fds(void)
 			_exit(2);
 }
 
-static void remember_inherited_fd(int fd)
-{
-	inherited = mem_realloc(inherited, (n_inherited + 1) * sizeof(*inherited));
-	inherited[n_inherited++] = fd;
-}
-
 /* Mark the inherited descriptors above 2 close-on-exec, and remember them. Descriptors that already
  * are close-on-exec were not inherited: a library has opened them before main(). */
 static void mark_inherited_fds(void)
@@ -44,7 +38,8 @@ static void mark_inherited_fds(void)
 		    (flags & FD_CLOEXEC) != 0)
 			continue;
 		(void)fcntl(fd, F_SETFD, flags | FD_CLOEXEC);
-		remember_inherited_fd(fd);
+		inherited = mem_realloc(inherited, (n_inherited + 1) * sizeof(*inherited));
+		inherited[n_inherited++] = fd;
 	}
 	if (dir != NULL)
 		(void)closedir(dir);

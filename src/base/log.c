@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "clock.h"
+#include "minmax.h"
 #include "text.h"
 
 static _Atomic(enum log_level) level_now = LOG_LEVEL_INFO;
@@ -113,17 +114,12 @@ void log_line(enum log_level level, const char *fmt, ...)
 
 	if (!log_enabled(level))
 		return;
-	n = put_stamp(line, room, level);
-	len = n > 0 ? (size_t)n : 0;
-	n = snprintf(line + len, room - len, "%s", name_now);
-	len += n > 0 ? (size_t)n : 0;
-	text = len;
+	text = (size_t)put_stamp(line, room, level);
+	text += (size_t)snprintf(line + text, room - text, "%s", name_now);
 	va_start(ap, fmt);
-	n = vsnprintf(line + len, room - len, fmt, ap);
+	n = vsnprintf(line + text, room - text, fmt, ap);
 	va_end(ap);
-	len += n > 0 ? (size_t)n : 0;
-	if (len > room)
-		len = room;
+	len = min_u64(text + (n > 0 ? (size_t)n : 0), room);
 	for (size_t i = 0; i < len; i++)
 		if (line[i] == '\n')
 			line[i] = ' ';

@@ -11,11 +11,6 @@
 #include "../store/names/dir_paths.h"
 #include "../store/names/names.h"
 
-struct name_list {
-	struct inode_name *at;
-	size_t n, cap;
-};
-
 static int compare_numbers(uint64_t a, uint64_t b)
 {
 	return (a > b) - (a < b);
@@ -31,10 +26,10 @@ static int compare_names(const void *left, const void *right)
 	                              : compare_numbers(a->at.cookie, b->at.cookie);
 }
 
-void inodes_sort_names(struct inode_name *names, size_t n)
+void inodes_sort_names(struct name_list *list)
 {
-	if (n > 1)
-		qsort(names, n, sizeof(*names), compare_names);
+	if (list->n > 1)
+		qsort(list->at, list->n, sizeof(*list->at), compare_names);
 }
 
 static void set_name_revision(struct store *s, struct record_name at, uint64_t revision)
@@ -67,7 +62,7 @@ void inodes_save(struct store *s, struct store_inode *n, const struct inode_name
 	store_inode_save(s, n);
 }
 
-static void add_name(struct name_list *list, uint64_t ino, struct record_name at)
+void inodes_add_name(struct name_list *list, uint64_t ino, struct record_name at)
 {
 	list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(*list->at));
 	list->at[list->n++] = (struct inode_name){ino, at};
@@ -81,7 +76,7 @@ static const char *take_further_name(struct store *s, const struct store_walk *w
 	const char *bad = record_get_numbers(w->value, &at, sizeof(at));
 
 	if (bad == NULL) {
-		add_name(ctx, w->key.first, at);
+		inodes_add_name(ctx, w->key.first, at);
 		store_state_del(s, &k);
 	}
 	return bad;
@@ -96,10 +91,10 @@ static void rewrite_inode(struct store *s, uint64_t ino, bool names_changed)
 	if (store_inode_load(s, ino, -ENOENT, &n) != 0)
 		return;
 	if (names_changed && n.parent != 0 && ino != FS_ROOT_INO) {
-		add_name(&names, ino, (struct record_name){n.parent, n.cookie});
+		inodes_add_name(&names, ino, (struct record_name){n.parent, n.cookie});
 		if (!S_ISDIR(n.attr.mode) && n.attr.nlink > 1)
 			(void)store_each_record(s, &further, take_further_name, &names);
-		inodes_sort_names(names.at, names.n);
+		inodes_sort_names(&names);
 	}
 	inodes_save(s, &n, names.at, names.n);
 	free(names.at);
@@ -113,8 +108,8 @@ void inodes_rewrite_changed(struct store *s, size_t n_batch, bool names_changed)
 	for (size_t i = n_batch; i < s->e->n_batch; i++)
 		if (record_key_parse(engine_record_key(s->e->batch[i].record), &key) == NULL &&
 		    key.kind == RECORD_INODE)
-			add_name(&changed, key.first, (struct record_name){0});
-	inodes_sort_names(changed.at, changed.n);
+			inodes_add_name(&changed, key.first, (struct record_name){0});
+	inodes_sort_names(&changed);
 	for (size_t i = 0; i < changed.n; i++)
 		if (i == 0 || changed.at[i].ino != changed.at[i - 1].ino)
 			rewrite_inode(s, changed.at[i].ino, names_changed);

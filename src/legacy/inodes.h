@@ -15,8 +15,13 @@ struct inode_name {
 	struct record_name at;
 };
 
-/* Sort names by inode, directory and cookie. */
-void inodes_sort_names(struct inode_name *names, size_t n);
+struct name_list {
+	struct inode_name *at;
+	size_t n, cap;
+};
+
+void inodes_add_name(struct name_list *list, uint64_t ino, struct record_name at);
+void inodes_sort_names(struct name_list *list); /* by inode, directory and cookie */
 
 /* Save a converted inode with its `count` sorted names, whose D records must exist. */
 void inodes_save(struct store *s, struct store_inode *n, const struct inode_name *names,

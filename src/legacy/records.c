@@ -18,8 +18,8 @@ struct conversion {
 	uint32_t old_version;
 	uint8_t last_kind;
 	/* All names. The D records precede the I records, which take their names from `next` on. */
-	struct inode_name *names;
-	size_t n_names, cap_names, next;
+	struct name_list names;
+	size_t next;
 };
 
 struct old_record {
@@ -89,9 +89,8 @@ static const char *convert_dentry(struct conversion *c, const struct old_record 
 		d.type = reader_u8(&r);
 		d.name.len = (uint32_t)reader_left(&r);
 		d.name.p = (const char *)reader_bytes(&r, d.name.len);
-		c->names = mem_grow(c->names, &c->cap_names, c->n_names + 1, sizeof(*c->names));
-		c->names[c->n_names++] =
-		        (struct inode_name){d.ino, {old->key.first, old->key.second}};
+		inodes_add_name(&c->names, d.ino,
+		                (struct record_name){old->key.first, old->key.second});
 	}
 	if (!r.bad)
 		store_dir_put(c->s, old->key.first, old->key.second, &d);
@@ -145,9 +144,9 @@ static const char *convert_inode(struct conversion *c, const struct old_record *
 	} else if (S_ISREG(n.attr.mode) && reader_left(&r) > 0) {
 		n.content = reader_u64(&r);
 	}
-	while (c->next < c->n_names && c->names[c->next].ino == n.attr.ino)
+	while (c->next < c->names.n && c->names.at[c->next].ino == n.attr.ino)
 		c->next++;
-	inodes_save(c->s, &n, c->next > first ? c->names + first : NULL, c->next - first);
+	inodes_save(c->s, &n, c->next > first ? c->names.at + first : NULL, c->next - first);
 	return check_read_all(&r);
 }
 
@@ -215,7 +214,7 @@ static const char *convert_record(struct conversion *c, const struct old_record 
 	if (old->key.kind < c->last_kind)
 		return "the records are not in the order of their keys";
 	if (old->key.kind == RECORD_INODE && c->last_kind != RECORD_INODE)
-		inodes_sort_names(c->names, c->n_names);
+		inodes_sort_names(&c->names);
 	c->last_kind = (uint8_t)old->key.kind;
 	return converters[old->key.kind](c, old);
 }
@@ -287,7 +286,7 @@ int conversion_finish(struct conversion *c, int rc, const struct record_meta *ol
 	if (rc == 0)
 		rc = verify_store(c->dir, err);
 	*old_version = c->old_version;
-	free(c->names);
+	free(c->names.at);
 	free(c->dir);
 	free(c);
 	return rc;

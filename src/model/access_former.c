@@ -8,11 +8,6 @@
 
 /* ---- levels ---- */
 
-static struct fs_str text_of(const struct buf *b)
-{
-	return (struct fs_str){(const char *)b->data, (uint32_t)b->len};
-}
-
 void access_levels_put(struct buf *b, const struct access_dir *dir)
 {
 	for (const struct access_dir *at = dir; at != NULL; at = at->parent) {
@@ -62,7 +57,8 @@ bool access_exceeds_dir(const struct access_dir *dir, const struct access_dir *o
 	bool exceeds;
 
 	access_levels_put(&levels, other);
-	exceeds = access_exceeds_levels(dir, text_of(&levels));
+	exceeds = access_exceeds_levels(
+	        dir, (struct fs_str){(const char *)levels.data, (uint32_t)levels.len});
 	buf_free(&levels);
 	return exceeds;
 }
