@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include "../base/fsdir.h"
 #include "../base/log.h"
-#include "../legacy/convert_dir.h"
+#include "../legacy/legacy.h"
 #include "../wal/file.h"
 
 #define LONGEST_NAME_BYTES 64u /* below the data directory */

@@ -1,5 +1,5 @@
 /* Converts the store, the log and the file `peers` of a data directory of the first release. */
-#include "convert_dir.h"
+#include "legacy.h"
 
 #include <errno.h>
 #include <limits.h>

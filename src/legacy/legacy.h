@@ -30,6 +30,26 @@ struct store_snapshot_info;
 /* Apply a log entry of kind RAFT_ENTRY_MIGRATED. Errors: as store_apply(); RFS_ECORRUPT. */
 int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *err);
 
+/* ---- a data directory. It stays unchanged. The caller has checked that the paths fit into PATH_MAX. ---- */
+
+/* Whether the first release wrote the data directory `dir`. False also if the directory is too
+ * damaged to say: opening it then reports the damage. */
+bool convert_dir_is_needed(const char *dir);
+
+/* An empty directory, and the names that today's release uses in it. */
+struct convert_target {
+	const char *dir;
+	const char *store, *log, *incarnations;
+};
+
+/* Write the store, the log and, if `dir` has them, the incarnations to `to`, and sync them. */
+int convert_dir(const char *dir, const struct convert_target *to, struct rfs_err *err);
+
+/* What else the first release may have left in `dir`. Ends with NULL. */
+extern const char *const convert_dir_leftovers[];
+
+/* ---- a backup ---- */
+
 /* Whether `chunk` is the first chunk of a backup of the first release. */
 bool legacy_is_backup(const void *chunk, size_t n);
 
