@@ -71,37 +71,30 @@ static int read_old_meta(struct engine_bytes v, struct record_meta *m, struct rf
 	return 0;
 }
 
-static int convert_records(struct store_engine *e, struct conversion *to, struct rfs_err *err)
+static int convert_records(struct store_engine *e, const char *to, struct old_state *state,
+                           struct rfs_err *err)
 {
-	struct engine_cursor *c = e->vt->cursor_open(
-	        e, NULL, (struct engine_bytes){(const uint8_t *)"", 0}, (struct engine_bytes){0});
 	struct engine_bytes key, value;
-	int rc;
-
-	while ((rc = e->vt->cursor_next(c, &key, &value, err)) > 0)
-		if ((key.len != 1 || key.p[0] != RECORD_META) &&
-		    (rc = conversion_add(to, key, value, err)) != 0)
-			break;
-	e->vt->cursor_close(c);
-	return rc;
-}
-
-static int convert_open_store(struct store_engine *e, const char *to, struct old_state *state,
-                              struct rfs_err *err)
-{
+	struct engine_cursor *cursor;
 	struct conversion *c;
-	struct engine_bytes v;
-	int rc = get_old_meta(e, &v, err);
+	int rc = get_old_meta(e, &value, err);
 
 	/* Without the main record, the node has never flushed, and its log has everything. */
 	if (rc <= 0)
 		return rc;
-	rc = read_old_meta(v, &state->meta, err);
+	rc = read_old_meta(value, &state->meta, err);
 	if (rc == 0)
 		rc = conversion_begin(&c, to, err);
 	if (rc != 0)
 		return rc;
-	return conversion_finish(c, convert_records(e, c, err), &state->meta, &state->version, err);
+	cursor = e->vt->cursor_open(e, NULL, (struct engine_bytes){(const uint8_t *)"", 0},
+	                            (struct engine_bytes){0});
+	while ((rc = e->vt->cursor_next(cursor, &key, &value, err)) > 0)
+		if ((key.len != 1 || key.p[0] != RECORD_META) &&
+		    (rc = conversion_add(c, key, value, err)) != 0)
+			break;
+	e->vt->cursor_close(cursor);
+	return conversion_finish(c, rc, &state->meta, &state->version, err);
 }
 
 static int convert_store(const char *dir, const struct convert_target *to, struct old_state *state,
@@ -114,7 +107,7 @@ static int convert_store(const char *dir, const struct convert_target *to, struc
 
 	convert_path(path, to->dir, to->store);
 	if (rc == 0)
-		rc = convert_open_store(e, path, state, err);
+		rc = convert_records(e, path, state, err);
 	if (e != NULL)
 		engine_close(e);
 	if (rc == 0 && access(path, F_OK) != 0)
