@@ -511,7 +511,7 @@ uint64_t exchange_unsent_bytes(const struct exchange *x)
 {
 	uint64_t pulled = x->source.read != NULL ? x->source.bytes : 0;
 
-	return pulled == EXCHANGE_UNKNOWN_BYTES ? pulled : pulled + x->out.len - x->out_read;
+	return pulled == ANSWER_UNKNOWN_BYTES ? pulled : pulled + x->out.len - x->out_read;
 }
 
 static size_t read_queued(struct exchange *x, char *out, size_t bytes_max)
@@ -533,7 +533,7 @@ static size_t read_source(struct exchange *x, char *out, size_t bytes_max)
 {
 	size_t n = x->source.read(x->source.ctx, out, MIN(x->source.bytes, bytes_max));
 
-	if (x->source.bytes != EXCHANGE_UNKNOWN_BYTES) {
+	if (x->source.bytes != ANSWER_UNKNOWN_BYTES) {
 		x->source.bytes -= n;
 		if (n == 0) /* the client must not take a short message for a whole one */
 			exchange_abort(x);

@@ -83,7 +83,7 @@ bool exchange_must_wait(struct exchange *x);
 bool exchange_is_waiting(const struct exchange *x);
 
 bool exchange_has_unsent(const struct exchange *x);
-uint64_t exchange_unsent_bytes(const struct exchange *x); /* or EXCHANGE_UNKNOWN_BYTES */
+uint64_t exchange_unsent_bytes(const struct exchange *x); /* or ANSWER_UNKNOWN_BYTES */
 /* Move the next bytes of the answer to `out`, and return their number. */
 size_t exchange_read(struct exchange *x, void *out, size_t bytes_max);
 const char *exchange_content_type(const struct exchange *x);

@@ -2,10 +2,9 @@
 #ifndef RFS_API_EXCHANGE_TYPES_H
 #define RFS_API_EXCHANGE_TYPES_H
 
+#include "../codec/answer.h"
 #include "../codec/error.h"
 #include "api_priv.h"
-
-#define EXCHANGE_UNKNOWN_BYTES UINT64_MAX
 
 struct exchange;
 
@@ -44,7 +43,7 @@ struct exchange_handler {
 
 /* A message that is produced piece by piece, while the client accepts it. */
 struct exchange_source {
-	uint64_t bytes; /* of the whole message; only JSON allows EXCHANGE_UNKNOWN_BYTES */
+	uint64_t bytes; /* of the whole message; only JSON allows ANSWER_UNKNOWN_BYTES */
 	/* Copy the next bytes to `out`, and return their number; 0 at the end. */
 	size_t (*read)(void *ctx, char *out, size_t bytes_max);
 	void *ctx;

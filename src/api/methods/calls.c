@@ -78,8 +78,6 @@ static void free_answer(struct call *c)
 
 static void send_answer(struct call *c)
 {
-	_Static_assert(ANSWER_UNKNOWN_BYTES == EXCHANGE_UNKNOWN_BYTES, "");
-
 	if (answer_is_whole(&c->answer)) {
 		exchange_send(c->exchange, &c->answer.text.bytes);
 		free_answer(c);

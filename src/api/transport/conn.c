@@ -54,8 +54,10 @@ void api_conn_set_state(struct api_conn *c, enum conn_state state)
 	c->state = state;
 }
 
-void api_conn_abort(struct api_conn *c)
+void api_conn_abort(void *conn)
 {
+	struct api_conn *c = conn;
+
 	api_conn_set_state(c, STATE_FINISHING);
 	channel_drop_queue(c->client);
 	api_conn_has_output(c);

@@ -26,7 +26,7 @@ void api_conn_has_output(struct api_conn *c);
 /* Let http2_check_deadlines() run at this time, or soon after it. */
 void api_conn_check_at(struct api_conn *c, uint64_t ms);
 /* Drop the unsent bytes, and close the connection soon. */
-void api_conn_abort(struct api_conn *c);
+void api_conn_abort(void *conn);
 /* While a stream has pinned a connection, it is not closed to make room for another one.
  * false: too few connections would remain for other requests. */
 bool api_conn_pin(struct api_conn *c);

@@ -373,11 +373,6 @@ bool api_conns_make_room(struct api_conns *all)
 
 /* ---- new connections ---- */
 
-static void evict_conn(void *conn)
-{
-	api_conn_abort(conn);
-}
-
 static void use_address_as_author(struct api_conn *c, int fd)
 {
 	struct sockaddr_storage address = {0};
@@ -397,7 +392,7 @@ void api_conns_add(struct api_conns *all, int fd)
 	                       .user.rights.job = clock_random_u64() | 1,
 	                       .client = channel_open(all->api->loop, fd, api_conn_mark_ready, c),
 	                       .progress_ms = clock_mono_ms(),
-	                       .unsent = {.evict = evict_conn, .ctx = c}};
+	                       .unsent = {.evict = api_conn_abort, .ctx = c}};
 	api_client_init(&c->user, all->api);
 	all->count[STATE_HANDSHAKE]++;
 	HASH_ADD(hh, all->by_id, id, sizeof(c->id), c);

@@ -46,8 +46,8 @@ static enum MHD_Result send_answer(struct http_request *r)
 {
 	uint64_t bytes = exchange_unsent_bytes(&r->x);
 	struct MHD_Response *response = MHD_create_response_from_callback(
-	        bytes == EXCHANGE_UNKNOWN_BYTES ? MHD_SIZE_UNKNOWN : bytes, BLOCK_BYTES,
-	        read_answer, r, NULL);
+	        bytes == ANSWER_UNKNOWN_BYTES ? MHD_SIZE_UNKNOWN : bytes, BLOCK_BYTES, read_answer,
+	        r, NULL);
 	enum MHD_Result queued;
 
 	if (response == NULL)
