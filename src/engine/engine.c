@@ -354,31 +354,6 @@ void engine_scan_close(struct engine_scan *scan)
 	free(scan->positions);
 }
 
-/* The database snapshot may lack the changes of a running flush. The view is correct anyway,
- * because it also holds the layers that are being flushed. */
-struct engine_view engine_view_open(struct store_engine *e)
-{
-	e->new_views++;
-	return (struct engine_view){e, engine_freeze(e), e->vt->snapshot_open(e), e->view_age};
-}
-
-void engine_age_views(struct store_engine *e)
-{
-	e->old_views += e->new_views;
-	e->new_views = 0;
-	e->view_age++;
-}
-
-void engine_view_close(struct engine_view *v)
-{
-	if (v->age == v->e->view_age)
-		v->e->new_views--;
-	else
-		v->e->old_views--;
-	v->e->vt->snapshot_close(v->snapshot);
-	engine_release(v->e, &v->layers, false);
-}
-
 /* ---- open and close ---- */
 
 void engine_init(struct store_engine *e, const struct engine_vtable *vt)
@@ -449,41 +424,17 @@ void engine_iter_open(struct store_engine *e, struct engine_iter *it, struct eng
 	set_from(it, from);
 }
 
-void engine_iter_open_view(const struct engine_view *v, struct engine_iter *it,
-                           struct engine_bytes from)
-{
-	*it = (struct engine_iter){.e = v->e, .view = v, .have = -1};
-	set_from(it, from);
-}
-
 /* The newest change of the first changed key that the iterator has not returned yet; NULL: none. */
 static const struct engine_record *next_change(struct engine_iter *it)
 {
-	const struct engine_layers *frozen = it->view != NULL ? &it->view->layers : &it->e->frozen;
 	const struct engine_record *r =
-	        engine_layers_seek(frozen, it->from, it->after, it->frozen_hints);
+	        first_of(engine_layers_seek(&it->e->frozen, it->from, it->after, it->frozen_hints),
+	                 layer_seek(it->e->current, it->from, it->after, it->hints));
 
-	if (it->view == NULL)
-		r = first_of(r, layer_seek(it->e->current, it->from, it->after, it->hints));
 	return r != NULL && engine_is_before_end(engine_record_key(r), it->end) ? r : NULL;
 }
 
-static int read_cursor(struct engine_iter *it, struct engine_bytes from, struct rfs_err *err)
-{
-	int rc;
-
-	if (it->c == NULL)
-		it->c = it->e->vt->cursor_open(it->e, it->view != NULL ? it->view->snapshot : NULL,
-		                               from, it->end);
-	rc = it->e->vt->cursor_next(it->c, &it->key, &it->value, err);
-	if (rc == 1 && it->key.len > ENGINE_KEY_MAX)
-		return rfs_err_set(err, RFS_ECORRUPT,
-		                   "the store is damaged: it has a key of %zu bytes", it->key.len);
-	return rc;
-}
-
-/* Like read_cursor(), but jump over a known gap, and remember a new one. Only for the owner's
- * thread. */
+/* Read the next record of the database. Jump over a known gap, and remember a new one. */
 static int read_across_gaps(struct engine_iter *it, struct rfs_err *err)
 {
 	struct store_engine *e = it->e;
@@ -496,22 +447,19 @@ static int read_across_gaps(struct engine_iter *it, struct rfs_err *err)
 			return 0;
 		engine_iter_close(it);
 	}
-	e->seeks += it->c == NULL;
-	rc = read_cursor(it, gap_end.len > 0 ? gap_end : it->from, err);
+	if (it->c == NULL) {
+		it->c = e->vt->cursor_open(e, NULL, gap_end.len > 0 ? gap_end : it->from, it->end);
+		e->seeks++;
+	}
+	rc = e->vt->cursor_next(it->c, &it->key, &it->value, err);
+	if (rc == 1 && it->key.len > ENGINE_KEY_MAX)
+		return rfs_err_set(err, RFS_ECORRUPT,
+		                   "the store is damaged: it has a key of %zu bytes", it->key.len);
 	passed = e->vt->cursor_passed != NULL ? e->vt->cursor_passed(it->c) : 0;
 	e->passed += passed;
 	if (rc >= 0 && passed >= GAP_DELETIONS_MIN)
 		gaps_add(&e->gaps, it->from, it->after, rc == 1 ? it->key : it->end);
 	return rc;
-}
-
-static void count_passed(const struct engine_iter *it, uint64_t deletions)
-{
-	if (it->view != NULL)
-		return;
-	it->e->passed += 1 + deletions;
-	if (deletions >= GAP_DELETIONS_MIN)
-		it->e->passed_in_gaps += deletions;
 }
 
 int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct engine_bytes *value,
@@ -523,8 +471,7 @@ int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct en
 
 	for (;; deletions++) {
 		if (it->have < 0)
-			it->have = it->view != NULL ? read_cursor(it, it->from, err)
-			                            : read_across_gaps(it, err);
+			it->have = read_across_gaps(it, err);
 		if (it->have < 0)
 			return it->have;
 		change = next_change(it);
@@ -542,7 +489,9 @@ int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct en
 		if (order > 0 || change->exists)
 			break;
 	}
-	count_passed(it, deletions);
+	it->e->passed += 1 + deletions;
+	if (deletions >= GAP_DELETIONS_MIN)
+		it->e->passed_in_gaps += deletions;
 	return change != NULL || it->have != 0;
 }
 

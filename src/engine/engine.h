@@ -174,22 +174,12 @@ void engine_scan_close(struct engine_scan *scan);
 /* Freeze, write and release in one call, which blocks. */
 int engine_flush(struct store_engine *e, struct rfs_err *err);
 
-/* A view shows the records as they are now, however the engine changes later; nothing is copied.
- * The owner opens a view, and closes it before the engine. */
-struct engine_view {
-	struct store_engine *e;
-	struct engine_layers layers;
-	struct engine_snapshot *snapshot;
-	uint64_t age;
-};
-struct engine_view engine_view_open(struct store_engine *e);
-void engine_view_close(struct engine_view *v);
-void engine_age_views(struct store_engine *e); /* count all open views in e->old_views */
-
-/* A view as an engine of its own, for engine_get() and iterators in any one thread. The owner of `e`
- * opens and closes it. */
+/* A reader is a view: an engine that shows the records as they are now, however `e` changes later.
+ * Nothing is copied. Any one thread may use it for engine_get() and iterators. The owner of `e` opens
+ * it, and closes it before `e`. */
 struct store_engine *engine_reader_open(struct store_engine *e);
 void engine_reader_close(struct store_engine *reader);
+void engine_age_views(struct store_engine *e); /* count all open views in e->old_views */
 
 /* ---- iterators ---- */
 
@@ -200,7 +190,6 @@ void engine_reader_close(struct store_engine *reader);
 struct engine_iter {
 	struct store_engine *e;
 	struct engine_cursor *c;        /* NULL: not opened yet */
-	const struct engine_view *view; /* NULL: the current records */
 	struct engine_bytes key, value; /* the next record of the database */
 	int have; /* 1: `key` and `value` are set; 0: no record is left; -1: read the next one */
 	struct engine_bytes from, end; /* the range of keys that are not returned yet */
@@ -210,9 +199,6 @@ struct engine_iter {
 };
 void engine_iter_open(struct store_engine *e, struct engine_iter *it, struct engine_bytes prefix,
                       struct engine_bytes from);
-/* Iterate over a view, from the key `from` on. Thread: any, one at a time. */
-void engine_iter_open_view(const struct engine_view *v, struct engine_iter *it,
-                           struct engine_bytes from);
 int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct engine_bytes *value,
                      struct rfs_err *err);
 void engine_iter_close(struct engine_iter *it);

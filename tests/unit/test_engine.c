@@ -417,7 +417,7 @@ struct random_work {
 	struct fixture f;
 	uint64_t seed;
 	struct model now, in_view[3];
-	struct engine_view views[3];
+	struct store_engine *views[3];
 	struct engine_layers flushing;
 	enum { FLUSH_IDLE, FLUSH_FROZEN, FLUSH_WRITTEN } flush;
 };
@@ -472,7 +472,7 @@ START_TEST(test_gets_iterators_and_views_are_right_at_every_step_of_a_flush)
 	setup(&w.f, _i & 1);
 	engine_set_memory(w.f.e, _i & 2 ? 16384 : ENGINE_MEMORY_DEFAULT);
 	for (int i = 0; i < 3; i++)
-		w.views[i] = engine_view_open(w.f.e);
+		w.views[i] = engine_reader_open(w.f.e);
 	for (unsigned int n = 1; n < 1000 || w.flush != FLUSH_IDLE; n++) {
 		uint64_t r = next_random(&w.seed) % 30;
 
@@ -481,16 +481,16 @@ START_TEST(test_gets_iterators_and_views_are_right_at_every_step_of_a_flush)
 			take_flush_step(&w);
 		if (r >= 3)
 			continue;
-		engine_iter_open_view(&w.views[r], &it, bytes(""));
+		engine_iter_open(w.views[r], &it, bytes(""), bytes(""));
 		check_and_close(&it, &w.in_view[r]);
-		engine_view_close(&w.views[r]);
-		w.views[r] = engine_view_open(w.f.e);
+		engine_reader_close(w.views[r]);
+		w.views[r] = engine_reader_open(w.f.e);
 		w.in_view[r] = w.now;
 	}
 	ck_assert_int_eq(engine_flush(w.f.e, NULL), 0);
 	ck_assert_uint_gt(w.f.e->frozen_bytes, 0); /* what views hold still counts */
 	for (int i = 0; i < 3; i++)
-		engine_view_close(&w.views[i]);
+		engine_reader_close(w.views[i]);
 	ck_assert_uint_eq(w.f.e->frozen_bytes, 0);
 	teardown(&w.f);
 }

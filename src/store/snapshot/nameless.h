@@ -20,18 +20,19 @@ struct nameless_list {
 
 /* All zero at first, except for `view`. */
 struct nameless {
-	const struct engine_view *view;
+	struct store_engine *view;
 	struct nameless_list inodes, contents; /* sorted */
 	uint64_t digest_change;                /* what the asterisks add to the store's digest */
 	struct buf value;
+	struct rfs_err fail; /* the first error of the engine; no record is read after it */
 };
 
-/* Find the files without a name. Errors: those of the engine. Records that cannot be decoded are
- * skipped, because the digest of the snapshot shows such damage. */
-int nameless_find(struct nameless *nl, struct rfs_err *err);
+/* Find the files without a name. Records that cannot be decoded are skipped, because the digest of the
+ * snapshot shows such damage. Check nl->fail after this call and the next one. */
+void nameless_find(struct nameless *nl);
 /* Replace *value by what a backup has for this record. It is borrowed until the next call. */
-int nameless_blank(struct nameless *nl, const struct record_key_parts *key,
-                   struct engine_bytes *value, struct rfs_err *err);
+void nameless_blank(struct nameless *nl, const struct record_key_parts *key,
+                    struct engine_bytes *value);
 void nameless_free(struct nameless *nl);
 
 #endif

@@ -23,7 +23,7 @@ struct mark {
 
 struct store_snapshot {
 	struct store *s;
-	struct engine_view view;
+	struct store_engine *view;
 	size_t chunk_bytes;
 	bool omits_past, has_events;
 	uint64_t past_digest; /* 0 if `omits_past` */
@@ -56,7 +56,7 @@ int store_snapshot_open(struct store *s, size_t chunk_bytes, struct store_snapsh
 	rfs_check(chunk_bytes <= STORE_SNAPSHOT_CHUNK_BYTES_MAX);
 	sn = mem_zalloc(sizeof(*sn));
 	sn->s = s;
-	sn->view = engine_view_open(s->e);
+	sn->view = engine_reader_open(s->e);
 	sn->chunk_bytes = chunk_bytes != 0 ? chunk_bytes : STORE_SNAPSHOT_CHUNK_BYTES_MAX;
 	sn->info = (struct store_snapshot_info){s->m.applied, s->m.digest, s->m.counts};
 	sn->meta = s->m;
@@ -127,7 +127,7 @@ void store_snapshot_close(struct store_snapshot *sn)
 		return;
 	rfs_check(sn->s->snapshots > 0);
 	sn->s->snapshots--;
-	engine_view_close(&sn->view);
+	engine_reader_close(sn->view);
 	nameless_free(&sn->nameless);
 	buf_free(&sn->bare);
 	free(sn->marks);
@@ -172,7 +172,7 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 		next->digest = sn->info.digest;
 		return 0;
 	}
-	engine_iter_open_view(&sn->view, &it, record_key_bytes(&next->from));
+	engine_iter_open(sn->view, &it, (struct engine_bytes){0}, record_key_bytes(&next->from));
 	while ((rc = engine_iter_next(&it, &key, &value, err)) > 0) {
 		struct record_key_parts parts;
 		const char *bad = record_key_parse(key, &parts);
@@ -198,9 +198,8 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 		if (parts.kind != RECORD_PAST && parts.kind != RECORD_HISTORY)
 			*(record_is_past(parts.kind) ? &next->past_digest : &next->digest) +=
 			        store_weight(key, value);
-		if (sn->omits_past &&
-		    (rc = nameless_blank(&sn->nameless, &parts, &value, err)) != 0)
-			break;
+		if (sn->omits_past)
+			nameless_blank(&sn->nameless, &parts, &value);
 		chunk_put_record(out, key, value);
 		empty = false;
 	}
@@ -215,9 +214,8 @@ static int put_body(struct store_snapshot *sn, struct buf *out, struct mark *nex
 	switch (next->kind) {
 	case CHUNK_HEAD:
 		if (sn->omits_past && sn->nameless.view == NULL) {
-			sn->nameless.view = &sn->view;
-			if (nameless_find(&sn->nameless, err) != 0)
-				return err->code;
+			sn->nameless.view = sn->view;
+			nameless_find(&sn->nameless);
 			sn->meta.digest += sn->nameless.digest_change;
 		}
 		record_put_meta(out, &sn->meta);
@@ -241,6 +239,8 @@ int store_snapshot_next(struct store_snapshot *sn, struct buf *out, struct rfs_e
 		return 0;
 	chunk_begin(out, next.kind, sn->seq, next.link);
 	rc = put_body(sn, out, &next, err);
+	if (sn->nameless.fail.code != 0)
+		rc = rfs_err_set(err, sn->nameless.fail.code, "%s", sn->nameless.fail.msg);
 	if (rc != 0)
 		return rc;
 	next.link = chunk_end(out);
