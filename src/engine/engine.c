@@ -322,38 +322,6 @@ const struct engine_record *engine_layers_seek(const struct engine_layers *layer
 	return first;
 }
 
-struct engine_scan engine_scan_open(const struct engine_layers *layers)
-{
-	struct engine_scan scan = {NULL, layers, mem_calloc(layers->n, sizeof(size_t))};
-
-	engine_scan_next(&scan);
-	return scan;
-}
-
-void engine_scan_next(struct engine_scan *scan)
-{
-	const struct engine_record *last = scan->record;
-
-	scan->record = NULL;
-	for (size_t i = 0; i < scan->layers->n; i++) {
-		const struct layer *l = scan->layers->at[i];
-		const struct engine_record *r = layer_record_at(l, scan->positions[i]);
-
-		if (r != NULL && last != NULL &&
-		    (r == last ||
-		     engine_bytes_cmp(engine_record_key(r), engine_record_key(last)) == 0)) {
-			scan->positions[i]++;
-			r = layer_record_at(l, scan->positions[i]);
-		}
-		scan->record = first_of(scan->record, r);
-	}
-}
-
-void engine_scan_close(struct engine_scan *scan)
-{
-	free(scan->positions);
-}
-
 /* ---- open and close ---- */
 
 void engine_init(struct store_engine *e, const struct engine_vtable *vt)

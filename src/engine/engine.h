@@ -160,17 +160,6 @@ const struct engine_record *engine_layers_seek(const struct engine_layers *layer
                                                struct engine_bytes from, bool after,
                                                uint32_t hints[ENGINE_HINTS]);
 
-/* Read the newest version of each key in `layers`, in the order of the keys. `layers` is borrowed
- * until engine_scan_close(). Thread: any. */
-struct engine_scan {
-	const struct engine_record *record; /* the current one; NULL: no record is left */
-	const struct engine_layers *layers;
-	size_t *positions; /* in each layer */
-};
-struct engine_scan engine_scan_open(const struct engine_layers *layers);
-void engine_scan_next(struct engine_scan *scan);
-void engine_scan_close(struct engine_scan *scan);
-
 /* Freeze, write and release in one call, which blocks. */
 int engine_flush(struct store_engine *e, struct rfs_err *err);
 

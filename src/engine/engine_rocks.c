@@ -199,27 +199,30 @@ static void wait_for_compactions(const struct engine_rocks *r)
 	}
 }
 
-/* Write records from `scan` to a table file. Leave `scan` at the first record that was not written. */
+/* Write the records of `layers` from *next on to a table file. Afterwards, *next is the first record
+ * that was not written, or NULL. */
 static int write_table(const struct engine_rocks *r, const char *path, bool may_split,
-                       struct engine_scan *scan, struct rfs_err *err)
+                       const struct engine_layers *layers, const struct engine_record **next,
+                       struct rfs_err *err)
 {
 	struct table_file *f = table_file_create(path, &r->new_tables);
-	const uint8_t first_kind = scan->record->bytes[0];
+	const uint8_t first_kind = (*next)->bytes[0];
+	uint32_t hints[ENGINE_HINTS] = {0};
 	size_t bytes = 0, n = 0;
 	int rc;
 
-	for (; scan->record != NULL; engine_scan_next(scan), n++) {
-		const struct engine_record *record = scan->record;
-		const struct engine_bytes key = engine_record_key(record),
-		                          value = engine_record_value(record);
+	for (; *next != NULL; n++) {
+		const struct engine_bytes key = engine_record_key(*next),
+		                          value = engine_record_value(*next);
 
 		if (may_split && key.p[0] != first_kind) {
 			if (bytes >= SPLIT_BYTES && bytes / n >= SPLIT_RECORD_BYTES)
 				break;
 			may_split = false;
 		}
-		table_file_add(f, key.p, key.len, record->exists ? value.p : NULL, value.len);
+		table_file_add(f, key.p, key.len, (*next)->exists ? value.p : NULL, value.len);
 		bytes += value.len;
+		*next = engine_layers_seek(layers, key, true, hints);
 	}
 	rc = take_error(r, table_file_finish(f), err);
 	if (rc != RFS_ECORRUPT)
@@ -251,19 +254,18 @@ static int rocks_write(struct store_engine *e, const struct engine_layers *layer
 {
 	const struct engine_rocks *r = rocks_of(e);
 	char *paths[FLUSH_FILES_MAX];
-	struct engine_scan scan;
+	const struct engine_record *next = engine_layers_seek(layers, (struct engine_bytes){0},
+	                                                      false, (uint32_t[ENGINE_HINTS]){0});
 	unsigned n = 0;
 	int rc;
 
 	if (r->read_only)
 		return rfs_err_set(err, -EROFS, "store %s is open only for reading", r->dir);
 	wait_for_compactions(r);
-	scan = engine_scan_open(layers);
-	for (rc = remove_flush_files(r, err); rc == 0 && scan.record != NULL; n++) {
+	for (rc = remove_flush_files(r, err); rc == 0 && next != NULL; n++) {
 		paths[n] = new_flush_path(r, n);
-		rc = write_table(r, paths[n], n + 1 < FLUSH_FILES_MAX, &scan, err);
+		rc = write_table(r, paths[n], n + 1 < FLUSH_FILES_MAX, layers, &next, err);
 	}
-	engine_scan_close(&scan);
 	if (rc == 0 && n > 0)
 		rc = ingest_tables(r, paths, n, err);
 	if (rc != 0)
@@ -415,8 +417,10 @@ static void rocks_cursor_close(struct engine_cursor *c)
 
 /* ---- open and close ---- */
 
-static void free_all(struct engine_rocks *r)
+static void rocks_close(struct store_engine *e)
 {
+	struct engine_rocks *r = rocks_of(e);
+
 	unpin(&r->pinned);
 	if (r->db != NULL)
 		rocksdb_close(r->db);
@@ -428,11 +432,6 @@ static void free_all(struct engine_rocks *r)
 	free(r->abort_mark);
 	free(r->dir);
 	free(r);
-}
-
-static void rocks_close(struct store_engine *e)
-{
-	free_all(rocks_of(e));
 }
 
 static const struct engine_vtable rocks_vtable = {
@@ -640,7 +639,7 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 	if (rc == 0 && !read_only) /* a database that is only read has no compactions */
 		rc = leave_sequence_zero(r, err);
 	if (rc != 0) {
-		free_all(r);
+		rocks_close(&r->base);
 		return rc;
 	}
 	if (!read_only) /* an error is reported by the next flush */

@@ -154,6 +154,16 @@ static const struct layer_key *seek_in_run(const struct layer *l, unsigned run,
 	return low < end ? &l->keys[low] : NULL;
 }
 
+/* Records with neighbouring keys are far apart in memory, so the following ones are prefetched. */
+static const struct engine_record *record_at(const struct layer *l, size_t i)
+{
+	if (i + 2 * PREFETCH_DISTANCE < l->n_keys) {
+		__builtin_prefetch(&l->records[l->keys[i + 2 * PREFETCH_DISTANCE].slot]);
+		engine_record_prefetch(l->records[l->keys[i + PREFETCH_DISTANCE].slot]);
+	}
+	return l->records[l->keys[i].slot];
+}
+
 const struct engine_record *layer_seek(const struct layer *l, struct engine_bytes from, bool after,
                                        uint32_t *hints)
 {
@@ -165,17 +175,7 @@ const struct engine_record *layer_seek(const struct layer *l, struct engine_byte
 		if (k != NULL && (first == NULL || is_lower(k, first)))
 			first = k;
 	}
-	return first != NULL ? layer_record_at(l, (size_t)(first - l->keys)) : NULL;
-}
-
-/* Records with neighbouring keys are far apart in memory, so the following ones are prefetched. */
-const struct engine_record *layer_record_at(const struct layer *l, size_t i)
-{
-	if (i + 2 * PREFETCH_DISTANCE < l->n_keys) {
-		__builtin_prefetch(&l->records[l->keys[i + 2 * PREFETCH_DISTANCE].slot]);
-		engine_record_prefetch(l->records[l->keys[i + PREFETCH_DISTANCE].slot]);
-	}
-	return i < l->n_keys ? l->records[l->keys[i].slot] : NULL;
+	return first != NULL ? record_at(l, (size_t)(first - l->keys)) : NULL;
 }
 
 /* ---- life ---- */

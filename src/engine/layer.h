@@ -45,7 +45,5 @@ void layer_freeze(struct layer *l);
  * notes its positions there, so that the next key is found quickly. Any numbers are allowed. */
 const struct engine_record *layer_seek(const struct layer *l, struct engine_bytes from, bool after,
                                        uint32_t *hints);
-/* Record number `i` of a frozen layer, in the order of the keys. NULL: there are fewer records. */
-const struct engine_record *layer_record_at(const struct layer *l, size_t i);
 
 #endif

@@ -50,18 +50,17 @@ static int mem_get(struct store_engine *e, struct engine_bytes key, struct engin
 static int mem_write(struct store_engine *e, const struct engine_layers *layers,
                      struct rfs_err *err)
 {
-	struct engine_scan scan = engine_scan_open(layers);
+	uint32_t hints[ENGINE_HINTS] = {0};
+	const struct engine_record *r =
+	        engine_layers_seek(layers, (struct engine_bytes){0}, false, hints);
 
 	(void)err;
-	for (; scan.record != NULL; engine_scan_next(&scan)) {
-		const struct engine_record *r = scan.record;
-
+	for (; r != NULL; r = engine_layers_seek(layers, engine_record_key(r), true, hints)) {
 		if (r->exists)
 			kvmap_put(&mem_of(e)->state, engine_record_key(r), engine_record_value(r));
 		else
 			kvmap_remove(&mem_of(e)->state, engine_record_key(r));
 	}
-	engine_scan_close(&scan);
 	return 0;
 }
 
