@@ -28,7 +28,7 @@
 #include "../store/ops/op_owner.h"
 #include "../store/ops/op_path.h"
 #include "../store/ops/trial.h"
-#include "../store/ops/writing.h"
+#include "../store/ops/op_write.h"
 #include "../store/sessions/session.h"
 #include "command.h"
 #include "inodes.h"

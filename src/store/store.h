@@ -32,7 +32,7 @@
  *              key_tree, listings: sorted keys for pages; naming: add or remove a name;
  *              removal: remove many keys; vanishing: remove the files of a session;
  *              table: add to the table of keys; spelling: which keys the files of mounts are
- *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and
+ *   ops/       op_*, etcd_*, roster: the operations, with their steps in trial, subtree and
  *              rezone; execute: calls them; permit, make_way, footprint: what precedes them
  *   machine/   apply, version, membership, epoch: log entries; flush; verify, check; store: open and close
  *

@@ -29,6 +29,13 @@ int store_inode_load_dir(struct store *s, uint64_t ino, struct store_inode *n)
 	return S_ISDIR(n->attr.mode) ? 0 : -ENOTDIR;
 }
 
+int store_inode_load_regular(struct store *s, uint64_t ino, struct store_inode *n)
+{
+	const int rc = store_inode_load(s, ino, -ESTALE, n);
+
+	return rc != 0 ? rc : store_check_regular(n);
+}
+
 int store_inode_load_entry(struct store *s, const struct store_slot *slot, struct store_inode *n)
 {
 	if (store_inode_load(s, slot->ino, STORE_FAILED, n) != 0)

@@ -11,6 +11,8 @@
 int store_inode_load(struct store *s, uint64_t ino, int absent, struct store_inode *n);
 /* Read the inode of a directory. Errors: -ENOENT, -ENOTDIR. */
 int store_inode_load_dir(struct store *s, uint64_t ino, struct store_inode *n);
+/* Read the inode of a regular file. Errors: -ESTALE, -EISDIR, -EINVAL. */
+int store_inode_load_regular(struct store *s, uint64_t ino, struct store_inode *n);
 /* Read the inode of a name that store_dir_lookup() has found. */
 int store_inode_load_entry(struct store *s, const struct store_slot *slot, struct store_inode *n);
 

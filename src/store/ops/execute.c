@@ -10,6 +10,7 @@
 #include "op_lock.h"
 #include "op_owner.h"
 #include "op_path.h"
+#include "op_write.h"
 #include "op_xattr.h"
 #include "permit.h"
 #include "roster.h"

@@ -11,8 +11,6 @@ typedef int store_op_fn(struct store *s, const struct fs_op *op, struct fs_resul
 
 /* op_create.c */
 store_op_fn store_op_mknod, store_op_link;
-/* op_deferred.c */
-store_op_fn store_op_truncate_deferred, store_op_write_mapped;
 /* op_deploy.c */
 store_op_fn store_op_deploy;
 /* op_etcd.c */
@@ -26,8 +24,6 @@ store_op_fn store_op_past_set, store_op_past_name, store_op_past_unname, store_o
 store_op_fn store_op_read_past;
 /* op_quota.c */
 store_op_fn store_op_quota_set, store_op_quota_list;
-/* op_range.c */
-store_op_fn store_op_fallocate, store_op_copy;
 /* op_read.c */
 store_op_fn store_op_getattr, store_op_lookup, store_op_readlink, store_op_readdir, store_op_statfs,
         store_op_read, store_op_checksum, store_op_get, store_op_seek, store_op_resolve;
@@ -44,7 +40,5 @@ store_op_fn store_op_session_open, store_op_session_close, store_op_session_expi
 store_op_fn store_op_trim, store_op_free;
 /* op_txn.c */
 store_op_fn store_op_txn;
-/* op_write.c */
-store_op_fn store_op_setattr, store_op_write;
 
 #endif

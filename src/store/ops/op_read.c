@@ -259,9 +259,9 @@ int store_op_get(struct store *s, const struct fs_op *op, struct fs_result *res)
 int store_op_seek(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct store_inode n;
-	int rc = store_inode_load(s, op->ino, -ESTALE, &n);
+	int rc = store_inode_load_regular(s, op->ino, &n);
 
-	if (rc != 0 || (rc = store_check_regular(&n)) != 0)
+	if (rc != 0)
 		return rc;
 	if (op->range.offset >= n.attr.size)
 		return -ENXIO;
