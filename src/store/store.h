@@ -25,16 +25,16 @@
  *              names: from an inode to its names; report: events; table_lookup: read the table of keys
  *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
  *              load: an inode as operations see it; old_chunks: delete them in steps
- *   past/      images: old values of records; points; keep: make both; drop, contents: make room;
+ *   past/      images: old values of records; points; keep: make both; drop: make room;
  *              past_tree: read a point;
  *              changes: compare two; usage: what has the bytes; traces: find what to destroy
  *   keys/      files as keys: path, search, history, summary, missed, revisions, rewind, compaction;
  *              key_tree, listings: sorted keys for pages; naming: add or remove a name;
- *              removal: remove many keys; vanishing: remove the files of a session;
+ *              removal: remove many keys, or the files of a session;
  *              table: add to the table of keys; spelling: which keys the files of mounts are
  *   ops/       op_*, etcd_*, roster: the operations, with their steps in trial, subtree and
- *              rezone; execute: calls them; permit, make_way, footprint: what precedes them
- *   machine/   apply, version, membership, epoch: log entries; flush; verify, check; store: open and close
+ *              rezone; execute: calls them; permit, footprint: what precedes them
+ *   machine/   apply, epoch: log entries; flush; verify, check; store: open and close
  *
  * older/ has what only log entries of earlier protocol versions need; older/features.h lists the differences.
  * The other folders call into it, and a reader of today's code can skip it.

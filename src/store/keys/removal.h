@@ -3,6 +3,7 @@
 #define RFS_STORE_KEYS_REMOVAL_H
 
 #include "../names/dentry.h"
+#include "../records/state.h"
 
 /* Until store_removal_end(), the record of the last key's directory has old times and counts. */
 struct store_removal {
@@ -24,5 +25,12 @@ uint64_t store_removal_drop(struct store *s, struct store_removal *r, struct sto
 void store_removal_end(struct store *s, struct store_removal *r);
 /* Whether a directory vanishes with its last key. One with a quota does not. */
 bool store_dir_vanishes(const struct store *s, const struct store_inode *dir);
+
+/* Call `each` for the files of a session, until it returns false. `each` may remove the file. */
+void store_each_owned(struct store *s, uint64_t session,
+                      bool (*each)(struct store *s, struct store_inode *n, void *ctx), void *ctx);
+void store_remove_owned(struct store *s, uint64_t session); /* remove all its files */
+/* Remove all names of a file that has an owning session or a time to live. */
+void store_remove_file(struct store *s, struct store_inode *n);
 
 #endif

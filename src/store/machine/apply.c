@@ -1,19 +1,25 @@
-/* Apply log entries, and execute reads. */
+/* Apply log entries: commands, membership configurations and protocol versions. Execute reads. */
 #include "apply.h"
 
+#include <errno.h>
+#include <sys/stat.h>
 #include "../../base/check.h"
 #include "../inodes/content.h"
 #include "../inodes/file.h"
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
 #include "../keys/listings.h"
+#include "../lifetime/departing.h"
+#include "../lifetime/load.h"
 #include "../lifetime/old_chunks.h"
 #include "../lifetime/tree.h"
 #include "../names/dir_paths.h"
 #include "../names/report.h"
+#include "../names/sorted.h"
+#include "../older/history.h"
 #include "../older/linger_age.h"
 #include "../ops/execute.h"
-#include "../ops/make_way.h"
+#include "../ops/op_access.h"
 #include "../past/keep.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
@@ -31,6 +37,45 @@ static void delete_leftovers(struct store *s, const struct fs_op *op)
 	store_content_free_some(s, s->limits.freed_beside + STORE_FREED_BESIDE_A_CHUNK * brought);
 }
 
+/* The size that the file `n` will have at least after the operation; 0: the operation does not make
+ * files longer. */
+static uint64_t end_after(const struct fs_op *op, const struct store_inode *n)
+{
+	uint64_t from = op->range.offset, len = op->range.size;
+
+	if (!fs_op_changes_contents(op) || (op->flags & (FS_F_DEFERRED | FS_F_MAPPED)) != 0)
+		return 0;
+	if (op->kind == FS_OP_SETATTR)
+		return op->attr.size;
+	if (op->kind == FS_OP_WRITE) {
+		from = (op->flags & FS_F_APPEND) != 0 ? n->attr.size : op->write.offset;
+		len = (op->flags & FS_F_TRUNC) == 0 ? op->write.data_len : 0;
+	}
+	return len > 0 && from <= FS_FILE_BYTES_MAX && len <= FS_FILE_BYTES_MAX - from ? from + len
+	                                                                               : 0;
+}
+
+/* Prepare for the operation `op`, which may make a file longer. If the file was truncated before,
+ * old chunks beyond its end may still exist. Delete those that would be in the file again, but no
+ * more than a single command may delete. RFS_EBUSYLIMIT: some remain, so the operation must not be
+ * executed now. The client sends it again. */
+static int make_way(struct store *s, const struct fs_op *op)
+{
+	struct store_inode n;
+	int rc;
+
+	/* A new zone cannot reach the files of a removal that is under way. */
+	if (op->kind == FS_OP_ACCESS_SET &&
+	    (s->trees->aside.n > 0 || s->departing->parts != NULL) && store_may_begin_zone(s, op))
+		return RFS_EBUSYLIMIT;
+	if (s->contents->freeing.n == 0 || end_after(op, &(struct store_inode){0}) == 0)
+		return 0;
+	rc = store_inode_load(s, op->ino, -ESTALE, &n);
+	if (rc != 0 || !S_ISREG(n.attr.mode))
+		return rc == STORE_FAILED ? rc : 0;
+	return store_file_make_way(s, &n, end_after(op, &n));
+}
+
 static void apply_command(struct store *s, const struct store_cmd *cmd, struct fs_result *res)
 {
 	struct store_entry_ticket ticket;
@@ -45,7 +90,7 @@ static void apply_command(struct store *s, const struct store_cmd *cmd, struct f
 	res->err = store_session_enter(s, cmd, res, &ticket);
 	if (res->err != 1)
 		return;
-	res->err = store_make_way(s, cmd->op);
+	res->err = make_way(s, cmd->op);
 	if (res->err == RFS_EBUSYLIMIT) /* the client sends the command again, so store no reply */
 		return;
 	store_authors_enter(s);
@@ -101,6 +146,102 @@ int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cm
 	}
 	return store_end(s, err);
 }
+
+/* ---- the latest membership configuration: bytes that the store keeps, but does not interpret ---- */
+
+int store_set_membership(struct store *s, struct raft_pos pos, const void *conf, size_t len,
+                         struct rfs_err *err)
+{
+	const struct record_membership m = {pos, {conf, len}};
+	struct record_key k = record_key(RECORD_MEMBERSHIP, 0, 0);
+	int rc = store_begin(s, pos, err);
+
+	if (rc != 0)
+		return rc;
+	if (len > STORE_MEMBERSHIP_BYTES_MAX) {
+		store_fail(s, -EFBIG, "the membership configuration has %zu bytes; the limit is %u",
+		           len, STORE_MEMBERSHIP_BYTES_MAX);
+		return store_give_failure(s, err);
+	}
+	buf_clear(&s->rec);
+	record_put_membership(&s->rec, &m);
+	store_state_put(s, &k, s->rec.data, s->rec.len);
+	s->membership.pos = pos;
+	buf_clear(&s->membership.conf);
+	buf_put(&s->membership.conf, conf, len);
+	return store_end(s, err);
+}
+
+void store_get_membership(const struct store *s, struct raft_pos *pos, const void **conf,
+                          size_t *len)
+{
+	*pos = s->membership.pos;
+	*conf = s->membership.conf.data;
+	*len = s->membership.conf.len;
+}
+
+const char *store_membership_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	struct record_membership m;
+	const char *bad = record_get_membership(w->value, &m);
+
+	(void)ctx;
+	if (bad != NULL)
+		return bad;
+	s->membership.pos = m.pos;
+	buf_put(&s->membership.conf, m.conf.p, m.conf.len);
+	return NULL;
+}
+
+/* ---- the cluster's protocol version. A log entry raises it, so that all nodes support the operations
+ * of a new version from the same position on. ---- */
+
+static void check_supported(struct store *s, uint64_t version)
+{
+	if (version > s->opts.version_max)
+		store_fail(
+		        s, RFS_EVERSION,
+		        "the cluster uses protocol version %llu, but this node supports at most %u",
+		        (unsigned long long)version, s->opts.version_max);
+}
+
+int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, struct rfs_err *err)
+{
+	struct record_key k = record_key(RECORD_VERSION, 0, 0);
+	int rc = store_begin(s, pos, err);
+
+	if (rc != 0)
+		return rc;
+	check_supported(s, version);
+	if (version > s->version && s->fail.code == 0) {
+		const bool had_wish = store_has_wish(s);
+
+		s->version = version;
+		if (!had_wish && store_has_wish(s))
+			store_former_forget(s);
+		store_state_put_numbers(s, &k, &s->version, sizeof(s->version));
+		if (store_paths_table(s) != 0)
+			store_sorted_request(s, store_paths_table(s));
+	}
+	return store_end(s, err);
+}
+
+uint32_t store_version(const struct store *s)
+{
+	return (uint32_t)s->version;
+}
+
+const char *store_version_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	const char *bad = record_get_numbers(w->value, &s->version, sizeof(s->version));
+
+	(void)ctx;
+	if (bad == NULL)
+		check_supported(s, s->version);
+	return bad;
+}
+
+/* ---- reads ---- */
 
 int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, struct rfs_err *err)
 {

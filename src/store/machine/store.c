@@ -22,15 +22,14 @@
 #include "../ops/roster.h"
 #include "../past/points.h"
 #include "../records/authors.h"
-#include "../records/membership.h"
 #include "../records/notes.h"
 #include "../records/queue.h"
 #include "../records/steady.h"
 #include "../sessions/lock_table.h"
 #include "../sessions/session.h"
 #include "../snapshot/store_dirs.h"
+#include "apply.h"
 #include "flush.h"
-#include "version.h"
 
 /* A store and the state of its parts, in one allocation. */
 struct whole_store {
@@ -51,7 +50,6 @@ struct whole_store {
 	struct store_trees trees;
 	struct store_old_key old;
 	struct store_roster_copy roster;
-	struct store_membership membership;
 	struct store_flusher flusher;
 };
 
@@ -92,7 +90,6 @@ static struct store *new_store(void)
 	all->core.trees = &all->trees;
 	all->core.old = &all->old;
 	all->core.roster = &all->roster;
-	all->core.membership = &all->membership;
 	all->core.flusher = &all->flusher;
 	return &all->core;
 }
@@ -234,7 +231,7 @@ static void free_store(struct store *s)
 	buf_free(&s->rec);
 	buf_free(&s->out);
 	buf_free(&s->contents->chunk);
-	buf_free(&s->membership->conf);
+	buf_free(&s->membership.conf);
 	buf_free(&s->roster->bytes);
 	free(s->dir);
 	free(s); /* the first member of its struct whole_store */

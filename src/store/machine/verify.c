@@ -21,7 +21,6 @@
 #include "../names/sorted.h"
 #include "../names/table_lookup.h"
 #include "../ops/op_backup_policy.h"
-#include "../records/membership.h"
 #include "../records/parts.h"
 #include "../records/steady.h"
 #include "../sessions/lock.h"
@@ -431,7 +430,7 @@ static const char *check_membership_record(struct verify *v, const struct store_
 
 	if (bad != NULL)
 		return bad;
-	return m.pos.index == v->s->membership->pos.index && m.pos.index <= v->s->m.applied.index
+	return m.pos.index == v->s->membership.pos.index && m.pos.index <= v->s->m.applied.index
 	               ? NULL
 	               : "the stored membership configuration differs from the one in memory";
 }

@@ -5,9 +5,9 @@
 #include <sys/param.h>
 #include "../../base/units.h"
 #include "../large_jobs.h"
+#include "../past/drop.h"
 #include "../past/images.h"
 #include "../records/steady.h"
-#include "../past/contents.h"
 
 #define LIFE_NS                                                                                    \
 	(600 * NS_PER_S)   /* a longer job gets a new load, so a slow service is never large */

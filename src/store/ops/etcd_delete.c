@@ -1,5 +1,5 @@
 /* The step DELETE of etcd's API. */
-#include "etcd_delete.h"
+#include "etcd_steps.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -3,14 +3,13 @@
  * A key whose path is valid and free becomes an ordinary file. Two things in its way make room: a
  * directory without keys is removed, and a file with an exact spelling moves to the table of keys if
  * the new key needs a directory there. In all other cases the new key goes to the table. */
-#include "etcd_put.h"
+#include "etcd_steps.h"
 
 #include <errno.h>
 #include <sys/stat.h>
 #include "../keys/path.h"
 #include "../keys/table.h"
 #include "../lifetime/load.h"
-#include "etcd_delete.h"
 #include "op_path.h"
 #include "trial.h"
 

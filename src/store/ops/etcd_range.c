@@ -1,5 +1,5 @@
 /* The steps RANGE and COMPARE of etcd's API, and the keys of a lease. */
-#include "etcd_range.h"
+#include "etcd_steps.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -7,9 +7,9 @@
 #include "../inodes/file.h"
 #include "../inodes/zones.h"
 #include "../keys/listings.h"
+#include "../keys/removal.h"
 #include "../keys/revisions.h"
 #include "../keys/rewind.h"
-#include "../keys/vanishing.h"
 #include "../lifetime/load.h"
 #include "../names/dir_paths.h"
 #include "../names/names.h"

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include "../keys/compaction.h"
-#include "etcd_range.h"
+#include "etcd_steps.h"
 #include "op_access.h"
 #include "op_backup_policy.h"
 #include "op_files.h"

@@ -12,9 +12,7 @@
 #include "../lifetime/load.h"
 #include "../names/sorted.h"
 #include "../past/points.h"
-#include "etcd_delete.h"
-#include "etcd_put.h"
-#include "etcd_range.h"
+#include "etcd_steps.h"
 #include "trial.h"
 
 struct chosen_step {

@@ -10,8 +10,8 @@
 #include "../lifetime/orphan.h"
 #include "../lifetime/tree.h"
 #include "../names/report.h"
+#include "../past/pages.h"
 #include "../past/points.h"
-#include "../past/traces.h"
 #include "../sessions/session.h"
 
 /* `rc`: 1 if the work has ended, 0 if not, or an error. */

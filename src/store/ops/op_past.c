@@ -5,11 +5,8 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../older/history.h"
-#include "../past/changes.h"
-#include "../past/contents.h"
 #include "../past/drop.h"
-#include "../past/gap.h"
-#include "../past/usage.h"
+#include "../past/pages.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
 #include "../records/steady.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include "../../model/etcd.h"
 #include "../inodes/owner.h"
-#include "../keys/vanishing.h"
+#include "../keys/removal.h"
 #include "../lifetime/orphan.h"
 #include "../sessions/lock.h"
 #include "../sessions/session.h"

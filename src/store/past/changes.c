@@ -1,4 +1,6 @@
-/* Two trees differ only in the records that the points between them list (j records). So the cost of a
+/* Lists the changes between points.
+ *
+ * Two trees differ only in the records that the points between them list (j records). So the cost of a
  * comparison depends on what has changed, and not on the size of the tree.
  *
  * The points are read from the newest to the oldest. Dropping a point moves its images to an older one,
@@ -6,7 +8,7 @@
  *
  * A filter also includes the keys in the table of keys that are at or below it. The table itself is no
  * change: before it existed, it counts as empty. */
-#include "changes.h"
+#include "pages.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -19,9 +21,8 @@
 #include "../records/authors.h"
 #include "past_tree.h"
 
-#define PAGE_BYTES_MAX (256u << 10)
 /* First numbers in a cursor that no record has. Its point is then the older one of a pair. */
-#define AFTER_POINT  (UINT64_MAX >> 8)
+#define AFTER_POINT  PAST_CURSOR_MAX
 #define IN_NEW_TABLE (AFTER_POINT - 1) /* the second number is a cookie */
 
 struct comparison {
@@ -43,7 +44,7 @@ struct comparison {
 
 static bool is_page_full(const struct comparison *c)
 {
-	return store_past_work(c->s) >= c->work_end || c->s->out.len >= PAGE_BYTES_MAX ||
+	return store_past_work(c->s) >= c->work_end || c->s->out.len >= PAST_PAGE_BYTES_MAX ||
 	       c->s->fail.code != 0;
 }
 
@@ -247,7 +248,7 @@ static void put_under_further_names(struct comparison *c, const struct record_im
 
 	store_past_walk_open(&c->to, &w,
 	                     (struct past_subject){RECORD_NAME, c->after.n.attr.ino, 0});
-	while (c->s->out.len < 4 * PAGE_BYTES_MAX && store_past_walk_next(&w) == 1)
+	while (c->s->out.len < 4 * PAST_PAGE_BYTES_MAX && store_past_walk_next(&w) == 1)
 		if (w.image.state == IMAGE_KEPT &&
 		    record_get_numbers(w.image.value, &at, sizeof(at)) == NULL)
 			put_under_name(c, at, image);

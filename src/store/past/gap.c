@@ -1,10 +1,12 @@
-/* Every change below a key touches an inode there, also if a name comes and goes. So the first change is
+/* Finds when a key has changed between two neighbouring points.
+ *
+ * Every change below a key touches an inode there, also if a name comes and goes. So the first change is
  * in the image of an inode of the older point, and the last one is the version of an inode of the newer
  * point. The inodes that can differ are those that the points list, and those that are new. Above the
  * key, only the names on its path count.
  *
  * Where a date is not known, a first change gets an earlier one, and a last change a later one. */
-#include "gap.h"
+#include "pages.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -16,7 +18,7 @@
 #include "../../model/key_table.h"
 #include "past_tree.h"
 
-#define IN_NEW_INODES (UINT64_MAX >> 8) /* as the point of a cursor; its first number is an inode */
+#define IN_NEW_INODES PAST_CURSOR_MAX /* as the point of a cursor; its first number is an inode */
 
 struct gap_search {
 	struct store *s;

@@ -8,7 +8,7 @@
 #include "../older/history.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
-#include "contents.h"
+#include "drop.h"
 
 /* ---- images ---- */
 

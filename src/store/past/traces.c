@@ -1,7 +1,9 @@
-/* Both operations visit records in the order of their keys, page by page. Between two pages, a drop may
+/* Finds the records that may have the values of a key, and removes these values from the images.
+ *
+ * Both operations visit records in the order of their keys, page by page. Between two pages, a drop may
  * move an image to an older point, and so behind the cursor. But it never moves an image past a point that
  * is not dropped. So a page begins again at the last such point before the cursor. */
-#include "traces.h"
+#include "pages.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -9,11 +11,9 @@
 #include "../../base/mem.h"
 #include "past_tree.h"
 
-#define BYTES_A_STEP   1024u
-#define SEEK_STEPS     2u
-#define SKIPPED_MAX    8u /* the walk seeks instead of passing more records */
-#define PAGE_BYTES_MAX (256u << 10)
-#define POINT_MAX      (UINT64_MAX >> 8) /* a larger one does not fit into a key */
+#define BYTES_A_STEP 1024u
+#define SEEK_STEPS   2u
+#define SKIPPED_MAX  8u /* the walk seeks instead of passing more records */
 
 struct scan {
 	struct store *s;
@@ -103,7 +103,7 @@ static bool scan_records(struct scan *sc, struct record_key range, uint64_t firs
 	     next_record(sc)) {
 		if (!is_before(&w->key, &sc->next)) {
 			sc->next = (struct past_cursor){w->key.third, w->key.first, w->key.second};
-			if (sc->steps >= sc->steps_max || sc->s->out.len >= PAGE_BYTES_MAX)
+			if (sc->steps >= sc->steps_max || sc->s->out.len >= PAST_PAGE_BYTES_MAX)
 				return false;
 			sc->steps += 1 + w->value.len / BYTES_A_STEP;
 		}
@@ -141,7 +141,7 @@ bool store_numbers_are_valid(const struct fs_op *op)
 	if (reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > PAST_NUMBERS_MAX)
 		return false;
 	for (uint64_t last = 0, number; reader_left(&r) > 0; last = number)
-		if ((number = reader_u64(&r)) <= last || number > POINT_MAX)
+		if ((number = reader_u64(&r)) <= last || number > PAST_CURSOR_MAX)
 			return false;
 	return true;
 }
@@ -167,8 +167,8 @@ static int run_scan(struct scan *sc)
 
 	sc->next = sc->op->forget.cursor;
 	if (records < PAST_ENTRIES || records > PAST_OLD_CHUNKS ||
-	    !store_numbers_are_valid(sc->op) || sc->next.point > POINT_MAX ||
-	    sc->next.first > POINT_MAX)
+	    !store_numbers_are_valid(sc->op) || sc->next.point > PAST_CURSOR_MAX ||
+	    sc->next.first > PAST_CURSOR_MAX)
 		return -EINVAL;
 	sc->kind = kinds[records].kind;
 	sc->is_old = kinds[records].is_old;

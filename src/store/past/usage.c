@@ -1,7 +1,9 @@
-/* The j records have the size of each image, and are cheap to walk. Finding the directory of an image is
+/* Estimates which directories use the space of the history.
+ *
+ * The j records have the size of each image, and are cheap to walk. Finding the directory of an image is
  * not. So only one image in each SAMPLES-th part of the history is looked up, and its directory gets the
  * bytes of this whole part. In a small history, that is every image. */
-#include "usage.h"
+#include "pages.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -9,9 +11,7 @@
 #include "../../base/mem.h"
 #include "past_tree.h"
 
-#define SAMPLES        4096u
-#define PAGE_BYTES_MAX (256u << 10)
-#define NUMBER_MAX     (UINT64_MAX >> 8) /* in the key of a record */
+#define SAMPLES 4096u
 
 struct usage {
 	struct store *s;
@@ -65,7 +65,7 @@ static bool sum_point(struct usage *u)
 			continue;
 		u->bytes += j.bytes;
 		u->work_end--; /* the engine does not count each step of a walk */
-		is_full = store_past_work(s) >= u->work_end || s->out.len >= PAGE_BYTES_MAX;
+		is_full = store_past_work(s) >= u->work_end || s->out.len >= PAST_PAGE_BYTES_MAX;
 		if (is_full || u->bytes >= s->past.bytes / SAMPLES)
 			put_sample(u, of.first);
 	}
@@ -95,7 +95,7 @@ int store_past_usage(struct store *s, const struct fs_op *op)
 	struct usage *u;
 	bool has_ended;
 
-	if (op->past.cursor.point > NUMBER_MAX || op->past.cursor.first > NUMBER_MAX)
+	if (op->past.cursor.point > PAST_CURSOR_MAX || op->past.cursor.first > PAST_CURSOR_MAX)
 		return -EINVAL;
 	u = mem_zalloc(sizeof(*u));
 	u->s = s;

@@ -44,6 +44,10 @@ struct store {
 	uint64_t version;          /* the cluster's protocol version */
 	uint64_t root_content;     /* see machine/epoch.c; 0: not read yet */
 	size_t snapshots;          /* number of open Raft snapshots */
+	struct {
+		struct buf conf;
+		struct raft_pos pos;
+	} membership; /* the latest configuration */
 	struct record_settings settings;
 	/* The main record of the past, and what the last commit wrote; all 0: there is none. */
 	struct record_past past, past_committed;
@@ -95,7 +99,6 @@ struct store {
 	struct store_listing *listings; /* a list; NULL: none */
 	struct store_old_key *old;
 	struct store_roster_copy *roster;
-	struct store_membership *membership;
 	struct store_flusher *flusher;
 };
 

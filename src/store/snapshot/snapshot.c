@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
-#include "../records/membership.h"
 #include "../records/state.h"
 #include "chunk.h"
 #include "nameless.h"
@@ -95,7 +94,7 @@ void store_snapshot_make_bare(struct store_snapshot *sn, uint64_t epoch)
 	                                 .parent = FS_ROOT_INO,
 	                                 .content = epoch != 0 ? epoch : FS_ROOT_INO};
 	const struct record_membership members = {
-	        s->membership->pos, {s->membership->conf.data, s->membership->conf.len}};
+	        s->membership.pos, {s->membership.conf.data, s->membership.conf.len}};
 	struct buf value = {0};
 
 	sn->info = (struct store_snapshot_info){s->m.applied, .counts.inodes = 1};

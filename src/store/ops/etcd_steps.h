@@ -1,6 +1,6 @@
-/* The steps of etcd's API that only read. They append to s->out. */
-#ifndef RFS_STORE_OPS_ETCD_RANGE_H
-#define RFS_STORE_OPS_ETCD_RANGE_H
+/* The steps of etcd's API: etcd_range.c, etcd_put.c and etcd_delete.c. They append to s->out. */
+#ifndef RFS_STORE_OPS_ETCD_STEPS_H
+#define RFS_STORE_OPS_ETCD_STEPS_H
 
 #include "../keys/search.h"
 #include "op_fn.h"
@@ -21,6 +21,12 @@ int store_etcd_answer(struct store *s, struct store_request *rq, const struct et
 int store_etcd_range(struct store *s, struct store_request *rq, const struct etcd_step *step);
 /* 1: the comparison holds for all keys in its range; 0: it does not. */
 int store_etcd_compare(struct store *s, struct store_request *rq, const struct etcd_step *step);
+int store_etcd_put(struct store *s, struct store_request *rq, const struct etcd_step *step);
+int store_etcd_delete(struct store *s, struct store_request *rq, const struct etcd_step *step);
+/* Remove the directory `ino` at `path`, if it would have vanished with its last key. The search is
+ * charged to q->budget. -EISDIR: the directory stays. */
+int store_remove_keyless_tree(struct store *s, struct store_search *q, uint64_t ino,
+                              struct fs_str path);
 
 store_op_fn store_op_etcd_lease;
 

@@ -1,9 +1,0 @@
-/* The cluster's protocol version. */
-#ifndef RFS_STORE_MACHINE_VERSION_H
-#define RFS_STORE_MACHINE_VERSION_H
-
-#include "../records/state.h"
-
-store_record_fn store_version_load;
-
-#endif

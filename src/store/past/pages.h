@@ -1,0 +1,23 @@
+/* The operations that work through the history page by page. Each function appends one page of its
+ * result to s->out, with a cursor. It returns 1 for the last page, 0 for an earlier one, or an error. */
+#ifndef RFS_STORE_PAST_PAGES_H
+#define RFS_STORE_PAST_PAGES_H
+
+#include "../records/state.h"
+
+#define PAST_PAGE_BYTES_MAX (256u << 10)
+#define PAST_CURSOR_MAX                                                                            \
+	(UINT64_MAX >> 8) /* a larger point or first number does not fit into a key */
+
+int store_past_changes(struct store *s, const struct fs_op *op); /* FS_OP_PAST_CHANGES */
+int store_past_usage(struct store *s, const struct fs_op *op);   /* FS_OP_PAST_USAGE */
+int store_past_trace(struct store *s, const struct fs_op *op);   /* FS_OP_PAST_TRACE */
+int store_past_forget(struct store *s, const struct fs_op *op);  /* FS_OP_PAST_FORGET */
+/* FS_OP_PAST_FIND with a flag: find when a key has changed between two neighbouring points
+ * (model/exact.h). `before` is the newest point at or before the time, and may be the pending one. */
+int store_past_gap(struct store *s, const struct fs_op *op, const struct record_point *before);
+
+/* Whether op->forget.numbers is a valid list. */
+bool store_numbers_are_valid(const struct fs_op *op);
+
+#endif
