@@ -94,22 +94,6 @@ int store_xattr_find(struct store *s, const struct store_inode *n, struct fs_str
 	return 0;
 }
 
-int store_xattr_list(struct store *s, const struct store_inode *n, struct buf *out)
-{
-	struct record_xattr x;
-	struct engine_bytes v;
-	struct reader r;
-
-	if (store_xattr_get_all(s, n, &v) != 0)
-		return STORE_FAILED;
-	r = reader_of(v.p, v.len);
-	while (record_next_xattr(&r, &x)) {
-		buf_put(out, x.name.p, x.name.len);
-		buf_put_u8(out, 0);
-	}
-	return 0;
-}
-
 int store_xattr_put(struct store *s, struct store_inode *n, const struct record_xattr *x,
                     uint32_t flags)
 {

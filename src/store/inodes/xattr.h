@@ -7,8 +7,6 @@
 /* Find an extended attribute. 1: *value is borrowed until the next record is read. 0: none. */
 int store_xattr_find(struct store *s, const struct store_inode *n, struct fs_str name,
                      struct engine_bytes *value);
-/* Append the names of all extended attributes to `out`, each followed by a NUL. */
-int store_xattr_list(struct store *s, const struct store_inode *n, struct buf *out);
 /* Set an extended attribute. -ENOSPC: the inode has too many, or they are too large together.
  * -EEXIST and -ENODATA: `flags` has FS_F_EXCL or FS_F_MUST_EXIST, and that condition is false. */
 int store_xattr_put(struct store *s, struct store_inode *n, const struct record_xattr *x,

@@ -8,7 +8,6 @@
 #include "op_backup_policy.h"
 #include "op_files.h"
 #include "op_lock.h"
-#include "op_owner.h"
 #include "op_path.h"
 #include "op_write.h"
 #include "op_xattr.h"
@@ -24,8 +23,8 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_SESSION_EXPIRE: return store_op_session_expire(s, op, res);
 	case FS_OP_MKNOD: return store_op_mknod(s, op, res);
 	case FS_OP_LINK: return store_op_link(s, op, res);
-	case FS_OP_UNLINK: return store_op_unlink(s, op, res);
-	case FS_OP_RMDIR: return store_op_rmdir(s, op, res);
+	case FS_OP_UNLINK:
+	case FS_OP_RMDIR: return store_op_remove(s, op, res);
 	case FS_OP_RENAME: return store_op_rename(s, op, res);
 	case FS_OP_SETATTR: return store_op_setattr(s, op, res);
 	case FS_OP_WRITE: return store_op_write(s, op, res);
@@ -49,8 +48,8 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_TRIM: return store_op_trim(s, op, res);
 	case FS_OP_QUOTA_SET: return store_op_quota_set(s, op, res);
 	case FS_OP_ROSTER_SET: return store_op_roster_set(s, op, res);
-	case FS_OP_REMOVE_OWNED: return store_op_remove_owned(s, op, res);
-	case FS_OP_REMOVE_EXPIRED: return store_op_remove_expired(s, op, res);
+	case FS_OP_REMOVE_OWNED:
+	case FS_OP_REMOVE_EXPIRED: return store_op_remove_vanishing(s, op, res);
 	case FS_OP_ETCD_CHANGE: return store_op_etcd_change(s, op, res);
 	case FS_OP_ETCD_COMPACT: return store_compact(s, op->etcd.revision);
 	case FS_OP_ETCD_GRANT: return store_op_etcd_grant(s, op, res);
@@ -81,8 +80,8 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_LOCK_TEST: return store_op_lock_test(s, op, res);
 	case FS_OP_LOCK_AWAIT: return store_op_lock_await(s, op, res);
 	case FS_OP_LOCK_LIST: return store_op_lock_list(s, op, res);
-	case FS_OP_GETXATTR: return store_op_getxattr(s, op, res);
-	case FS_OP_LISTXATTR: return store_op_listxattr(s, op, res);
+	case FS_OP_GETXATTR:
+	case FS_OP_LISTXATTR: return store_op_read_xattrs(s, op, res);
 	case FS_OP_SEEK: return store_op_seek(s, op, res);
 	case FS_OP_QUOTA_LIST: return store_op_quota_list(s, op, res);
 	case FS_OP_ETCD_READ: return store_op_etcd_read(s, op, res);

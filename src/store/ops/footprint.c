@@ -15,7 +15,7 @@
 #include "../names/table_lookup.h"
 #include "../sessions/session.h"
 #include "deploy_check.h"
-#include "op_owner.h"
+#include "op_xattr.h"
 
 /* A change with a larger footprint touches OBJECT_ALL instead. */
 #define ITEMS_MAX 8192u

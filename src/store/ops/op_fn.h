@@ -28,7 +28,7 @@ store_op_fn store_op_quota_set, store_op_quota_list;
 store_op_fn store_op_getattr, store_op_lookup, store_op_readlink, store_op_readdir, store_op_statfs,
         store_op_read, store_op_checksum, store_op_get, store_op_seek, store_op_resolve;
 /* op_remove.c */
-store_op_fn store_op_unlink, store_op_rmdir;
+store_op_fn store_op_remove, store_op_remove_vanishing;
 /* op_rename.c */
 store_op_fn store_op_rename;
 /* op_restore.c */

@@ -201,8 +201,6 @@ static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct
 	           lists = op->kind == FS_OP_LISTXATTR;
 	struct engine_bytes record;
 	struct record_dentry name;
-	struct record_xattr x;
-	struct reader r;
 	int rc;
 
 	if (!lists && is_readable && key_table_has_xattr(op->xattr.name))
@@ -214,20 +212,8 @@ static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct
 		return rc;
 	if (file->n.is_unkept) /* its changes make no points, so the record can be a later one */
 		return RFS_ENOTKEPT;
-	if ((rc = store_past_xattrs(t, file, &record)) != 0)
-		return rc;
-	for (r = reader_of(record.p, record.len); record_next_xattr(&r, &x);) {
-		if (!is_readable && acl_kind_of(x.name) == ACL_NONE)
-			continue;
-		if (lists) {
-			buf_put(&t->s->out, x.name.p, x.name.len);
-			buf_put_u8(&t->s->out, 0);
-		} else if (fs_str_cmp(x.name, op->xattr.name) == 0) {
-			buf_put(&t->s->out, x.value, x.value_len);
-			return 0;
-		}
-	}
-	return lists ? 0 : -ENODATA;
+	rc = store_past_xattrs(t, file, &record);
+	return rc != 0 ? rc : store_get_stored_xattrs(t->s, op, record, is_readable);
 }
 
 static int read_found(struct past_tree *t, const struct fs_op *op, const struct past_inode *file,

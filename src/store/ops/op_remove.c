@@ -1,4 +1,4 @@
-/* UNLINK and RMDIR. */
+/* UNLINK and RMDIR; and REMOVE_OWNED and REMOVE_EXPIRED, for files that vanish (inodes/owner.h). */
 #include "op_fn.h"
 
 #include <errno.h>
@@ -6,12 +6,15 @@
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
 #include "../keys/naming.h"
+#include "../keys/removal.h"
 #include "../keys/spelling.h"
 #include "../lifetime/load.h"
+#include "../records/steady.h"
 #include "zone_move.h"
 
-static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, struct fs_result *res)
+int store_op_remove(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
+	const bool is_dir = op->kind == FS_OP_RMDIR;
 	struct store_inode dir, n;
 	struct store_slot slot;
 	struct store_name name;
@@ -40,12 +43,17 @@ static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, st
 	return is_dir ? 0 : store_result_attr(res, &n);
 }
 
-int store_op_unlink(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_remove_vanishing(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	return remove_entry(s, op, false, res);
-}
+	struct store_inode n;
 
-int store_op_rmdir(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	return remove_entry(s, op, true, res);
+	(void)res;
+	if (store_inode_load(s, op->ino, -ENOENT, &n) != 0)
+		return -ENOENT;
+	if (op->kind == FS_OP_REMOVE_OWNED
+	            ? n.attr.owner == 0 || n.attr.owner != s->session
+	            : n.expires_ns == 0 || n.expires_ns > (uint64_t)store_timer_ns(s))
+		return -ENOENT;
+	store_remove_file(s, &n);
+	return 0;
 }
