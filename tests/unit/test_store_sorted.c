@@ -334,8 +334,8 @@ END_TEST
 
 START_TEST(test_the_check_finds_a_trie_that_differs_from_its_directory)
 {
-	const struct trie_entry other = {FS_STR("long name 00001//x"), 9, 1, S_IFREG >> 12,
-	                                 ETCD_BARE};
+	const struct record_dentry other = {9, S_IFREG >> 12, FS_STR("long name 00001//x"), 1,
+	                                    .spelling = ETCD_BARE};
 	struct record_key link;
 
 	open_as_admin();

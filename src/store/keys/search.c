@@ -68,30 +68,6 @@ static bool add_key(struct store_search *q, const struct etcd_range *range, stru
 	return true;
 }
 
-static int add_entry(struct store_search *q, const struct etcd_range *range,
-                     const struct store_found *dir, const struct record_dentry *d)
-{
-	char text[FS_PATH_BYTES_MAX + FS_NAME_BYTES_MAX + 2];
-	uint32_t prefix_len = dir->path_len > 0 ? dir->path_len + 1 : 0,
-	         type = (uint32_t)d->type << 12;
-	const struct store_found f = {d->ino, d->since > dir->since ? d->since : dir->since,
-	                              .spelling = d->spelling};
-	const struct fs_str path = {text, prefix_len + d->name.len};
-
-	memcpy(text, store_found_path(q, dir).p, prefix_len);
-	memcpy(text + prefix_len, d->name.p, d->name.len);
-	text[path.len] = '/';
-	if (access_level_of_path(q->view, path) < ACCESS_PASS ||
-	    key_table_is_name(dir->ino, d->name))
-		return store_search_spend(q, 1);
-	if (path.len < FS_PATH_BYTES_MAX && S_ISDIR(type) &&
-	    etcd_range_overlaps(range, (struct fs_str){text, path.len + 1}))
-		add_found(q, &q->dirs, f, path);
-	else if (path.len > FS_PATH_BYTES_MAX || !S_ISREG(type) || !add_key(q, range, f, path))
-		q->has_others = true;
-	return store_search_spend(q, 1 + path.len / PATH_BYTES_PER_COST);
-}
-
 /* The search in one directory, or in the table of keys. */
 struct dir_search {
 	struct store_search *q;
@@ -100,30 +76,44 @@ struct dir_search {
 	uint64_t names; /* read from its trie */
 };
 
-static int list_all_names(struct store *s, const struct dir_search *ds)
+static int add_entry(struct store *s, const struct record_dentry *d, void *dir_search)
 {
-	struct record_dentry d;
-	struct store_walk w;
-	int rc = 0;
+	const struct dir_search *ds = dir_search;
+	const struct store_found *dir = &ds->dir;
+	struct store_search *q = ds->q;
+	char text[FS_PATH_BYTES_MAX + FS_NAME_BYTES_MAX + 2];
+	uint32_t prefix_len = dir->path_len > 0 ? dir->path_len + 1 : 0,
+	         type = (uint32_t)d->type << 12;
+	const struct store_found f = {d->ino, d->since > dir->since ? d->since : dir->since,
+	                              .spelling = d->spelling};
+	const struct fs_str path = {text, prefix_len + d->name.len};
 
-	store_walk_range(s, &w, RECORD_DENTRY, ds->dir.ino, 0);
-	while (rc == 0 && (rc = store_dir_next(s, &w, &d)) > 0)
-		rc = add_entry(ds->q, ds->range, &ds->dir, &d);
-	store_walk_close(&w);
-	return rc;
+	(void)s;
+	memcpy(text, store_found_path(q, dir).p, prefix_len);
+	memcpy(text + prefix_len, d->name.p, d->name.len);
+	text[path.len] = '/';
+	if (access_level_of_path(q->view, path) < ACCESS_PASS ||
+	    key_table_is_name(dir->ino, d->name))
+		return store_search_spend(q, 1);
+	if (path.len < FS_PATH_BYTES_MAX && S_ISDIR(type) &&
+	    etcd_range_overlaps(ds->range, (struct fs_str){text, path.len + 1}))
+		add_found(q, &q->dirs, f, path);
+	else if (path.len > FS_PATH_BYTES_MAX || !S_ISREG(type) || !add_key(q, ds->range, f, path))
+		q->has_others = true;
+	return store_search_spend(q, 1 + path.len / PATH_BYTES_PER_COST);
 }
 
-static int add_sorted_entry(struct store *s, const struct trie_entry *e, void *dir_search)
+static int add_sorted_entry(struct store *s, const struct record_dentry *e, void *dir_search)
 {
 	struct dir_search *ds = dir_search;
-	struct record_dentry d = {e->ino, e->type, e->text, e->since, .spelling = e->spelling};
+	struct record_dentry d = *e;
 
 	d.name.len -= S_ISDIR((uint32_t)e->type << 12); /* the slash */
 	if (d.name.len > FS_NAME_BYTES_MAX)
 		return store_fail(s, RFS_ECORRUPT, "a sorted name in directory %llu is too long",
 		                  (unsigned long long)ds->dir.ino);
 	ds->names++;
-	return add_entry(ds->q, ds->range, &ds->dir, &d);
+	return add_entry(s, &d, ds);
 }
 
 /* Whether the bound of a range is a key below the directory `dir`. *rest is what follows its path. */
@@ -174,36 +164,29 @@ static int search_names(struct store *s, struct dir_search *ds)
 	int rc;
 
 	if (span.from.len == 0 && span.is_endless)
-		return list_all_names(s, ds);
+		return store_dir_each(s, ds->dir.ino, add_entry, ds);
 	if (store_inode_load(s, ds->dir.ino, STORE_FAILED, &dir) != 0)
 		return STORE_FAILED;
 	if (dir.entries < s->limits.sort_from)
-		return list_all_names(s, ds);
+		return store_dir_each(s, ds->dir.ino, add_entry, ds);
 	if (!store_sorted_is_ready(s, ds->dir.ino))
-		return (rc = meet_unsorted(s, q, &dir)) != 0 ? rc : list_all_names(s, ds);
+		return (rc = meet_unsorted(s, q, &dir)) != 0
+		               ? rc
+		               : store_dir_each(s, ds->dir.ino, add_entry, ds);
 	rc = store_trie_each(s, ds->dir.ino, span, add_sorted_entry, ds);
 	q->has_others |= ds->names < dir.entries;
 	return rc;
 }
 
-static int list_dir(struct store *s, struct store_search *q, const struct etcd_range *range,
-                    struct store_found dir)
-{
-	const size_t paths_before = q->paths.len;
-	int rc = store_search_spend(q, COST_OF_DIR);
-
-	if (rc == 0)
-		rc = search_names(s, &(struct dir_search){q, range, .dir = dir});
-	s->path_bytes += q->paths.len - paths_before;
-	return rc;
-}
-
 static int list_found_dirs(struct store *s, struct store_search *q, const struct etcd_range *range)
 {
+	const size_t paths_before = q->paths.len;
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < q->dirs.n; i++)
-		rc = list_dir(s, q, range, q->dirs.at[i]);
+		if ((rc = store_search_spend(q, COST_OF_DIR)) == 0)
+			rc = search_names(s, &(struct dir_search){q, range, .dir = q->dirs.at[i]});
+	s->path_bytes += q->paths.len - paths_before;
 	return rc;
 }
 

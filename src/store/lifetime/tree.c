@@ -127,14 +127,11 @@ static void set_aside(struct store *s, struct store_inode *n, uint64_t job)
 /* The job that has removed a directory in STORE_ASIDE; 0: not known. */
 static uint64_t find_remover(struct store *s, uint64_t ino)
 {
-	const struct record_key k = record_key(RECORD_DENTRY, STORE_ASIDE, ino);
 	char name[JOB_DIGITS + 1] = "";
 	struct record_dentry d;
-	struct engine_bytes v;
 
 	if (store_keeps_past(s) && store_has(s, FEATURE_SOURCES) &&
-	    store_state_get(s, &k, &v) > 0 && record_get_dentry(v, &d) == NULL &&
-	    d.name.len == JOB_DIGITS)
+	    store_dir_get(s, STORE_ASIDE, ino, &d) > 0 && d.name.len == JOB_DIGITS)
 		memcpy(name, d.name.p, JOB_DIGITS);
 	return strtoull(name, NULL, 16);
 }

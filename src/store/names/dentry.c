@@ -38,6 +38,19 @@ int store_dir_next(struct store *s, struct store_walk *w, struct record_dentry *
 	return rc;
 }
 
+int store_dir_each(struct store *s, uint64_t dir, store_dentry_fn *each, void *ctx)
+{
+	struct record_dentry d;
+	struct store_walk w;
+	int rc = 0;
+
+	store_walk_range(s, &w, RECORD_DENTRY, dir, 0);
+	while (rc == 0 && (rc = store_dir_next(s, &w, &d)) > 0)
+		rc = each(s, &d, ctx);
+	store_walk_close(&w);
+	return rc;
+}
+
 int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot)
 {
 	uint64_t cookie = store_dir_cookie(s, name), end = cookie + STORE_DENTRY_ORDINALS;

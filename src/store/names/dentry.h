@@ -56,6 +56,9 @@ int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct s
 int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d);
 /* Like store_walk_next(), for a walk over D records. It decodes them, and skips placeholders. */
 int store_dir_next(struct store *s, struct store_walk *w, struct record_dentry *d);
+/* Call `each` for the names of a directory, until it returns an error. Returns that error, or 0. */
+typedef int store_dentry_fn(struct store *s, const struct record_dentry *d, void *ctx);
+int store_dir_each(struct store *s, uint64_t dir, store_dentry_fn *each, void *ctx);
 /* Read a name that an inode refers to. Returns false if it is missing; then the store has failed. */
 bool store_name_load(struct store *s, struct record_name r, struct store_name_copy *copy);
 /* The lowest cookie that a name with the same hash as `name` can have. */

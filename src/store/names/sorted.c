@@ -86,27 +86,22 @@ void store_sorted_forget(struct store *s, uint64_t dir)
 
 /* Make the entry for the value of a D record. Its string is in `text`. false: it has no name. */
 static bool make_entry(struct store *s, struct engine_bytes value, struct buf *text,
-                       struct trie_entry *e)
+                       struct record_dentry *e)
 {
-	struct record_dentry d;
-	const char *bad = record_get_dentry(value, &d);
+	const char *bad = record_get_dentry(value, e);
 
 	if (bad != NULL)
 		store_fail(s, RFS_ECORRUPT, "a name in a sorted directory: %s", bad);
-	if (bad != NULL || d.ino == 0)
+	if (bad != NULL || e->ino == 0)
 		return false;
 	buf_clear(text);
-	if (d.in_table)
-		record_put_table_key(text, &d);
+	if (e->in_table)
+		record_put_table_key(text, e);
 	else
-		buf_put(text, d.name.p, d.name.len);
-	if (S_ISDIR((uint32_t)d.type << 12))
+		buf_put(text, e->name.p, e->name.len);
+	if (S_ISDIR((uint32_t)e->type << 12))
 		buf_put_u8(text, '/');
-	*e = (struct trie_entry){{(const char *)text->data, (uint32_t)text->len},
-	                         d.ino,
-	                         d.since,
-	                         d.type,
-	                         d.spelling};
+	e->name = (struct fs_str){(const char *)text->data, (uint32_t)text->len};
 	return true;
 }
 
@@ -114,14 +109,14 @@ void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct 
 {
 	struct engine_bytes old;
 	struct buf text = {0};
-	struct trie_entry e;
+	struct record_dentry e;
 	struct record_key k;
 
 	if (cookie >= load_progress(s, dir))
 		return;
 	k = record_key(RECORD_DENTRY, dir, cookie);
 	if (store_state_get(s, &k, &old) == 1 && make_entry(s, old, &text, &e))
-		store_trie_remove(s, dir, e.text);
+		store_trie_remove(s, dir, e.name);
 	if (value.len > 0 && make_entry(s, value, &text, &e))
 		store_trie_add(s, dir, &e);
 	buf_free(&text);
@@ -131,7 +126,7 @@ void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct 
 static uint64_t sort_names(struct store *s, uint64_t dir, uint64_t progress)
 {
 	struct buf text = {0};
-	struct trie_entry e;
+	struct record_dentry e;
 	struct store_walk w;
 	int rc;
 
@@ -175,7 +170,7 @@ bool store_has_to_sort(const struct store *s)
 const char *store_sorted_check_name(struct store *s, const struct store_walk *w, uint64_t *balance)
 {
 	struct buf text = {0};
-	struct trie_entry e;
+	struct record_dentry e;
 	bool is_missing = false;
 
 	if (w->key.second < load_progress(s, w->key.first) && make_entry(s, w->value, &text, &e)) {

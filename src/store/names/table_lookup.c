@@ -32,38 +32,23 @@ bool store_table_has(struct store *s, struct fs_str path, enum etcd_spelling spe
 	       (store_table_has(s, path, ETCD_BARE) || store_table_has(s, path, ETCD_SLASH));
 }
 
-static int list_table(struct store *s, uint64_t table, store_table_fn *each, void *ctx)
-{
-	struct record_dentry d;
-	struct store_walk w;
-	int rc = 0;
-
-	store_walk_range(s, &w, RECORD_DENTRY, table, 0);
-	while (rc == 0 && (rc = store_dir_next(s, &w, &d)) > 0)
-		rc = each(s, &d, ctx);
-	store_walk_close(&w);
-	return rc;
-}
-
 struct table_walk {
-	store_table_fn *each;
+	store_dentry_fn *each;
 	void *ctx;
 };
 
-static int visit_sorted_key(struct store *s, const struct trie_entry *e, void *table_walk)
+static int visit_sorted_key(struct store *s, const struct record_dentry *e, void *table_walk)
 {
 	const struct table_walk *t = table_walk;
-	const struct record_dentry d = {e->ino,
-	                                e->type,
-	                                .since = e->since,
-	                                .spelling = e->spelling,
-	                                .in_table = true,
-	                                .key = etcd_path_of(e->text)};
+	struct record_dentry d = *e;
 
+	d.in_table = true;
+	d.key = etcd_path_of(e->name);
+	d.name.len = 0;
 	return t->each(s, &d, t->ctx);
 }
 
-int store_table_each(struct store *s, struct trie_span span, store_table_fn *each, void *ctx)
+int store_table_each(struct store *s, struct trie_span span, store_dentry_fn *each, void *ctx)
 {
 	const uint64_t table = store_paths_table(s);
 
@@ -71,11 +56,11 @@ int store_table_each(struct store *s, struct trie_span span, store_table_fn *eac
 		return store_status(s);
 	return store_sorted_is_ready(s, table) ? store_trie_each(s, table, span, visit_sorted_key,
 	                                                         &(struct table_walk){each, ctx})
-	                                       : list_table(s, table, each, ctx);
+	                                       : store_dir_each(s, table, each, ctx);
 }
 
 /* The keys below "a" are those from "/a/" up to "/a0", and those from "a/" up to "a0". */
-int store_table_each_below(struct store *s, struct fs_str dir, store_table_fn *each, void *ctx)
+int store_table_each_below(struct store *s, struct fs_str dir, store_dentry_fn *each, void *ctx)
 {
 	char from[FS_PATH_BYTES_MAX + 2] = "/", to[FS_PATH_BYTES_MAX + 2] = "/";
 	int rc = 0;

@@ -16,9 +16,8 @@ bool store_table_has(struct store *s, struct fs_str path, enum etcd_spelling spe
 /* Call `each` for the keys of the table that are in a span, or below the path `dir` ("": all), until it
  * returns an error. Returns that error, or 0. d->name may be empty. While the table is not sorted
  * (sorted.h), `each` also gets all other keys. */
-typedef int store_table_fn(struct store *s, const struct record_dentry *d, void *ctx);
-int store_table_each(struct store *s, struct trie_span span, store_table_fn *each, void *ctx);
-int store_table_each_below(struct store *s, struct fs_str dir, store_table_fn *each, void *ctx);
+int store_table_each(struct store *s, struct trie_span span, store_dentry_fn *each, void *ctx);
+int store_table_each_below(struct store *s, struct fs_str dir, store_dentry_fn *each, void *ctx);
 /* Whether the path of a key begins with the path `dir` and a slash. *rest is what follows. */
 bool store_key_is_below(struct fs_str path, struct fs_str dir, struct fs_str *rest);
 

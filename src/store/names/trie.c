@@ -15,7 +15,7 @@
 #define TEXT_BYTES_MAX ETCD_REQUEST_BYTES_MAX
 
 struct item {
-	struct trie_entry entry; /* `text` begins with the record's digit; type 0: a link */
+	struct record_dentry entry; /* `name` begins with the record's digit; type 0: a link */
 	/* Links: the lower node, its number of records, and the XOR of their digits. If one record is
 	 * left, that is its digit. */
 	uint64_t node, count, digits;
@@ -46,7 +46,7 @@ static bool is_link(const struct item *it)
 static const char *decode_item(struct engine_bytes v, uint64_t digit, struct item *it)
 {
 	struct reader r = reader_of(v.p, v.len);
-	struct trie_entry *e = &it->entry;
+	struct record_dentry *e = &it->entry;
 
 	*it = (struct item){.entry.type = reader_u8(&r)};
 	if (is_link(it)) {
@@ -60,10 +60,10 @@ static const char *decode_item(struct engine_bytes v, uint64_t digit, struct ite
 	}
 	if (r.bad)
 		return "too short";
-	e->text = (struct fs_str){(const char *)r.p, (uint32_t)reader_left(&r)};
-	if (digit_of(e->text) != digit || e->spelling > ETCD_NO_KEY)
+	e->name = (struct fs_str){(const char *)r.p, (uint32_t)reader_left(&r)};
+	if (digit_of(e->name) != digit || e->spelling > ETCD_NO_KEY)
 		return "the text or the spelling of a sorted name is wrong";
-	return is_link(it) && (e->text.len == 0 || e->text.len % DIGIT_BYTES != 0)
+	return is_link(it) && (e->name.len == 0 || e->name.len % DIGIT_BYTES != 0)
 	               ? "a link to sorted names is impossible"
 	               : NULL;
 }
@@ -88,7 +88,7 @@ static bool load_item(struct store *s, uint64_t node, uint64_t digit, struct buf
 
 static void save_item(struct store *s, uint64_t node, const struct item *it)
 {
-	const struct record_key k = record_key(RECORD_SORTED, node, digit_of(it->entry.text));
+	const struct record_key k = record_key(RECORD_SORTED, node, digit_of(it->entry.name));
 	struct buf b = {0};
 
 	buf_put_u8(&b, it->entry.type);
@@ -98,7 +98,7 @@ static void save_item(struct store *s, uint64_t node, const struct item *it)
 		buf_put_u64(&b, it->digits);
 	else
 		buf_put_u8(&b, (uint8_t)it->entry.spelling);
-	buf_put(&b, it->entry.text.p, it->entry.text.len);
+	buf_put(&b, it->entry.name.p, it->entry.name.len);
 	store_state_put(s, &k, b.data, b.len);
 	buf_free(&b);
 }
@@ -145,7 +145,7 @@ static uint32_t count_common_bytes(struct fs_str a, struct fs_str b)
 
 static struct place follow_link(struct place p, const struct item *link)
 {
-	return (struct place){link->node, skip_bytes(p.rest, link->entry.text.len), p.node,
+	return (struct place){link->node, skip_bytes(p.rest, link->entry.name.len), p.node,
 	                      digit_of(p.rest)};
 }
 
@@ -153,9 +153,9 @@ static struct place follow_link(struct place p, const struct item *link)
 static bool descend(struct store *s, struct descent *d)
 {
 	while ((d->is_taken = load_item(s, d->at.node, digit_of(d->at.rest), &d->copy, &d->item))) {
-		const uint32_t len = d->item.entry.text.len;
+		const uint32_t len = d->item.entry.name.len;
 
-		if (count_common_bytes(d->item.entry.text, d->at.rest) < len)
+		if (count_common_bytes(d->item.entry.name, d->at.rest) < len)
 			return false;
 		if (!is_link(&d->item))
 			return len == d->at.rest.len;
@@ -182,11 +182,11 @@ static bool update_link(struct store *s, struct descent *d, struct place p, bool
 static void split_item(struct store *s, struct descent *d)
 {
 	const uint32_t len =
-	        count_common_bytes(d->item.entry.text, d->at.rest) / DIGIT_BYTES * DIGIT_BYTES;
-	struct item link = {{.text = {d->at.rest.p, len}}, s->m.next_ino++, .count = 1};
+	        count_common_bytes(d->item.entry.name, d->at.rest) / DIGIT_BYTES * DIGIT_BYTES;
+	struct item link = {{.name = {d->at.rest.p, len}}, s->m.next_ino++, .count = 1};
 
-	d->item.entry.text = skip_bytes(d->item.entry.text, len);
-	link.digits = digit_of(d->item.entry.text);
+	d->item.entry.name = skip_bytes(d->item.entry.name, len);
+	link.digits = digit_of(d->item.entry.name);
 	save_item(s, d->at.node, &link);
 	save_item(s, link.node, &d->item);
 }
@@ -197,9 +197,9 @@ static void fail_trie(struct store *s, uint64_t root)
 	           (unsigned long long)root);
 }
 
-void store_trie_add(struct store *s, uint64_t root, const struct trie_entry *e)
+void store_trie_add(struct store *s, uint64_t root, const struct record_dentry *e)
 {
-	struct descent d = begin_descent(root, e->text);
+	struct descent d = begin_descent(root, e->name);
 	struct item added = {0};
 
 	while (is_link(&added) && store_status(s) == 0) {
@@ -212,7 +212,7 @@ void store_trie_add(struct store *s, uint64_t root, const struct trie_entry *e)
 				added = (struct item){.node = s->m.next_ino++};
 			else
 				added = (struct item){.entry = *e};
-			added.entry.text =
+			added.entry.name =
 			        (struct fs_str){d.at.rest.p, MIN(d.at.rest.len, ITEM_BYTES_MAX)};
 			save_item(s, d.at.node, &added);
 			(void)update_link(s, &d, d.at, true);
@@ -225,15 +225,15 @@ void store_trie_add(struct store *s, uint64_t root, const struct trie_entry *e)
 static void dissolve_node(struct store *s, struct place p, const struct item *link)
 {
 	char text[ITEM_BYTES_MAX];
-	const uint32_t len = link->entry.text.len;
+	const uint32_t len = link->entry.name.len;
 	struct buf copy = {0};
 	struct item only;
 
 	if (load_item(s, p.node, link->digits, &copy, &only) &&
-	    len + only.entry.text.len <= sizeof(text)) {
-		memcpy(text, link->entry.text.p, len);
-		memcpy(text + len, only.entry.text.p, only.entry.text.len);
-		only.entry.text = (struct fs_str){text, len + only.entry.text.len};
+	    len + only.entry.name.len <= sizeof(text)) {
+		memcpy(text, link->entry.name.p, len);
+		memcpy(text + len, only.entry.name.p, only.entry.name.len);
+		only.entry.name = (struct fs_str){text, len + only.entry.name.len};
 		delete_item(s, p.node, link->digits);
 		save_item(s, p.above, &only);
 	}
@@ -258,10 +258,10 @@ void store_trie_remove(struct store *s, uint64_t root, struct fs_str text)
 	buf_free(&d.copy);
 }
 
-bool store_trie_has(struct store *s, uint64_t root, const struct trie_entry *e)
+bool store_trie_has(struct store *s, uint64_t root, const struct record_dentry *e)
 {
-	struct descent d = begin_descent(root, e->text);
-	const struct trie_entry *found = &d.item.entry;
+	struct descent d = begin_descent(root, e->name);
+	const struct record_dentry *found = &d.item.entry;
 	const bool has = descend(s, &d) && found->ino == e->ino && found->since == e->since &&
 	                 found->type == e->type && found->spelling == e->spelling;
 
@@ -280,7 +280,7 @@ struct pending {
 
 struct trie_walk {
 	struct trie_span span;
-	store_trie_fn *each;
+	store_dentry_fn *each;
 	void *ctx;
 	struct buf text;  /* of the current record, from the root on */
 	struct buf stack; /* for each pending node: the text of its link, then a struct pending */
@@ -304,13 +304,13 @@ static int visit_record(struct store *s, struct trie_walk *t, const struct store
 	if (bad != NULL || len > TEXT_BYTES_MAX)
 		return store_fail_record(s, w->key_bytes,
 		                         bad != NULL ? bad : "links form a circle");
-	own = it.entry.text;
-	it.entry.text = extend_text(t, len, own);
-	if (!t->span.is_endless && fs_str_cmp(it.entry.text, t->span.to) >= 0)
+	own = it.entry.name;
+	it.entry.name = extend_text(t, len, own);
+	if (!t->span.is_endless && fs_str_cmp(it.entry.name, t->span.to) >= 0)
 		return 1;
 	if (is_link(&it))
-		from.len = MIN(from.len, it.entry.text.len);
-	if (fs_str_cmp(it.entry.text, from) < 0)
+		from.len = MIN(from.len, it.entry.name.len);
+	if (fs_str_cmp(it.entry.name, from) < 0)
 		return 0;
 	if (!is_link(&it))
 		return t->each(s, &it.entry, t->ctx);
@@ -334,7 +334,7 @@ static int visit_node(struct store *s, struct trie_walk *t, uint64_t node, struc
 }
 
 /* The last pending node is next, so t->text still begins with the links above it. */
-int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store_trie_fn *each,
+int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store_dentry_fn *each,
                     void *ctx)
 {
 	struct trie_walk t = {span, each, .ctx = ctx};

@@ -1,17 +1,12 @@
 /* Sorted sets of byte strings of any length, in J records. A *trie* has the number of its root, which
- * the caller chooses among the inode numbers. An empty trie has no records. */
+ * the caller chooses among the inode numbers. An empty trie has no records.
+ *
+ * An entry is a struct record_dentry whose `name` is the string. The trie keeps its ino, type, since
+ * and spelling. The type must not be 0. */
 #ifndef RFS_STORE_NAMES_TRIE_H
 #define RFS_STORE_NAMES_TRIE_H
 
-#include "../records/state.h"
-
-/* A string of a trie, with a copy of the facts in its D record. */
-struct trie_entry {
-	struct fs_str text;
-	uint64_t ino, since;
-	uint8_t type; /* not 0 */
-	enum etcd_spelling spelling;
-};
+#include "dentry.h"
 
 /* The strings from `from` up to, but not including, `to`. */
 struct trie_span {
@@ -21,15 +16,14 @@ struct trie_span {
 
 /* The store fails if the trie already has the new string, or lacks the one to remove. The strings
  * must not point into records. These calls do not use s->rec. */
-void store_trie_add(struct store *s, uint64_t root, const struct trie_entry *e);
+void store_trie_add(struct store *s, uint64_t root, const struct record_dentry *e);
 void store_trie_remove(struct store *s, uint64_t root, struct fs_str text);
 bool store_trie_has(struct store *s, uint64_t root,
-                    const struct trie_entry *e); /* with these facts */
+                    const struct record_dentry *e); /* with these facts */
 
 /* Call `each` for the strings in a span, in any order, until it returns an error. Returns that error,
  * or 0. `each` must not change the trie. */
-typedef int store_trie_fn(struct store *s, const struct trie_entry *e, void *ctx);
-int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store_trie_fn *each,
+int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store_dentry_fn *each,
                     void *ctx);
 
 /* Returns NULL, or what is wrong with a record of a trie. *is_entry: the record is a string. */

@@ -89,8 +89,7 @@ static int put_entry(struct store *s, const struct fs_op *op, struct fs_dirent e
 static bool is_listed(const struct store *s, const struct fs_op *op, const struct record_dentry *d)
 {
 	return d->in_table ? access_level_of_key(s->view, d->key) >= ACCESS_READ
-	                   : d->ino != 0 && ((op->flags & FS_F_EACH) != 0 ||
-	                                     !key_table_is_name(op->ino, d->name));
+	                   : (op->flags & FS_F_EACH) != 0 || !key_table_is_name(op->ino, d->name);
 }
 
 static int list_all_names(struct store *s, const struct fs_op *op)
@@ -100,17 +99,11 @@ static int list_all_names(struct store *s, const struct fs_op *op)
 	int rc = 0;
 
 	store_walk_range(s, &w, RECORD_DENTRY, op->ino, op->list.after + 1);
-	while (rc == 0 && store_walk_next(s, &w) > 0) {
-		const char *bad = record_get_dentry(w.value, &d);
+	while (rc == 0 && store_dir_next(s, &w, &d) > 0) {
+		const struct fs_attr attr = {.ino = d.ino, .mode = (uint32_t)d.type << 12};
 
-		if (bad != NULL)
-			rc = store_fail_record(s, w.key_bytes, bad);
-		else if (is_listed(s, op, &d))
-			rc = put_entry(
-			        s, op,
-			        (struct fs_dirent){w.key.second,
-			                           {.ino = d.ino, .mode = (uint32_t)d.type << 12},
-			                           d.name});
+		if (is_listed(s, op, &d))
+			rc = put_entry(s, op, (struct fs_dirent){w.key.second, attr, d.name});
 	}
 	store_walk_close(&w);
 	return rc != 0 ? rc : store_status(s);

@@ -52,26 +52,15 @@ int store_subtree_load(struct store *s, const struct store_subtree *all, size_t 
 	return store_inode_load(s, all->at[i].ino, STORE_FAILED, n);
 }
 
-static bool is_zone_top(const struct store *s, uint64_t ino)
+static int add_name(struct store *s, const struct record_dentry *d, void *subtree)
 {
-	const struct access_dir *dir = access_find_ino(store_access_table(s), ino);
+	struct store_subtree *all = subtree;
+	const struct access_dir *top =
+	        all->within_zone ? access_find_ino(store_access_table(s), d->ino) : NULL;
 
-	return dir != NULL && dir->zone != 0;
-}
-
-static int add_names(struct store *s, struct store_subtree *all, uint64_t dir)
-{
-	struct record_dentry d;
-	struct store_walk w;
-	int rc = 0;
-
-	store_walk_range(s, &w, RECORD_DENTRY, dir, 0);
-	while (rc == 0 && (rc = store_dir_next(s, &w, &d)) > 0)
-		rc = all->within_zone && is_zone_top(s, d.ino)
-		             ? 0
-		             : add_member(all, d.ino, S_ISDIR((uint32_t)d.type << 12));
-	store_walk_close(&w);
-	return rc;
+	if (top != NULL && top->zone != 0)
+		return 0;
+	return add_member(all, d->ino, S_ISDIR((uint32_t)d->type << 12));
 }
 
 struct table_members {
@@ -135,7 +124,7 @@ int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all)
 
 	all->by_ino = mem_calloc(1u << MEMBER_SLOT_BITS, sizeof(*all->by_ino));
 	rc = add_member(all, top, true);
-	/* add_names() appends the inodes that it finds, so this loop reaches them too */
+	/* add_name() appends the inodes that it finds, so this loop reaches them too */
 	for (size_t i = 0; i < all->n && rc == 0; i++) {
 		if (!all->at[i].is_dir)
 			continue;
@@ -145,7 +134,7 @@ int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all)
 		if (dirs > STORE_QUOTA_TAGGED_MAX)
 			return -E2BIG;
 		if (dir.entries > 0)
-			rc = add_names(s, all, dir.attr.ino);
+			rc = store_dir_each(s, dir.attr.ino, add_name, all);
 	}
 	if (rc == 0)
 		rc = add_table_keys(s, top, all);
