@@ -8,7 +8,7 @@
  * The engine writes everything that a batch of commands changed, and the applied position, in one
  * atomic step.
  *
- * Other layers use this header, access.h, past.h, scrub.h, check.h, footprint.h, history.h, find_path.h and
+ * Other layers use this header, access.h, past.h, scrub.h, check.h, footprint.h, history.h and
  * snapshot.h. The folders implement them. Each folder builds only on those before it in this list, and no files
  * call each other in a circle:
  *
@@ -212,6 +212,10 @@ struct store_roster store_get_roster(const struct store *s);
 
 /* The name of the author with this number; "": not known. Borrowed until store_close(). */
 struct fs_str store_author_name(const struct store *s, uint64_t number);
+
+/* For messages: append the path of the inode's oldest name to `out`; for the root, nothing. Returns false
+ * if the inode does not exist, has no name, or has a path that is too long. Checks no rights. */
+bool store_find_path(struct store *s, uint64_t ino, struct buf *out);
 
 /* The quota of the whole cluster; 0: no limit. */
 uint64_t store_quota_bytes_max(const struct store *s);

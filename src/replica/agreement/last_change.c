@@ -5,7 +5,6 @@
 #include <string.h>
 #include "../../model/etcd.h"
 #include "../../model/txn.h"
-#include "../../store/find_path.h"
 
 /* The search blocks the event loop, so it is limited. */
 #define SEARCH_ENTRIES_MAX 10000u

@@ -204,3 +204,12 @@ int store_result_attr(struct fs_result *res, const struct store_inode *n)
 	res->attr = n->attr;
 	return 0;
 }
+
+int store_check_version(const struct fs_op *op, const struct store_inode *n, struct fs_result *res)
+{
+	if ((op->flags & FS_F_IF_VERSION) == 0 || op->version == (n != NULL ? n->attr.version : 0))
+		return 0;
+	if (n != NULL)
+		store_result_attr(res, n);
+	return RFS_EPRECONDITION;
+}

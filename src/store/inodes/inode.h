@@ -28,5 +28,8 @@ void store_inode_note_removal(struct store *s, const struct store_inode *n);
 int store_check_regular(const struct store_inode *n);
 /* Copy the attributes of the inode `n` to the result of an operation. Returns 0. */
 int store_result_attr(struct fs_result *res, const struct store_inode *n);
+/* With FS_F_IF_VERSION: if `n` (NULL: no file) does not have the expected version, return
+ * RFS_EPRECONDITION and its attributes. */
+int store_check_version(const struct fs_op *op, const struct store_inode *n, struct fs_result *res);
 
 #endif

@@ -146,6 +146,17 @@ enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t
 
 /* ---- names ---- */
 
+uint64_t store_zone_of_key(const struct store *s, struct fs_str path)
+{
+	bool is_exact;
+	const struct access_dir *dir =
+	        access_find_path(s->zones->table, etcd_directory_of(path), &is_exact);
+
+	while (dir->zone == 0 && dir->parent != NULL)
+		dir = dir->parent;
+	return dir->zone;
+}
+
 void store_zone_note_nameless(const struct store *s, struct store_inode *n)
 {
 	n->last_zone = s->zones->table->last_zone;

@@ -30,6 +30,8 @@ struct access_inode store_access_inode(const struct store_inode *n);
  * 0: none. */
 enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t *last_point);
 
+uint64_t store_zone_of_key(const struct store *s,
+                           struct fs_str path); /* of the directory above it */
 /* Call this when `n` has lost its last name, or is created without one. */
 void store_zone_note_nameless(const struct store *s, struct store_inode *n);
 /* Whether `n` may lose its name. -EBUSY: it is the top of a zone, or above one. Otherwise a writer of

@@ -11,6 +11,7 @@
 #include "../../base/mem.h"
 #include "../../base/sparse.h"
 #include "../access.h"
+#include "../inodes/zones.h"
 
 /* The limits until store_history_enlarge(). */
 #define SMALL_EVENTS_MAX 40000u
@@ -481,19 +482,10 @@ static bool get_event(struct reader *r, struct history_event *e)
 static void get_zones(const struct store *s, struct history_event *e)
 {
 	struct reader r = reader_of(e->prev.path.p, e->prev.path.len);
-	const struct access_dir *dir;
-	bool is_exact;
+	const bool has_zones = fs_str_cmp(e->prev.path, e->key.path) != 0;
 
-	if (fs_str_cmp(e->prev.path, e->key.path) != 0) {
-		e->zone = reader_u64(&r);
-		e->last_zone = reader_u64(&r);
-		return;
-	}
-	dir = access_find_path(store_access_table(s), etcd_directory_of(e->key.path), &is_exact);
-	while (dir->zone == 0 && dir->parent != NULL)
-		dir = dir->parent;
-	e->zone = dir->zone;
-	e->last_zone = 0;
+	e->zone = has_zones ? reader_u64(&r) : store_zone_of_key(s, e->key.path);
+	e->last_zone = has_zones ? reader_u64(&r) : 0;
 }
 
 /* The summary is saved as events before the saved start, which earlier releases never use. */

@@ -309,17 +309,6 @@ static const char *add_name(struct verify *v, const struct store_walk *w,
 	return NULL;
 }
 
-static uint64_t find_zone_of_key(const struct store *s, struct fs_str path)
-{
-	bool is_exact;
-	const struct access_dir *dir =
-	        access_find_path(s->zones->table, etcd_directory_of(path), &is_exact);
-
-	while (dir->zone == 0 && dir->parent != NULL)
-		dir = dir->parent;
-	return dir->zone;
-}
-
 static const char *check_table_name(struct verify *v, uint64_t dir, const struct record_dentry *d)
 {
 	char text[FS_NAME_BYTES_MAX];
@@ -334,7 +323,7 @@ static const char *check_table_name(struct verify *v, uint64_t dir, const struct
 		               ? NULL
 		               : "only a directory in the root can be the table of keys";
 	n->in_table = true;
-	n->key_zone = find_zone_of_key(v->s, d->key);
+	n->key_zone = store_zone_of_key(v->s, d->key);
 	if (fs_str_cmp(d->name, key_table_name(d->key, d->spelling, text)) != 0)
 		return "the name in the table of keys does not match its key";
 	if (etcd_spelling_of(d->key) == ETCD_BARE && store_tree_walk(v->s, d->key, &p) == 0 &&

@@ -2,9 +2,11 @@
  * (a hard link) has an N record. */
 #include "names.h"
 
+#include <errno.h>
 #include <sys/stat.h>
-#include "dir_paths.h"
+#include "../inodes/inode.h"
 #include "../records/notes.h"
+#include "dir_paths.h"
 
 /* Find the key of the N record for a name that log entry `since` has created. That is the record of
  * `name`, or with NULL the first free one. */
@@ -108,4 +110,27 @@ unsigned store_names_load(struct store *s, const struct store_inode *n,
 	       load_next_name(s, n->attr.ino, &second, &names[i]))
 		i++;
 	return i;
+}
+
+bool store_inode_path(struct store *s, const struct store_inode *n, struct store_full_path *path)
+{
+	struct store_name_copy oldest;
+
+	path->text = FS_STR("");
+	return n->attr.ino == FS_ROOT_INO ||
+	       (store_names_load(s, n, &oldest, 1) == 1 && store_path_of(s, &oldest.name, path) &&
+	        path->text.len > 0);
+}
+
+bool store_find_path(struct store *s, uint64_t ino, struct buf *out)
+{
+	struct store_full_path path;
+	struct store_inode n;
+
+	if (ino == FS_ROOT_INO)
+		return true;
+	if (store_inode_read(s, ino, -ENOENT, &n) != 0 || !store_inode_path(s, &n, &path))
+		return false;
+	buf_put(out, path.text.p, path.text.len);
+	return true;
 }

@@ -2,7 +2,7 @@
 #ifndef RFS_STORE_NAMES_NAMES_H
 #define RFS_STORE_NAMES_NAMES_H
 
-#include "dentry.h"
+#include "dir_paths.h"
 
 /* The key of an N record has the index of the log entry that created the name. The bits above the index
  * distinguish the names that one entry gives to an inode. */
@@ -17,5 +17,7 @@ void store_name_unlink(struct store *s, struct store_inode *n, const struct stor
 /* Read up to `most` names of an inode, the oldest first. Returns their number. */
 unsigned store_names_load(struct store *s, const struct store_inode *n,
                           struct store_name_copy *names, unsigned most);
+/* Get the path of the oldest name; for the root, "". Returns false if there is none, or it is too long. */
+bool store_inode_path(struct store *s, const struct store_inode *n, struct store_full_path *path);
 
 #endif

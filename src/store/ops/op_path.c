@@ -22,21 +22,14 @@
 #define MODE_FILE 0644u
 #define MODE_DIR  0755u
 
-/* Read the file at the path into `n`, or else the last directory that exists. FS_F_IF_VERSION: if
- * the file does not have the expected version, return RFS_EPRECONDITION and its current
- * attributes. */
+/* Read the file at the path into `n`, or else the last directory that exists. Check its version. */
 static int load_target(struct store *s, const struct fs_op *op, const struct store_path *p,
                        struct store_inode *n, struct fs_result *res)
 {
 	if ((p->slot.found ? store_inode_load_entry(s, &p->slot, n)
 	                   : store_inode_load(s, p->dir, STORE_FAILED, n)) != 0)
 		return STORE_FAILED;
-	if ((op->flags & FS_F_IF_VERSION) == 0 ||
-	    op->version == (p->slot.found ? n->attr.version : 0))
-		return 0;
-	if (p->slot.found)
-		store_result_attr(res, n);
-	return RFS_EPRECONDITION;
+	return store_check_version(op, p->slot.found ? n : NULL, res);
 }
 
 /* ---- PUT ---- */

@@ -15,23 +15,6 @@
 
 /* ---- giving a directory a quota, and removing the quota ---- */
 
-/* Check whether all inodes of a directory tree can get a quota. -EBUSY: an inode has one already;
- * -EXDEV: an inode has a name outside the tree. */
-static int check_members(struct store *s, const struct store_subtree *all)
-{
-	struct store_inode n;
-
-	for (size_t i = 0; i < all->n; i++) {
-		if (store_subtree_load(s, all, i, &n) != 0)
-			return STORE_FAILED;
-		if (n.quota != 0)
-			return -EBUSY;
-		if (store_subtree_has_name_outside(all, i, &n))
-			return -EXDEV;
-	}
-	return 0;
-}
-
 static int move_members(struct store *s, const struct store_subtree *all, uint32_t from,
                         uint32_t to)
 {
@@ -67,7 +50,7 @@ static int make_tree(struct store *s, uint64_t top, uint32_t *id)
 	*id = find_free_id(s);
 	rc = *id == 0 ? -EUSERS : store_subtree_find(s, top, &all);
 	if (rc == 0)
-		rc = check_members(s, &all);
+		rc = store_subtree_check(s, &all);
 	if (rc == 0) {
 		s->quotas->at[*id].root = top;
 		rc = move_members(s, &all, 0, *id);
@@ -128,21 +111,10 @@ int store_op_quota_set(struct store *s, const struct fs_op *op, struct fs_result
 	return store_result_attr(res, &dir);
 }
 
-/* Get the path of the directory `ino`. Returns false if it is removed, or its path is too long. */
-static bool find_dir_path(struct store *s, uint64_t ino, struct store_full_path *path)
-{
-	struct store_name_copy name;
-	struct store_inode n;
-
-	path->text = FS_STR("");
-	return ino == FS_ROOT_INO || (store_inode_load(s, ino, STORE_FAILED, &n) == 0 &&
-	                              store_names_load(s, &n, &name, 1) == 1 &&
-	                              store_path_of(s, &name.name, path) && path->text.len > 0);
-}
-
 int store_op_quota_list(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct store_full_path path;
+	struct store_inode top;
 
 	(void)op;
 	(void)res;
@@ -150,9 +122,10 @@ int store_op_quota_list(struct store *s, const struct fs_op *op, struct fs_resul
 		const struct record_quota *q = &s->quotas->at[id];
 		struct fs_quota out = {q->bytes_max, q->inodes_max, q->bytes, q->inodes, {0}};
 
-		if ((q->bytes_max == 0 && q->inodes_max == 0) || !find_dir_path(s, q->root, &path))
-			continue;
-		if (access_level_of_path(s->view, path.text) < ACCESS_PASS)
+		if ((q->bytes_max == 0 && q->inodes_max == 0) ||
+		    store_inode_load(s, q->root, STORE_FAILED, &top) != 0 ||
+		    !store_inode_path(s, &top, &path) ||
+		    access_level_of_path(s->view, path.text) < ACCESS_PASS)
 			continue;
 		if (id == 0) {
 			out.bytes = s->m.counts.bytes;

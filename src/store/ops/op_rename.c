@@ -24,26 +24,6 @@ struct move {
 	struct store_inode moved, target; /* target: the file that already has the new name */
 };
 
-/* 1 if the directory `ino` is the directory `above`, or is anywhere below it; otherwise 0. */
-static int is_below(struct store *s, uint64_t ino, uint64_t above)
-{
-	struct store_inode n;
-	uint64_t steps = 0;
-
-	for (;;) {
-		if (ino == above)
-			return 1;
-		if (ino == FS_ROOT_INO)
-			return 0;
-		if (store_inode_load(s, ino, STORE_FAILED, &n) != 0 || n.parent == 0 ||
-		    steps++ > s->m.counts.inodes)
-			return store_fail(s, RFS_ECORRUPT,
-			                  "directory %llu is not below the root directory",
-			                  (unsigned long long)ino);
-		ino = n.parent;
-	}
-}
-
 static int check_names(const struct fs_op *op)
 {
 	int rc = fs_name_check(op->entry.name);
@@ -82,9 +62,21 @@ static int find_both(struct store *s, const struct fs_op *op, struct move *m)
 /* -EINVAL if a rename would move the directory `n` into itself. */
 static int check_loop(struct store *s, const struct store_inode *n, uint64_t new_parent)
 {
-	int rc = S_ISDIR(n->attr.mode) ? is_below(s, new_parent, n->attr.ino) : 0;
+	struct store_inode dir;
+	uint64_t steps = 0;
 
-	return rc > 0 ? -EINVAL : rc;
+	if (!S_ISDIR(n->attr.mode))
+		return 0;
+	for (uint64_t ino = new_parent; ino != n->attr.ino; ino = dir.parent) {
+		if (ino == FS_ROOT_INO)
+			return 0;
+		if (store_inode_load(s, ino, STORE_FAILED, &dir) != 0 || dir.parent == 0 ||
+		    steps++ > s->m.counts.inodes)
+			return store_fail(s, RFS_ECORRUPT,
+			                  "directory %llu is not below the root directory",
+			                  (unsigned long long)ino);
+	}
+	return -EINVAL;
 }
 
 static int check_replace(const struct move *m)
@@ -251,18 +243,6 @@ static void exchange_names(struct store *s, struct move *m, struct moving there)
 	end_move(s, &back);
 }
 
-/* Whether a rename with FS_F_IF_VERSION must fail, because the file that it would replace does not
- * have the version that the client expects. */
-static bool is_other_version(const struct fs_op *op, const struct move *m, struct fs_result *res)
-{
-	if ((op->flags & FS_F_IF_VERSION) == 0 ||
-	    op->version == (m->to.found ? m->target.attr.version : 0))
-		return false;
-	if (m->to.found)
-		store_result_attr(res, &m->target);
-	return true;
-}
-
 /* FS_F_KEEP_OWNER: the session that owns the replaced file becomes the owner of the moved one. */
 static int pass_on_owner(struct store *s, const struct fs_op *op, struct move *m)
 {
@@ -288,10 +268,9 @@ int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *r
 	struct buf table = {0};
 	int rc = check_names(op);
 
-	if (rc != 0 || (rc = find_both(s, op, &m)) != 0)
+	if (rc != 0 || (rc = find_both(s, op, &m)) != 0 ||
+	    (rc = store_check_version(op, m.to.found ? &m.target : NULL, res)) != 0)
 		return rc;
-	if (is_other_version(op, &m, res))
-		return RFS_EPRECONDITION;
 	if (m.to.found && m.to.ino == m.from.ino && (op->flags & FS_F_NOREPLACE) == 0) {
 		store_result_attr(res, &m.moved); /* both names mean the same file, and stay */
 		return 0;

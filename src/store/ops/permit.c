@@ -67,30 +67,26 @@ static int permit_inode(struct store *s, uint64_t ino, const struct fs_str *name
 	        s, (struct access_refusal){needs, ino, name != NULL ? *name : FS_STR("")});
 }
 
+/* `level`: that of the caller for `path`. */
+static int permit_level(struct store *s, enum access_level level, enum access_level needs,
+                        struct fs_str path)
+{
+	return level >= needs ? 0 : refuse_caller(s, (struct access_refusal){needs, .path = path});
+}
+
 static int permit_path(struct store *s, struct fs_str path, enum access_level needs)
 {
 	struct fs_str name;
 
 	if (key_table_has_path(path, &name) && store_paths_table(s) != 0)
 		return permit_table_name(s, name, needs);
-	return access_level_of_path(s->view, path) >= needs
-	               ? 0
-	               : refuse_caller(s, (struct access_refusal){needs, .path = path});
+	return permit_level(s, access_level_of_path(s->view, path), needs, path);
 }
 
 /* The key `a/b` is in the directory `a`, also if `a/b` is a directory with rules of its own. */
 static int permit_key(struct store *s, struct fs_str key, enum access_level needs)
 {
-	return access_level_of_key(s->view, etcd_path_of(key)) >= needs
-	               ? 0
-	               : refuse_caller(s, (struct access_refusal){needs, .path = key});
-}
-
-static int permit_range(struct store *s, const struct etcd_range *range, enum access_level needs)
-{
-	return access_level_of_range(s->view, range) >= needs
-	               ? 0
-	               : refuse_caller(s, (struct access_refusal){needs, .path = range->key});
+	return permit_level(s, access_level_of_key(s->view, etcd_path_of(key)), needs, key);
 }
 
 /* ---- leases of etcd's API ---- */
@@ -167,8 +163,9 @@ static int permit_etcd_step(struct store *s, const struct etcd_step *step)
 	case ETCD_DELETE:
 		if (r->dialect == ETCD_EXACT && r->end.len == 0)
 			return permit_key(s, r->key, needs);
-		return step->kind == ETCD_RANGE ? permit_path(s, r->key, needs)
-		                                : permit_range(s, r, needs);
+		return step->kind == ETCD_RANGE
+		               ? permit_path(s, r->key, needs)
+		               : permit_level(s, access_level_of_range(s->view, r), needs, r->key);
 	case ETCD_PUT: return permit_etcd_put(s, step);
 	case ETCD_TXN: break;
 	}

@@ -34,19 +34,6 @@ static int tag_subtree(struct store *s, const struct store_subtree *all, uint64_
 	return 0;
 }
 
-static int check_links(struct store *s, const struct store_subtree *all)
-{
-	struct store_inode n;
-
-	for (size_t i = 0; i < all->n; i++) {
-		if (store_subtree_load(s, all, i, &n) != 0)
-			return STORE_FAILED;
-		if (store_subtree_has_name_outside(all, i, &n))
-			return -EXDEV;
-	}
-	return 0;
-}
-
 /* Create the directory if it is missing, and give its inodes the number `zone`. */
 static int begin_zone(struct store *s, const struct store_rezoning *at, uint64_t zone)
 {
@@ -58,7 +45,7 @@ static int begin_zone(struct store *s, const struct store_rezoning *at, uint64_t
 		return rc;
 	rc = store_subtree_find(s, top.attr.ino, &all);
 	if (rc == 0)
-		rc = check_links(s, &all);
+		rc = store_subtree_check(s, &all);
 	if (rc == 0)
 		rc = tag_subtree(s, &all, zone);
 	store_subtree_free(&all);

@@ -92,11 +92,9 @@ static int add_table_key(struct store *s, const struct record_dentry *d, void *t
 static int add_table_keys(struct store *s, uint64_t top, struct store_subtree *all)
 {
 	struct table_members t = {.all = all};
-	struct store_name_copy name;
 
 	if (store_paths_table(s) == 0 || store_inode_load(s, top, STORE_FAILED, &t.top) != 0 ||
-	    store_names_load(s, &t.top, &name, 1) != 1 || !store_path_of(s, &name.name, &t.path) ||
-	    t.path.text.len == 0)
+	    !store_inode_path(s, &t.top, &t.path) || t.path.text.len == 0)
 		return store_status(s);
 	return store_table_each_below(s, is_by_quota(&t) ? FS_STR("") : t.path.text, add_table_key,
 	                              &t);
@@ -143,8 +141,17 @@ int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all)
 	return rc;
 }
 
-bool store_subtree_has_name_outside(const struct store_subtree *all, size_t i,
-                                    const struct store_inode *n)
+int store_subtree_check(struct store *s, const struct store_subtree *all)
 {
-	return !all->at[i].is_dir && n->attr.nlink != all->at[i].names;
+	struct store_inode n;
+
+	for (size_t i = 0; i < all->n; i++) {
+		if (store_subtree_load(s, all, i, &n) != 0)
+			return STORE_FAILED;
+		if (!all->within_zone && n.quota != 0)
+			return -EBUSY;
+		if (!all->at[i].is_dir && n.attr.nlink != all->at[i].names)
+			return -EXDEV;
+	}
+	return 0;
 }

@@ -28,8 +28,8 @@ void store_subtree_free(struct store_subtree *all);
 /* Read the inode of member `i`. The members must be read in their order. */
 int store_subtree_load(struct store *s, const struct store_subtree *all, size_t i,
                        struct store_inode *n);
-/* Whether member `i`, whose inode is `n`, has a hard link outside the tree. */
-bool store_subtree_has_name_outside(const struct store_subtree *all, size_t i,
-                                    const struct store_inode *n);
+/* Check whether the members can get a new zone, or without `within_zone` a new quota. -EXDEV: one has a
+ * name outside the tree; -EBUSY: one has a quota already. */
+int store_subtree_check(struct store *s, const struct store_subtree *all);
 
 #endif
