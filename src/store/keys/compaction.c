@@ -2,19 +2,16 @@
  *
  * A program such as kube-apiserver compacts every few minutes, which must not disturb other
  * programs. So a certificate that is subject to the rules hides revisions only from itself. */
-#include "compaction.h"
+#include "history.h"
 
 #include <errno.h>
 #include <sys/param.h>
 #include "../history.h"
 
-/* The first number in the keys of the B records with a compacted revision. */
-enum { FOR_ALL = 1, FOR_CERTIFICATE = 2 };
-
 static struct record_key key_for(struct fs_caller caller)
 {
-	return caller.is_limited ? record_key(RECORD_SETTINGS, FOR_CERTIFICATE, caller.id)
-	                         : record_key(RECORD_SETTINGS, FOR_ALL, 0);
+	return caller.is_limited ? record_key(RECORD_SETTINGS, SETTING_OWN_COMPACTED, caller.id)
+	                         : record_key(RECORD_SETTINGS, SETTING_COMPACTED, 0);
 }
 
 static raft_index read_revision(struct store *s, struct fs_caller caller)
@@ -44,13 +41,4 @@ int store_compact(struct store *s, raft_index revision)
 		return compacted != 0 ? -ESTALE : store_status(s);
 	store_state_put_numbers(s, &k, &revision, sizeof(revision));
 	return store_status(s);
-}
-
-const char *store_compaction_check(const struct store_walk *w)
-{
-	raft_index revision;
-
-	if (w->key.first != FOR_CERTIFICATE && (w->key.first != FOR_ALL || w->key.second != 0))
-		return "number out of range";
-	return record_get_numbers(w->value, &revision, sizeof(revision));
 }

@@ -12,7 +12,6 @@
 #include "../inodes/content.h"
 #include "../inodes/quota.h"
 #include "../inodes/zones.h"
-#include "../keys/compaction.h"
 #include "../keys/path.h"
 #include "../lifetime/departing.h"
 #include "../lifetime/tree.h"
@@ -20,7 +19,6 @@
 #include "../names/names.h"
 #include "../names/sorted.h"
 #include "../names/table_lookup.h"
-#include "../ops/op_backup_policy.h"
 #include "../records/parts.h"
 #include "../records/steady.h"
 #include "../sessions/lock.h"
@@ -439,24 +437,17 @@ static const char *check_lock_record(struct verify *v, const struct store_walk *
 	               : NULL;
 }
 
-static const char *check_version_record(struct verify *v, const struct store_walk *w)
+/* For the records that have one number. */
+static const char *check_number_record(struct verify *v, const struct store_walk *w)
 {
-	uint64_t version;
-	const char *bad = record_get_numbers(w->value, &version, sizeof(version));
+	uint64_t number;
+	const char *bad = record_get_numbers(w->value, &number, sizeof(number));
 
-	return bad != NULL || version == v->s->version
-	               ? bad
-	               : "the stored protocol version differs from the one in memory";
-}
-
-static const char *check_steady_record(struct verify *v, const struct store_walk *w)
-{
-	uint64_t steady_ns;
-	const char *bad = record_get_numbers(w->value, &steady_ns, sizeof(steady_ns));
-
-	return bad != NULL || steady_ns == v->s->steady->stored_ns
-	               ? bad
-	               : "the stored time of the steady clock differs from the one in memory";
+	if (bad == NULL && w->key.kind == RECORD_VERSION && number != v->s->version)
+		return "the stored protocol version differs from the one in memory";
+	if (bad == NULL && w->key.kind == RECORD_STEADY && number != v->s->steady->stored_ns)
+		return "the stored time of the steady clock differs from the one in memory";
+	return bad;
 }
 
 static const char *check_roster_record(struct verify *v, const struct store_walk *w)
@@ -473,8 +464,8 @@ static const char *check_access_record(struct verify *v, const struct store_walk
 	               : "the stored table of rights differs from the one in memory";
 }
 
-/* For the records that store_open() has checked and loaded. */
-static const char *check_loaded_record(struct verify *v, const struct store_walk *w)
+/* store_open() has checked the value. */
+static const char *check_author_record(struct verify *v, const struct store_walk *w)
 {
 	(void)v;
 	return w->key.second == 0 ? NULL : "number out of range";
@@ -482,9 +473,16 @@ static const char *check_loaded_record(struct verify *v, const struct store_walk
 
 static const char *check_settings_record(struct verify *v, const struct store_walk *w)
 {
-	if (w->key.first == STORE_BACKUP_POLICY)
-		return store_backup_policy_check(w);
-	return w->key.first == 0 ? check_loaded_record(v, w) : store_compaction_check(w);
+	const uint64_t setting = w->key.first;
+
+	(void)v;
+	if (setting > SETTING_BACKUP_POLICY ||
+	    (setting != SETTING_OWN_COMPACTED && w->key.second != 0))
+		return "number out of range";
+	if (setting == SETTING_BACKUP_POLICY)
+		return w->value.len <= FS_BACKUP_POLICY_BYTES_MAX ? NULL : "the value is too long";
+	return setting == SETTING_HISTORY || w->value.len == sizeof(raft_index) ? NULL
+	                                                                        : "wrong length";
 }
 
 static const char *check_record(struct store *s, const struct store_walk *w, void *ctx)
@@ -492,10 +490,10 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	static const char *(*const checks[])(struct verify * v, const struct store_walk *w) = {
 	        [RECORD_ACCESS] = check_access_record,
 	        [RECORD_SETTINGS] = check_settings_record,
-	        [RECORD_AUTHOR] = check_loaded_record,
+	        [RECORD_AUTHOR] = check_author_record,
 	        [RECORD_CHUNK] = check_chunk_record,
 	        [RECORD_DENTRY] = check_dentry_record,
-	        [RECORD_STEADY] = check_steady_record,
+	        [RECORD_STEADY] = check_number_record,
 	        [RECORD_FREEING] = check_freeing_record,
 	        [RECORD_INODE] = check_inode_record,
 	        [RECORD_SORTED] = check_sorted_record,
@@ -511,7 +509,7 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	        [RECORD_QUOTA] = check_quota_record,
 	        [RECORD_REPLY] = check_reply_record,
 	        [RECORD_SESSION] = check_session_record,
-	        [RECORD_VERSION] = check_version_record,
+	        [RECORD_VERSION] = check_number_record,
 	        [RECORD_WEIGHT] = check_derived_record,
 	        [RECORD_XATTRS] = check_xattrs_record,
 	};
@@ -542,11 +540,6 @@ static int check_records(struct verify *v)
 
 /* ---- second pass: contradictions between records ---- */
 
-static bool has_chunks(const struct seen *n)
-{
-	return n->known && S_ISREG(n->attr.mode) && !record_is_inline(n->attr.mode, n->attr.size);
-}
-
 /* Check the truncated file `n`, some of whose old chunks `c` must still be deleted. Only these
  * chunks may be beyond the end of the file. */
 static const char *check_tail(struct verify *v, const struct seen *n, const struct seen *c)
@@ -568,9 +561,12 @@ static const char *check_tail(struct verify *v, const struct seen *n, const stru
  * file's inode number, or a number that no inode has. No other file has the same content number. */
 static const char *check_content(struct verify *v, struct seen *n)
 {
-	struct seen *c = seen_of(v, n->content);
 	const char *bad = NULL;
+	struct seen *c;
 
+	if (!S_ISREG(n->attr.mode) || record_is_inline(n->attr.mode, n->attr.size))
+		return NULL;
+	c = seen_of(v, n->content);
 	if (n->content >= v->s->m.next_ino || (c != n && c->known))
 		return "the file's content number belongs to another inode, or was never assigned";
 	if (c->freeing && c->tail_of != n->ino)
@@ -658,11 +654,6 @@ static bool reaches_root(struct verify *v, struct seen *dir)
 	for (at = dir; !is_top(at); at = seen_of(v, at->parent))
 		at->below_root = true;
 	return true;
-}
-
-static const char *check_chunks(struct verify *v, struct seen *n)
-{
-	return has_chunks(n) ? check_content(v, n) : NULL;
 }
 
 static const char *check_place(struct verify *v, struct seen *n)
@@ -760,7 +751,7 @@ int store_verify(struct store *s, void (*told)(void *ctx, uint64_t bytes), void 
 {
 	struct verify v = {.s = s, .told = told, .told_ctx = ctx};
 
-	if (s->fail.code == 0 && check_records(&v) == 0 && each_inode(&v, check_chunks) == 0 &&
+	if (s->fail.code == 0 && check_records(&v) == 0 && each_inode(&v, check_content) == 0 &&
 	    each_inode(&v, check_inode) == 0 && each_inode(&v, check_place) == 0 &&
 	    each_inode(&v, check_zone) == 0)
 		(void)check_totals(&v);

@@ -2,10 +2,9 @@
 #include "execute.h"
 
 #include <errno.h>
-#include "../keys/compaction.h"
+#include "../keys/history.h"
 #include "etcd_steps.h"
 #include "op_access.h"
-#include "op_backup_policy.h"
 #include "op_files.h"
 #include "op_lock.h"
 #include "op_path.h"

@@ -1,11 +1,11 @@
 /* The operations BACKUP_POLICY_SET and BACKUP_POLICY_GET. */
-#include "op_backup_policy.h"
+#include "op_fn.h"
 
 #include <errno.h>
 
 int store_op_backup_policy_set(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	const struct record_key k = record_key(RECORD_SETTINGS, STORE_BACKUP_POLICY, 0);
+	const struct record_key k = record_key(RECORD_SETTINGS, SETTING_BACKUP_POLICY, 0);
 
 	(void)res;
 	if (op->write.data_len == 0)
@@ -18,7 +18,7 @@ int store_op_backup_policy_set(struct store *s, const struct fs_op *op, struct f
 
 int store_op_backup_policy_get(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	const struct record_key k = record_key(RECORD_SETTINGS, STORE_BACKUP_POLICY, 0);
+	const struct record_key k = record_key(RECORD_SETTINGS, SETTING_BACKUP_POLICY, 0);
 	struct engine_bytes value;
 
 	(void)op;
@@ -26,11 +26,4 @@ int store_op_backup_policy_get(struct store *s, const struct fs_op *op, struct f
 	if (store_state_get(s, &k, &value) == 1)
 		buf_put(&s->out, value.p, value.len);
 	return store_status(s);
-}
-
-const char *store_backup_policy_check(const struct store_walk *w)
-{
-	if (w->key.second != 0)
-		return "number out of range";
-	return w->value.len <= FS_BACKUP_POLICY_BYTES_MAX ? NULL : "the value is too long";
 }

@@ -9,6 +9,8 @@
  * to s->out. */
 typedef int store_op_fn(struct store *s, const struct fs_op *op, struct fs_result *res);
 
+/* op_backup_policy.c */
+store_op_fn store_op_backup_policy_set, store_op_backup_policy_get;
 /* op_create.c */
 store_op_fn store_op_mknod, store_op_link;
 /* op_deploy.c */

@@ -249,7 +249,7 @@ static bool are_in_range(const struct record_settings *r)
 
 void store_settings_save(struct store *s)
 {
-	const struct record_key k = record_key(RECORD_SETTINGS, 0, 0);
+	const struct record_key k = record_key(RECORD_SETTINGS, SETTING_HISTORY, 0);
 
 	rfs_check(are_in_range(&s->settings));
 	store_state_put_numbers(s, &k, &s->settings,
@@ -272,7 +272,7 @@ const char *store_settings_load(struct store *s, const struct store_walk *w, voi
 	const char *bad;
 
 	(void)ctx;
-	if (w->key.first != 0) /* belongs to keys/compaction.c or ops/op_backup_policy.c */
+	if (w->key.first != SETTING_HISTORY)
 		return NULL;
 	bad = record_get_numbers(w->value, &s->settings,
 	                         w->value.len == SHORT_SETTINGS_BYTES ? SHORT_SETTINGS_BYTES

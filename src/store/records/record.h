@@ -188,6 +188,14 @@ void record_put_xattr(struct buf *b, const struct record_xattr *x);
 bool record_next_xattr(struct reader *r, struct record_xattr *x);
 const char *record_check_xattrs(struct engine_bytes v, uint32_t *count);
 
+/* The first number in the key of a B record. */
+enum record_setting {
+	SETTING_HISTORY = 0,       /* struct record_settings */
+	SETTING_COMPACTED = 1,     /* keys/compaction.c: a revision for all callers */
+	SETTING_OWN_COMPACTED = 2, /* the same for the certificate with the second number */
+	SETTING_BACKUP_POLICY = 3, /* bytes that the store keeps for raftctl */
+};
+
 /* Record Q: a quota. Number 0 is for the whole cluster; all others are for directory trees. */
 struct record_quota {
 	/* Inode number of the tree's top directory; 0: removed, but inodes of the tree remain. */
