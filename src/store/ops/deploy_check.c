@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include "../../base/mem.h"
 #include "../inodes/quota.h"
 #include "../inodes/zones.h"
 #include "../keys/path.h"
@@ -317,16 +316,11 @@ static int check_plan(struct checking *c)
 int store_deploy_check(struct store *s, const struct fs_op *op, struct reader plan,
                        struct fs_result *res)
 {
-	struct checking *c = mem_zalloc(sizeof(*c));
-	int rc;
+	struct checking c = {s, res, .plan = plan};
+	int rc = check_fingerprint(&c, op);
 
-	c->s = s;
-	c->res = res;
-	c->plan = plan;
-	rc = check_fingerprint(c, op);
 	if (rc == 0)
-		rc = check_plan(c);
-	buf_free(&c->path);
-	free(c);
+		rc = check_plan(&c);
+	buf_free(&c.path);
 	return s->fail.code != 0 ? STORE_FAILED : rc;
 }

@@ -62,9 +62,9 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_PAST_UNNAME: return store_op_past_unname(s, op, res);
 	case FS_OP_PAST_DROP: return store_op_past_drop(s, op, res);
 	case FS_OP_PAST_DRAIN: return store_op_past_drain(s, op, res);
-	case FS_OP_PAST_FORGET: return store_op_past_forget(s, op, res);
 	case FS_OP_SCRUB: return store_op_scrub(s, op, res);
-	case FS_OP_PAST_TRACE: return store_op_past_trace(s, op, res);
+	case FS_OP_PAST_FORGET:
+	case FS_OP_PAST_TRACE: return store_op_past_scan(s, op, res);
 	case FS_OP_RESTORE: return store_op_restore(s, op, res);
 	case FS_OP_PAST_COMPARE: return store_op_past_compare(s, op, res);
 	case FS_OP_LOOKUP: return store_op_lookup(s, op, res);

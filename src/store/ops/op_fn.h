@@ -18,7 +18,7 @@ store_op_fn store_op_deploy;
 /* op_etcd.c */
 store_op_fn store_op_etcd_change, store_op_etcd_read;
 /* op_forget.c */
-store_op_fn store_op_past_trace, store_op_past_drain, store_op_past_forget, store_op_scrub;
+store_op_fn store_op_past_scan, store_op_past_drain, store_op_scrub;
 /* op_past.c */
 store_op_fn store_op_past_set, store_op_past_name, store_op_past_unname, store_op_past_drop,
         store_op_past_list, store_op_past_find, store_op_past_changes;

@@ -25,14 +25,9 @@ static int return_progress(struct store *s, int rc, struct fs_result *res)
 	return store_status(s);
 }
 
-int store_op_past_trace(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_op_past_scan(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	return return_progress(s, store_past_trace(s, op), res);
-}
-
-int store_op_past_forget(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	return return_progress(s, store_past_forget(s, op), res);
+	return return_progress(s, store_past_scan(s, op), res);
 }
 
 /* ---- PAST_DRAIN ---- */

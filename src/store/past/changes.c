@@ -15,7 +15,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include "../../base/mem.h"
 #include "../../model/key_table.h"
 #include "../inodes/zones.h"
 #include "../records/authors.h"
@@ -502,29 +501,24 @@ static int check_changes(const struct fs_op *op)
 
 int store_past_changes(struct store *s, const struct fs_op *op)
 {
-	struct comparison *c;
+	struct comparison c = {s, etcd_path_of(op->past.path),
+	                       store_past_work(s) + s->limits.read_budget, op->past.cursor,
+	                       .is_log = (op->flags & FS_F_EACH) != 0};
 	int rc = check_changes(op);
 
 	if (rc != 0)
 		return rc;
-	c = mem_zalloc(sizeof(*c));
-	c->s = s;
-	c->filter = etcd_path_of(op->past.path);
-	c->work_end = store_past_work(s) + s->limits.read_budget;
-	c->next = op->past.cursor;
-	c->is_log = (op->flags & FS_F_EACH) != 0;
 	(void)buf_reserve(&s->out, PAST_CURSOR_BYTES);
 	s->out.len = PAST_CURSOR_BYTES;
-	if (c->is_log)
-		rc = compare_each(c, op->past.from, op->past.to);
-	else if ((rc = open_trees(c, op->past.from, op->past.to)) == 0)
-		rc = compare_trees(c);
-	past_cursor_put(s->out.data, &c->next);
-	if (c->hides_change && !c->is_log) /* it must not look unchanged */
+	if (c.is_log)
+		rc = compare_each(&c, op->past.from, op->past.to);
+	else if ((rc = open_trees(&c, op->past.from, op->past.to)) == 0)
+		rc = compare_trees(&c);
+	past_cursor_put(s->out.data, &c.next);
+	if (c.hides_change && !c.is_log) /* it must not look unchanged */
 		rc = -EACCES;
-	store_past_close(&c->from);
-	store_past_close(&c->to);
-	buf_free(&c->xattrs);
-	free(c);
+	store_past_close(&c.from);
+	store_past_close(&c.to);
+	buf_free(&c.xattrs);
 	return s->fail.code != 0 ? STORE_FAILED : rc;
 }

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include "../../base/mem.h"
 #include "../../model/exact.h"
 #include "../../model/key_table.h"
 #include "past_tree.h"
@@ -311,29 +310,23 @@ static bool open_gap(struct gap_search *g)
 int store_past_gap(struct store *s, const struct fs_op *op, const struct record_point *before)
 {
 	const struct fs_str key = etcd_path_of(op->past.path), name = op->past.name;
-	struct gap_search *g;
+	struct gap_search g = {s, op, key, .before = before,
+	                       .work_end = store_past_work(s) + s->limits.read_budget};
 	int rc = key.len > 0 ? fs_path_check(op->past.path) : 0;
 
 	if (rc != 0 || op->past.cursor.point > IN_NEW_INODES ||
 	    op->past.cursor.first > IN_NEW_INODES)
 		return rc != 0 ? rc : -EINVAL;
-	g = mem_zalloc(sizeof(*g));
-	g->s = s;
-	g->op = op;
-	g->key = key;
-	g->before = before;
-	g->work_end = store_past_work(s) + s->limits.read_budget;
 	if (name.len > 0 && key.len > 0) {
-		buf_put(&g->prefix, key.p, key.len);
-		buf_put_u8(&g->prefix, '/');
+		buf_put(&g.prefix, key.p, key.len);
+		buf_put_u8(&g.prefix, '/');
 	}
-	buf_put(&g->prefix, name.p, name.len);
-	rc = !open_gap(g) || visit_changes(g);
-	g->gap.has_first |= rc == 1;
-	exact_gap_put(&s->out, &g->gap);
-	store_past_close(&g->from);
-	store_past_close(&g->to);
-	buf_free(&g->prefix);
-	free(g);
+	buf_put(&g.prefix, name.p, name.len);
+	rc = !open_gap(&g) || visit_changes(&g);
+	g.gap.has_first |= rc == 1;
+	exact_gap_put(&s->out, &g.gap);
+	store_past_close(&g.from);
+	store_past_close(&g.to);
+	buf_free(&g.prefix);
 	return s->fail.code != 0 ? STORE_FAILED : rc;
 }

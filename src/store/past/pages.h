@@ -11,8 +11,8 @@
 
 int store_past_changes(struct store *s, const struct fs_op *op); /* FS_OP_PAST_CHANGES */
 int store_past_usage(struct store *s, const struct fs_op *op);   /* FS_OP_PAST_USAGE */
-int store_past_trace(struct store *s, const struct fs_op *op);   /* FS_OP_PAST_TRACE */
-int store_past_forget(struct store *s, const struct fs_op *op);  /* FS_OP_PAST_FORGET */
+int store_past_scan(struct store *s,
+                    const struct fs_op *op); /* FS_OP_PAST_TRACE and FS_OP_PAST_FORGET */
 /* FS_OP_PAST_FIND with a flag: find when a key has changed between two neighbouring points
  * (model/exact.h). `before` is the newest point at or before the time, and may be the pending one. */
 int store_past_gap(struct store *s, const struct fs_op *op, const struct record_point *before);

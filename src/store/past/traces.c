@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include "../../base/mem.h"
 #include "past_tree.h"
 
 #define BYTES_A_STEP 1024u
@@ -269,22 +268,6 @@ static void trace_record(struct scan *sc, const struct record_key_parts *key,
 	past_trace_put(&sc->s->out, &t);
 }
 
-int store_past_trace(struct store *s, const struct fs_op *op)
-{
-	struct scan *sc = mem_zalloc(sizeof(*sc));
-	int rc;
-
-	sc->s = s;
-	sc->op = op;
-	sc->steps_max = s->limits.read_budget / 2 + 1;
-	sc->visit = trace_record;
-	rc = run_scan(sc);
-	store_past_close(&sc->tree);
-	buf_free(&sc->path);
-	free(sc);
-	return rc;
-}
-
 /* ---- PAST_FORGET ---- */
 
 /* The image of an inode keeps its numbers, and so its size, times and author. */
@@ -312,14 +295,21 @@ static void forget_image(struct scan *sc, const struct record_key_parts *key,
 	sc->steps++;
 }
 
-int store_past_forget(struct store *s, const struct fs_op *op)
+int store_past_scan(struct store *s, const struct fs_op *op)
 {
 	const enum past_records records = op->forget.records;
-	struct scan sc = {s, op, .steps_max = s->limits.past_steps, .visit = forget_image};
+	const bool forgets = op->kind == FS_OP_PAST_FORGET;
+	struct scan sc = {s, op, .visit = forgets ? forget_image : trace_record,
+	                  .steps_max =
+	                          forgets ? s->limits.past_steps : s->limits.read_budget / 2 + 1};
+	int rc;
 
-	if (op->forget.numbers_len == 0 ||
-	    (records != PAST_OLD_INODES && records != PAST_OLD_XATTRS &&
-	     records != PAST_OLD_CHUNKS))
+	if (forgets && (op->forget.numbers_len == 0 ||
+	                (records != PAST_OLD_INODES && records != PAST_OLD_XATTRS &&
+	                 records != PAST_OLD_CHUNKS)))
 		return -EINVAL;
-	return run_scan(&sc);
+	rc = run_scan(&sc);
+	store_past_close(&sc.tree);
+	buf_free(&sc.path);
+	return rc;
 }

@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include "../../base/mem.h"
 #include "past_tree.h"
 
 #define SAMPLES 4096u
@@ -92,20 +91,15 @@ static bool sum_points(struct usage *u)
 
 int store_past_usage(struct store *s, const struct fs_op *op)
 {
-	struct usage *u;
+	struct usage u = {s, store_past_work(s) + s->limits.read_budget, .next = op->past.cursor};
 	bool has_ended;
 
 	if (op->past.cursor.point > PAST_CURSOR_MAX || op->past.cursor.first > PAST_CURSOR_MAX)
 		return -EINVAL;
-	u = mem_zalloc(sizeof(*u));
-	u->s = s;
-	u->work_end = store_past_work(s) + s->limits.read_budget;
-	u->next = op->past.cursor;
 	(void)buf_reserve(&s->out, PAST_CURSOR_BYTES);
 	s->out.len = PAST_CURSOR_BYTES;
-	has_ended = sum_points(u);
-	past_cursor_put(s->out.data, &u->next);
-	store_past_close(&u->tree);
-	free(u);
+	has_ended = sum_points(&u);
+	past_cursor_put(s->out.data, &u.next);
+	store_past_close(&u.tree);
 	return s->fail.code != 0 ? STORE_FAILED : has_ended;
 }
