@@ -22,7 +22,7 @@ static bool may_grow(const struct record_load *l, uint64_t now_ns)
 /* The leader drops no points for these bytes. */
 static uint64_t spared_bytes(const struct past_watch *w, const struct record_load *loads)
 {
-	const uint64_t limit = w->bytes_max, now_ns = (uint64_t)store_timer_ns(w->sim->newest);
+	const uint64_t limit = w->bytes_max, now_ns = store_timer_ns(w->sim->newest);
 	uint64_t growing = 0, names = 0;
 
 	for (const struct record_load *l = loads; l < loads + RECORD_LOADS; l++)

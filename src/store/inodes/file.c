@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../base/check.h"
+#include "../../base/minmax.h"
 #include "content.h"
 #include "inode.h"
 #include "quota.h"
@@ -81,15 +82,10 @@ static uint64_t chunks_at_most(const struct store_inode *n, uint64_t from)
 	return chunks < n->attr.blocks ? chunks : n->attr.blocks;
 }
 
-static void free_chunks(struct store *s, const struct store_inode *n)
-{
-	store_content_free(s, store_content_of(n), chunks_at_most(n, 0));
-}
-
 void store_file_clear(struct store *s, struct store_inode *n)
 {
 	if (!is_small(n->attr.size))
-		free_chunks(s, n);
+		store_content_free(s, store_content_of(n), chunks_at_most(n, 0));
 }
 
 /* ---- size ---- */
@@ -105,13 +101,11 @@ static void move_to_chunk(struct store *s, struct store_inode *n)
 /* A large file becomes small: move the first `size` bytes of chunk 0 to the inode. */
 static void move_to_inode(struct store *s, struct store_inode *n, size_t size)
 {
-	if (size > 0)
-		chunk_load(s, n->content, 0);
-	memset(n->data, 0, size);
-	if (size > 0 && s->contents->chunk.len > 0)
-		memcpy(n->data, s->contents->chunk.data,
-		       s->contents->chunk.len < size ? s->contents->chunk.len : size);
-	free_chunks(s, n);
+	buf_clear(&s->contents->chunk);
+	store_file_read(s, n, 0, size, &s->contents->chunk);
+	if (s->contents->chunk.len > 0)
+		memcpy(n->data, s->contents->chunk.data, s->contents->chunk.len);
+	store_file_clear(s, n);
 }
 
 /* Shorten a file: copy its first `keep` chunks, and free all old chunks. Then no old chunks are
@@ -267,6 +261,15 @@ void store_file_write(struct store *s, struct store_inode *n, uint64_t offset, c
 	memcpy(n->data + offset, data, len);
 }
 
+void store_chunk_read(struct engine_bytes chunk, size_t at, size_t len, struct buf *out)
+{
+	const size_t have = chunk.len > at ? min_u64(chunk.len - at, len) : 0;
+
+	if (have > 0)
+		buf_put(out, chunk.p + at, have);
+	put_zeros(out, len - have);
+}
+
 void store_file_read(struct store *s, const struct store_inode *n, uint64_t offset, uint64_t len,
                      struct buf *out)
 {
@@ -281,17 +284,12 @@ void store_file_read(struct store *s, const struct store_inode *n, uint64_t offs
 		return;
 	}
 	for (size_t part; left > 0; offset += part, left -= part) {
-		size_t at = offset % STORE_CHUNK_BYTES, have;
 		struct engine_bytes v = {0};
 
 		part = part_of(offset, left);
 		if (chunk_get(s, n->content, offset / STORE_CHUNK_BYTES, &v) < 0)
 			return;
-		have = v.len > at ? v.len - at : 0;
-		have = have < part ? have : part;
-		if (have > 0)
-			buf_put(out, v.p + at, have);
-		put_zeros(out, part - have);
+		store_chunk_read(v, offset % STORE_CHUNK_BYTES, part, out);
 	}
 }
 

@@ -74,7 +74,7 @@ void store_owner_set(struct store *s, struct store_inode *n, uint64_t session)
 
 void store_ttl_set(struct store *s, struct store_inode *n, uint64_t ttl_s)
 {
-	uint64_t expires_ns = ttl_s != 0 ? (uint64_t)store_timer_ns(s) + ttl_s * NS_PER_S : 0;
+	uint64_t expires_ns = ttl_s != 0 ? store_timer_ns(s) + ttl_s * NS_PER_S : 0;
 
 	if (expires_ns != n->expires_ns)
 		move_record(s, RECORD_TTL, n->attr.ino, n->expires_ns, expires_ns);

@@ -53,14 +53,6 @@ static bool exceeds(uint64_t used, uint64_t more, uint64_t max)
 	return max != 0 && more > 0 && (used > max || more > max - used);
 }
 
-static int check_cluster(const struct store *s, uint64_t inodes, uint64_t bytes)
-{
-	return exceeds(s->m.counts.inodes, inodes, s->quotas->at[0].inodes_max) ||
-	                       exceeds(s->m.counts.bytes, bytes, s->quotas->at[0].bytes_max)
-	               ? -ENOSPC
-	               : 0;
-}
-
 int store_quota_check_tree(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes)
 {
 	const struct record_quota *q = &s->quotas->at[id];
@@ -73,9 +65,10 @@ int store_quota_check_tree(const struct store *s, uint32_t id, uint64_t inodes, 
 
 int store_quota_check(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes)
 {
-	int rc = check_cluster(s, inodes, bytes);
-
-	return rc == 0 ? store_quota_check_tree(s, id, inodes, bytes) : rc;
+	if (exceeds(s->m.counts.inodes, inodes, s->quotas->at[0].inodes_max) ||
+	    exceeds(s->m.counts.bytes, bytes, s->quotas->at[0].bytes_max))
+		return -ENOSPC;
+	return store_quota_check_tree(s, id, inodes, bytes);
 }
 
 int store_quota_check_move(const struct store *s, const struct store_inode *n,

@@ -39,11 +39,8 @@ uint64_t store_drop_name(struct store *s, struct store_inode *n, const struct st
 uint64_t store_remove_name(struct store *s, struct store_inode *dir, struct store_inode *n,
                            const struct store_name *name, uint64_t keep_ino)
 {
-	const struct store_slot slot = {
-	        .found = true, .type = n->attr.mode & S_IFMT, .cookie = name->cookie};
-
 	store_keys_report(s, HISTORY_DELETE, n, name);
-	store_dir_remove(s, dir, &slot);
+	store_dir_remove(s, dir, name, n);
 	store_inode_save(s, dir);
 	return store_drop_name(s, n, name, keep_ino);
 }

@@ -93,8 +93,6 @@ static void remove_empty_dirs(struct store *s, struct store_inode *dir)
 uint64_t store_removal_add(struct store *s, struct store_removal *r, struct store_inode *n,
                            const struct store_name *name)
 {
-	const struct store_slot slot = {
-	        .found = true, .type = n->attr.mode & S_IFMT, .cookie = name->cookie};
 	uint64_t lost;
 
 	if (!r->has_dir || r->dir.attr.ino != name->dir) {
@@ -104,7 +102,7 @@ uint64_t store_removal_add(struct store *s, struct store_removal *r, struct stor
 	if (!r->has_dir)
 		return 0;
 	store_keys_report(s, HISTORY_DELETE, n, name);
-	store_dir_remove(s, &r->dir, &slot);
+	store_dir_remove(s, &r->dir, name, n);
 	lost = store_removal_drop(s, r, n, name);
 	if (r->dir.entries == 0) {
 		save_dir(s, r);

@@ -108,11 +108,6 @@ int store_rewind_collect(struct store *s, struct store_rewind *rw, struct store_
 	return store_status(s) != 0 ? STORE_FAILED : rc;
 }
 
-void store_rewind_free(struct store_rewind *rw)
-{
-	free(rw->changed);
-}
-
 /* ---- merging ---- */
 
 void store_rewind_merge(const struct store_rewind *rw, struct store_search *q)

@@ -15,13 +15,12 @@ struct store_rewind {
 };
 
 /* Collect the changes of a RANGE since its revision, which is in the past. Uses the view and the
- * budget of `q`. The caller frees `rw`, also after an error.
+ * budget of `q`. The caller frees rw->changed, also after an error.
  * -ESTALE: the watch backlog lacks events, or the caller has compacted the revision. -E2BIG. */
 int store_rewind_collect(struct store *s, struct store_rewind *rw, struct store_search *q,
                          const struct etcd_step *step);
 /* Turn the sorted keys that `q` has found into those at the revision. They borrow `rw`. If `q` has
  * only the first or last n + rw->n_now keys of the range, then the first or last n are right. */
 void store_rewind_merge(const struct store_rewind *rw, struct store_search *q);
-void store_rewind_free(struct store_rewind *rw);
 
 #endif

@@ -79,7 +79,7 @@ void store_table_move(struct store *s, struct fs_str path, const struct store_pa
 	new = store_name_at(to.dir, &to.slot, to.name);
 	store_dir_add(s, &table, &to.slot, to.name, n);
 	store_inode_save(s, &table);
-	store_dir_remove(s, &dir, &from->slot);
+	store_dir_remove(s, &dir, &old, n);
 	store_inode_save(s, &dir);
 	store_name_unlink(s, n, &old);
 	store_name_link(s, n, &new);

@@ -66,23 +66,17 @@ struct ending {
 	uint64_t date_ns;
 };
 
-static void apply_own(struct store *s, const struct fs_op *op, uint64_t date_ns)
-{
-	const struct store_cmd cmd = {.time_ns = date_ns, .op = op};
-	struct fs_result ignored;
-
-	(void)store_apply(s, next_pos(s), &cmd, &ignored, NULL); /* s->fail keeps an error */
-}
-
 /* The session's files stay for one more timeout, so that their owner can register again. */
 static void end_old_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 {
 	const struct ending *e = ctx;
+	const struct fs_op op = {FS_OP_SESSION_EXPIRE, FS_F_OWNED, .session = id};
+	const struct store_cmd cmd = {.time_ns = e->date_ns, .op = &op};
+	struct fs_result ignored;
 
 	(void)timeout_ms;
-	if (store_session_has_client(e->s, id))
-		apply_own(e->s, &(struct fs_op){FS_OP_SESSION_EXPIRE, FS_F_OWNED, .session = id},
-		          e->date_ns);
+	if (store_session_has_client(e->s, id)) /* s->fail keeps an error */
+		(void)store_apply(e->s, next_pos(e->s), &cmd, &ignored, NULL);
 }
 
 int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, size_t len,

@@ -56,16 +56,17 @@ void store_dir_replace(struct store *s, struct store_inode *dir, const struct st
 
 /* Remove a name. The ordinals of names with the same hash have no gap, so if the next one exists, a
  * placeholder replaces the name. Otherwise delete the record and the placeholders before it. */
-void store_dir_remove(struct store *s, struct store_inode *dir, const struct store_slot *slot)
+void store_dir_remove(struct store *s, struct store_inode *dir, const struct store_name *name,
+                      const struct store_inode *n)
 {
 	const struct record_dentry placeholder = {0};
-	uint64_t ino = dir->attr.ino, cookie = slot->cookie;
+	uint64_t ino = dir->attr.ino, cookie = name->cookie;
 	struct record_dentry d;
 	struct record_key k;
 
-	rfs_check(slot->found);
+	rfs_check(name->dir == ino);
 	dir->entries--;
-	if (S_ISDIR(slot->type))
+	if (S_ISDIR(n->attr.mode))
 		dir->attr.nlink--;
 	store_inode_touch_names(s, dir);
 	if ((cookie + 1) % STORE_DENTRY_ORDINALS != 0 && store_paths_may_collide(s, dir) &&

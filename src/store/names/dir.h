@@ -10,7 +10,8 @@ void store_dir_add(struct store *s, struct store_inode *dir, const struct store_
                    struct fs_str name, const struct store_inode *n);
 void store_dir_replace(struct store *s, struct store_inode *dir, const struct store_slot *slot,
                        struct fs_str name, const struct store_inode *n);
-void store_dir_remove(struct store *s, struct store_inode *dir, const struct store_slot *slot);
+void store_dir_remove(struct store *s, struct store_inode *dir, const struct store_name *name,
+                      const struct store_inode *n);
 /* Write the record of a name. `cookie` identifies it in the directory. */
 void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct record_dentry *d);
 

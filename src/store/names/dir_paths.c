@@ -11,6 +11,7 @@
 #include <string.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../model/key_table.h"
 #include "../inodes/inode.h"
 #include "prefetch.h"
@@ -53,11 +54,6 @@ struct store_dir_paths {
 	bool knows_table;
 	uint64_t table;
 };
-
-static uint64_t later(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 /* ---- the table ---- */
 
@@ -161,7 +157,7 @@ static void place_below(struct cached_dir *dir, struct cached_dir *parent)
 	dir->parent = parent;
 	dir->depth = parent->depth + 1;
 	dir->path_len = parent->path_len + dir->name_len + 1;
-	dir->path_since = later(parent->path_since, dir->name_since);
+	dir->path_since = max_u64(parent->path_since, dir->name_since);
 }
 
 /* Go up to a directory whose path is known, but not further than the longest path. If `dir` has no
@@ -177,7 +173,7 @@ static void find_place(struct store *s, struct cached_dir *dir)
 			dir->place = at->parent_ino == 0 ? PLACE_REMOVED : PLACE_TOO_DEEP;
 			return;
 		}
-		dir->path_since = later(dir->path_since, at->name_since);
+		dir->path_since = max_u64(dir->path_since, at->name_since);
 		load_parent(s, at)->child = at;
 		at = at->parent;
 		s->path_steps++;
@@ -239,7 +235,7 @@ bool store_path_of(struct store *s, const struct store_name *name, struct store_
 	if (dir->place == PLACE_UNKNOWN)
 		find_place(s, dir);
 	path->text = (struct fs_str){path->bytes, 0};
-	path->since = later(name->since, dir->path_since);
+	path->since = max_u64(name->since, dir->path_since);
 	if (dir->place != PLACE_HAS_PATH || dir->path_len + name->text.len > sizeof(path->bytes))
 		return dir->place != PLACE_REMOVED;
 	make_current(s, dir);

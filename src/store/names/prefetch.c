@@ -40,21 +40,28 @@ static struct record_key next_key(const struct store *s, struct path_rest *p)
 	return record_key(RECORD_INODE, ino, 0);
 }
 
+static void find_group(struct store *s, const struct record_key *keys, size_t n,
+                       const struct engine_record **found)
+{
+	struct engine_bytes key_bytes[STORE_PREFETCH_MAX];
+
+	for (size_t i = 0; i < n; i++)
+		key_bytes[i] = record_key_bytes(&keys[i]);
+	record_table_find_group(&s->e->table, key_bytes, n, found);
+}
+
 /* Load the next record of each of `n` paths. Returns how many paths go on; they become the first
  * ones. A path also ends at a record that is not in memory. */
 static size_t advance_paths(struct store *s, struct path_rest *paths, size_t n)
 {
 	struct record_key keys[STORE_PREFETCH_MAX];
-	struct engine_bytes key_bytes[STORE_PREFETCH_MAX];
 	const struct engine_record *found[STORE_PREFETCH_MAX];
 	struct record_dentry d;
 	size_t left = 0;
 
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < n; i++)
 		keys[i] = next_key(s, &paths[i]);
-		key_bytes[i] = record_key_bytes(&keys[i]);
-	}
-	record_table_find_group(&s->e->table, key_bytes, n, found);
+	find_group(s, keys, n, found);
 	for (size_t i = 0; i < n; i++)
 		if (paths[i].ino != 0 && found[i] != NULL && found[i]->exists &&
 		    record_get_dentry(engine_record_value(found[i]), &d) == NULL)
@@ -81,21 +88,6 @@ void store_prefetch(struct store *s, const struct fs_op *ops, size_t n)
 
 /* ---- the files of one large operation ---- */
 
-static void find_group(struct store *s, const struct record_key *keys, size_t n,
-                       const struct engine_record **found)
-{
-	struct engine_bytes key_bytes[STORE_PREFETCH_MAX];
-
-	for (size_t i = 0; i < n; i++)
-		key_bytes[i] = record_key_bytes(&keys[i]);
-	record_table_find_group(&s->e->table, key_bytes, n, found);
-}
-
-static bool is_in_memory(const struct store *s, const struct record_key *k)
-{
-	return record_table_find(&s->e->table, record_key_bytes(k)) != NULL;
-}
-
 void store_read_ahead_inodes(struct store *s, uint64_t lowest, uint64_t highest, uint64_t n)
 {
 	const struct record_key from = record_key(RECORD_INODE, lowest, 0),
@@ -103,7 +95,7 @@ void store_read_ahead_inodes(struct store *s, uint64_t lowest, uint64_t highest,
 	                        end = record_key(RECORD_INODE, highest, 1);
 
 	if (n >= READ_AHEAD_MIN && highest - lowest < n * READ_AHEAD_PER_GET &&
-	    !is_in_memory(s, &last))
+	    record_table_find(&s->e->table, record_key_bytes(&last)) == NULL)
 		engine_read_ahead(s->e, record_key_bytes(&from), record_key_bytes(&end),
 		                  UINT64_MAX);
 }

@@ -106,7 +106,7 @@ static struct record_account *open_account(struct store *s, uint64_t id, uint64_
 
 static bool has_credit(struct store *s, uint64_t id, enum job_need need)
 {
-	const uint64_t now_ns = (uint64_t)store_timer_ns(s);
+	const uint64_t now_ns = store_timer_ns(s);
 	const struct record_account *a = find_place(s, id, now_ns);
 	const struct tariff *t = &tariffs[id % ACCOUNT_KINDS];
 
@@ -116,7 +116,7 @@ static bool has_credit(struct store *s, uint64_t id, enum job_need need)
 static void charge_account(struct store *s, uint64_t id, uint64_t bytes)
 {
 	const struct tariff *t = &tariffs[id % ACCOUNT_KINDS];
-	const uint64_t now_ns = (uint64_t)store_timer_ns(s),
+	const uint64_t now_ns = store_timer_ns(s),
 	               most_ns =
 	                       now_ns + (t->units_max[NEED_OTHER_VERSION] + OVERDRAFT) * t->unit_ns,
 	               cost_ns = MIN(bytes, OVERDRAFT * UNIT_BYTES) * (t->unit_ns / UNIT_BYTES);
@@ -135,7 +135,7 @@ struct progress {
 /* Returns the progress before this change. */
 static struct progress count_change(struct store *s, uint64_t id)
 {
-	const uint64_t now_ns = (uint64_t)store_timer_ns(s), command = s->source.command;
+	const uint64_t now_ns = store_timer_ns(s), command = s->source.command;
 	struct record_account *a = open_account(s, id, now_ns);
 	const struct progress old = {a->changes & 0xffff, a->changes >> 32,
 	                             a->changes >> 16 & 0xffff};

@@ -85,7 +85,7 @@ uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
 static uint64_t excused_bytes(const struct store *s)
 {
 	const struct record_load *l;
-	uint64_t bytes = store_past_spared_bytes(s, (uint64_t)store_timer_ns(s));
+	uint64_t bytes = store_past_spared_bytes(s, store_timer_ns(s));
 
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
 		if (store_load_is_large(s, l))
@@ -126,7 +126,7 @@ void store_loads_report(const struct store *s, struct past_status *st)
 	st->is_full = st->is_full || store_past_is_full(s);
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++) {
 		if (l->has_lost == 0 || l->bytes == 0 || !store_load_is_large(s, l) ||
-		    !store_time_is_within(l->grown_ns, REPORT_NS, (uint64_t)store_timer_ns(s)) ||
+		    !store_time_is_within(l->grown_ns, REPORT_NS, store_timer_ns(s)) ||
 		    (int64_t)l->date_ns < st->lost_ns)
 			continue;
 		st->lost_ns = (int64_t)l->date_ns;

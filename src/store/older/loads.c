@@ -13,11 +13,6 @@
 	(600 * NS_PER_S)   /* a longer job gets a new load, so a slow service is never large */
 #define STEPS_PER_IMAGE 8u /* passing an image of another load is one step */
 
-static uint64_t timer_ns(const struct store *s)
-{
-	return (uint64_t)store_timer_ns(s);
-}
-
 /* ---- the load of an image ---- */
 
 static struct record_load *find_own_load(struct store *s)
@@ -26,8 +21,8 @@ static struct record_load *find_own_load(struct store *s)
 
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
 		if (l->job == s->source.job &&
-		    store_time_is_within(l->changed_ns, SOURCE_PAUSE_NS, timer_ns(s)) &&
-		    store_time_is_within(l->begun_ns, LIFE_NS, timer_ns(s)))
+		    store_time_is_within(l->changed_ns, SOURCE_PAUSE_NS, store_timer_ns(s)) &&
+		    store_time_is_within(l->begun_ns, LIFE_NS, store_timer_ns(s)))
 			return l;
 	return NULL;
 }
@@ -37,7 +32,7 @@ static uint64_t rank_load(const struct store *s, const struct record_load *l)
 {
 	if (store_load_is_large(s, l))
 		return l->bytes;
-	if (!store_load_is_recent(l, timer_ns(s)))
+	if (!store_load_is_recent(l, store_timer_ns(s)))
 		return 0;
 	return l->bytes + (l->removes != 0 ? s->settings.bytes_max / LOAD_SMALL_PART : 0);
 }
@@ -54,9 +49,9 @@ static struct record_load *open_own_load(struct store *s)
 			found = l;
 	*found = (struct record_load){s->pos.index,
 	                              s->source.job,
-	                              .begun_ns = timer_ns(s),
-	                              .changed_ns = timer_ns(s),
-	                              .grown_ns = timer_ns(s),
+	                              .begun_ns = store_timer_ns(s),
+	                              .changed_ns = store_timer_ns(s),
+	                              .grown_ns = store_timer_ns(s),
 	                              .date_ns = (uint64_t)s->now_ns};
 	return found;
 }
@@ -73,7 +68,7 @@ void store_loads_note_change(struct store *s, const struct fs_op *op)
 	l = removes ? open_own_load(s) : find_own_load(s);
 	if (l == NULL)
 		return;
-	l->changed_ns = timer_ns(s);
+	l->changed_ns = store_timer_ns(s);
 	l->removes = MAX(l->removes, removes_tree ? LOAD_REMOVES_TREE : removes);
 }
 
@@ -98,7 +93,7 @@ static struct record_load *find_load_of_inode(struct store *s, uint64_t ino)
 	struct store_walk w;
 
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
-		if (store_load_is_recent(l, timer_ns(s)))
+		if (store_load_is_recent(l, store_timer_ns(s)))
 			oldest = MIN(oldest, l->id);
 	if (oldest == UINT64_MAX)
 		return NULL;
@@ -121,7 +116,8 @@ static struct record_load *find_tree_remover(struct store *s, uint64_t job)
 
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
 		if (l->job == job && l->removes >= LOAD_REMOVES_TREE &&
-		    store_load_is_recent(l, timer_ns(s)) && (found == NULL || l->id > found->id))
+		    store_load_is_recent(l, store_timer_ns(s)) &&
+		    (found == NULL || l->id > found->id))
 			found = l;
 	return found;
 }
@@ -168,7 +164,7 @@ void store_loads_assign(struct store *s, struct record_load *l, struct past_subj
                         struct record_image *image)
 {
 	image->load = record_load_mark(l, store_image_bare_bytes(of, image) < image->value.len);
-	l->grown_ns = timer_ns(s);
+	l->grown_ns = store_timer_ns(s);
 	l->total_bytes += image->value.len;
 	if (l->bytes + image->value.len > s->settings.bytes_max / 4 * 3)
 		l->large_for = MAX(l->large_for, s->settings.bytes_max);
@@ -198,7 +194,7 @@ static bool shed_at_point(struct store *s, struct record_load *l, struct record_
 			*steps += STEPS_PER_IMAGE;
 		}
 		continues = ++*steps < (uint64_t)s->limits.past_steps * STEPS_PER_IMAGE &&
-		            l->sheddable_bytes > 0 && store_past_must_shed(s, timer_ns(s));
+		            l->sheddable_bytes > 0 && store_past_must_shed(s, store_timer_ns(s));
 	}
 	store_walk_close(&w);
 	if (l->sheddable_bytes != sheddable_before)
@@ -215,7 +211,7 @@ void store_loads_shed(struct store *s)
 	struct record_load *l;
 	uint64_t steps = 0;
 
-	if (s->points->n_dropped > 0 || !store_past_must_shed(s, timer_ns(s)))
+	if (s->points->n_dropped > 0 || !store_past_must_shed(s, store_timer_ns(s)))
 		return;
 	l = &s->past.loads[store_loads_find_sheddable(s)];
 	first = store_point_at(s, l->id - 1);

@@ -85,7 +85,7 @@ struct job_points store_former_choose(struct store *s, const struct fs_op *op)
 
 	if (store_has(s, FEATURE_SOURCES))
 		points = store_jobs_choose(s, &s->points->at[s->points->n - 1]);
-	if (s->source.job == 0 && is_at_human_pace(s, op, (uint64_t)store_timer_ns(s)))
+	if (s->source.job == 0 && is_at_human_pace(s, op, store_timer_ns(s)))
 		points.before = points.after = true;
 	points.sample_ns = SAMPLE_NS;
 	return points;

@@ -54,7 +54,7 @@ static int delete_found_keys(struct store *s, const struct store_search *q)
 		op.path = store_found_path(q, &q->keys.at[i]);
 		if (q->keys.at[i].in_table)
 			op.path = key_table_path(op.path, q->keys.at[i].spelling, in_table);
-		rc = store_delete_key(s, &r, &op, &res);
+		rc = store_delete_key(s, &r, &op, NULL, &res);
 	}
 	store_removal_end(s, &r);
 	return rc;

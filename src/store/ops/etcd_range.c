@@ -255,7 +255,7 @@ int store_etcd_range(struct store *s, struct store_request *rq, const struct etc
 		             : -ESTALE;
 	if (rc == 0)
 		rc = answer_range(s, rq, step, &rw);
-	store_rewind_free(&rw);
+	free(rw.changed);
 	return rc;
 }
 

@@ -55,7 +55,8 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_ETCD_REVOKE: return store_op_etcd_revoke(s, op, res);
 	case FS_OP_FREE: return store_op_free(s, op, res);
 	case FS_OP_ACCESS_SET: return store_op_access_set(s, op, res);
-	case FS_OP_GROUPS_SET: return store_op_groups_set(s, op, res);
+	case FS_OP_GROUPS_SET:
+		return store_change_groups(s, op->groups.changes, op->groups.changes_len, res);
 	case FS_OP_BACKUP_POLICY_SET: return store_op_backup_policy_set(s, op, res);
 	case FS_OP_PAST_SET: return store_op_past_set(s, op, res);
 	case FS_OP_PAST_NAME: return store_op_past_name(s, op, res);

@@ -196,11 +196,6 @@ int store_change_groups(struct store *s, const void *changes, size_t len, struct
 	return rc;
 }
 
-int store_op_groups_set(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	return store_change_groups(s, op->groups.changes, op->groups.changes_len, res);
-}
-
 /* ---- reading ---- */
 
 int store_op_access_get(struct store *s, const struct fs_op *op, struct fs_result *res)

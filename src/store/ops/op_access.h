@@ -4,7 +4,7 @@
 
 #include "op_fn.h"
 
-store_op_fn store_op_access_set, store_op_groups_set, store_op_access_get;
+store_op_fn store_op_access_set, store_op_access_get;
 
 /* Whether an ACCESS_SET may give a directory its first rule. */
 bool store_may_begin_zone(const struct store *s, const struct fs_op *op);

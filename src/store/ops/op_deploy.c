@@ -83,7 +83,7 @@ static void deploy_step(struct store *s, struct deploying *d, struct store_inode
 		const struct store_name name = store_name_at(dir->attr.ino, &slot, t->key);
 
 		store_keys_report(s, HISTORY_DELETE, &n, &name);
-		store_dir_remove(s, dir, &slot);
+		store_dir_remove(s, dir, &name, &n);
 		(void)store_removal_drop(s, &d->removal, &n, &name);
 	}
 }

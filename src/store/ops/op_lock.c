@@ -100,9 +100,8 @@ static struct lock *find_own_reservation(const struct store *s, uint64_t ino)
 static void end_reservation(struct store *s, const struct lock *l)
 {
 	struct lock_file *f = lock_file_find(s, l->ino);
-	const struct record_lock range = l->r;
 
-	lock_give_up(s, f, &range);
+	lock_give_up(s, f, l->r);
 	lock_file_trim(s, f);
 }
 
@@ -233,7 +232,7 @@ int store_op_unlock(struct store *s, const struct fs_op *op, struct fs_result *r
 	if ((rc = decode_lock(op, s->session, &range)) != 0 || f == NULL)
 		return rc;
 	range.asked = s->pos.index;
-	lock_give_up(s, f, &range);
+	lock_give_up(s, f, range);
 	DL_FOREACH (f->held, l) {
 		if (lock_same_owner(&l->r, &range))
 			res->value++;
@@ -258,7 +257,6 @@ static struct lock *find_request(struct lock *list, uint64_t session, uint64_t s
 int store_op_lock_cancel(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct lock_file *f = lock_file_find(s, op->ino);
-	struct record_lock range;
 	struct lock *l;
 	int rc = -ENOENT;
 
@@ -273,8 +271,7 @@ int store_op_lock_cancel(struct store *s, const struct fs_op *op, struct fs_resu
 	} else if ((op->flags & FS_F_LOCK_UNDO) != 0 &&
 	           (l = find_request(f->held, s->session, op->lock_seq)) != NULL &&
 	           (l->r.flags & RECORD_LOCK_BYTES) == 0) {
-		range = l->r;
-		lock_give_up(s, f, &range);
+		lock_give_up(s, f, l->r);
 		rc = 0;
 	}
 	lock_file_trim(s, f);

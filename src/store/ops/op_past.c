@@ -129,9 +129,8 @@ int store_op_past_drop(struct store *s, const struct fs_op *op, struct fs_result
 	    reader_left(&images) / PAST_CURSOR_BYTES > PAST_EMPTIED_MAX)
 		return -EINVAL;
 	if (op->past.from != 0 && store_has_wish(s))
-		s->past.loss =
-		        (struct record_loss){op->past.from, op->past.to,
-		                             (uint64_t)store_timer_ns(s), s->settings.bytes_max};
+		s->past.loss = (struct record_loss){op->past.from, op->past.to, store_timer_ns(s),
+		                                    s->settings.bytes_max};
 	while (reader_left(&images) > 0)
 		store_image_empty_listed(s, past_cursor_get(&images));
 	while (reader_left(&r) > 0)

@@ -205,9 +205,8 @@ int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t 
 
 /* ---- DELETE ---- */
 
-/* `table`: see store_zone_plan_moves(); NULL: no directory with rules may be removed. */
-static int delete_path(struct store *s, struct store_removal *r, const struct fs_op *op,
-                       struct buf *table, struct fs_result *res)
+int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
+                     struct buf *table, struct fs_result *res)
 {
 	struct store_name name;
 	struct store_inode n;
@@ -230,12 +229,6 @@ static int delete_path(struct store *s, struct store_removal *r, const struct fs
 	return 0;
 }
 
-int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
-                     struct fs_result *res)
-{
-	return delete_path(s, r, op, NULL, res);
-}
-
 static int delete_alone(struct store *s, const struct fs_op *op, struct buf *table,
                         struct fs_result *res)
 {
@@ -243,7 +236,7 @@ static int delete_alone(struct store *s, const struct fs_op *op, struct buf *tab
 	int rc;
 
 	store_removal_begin(&r, 0);
-	rc = delete_path(s, &r, op, table, res);
+	rc = store_delete_key(s, &r, op, table, res);
 	store_removal_end(s, &r);
 	return rc;
 }

@@ -28,8 +28,9 @@ int store_put_at(struct store *s, const struct fs_op *op, const struct store_put
                  struct store_path *p, struct fs_result *res);
 /* Create a directory and those above it, as far as they are missing. Errors: those of PUT. */
 int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t gid);
-/* Execute a DELETE as a part of the removal `r`. */
+/* Execute a DELETE as a part of the removal `r`. `table`: see store_zone_plan_moves(); NULL: no directory
+ * with rules may be removed. */
 int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
-                     struct fs_result *res);
+                     struct buf *table, struct fs_result *res);
 
 #endif

@@ -50,9 +50,8 @@ int store_op_remove_vanishing(struct store *s, const struct fs_op *op, struct fs
 	(void)res;
 	if (store_inode_load(s, op->ino, -ENOENT, &n) != 0)
 		return -ENOENT;
-	if (op->kind == FS_OP_REMOVE_OWNED
-	            ? n.attr.owner == 0 || n.attr.owner != s->session
-	            : n.expires_ns == 0 || n.expires_ns > (uint64_t)store_timer_ns(s))
+	if (op->kind == FS_OP_REMOVE_OWNED ? n.attr.owner == 0 || n.attr.owner != s->session
+	                                   : n.expires_ns == 0 || n.expires_ns > store_timer_ns(s))
 		return -ENOENT;
 	store_remove_file(s, &n);
 	return 0;

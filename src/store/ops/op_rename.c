@@ -219,7 +219,7 @@ static uint64_t move_name(struct store *s, struct move *m, struct moving moving,
 	else
 		store_dir_add(s, m->b, &m->to, moving.to.text, &m->moved);
 	store_spelling_remember(m->a, &m->from);
-	store_dir_remove(s, m->a, &m->from);
+	store_dir_remove(s, m->a, &moving.from, &m->moved);
 	save_dirs(s, m);
 	if (m->to.found) {
 		dropped = m->target;

@@ -60,58 +60,52 @@ static int make_change(struct store *s, const struct fs_op *txn, const struct fs
 	                             : store_op_delete(s, &delete, &res);
 }
 
-/* Check all conditions of a transaction, or with `changes` make all its changes. *n: their number.
- * After an error, res->value says which one of all steps has failed, counted from 1. */
-static int run_steps(struct store *s, const struct fs_op *op, bool changes, uint64_t *n,
-                     struct fs_result *res)
+struct txn {
+	const struct fs_op *op;
+	struct fs_result *res;
+	bool changes; /* make all changes; otherwise check all conditions */
+	uint64_t n;   /* of these steps */
+};
+
+/* After an error, res->value says which one of all steps has failed, counted from 1. */
+static int run_steps(struct store *s, void *ctx)
 {
+	struct txn *txn = ctx;
+	const struct fs_op *op = txn->op;
+	struct fs_result *res = txn->res;
 	struct reader r = reader_of(op->txn.steps, op->txn.steps_len);
 	struct fs_txn_step t;
 	int rc = 0;
 
-	*n = res->value = 0;
+	txn->n = res->value = 0;
 	while (rc == 0 && fs_txn_next(&r, &t)) {
 		if (++res->value > FS_TXN_STEPS_MAX || t.kind < FS_TXN_IF_VERSION ||
 		    t.kind > FS_TXN_DELETE)
 			return -EINVAL;
 		if (t.key.len > 0 && t.key.p[0] == '/')
 			t.key = (struct fs_str){t.key.p + 1, t.key.len - 1};
-		rc = changes ? 0 : fs_path_check(t.key); /* the conditions are run first */
-		if (rc != 0 || (t.kind >= FS_TXN_SET) != changes)
+		rc = txn->changes ? 0 : fs_path_check(t.key); /* the conditions are run first */
+		if (rc != 0 || (t.kind >= FS_TXN_SET) != txn->changes)
 			continue;
-		rc = changes ? make_change(s, op, &t) : check_condition(s, &t, res);
-		(*n)++;
+		rc = txn->changes ? make_change(s, op, &t) : check_condition(s, &t, res);
+		txn->n++;
 	}
 	return rc == 0 && (r.bad || res->value == 0) ? -EINVAL : rc;
 }
 
-struct txn_trial {
-	const struct fs_op *op;
-	struct fs_result *res;
-};
-
-static int try_changes(struct store *s, void *ctx)
-{
-	const struct txn_trial *t = ctx;
-	uint64_t n;
-
-	return run_steps(s, t->op, true, &n, t->res);
-}
-
 int store_op_txn(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	uint64_t n;
+	struct txn txn = {op, .res = res};
 	int rc;
 
 	if (op->txn.steps_len > FS_WRITE_BYTES_MAX ||
 	    (op->txn.mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
 		return -EINVAL;
-	rc = run_steps(s, op, false, &n, res);
-	if (rc == 0)
-		rc = store_try(s, try_changes, &(struct txn_trial){op, res});
-	if (rc != 0)
+	rc = run_steps(s, &txn);
+	txn.changes = true;
+	if (rc != 0 || (rc = store_try(s, run_steps, &txn)) != 0)
 		return rc;
-	(void)run_steps(s, op, true, &n, res);
-	res->value = n;
+	(void)run_steps(s, &txn);
+	res->value = txn.n;
 	return 0;
 }

@@ -51,7 +51,7 @@ int store_image_get(struct store *s, struct past_subject of, uint64_t point,
 {
 	const struct record_key k = key_of_image(of, point);
 	struct engine_bytes v;
-	const int rc = store_past_get(s, &k, &v);
+	const int rc = store_state_peek(s, &k, &v);
 	const char *bad = rc > 0 ? record_get_image(v, image) : NULL;
 
 	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
@@ -184,7 +184,7 @@ void store_image_remove(struct store *s, struct past_subject of, struct record_p
 	                        listed = store_journal_key(of, point->stamp.index);
 	struct record_journal j = {0};
 	struct engine_bytes v;
-	const int rc = store_past_get(s, &listed, &v);
+	const int rc = store_state_peek(s, &listed, &v);
 	const char *bad = rc > 0 ? record_get_journal(v, &j) : "the point does not list this image";
 
 	if (bad != NULL) {

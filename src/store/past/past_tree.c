@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include "../../model/exact.h"
 #include "../../model/key_table.h"
+#include "../inodes/file.h"
 #include "../inodes/zones.h"
 #include "../records/notes.h"
 
@@ -89,7 +90,7 @@ static int read_present(struct store *s, struct past_subject of, struct record_i
 
 	*image = (struct record_image){0};
 	rc = unsaved != NULL ? engine_get_before(s->e, unsaved->change, &image->value, &s->fail)
-	                     : store_past_get(s, &k, &image->value);
+	                     : store_state_peek(s, &k, &image->value);
 	if (rc == 0)
 		*image = (struct record_image){.state = IMAGE_ABSENT};
 	return rc < 0 ? STORE_FAILED : 0;
@@ -353,7 +354,6 @@ static int read_chunks(struct past_tree *t, uint64_t content, uint64_t offset, u
 
 	for (size_t part; len > 0; offset += part, len -= part) {
 		const size_t at = offset % STORE_CHUNK_BYTES;
-		size_t have;
 		int rc = store_past_record(
 		        t, (struct past_subject){RECORD_CHUNK, content, offset / STORE_CHUNK_BYTES},
 		        &chunk);
@@ -361,11 +361,7 @@ static int read_chunks(struct past_tree *t, uint64_t content, uint64_t offset, u
 		if (rc != 0 || (rc = check_kept(chunk.state)) != 0)
 			return rc;
 		part = MIN(len, STORE_CHUNK_BYTES - at);
-		have = chunk.value.len > at ? MIN(chunk.value.len - at, part) : 0;
-		if (have > 0)
-			buf_put(out, chunk.value.p + at, have);
-		memset(buf_reserve(out, part - have), 0, part - have);
-		out->len += part - have;
+		store_chunk_read(chunk.value, at, part, out);
 	}
 	return 0;
 }

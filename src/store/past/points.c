@@ -169,7 +169,7 @@ static void report_loss(const struct store *s, struct past_status *st)
 	if (!store_has_wish(s)) {
 		store_loads_report(s, st);
 	} else if (loss->bytes_max >= s->settings.bytes_max &&
-	           (uint64_t)store_timer_ns(s) - loss->steady_ns < LOSS_REPORT_NS) {
+	           store_timer_ns(s) - loss->steady_ns < LOSS_REPORT_NS) {
 		st->lost_ns = (int64_t)loss->date_ns;
 		st->lost_bytes = loss->bytes;
 	}

@@ -85,7 +85,7 @@ struct fs_str store_author_name(const struct store *s, uint64_t number)
 
 struct record_stamp store_stamp_now(const struct store *s)
 {
-	return (struct record_stamp){s->pos.index, (uint64_t)s->now_ns, (uint64_t)store_timer_ns(s),
+	return (struct record_stamp){s->pos.index, (uint64_t)s->now_ns, store_timer_ns(s),
 	                             s->session,   s->author,           store_author_uid(s),
 	                             s->source};
 }

@@ -22,18 +22,14 @@ int store_queue_first(struct store *s, struct store_queue *q, uint64_t *number)
 	return rc < 0 ? rc : 0;
 }
 
-static const char *count_queued(struct store *s, const struct store_walk *w, void *ctx)
-{
-	(void)s;
-	(void)w;
-	((struct store_queue *)ctx)->n++;
-	return NULL;
-}
-
 int store_queue_load(struct store *s, struct store_queue *q, enum record_kind kind, uint64_t first)
 {
-	struct record_key prefix = record_prefix_of(kind, first);
+	struct store_walk w;
 
 	*q = (struct store_queue){.kind = kind, .first = first};
-	return store_each_record(s, &prefix, count_queued, q);
+	store_walk_range(s, &w, kind, first, 0);
+	while (store_walk_next(s, &w) > 0)
+		q->n++;
+	store_walk_close(&w);
+	return store_status(s);
 }

@@ -86,7 +86,7 @@ void store_state_forget(struct store *s)
 
 /* ---- records ---- */
 
-static int get_record(struct store *s, const struct record_key *k, struct engine_bytes *value)
+int store_state_peek(struct store *s, const struct record_key *k, struct engine_bytes *value)
 {
 	int rc = s->fail.code == 0 ? engine_get(s->e, record_key_bytes(k), value, &s->fail) : -1;
 
@@ -95,7 +95,7 @@ static int get_record(struct store *s, const struct record_key *k, struct engine
 
 int store_state_get(struct store *s, const struct record_key *k, struct engine_bytes *value)
 {
-	int rc = get_record(s, k, value);
+	int rc = store_state_peek(s, k, value);
 
 	if (rc >= 0 && s->pos.index > s->m.applied.index) /* a log entry is being applied */
 		(void)remember(s, k, rc == 1 ? value : NULL);
@@ -108,7 +108,7 @@ static const struct store_recent *find_old(struct store *s, const struct record_
 	const struct store_recent *old = find_recent(s, k);
 	struct engine_bytes v;
 
-	return old != NULL ? old : remember(s, k, get_record(s, k, &v) == 1 ? &v : NULL);
+	return old != NULL ? old : remember(s, k, store_state_peek(s, k, &v) == 1 ? &v : NULL);
 }
 
 static bool is_in_digest(const struct record_key *k)
@@ -194,15 +194,10 @@ void store_past_del(struct store *s, const struct record_key *k, uint64_t weight
 	engine_del(s->e, record_key_bytes(k));
 }
 
-int store_past_get(struct store *s, const struct record_key *k, struct engine_bytes *value)
-{
-	return get_record(s, k, value);
-}
-
 void store_past_put(struct store *s, const struct record_key *k, const struct buf *value)
 {
 	struct engine_bytes old;
-	const bool exists = get_record(s, k, &old) == 1;
+	const bool exists = store_state_peek(s, k, &old) == 1;
 
 	if (exists)
 		s->past.digest -= store_weight(record_key_bytes(k), old);

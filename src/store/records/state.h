@@ -126,6 +126,8 @@ uint64_t store_weight(struct engine_bytes key, struct engine_bytes value);
 
 /* Read a record. 1: it exists; *value is borrowed until the next store_state_…() call. 0: none. */
 int store_state_get(struct store *s, const struct record_key *k, struct engine_bytes *value);
+/* The same, but do not remember its hash for a later change. For records of the past. */
+int store_state_peek(struct store *s, const struct record_key *k, struct engine_bytes *value);
 /* Write a record, or delete it. `p` must not point to a value that was read from the store. Errors
  * are stored in s->fail. */
 void store_state_put(struct store *s, const struct record_key *k, const void *p, size_t len);
@@ -151,8 +153,7 @@ void store_state_put_numbers(struct store *s, const struct record_key *k, const 
  * hash. Both keep s->past.digest. Errors are stored in s->fail. */
 uint64_t store_past_add(struct store *s, const struct record_key *k, const struct buf *value);
 void store_past_del(struct store *s, const struct record_key *k, uint64_t weight);
-/* Like store_state_get() and store_state_put(), for a record of the past. `value` NULL: delete it. */
-int store_past_get(struct store *s, const struct record_key *k, struct engine_bytes *value);
+/* Like store_state_put(), for a record of the past. `value` NULL: delete it. */
 void store_past_put(struct store *s, const struct record_key *k, const struct buf *value);
 /* STORE_FAILED if s->fail contains an error, otherwise 0. */
 static inline int store_status(const struct store *s)

@@ -28,9 +28,9 @@ void store_steady_advance(struct store *s, uint64_t steady_ns)
 	store_state_put_numbers(s, &k, &s->steady->stored_ns, sizeof(s->steady->stored_ns));
 }
 
-int64_t store_timer_ns(const struct store *s)
+uint64_t store_timer_ns(const struct store *s)
 {
-	return s->steady->now_ns != 0 ? (int64_t)s->steady->now_ns : s->now_ns;
+	return s->steady->now_ns != 0 ? s->steady->now_ns : (uint64_t)s->now_ns;
 }
 
 uint64_t store_steady_ns(const struct store *s)

@@ -15,7 +15,7 @@ struct store_steady {
 /* Call this first for each command. `steady_ns`: see struct store_cmd. */
 void store_steady_advance(struct store *s, uint64_t steady_ns);
 /* The time of the current command for measuring durations. s->now_ns is only for timestamps. */
-int64_t store_timer_ns(const struct store *s);
+uint64_t store_timer_ns(const struct store *s);
 store_record_fn store_steady_load;
 
 #endif

@@ -451,15 +451,15 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
 
 /* ---- the end of locks ---- */
 
-void lock_give_up(struct store *s, struct lock_file *f, const struct record_lock *range)
+void lock_give_up(struct store *s, struct lock_file *f, struct record_lock range)
 {
 	struct lock *l, *next;
 
 	DL_FOREACH_SAFE (f->held, l, next) {
-		if (lock_same_owner(&l->r, range) && ranges_overlap(&l->r, range))
-			cut_out(s, f, l, range);
+		if (lock_same_owner(&l->r, &range) && ranges_overlap(&l->r, &range))
+			cut_out(s, f, l, &range);
 	}
-	grant_waiting(s, f, range->first, range->last);
+	grant_waiting(s, f, range.first, range.last);
 }
 
 void lock_cancel(struct store *s, struct lock_file *f, struct lock *l)

@@ -22,7 +22,7 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
              struct fs_result *res);
 /* Unlock a range of a file, cancel the waiting request `l`, or remove all locks on a file and
  * return their number. Then grant the waiting requests that have become possible. */
-void lock_give_up(struct store *s, struct lock_file *f, const struct record_lock *range);
+void lock_give_up(struct store *s, struct lock_file *f, struct record_lock range);
 void lock_cancel(struct store *s, struct lock_file *f, struct lock *l);
 uint64_t lock_break(struct store *s, struct lock_file *f);
 /* Remove all locks and lock requests of a session. Then grant requests that waited for them. */

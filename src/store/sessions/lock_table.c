@@ -162,24 +162,16 @@ const char *store_lock_load(struct store *s, const struct store_walk *w, void *c
 	return NULL;
 }
 
-static void free_list(struct lock *l)
-{
-	struct lock *next;
-
-	for (; l != NULL; l = next) {
-		next = l->next;
-		free(l);
-	}
-}
-
 void store_locks_free_all(struct store *s)
 {
 	struct lock_holder *h, *next_holder;
 	struct lock_file *f, *next_file;
+	struct lock *l, *next;
 
 	HASH_ITER (hh, s->locks->files, f, next_file) {
-		free_list(f->held);
-		free_list(f->waiting);
+		DL_CONCAT(f->held, f->waiting);
+		DL_FOREACH_SAFE (f->held, l, next)
+			free(l);
 		HASH_DELETE(hh, s->locks->files, f);
 		free(f);
 	}
