@@ -18,7 +18,6 @@
 #include "../base/mem.h"
 #include "rocks_abort.h"
 #include "rocks_files.h"
-#include "rocks_scrub.h"
 
 #define WRITE_BUFFER_BYTES_MAX  (16u << 20)
 #define WRITE_BUFFER_BYTES_MIN  (512u << 10)
