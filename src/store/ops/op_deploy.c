@@ -3,6 +3,7 @@
 #include "op_fn.h"
 
 #include <errno.h>
+#include "../../base/check.h"
 #include "../inodes/inode.h"
 #include "../inodes/quota.h"
 #include "../keys/naming.h"
@@ -82,6 +83,7 @@ static void deploy_step(struct store *s, struct deploying *d, struct store_inode
 	if (t->kind == FILE_STEP_REMOVE) {
 		const struct store_name name = store_name_at(dir->attr.ino, &slot, t->key);
 
+		rfs_check(slot.found);
 		store_keys_report(s, HISTORY_DELETE, &n, &name);
 		store_dir_remove(s, dir, &name, &n);
 		(void)store_removal_drop(s, &d->removal, &n, &name);

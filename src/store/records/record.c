@@ -149,108 +149,89 @@ static size_t inline_bytes(const struct store_inode *n)
 	return record_is_inline(n->attr.mode, n->attr.size) ? (size_t)n->attr.size : 0;
 }
 
-/* The numbers in an inode's record. A number that usually equals another one is stored as their XOR,
- * so that it is 0 or small. */
-enum inode_number {
-	INODE_VERSION,
-	INODE_SIZE,
-	INODE_MODE,  /* XOR USUAL_MODE */
-	INODE_NLINK, /* XOR 1 */
-	INODE_UID,
-	INODE_GID,
-	INODE_MTIME,
-	INODE_ATIME, /* XOR mtime */
-	INODE_CTIME, /* XOR mtime */
-	INODE_PARENT,
-	INODE_COOKIE,
-	INODE_ENTRIES,
-	INODE_VALUE_REVISION, /* XOR version */
-	INODE_VALUE_VERSION,
-	INODE_BLOCKS,  /* XOR blocks_of(size) */
-	INODE_CONTENT, /* XOR the inode's number */
-	INODE_RDEV,
-	INODE_OWNER,
-	INODE_TTL,
-	INODE_EXPIRES,
-	INODE_XATTRS,
-	INODE_QUOTA,
-	INODE_UNLOCKED_AT,
-	INODE_VANISHES_IF_EMPTY,
-	INODE_PUT_WITH_SLASH,
-	INODE_REWRITTEN_AT, /* unless 0: XOR version, plus 1 */
-	INODE_MAPPED_BY,
-	INODE_LOCK_KEEPER,
-	INODE_ZONE,
-	INODE_LAST_ZONE,
-	INODE_AUTHOR,
-	INODE_AUTHOR_UID,
-	INODE_PACE,
-	INODE_IS_UNKEPT,
-	INODE_NEW_SPELLING,
-	INODE_VACATED,
-	INODE_JOB,
-	INODE_COMMAND,
-	INODE_PROGRAM,
-	INODE_USER,
-	INODE_HAS_NEW_NAMES,
-	INODE_NUMBERS,
+/* clang-format off */
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): `m` is the name of a member */
+#define NUMBER(m) {offsetof(struct store_inode, m), sizeof(((struct store_inode *)NULL)->m)}
+
+/* The numbers in an inode's record, in their order. The loops over this table are unrolled, so they
+ * cost about as much as an assignment for each member. */
+static const struct {
+	size_t at, size; /* a bool, 32 bits or 64 bits */
+} inode_numbers[] = {
+	NUMBER(attr.version),
+	NUMBER(attr.size),
+	NUMBER(attr.mode),
+	NUMBER(attr.nlink),
+	NUMBER(attr.uid),
+	NUMBER(attr.gid),
+	NUMBER(attr.mtime_ns),
+	NUMBER(attr.atime_ns),
+	NUMBER(attr.ctime_ns),
+	NUMBER(parent),
+	NUMBER(cookie),
+	NUMBER(entries),
+	NUMBER(value_revision),
+	NUMBER(value_version),
+	NUMBER(attr.blocks),
+	NUMBER(content),
+	NUMBER(attr.rdev),
+	NUMBER(attr.owner),
+	NUMBER(attr.ttl_s),
+	NUMBER(expires_ns),
+	NUMBER(xattrs),
+	NUMBER(quota),
+	NUMBER(unlocked_at),
+	NUMBER(vanishes_if_empty),
+	NUMBER(put_with_slash),
+	NUMBER(rewritten_at),
+	NUMBER(mapped_by),
+	NUMBER(lock_keeper),
+	NUMBER(zone),
+	NUMBER(last_zone),
+	NUMBER(author),
+	NUMBER(author_uid),
+	NUMBER(pace),
+	NUMBER(is_unkept),
+	NUMBER(new_spelling),
+	NUMBER(vacated),
+	NUMBER(source.job),
+	NUMBER(source.command),
+	NUMBER(source.program),
+	NUMBER(source.user),
+	NUMBER(has_new_names),
 };
+/* clang-format on */
+#define INODE_NUMBERS ((unsigned)(sizeof(inode_numbers) / sizeof(inode_numbers[0])))
 
-#define USUAL_MODE (S_IFREG | 0644u)
-
-static uint64_t blocks_of(uint64_t size)
+/* A number that usually equals another one is stored as their XOR, so that it is 0 or small. A second
+ * call restores the numbers. */
+static inline void xor_usual_values(struct store_inode *n)
 {
-	return (size + 511) / 512;
+	n->attr.mode ^= S_IFREG | 0644u;
+	n->attr.nlink ^= 1;
+	n->attr.atime_ns ^= n->attr.mtime_ns;
+	n->attr.ctime_ns ^= n->attr.mtime_ns;
+	n->attr.blocks ^= (n->attr.size + 511) / 512;
+	n->value_revision ^= n->attr.version;
+	n->content ^= n->attr.ino;
 }
 
 void record_put_inode(struct buf *b, const struct store_inode *n)
 {
-	const struct fs_attr *a = &n->attr;
-	const uint64_t v[INODE_NUMBERS] = {
-	        [INODE_VERSION] = a->version,
-	        [INODE_SIZE] = a->size,
-	        [INODE_MODE] = a->mode ^ USUAL_MODE,
-	        [INODE_NLINK] = a->nlink ^ 1,
-	        [INODE_UID] = a->uid,
-	        [INODE_GID] = a->gid,
-	        [INODE_MTIME] = (uint64_t)a->mtime_ns,
-	        [INODE_ATIME] = (uint64_t)(a->atime_ns ^ a->mtime_ns),
-	        [INODE_CTIME] = (uint64_t)(a->ctime_ns ^ a->mtime_ns),
-	        [INODE_PARENT] = n->parent,
-	        [INODE_COOKIE] = n->cookie,
-	        [INODE_ENTRIES] = n->entries,
-	        [INODE_VALUE_REVISION] = n->value_revision ^ a->version,
-	        [INODE_VALUE_VERSION] = n->value_version,
-	        [INODE_BLOCKS] = a->blocks ^ blocks_of(a->size),
-	        [INODE_CONTENT] = n->content ^ a->ino,
-	        [INODE_RDEV] = a->rdev,
-	        [INODE_OWNER] = a->owner,
-	        [INODE_TTL] = a->ttl_s,
-	        [INODE_EXPIRES] = n->expires_ns,
-	        [INODE_XATTRS] = n->xattrs,
-	        [INODE_QUOTA] = n->quota,
-	        [INODE_REWRITTEN_AT] =
-	                n->rewritten_at != 0 ? (n->rewritten_at ^ a->version) + 1 : 0,
-	        [INODE_MAPPED_BY] = n->mapped_by,
-	        [INODE_UNLOCKED_AT] = n->unlocked_at,
-	        [INODE_VANISHES_IF_EMPTY] = n->vanishes_if_empty,
-	        [INODE_PUT_WITH_SLASH] = n->put_with_slash,
-	        [INODE_LOCK_KEEPER] = n->lock_keeper,
-	        [INODE_ZONE] = n->zone,
-	        [INODE_LAST_ZONE] = n->last_zone,
-	        [INODE_AUTHOR] = n->author,
-	        [INODE_AUTHOR_UID] = n->author_uid,
-	        [INODE_PACE] = n->pace,
-	        [INODE_IS_UNKEPT] = n->is_unkept,
-	        [INODE_NEW_SPELLING] = n->new_spelling,
-	        [INODE_VACATED] = n->vacated,
-	        [INODE_JOB] = n->source.job,
-	        [INODE_COMMAND] = n->source.command,
-	        [INODE_PROGRAM] = n->source.program,
-	        [INODE_USER] = n->source.user,
-	        [INODE_HAS_NEW_NAMES] = n->has_new_names,
-	};
+	struct store_inode stored;
+	uint64_t v[INODE_NUMBERS];
 
+	memcpy(&stored, n, offsetof(struct store_inode, data));
+	xor_usual_values(&stored);
+	stored.rewritten_at = n->rewritten_at != 0 ? (n->rewritten_at ^ n->attr.version) + 1 : 0;
+#pragma GCC unroll 64
+	for (unsigned i = 0; i < INODE_NUMBERS; i++) {
+		const void *from = (const char *)&stored + inode_numbers[i].at;
+
+		v[i] = inode_numbers[i].size == sizeof(uint64_t)   ? *(const uint64_t *)from
+		       : inode_numbers[i].size == sizeof(uint32_t) ? *(const uint32_t *)from
+		                                                   : *(const bool *)from;
+	}
 	sparse_put(b, v, INODE_NUMBERS);
 	buf_put(b, n->data, inline_bytes(n));
 }
@@ -258,52 +239,25 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 /* Returns false if a number does not fit into its field. */
 static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_t *v)
 {
-	n->attr = (struct fs_attr){
-	        .ino = ino,
-	        .version = v[INODE_VERSION],
-	        .size = v[INODE_SIZE],
-	        .blocks = v[INODE_BLOCKS] ^ blocks_of(v[INODE_SIZE]),
-	        .rdev = v[INODE_RDEV],
-	        .mode = (uint32_t)v[INODE_MODE] ^ USUAL_MODE,
-	        .nlink = (uint32_t)v[INODE_NLINK] ^ 1,
-	        .uid = (uint32_t)v[INODE_UID],
-	        .gid = (uint32_t)v[INODE_GID],
-	        .atime_ns = (int64_t)(v[INODE_ATIME] ^ v[INODE_MTIME]),
-	        .mtime_ns = (int64_t)v[INODE_MTIME],
-	        .ctime_ns = (int64_t)(v[INODE_CTIME] ^ v[INODE_MTIME]),
-	        .owner = v[INODE_OWNER],
-	        .ttl_s = v[INODE_TTL],
-	};
-	n->parent = v[INODE_PARENT];
-	n->cookie = v[INODE_COOKIE];
-	n->entries = v[INODE_ENTRIES];
-	n->xattrs = (uint32_t)v[INODE_XATTRS];
-	n->quota = (uint32_t)v[INODE_QUOTA];
-	n->content = v[INODE_CONTENT] ^ ino;
-	n->unlocked_at = v[INODE_UNLOCKED_AT];
-	n->value_revision = v[INODE_VALUE_REVISION] ^ v[INODE_VERSION];
-	n->value_version = v[INODE_VALUE_VERSION];
-	n->expires_ns = v[INODE_EXPIRES];
-	n->rewritten_at =
-	        v[INODE_REWRITTEN_AT] != 0 ? (v[INODE_REWRITTEN_AT] - 1) ^ v[INODE_VERSION] : 0;
-	n->mapped_by = v[INODE_MAPPED_BY];
-	n->vanishes_if_empty = v[INODE_VANISHES_IF_EMPTY] != 0;
-	n->put_with_slash = v[INODE_PUT_WITH_SLASH] != 0;
-	n->lock_keeper = v[INODE_LOCK_KEEPER];
-	n->zone = v[INODE_ZONE];
-	n->last_zone = v[INODE_LAST_ZONE];
-	n->author = v[INODE_AUTHOR];
-	n->author_uid = v[INODE_AUTHOR_UID];
-	n->pace = v[INODE_PACE];
-	n->is_unkept = v[INODE_IS_UNKEPT] != 0;
-	n->new_spelling = (enum etcd_spelling)v[INODE_NEW_SPELLING];
-	n->vacated = v[INODE_VACATED];
-	n->source = (struct record_source){v[INODE_JOB], v[INODE_COMMAND], v[INODE_PROGRAM],
-	                                   v[INODE_USER]};
-	n->has_new_names = v[INODE_HAS_NEW_NAMES] != 0;
-	return v[INODE_NEW_SPELLING] <= ETCD_NO_KEY && (uint8_t)n->vacated < ETCD_NO_KEY &&
-	       (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
-	        v[INODE_QUOTA]) <= UINT32_MAX;
+	bool fits = true;
+
+	n->attr = (struct fs_attr){.ino = ino};
+#pragma GCC unroll 64
+	for (unsigned i = 0; i < INODE_NUMBERS; i++) {
+		void *to = (char *)n + inode_numbers[i].at;
+
+		if (inode_numbers[i].size == sizeof(uint64_t)) {
+			*(uint64_t *)to = v[i];
+		} else if (inode_numbers[i].size == sizeof(uint32_t)) {
+			*(uint32_t *)to = (uint32_t)v[i];
+			fits &= v[i] <= UINT32_MAX;
+		} else {
+			*(bool *)to = v[i] != 0;
+		}
+	}
+	xor_usual_values(n);
+	n->rewritten_at = n->rewritten_at != 0 ? (n->rewritten_at - 1) ^ n->attr.version : 0;
+	return fits && n->new_spelling <= ETCD_NO_KEY && (uint8_t)n->vacated < ETCD_NO_KEY;
 }
 
 static bool type_is_known(uint32_t mode)
