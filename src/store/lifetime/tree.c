@@ -23,9 +23,9 @@
 #include "../names/names.h"
 #include "../names/report.h"
 #include "../names/sorted.h"
-#include "free.h"
-#include "orphan.h"
 #include "../records/notes.h"
+#include "linger.h"
+#include "orphan.h"
 
 /* Remove the name in the current record from its directory. If `path` is not NULL, it is that of the
  * directory: then append the name to it, and report the change. 1: *n is the inode that had the name;
