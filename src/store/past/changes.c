@@ -41,12 +41,6 @@ struct comparison {
 	struct buf xattrs;
 };
 
-static bool is_page_full(const struct comparison *c)
-{
-	return store_past_work(c->s) >= c->work_end || c->s->out.len >= PAST_PAGE_BYTES_MAX ||
-	       c->s->fail.code != 0;
-}
-
 /* ---- one change ---- */
 
 static bool has_other_xattrs(struct comparison *c)
@@ -272,8 +266,10 @@ static void compare_inode(struct comparison *c, uint64_t ino, const struct recor
 }
 
 /* Only the first image of a record from c->from on counts, so that a record is compared once. */
-static void compare_listed(struct comparison *c, struct past_subject of, uint64_t point)
+static void compare_listed(void *comparison, struct past_subject of)
 {
+	struct comparison *c = comparison;
+	const uint64_t point = c->next.point;
 	struct record_image image;
 	uint64_t first = point;
 	int rc;
@@ -291,26 +287,6 @@ static void compare_listed(struct comparison *c, struct past_subject of, uint64_
 		compare_name(c, of, &image);
 }
 
-/* Continue with the list of the point c->next.point. Returns false if the page is full. */
-static bool compare_point(struct comparison *c)
-{
-	struct past_subject of;
-	struct store_walk w;
-	int rc;
-
-	store_journal_open(c->s, &w, c->next);
-	for (bool is_first = true; (rc = store_walk_next(c->s, &w)) == 1; is_first = false) {
-		c->next.first = w.key.second;
-		c->next.second = w.key.third;
-		if (!is_first && is_page_full(c))
-			break;
-		if (store_journal_subject(&w.key, &of))
-			compare_listed(c, of, c->next.point);
-	}
-	store_walk_close(&w);
-	return rc == 0;
-}
-
 /* No point lists the records of a table that is newer than it. Returns false if the page is full. */
 static bool list_new_table(struct comparison *c)
 {
@@ -323,7 +299,7 @@ static bool list_new_table(struct comparison *c)
 	store_past_walk_open(&c->to, &w, from);
 	for (bool is_first = true; (rc = store_past_walk_next(&w)) == 1; is_first = false) {
 		c->next = (struct past_cursor){c->from.point, IN_NEW_TABLE, w.second};
-		if (!is_first && is_page_full(c))
+		if (!is_first && store_past_page_is_full(c->s, c->work_end))
 			break;
 		if (w.image.state == IMAGE_KEPT && record_get_dentry(w.image.value, &d) == NULL)
 			put_name_change(c, c->table, d.name, 0, d.ino, &(struct record_image){0});
@@ -412,10 +388,12 @@ static bool compare_trees(struct comparison *c)
 
 		if (p->stamp.index != c->next.point) {
 			c->next = (struct past_cursor){.point = p->stamp.index};
-			if (is_page_full(c) && p->stamp.index != c->from.point)
+			if (store_past_page_is_full(c->s, c->work_end) &&
+			    p->stamp.index != c->from.point)
 				return false;
 		}
-		if (p->bytes > 0 && c->next.first != IN_NEW_TABLE && !compare_point(c))
+		if (p->bytes > 0 && c->next.first != IN_NEW_TABLE &&
+		    !store_past_visit_list(c->s, &c->next, c->work_end, compare_listed, c))
 			return false;
 	}
 	return c->table < c->from.next_ino || list_new_table(c);
@@ -486,7 +464,7 @@ static int compare_each(struct comparison *c, uint64_t from, uint64_t to)
 		    !compare_trees(c))
 			return 0;
 		c->next = (struct past_cursor){find_earlier_change(c), AFTER_POINT, 0};
-		if (is_page_full(c))
+		if (store_past_page_is_full(c->s, c->work_end))
 			return 0;
 	}
 }

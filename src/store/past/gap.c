@@ -200,35 +200,16 @@ static bool visit_key(struct gap_search *g)
 
 /* ---- all changed inodes; these functions return false if the page is full ---- */
 
-static bool is_page_full(const struct gap_search *g)
+static void visit_listed(void *gap_search, struct past_subject of)
 {
-	return store_past_work(g->s) >= g->work_end || g->s->fail.code != 0;
-}
-
-static bool visit_list(struct gap_search *g)
-{
-	struct past_cursor *next = &g->gap.cursor;
+	struct gap_search *g = gap_search;
 	struct record_image image;
-	struct past_subject of;
-	struct store_walk w;
-	int rc;
 
-	store_journal_open(g->s, &w, *next);
-	for (bool is_first = true; (rc = store_walk_next(g->s, &w)) == 1; is_first = false) {
-		next->first = w.key.second;
-		next->second = w.key.third;
-		if (!is_first && is_page_full(g))
-			break;
-		if (!store_journal_subject(&w.key, &of))
-			continue;
-		if (of.kind == RECORD_INODE)
-			visit_inode(g, of.first, NULL);
-		else if (of.kind == RECORD_DENTRY && (g->op->flags & FS_F_RECURSIVE) == 0 &&
-		         store_past_record(&g->from, of, &image) == 0)
-			note_if_later(g, first_change_of(g, &image));
-	}
-	store_walk_close(&w);
-	return rc == 0;
+	if (of.kind == RECORD_INODE)
+		visit_inode(g, of.first, NULL);
+	else if (of.kind == RECORD_DENTRY && (g->op->flags & FS_F_RECURSIVE) == 0 &&
+	         store_past_record(&g->from, of, &image) == 0)
+		note_if_later(g, first_change_of(g, &image));
 }
 
 /* Dropped points between the two may still have images. These move to older points, so the newest point
@@ -243,7 +224,8 @@ static bool visit_lists(struct gap_search *g)
 
 		if (p->stamp.index != next->point)
 			*next = (struct past_cursor){.point = p->stamp.index};
-		if (p->bytes > 0 && !visit_list(g))
+		if (p->bytes > 0 &&
+		    !store_past_visit_list(g->s, next, g->work_end, visit_listed, g))
 			return false;
 	}
 	*next = (struct past_cursor){IN_NEW_INODES, g->to.next_ino, 0};
@@ -256,7 +238,7 @@ static bool visit_new_inodes(struct gap_search *g)
 
 	*ino = MIN(*ino, g->to.next_ino);
 	for (bool is_first = true; *ino > g->from.next_ino; is_first = false) {
-		if (!is_first && is_page_full(g))
+		if (!is_first && store_past_page_is_full(g->s, g->work_end))
 			return false;
 		visit_inode(g, --*ino, NULL);
 	}

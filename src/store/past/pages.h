@@ -5,7 +5,6 @@
 
 #include "../records/state.h"
 
-#define PAST_PAGE_BYTES_MAX (256u << 10)
 #define PAST_CURSOR_MAX                                                                            \
 	(UINT64_MAX >> 8) /* a larger point or first number does not fit into a key */
 

@@ -68,6 +68,32 @@ uint64_t store_past_work(const struct store *s)
 	return s->e->gets + 8 * s->e->misses + 16 * s->e->seeks + s->e->passed;
 }
 
+bool store_past_page_is_full(const struct store *s, uint64_t work_end)
+{
+	return store_past_work(s) >= work_end || s->out.len >= PAST_PAGE_BYTES_MAX ||
+	       s->fail.code != 0;
+}
+
+bool store_past_visit_list(struct store *s, struct past_cursor *next, uint64_t work_end,
+                           void (*visit)(void *ctx, struct past_subject of), void *ctx)
+{
+	struct past_subject of;
+	struct store_walk w;
+	int rc;
+
+	store_journal_open(s, &w, *next);
+	for (bool is_first = true; (rc = store_walk_next(s, &w)) == 1; is_first = false) {
+		next->first = w.key.second;
+		next->second = w.key.third;
+		if (!is_first && store_past_page_is_full(s, work_end))
+			break;
+		if (store_journal_subject(&w.key, &of))
+			visit(ctx, of);
+	}
+	store_walk_close(&w);
+	return rc == 0;
+}
+
 /* ---- records ---- */
 
 /* A log entry saves its images at its end. Until then, the records that it has changed have none. */

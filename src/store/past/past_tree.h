@@ -7,6 +7,8 @@
 #include "../names/dir_paths.h"
 #include "images.h"
 
+#define PAST_PAGE_BYTES_MAX (256u << 10)
+
 struct past_tree {
 	struct store *s;
 	uint64_t point; /* PAST_NOW: the present */
@@ -33,6 +35,10 @@ void store_past_open_same(const struct past_tree *t, struct past_tree *out);
 void store_past_close(struct past_tree *t);
 /* A number that grows with the work of the engine, for budgets of reads. */
 uint64_t store_past_work(const struct store *s);
+bool store_past_page_is_full(const struct store *s, uint64_t work_end);
+/* Visit the records that the point next->point lists, from *next on. Returns false if the page is full. */
+bool store_past_visit_list(struct store *s, struct past_cursor *next, uint64_t work_end,
+                           void (*visit)(void *ctx, struct past_subject of), void *ctx);
 
 /* Read a record as it was. Its value is borrowed until the next record is read. image->first_change is 0
  * if the record has not changed since. */
