@@ -115,22 +115,12 @@ int store_xattr_put(struct store *s, struct store_inode *n, const struct record_
 	return 0;
 }
 
-void store_xattr_clear(struct store *s, struct store_inode *n)
-{
-	if (n->xattrs == 0)
-		return;
-	n->xattrs = 0;
-	buf_clear(&s->rec);
-	save_xattrs(s, n);
-}
-
 void store_xattr_set_all(struct store *s, struct store_inode *n, struct engine_bytes record)
 {
-	if (record.len == 0) {
-		store_xattr_clear(s, n);
+	if (record.len == 0 && n->xattrs == 0)
 		return;
-	}
-	if (record_check_xattrs(record, &n->xattrs) != NULL)
+	n->xattrs = 0;
+	if (record.len > 0 && record_check_xattrs(record, &n->xattrs) != NULL)
 		(void)store_fail(s, RFS_ECORRUPT,
 		                 "the extended attributes for inode %llu are damaged",
 		                 (unsigned long long)n->attr.ino);

@@ -13,7 +13,6 @@ int store_xattr_put(struct store *s, struct store_inode *n, const struct record_
                     uint32_t flags);
 /* Remove an extended attribute. Returns whether it existed. */
 bool store_xattr_remove(struct store *s, struct store_inode *n, struct fs_str name);
-void store_xattr_clear(struct store *s, struct store_inode *n); /* remove all */
 /* Read and check the record with all attributes, or replace it. It is empty if there are none. */
 int store_xattr_get_all(struct store *s, const struct store_inode *n, struct engine_bytes *v);
 void store_xattr_set_all(struct store *s, struct store_inode *n, struct engine_bytes record);

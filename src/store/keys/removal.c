@@ -25,14 +25,6 @@ bool store_dir_vanishes(const struct store *s, const struct store_inode *dir)
 	       s->quotas->at[dir->quota].root != dir->attr.ino;
 }
 
-void store_removal_begin(struct store_removal *r, uint64_t ending)
-{
-	r->has_dir = false;
-	r->ending = ending;
-	r->departing = NULL;
-	r->removed = r->n_departing = r->cap_departing = 0;
-}
-
 static void save_dir(struct store *s, struct store_removal *r)
 {
 	if (r->has_dir)
@@ -131,9 +123,8 @@ static bool remove_names(struct store *s, struct store_inode *n, void *removal)
 
 void store_remove_file(struct store *s, struct store_inode *n)
 {
-	struct store_removal r;
+	struct store_removal r = {0};
 
-	store_removal_begin(&r, 0);
 	(void)remove_names(s, n, &r);
 	store_removal_end(s, &r);
 }
@@ -172,10 +163,9 @@ void store_each_owned(struct store *s, uint64_t session,
 void store_remove_owned(struct store *s, uint64_t session)
 {
 	const struct record_key count = record_key(RECORD_OWNED, session, 0);
-	struct store_removal r;
+	struct store_removal r = {.ending = session};
 	uint64_t left;
 
-	store_removal_begin(&r, session);
 	s->owners->uncounted = session;
 	store_each_owned(s, session, remove_names, &r);
 	s->owners->uncounted = 0;

@@ -5,7 +5,8 @@
 #include "../names/dentry.h"
 #include "../records/state.h"
 
-/* Until store_removal_end(), the record of the last key's directory has old times and counts. */
+/* The caller zeroes this, and may set `ending`. Until store_removal_end(), the record of the last
+ * key's directory has old times and counts. */
 struct store_removal {
 	bool has_dir;
 	struct store_inode dir;
@@ -14,7 +15,7 @@ struct store_removal {
 	uint64_t *departing; /* inode numbers */
 	size_t n_departing, cap_departing;
 };
-void store_removal_begin(struct store_removal *r, uint64_t ending);
+
 /* Remove a name of `n`, and then all directories above it that vanish with their last key. Returns
  * what store_drop_name() returns. */
 uint64_t store_removal_add(struct store *s, struct store_removal *r, struct store_inode *n,

@@ -36,7 +36,7 @@ void store_inode_free(struct store *s, struct store_inode *n)
 		store_paths_remove_dir(s, n->attr.ino);
 		store_sorted_forget(s, n->attr.ino);
 	}
-	store_xattr_clear(s, n);
+	store_xattr_set_all(s, n, (struct engine_bytes){0});
 	store_quota_root_gone(s, n);
 	store_quota_count(s, n->quota, -1, -bytes);
 	store_state_del(s, &k);

@@ -43,11 +43,10 @@ static int delete_found_keys(struct store *s, const struct store_search *q)
 {
 	char in_table[KEY_TABLE_PATH_BYTES_MAX];
 	struct fs_op op = {.kind = FS_OP_DELETE};
-	struct store_removal r;
+	struct store_removal r = {0};
 	struct fs_result res;
 	int rc = 0;
 
-	store_removal_begin(&r, 0);
 	for (size_t i = 0; rc == 0 && i < q->keys.n; i++) {
 		if (i % STORE_PREFETCH_MAX == 0)
 			prefetch_keys(s, &q->keys, i);

@@ -120,7 +120,6 @@ int store_op_deploy(struct store *s, const struct fs_op *op, struct fs_result *r
 	if (rc == 0 && (rc = store_deploy_check(s, op, d.plan, res)) == 0 &&
 	    (rc = store_inode_load(s, FS_ROOT_INO, STORE_FAILED, &root)) == 0) {
 		store_history_note_move(s);
-		store_removal_begin(&d.removal, 0);
 		deploy_dir(s, &d, &root, 0);
 		store_removal_end(s, &d.removal);
 	}

@@ -108,7 +108,7 @@ static int import_in_place(struct store *s, const struct file_step *t, struct st
 		store_file_resize(s, n, 0);
 		store_file_write(s, n, 0, t->data.p, t->data.len);
 	}
-	store_xattr_clear(s, n);
+	store_xattr_set_all(s, n, (struct engine_bytes){0});
 	store_step_set_rights(s, t, n);
 	store_inode_touch(s, n, false);
 	n->attr.atime_ns = t->atime_ns;

@@ -232,11 +232,9 @@ int store_delete_key(struct store *s, struct store_removal *r, const struct fs_o
 static int delete_alone(struct store *s, const struct fs_op *op, struct buf *table,
                         struct fs_result *res)
 {
-	struct store_removal r;
-	int rc;
+	struct store_removal r = {0};
+	const int rc = store_delete_key(s, &r, op, table, res);
 
-	store_removal_begin(&r, 0);
-	rc = store_delete_key(s, &r, op, table, res);
 	store_removal_end(s, &r);
 	return rc;
 }

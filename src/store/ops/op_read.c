@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../model/deploy.h"
 #include "../inodes/file.h"
 #include "../inodes/inode.h"
@@ -174,15 +175,12 @@ int store_op_readdir(struct store *s, const struct fs_op *op, struct fs_result *
  * smaller. */
 static void limit_to_quota(const struct store *s, struct fs_statfs *out)
 {
-	uint64_t max = store_quota_bytes_max(s),
-	         left = max > out->bytes_used ? max - out->bytes_used : 0;
+	const uint64_t max = store_quota_bytes_max(s);
 
 	if (max == 0)
 		return;
-	if (out->bytes_total > max)
-		out->bytes_total = max;
-	if (out->bytes_free > left)
-		out->bytes_free = left;
+	out->bytes_total = min_u64(out->bytes_total, max);
+	out->bytes_free = min_u64(out->bytes_free, max - min_u64(max, out->bytes_used));
 }
 
 int store_op_statfs(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -208,24 +206,17 @@ int store_op_statfs(struct store *s, const struct fs_op *op, struct fs_result *r
 
 /* ---- the content of files ---- */
 
-static int read_range(struct store *s, const struct store_inode *n, uint64_t offset, uint64_t size,
-                      struct fs_result *res)
-{
-	int rc = store_check_regular(n);
-
-	if (rc != 0)
-		return rc;
-	store_file_read(s, n, offset, size, &s->out);
-	return store_result_attr(res, n);
-}
-
 int store_op_read(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct store_inode n;
-	int rc = op->range.size <= FS_READ_BYTES_MAX ? store_inode_load(s, op->ino, -ESTALE, &n)
-	                                             : -EINVAL;
+	const int rc = op->range.size <= FS_READ_BYTES_MAX
+	                       ? store_inode_load_regular(s, op->ino, &n)
+	                       : -EINVAL;
 
-	return rc != 0 ? rc : read_range(s, &n, op->range.offset, op->range.size, res);
+	if (rc != 0)
+		return rc;
+	store_file_read(s, &n, op->range.offset, op->range.size, &s->out);
+	return store_result_attr(res, &n);
 }
 
 int store_op_checksum(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -244,9 +235,10 @@ int store_op_get(struct store *s, const struct fs_op *op, struct fs_result *res)
 	struct store_inode n;
 	int rc = store_path_load(s, op->path, &n);
 
-	if (rc == 0 && S_ISLNK(n.attr.mode))
-		rc = -ELOOP;
-	return rc != 0 ? rc : read_range(s, &n, 0, FS_READ_BYTES_MAX, res);
+	if (rc != 0 || (rc = S_ISLNK(n.attr.mode) ? -ELOOP : store_check_regular(&n)) != 0)
+		return rc;
+	store_file_read(s, &n, 0, FS_READ_BYTES_MAX, &s->out);
+	return store_result_attr(res, &n);
 }
 
 int store_op_seek(struct store *s, const struct fs_op *op, struct fs_result *res)

@@ -27,6 +27,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../inodes/inode.h"
 
 #define MODE  ((uint64_t)RECORD_LOCK_SHARED)
@@ -492,10 +493,8 @@ static void remove_lock_of_session(struct store *s, struct lock *l, struct lock_
 		f->touched_first = l->r.first;
 		f->touched_last = l->r.last;
 	}
-	if (l->r.first < f->touched_first)
-		f->touched_first = l->r.first;
-	if (l->r.last > f->touched_last)
-		f->touched_last = l->r.last;
+	f->touched_first = min_u64(f->touched_first, l->r.first);
+	f->touched_last = max_u64(f->touched_last, l->r.last);
 	if (lock_waits(&l->r))
 		report_end_of_wait(s, f, &l->r, RFS_ESESSION);
 	lock_remove(s, f, l);

@@ -65,11 +65,22 @@ void lock_holder_free(struct store *s, struct lock_holder *h)
 
 /* ---- locks ---- */
 
-static void link_lock(struct store *s, struct lock_file *f, struct lock *l)
+void lock_save(struct store *s, struct lock *l)
 {
-	struct lock_holder *h = holder_get(s, l->r.session);
+	struct record_key k = record_key(RECORD_LOCK, l->ino, l->id);
 
-	l->holder = h;
+	rfs_check(l->r.first <= l->r.last && l->r.last <= RECORD_LOCK_LAST_MAX);
+	rfs_check(((l->r.flags & RECORD_LOCK_WAITS) != 0) == (l->r.token == 0));
+	store_state_put_numbers(s, &k, &l->r, record_lock_bytes(&l->r));
+}
+
+static struct lock *new_lock(struct store *s, struct lock_file *f, uint64_t id,
+                             const struct record_lock *r)
+{
+	struct lock_holder *h = holder_get(s, r->session);
+	struct lock *l = mem_alloc(sizeof(*l));
+
+	*l = (struct lock){f->ino, id, *r, .holder = h};
 	if (lock_waits(&l->r)) {
 		DL_APPEND(f->waiting, l);
 		DL_APPEND2(h->waiting, l, holder_prev, holder_next);
@@ -83,10 +94,17 @@ static void link_lock(struct store *s, struct lock_file *f, struct lock *l)
 	h->n++;
 	h->n_reserved += lock_is_reserved(&l->r);
 	s->locks->n++;
+	return l;
 }
 
-static void unlink_lock(struct store *s, struct lock_file *f, struct lock *l)
+void lock_add(struct store *s, struct lock_file *f, uint64_t id, const struct record_lock *r)
 {
+	lock_save(s, new_lock(s, f, id, r));
+}
+
+void lock_remove(struct store *s, struct lock_file *f, struct lock *l)
+{
+	struct record_key k = record_key(RECORD_LOCK, l->ino, l->id);
 	struct lock_holder *h = l->holder;
 
 	if (lock_waits(&l->r)) {
@@ -102,39 +120,6 @@ static void unlink_lock(struct store *s, struct lock_file *f, struct lock *l)
 	h->n--;
 	h->n_reserved -= lock_is_reserved(&l->r);
 	s->locks->n--;
-}
-
-void lock_save(struct store *s, struct lock *l)
-{
-	struct record_key k = record_key(RECORD_LOCK, l->ino, l->id);
-
-	rfs_check(l->r.first <= l->r.last && l->r.last <= RECORD_LOCK_LAST_MAX);
-	rfs_check(((l->r.flags & RECORD_LOCK_WAITS) != 0) == (l->r.token == 0));
-	store_state_put_numbers(s, &k, &l->r, record_lock_bytes(&l->r));
-}
-
-static struct lock *new_lock(struct store *s, struct lock_file *f, uint64_t id,
-                             const struct record_lock *r)
-{
-	struct lock *l = mem_zalloc(sizeof(*l));
-
-	l->ino = f->ino;
-	l->id = id;
-	l->r = *r;
-	link_lock(s, f, l);
-	return l;
-}
-
-void lock_add(struct store *s, struct lock_file *f, uint64_t id, const struct record_lock *r)
-{
-	lock_save(s, new_lock(s, f, id, r));
-}
-
-void lock_remove(struct store *s, struct lock_file *f, struct lock *l)
-{
-	struct record_key k = record_key(RECORD_LOCK, l->ino, l->id);
-
-	unlink_lock(s, f, l);
 	free(l);
 	store_state_del(s, &k);
 }

@@ -39,15 +39,6 @@ static const char *name_of(const struct store_import *im)
 	return im->dir != NULL ? im->dir : "in memory";
 }
 
-static int check_empty(struct store_engine *e, struct rfs_err *err)
-{
-	int rc = engine_is_empty(e, err);
-
-	return rc != 0 ? (rc > 0 ? 0 : rc)
-	               : rfs_err_set(err, -EEXIST,
-	                             "cannot import a snapshot: the new store is not empty");
-}
-
 static int open_import_dir(struct store_import *im, struct rfs_err *err)
 {
 	char path[STORE_PATH_MAX];
@@ -87,8 +78,12 @@ int store_import_begin(struct store_import **out, const char *dir, const struct 
 	rfs_check(opts->open_engine == NULL || opts->engine != NULL);
 	im->e = opts->engine;
 	im->dir = im->e == NULL ? mem_strdup(dir) : NULL;
-	rc = im->e != NULL ? check_empty(im->e, err) : open_import_dir(im, err);
-	if (rc != 0) {
+	if (im->e == NULL)
+		rc = open_import_dir(im, err);
+	else if ((rc = engine_is_empty(im->e, err)) == 0)
+		rc = rfs_err_set(err, -EEXIST,
+		                 "cannot import a snapshot: the new store is not empty");
+	if (rc < 0) {
 		free_import(im);
 		return rc;
 	}
