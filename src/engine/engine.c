@@ -419,11 +419,12 @@ static int read_across_gaps(struct engine_iter *it, struct rfs_err *err)
 		it->c = e->vt->cursor_open(e, NULL, gap_end.len > 0 ? gap_end : it->from, it->end);
 		e->seeks++;
 	}
+	passed = e->vt->cursor_passed != NULL ? e->vt->cursor_passed(it->c) : 0;
 	rc = e->vt->cursor_next(it->c, &it->key, &it->value, err);
 	if (rc == 1 && it->key.len > ENGINE_KEY_MAX)
 		return rfs_err_set(err, RFS_ECORRUPT,
 		                   "the store is damaged: it has a key of %zu bytes", it->key.len);
-	passed = e->vt->cursor_passed != NULL ? e->vt->cursor_passed(it->c) : 0;
+	passed = e->vt->cursor_passed != NULL ? e->vt->cursor_passed(it->c) - passed : 0;
 	e->passed += passed;
 	if (rc >= 0 && passed >= GAP_DELETIONS_MIN)
 		gaps_add(&e->gaps, it->from, it->after, rc == 1 ? it->key : it->end);

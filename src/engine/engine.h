@@ -112,7 +112,7 @@ struct engine_vtable {
 	/* 1: *key and *value are borrowed until the next call; 0: no more records. */
 	int (*cursor_next)(struct engine_cursor *c, struct engine_bytes *key,
 	                   struct engine_bytes *value, struct rfs_err *err);
-	/* How many deleted records the last cursor_next() has passed. May be NULL. */
+	/* A counter that each cursor_next() raises by the deleted records that it passes. May be NULL. */
 	uint64_t (*cursor_passed)(const struct engine_cursor *c);
 	void (*cursor_close)(struct engine_cursor *c);
 

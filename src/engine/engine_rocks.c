@@ -77,7 +77,6 @@ struct engine_cursor {
 	bool started; /* cursor_next() has already returned the current record of `it` */
 	struct engine_bytes from;
 	rocksdb_perfcontext_t *counters; /* of the owner's thread; NULL: any thread may read */
-	uint64_t passed;
 };
 
 static struct engine_rocks *rocks_of(struct store_engine *e)
@@ -380,7 +379,6 @@ static uint64_t count_passed_deletions(const struct engine_cursor *c)
 static int rocks_cursor_next(struct engine_cursor *c, struct engine_bytes *key,
                              struct engine_bytes *value, struct rfs_err *err)
 {
-	const uint64_t passed_before = count_passed_deletions(c);
 	char *text = NULL;
 
 	rocks_abort_watch(c->r->abort_mark);
@@ -390,7 +388,6 @@ static int rocks_cursor_next(struct engine_cursor *c, struct engine_bytes *key,
 		rocksdb_iter_seek(c->it, (const char *)c->from.p, c->from.len);
 	rocks_abort_watch(NULL);
 	c->started = true;
-	c->passed = count_passed_deletions(c) - passed_before;
 	if (!rocksdb_iter_valid(c->it)) {
 		rocksdb_iter_get_error(c->it, &text);
 		return take_error(c->r, text, err);
@@ -398,11 +395,6 @@ static int rocks_cursor_next(struct engine_cursor *c, struct engine_bytes *key,
 	key->p = (const uint8_t *)rocksdb_iter_key(c->it, &key->len);
 	value->p = (const uint8_t *)rocksdb_iter_value(c->it, &value->len);
 	return 1;
-}
-
-static uint64_t rocks_cursor_passed(const struct engine_cursor *c)
-{
-	return c->passed;
 }
 
 static void rocks_cursor_close(struct engine_cursor *c)
@@ -447,7 +439,7 @@ static const struct engine_vtable rocks_vtable = {
         .cursor_open = rocks_cursor_open,
         .cursor_open_all = rocks_cursor_open_all,
         .cursor_next = rocks_cursor_next,
-        .cursor_passed = rocks_cursor_passed,
+        .cursor_passed = count_passed_deletions,
         .cursor_close = rocks_cursor_close,
         .close = rocks_close,
 };

@@ -54,12 +54,15 @@ void store_inode_save_quietly(struct store *s, struct store_inode *n)
 	store_state_put(s, &k, s->rec.data, s->rec.len);
 }
 
-static void init_attr(struct store *s, struct fs_attr *a, const struct store_inode *dir,
+void store_inode_init(struct store *s, struct store_inode *n, const struct store_inode *dir,
                       uint32_t mode, uint32_t uid, uint32_t gid)
 {
-	bool inherit = (dir->attr.mode & S_ISGID) != 0;
+	const struct record_key k = record_key(RECORD_INODE, s->m.next_ino, 0);
+	const bool inherit = (dir->attr.mode & S_ISGID) != 0;
 
-	*a = (struct fs_attr){
+	store_state_assume_absent(s, &k);
+	memset(n, 0, offsetof(struct store_inode, data));
+	n->attr = (struct fs_attr){
 	        .ino = s->m.next_ino++,
 	        .version = s->pos.index,
 	        .mode = mode | (inherit && S_ISDIR(mode) ? (uint32_t)S_ISGID : 0),
@@ -72,16 +75,6 @@ static void init_attr(struct store *s, struct fs_attr *a, const struct store_ino
 	        .mtime_ns = s->now_ns,
 	        .ctime_ns = s->now_ns,
 	};
-}
-
-void store_inode_init(struct store *s, struct store_inode *n, const struct store_inode *dir,
-                      uint32_t mode, uint32_t uid, uint32_t gid)
-{
-	const struct record_key k = record_key(RECORD_INODE, s->m.next_ino, 0);
-
-	store_state_assume_absent(s, &k);
-	memset(n, 0, offsetof(struct store_inode, data));
-	init_attr(s, &n->attr, dir, mode, uid, gid);
 	n->quota = dir->quota;
 	n->zone = dir->zone;
 	n->new_spelling = S_ISDIR(mode) ? dir->new_spelling : ETCD_EITHER;

@@ -11,6 +11,7 @@
 #include "quota.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include "../../base/check.h"
 
 /* A quota exists while its top directory exists, or while it counts any inodes. */
@@ -19,18 +20,12 @@ bool store_quota_exists(const struct store *s, uint32_t id)
 	return s->quotas->at[id].root != 0 || s->quotas->at[id].inodes != 0;
 }
 
-static void note_id(struct store *s, uint32_t id)
-{
-	if (id > s->quotas->id_max)
-		s->quotas->id_max = id;
-}
-
 void store_quota_save(struct store *s, uint32_t id)
 {
 	struct record_key k = record_key(RECORD_QUOTA, id, 0);
 
 	rfs_check(id <= STORE_QUOTAS_MAX);
-	note_id(s, id);
+	s->quotas->id_max = MAX(s->quotas->id_max, id);
 	if (store_quota_exists(s, id))
 		store_state_put_numbers(s, &k, &s->quotas->at[id], sizeof(s->quotas->at[id]));
 	else
@@ -105,6 +100,6 @@ const char *store_quota_load(struct store *s, const struct store_walk *w, void *
 	(void)ctx;
 	if (w->key.first > STORE_QUOTAS_MAX)
 		return "number out of range";
-	note_id(s, (uint32_t)w->key.first);
+	s->quotas->id_max = MAX(s->quotas->id_max, (uint32_t)w->key.first);
 	return record_get_numbers(w->value, &s->quotas->at[w->key.first], sizeof(s->quotas->at[0]));
 }

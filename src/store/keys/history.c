@@ -342,14 +342,12 @@ void store_history_add(struct store *s, const struct history_event *e)
 
 void store_history_note_move(struct store *s)
 {
-	if (s->history != NULL)
-		s->history->moved_at = s->pos.index;
+	s->history->moved_at = s->pos.index;
 }
 
 void store_history_note_new_zones(struct store *s)
 {
-	if (s->history != NULL)
-		s->history->rezoned_move_at = s->history->moved_at;
+	s->history->rezoned_move_at = s->history->moved_at;
 }
 
 /* ---- reading ---- */

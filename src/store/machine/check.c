@@ -20,14 +20,12 @@ struct store_check {
 
 struct store_check *store_check_open(struct store *s)
 {
-	const struct store_check c = {.s = s, .flushed = s->flusher->durable.index};
-	struct store_check *check;
+	struct store_check c = {s, .flushed = s->flusher->durable.index};
 
 	if (s->flusher->flushing)
 		return NULL;
-	check = mem_dup(&c, sizeof(c));
-	check->cursor = s->e->vt->cursor_open_all(s->e);
-	return check;
+	c.cursor = s->e->vt->cursor_open_all(s->e);
+	return mem_dup(&c, sizeof(c));
 }
 
 void store_check_close(struct store_check *c)

@@ -101,22 +101,17 @@ static void deploy_dir(struct store *s, struct deploying *d, struct store_inode 
 		store_inode_save(s, dir);
 }
 
-static int load_plan(struct store *s, const struct fs_op *op, struct buf *plan)
-{
-	if (op->ino != 0)
-		return store_read_staged_plan(s, op->ino, plan);
-	buf_put(plan, op->deploy.steps, op->deploy.steps_len);
-	return 0;
-}
-
 int store_op_deploy(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct buf bytes = {0};
-	int rc = op->deploy.excluded.len <= DEPLOY_EXCLUDED_BYTES_MAX ? load_plan(s, op, &bytes)
-	                                                              : -E2BIG;
-	struct deploying d = {.plan = reader_of(bytes.data, bytes.len)};
+	struct deploying d = {0};
 	struct store_inode root;
+	int rc = op->deploy.excluded.len <= DEPLOY_EXCLUDED_BYTES_MAX ? 0 : -E2BIG;
 
+	if (rc == 0 && op->ino != 0)
+		rc = store_read_staged_plan(s, op->ino, &bytes);
+	d.plan = op->ino != 0 ? reader_of(bytes.data, bytes.len)
+	                      : reader_of(op->deploy.steps, op->deploy.steps_len);
 	if (rc == 0 && (rc = store_deploy_check(s, op, d.plan, res)) == 0 &&
 	    (rc = store_inode_load(s, FS_ROOT_INO, STORE_FAILED, &root)) == 0) {
 		store_history_note_move(s);

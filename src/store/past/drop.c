@@ -121,16 +121,13 @@ size_t store_image_bare_bytes(struct past_subject of, const struct record_image 
 /* A snapshot reads the first image from its point on. */
 static bool is_in_snapshot(struct store *s, struct past_subject of, uint64_t point)
 {
-	struct record_image image;
-	struct buf copy = {0};
 	uint64_t named = 0, first = 0;
 
 	for (size_t i = 0; i < PAST_NAMES_MAX; i++)
 		if (s->points->names[i].point <= point)
 			named = MAX(named, s->points->names[i].point);
 	if (named != 0 && of.first < store_point_at(s, named)->next_ino)
-		(void)store_image_seek(s, of, named, &image, &first, &copy);
-	buf_free(&copy);
+		(void)store_image_seek(s, of, named, NULL, &first, NULL);
 	return first == point;
 }
 

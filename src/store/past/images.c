@@ -76,8 +76,9 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 
 	store_walk_open(s, &w, &prefix, &from);
 	rc = store_walk_next(s, &w);
-	if (rc > 0) {
+	if (rc > 0)
 		*found = w.key.third;
+	if (rc > 0 && image != NULL) {
 		buf_clear(copy);
 		buf_put(copy, w.value.p, w.value.len);
 		bad = record_get_image((struct engine_bytes){copy->data, copy->len}, image);

@@ -24,7 +24,7 @@ int store_image_get(struct store *s, struct past_subject of, uint64_t point,
 /* False: the current log entry has not written this image. */
 bool store_image_is_in_memory(struct store *s, struct past_subject of, uint64_t point);
 /* Read the first image from this point on, like store_image_get(). *found is its point. Its value is in
- * `copy`. */
+ * `copy`. With `image` NULL, only find the point. */
 int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
                      struct record_image *image, uint64_t *found, struct buf *copy);
 

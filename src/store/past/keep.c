@@ -18,18 +18,13 @@
 static bool has_later_image(struct store *s, struct past_subject of,
                             const struct record_point *point)
 {
-	struct record_image image;
-	struct buf copy = {0};
 	uint64_t found;
-	int rc;
 
 	if (point == &s->points->at[s->points->n - 1])
 		return false;
 	if (!store_has(s, FEATURE_EXACT_IMAGES))
 		return store_image_is_on_its_way(s, of, point);
-	rc = store_image_seek(s, of, point->stamp.index, &image, &found, &copy);
-	buf_free(&copy);
-	return rc != 0;
+	return store_image_seek(s, of, point->stamp.index, NULL, &found, NULL) != 0;
 }
 
 /* With `omits`, leave out what the mode PAST_METADATA does not keep. Returns false if no image is needed: no point
