@@ -17,22 +17,6 @@ const char *raft_role_name(enum raft_role role)
 	return "?";
 }
 
-const char *raft_msg_name(enum raft_msg_kind kind)
-{
-	switch (kind) {
-	case RAFT_MSG_PRE_VOTE: return "PRE_VOTE";
-	case RAFT_MSG_PRE_VOTE_RESP: return "PRE_VOTE_RESP";
-	case RAFT_MSG_VOTE: return "VOTE";
-	case RAFT_MSG_VOTE_RESP: return "VOTE_RESP";
-	case RAFT_MSG_APPEND: return "APPEND";
-	case RAFT_MSG_APPEND_RESP: return "APPEND_RESP";
-	case RAFT_MSG_READ: return "READ";
-	case RAFT_MSG_READ_RESP: return "READ_RESP";
-	case RAFT_MSG_TIMEOUT_NOW: return "TIMEOUT_NOW";
-	}
-	return "?";
-}
-
 /* splitmix64 (Steele, Lea, Flood: "Fast Splittable Pseudorandom Number Generators", 2014). */
 uint32_t raft_random(struct raft *r, uint32_t below)
 {

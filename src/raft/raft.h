@@ -117,8 +117,6 @@ enum raft_msg_kind {
 
 #define RAFT_MSG_KIND_MAX RAFT_MSG_TIMEOUT_NOW
 
-const char *raft_msg_name(enum raft_msg_kind kind);
-
 struct raft_msg {
 	enum raft_msg_kind kind;
 	raft_id from, to;

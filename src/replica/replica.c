@@ -401,12 +401,6 @@ void replica_stop(struct replica *r)
 	core_stop(r->core);
 }
 
-void replica_kill(struct replica *r)
-{
-	r->killed = true;
-	core_stop(r->core);
-}
-
 void replica_free(struct replica *r, struct store **store)
 {
 	clients_disconnect(r->clients);
@@ -449,7 +443,7 @@ void replica_free(struct replica *r, struct store **store)
 	readers_free(r->readers);
 	keepers_free(r->keepers);
 	clients_free(r->clients);
-	core_free(r->core, r->killed ? store : NULL);
+	core_free(r->core, store);
 	free(r->group);
 	free(r);
 }

@@ -173,10 +173,8 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 /* Stop: fail all waiting requests and write the log to disk. Blocks. Then the caller must call
  * replica_lost_client() for each client, finish all jobs, and call replica_free(). */
 void replica_stop(struct replica *r);
-/* Stop as if the process had been killed: send and write nothing more. For the simulator. */
-void replica_kill(struct replica *r);
-/* Free a stopped replica, and close the state machine. After replica_kill() it stays open if
- * `store` is not NULL: then the caller gets it in `*store`. */
+/* Free a stopped replica. If `store` is NULL, also close the state machine. Otherwise the caller gets
+ * it, still open. */
 void replica_free(struct replica *r, struct store **store);
 
 /* ---- events ---- */
@@ -311,10 +309,6 @@ uint64_t replica_wake_ms(const struct replica *r);
 
 /* Transfer the leadership to `to`; 0: to the best voter. Errors: those of RAFT_EV_TRANSFER. */
 int replica_transfer(struct replica *r, raft_id to);
-/* Change the configuration to `conf`, without a request. Errors: those of RAFT_EV_CHANGE. */
-int replica_change(struct replica *r, const struct raft_conf *conf);
-/* Propose a change that no client has requested. Errors: RFS_ENOTLEADER. */
-int replica_propose_op(struct replica *r, const struct fs_op *op);
 /* Compact this node's database soon, in a job (store_reclaim()). Returns the value that
  * replica_reclaims_ended() has when that job has ended. */
 uint64_t replica_reclaim(struct replica *r);
@@ -340,7 +334,5 @@ void replica_put_mounts(const struct replica *r, struct buf *out);
  * applied entries. */
 bool replica_find_digest(struct replica *r, raft_index index, uint64_t *digest);
 uint64_t replica_incarnation(const struct replica *r);
-/* The recorded incarnation of node `id` (see incarnations.h); 0: none. */
-uint64_t replica_incarnation_of(const struct replica *r, raft_id id);
 
 #endif

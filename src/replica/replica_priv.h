@@ -84,7 +84,6 @@ struct replica {
 	struct replica_opts opts; /* `dir` is not valid */
 	uint64_t incarnation, started_ms;
 	uint32_t version; /* last protocol version passed to replica_shell.version_raised() */
-	bool killed;
 	struct log_limit unknown_ops, unlisted_mounts;
 
 	/* turn.c */

@@ -652,19 +652,6 @@ int replica_transfer(struct replica *r, raft_id to)
 	return core_step(r->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to});
 }
 
-int replica_change(struct replica *r, const struct raft_conf *conf)
-{
-	return members_change(r->members, conf);
-}
-
-int replica_propose_op(struct replica *r, const struct fs_op *op)
-{
-	if (core_is_inactive(r->core) || !core_leads(r->core))
-		return RFS_ENOTLEADER;
-	changes_add_own(r->changes, op);
-	return 0;
-}
-
 uint64_t replica_reclaim(struct replica *r)
 {
 	return space_request_reclaim(r->space);

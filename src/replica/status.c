@@ -252,11 +252,6 @@ struct store *replica_store(const struct replica *r)
 	return core_store(r->core);
 }
 
-uint64_t replica_incarnation_of(const struct replica *r, raft_id id)
-{
-	return incarnations_of(r->incarnations, id);
-}
-
 uint64_t replica_incarnation(const struct replica *r)
 {
 	return r->incarnation;

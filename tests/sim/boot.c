@@ -6,6 +6,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/datadir/paths.h"
+#include "../../src/replica/replica_priv.h"
 #include "certs.h"
 #include "clones.h"
 #include "node.h"
@@ -231,7 +232,7 @@ static struct store *end_life(struct sim_node *v)
 		sim_event_free(v->held[i]);
 	v->n_held = 0;
 	v->up = v->paused = false;
-	replica_kill(v->replica);
+	core_stop(v->replica->core); /* unlike replica_stop(), this sends nothing more */
 	for (unsigned i = 0; i < NODE_JOBS_MAX; i++)
 		if (v->jobs[i].job != NULL)
 			node_end_job(&v->jobs[i]);
@@ -260,7 +261,7 @@ void node_crash(struct sim_node *v, enum node_end end)
 		    rng_permille(&v->sim->rng, 500))
 			node_work(v, &v->jobs[i]);
 	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
-		v->met[i] = replica_incarnation_of(v->replica, i + 1);
+		v->met[i] = incarnations_of(v->replica->incarnations, i + 1);
 	place_crash(v->place, end_life(v));
 }
 

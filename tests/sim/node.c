@@ -9,6 +9,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/model/object.h"
 #include "../../src/raft/conf.h"
+#include "../../src/replica/replica_priv.h"
 #include "certs.h"
 #include "clones.h"
 #include "editors.h"
@@ -125,7 +126,8 @@ bool node_leads(const struct sim_node *v)
 void node_propose(struct sim_node *v, const struct fs_op *op)
 {
 	node_begin_turn(v);
-	(void)replica_propose_op(v->replica, op);
+	if (!core_is_inactive(v->replica->core) && core_leads(v->replica->core))
+		changes_add_own(v->replica->changes, op);
 	node_end_turn(v);
 }
 

@@ -3,6 +3,7 @@
  * other nodes ignore it until it is removed and added again. At the end of a run, all nodes become
  * voters. */
 #include "../../src/raft/conf.h"
+#include "../../src/replica/replica_priv.h"
 #include "witness.h"
 
 #define EVERY_US 200000u
@@ -71,7 +72,7 @@ static void change_all(struct sim *s, struct rng *r)
 		if (raft_conf_fault(&conf) != NULL)
 			continue;
 		node_begin_turn(leader);
-		s->totals.changes += replica_change(leader->replica, &conf) == 0;
+		s->totals.changes += members_change(leader->replica->members, &conf) == 0;
 		node_end_turn(leader);
 	}
 }
@@ -177,8 +178,8 @@ bool operator_may_lose(struct sim *s, const struct sim_node *v)
 			return false;
 		for (unsigned k = 0; raft_conf_is_member(c, v->id) && k < s->plan.nodes; k++) {
 			const struct sim_node *b = &s->nodes[k];
-			uint64_t met =
-			        b->up ? replica_incarnation_of(b->replica, v->id) : b->met[v->at];
+			uint64_t met = b->up ? incarnations_of(b->replica->incarnations, v->id)
+			                     : b->met[v->at];
 
 			if (b != v && raft_conf_is_member(c, b->id) && met != v->incarnation)
 				return false;

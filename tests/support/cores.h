@@ -164,6 +164,7 @@ void cores_tracef(struct cores *c, const char *fmt, ...) __attribute__((format(p
 void cores_fail(struct cores *c, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 /* cores_trace.c */
+const char *raft_msg_name(enum raft_msg_kind kind);
 void cores_msg_text(const struct raft_msg *m, char *text, size_t size);
 void cores_trace_notice(struct cores *c, const struct core *k, const struct raft_notice *n);
 void cores_trace_log(struct cores *c, const struct core *k);

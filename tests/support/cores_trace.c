@@ -8,6 +8,22 @@
 
 typedef unsigned long long llu;
 
+const char *raft_msg_name(enum raft_msg_kind kind)
+{
+	switch (kind) {
+	case RAFT_MSG_PRE_VOTE: return "PRE_VOTE";
+	case RAFT_MSG_PRE_VOTE_RESP: return "PRE_VOTE_RESP";
+	case RAFT_MSG_VOTE: return "VOTE";
+	case RAFT_MSG_VOTE_RESP: return "VOTE_RESP";
+	case RAFT_MSG_APPEND: return "APPEND";
+	case RAFT_MSG_APPEND_RESP: return "APPEND_RESP";
+	case RAFT_MSG_READ: return "READ";
+	case RAFT_MSG_READ_RESP: return "READ_RESP";
+	case RAFT_MSG_TIMEOUT_NOW: return "TIMEOUT_NOW";
+	}
+	return "?";
+}
+
 __attribute__((format(printf, 3, 4))) static void add(char *text, size_t size, const char *fmt, ...)
 {
 	size_t len = strlen(text);
