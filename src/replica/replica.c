@@ -20,6 +20,7 @@
 #define LEASE_QUIET_MS  1000u
 #define LEASE_HOLDS_MAX 262144u
 #define FAR_US          750u
+#define CHECK_BYTES     (1u << 20) /* a few milliseconds */
 
 /* ---- events between the parts ---- */
 
@@ -232,7 +233,7 @@ static void log_recovered(const struct replica *r, const struct wal_recovered *r
 	         ull(core_applied(r->core)), core_dir(r->core));
 }
 
-static void set_default_sizes(struct replica_opts *o)
+static void set_defaults(struct replica_opts *o)
 {
 	if (o->raft.append_bytes_max == 0)
 		o->raft.append_bytes_max = APPEND_BYTES;
@@ -258,6 +259,10 @@ static void set_default_sizes(struct replica_opts *o)
 		o->lease_holds_max = LEASE_HOLDS_MAX;
 	if (o->far_us == 0)
 		o->far_us = FAR_US;
+	if (o->check_step_bytes == 0)
+		o->check_step_bytes = CHECK_BYTES;
+	if (o->log.ops == NULL)
+		o->log.ops = &file_ops_posix;
 }
 
 static void make_parts(struct replica *r, const struct replica_shell *shell)
@@ -273,39 +278,37 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	                                    .on_lock = on_lock,
 	                                    .ctx = r};
 	r->clients = clients_new(core);
-	r->keepers = keepers_new(core, o);
-	r->leases = leases_new(core, r->keepers, o);
-	r->gate = gate_new(core, r->leases, r->keepers, o);
-	r->readers = readers_new(core, r->leases, o);
-	r->grants = grants_new(core, r->leases, r->readers, r->gate, o);
-	r->tentative = tentative_new(core, r->leases, o);
+	r->keepers = keepers_new(core);
+	r->leases = leases_new(core, r->keepers);
+	r->gate = gate_new(core, r->leases, r->keepers);
+	r->readers = readers_new(core, r->leases);
+	r->grants = grants_new(core, r->leases, r->readers, r->gate);
+	r->tentative = tentative_new(core, r->leases);
 	r->changes = changes_new(core, r->gate, r->grants, r->tentative);
-	r->sessions = sessions_new(core, r->changes, o->session_timeout_ms);
+	r->sessions = sessions_new(core, r->changes);
 	r->long_reads = long_reads_new(core);
-	r->reads =
-	        reads_new(core, r->grants, r->sessions, r->long_reads, r->tentative, o->raft.seed);
+	r->reads = reads_new(core, r->grants, r->sessions, r->long_reads, r->tentative);
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
 	r->slow_disk = slow_disk_new(core, r->space);
 	r->lingering = lingering_new(core, r->changes, r->space);
 	r->trimming = trimming_new(core, r->changes, r->space);
-	r->snapshots = snapshots_new(core, r->changes, o->chunk_bytes);
+	r->snapshots = snapshots_new(core, r->changes);
 	r->receiver = receiver_new(core, &r->store_opts, on_installed, r);
 	r->backups = backups_new(core, r->changes);
-	r->compaction = compaction_new(core, r->space, r->snapshots, &r->opts);
+	r->compaction = compaction_new(core, r->space, r->snapshots);
 	r->scrubbing = scrubbing_new(core, r->compaction, r->snapshots, r->receiver);
 	r->events = events_new(core);
-	r->incarnations = incarnations_new(core, o->log.ops, o->incarnations_name);
-	r->checking = checking_new(core, &r->opts);
-	r->repair = repair_new(core, r->changes, r->snapshots, r->receiver, r->incarnations,
-	                       o->knows_peers);
-	r->lineage_file = lineage_file_new(core, o->log.ops, o->lineage_name);
+	r->incarnations = incarnations_new(core);
+	r->checking = checking_new(core);
+	r->repair = repair_new(core, r->changes, r->snapshots, r->receiver, r->incarnations);
+	r->lineage_file = lineage_file_new(core);
 	r->lineage = lineage_new(core, lineage_file_records(r->lineage_file));
-	r->comparison = comparison_new(core, r->lineage_file, r->lineage, r->checking, &r->opts);
+	r->comparison = comparison_new(core, r->lineage_file, r->lineage, r->checking);
 	r->members = members_new(core, r->incarnations);
 	r->addresses = addresses_new(core, r->incarnations, r->members);
 	r->runs = runs_new(core);
-	r->settings = settings_new(core, r->changes, r->incarnations, &r->opts);
+	r->settings = settings_new(core, r->changes, r->incarnations);
 	if (shell->keyring != NULL) {
 		r->trust = trust_new(core);
 		r->registrar = registrar_new(core, r->changes, r->members, r->trust);
@@ -317,7 +320,7 @@ static int recover(struct replica *r, struct rfs_err *err)
 {
 	struct raft_recovered *state = mem_zalloc(sizeof(*state));
 	struct wal_recovered rec = {0};
-	int rc = core_open_log(r->core, &r->opts, &rec, err);
+	int rc = core_open_log(r->core, &rec, err);
 
 	if (rc == 0)
 		rc = open_store(r, &rec, err);
@@ -331,14 +334,12 @@ static int recover(struct replica *r, struct rfs_err *err)
 	if (rc == 0) {
 		events_begin(r->events);
 		log_recovered(r, &rec);
-		r->incarnation = rec.identity.incarnation;
-		r->opts.raft.incarnation = r->incarnation;
-		incarnations_set_own(r->incarnations, r->incarnation);
+		r->opts.raft.incarnation = rec.identity.incarnation;
 		state->applied = core_applied(r->core);
 		state->commit = rec.commit;
 		reads_set_saved_commit(r->reads, rec.commit);
 		tentative_set_recovered(r->tentative, rec.commit);
-		rc = core_start(r->core, &r->opts, &rec, state, err);
+		rc = core_start(r->core, &rec, state, err);
 	}
 	free(state);
 	return rc == 0 ? repair_check_possible(r->repair, err) : rc;
@@ -354,7 +355,7 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 
 	RFS_MAGIC_SET(r, REPLICA_MAGIC);
 	r->opts = *opts;
-	set_default_sizes(&r->opts);
+	set_defaults(&r->opts);
 	make_parts(r, shell);
 	core_set_time(r->core, mono_ns, date_ns);
 	r->started_ms = core_now_ms(r->core);
@@ -368,7 +369,7 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	*out = r;
 	store_find_set_aside(core_store(r->core), set_aside, sizeof(set_aside));
 	r->had_set_aside = set_aside[0] != '\0';
-	lineage_file_load(r->lineage_file, r->incarnation);
+	lineage_file_load(r->lineage_file);
 	lineage_note_store(r->lineage);
 	incarnations_begin(r->incarnations);
 	comparison_begin(r->comparison);

@@ -82,7 +82,7 @@ struct replica {
 
 	struct store_opts store_opts;
 	struct replica_opts opts; /* `dir` is not valid */
-	uint64_t incarnation, started_ms;
+	uint64_t started_ms;
 	uint32_t version; /* last protocol version passed to replica_shell.version_raised() */
 	struct log_limit unknown_ops, unlisted_mounts;
 

@@ -318,7 +318,7 @@ static bool may_report_for(const struct replica *r, const struct replica_client 
 	if (session == 0 || is_foreign_session(r, c, session))
 		return false;
 	return !client_caller(c).is_limited || store_session_known(core_store(r->core), session) ||
-	       core_applied(r->core) >= core_term_start(r->core);
+	       core_is_up_to_date(r->core);
 }
 
 /* Returns the part of the report that the reply needs; it is empty if this node has ignored the report. */
@@ -356,9 +356,8 @@ static void answer_about_writers(struct replica *r, struct replica_client *c,
 	        .may_change = client_has_right(c, FS_RIGHT_CHANGE),
 	};
 	struct buf out = {0};
-	int rc = core_applied(r->core) < core_term_start(r->core)
-	                 ? RFS_EBUSYLIMIT
-	                 : writers_handle(&r->writers, &context, &q->op, &out);
+	int rc = !core_is_up_to_date(r->core) ? RFS_EBUSYLIMIT
+	                                      : writers_handle(&r->writers, &context, &q->op, &out);
 
 	if (rc != 0)
 		client_refuse(c, q->id, rc);
@@ -417,7 +416,7 @@ static void handle_keep_alive(struct replica *r, struct replica_client *c, uint6
 		return;
 	}
 	/* Do not answer yet: an entry that this new leader has not applied may open the session. */
-	if (core_applied(r->core) < core_term_start(r->core))
+	if (!core_is_up_to_date(r->core))
 		return;
 	reply.expired = is_foreign_session(r, c, session) ||
 	                !store_session_has_client(core_store(r->core), session);

@@ -38,7 +38,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->promote = m->learner && rm != NULL && rm->promote;
 	m->only_old = !m->learner && !raft_conf_stays_voter(conf, id);
 	m->only_new = !m->learner && conf->n_old > 0 && !is_old_voter(conf, id);
-	m->up = id == core_id(r->core) || sh->version_of(sh->ctx, id) != 0;
+	m->up = id == core_id(r->core) || core_version_of(r->core, id) != 0;
 	m->is_refused = !m->up && sh->is_refused != NULL && sh->is_refused(sh->ctx, id);
 	m->is_witness = id == raft_conf_witness(conf);
 	m->is_full = space_is_full_at(r->space, id);
@@ -165,7 +165,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	store_get_digest(core_store(r->core), &digest);
 	store_get_counts(core_store(r->core), &counts);
 	st->node_id = core_id(r->core);
-	st->incarnation = r->incarnation;
+	st->incarnation = r->opts.raft.incarnation;
 	st->run = o->run;
 	st->date_ms = core_date_ns(r->core) / 1000000u;
 	st->uptime_ms = core_now_ms(r->core) - r->started_ms;
@@ -254,5 +254,5 @@ struct store *replica_store(const struct replica *r)
 
 uint64_t replica_incarnation(const struct replica *r)
 {
-	return r->incarnation;
+	return r->opts.raft.incarnation;
 }

@@ -32,6 +32,15 @@ raft_id core_id(const struct core *c)
 	return 1;
 }
 
+const struct replica_opts *core_opts(const struct core *c)
+{
+	static const struct replica_opts opts = {.incarnations_name = "peers",
+	                                         .log.ops = &file_ops_posix};
+
+	(void)c;
+	return &opts;
+}
+
 uint64_t core_now_ms(const struct core *c)
 {
 	(void)c;
@@ -56,7 +65,7 @@ START_TEST(test_a_new_incarnation_is_accepted_once_its_removal_is_in_the_log)
 {
 	struct core core = {.conf = {.voters = {1, 2, 3}, .n_voters = 3},
 	                    .dir = "/tmp/raftfs-incarnations-XXXXXX"};
-	struct incarnations *in = incarnations_new(&core, NULL, "peers");
+	struct incarnations *in = incarnations_new(&core);
 
 	ck_assert_ptr_nonnull(mkdtemp(core.dir));
 	ck_assert_int_eq(request_vote(in, 100), 0);

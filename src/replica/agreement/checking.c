@@ -6,7 +6,6 @@
 #include "../../base/minmax.h"
 #include "../../store/check.h"
 
-#define STEP_BYTES       (1u << 20)  /* a few milliseconds */
 #define FIRST_STEP_BYTES (32u << 20) /* about 40,000 small files */
 /* The pause after a step, as a multiple of its duration: while entries are applied, and otherwise. The
  * pause is limited, because a check keeps old files on the disk. */
@@ -18,7 +17,6 @@
 struct checking {
 	struct replica_job job; /* one step */
 	struct core *core;
-	const struct replica_opts *opts;
 
 	struct store_check *check; /* NULL: none is in progress */
 	bool is_in_step;
@@ -30,11 +28,10 @@ struct checking {
 	struct rfs_err err;
 };
 
-struct checking *checking_new(struct core *core, const struct replica_opts *opts)
+struct checking *checking_new(struct core *core)
 {
-	const struct checking ck = {.core = core,
-	                            .opts = opts,
-	                            .due_ms = opts->check_interval_ms != 0 ? 0 : UINT64_MAX};
+	const struct checking ck = {
+	        .core = core, .due_ms = core_opts(core)->check_interval_ms != 0 ? 0 : UINT64_MAX};
 
 	return mem_dup(&ck, sizeof(ck));
 }
@@ -67,7 +64,7 @@ void checking_free(struct checking *ck)
 static void finish_check(struct checking *ck)
 {
 	close_check(ck);
-	ck->due_ms = core_now_ms(ck->core) + ck->opts->check_interval_ms;
+	ck->due_ms = core_now_ms(ck->core) + core_opts(ck->core)->check_interval_ms;
 	if (ck->rc == 0) {
 		ck->good_s = (uint64_t)core_date_s(ck->core);
 		return;
@@ -102,10 +99,8 @@ void checking_repeat_soon(struct checking *ck)
 static void read_records(struct replica_job *job)
 {
 	struct checking *ck = (struct checking *)job;
-	const uint64_t bytes =
-	        ck->opts->check_step_bytes != 0 ? ck->opts->check_step_bytes : STEP_BYTES;
 
-	ck->rc = store_check_continue(ck->check, bytes, &ck->err);
+	ck->rc = store_check_continue(ck->check, core_opts(ck->core)->check_step_bytes, &ck->err);
 }
 
 static void on_records_read(struct replica_job *job)
@@ -126,7 +121,6 @@ static void on_records_read(struct replica_job *job)
 
 void checking_work(struct checking *ck, bool must_yield)
 {
-	const struct replica_shell *sh = core_shell(ck->core);
 	const uint64_t now = core_now_ms(ck->core);
 
 	if (ck->is_in_step)
@@ -142,8 +136,7 @@ void checking_work(struct checking *ck, bool must_yield)
 	ck->is_in_step = true;
 	ck->step_began_ns = core_now_ns(ck->core);
 	ck->rc = 1; /* the work may be skipped */
-	ck->job = (struct replica_job){REPLICA_JOB_READ, read_records, on_records_read};
-	sh->start_job(sh->ctx, &ck->job);
+	core_start_job(ck->core, &ck->job, REPLICA_JOB_READ, read_records, on_records_read);
 }
 
 uint64_t checking_wake_ms(const struct checking *ck)

@@ -9,8 +9,7 @@
 
 struct checking;
 
-/* Uses check_interval_ms and check_step_bytes of `opts`, which is borrowed. */
-struct checking *checking_new(struct core *core, const struct replica_opts *opts);
+struct checking *checking_new(struct core *core);
 void checking_free(struct checking *ck); /* after the end of its job */
 
 /* Begin the first check of a store that was just opened. Blocks. */

@@ -32,7 +32,6 @@ struct comparison {
 	struct lineage_records *records;
 	const struct lineage *lineage;
 	struct checking *checking;
-	const struct replica_opts *opts;
 
 	struct link links[LINEAGE_PEERS_MAX];
 	struct rollback rollback;
@@ -47,8 +46,7 @@ struct comparison {
 };
 
 struct comparison *comparison_new(struct core *core, struct lineage_file *file,
-                                  const struct lineage *lineage, struct checking *checking,
-                                  const struct replica_opts *opts)
+                                  const struct lineage *lineage, struct checking *checking)
 {
 	struct comparison *cm = mem_zalloc(sizeof(*cm));
 
@@ -57,7 +55,6 @@ struct comparison *comparison_new(struct core *core, struct lineage_file *file,
 	cm->records = lineage_file_records(file);
 	cm->lineage = lineage;
 	cm->checking = checking;
-	cm->opts = opts;
 	cm->rollback = (struct rollback){.core = core, .records = cm->records};
 	return cm;
 }
@@ -86,7 +83,8 @@ static bool is_member(const struct comparison *cm, raft_id id)
  * the same numbers again. */
 static void renew_challenge(struct comparison *cm, struct link *link)
 {
-	link->challenge = (cm->opts->raft.seed ^ core_date_ns(cm->core)) + (++cm->challenges << 40);
+	link->challenge = (core_opts(cm->core)->raft.seed ^ core_date_ns(cm->core)) +
+	                  (++cm->challenges << 40);
 	link->has_checked = link->is_admitted = false;
 }
 
@@ -237,7 +235,6 @@ void comparison_set_left_out(struct comparison *cm, bool is_left_out)
  * Before the cluster has raised its version, a node may not know yet which version a peer speaks. */
 bool comparison_admits(struct comparison *cm, raft_id id)
 {
-	const struct replica_shell *sh = core_shell(cm->core);
 	const struct peer_record *peer = find_peer(cm, id);
 
 	if (cm->is_left_out)
@@ -246,8 +243,8 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 		return false;
 	if (peer != NULL && (peer->differs_at != 0 || link_of(cm, peer)->is_admitted))
 		return peer->differs_at == 0;
-	return cm->opts->protocol_version_max < FS_VERSION_0_3 ||
-	       (sh->version_of(sh->ctx, id) < FS_VERSION_0_3 &&
+	return core_opts(cm->core)->protocol_version_max < FS_VERSION_0_3 ||
+	       (core_version_of(cm->core, id) < FS_VERSION_0_3 &&
 	        store_version(core_store(cm->core)) < FS_VERSION_0_3);
 }
 
@@ -262,8 +259,7 @@ static bool is_replaying(const struct comparison *cm)
 /* Without a connection the message is lost, but it makes the shell connect to a node that is no member. */
 static void send_comparison(struct comparison *cm, const struct peer_record *peer, bool is_answer)
 {
-	const struct replica_shell *sh = core_shell(cm->core);
-	const uint32_t version = sh->version_of(sh->ctx, peer->id);
+	const uint32_t version = core_version_of(cm->core, peer->id);
 	const struct raft_status st = core_status(cm->core);
 	const struct link *link = link_of(cm, peer);
 	struct wire_comparison m = {.challenge = link->challenge,
@@ -280,7 +276,8 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	                            .differs_at = peer->differs_at,
 	                            .confirms = link->confirms};
 
-	if (cm->opts->protocol_version_max < FS_VERSION_0_3 || core_is_inactive(cm->core) ||
+	if (core_opts(cm->core)->protocol_version_max < FS_VERSION_0_3 ||
+	    core_is_inactive(cm->core) ||
 	    (version < FS_VERSION_0_3 && (version != 0 || !is_answer)) || !st.is_term_durable ||
 	    is_replaying(cm))
 		return;

@@ -21,8 +21,7 @@ struct comparison;
 
 /* Borrows all parts. Free the returned struct with free(). */
 struct comparison *comparison_new(struct core *core, struct lineage_file *file,
-                                  const struct lineage *lineage, struct checking *checking,
-                                  const struct replica_opts *opts);
+                                  const struct lineage *lineage, struct checking *checking);
 /* Call this after core_start() and lineage_file_load(). */
 void comparison_begin(struct comparison *cm);
 

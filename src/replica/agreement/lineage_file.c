@@ -12,8 +12,6 @@
 struct lineage_file {
 	struct replica_job job;
 	struct core *core;
-	const struct file_ops *files;
-	const char *name;
 	struct lineage_records records;
 
 	struct buf bytes; /* what the job writes */
@@ -24,14 +22,11 @@ struct lineage_file {
 	struct rfs_err err;
 };
 
-struct lineage_file *lineage_file_new(struct core *core, const struct file_ops *files,
-                                      const char *name)
+struct lineage_file *lineage_file_new(struct core *core)
 {
 	struct lineage_file *lf = mem_zalloc(sizeof(*lf));
 
 	lf->core = core;
-	lf->files = files != NULL ? files : &file_ops_posix;
-	lf->name = name;
 	return lf;
 }
 
@@ -49,17 +44,18 @@ struct lineage_records *lineage_file_records(struct lineage_file *lf)
 
 /* ---- reading ---- */
 
-void lineage_file_load(struct lineage_file *lf, uint64_t incarnation)
+void lineage_file_load(struct lineage_file *lf)
 {
+	const struct replica_opts *o = core_opts(lf->core);
 	char path[CORE_DIR_MAX + 64];
 	int rc;
 
-	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(lf->core), lf->name);
-	rc = lineage_format_read(lf->files, path, &lf->saved, &lf->records);
+	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(lf->core), o->lineage_name);
+	rc = lineage_format_read(o->log.ops, path, &lf->saved, &lf->records);
 	if (rc != 0 && rc != -ENOENT)
 		log_warn("%s: %s; the node writes this file again", path, rfs_strerror(rc));
-	if (rc != 0 || lf->records.incarnation != incarnation)
-		lf->records = (struct lineage_records){.incarnation = incarnation};
+	if (rc != 0 || lf->records.incarnation != o->raft.incarnation)
+		lf->records = (struct lineage_records){.incarnation = o->raft.incarnation};
 }
 
 /* ---- writing ---- */
@@ -77,8 +73,9 @@ static void write_file(struct replica_job *job)
 	struct lineage_file *lf = (struct lineage_file *)job;
 
 	lf->err = (struct rfs_err){0};
-	lf->rc = file_replace(lf->files, core_dir(lf->core), lf->name, lf->bytes.data,
-	                      lf->bytes.len, &lf->err);
+	lf->rc = file_replace(core_opts(lf->core)->log.ops, core_dir(lf->core),
+	                      core_opts(lf->core)->lineage_name, lf->bytes.data, lf->bytes.len,
+	                      &lf->err);
 }
 
 static void on_file_written(struct replica_job *job)
@@ -100,8 +97,6 @@ static void on_file_written(struct replica_job *job)
 
 void lineage_file_work(struct lineage_file *lf, bool is_urgent)
 {
-	const struct replica_shell *sh = core_shell(lf->core);
-
 	lf->is_urgent = lf->is_urgent || is_urgent;
 	if (lf->is_writing || (!lf->is_urgent && core_now_ms(lf->core) < lf->due_ms))
 		return;
@@ -110,8 +105,7 @@ void lineage_file_work(struct lineage_file *lf, bool is_urgent)
 		return;
 	lf->is_writing = true;
 	lf->rc = 1; /* the work may be skipped */
-	lf->job = (struct replica_job){REPLICA_JOB_WRITE, write_file, on_file_written};
-	sh->start_job(sh->ctx, &lf->job);
+	core_start_job(lf->core, &lf->job, REPLICA_JOB_WRITE, write_file, on_file_written);
 }
 
 void lineage_file_save_now(struct lineage_file *lf)

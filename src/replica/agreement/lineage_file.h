@@ -14,15 +14,13 @@ _Static_assert(LINEAGE_PEERS_MAX == RAFT_MEMBERS_MAX + 1, "a leader need not be 
 
 struct lineage_file;
 
-/* Borrows `name`. */
-struct lineage_file *lineage_file_new(struct core *core, const struct file_ops *files,
-                                      const char *name);
+struct lineage_file *lineage_file_new(struct core *core);
 void lineage_file_free(struct lineage_file *lf); /* after the end of its job */
 /* The other parts change the records in place. */
 struct lineage_records *lineage_file_records(struct lineage_file *lf);
 
 /* Read the file. The records stay empty if it is not valid, or is from another incarnation. */
-void lineage_file_load(struct lineage_file *lf, uint64_t incarnation);
+void lineage_file_load(struct lineage_file *lf);
 /* Call this regularly: it begins to write the file if the records have changed. */
 void lineage_file_work(struct lineage_file *lf, bool is_urgent);
 void lineage_file_save_now(struct lineage_file *lf); /* when the node stops; blocks */

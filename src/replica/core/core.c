@@ -11,6 +11,7 @@
 #include "witness.h"
 
 struct core {
+	const struct replica_opts *opts;
 	struct replica_shell shell;
 	core_step_fn on_step;
 	void *ctx; /* for on_step() */
@@ -18,8 +19,6 @@ struct core {
 	struct store *store;
 	unsigned store_users;
 	struct rfs_err damage; /* of the store; code 0: none */
-	raft_id id;
-	bool is_witness;
 	char address[RAFT_ADDRESS_MAX + 1];
 	char dir[CORE_DIR_MAX];
 
@@ -28,7 +27,7 @@ struct core {
 	struct wal *wal;
 	uint64_t appended_bytes;
 	enum raft_role role;
-	raft_index term_start;
+	raft_index term_start; /* the first entry of this leader */
 	uint64_t led_since_ms;
 
 	uint64_t mono_ns, date_ns;
@@ -37,7 +36,6 @@ struct core {
 		uint64_t ns, mono_ns;
 	} steady;
 	struct raft_clock clock; /* the time for raft_step() */
-	uint32_t election_max_ms;
 	bool failed, suspended, stopped, is_diverged;
 
 	struct raft_entry *entries; /* of the AppendEntries being sent */
@@ -49,12 +47,11 @@ struct core *core_new(const struct replica_opts *opts, const struct replica_shel
 {
 	struct core *c = mem_zalloc(sizeof(*c));
 
+	c->opts = opts;
 	c->shell = *shell;
 	c->on_step = on_step;
 	c->ctx = ctx;
 	c->store_opts = store_opts;
-	c->id = opts->raft.id;
-	c->is_witness = opts->raft.is_witness;
 	(void)snprintf(c->dir, sizeof(c->dir), "%s", opts->dir);
 	return c;
 }
@@ -72,13 +69,12 @@ void core_free(struct core *c, struct store **store)
 
 /* ---- start ---- */
 
-int core_open_log(struct core *c, const struct replica_opts *opts, struct wal_recovered *rec,
-                  struct rfs_err *err)
+int core_open_log(struct core *c, struct wal_recovered *rec, struct rfs_err *err)
 {
 	char dir[CORE_DIR_MAX + 64];
 
-	(void)snprintf(dir, sizeof(dir), "%s/%s", c->dir, opts->log_name);
-	return wal_open(&c->wal, dir, &opts->log, rec, err);
+	(void)snprintf(dir, sizeof(dir), "%s/%s", c->dir, c->opts->log_name);
+	return wal_open(&c->wal, dir, &c->opts->log, rec, err);
 }
 
 /* Read the configurations in the log after entry `after`. raft_new() needs them. */
@@ -97,8 +93,8 @@ static int read_confs(struct core *c, struct raft_entry *entries, size_t n, raft
 	return 0;
 }
 
-int core_start(struct core *c, const struct replica_opts *opts, const struct wal_recovered *rec,
-               struct raft_recovered *state, struct rfs_err *err)
+int core_start(struct core *c, const struct wal_recovered *rec, struct raft_recovered *state,
+               struct rfs_err *err)
 {
 	size_t n = rec->last.index - rec->base.index;
 	struct raft_entry *entries = mem_calloc(n, sizeof(*entries));
@@ -112,10 +108,9 @@ int core_start(struct core *c, const struct replica_opts *opts, const struct wal
 	state->term = rec->term;
 	state->vote = rec->vote;
 	rc = read_confs(c, entries, n, state->conf_index, err);
-	raft_clock_init(&c->clock, core_now_ms(c), opts->raft.heartbeat_ms);
-	c->election_max_ms = opts->raft.election_max_ms;
+	raft_clock_init(&c->clock, core_now_ms(c), c->opts->raft.heartbeat_ms);
 	if (rc == 0)
-		c->raft = raft_new(&opts->raft, state, c->clock.turn_ms);
+		c->raft = raft_new(&c->opts->raft, state, c->clock.turn_ms);
 	for (size_t i = 0; i < n; i++)
 		free((void *)(uintptr_t)entries[i].data);
 	free(entries);
@@ -270,7 +265,7 @@ uint64_t core_steady_ns(const struct core *c)
  * starts its clock, so later ones can be ahead. */
 void core_follow_steady_clock(struct core *c)
 {
-	if (c->steady.ns == 0 || !core_leads(c) || core_applied(c) < c->term_start ||
+	if (c->steady.ns == 0 || !core_leads(c) || !core_is_up_to_date(c) ||
 	    store_steady_ns(c->store) > core_steady_ns(c))
 		read_steady_clock(c);
 }
@@ -292,7 +287,7 @@ uint64_t core_end_turn(struct core *c)
 
 	raft_clock_next_turn(&c->clock, core_now_ms(c));
 	wait = due > c->clock.turn_ms ? due - c->clock.turn_ms : 0;
-	if (wait <= c->election_max_ms && wait > c->clock.turn_max_ms)
+	if (wait <= c->opts->raft.election_max_ms && wait > c->clock.turn_max_ms)
 		wait = c->clock.turn_max_ms;
 	return core_now_ms(c) + wait;
 }
@@ -309,7 +304,7 @@ void core_send(const struct core *c, raft_id to, const struct wire_message *m)
 	struct wire_comparison comparison;
 	struct wire_message sent = *m;
 
-	if ((c->is_witness && !replica_may_witness_send(m)) ||
+	if ((c->opts->raft.is_witness && !replica_may_witness_send(m)) ||
 	    (reaches_witness(c, to) && !witness_may_get(m)))
 		return;
 	if (m->type == FRAME_COMPARISON && reaches_witness(c, to)) {
@@ -328,7 +323,7 @@ static void send_message(struct core *c, struct raft_msg m)
 		ssize_t got;
 
 		/* Do not read log entries for a node that is not connected. */
-		if (c->shell.version_of(c->shell.ctx, m.to) == 0)
+		if (core_version_of(c, m.to) == 0)
 			return;
 		c->entries = mem_grow(c->entries, &c->cap_entries, m.n, sizeof(*c->entries));
 		got = wal_read(c->wal, m.first, m.n, UINT64_MAX, c->entries, &err);
@@ -435,7 +430,26 @@ bool core_is_inactive(const struct core *c)
 	return c->failed || c->stopped || c->suspended;
 }
 
+/* ---- the shell ---- */
+
+void core_start_job(const struct core *c, struct replica_job *job, enum replica_job_kind kind,
+                    void (*work)(struct replica_job *job), void (*done)(struct replica_job *job))
+{
+	*job = (struct replica_job){kind, work, done};
+	c->shell.start_job(c->shell.ctx, job);
+}
+
+uint32_t core_version_of(const struct core *c, raft_id id)
+{
+	return c->shell.version_of(c->shell.ctx, id);
+}
+
 /* ---- status ---- */
+
+const struct replica_opts *core_opts(const struct core *c)
+{
+	return c->opts;
+}
 
 const struct replica_shell *core_shell(const struct core *c)
 {
@@ -454,12 +468,12 @@ struct wal *core_wal(const struct core *c)
 
 raft_id core_id(const struct core *c)
 {
-	return c->id;
+	return c->opts->raft.id;
 }
 
 bool core_is_witness(const struct core *c)
 {
-	return c->is_witness;
+	return c->opts->raft.is_witness;
 }
 
 void core_set_address(struct core *c, const char *address)
@@ -482,9 +496,9 @@ bool core_leads(const struct core *c)
 	return c->role == RAFT_LEADER && c->damage.code == 0;
 }
 
-raft_index core_term_start(const struct core *c)
+bool core_is_up_to_date(const struct core *c)
 {
-	return c->term_start;
+	return core_applied(c) >= c->term_start;
 }
 
 uint64_t core_led_since_ms(const struct core *c)
@@ -513,7 +527,7 @@ const char *core_address_of(const struct core *c, raft_id id)
 {
 	const struct raft_member *m = raft_conf_member(core_conf(c), id);
 
-	if (id == c->id)
+	if (id == c->opts->raft.id)
 		return c->address;
 	return m != NULL ? m->address : "";
 }

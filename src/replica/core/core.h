@@ -1,7 +1,7 @@
 /* The Raft algorithm, the log and the state machine together. Every part of a replica uses
  * core_step() to send an event to raft_step(). core_step() carries out the effects: it writes the
- * log, sends the messages, and calls on_step() for the rest. The core also has the time and the
- * functions in struct replica_shell. */
+ * log, sends the messages, and calls on_step() for the rest. The core also has the time, the options
+ * and the functions in struct replica_shell. */
 #ifndef RFS_REPLICA_CORE_H
 #define RFS_REPLICA_CORE_H
 
@@ -18,19 +18,18 @@ typedef void (*core_step_fn)(void *ctx, const struct raft_out *out, enum raft_ro
 
 /* ---- start and stop ---- */
 
-/* `store_opts` are for store_open(); borrowed until core_free(). */
+/* `opts`, and the `store_opts` for store_open(), are borrowed until core_free(). */
 struct core *core_new(const struct replica_opts *opts, const struct replica_shell *shell,
                       const struct store_opts *store_opts, core_step_fn on_step, void *ctx);
 /* If `store` is NULL, also close the state machine. Otherwise the caller gets it, still open. */
 void core_free(struct core *c, struct store **store);
 
 /* Open or create the log. `rec` returns the range of its entries, and the term and vote. */
-int core_open_log(struct core *c, const struct replica_opts *opts, struct wal_recovered *rec,
-                  struct rfs_err *err);
+int core_open_log(struct core *c, struct wal_recovered *rec, struct rfs_err *err);
 /* Start the Raft algorithm. The caller sets `applied`, `commit`, `conf` and `conf_index` of
  * `state`; this function takes the other fields from `rec`. */
-int core_start(struct core *c, const struct replica_opts *opts, const struct wal_recovered *rec,
-               struct raft_recovered *state, struct rfs_err *err);
+int core_start(struct core *c, const struct wal_recovered *rec, struct raft_recovered *state,
+               struct rfs_err *err);
 
 /* A core is inactive after core_fail() or core_stop(), and while it is suspended. Then core_step()
  * does nothing, and the node ignores the messages of other nodes and clients. */
@@ -92,8 +91,17 @@ const struct raft_out *core_out(const struct core *c);
 /* Ask the log which entries, term and vote are on disk by now, and report this to raft_step(). */
 void core_poll_log(struct core *c, struct wal_done *done);
 
+/* ---- the shell ---- */
+
+/* Fill in `job`, and call replica_shell.start_job(). */
+void core_start_job(const struct core *c, struct replica_job *job, enum replica_job_kind kind,
+                    void (*work)(struct replica_job *job), void (*done)(struct replica_job *job));
+/* The protocol version of the connection to node `id`; 0: there is no connection. */
+uint32_t core_version_of(const struct core *c, raft_id id);
+
 /* ---- status ---- */
 
+const struct replica_opts *core_opts(const struct core *c);
 const struct replica_shell *core_shell(const struct core *c);
 struct raft *core_raft(const struct core *c);
 struct wal *core_wal(const struct core *c);
@@ -120,8 +128,8 @@ struct node_report *core_find_report(struct node_report reports[RAFT_MEMBERS_MAX
 
 /* A node with a damaged state machine never counts as leader: it only hands the leadership over. */
 bool core_leads(const struct core *c);
-/* For a leader: the index of the first entry in its term, and the time of its election. */
-raft_index core_term_start(const struct core *c);
+/* For a leader: whether it has applied all entries of earlier terms, and the time of its election. */
+bool core_is_up_to_date(const struct core *c);
 uint64_t core_led_since_ms(const struct core *c);
 
 #endif

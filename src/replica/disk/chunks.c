@@ -34,8 +34,6 @@ static void read_chunk(struct replica_job *job)
 	ch->rc = store_snapshot_next(ch->sn, &ch->chunk, &ch->err);
 }
 
-static void chunk_read(struct replica_job *job);
-
 int chunks_open(struct chunks **out, struct core *core, const struct changes *changes,
                 size_t chunk_bytes, const struct chunks_reader *reader, struct rfs_err *err)
 {
@@ -48,8 +46,6 @@ int chunks_open(struct chunks **out, struct core *core, const struct changes *ch
 	if (rc != 0)
 		return rc;
 	ch = mem_zalloc(sizeof(*ch));
-	ch->job = (struct replica_job){
-	        .kind = REPLICA_JOB_READ, .work = read_chunk, .done = chunk_read};
 	ch->core = core;
 	ch->changes = changes;
 	ch->reader = *reader;
@@ -138,13 +134,11 @@ static void chunk_read(struct replica_job *job)
 
 void chunks_work(struct chunks *ch)
 {
-	const struct replica_shell *sh = core_shell(ch->core);
-
 	if (ch->reading || ch->ended || ch->next >= ch->acknowledged + WINDOW ||
 	    core_now_ms(ch->core) < ch->not_before_ms)
 		return;
 	ch->reading = true;
-	sh->start_job(sh->ctx, &ch->job);
+	core_start_job(ch->core, &ch->job, REPLICA_JOB_READ, read_chunk, chunk_read);
 }
 
 void chunks_acknowledge(struct chunks *ch, uint64_t next)

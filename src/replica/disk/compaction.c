@@ -14,7 +14,6 @@ struct compaction {
 	struct core *core;
 	struct space *space;
 	const struct snapshots *snapshots;
-	const struct replica_opts *opts;
 
 	struct store_flush *flush; /* NULL: none is running */
 	uint64_t bytes, entries;   /* applied since the last flush began */
@@ -23,25 +22,19 @@ struct compaction {
 	raft_index wanted; /* a flush is due while this entry is applied and not flushed */
 };
 
-static void flush_done(struct replica_job *job);
-
 static void flush_work(struct replica_job *job)
 {
 	store_flush_work(((struct compaction *)job)->flush);
 }
 
 struct compaction *compaction_new(struct core *core, struct space *space,
-                                  const struct snapshots *snapshots,
-                                  const struct replica_opts *opts)
+                                  const struct snapshots *snapshots)
 {
 	struct compaction *cp = mem_zalloc(sizeof(*cp));
 
-	cp->job = (struct replica_job){
-	        .kind = REPLICA_JOB_FLUSH, .work = flush_work, .done = flush_done};
 	cp->core = core;
 	cp->space = space;
 	cp->snapshots = snapshots;
-	cp->opts = opts;
 	return cp;
 }
 
@@ -66,7 +59,8 @@ static raft_index last_unneeded(const struct compaction *cp)
 	           durable = store_durable(core_store(cp->core)).index;
 	struct raft_entry e;
 
-	while (i > base && applied - i < cp->opts->keep_entries && wal_entry_at(wal, i, &e)) {
+	while (i > base && applied - i < core_opts(cp->core)->keep_entries &&
+	       wal_entry_at(wal, i, &e)) {
 		bytes += e.len;
 		if (bytes > keep_bytes)
 			break;
@@ -141,16 +135,16 @@ static bool is_flush_due(const struct compaction *cp)
 	if (cp->wanted <= core_applied(cp->core) &&
 	    cp->wanted > store_durable(core_store(cp->core)).index)
 		return true;
-	return cp->bytes >= cp->opts->flush_bytes || cp->entries >= cp->opts->flush_entries ||
-	       store_wants_flush(core_store(cp->core), cp->opts->flush_bytes) ||
+	return cp->bytes >= core_opts(cp->core)->flush_bytes ||
+	       cp->entries >= core_opts(cp->core)->flush_entries ||
+	       store_wants_flush(core_store(cp->core), core_opts(cp->core)->flush_bytes) ||
 	       space_wants_flush(cp->space);
 }
 
 void compaction_work(struct compaction *cp)
 {
-	const struct replica_shell *sh = core_shell(cp->core);
-
-	if (core_applied(cp->core) > cp->cut_at + cp->opts->flush_entries / CUTS_PER_FLUSH)
+	if (core_applied(cp->core) >
+	    cp->cut_at + core_opts(cp->core)->flush_entries / CUTS_PER_FLUSH)
 		cut_log(cp);
 	if (cp->flush != NULL || core_now_ms(cp->core) < cp->not_before_ms || !is_flush_due(cp))
 		return;
@@ -159,5 +153,5 @@ void compaction_work(struct compaction *cp)
 		return;
 	cp->bytes = cp->entries = 0;
 	core_hold_store(cp->core);
-	sh->start_job(sh->ctx, &cp->job);
+	core_start_job(cp->core, &cp->job, REPLICA_JOB_FLUSH, flush_work, flush_done);
 }

@@ -10,10 +10,8 @@
 
 struct compaction;
 
-/* `opts` is borrowed until compaction_free(). */
 struct compaction *compaction_new(struct core *core, struct space *space,
-                                  const struct snapshots *snapshots,
-                                  const struct replica_opts *opts);
+                                  const struct snapshots *snapshots);
 void compaction_free(struct compaction *cp);
 
 /* Count an applied entry with `bytes` of payload. The counts decide when the next flush starts. */

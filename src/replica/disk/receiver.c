@@ -169,16 +169,12 @@ static void chunk_written(struct replica_job *job);
 
 static void write_next(struct incoming *in)
 {
-	const struct replica_shell *sh = core_shell(in->rv->core);
-
 	if (in->writing || in->complete || in->queue == NULL)
 		return;
 	in->chunk = in->queue;
 	LL_DELETE(in->queue, in->chunk);
 	in->writing = true;
-	in->job = (struct replica_job){
-	        .kind = REPLICA_JOB_WRITE, .work = write_chunk, .done = chunk_written};
-	sh->start_job(sh->ctx, &in->job);
+	core_start_job(in->rv->core, &in->job, REPLICA_JOB_WRITE, write_chunk, chunk_written);
 }
 
 static void chunk_written(struct replica_job *job)

@@ -18,8 +18,6 @@ struct repair {
 	const struct receiver *receiver;
 	const struct incarnations *incarnations;
 
-	bool knows_peers; /* see struct replica_opts */
-
 	bool is_running;
 	uint64_t reported_ms;
 	uint64_t led_ms;      /* when a healthy node was last known to lead */
@@ -30,8 +28,7 @@ struct repair {
 };
 
 struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
-                          const struct receiver *receiver, const struct incarnations *incarnations,
-                          bool knows_peers)
+                          const struct receiver *receiver, const struct incarnations *incarnations)
 {
 	struct repair *rp = mem_zalloc(sizeof(*rp));
 
@@ -40,7 +37,6 @@ struct repair *repair_new(struct core *core, struct changes *changes, struct sna
 	rp->snapshots = snapshots;
 	rp->receiver = receiver;
 	rp->incarnations = incarnations;
-	rp->knows_peers = knows_peers;
 	return rp;
 }
 
@@ -95,7 +91,7 @@ static bool has_other_voter(const struct repair *rp)
 	const struct raft_conf *conf = core_conf(rp->core);
 
 	if (conf->n_voters == 0)
-		return rp->knows_peers || incarnations_count(rp->incarnations) > 0;
+		return core_opts(rp->core)->knows_peers || incarnations_count(rp->incarnations) > 0;
 	for (unsigned i = 0; i < conf->n_voters; i++)
 		if (conf->voters[i] != core_id(rp->core) &&
 		    conf->voters[i] != raft_conf_witness(conf))

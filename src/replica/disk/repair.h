@@ -20,8 +20,7 @@ struct repair;
 
 /* Free the returned struct with free(). */
 struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
-                          const struct receiver *receiver, const struct incarnations *incarnations,
-                          bool knows_peers);
+                          const struct receiver *receiver, const struct incarnations *incarnations);
 
 /* Returns RFS_ECORRUPT, with the way out, if the store is damaged and no other node can lead. */
 int repair_check_possible(const struct repair *rp, struct rfs_err *err);

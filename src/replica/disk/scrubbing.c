@@ -61,7 +61,6 @@ void scrubbing_reset(struct scrubbing *sc)
 
 static bool waits_for_followers(const struct scrubbing *sc, raft_index upto)
 {
-	const struct replica_shell *sh = core_shell(sc->core);
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	const size_t n = raft_conf_members(core_conf(sc->core), ids);
 	struct raft_peer_status peer;
@@ -69,7 +68,7 @@ static bool waits_for_followers(const struct scrubbing *sc, raft_index upto)
 	if (!core_leads(sc->core) || core_now_ms(sc->core) - sc->began_ms >= FOLLOWERS_MS)
 		return false;
 	for (size_t i = 0; i < n; i++)
-		if (ids[i] != core_id(sc->core) && sh->version_of(sh->ctx, ids[i]) != 0 &&
+		if (ids[i] != core_id(sc->core) && core_version_of(sc->core, ids[i]) != 0 &&
 		    raft_get_peer(core_raft(sc->core), ids[i], &peer) && peer.match < upto)
 			return true;
 	return false;
@@ -121,18 +120,14 @@ static void on_store_rewritten(struct replica_job *job)
 /* A Raft snapshot that is being received may be older than the scrub. It is installed or deleted first. */
 static void start_rewriting(struct scrubbing *sc)
 {
-	const struct replica_shell *sh = core_shell(sc->core);
-
 	if (core_now_ms(sc->core) < sc->not_before_ms || receiver_is_busy(sc->receiver) ||
 	    store_scrub_must_wait(core_store(sc->core)))
 		return;
 	sc->step = SCRUB_REWRITING;
 	sc->job_began_ms = core_now_ms(sc->core);
 	sc->rc = -EAGAIN; /* the work may be skipped */
-	sc->job = (struct replica_job){
-	        .kind = REPLICA_JOB_RECLAIM, .work = rewrite_store, .done = on_store_rewritten};
 	core_hold_store(sc->core);
-	sh->start_job(sh->ctx, &sc->job);
+	core_start_job(sc->core, &sc->job, REPLICA_JOB_RECLAIM, rewrite_store, on_store_rewritten);
 }
 
 /* ---- turns ---- */

@@ -133,7 +133,6 @@ static void probe_disk(struct slow_disk *s)
  * knows that of the others before it is sure about its own. */
 static void send_reports(struct slow_disk *s)
 {
-	const struct replica_shell *sh = core_shell(s->core);
 	const uint64_t us = s->latest_us > s->typical_us ? s->latest_us : s->typical_us;
 	const struct wire_room report = {.node_id = core_id(s->core),
 	                                 .room = space_own_room(s->space),
@@ -142,7 +141,7 @@ static void send_reports(struct slow_disk *s)
 	const size_t n = raft_conf_members(core_conf(s->core), ids);
 
 	for (size_t i = 0; i < n; i++)
-		if (ids[i] != report.node_id && sh->version_of(sh->ctx, ids[i]) >= FS_VERSION_0_3)
+		if (ids[i] != report.node_id && core_version_of(s->core, ids[i]) >= FS_VERSION_0_3)
 			core_send(s->core, ids[i],
 			          &(struct wire_message){.type = FRAME_ROOM, .room = &report});
 }

@@ -40,20 +40,17 @@ struct transfer {
 struct snapshots {
 	struct core *core;
 	const struct changes *changes;
-	size_t chunk_bytes;
 	struct transfer *first;
 	/* The members that receive a snapshot from another node, and that snapshot's index. */
 	struct node_report busy[RAFT_MEMBERS_MAX];
 };
 
-struct snapshots *snapshots_new(struct core *core, const struct changes *changes,
-                                size_t chunk_bytes)
+struct snapshots *snapshots_new(struct core *core, const struct changes *changes)
 {
 	struct snapshots *ss = mem_zalloc(sizeof(*ss));
 
 	ss->core = core;
 	ss->changes = changes;
-	ss->chunk_bytes = chunk_bytes;
 	return ss;
 }
 
@@ -138,7 +135,8 @@ static void begin_transfer(struct transfer *s)
 
 	if (core_damage(ss->core) == NULL)
 		store_save_events(core_store(ss->core));
-	if (chunks_open(&s->chunks, ss->core, ss->changes, ss->chunk_bytes, &reader, &err) != 0) {
+	if (chunks_open(&s->chunks, ss->core, ss->changes, core_opts(ss->core)->chunk_bytes,
+	                &reader, &err) != 0) {
 		fail_transfer(s, err.msg);
 		return;
 	}
@@ -265,7 +263,6 @@ void snapshots_handle_ack(struct snapshots *ss, const struct wire_snapshot_ack *
 
 static void continue_transfer(struct transfer *s)
 {
-	const struct replica_shell *sh = core_shell(s->all->core);
 	uint64_t now = core_now_ms(s->all->core), silent_ms = now - s->heard_ms;
 
 	if (silent_ms > GIVE_UP_MS) {
@@ -279,7 +276,8 @@ static void continue_transfer(struct transfer *s)
 		         ull(s->expected_bytes));
 	}
 	/* If chunks may be lost, offer the snapshot again: the receiver names the next chunk. */
-	if (sh->version_of(sh->ctx, s->to) == 0 || (s->state == SENDING && silent_ms > SILENCE_MS))
+	if (core_version_of(s->all->core, s->to) == 0 ||
+	    (s->state == SENDING && silent_ms > SILENCE_MS))
 		s->state = OFFERING;
 	if (s->state == SENDING) {
 		chunks_work(s->chunks);

@@ -15,8 +15,7 @@
 struct snapshots;
 
 /* Free the returned struct with free(), after snapshots_end_all(). */
-struct snapshots *snapshots_new(struct core *core, const struct changes *changes,
-                                size_t chunk_bytes);
+struct snapshots *snapshots_new(struct core *core, const struct changes *changes);
 
 /* Begin to send a snapshot to node `to`, as requested by raft_out.snapshot_to. */
 void snapshots_start(struct snapshots *ss, raft_id to);

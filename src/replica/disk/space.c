@@ -234,9 +234,7 @@ static enum room room_of(struct space *s, raft_id id)
 /* Whether node `id` is connected, and has not recently reported less disk space than `least`. */
 static bool has_room(struct space *s, raft_id id, enum room least)
 {
-	const struct replica_shell *sh = core_shell(s->core);
-
-	return (id == core_id(s->core) || sh->version_of(sh->ctx, id) != 0) &&
+	return (id == core_id(s->core) || core_version_of(s->core, id) != 0) &&
 	       room_of(s, id) >= least;
 }
 
@@ -291,8 +289,7 @@ bool space_is_needed(struct space *s)
  * answer ENOSPC: the copy may still be applied. */
 static bool is_new(const struct space *s, const struct wire_request *r)
 {
-	return core_applied(s->core) >= core_term_start(s->core) &&
-	       sessions_proposed(s->sessions, r->session) < r->seq &&
+	return core_is_up_to_date(s->core) && sessions_proposed(s->sessions, r->session) < r->seq &&
 	       store_session_is_new(core_store(s->core), r->session, r->seq);
 }
 
@@ -300,7 +297,7 @@ static bool is_new(const struct space *s, const struct wire_request *r)
  * another leader may have made the change since. Then the log entry only fetches the stored reply. */
 static int refuse_again(const struct space *s, const struct wire_request *r)
 {
-	if (core_applied(s->core) < core_term_start(s->core))
+	if (!core_is_up_to_date(s->core))
 		return RFS_EBUSYLIMIT;
 	return store_session_is_new(core_store(s->core), r->session, r->seq) ? -ENOSPC : 0;
 }
@@ -464,15 +461,11 @@ static bool reclaim_is_due(const struct space *s)
 
 static void start_reclaim(struct space *s)
 {
-	const struct replica_shell *sh = core_shell(s->core);
-
 	s->reclaiming = true;
 	s->reclaim_requested = false;
 	s->reclaim_began_ms = core_now_ms(s->core);
-	s->job = (struct replica_job){
-	        .kind = REPLICA_JOB_RECLAIM, .work = reclaim_work, .done = reclaim_done};
 	core_hold_store(s->core);
-	sh->start_job(sh->ctx, &s->job);
+	core_start_job(s->core, &s->job, REPLICA_JOB_RECLAIM, reclaim_work, reclaim_done);
 }
 
 /* A job that is running already may have passed the records that were deleted last. */

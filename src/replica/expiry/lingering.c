@@ -59,7 +59,7 @@ static bool begin_lingering(struct lingering *l)
 	if (l->has_begun)
 		return true;
 	if (!core_leads(l->core) || store_version(store) < FS_VERSION_0_2 ||
-	    core_applied(l->core) < core_term_start(l->core))
+	    !core_is_up_to_date(l->core))
 		return false;
 	l->has_begun = true;
 	l->worked_ms = l->due_ms = core_now_ms(l->core);
@@ -121,7 +121,7 @@ static int check_report(struct lingering *l, const struct fs_op *op)
 		return RFS_ENOTLEADER;
 	if (op->linger.inos_len % 8 != 0 || op->linger.inos_len / 8 > FS_IN_USE_MAX)
 		return -EINVAL;
-	if (core_applied(l->core) < core_term_start(l->core))
+	if (!core_is_up_to_date(l->core))
 		return RFS_EBUSYLIMIT;
 	return begin_lingering(l) ? 0 : -EOPNOTSUPP;
 }

@@ -62,7 +62,7 @@ void trimming_note_applied(struct trimming *t, const struct fs_op *op)
 
 static bool may_propose(const struct trimming *t)
 {
-	return core_leads(t->core) && core_applied(t->core) >= core_term_start(t->core) &&
+	return core_leads(t->core) && core_is_up_to_date(t->core) &&
 	       store_version(core_store(t->core)) >= FS_VERSION_0_2;
 }
 

@@ -38,13 +38,11 @@ struct gate {
 	uint64_t waited_in; /* the last pass in which a change had to wait */
 	bool has_news;
 	uint64_t progress; /* count_progress() at the beginning of the pass */
-	uint64_t quiet_ms;
 	size_t n_recent;
 	struct recent *recent;
 };
 
-struct gate *gate_new(struct core *core, struct leases *leases, struct keepers *keepers,
-                      const struct replica_opts *opts)
+struct gate *gate_new(struct core *core, struct leases *leases, struct keepers *keepers)
 {
 	struct gate *g = mem_zalloc(sizeof(*g));
 
@@ -52,8 +50,7 @@ struct gate *gate_new(struct core *core, struct leases *leases, struct keepers *
 	g->leases = leases;
 	g->keepers = keepers;
 	g->pass = 1;
-	g->quiet_ms = opts->lease_quiet_ms;
-	g->n_recent = opts->lease_holds_max / 16 + 1;
+	g->n_recent = core_opts(core)->lease_holds_max / 16 + 1;
 	g->recent = mem_calloc(g->n_recent, sizeof(*g->recent));
 	return g;
 }
@@ -146,7 +143,7 @@ static void note_change(struct gate *g, uint64_t object, uint64_t session)
 	else if (r->session != session)
 		r->others_until_ms = r->until_ms;
 	r->session = session;
-	r->until_ms = core_now_ms(g->core) + g->quiet_ms;
+	r->until_ms = core_now_ms(g->core) + core_opts(g->core)->lease_quiet_ms;
 }
 
 bool gate_is_contended(const struct gate *g, uint64_t object, uint64_t session)

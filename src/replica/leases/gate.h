@@ -23,8 +23,7 @@ struct gate_ticket {
 	bool unexamined; /* no mount had a lease, so the affected objects were not computed */
 };
 
-struct gate *gate_new(struct core *core, struct leases *leases, struct keepers *keepers,
-                      const struct replica_opts *opts);
+struct gate *gate_new(struct core *core, struct leases *leases, struct keepers *keepers);
 void gate_free(struct gate *g); /* after all tickets were released */
 
 /* Returns true if the change may be proposed. The caller must propose admitted changes in the

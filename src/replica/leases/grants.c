@@ -19,7 +19,6 @@ struct grants {
 	struct leases *leases;
 	struct readers *readers;
 	struct gate *gate;
-	uint32_t lease_ms;
 	/* Of the current reply: */
 	const struct replica_client *client;
 	struct buf inodes, entries;
@@ -29,7 +28,7 @@ struct grants {
 };
 
 struct grants *grants_new(struct core *core, struct leases *leases, struct readers *readers,
-                          struct gate *gate, const struct replica_opts *opts)
+                          struct gate *gate)
 {
 	struct grants *gr = mem_zalloc(sizeof(*gr));
 
@@ -37,7 +36,6 @@ struct grants *grants_new(struct core *core, struct leases *leases, struct reade
 	gr->leases = leases;
 	gr->readers = readers;
 	gr->gate = gate;
-	gr->lease_ms = opts->lease_ms;
 	return gr;
 }
 
@@ -220,8 +218,8 @@ static void renew_lease(struct grants *gr, struct replica_client *c,
 	    gate_session_is_ending(gr->gate, report->session))
 		return;
 	if (!is_reader(c)) {
-		grant->lease_ms = gr->lease_ms;
-		l = leases_renew(gr->leases, c, report, gr->lease_ms, NULL);
+		grant->lease_ms = core_opts(gr->core)->lease_ms;
+		l = leases_renew(gr->leases, c, report, grant->lease_ms, NULL);
 	} else if (gate_is_open(gr->gate)) {
 		/* Otherwise a change could wait for the reader's old lease, and then for its new one. */
 		l = readers_renew(gr->readers, c, report, grant);

@@ -10,7 +10,7 @@
 struct grants;
 
 struct grants *grants_new(struct core *core, struct leases *leases, struct readers *readers,
-                          struct gate *gate, const struct replica_opts *opts);
+                          struct gate *gate);
 void grants_free(struct grants *gr);
 
 /* For a read whose result was just taken from the state machine. FS_OP_RENEW must have waited for

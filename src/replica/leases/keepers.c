@@ -21,7 +21,6 @@ struct planned_change {
 
 struct keepers {
 	struct core *core;
-	uint64_t patience_ms;
 	struct doubt *doubts;
 	bool has_begun;
 	bool must_search; /* for reservations of sessions that are not in doubt */
@@ -29,14 +28,11 @@ struct keepers {
 	uint64_t progress;
 };
 
-struct keepers *keepers_new(struct core *core, const struct replica_opts *opts)
+struct keepers *keepers_new(struct core *core)
 {
 	struct keepers *ks = mem_zalloc(sizeof(*ks));
 
 	ks->core = core;
-	/* A cache lease also ends if the leader itself was stopped. The mount then reports soon, and a
-	 * reservation would only make requests for a free lock fail. */
-	ks->patience_ms = opts->lease_ms / 2;
 	return ks;
 }
 
@@ -65,7 +61,9 @@ void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_
 	if (d == NULL) {
 		d = mem_zalloc(sizeof(*d));
 		d->session = session;
-		d->reserve_at_ms = core_now_ms(ks->core) + ks->patience_ms;
+		/* A cache lease also ends if the leader itself was stopped. The mount then reports soon, and a
+		 * reservation would only make requests for a free lock fail. */
+		d->reserve_at_ms = core_now_ms(ks->core) + core_opts(ks->core)->lease_ms / 2;
 		HASH_ADD(hh, ks->doubts, session, sizeof(d->session), d);
 	}
 	if (epoch > d->epoch || (epoch == d->epoch && serial > d->serial)) {

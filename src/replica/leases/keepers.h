@@ -12,7 +12,7 @@
 
 struct keepers;
 
-struct keepers *keepers_new(struct core *core, const struct replica_opts *opts);
+struct keepers *keepers_new(struct core *core);
 void keepers_free(struct keepers *ks);
 /* This leader has called keepers_doubt() for all sessions that have not reported in its term. */
 void keepers_begin(struct keepers *ks);

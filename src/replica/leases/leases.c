@@ -80,14 +80,13 @@ static uint64_t with_margin_ms(uint64_t lease_ms)
 	return lease_ms + lease_ms / 10 + 1;
 }
 
-struct leases *leases_new(struct core *core, struct keepers *keepers,
-                          const struct replica_opts *opts)
+struct leases *leases_new(struct core *core, struct keepers *keepers)
 {
 	struct leases *ls = mem_zalloc(sizeof(*ls));
 
 	ls->core = core;
-	ls->hold_ms = with_margin_ms(opts->lease_ms);
-	ls->holds_max = opts->lease_holds_max;
+	ls->hold_ms = with_margin_ms(core_opts(core)->lease_ms);
+	ls->holds_max = core_opts(core)->lease_holds_max;
 	ls->wake_ms = UINT64_MAX;
 	ls->keepers = keepers;
 	return ls;
@@ -415,7 +414,7 @@ bool leases_of_others_ended(struct leases *ls)
 {
 	uint64_t ended_ms = core_led_since_ms(ls->core) + ls->hold_ms;
 
-	if (ls->others_ended || core_applied(ls->core) < core_term_start(ls->core))
+	if (ls->others_ended || !core_is_up_to_date(ls->core))
 		return ls->others_ended;
 	ls->others_ended = core_now_ms(ls->core) >= ended_ms || leases_of_others_given_up(ls);
 	if (!ls->others_ended)

@@ -21,8 +21,7 @@ struct lease_delay {
 	uint64_t longest_ms; /* for one object */
 };
 
-struct leases *leases_new(struct core *core, struct keepers *keepers,
-                          const struct replica_opts *opts);
+struct leases *leases_new(struct core *core, struct keepers *keepers);
 void leases_free(struct leases *ls);
 void leases_clear(struct leases *ls); /* this node no longer leads */
 

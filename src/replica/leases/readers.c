@@ -25,19 +25,16 @@ struct account {
 struct readers {
 	struct core *core;
 	struct leases *leases;
-	uint64_t lease_ms; /* of other mounts */
 	struct account *accounts;
 	struct log_limit pause_log, session_log;
 };
 
-struct readers *readers_new(struct core *core, struct leases *leases,
-                            const struct replica_opts *opts)
+struct readers *readers_new(struct core *core, struct leases *leases)
 {
 	struct readers *rs = mem_zalloc(sizeof(*rs));
 
 	rs->core = core;
 	rs->leases = leases;
-	rs->lease_ms = opts->lease_ms;
 	return rs;
 }
 
@@ -165,7 +162,7 @@ static void charge_delays(struct readers *rs, struct account *a)
 
 	if (d->n_awaited > 0)
 		d->total_ns += now_ns - d->since_ns;
-	if (reader_debt_add(&a->debt, rs->lease_ms, d->total_ns, d->longest_ms,
+	if (reader_debt_add(&a->debt, core_opts(rs->core)->lease_ms, d->total_ns, d->longest_ms,
 	                    core_now_ms(rs->core)) &&
 	    log_limit_allows(&rs->pause_log, "messages about slow readers"))
 		log_warn(
@@ -186,7 +183,7 @@ struct lease *readers_renew(struct readers *rs, struct replica_client *c,
 		grant->pause_ms = (uint32_t)(a->debt.pause_until_ms - now_ms);
 		return NULL;
 	}
-	grant->lease_ms = (uint32_t)reader_lease_ms(rs->lease_ms);
+	grant->lease_ms = (uint32_t)reader_lease_ms(core_opts(rs->core)->lease_ms);
 	return leases_renew(rs->leases, c, report, grant->lease_ms, &a->delay);
 }
 

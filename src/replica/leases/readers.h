@@ -13,8 +13,7 @@
 
 struct readers;
 
-struct readers *readers_new(struct core *core, struct leases *leases,
-                            const struct replica_opts *opts);
+struct readers *readers_new(struct core *core, struct leases *leases);
 void readers_free(struct readers *rs);  /* after leases_free() */
 void readers_clear(struct readers *rs); /* after leases_clear() */
 

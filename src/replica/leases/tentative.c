@@ -18,7 +18,6 @@ struct tentative {
 	struct core *core;
 	struct leases *leases;
 
-	uint64_t far_ns, pause_ms;
 	uint64_t rounds, shortest_ns[2];
 	uint64_t paused_until_ms;
 	struct buf decisions; /* the payloads that are not proposed yet */
@@ -29,15 +28,12 @@ struct tentative {
 	uint64_t ended_ms;
 };
 
-struct tentative *tentative_new(struct core *core, struct leases *leases,
-                                const struct replica_opts *opts)
+struct tentative *tentative_new(struct core *core, struct leases *leases)
 {
 	struct tentative *t = mem_zalloc(sizeof(*t));
 
 	t->core = core;
 	t->leases = leases;
-	t->far_ns = opts->far_us * 1000ull;
-	t->pause_ms = (uint64_t)PAUSE_LEASES * opts->lease_ms;
 	t->shortest_ns[0] = t->shortest_ns[1] = UINT64_MAX;
 	return t;
 }
@@ -63,8 +59,8 @@ uint64_t tentative_offer_ms(const struct tentative *t)
 	const uint64_t round_ns = min_u64(t->shortest_ns[0], t->shortest_ns[1]);
 	const uint64_t now = core_now_ms(t->core);
 
-	if (t->rounds < ROUNDS_MIN || round_ns < t->far_ns || now < t->paused_until_ms ||
-	    store_version(core_store(t->core)) < FS_VERSION_0_2)
+	if (t->rounds < ROUNDS_MIN || round_ns < core_opts(t->core)->far_us * 1000ull ||
+	    now < t->paused_until_ms || store_version(core_store(t->core)) < FS_VERSION_0_2)
 		return 0;
 	return now + 2 * round_ns / 1000000 + GRACE_MS;
 }
@@ -73,7 +69,8 @@ void tentative_decide(struct tentative *t, raft_index index, enum decision fate)
 {
 	decision_put(&t->decisions, index, fate);
 	if (fate == DECISION_VOID)
-		t->paused_until_ms = core_now_ms(t->core) + t->pause_ms;
+		t->paused_until_ms = core_now_ms(t->core) +
+		                     (uint64_t)PAUSE_LEASES * core_opts(t->core)->lease_ms;
 }
 
 void tentative_propose(struct tentative *t)

@@ -11,8 +11,7 @@
 
 struct tentative;
 
-struct tentative *tentative_new(struct core *core, struct leases *leases,
-                                const struct replica_opts *opts);
+struct tentative *tentative_new(struct core *core, struct leases *leases);
 void tentative_free(struct tentative *t);
 
 /* ---- for the leader ---- */

@@ -285,7 +285,6 @@ void addresses_receive(struct addresses *as, raft_id from, uint64_t incarnation,
 
 void addresses_share(struct addresses *as)
 {
-	const struct replica_shell *sh = core_shell(as->core);
 	struct wire_addresses *m;
 
 	if (core_now_ms(as->core) < as->share_at_ms || members_is_removed(as->members))
@@ -300,7 +299,7 @@ void addresses_share(struct addresses *as)
 		(void)copy_address(m->reached[m->n_reached++].address, rt->dialed);
 	}
 	for (const struct wire_address *a = m->reached; a < m->reached + m->n_reached; a++)
-		if (sh->version_of(sh->ctx, a->id) >= FS_VERSION_0_2)
+		if (core_version_of(as->core, a->id) >= FS_VERSION_0_2)
 			core_send(as->core, a->id,
 			          &(struct wire_message){.type = FRAME_ADDRESSES, .addresses = m});
 }

@@ -23,29 +23,18 @@ struct record {
 
 struct incarnations {
 	struct core *core;
-	const struct file_ops *files;
-	const char *name; /* of the file */
-	uint64_t own;
 	struct record records[RAFT_MEMBERS_MAX];
 	size_t n;
 	raft_id refused; /* node that lost its data: reject its messages until refused_until_ms */
 	uint64_t refused_until_ms;
 };
 
-struct incarnations *incarnations_new(struct core *core, const struct file_ops *files,
-                                      const char *name)
+struct incarnations *incarnations_new(struct core *core)
 {
 	struct incarnations *in = mem_zalloc(sizeof(*in));
 
 	in->core = core;
-	in->name = name;
-	in->files = files != NULL ? files : &file_ops_posix;
 	return in;
-}
-
-void incarnations_set_own(struct incarnations *in, uint64_t incarnation)
-{
-	in->own = incarnation;
 }
 
 /* ---- the file ---- */
@@ -89,11 +78,12 @@ static bool parse_records(struct incarnations *in, const char *text, size_t len)
 int incarnations_load(struct incarnations *in, struct rfs_err *err)
 {
 	char path[CORE_DIR_MAX + 64], text[FILE_BYTES_MAX];
-	const struct file_ops *f = in->files;
+	const struct file_ops *f = core_opts(in->core)->log.ops;
 	ssize_t got;
 	int fd, rc;
 
-	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(in->core), in->name);
+	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(in->core),
+	               core_opts(in->core)->incarnations_name);
 	rc = f->open(f->ctx, path, false, &fd);
 	if (rc == -ENOENT)
 		return 0;
@@ -122,7 +112,8 @@ static int write_records(const struct incarnations *in, struct rfs_err *err)
 		len += (size_t)snprintf(text + len, sizeof(text) - len, "%llu %016llx\n",
 		                        ull(in->records[i].id), ull(in->records[i].incarnation));
 	put_checksum(text, len, text + len);
-	rc = file_replace(in->files, core_dir(in->core), in->name, text, len + CHECKSUM_BYTES, err);
+	rc = file_replace(core_opts(in->core)->log.ops, core_dir(in->core),
+	                  core_opts(in->core)->incarnations_name, text, len + CHECKSUM_BYTES, err);
 	if (rc != 0)
 		log_error("%s", err->msg);
 	return rc;
@@ -156,8 +147,9 @@ void incarnations_fill(const struct incarnations *in, struct raft_conf *conf)
 		struct raft_member *m = &conf->members[i];
 
 		if (m->incarnation == 0)
-			m->incarnation =
-			        m->id == core_id(in->core) ? in->own : incarnations_of(in, m->id);
+			m->incarnation = m->id == core_id(in->core)
+			                         ? core_opts(in->core)->raft.incarnation
+			                         : incarnations_of(in, m->id);
 	}
 }
 

@@ -16,12 +16,10 @@
 
 struct incarnations;
 
-/* Borrows the `name` of the file. Free the returned struct with free(). */
-struct incarnations *incarnations_new(struct core *core, const struct file_ops *files,
-                                      const char *name);
+/* Free the returned struct with free(). */
+struct incarnations *incarnations_new(struct core *core);
 /* Read the file if it exists. Errors: RFS_ECORRUPT, -errno. */
 int incarnations_load(struct incarnations *in, struct rfs_err *err);
-void incarnations_set_own(struct incarnations *in, uint64_t incarnation);
 
 /* Check whether to accept a message from node `id`. Returns 0 or RFS_EIDENTITY, or an error of the
  * disk. On an error, the caller must close the connection. */

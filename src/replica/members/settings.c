@@ -17,28 +17,25 @@ struct settings {
 	struct core *core;
 	struct changes *changes;
 	const struct incarnations *incarnations;
-	const struct replica_opts *opts;
 	uint64_t not_before_ms, history_not_before_ms;
 	/* While the cluster is new: */
 	bool has_delayed_request, has_seen_older_member;
 };
 
 struct settings *settings_new(struct core *core, struct changes *changes,
-                              const struct incarnations *incarnations,
-                              const struct replica_opts *opts)
+                              const struct incarnations *incarnations)
 {
 	struct settings *st = mem_zalloc(sizeof(*st));
 
 	st->core = core;
 	st->changes = changes;
 	st->incarnations = incarnations;
-	st->opts = opts;
 	return st;
 }
 
 static bool is_new_cluster(const struct settings *st)
 {
-	return st->opts->starts_history && store_is_unused(core_store(st->core));
+	return core_opts(st->core)->starts_history && store_is_unused(core_store(st->core));
 }
 
 static bool waits_for_absent_member(const struct settings *st, raft_id id)
@@ -53,9 +50,8 @@ static bool waits_for_absent_member(const struct settings *st, raft_id id)
 /* The protocol version of a member; 0: unknown; UINT32_MAX: the leader does not wait for it. */
 static uint32_t version_of(const struct settings *st, raft_id id)
 {
-	const struct replica_shell *sh = core_shell(st->core);
-	uint32_t version = id == core_id(st->core) ? st->opts->protocol_version_max
-	                                           : sh->version_of(sh->ctx, id);
+	uint32_t version = id == core_id(st->core) ? core_opts(st->core)->protocol_version_max
+	                                           : core_version_of(st->core, id);
 
 	return version == 0 && !waits_for_absent_member(st, id) ? UINT32_MAX : version;
 }
@@ -77,7 +73,7 @@ static uint32_t common_version(const struct settings *st)
 {
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	size_t n = raft_conf_members(core_conf(st->core), ids);
-	uint32_t lowest = st->opts->protocol_version_max;
+	uint32_t lowest = core_opts(st->core)->protocol_version_max;
 
 	for (size_t i = 0; i < n; i++) {
 		uint32_t version = version_of(st, ids[i]);
@@ -94,11 +90,11 @@ int settings_check_version(const struct settings *st, uint32_t needed)
 
 	if (needed <= store_version(core_store(st->core)))
 		return 0;
-	if (needed > st->opts->protocol_version_max)
+	if (needed > core_opts(st->core)->protocol_version_max)
 		return -EOPNOTSUPP;
 	common = common_version(st);
 	/* The version is about to be raised, or this new leader does not know yet whether it is. */
-	if (common >= needed || core_applied(st->core) < core_term_start(st->core) ||
+	if (common >= needed || !core_is_up_to_date(st->core) ||
 	    (common == 0 && core_now_ms(st->core) - core_led_since_ms(st->core) < WAIT_MS))
 		return RFS_EBUSYLIMIT;
 	return -EOPNOTSUPP;
@@ -118,7 +114,6 @@ bool settings_delays_request(struct settings *st, const struct fs_op *op)
  * understand. */
 static bool is_older_node_leaving(const struct settings *st, uint32_t version)
 {
-	const struct replica_shell *sh = core_shell(st->core);
 	const struct raft *raft = core_raft(st->core);
 	raft_index at = UINT64_MAX;
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
@@ -128,7 +123,7 @@ static bool is_older_node_leaving(const struct settings *st, uint32_t version)
 	while (at > 0 && (conf = raft_get_conf_at(raft, at - 1, &at)) != NULL)
 		for (size_t i = raft_conf_members(conf, ids); i-- > 0;)
 			if (raft_get_peer(raft, ids[i], &peer) && peer.leaving &&
-			    sh->version_of(sh->ctx, ids[i]) < version)
+			    core_version_of(st->core, ids[i]) < version)
 				return true;
 	return false;
 }
@@ -137,7 +132,7 @@ static bool propose_version(struct settings *st)
 {
 	uint32_t now = store_version(core_store(st->core)), next;
 
-	if (now >= st->opts->protocol_version_max)
+	if (now >= core_opts(st->core)->protocol_version_max)
 		return false;
 	next = common_version(st);
 	if (next <= now || is_older_node_leaving(st, next))
@@ -155,11 +150,12 @@ static bool propose_quota(struct settings *st)
 	const struct fs_op op = {
 	        .kind = FS_OP_QUOTA_SET,
 	        .quota = {.path = FS_STR("/"),
-	                  .bytes_max = st->opts->quota_bytes,
+	                  .bytes_max = core_opts(st->core)->quota_bytes,
 	                  .inodes_max = store_quota_inodes_max(store)},
 	};
 
-	if (st->opts->quota_bytes == 0 || store_quota_bytes_max(store) == st->opts->quota_bytes)
+	if (core_opts(st->core)->quota_bytes == 0 ||
+	    store_quota_bytes_max(store) == core_opts(st->core)->quota_bytes)
 		return false;
 	changes_add_own(st->changes, &op);
 	return true;
@@ -168,7 +164,7 @@ static bool propose_quota(struct settings *st)
 /* First apply the entries of earlier terms: they may already contain the change. */
 static bool may_propose(const struct settings *st)
 {
-	return core_leads(st->core) && core_applied(st->core) >= core_term_start(st->core);
+	return core_leads(st->core) && core_is_up_to_date(st->core);
 }
 
 uint64_t settings_wake_ms(const struct settings *st)

@@ -23,10 +23,9 @@
 
 struct settings;
 
-/* Free the returned struct with free(). `opts` is borrowed until then. */
+/* Free the returned struct with free(). */
 struct settings *settings_new(struct core *core, struct changes *changes,
-                              const struct incarnations *incarnations,
-                              const struct replica_opts *opts);
+                              const struct incarnations *incarnations);
 
 /* In each turn of a leader: propose a new protocol version, quota or history if one is needed. */
 void settings_propose(struct settings *st);

@@ -143,11 +143,6 @@ static void add_entry(struct changes *ch, enum raft_entry_kind kind, size_t star
 	ch->taken_bytes += len;
 }
 
-static bool is_up_to_date(const struct changes *ch)
-{
-	return core_applied(ch->core) >= core_term_start(ch->core);
-}
-
 static struct past_wish choose_wish(struct changes *ch, const struct change *c,
                                     const struct fs_op *op)
 {
@@ -169,7 +164,8 @@ static void put_stamp(struct changes *ch, struct change *c, const struct fs_op *
 	if (store_version(core_store(ch->core)) < FS_VERSION_0_3)
 		c->origin.source = (struct change_source){0};
 	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2)
-		wire_put_stamp(&ch->bytes, is_up_to_date(ch) ? core_steady_ns(ch->core) : 0,
+		wire_put_stamp(&ch->bytes,
+		               core_is_up_to_date(ch->core) ? core_steady_ns(ch->core) : 0,
 		               &c->origin);
 }
 
@@ -318,7 +314,7 @@ static bool add_if_refused(struct changes *ch, struct change *c, const struct wi
 /* A claim does not wait at the gate. So a new leader must know whether the entry can name the caller. */
 static bool must_retry_claim(const struct changes *ch, const struct wire_request *r)
 {
-	return r->origin.caller.is_limited && !is_up_to_date(ch) &&
+	return r->origin.caller.is_limited && !core_is_up_to_date(ch->core) &&
 	       store_version(core_store(ch->core)) < FS_VERSION_0_2;
 }
 
@@ -336,7 +332,8 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	change->origin = r->origin;
 	change->ticket.session = r->session;
 	change->ticket.footprint.is_by_limited_caller = r->origin.caller.is_limited;
-	if (r->origin.caller.is_limited && is_up_to_date(ch) && add_if_refused(ch, change, r))
+	if (r->origin.caller.is_limited && core_is_up_to_date(ch->core) &&
+	    add_if_refused(ch, change, r))
 		return 0;
 	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));
 	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX - WIRE_STAMP_BYTES_MAX) {

@@ -136,7 +136,6 @@ struct long_reads *long_reads_new(struct core *core)
 {
 	struct long_reads *lr = mem_zalloc(sizeof(*lr));
 
-	lr->job = (struct replica_job){REPLICA_JOB_READ, read_work, read_done};
 	lr->core = core;
 	return lr;
 }
@@ -165,8 +164,6 @@ static void fail_read(struct long_reads *lr, struct long_read *r, int code)
 
 static void start_read(struct long_reads *lr, struct long_read *r)
 {
-	const struct replica_shell *sh = core_shell(lr->core);
-
 	DL_DELETE(lr->waiting, r);
 	lr->running = r;
 	r->reader = store_reader_open(core_store(lr->core));
@@ -174,7 +171,7 @@ static void start_read(struct long_reads *lr, struct long_read *r)
 	store_reader_borrow_listings(r->reader, core_store(lr->core), r->caller, r->op);
 	lr->result = (struct fs_result){.err = RFS_ESHUTDOWN}; /* if the job is skipped */
 	core_hold_store(lr->core);
-	sh->start_job(sh->ctx, &lr->job);
+	core_start_job(lr->core, &lr->job, REPLICA_JOB_READ, read_work, read_done);
 }
 
 void long_reads_work(struct long_reads *lr)

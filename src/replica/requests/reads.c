@@ -57,7 +57,7 @@ struct reads {
 };
 
 struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
-                        struct long_reads *long_reads, struct tentative *tentative, uint64_t random)
+                        struct long_reads *long_reads, struct tentative *tentative)
 {
 	struct reads *rd = mem_zalloc(sizeof(*rd));
 
@@ -68,7 +68,7 @@ struct reads *reads_new(struct core *core, struct grants *grants, struct session
 	rd->tentative = tentative;
 	/* The leader's answer to a batch from before a restart may still arrive. It has an old read
 	 * index, so it must not match a new batch. */
-	rd->last_ctx = random >> 1;
+	rd->last_ctx = core_opts(core)->raft.seed >> 1;
 	return rd;
 }
 

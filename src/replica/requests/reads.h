@@ -14,10 +14,9 @@
 
 struct reads;
 
-/* `random` must differ at each start. Free the returned struct with free(), after reads_fail_all(). */
+/* raft_opts.seed must differ at each start. Free the returned struct with free(), after reads_fail_all(). */
 struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
-                        struct long_reads *long_reads, struct tentative *tentative,
-                        uint64_t random);
+                        struct long_reads *long_reads, struct tentative *tentative);
 
 /* Answer a linearizable read after the next read round, or a local read at once. The caller must
  * have called client_begin_request(). */

@@ -18,7 +18,6 @@ struct sessions {
 	struct core *core;
 	struct changes *changes;
 	struct session_table table;
-	uint32_t timeout_ms;  /* timeout of sessions whose own timeout is not known yet */
 	bool complete;        /* the table contains all sessions */
 	uint64_t expired_ms;  /* last call of sessions_expire() */
 	size_t expiring;      /* removals of expired files that are not applied yet */
@@ -26,13 +25,12 @@ struct sessions {
 	struct log_limit log;
 };
 
-struct sessions *sessions_new(struct core *core, struct changes *changes, uint32_t timeout_ms)
+struct sessions *sessions_new(struct core *core, struct changes *changes)
 {
 	struct sessions *ss = mem_zalloc(sizeof(*ss));
 
 	ss->core = core;
 	ss->changes = changes;
-	ss->timeout_ms = timeout_ms;
 	return ss;
 }
 
@@ -59,7 +57,7 @@ static void add_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 /* Read the sessions from the state machine when it has applied all entries of earlier terms. */
 static bool complete_table(struct sessions *ss)
 {
-	if (!ss->complete && core_applied(ss->core) >= core_term_start(ss->core)) {
+	if (!ss->complete && core_is_up_to_date(ss->core)) {
 		store_each_session(core_store(ss->core), add_session, ss);
 		ss->complete = true;
 	}
@@ -102,7 +100,7 @@ void sessions_note_proposed(struct sessions *ss, uint64_t id, uint64_t seq)
 		return;
 	/* Until the table is complete, it may lack this session. */
 	if (!complete_table(ss))
-		add_session(ss, id, ss->timeout_ms);
+		add_session(ss, id, core_opts(ss->core)->session_timeout_ms);
 	session_table_set_proposed(&ss->table, id, seq);
 }
 

@@ -8,7 +8,7 @@
 
 struct sessions;
 
-struct sessions *sessions_new(struct core *core, struct changes *changes, uint32_t timeout_ms);
+struct sessions *sessions_new(struct core *core, struct changes *changes);
 void sessions_free(struct sessions *ss);
 
 /* This node has become leader: the timeouts of all sessions begin again. */
