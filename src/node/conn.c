@@ -56,9 +56,7 @@ static void accept_on_ready(struct net_conn *net)
 	if (c->forward == NULL) {
 		c->client = replica_add_client(n->replica, c, right_of(peer->role), peer->caller_id,
 		                               peer->who);
-		replica_set_client_key(c->client, peer->key);
-		replica_set_client_witness(c->client, peer->witness);
-		replica_set_client_author(c->client, peer->author);
+		replica_identify_client(c->client, peer->key, peer->author, peer->witness);
 	}
 }
 

@@ -207,13 +207,12 @@ void replica_set_revoked(struct replica *r, bool revoked);
  * struct fs_caller; `name` appears in log lines. */
 struct replica_client *replica_add_client(struct replica *r, void *link, enum fs_right right,
                                           uint64_t id, const char *name);
-/* Set the public key in the certificate of a client. Without it, the certificate is not renewed. */
-void replica_set_client_key(struct replica_client *c, const char *key);
-/* Set the name with which the history and events show the changes of a client. */
-void replica_set_client_author(struct replica_client *c, const char *author);
-/* The client has the certificate of the witness `id`. It may only get a part of the status, and add or
- * remove that witness. */
-void replica_set_client_witness(struct replica_client *c, raft_id id);
+/* `key`: the public key in the client's certificate; without it, the certificate is not renewed.
+ * `author`: the name with which the history and events show the client's changes.
+ * `witness`: 0, or the id of the witness whose certificate the client has. Such a client may only get
+ * a part of the status, and add or remove that witness. */
+void replica_identify_client(struct replica_client *c, const char *key, const char *author,
+                             raft_id witness);
 void replica_lost_client(struct replica_client *c);
 /* Handle a message (borrowed) of a client. On an error, the caller must close the connection. */
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,

@@ -202,7 +202,7 @@ struct replica_client *replica_add_client(struct replica *r, void *link, enum fs
 
 void replica_lost_client(struct replica_client *c)
 {
-	struct replica *r = client_replica(c);
+	struct replica *r = c->replica;
 
 	lock_waits_client_lost(r->lock_waits, c);
 	events_client_lost(r->events, c);
@@ -214,13 +214,12 @@ void replica_lost_client(struct replica_client *c)
 bool replica_get_value(struct replica_client *c, uint64_t request, uint64_t ino, uint64_t offset,
                        uint64_t len, struct buf *out)
 {
-	return long_reads_get_value(client_replica(c)->long_reads, c, request, ino, offset, len,
-	                            out);
+	return long_reads_get_value(c->replica->long_reads, c, request, ino, offset, len, out);
 }
 
 void replica_release_values(struct replica_client *c, uint64_t request)
 {
-	long_reads_release_values(client_replica(c)->long_reads, c, request);
+	long_reads_release_values(c->replica->long_reads, c, request);
 }
 
 bool replica_take_result(struct replica *r, raft_index index, struct buf *out)
@@ -289,7 +288,7 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		         "version "
 		         "%u does not have; the client is newer than a node, or "
 		         "protocol_version_max is set",
-		         client_name(c), (unsigned)q->op.kind, q->op.flags,
+		         c->name, (unsigned)q->op.kind, q->op.flags,
 		         store_version(core_store(r->core)));
 	if (rc != 0)
 		return rc;
@@ -395,7 +394,7 @@ static void handle_request(struct replica *r, struct replica_client *c,
 			reads_add(r->reads, c, q);
 		else if (members_is_removed(r->members)) /* it receives no changes any more */
 			client_refuse(c, q->id, RFS_ENOTLEADER);
-		else if (seen_check_differs(client_seen_check(c)))
+		else if (seen_check_differs(&c->seen))
 			client_refuse(c, q->id, RFS_ENOTLEADER);
 		else
 			reads_answer_local(r->reads, c, q);
@@ -455,7 +454,7 @@ static void suspend_node(struct replica *r, struct replica_client *c, const stru
 /* See mount_table.h. */
 static const char *host_of(const struct replica *r, struct replica_client *c)
 {
-	return r->trust != NULL ? client_host(c)->key : client_author(c);
+	return r->trust != NULL ? c->key : c->author;
 }
 
 static void take_mount_report(struct replica *r, struct replica_client *c,
@@ -466,7 +465,7 @@ static void take_mount_report(struct replica *r, struct replica_client *c,
 		log_warn("%s: 'raftctl status' will not show this mount: a node lists %u mounts, "
 		         "and "
 		         "%u of one host",
-		         client_name(c), MOUNT_TABLE_MAX, MOUNT_TABLE_HOST_MAX);
+		         c->name, MOUNT_TABLE_MAX, MOUNT_TABLE_HOST_MAX);
 }
 
 /* Only administrators may learn which other hosts use the cluster, and where. */
@@ -493,7 +492,7 @@ static void change_members(struct replica *r, struct replica_client *c,
 	struct wire_admin ask = *given;
 	int rc = 0;
 
-	ask.is_witness = h != NULL ? h->is_witness : ask.is_witness || client_witness(c) != 0;
+	ask.is_witness = h != NULL ? h->is_witness : ask.is_witness || c->witness != 0;
 	if (ask.kind == WIRE_ADMIN_ADD && ask.is_witness && core_leads(r->core))
 		rc = settings_check_version(r->settings, FS_VERSION_0_4);
 	if (rc != 0)
@@ -542,7 +541,7 @@ static void send_status(struct replica *r, struct replica_client *c,
                         const struct wire_status_request *q)
 {
 	const struct replica_shell *sh = core_shell(r->core);
-	struct wire_status st = {.id = q->id, .seen = check_seen(r, client_seen_check(c), q)};
+	struct wire_status st = {.id = q->id, .seen = check_seen(r, &c->seen, q)};
 
 	replica_get_status(r, &st);
 	last_change_get_status(&r->last_change, r->core, client_has_right(c, FS_RIGHT_ADMIN), &st);
@@ -569,7 +568,7 @@ static bool answer_about_certs(struct replica *r, struct replica_client *c,
 static bool answer_witness(struct replica *r, struct replica_client *c,
                            const struct wire_message *m)
 {
-	if (m->type == FRAME_ADMIN && m->admin->member == client_witness(c) &&
+	if (m->type == FRAME_ADMIN && m->admin->member == c->witness &&
 	    (m->admin->kind == WIRE_ADMIN_ADD || m->admin->kind == WIRE_ADMIN_REMOVE ||
 	     m->admin->kind == WIRE_ADMIN_EXPECT))
 		return false;
@@ -591,10 +590,10 @@ static bool answer_witness(struct replica *r, struct replica_client *c,
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,
                             struct rfs_err *err)
 {
-	struct replica *r = client_replica(c);
+	struct replica *r = c->replica;
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	if ((client_witness(c) != 0 && answer_witness(r, c, m)) || answer_about_certs(r, c, m) ||
+	if ((c->witness != 0 && answer_witness(r, c, m)) || answer_about_certs(r, c, m) ||
 	    core_is_inactive(r->core))
 		return 0;
 	switch (m->type) {
@@ -607,7 +606,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_WATCH: /* a client that gets no events asks another node */
 		if (replica_refuses_reads(r) && !m->watch->stop)
 			return 0;
-		if (seen_check_differs(client_seen_check(c)) && !m->watch->stop)
+		if (seen_check_differs(&c->seen) && !m->watch->stop)
 			return 0;
 		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:

@@ -219,11 +219,9 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 
 void replica_get_counts(const struct replica *r, struct replica_counts *out)
 {
-	*out = (struct replica_counts){0};
-	changes_get_counts(r->changes, out);
+	*out = *core_counts(r->core);
+	out->waiting = changes_proposed(r->changes);
 	leases_get_counts(r->leases, &out->leases);
-	reads_get_counts(r->reads, out);
-	clients_get_counts(r->clients, out);
 }
 
 void replica_put_mounts(const struct replica *r, struct buf *out)

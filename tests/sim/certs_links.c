@@ -254,7 +254,7 @@ static void open_visit(struct sim_node *v, struct sim_visit *c, struct cert_host
 	c->client = replica_add_client(
 	        v->replica, c, identity == NULL ? FS_RIGHT_ADMIN : FS_RIGHT_CHANGE, 0, "host");
 	if (identity != NULL)
-		replica_set_client_key(c->client, identity->key);
+		replica_identify_client(c->client, identity->key, "", 0);
 }
 
 /* When a command has its answer, it closes its connections, and its late requests are lost. */

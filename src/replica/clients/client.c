@@ -13,27 +13,10 @@
 
 #define DENIED_LOG_MS 1000u /* between two log lines */
 
-struct replica_client {
-	struct clients *all;
-	struct replica *replica;
-	void *link; /* NULL: disconnected */
-	enum fs_right right;
-	uint64_t id;
-	raft_id witness;
-	char name[128], author[WIRE_AUTHOR_BYTES];
-	bool is_plain; /* the client has no certificate, although this node has one */
-	unsigned refs, unanswered;
-	uint64_t waiting_bytes;
-	struct client_host host;
-	struct seen_check seen;
-	struct replica_client *prev, *next;
-};
-
 struct clients {
 	struct core *core;
 	struct replica_client *first;
 	unsigned connected;
-	uint64_t refused, denied;
 	uint64_t denied_logged_ms;
 };
 
@@ -81,11 +64,6 @@ struct replica_client *client_add(struct clients *cs, struct replica *r, void *l
 	return c;
 }
 
-struct replica *client_replica(const struct replica_client *c)
-{
-	return c->replica;
-}
-
 void client_ref(struct replica_client *c)
 {
 	c->refs++;
@@ -112,55 +90,13 @@ bool client_is_connected(const struct replica_client *c)
 	return c->link != NULL;
 }
 
-const char *client_name(const struct replica_client *c)
+void replica_identify_client(struct replica_client *c, const char *key, const char *author,
+                             raft_id witness)
 {
-	return c->name;
-}
-
-const char *client_author(const struct replica_client *c)
-{
-	return c->author;
-}
-
-struct client_host *client_host(struct replica_client *c)
-{
-	return &c->host;
-}
-
-struct seen_check *client_seen_check(struct replica_client *c)
-{
-	return &c->seen;
-}
-
-void replica_set_client_key(struct replica_client *c, const char *key)
-{
-	(void)snprintf(c->host.key, sizeof(c->host.key), "%s", key);
-}
-
-void replica_set_client_author(struct replica_client *c, const char *author)
-{
+	(void)snprintf(c->key, sizeof(c->key), "%s", key);
 	(void)snprintf(c->author, sizeof(c->author), "%s", author);
 	c->is_plain = strncmp(author, AUTHOR_PLAIN_PREFIX, strlen(AUTHOR_PLAIN_PREFIX)) == 0;
-}
-
-void replica_set_client_witness(struct replica_client *c, raft_id id)
-{
-	c->witness = id;
-}
-
-raft_id client_witness(const struct replica_client *c)
-{
-	return c->witness;
-}
-
-uint64_t client_waiting_bytes(const struct replica_client *c)
-{
-	return c->waiting_bytes;
-}
-
-void client_add_waiting_bytes(struct replica_client *c, int64_t bytes)
-{
-	c->waiting_bytes += (uint64_t)bytes;
+	c->witness = witness;
 }
 
 /* ---- rights ---- */
@@ -196,7 +132,7 @@ static bool count_denied(struct clients *cs)
 {
 	uint64_t now = core_now_ms(cs->core);
 
-	cs->denied++;
+	core_counts(cs->core)->denied++;
 	if (cs->denied_logged_ms != 0 && now - cs->denied_logged_ms < DENIED_LOG_MS)
 		return false;
 	cs->denied_logged_ms = now;
@@ -327,7 +263,7 @@ void client_reply_with(struct replica_client *c, struct wire_reply *reply)
 
 void client_refuse(struct replica_client *c, uint64_t request, int code)
 {
-	c->all->refused++;
+	core_counts(c->all->core)->refused++;
 	client_send_result(c, request, &(struct fs_result){.err = code}, true);
 	client_end_request(c);
 }
@@ -350,10 +286,4 @@ void clients_send_all(struct clients *cs, const struct wire_message *m)
 unsigned clients_count(const struct clients *cs)
 {
 	return cs->connected;
-}
-
-void clients_get_counts(const struct clients *cs, struct replica_counts *out)
-{
-	out->refused = cs->refused;
-	out->denied = cs->denied;
 }

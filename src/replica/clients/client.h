@@ -11,11 +11,25 @@
 
 struct clients;
 
-/* What the parts for certificates know about the host of a client. */
-struct client_host {
-	char key[ROSTER_KEY_BYTES]; /* the host's public key */
-	uint64_t roster_request;    /* id of the client's last request to change the roster */
-	uint64_t renewal_at_ms;     /* earliest time to renew the host's certificate */
+struct replica_client {
+	struct clients *all;
+	struct replica *replica;
+	void *link; /* NULL: disconnected */
+	unsigned refs, unanswered;
+	struct replica_client *prev, *next;
+
+	/* See replica_add_client() and replica_identify_client(). */
+	enum fs_right right;
+	uint64_t id;
+	raft_id witness;
+	char name[128], author[WIRE_AUTHOR_BYTES], key[ROSTER_KEY_BYTES];
+	bool is_plain; /* the client has no certificate, although this node has one */
+
+	/* What other parts remember about the client. */
+	uint64_t waiting_bytes;  /* memory of its changes that the leader may not propose yet */
+	uint64_t roster_request; /* id of its last request to change the roster */
+	uint64_t renewal_at_ms;  /* earliest time to renew its certificate */
+	struct seen_check seen;
 };
 
 struct clients *clients_new(struct core *core);
@@ -25,15 +39,8 @@ void clients_free(struct clients *cs);
 
 struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
                                   enum fs_right right, uint64_t id, const char *name);
-struct replica *client_replica(const struct replica_client *c);
 void client_lost(struct replica_client *c); /* it has disconnected */
 bool client_is_connected(const struct replica_client *c);
-const char *client_name(const struct replica_client *c); /* for log lines */
-const char *client_author(const struct replica_client *c);
-raft_id
-client_witness(const struct replica_client *c); /* see replica_set_client_witness(); 0: none */
-struct client_host *client_host(struct replica_client *c);
-struct seen_check *client_seen_check(struct replica_client *c);
 
 void client_ref(struct replica_client *c);
 void client_unref(struct replica_client *c);
@@ -52,9 +59,6 @@ void client_note_refused(struct replica_client *c, enum fs_op_kind kind);
 
 /* The number of bytes of answers to this client that are not sent yet. */
 size_t client_unsent_bytes(const struct replica_client *c);
-/* The memory of this client's changes that the leader may not propose yet. */
-uint64_t client_waiting_bytes(const struct replica_client *c);
-void client_add_waiting_bytes(struct replica_client *c, int64_t bytes);
 
 /* Begin a request. It ends with client_answer(), client_refuse() or client_end_request(). */
 void client_begin_request(struct replica_client *c);
@@ -74,6 +78,5 @@ void client_send_result(struct replica_client *c, uint64_t request, const struct
 
 void clients_send_all(struct clients *cs, const struct wire_message *m);
 unsigned clients_count(const struct clients *cs); /* connected ones */
-void clients_get_counts(const struct clients *cs, struct replica_counts *out);
 
 #endif

@@ -26,6 +26,7 @@ struct core {
 	struct raft_out out;
 	struct wal *wal;
 	uint64_t appended_bytes;
+	struct replica_counts counts;
 	enum raft_role role;
 	raft_index term_start; /* the first entry of this leader */
 	uint64_t led_since_ms;
@@ -484,6 +485,11 @@ void core_set_address(struct core *c, const char *address)
 const char *core_dir(const struct core *c)
 {
 	return c->dir;
+}
+
+struct replica_counts *core_counts(struct core *c)
+{
+	return &c->counts;
 }
 
 uint64_t core_appended_bytes(const struct core *c)

@@ -112,6 +112,7 @@ void core_set_address(struct core *c, const char *address);
 const char *core_address_of(const struct core *c, raft_id id);
 const char *core_dir(const struct core *c);         /* data directory */
 uint64_t core_appended_bytes(const struct core *c); /* written to the log since the start */
+struct replica_counts *core_counts(struct core *c); /* the parts add to these counters */
 struct raft_status core_status(const struct core *c);
 const struct raft_conf *core_conf(const struct core *c); /* the configuration in force */
 /* The last entry that may be applied: it is committed, and on this node's disk. */

@@ -88,7 +88,7 @@ static void on_chunk(void *ctx, uint64_t seq, const struct buf *chunk)
 	send_part(b->client, &part);
 	if (chunk != NULL)
 		return;
-	log_info("backup for %s: all %llu chunks are sent", client_name(b->client), ull(seq));
+	log_info("backup for %s: all %llu chunks are sent", b->client->name, ull(seq));
 	end_backup(b);
 }
 
@@ -96,7 +96,7 @@ static void on_error(void *ctx, const struct rfs_err *err)
 {
 	struct backup *b = ctx;
 
-	log_error("backup for %s failed: %s", client_name(b->client), err->msg);
+	log_error("backup for %s failed: %s", b->client->name, err->msg);
 	send_error(b->client, b->id, err->code, err->msg);
 	end_backup(b);
 }
@@ -155,7 +155,7 @@ static void begin_backup(struct backups *bs, struct replica_client *c,
 	b->id = ask->id;
 	b->heard_ms = core_now_ms(bs->core);
 	DL_APPEND(bs->first, b);
-	log_info("backup for %s begins: state after log entry %llu", client_name(c),
+	log_info("backup for %s begins: state after log entry %llu", c->name,
 	         ull(chunks_info(b->chunks)->pos.index));
 	chunks_work(b->chunks);
 }

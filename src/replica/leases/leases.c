@@ -68,7 +68,7 @@ struct leases {
 	struct pool of_writers, of_readers;
 	uint64_t wake_ms; /* no lease or revocation ends before this time */
 	uint64_t progress;
-	uint64_t leases_begun, revocations, hits, misses;
+	uint64_t leases_begun;
 
 	bool others_ended;
 	struct confirmed *confirmed;
@@ -221,7 +221,7 @@ static void revoke_hold(struct leases *ls, struct hold *h)
 	h->serial = m.serial;
 	h->until_ms = l->until_ms;
 	wake_by(ls, h->until_ms);
-	ls->revocations++;
+	core_counts(ls->core)->leases.revocations++;
 	client_send(l->client, &(struct wire_message){.type = FRAME_REVOKE, .revoke = &m});
 }
 
@@ -450,8 +450,8 @@ bool leases_take_report(struct leases *ls, const struct wire_lease *report)
 	    report->term != core_status(ls->core).term)
 		return false;
 	add_confirmed(ls, report->session);
-	ls->hits += report->hits;
-	ls->misses += report->misses;
+	core_counts(ls->core)->leases.hits += report->hits;
+	core_counts(ls->core)->leases.misses += report->misses;
 	l = find_session(ls, report->session);
 	if (l != NULL && l->epoch < report->epoch) {
 		end_lease(ls, l);
@@ -508,9 +508,6 @@ void leases_get_counts(const struct leases *ls, struct wire_lease_counts *out)
 {
 	out->leases = HASH_COUNT(ls->by_session);
 	out->objects = ls->of_writers.n_aging + ls->of_readers.n_aging;
-	out->revocations = ls->revocations;
-	out->hits = ls->hits;
-	out->misses = ls->misses;
 }
 
 /* ---- the end ---- */

@@ -65,6 +65,7 @@ uint64_t leases_progress(const struct leases *ls);
 /* End expired leases. Call this in each turn, before changes are proposed. */
 void leases_expire(struct leases *ls);
 uint64_t leases_wake_ms(const struct leases *ls);
+/* Set out->leases and out->objects. */
 void leases_get_counts(const struct leases *ls, struct wire_lease_counts *out);
 
 #endif

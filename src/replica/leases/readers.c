@@ -70,7 +70,7 @@ static struct account *find_or_add_account(struct readers *rs, const struct repl
 		return a;
 	a = mem_zalloc(sizeof(*a));
 	a->id = id;
-	(void)snprintf(a->name, sizeof(a->name), "%s", client_author(c));
+	(void)snprintf(a->name, sizeof(a->name), "%s", c->author);
 	HASH_ADD(hh, rs->accounts, id, sizeof(a->id), a);
 	return a;
 }
@@ -131,7 +131,7 @@ static int refuse_session(struct readers *rs, const struct replica_client *c, co
 {
 	if (log_limit_allows(&rs->session_log, "messages about the sessions of readers"))
 		log_warn("%s: refused a session, so this reader has no cache: its certificate %s",
-		         client_name(c), why);
+		         c->name, why);
 	return -EUSERS;
 }
 

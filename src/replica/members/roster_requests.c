@@ -203,7 +203,7 @@ static int change_roster(const struct roster_requests *rr, struct roster *next,
 	return 0;
 }
 
-static void administer(struct roster_requests *rr, struct client_host *from,
+static void administer(struct roster_requests *rr, struct replica_client *from,
                        const struct wire_admin *ask, struct rfs_err *err)
 {
 	struct roster next;
@@ -238,7 +238,7 @@ bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_cli
 		                  "this cluster has no tokens and no list of certificates, because "
 		                  "'raftctl init' did not create it");
 	else if (registrar_check_ready(rr->registrar, &err) == 0)
-		administer(rr, client_host(c), ask, &err);
+		administer(rr, c, ask, &err);
 	if (err.code == 0 && of_members)
 		return false;
 	if (err.code == 0) {

@@ -292,8 +292,7 @@ static void share_roster(struct trust *t)
 void trust_answer_renewal(struct trust *t, struct replica_client *c, const struct wire_renewal *m)
 {
 	const struct roster *r = trust_in_use(t);
-	struct client_host *from = client_host(c);
-	const struct roster_host *h = roster_find_key(r, from->key);
+	const struct roster_host *h = roster_find_key(r, c->key);
 	struct wire_roster answer;
 	struct buf bytes;
 
@@ -302,9 +301,9 @@ void trust_answer_renewal(struct trust *t, struct replica_client *c, const struc
 	absences_note_contact(&t->absences, h->key);
 	keep_report(t, h, m);
 	if ((!m->needs_cert && !roster_is_newer(r, m->generation, m->version)) ||
-	    core_now_ms(t->core) < from->renewal_at_ms)
+	    core_now_ms(t->core) < c->renewal_at_ms)
 		return;
-	from->renewal_at_ms = core_now_ms(t->core) + RENEWAL_MS;
+	c->renewal_at_ms = core_now_ms(t->core) + RENEWAL_MS;
 	answer = (struct wire_roster){0};
 	if (m->needs_cert || r->generation != m->generation)
 		sign_if_possible(t, h, answer.cert);

@@ -6,6 +6,7 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../store/past.h"
 #include "../../wire/codec.h"
 #include "batching.h"
@@ -47,7 +48,7 @@ struct changes {
 	uint64_t points_made; /* see store_points_made() */
 
 	struct change *waiting; /* changes that may not be proposed yet, oldest first */
-	uint64_t waiting_bytes, wait_us_max;
+	uint64_t waiting_bytes;
 	size_t n_open;       /* those of them whose tentative entry has no decision yet */
 	uint64_t void_at_ms; /* the earliest one of these */
 
@@ -69,8 +70,6 @@ struct changes {
 	struct buf refusal;  /* of the current reply */
 
 	uint64_t last_ms;
-	uint64_t taken, taken_bytes;
-	struct histogram commit;
 };
 
 struct changes *changes_new(struct core *core, struct gate *gate, struct grants *grants,
@@ -139,8 +138,8 @@ static void add_entry(struct changes *ch, enum raft_entry_kind kind, size_t star
 	ch->entries[ch->n++] = (struct raft_entry){.kind = kind, .len = len};
 	DL_APPEND(ch->next, c);
 	ch->is_urgent |= c->client == NULL;
-	ch->taken++;
-	ch->taken_bytes += len;
+	core_counts(ch->core)->changes++;
+	core_counts(ch->core)->change_bytes += len;
 }
 
 static struct past_wish choose_wish(struct changes *ch, const struct change *c,
@@ -178,7 +177,7 @@ static void add_command(struct changes *ch, size_t start, struct change *c, cons
 
 static bool has_room_for(const struct changes *ch, const struct replica_client *c)
 {
-	bool is_modest = client_waiting_bytes(c) < MODEST_CLIENT_BYTES;
+	bool is_modest = c->waiting_bytes < MODEST_CLIENT_BYTES;
 
 	return ch->waiting_bytes < (is_modest ? WAITING_BYTES_MAX : WAITING_BYTES_MAX / 2);
 }
@@ -190,7 +189,7 @@ static void count_waiting(struct changes *ch, const struct change *c, int sign)
 
 	ch->waiting_bytes += (uint64_t)bytes;
 	if (c->client != NULL)
-		client_add_waiting_bytes(c->client, bytes);
+		c->client->waiting_bytes += (uint64_t)bytes;
 }
 
 /* Like add_command(). If the command has to wait, move its payload out of the next proposal. */
@@ -231,12 +230,13 @@ static void validate_entry(struct changes *ch, struct change *c)
 		later = later->next;
 	DL_PREPEND_ELEM(ch->proposed, later, c);
 	ch->n_proposed++;
-	ch->taken++;
-	ch->taken_bytes += c->payload.len;
+	core_counts(ch->core)->changes++;
+	core_counts(ch->core)->change_bytes += c->payload.len;
 }
 
 static void admit_waiting(struct changes *ch)
 {
+	struct wire_lease_counts *counts = &core_counts(ch->core)->leases;
 	struct change *c, *next;
 
 	gate_begin_pass(ch->gate);
@@ -246,8 +246,7 @@ static void admit_waiting(struct changes *ch)
 
 		if (!gate_admit(ch->gate, &c->ticket, c->op))
 			continue;
-		if (waited_us > ch->wait_us_max)
-			ch->wait_us_max = waited_us;
+		counts->wait_us_max = max_u64(counts->wait_us_max, waited_us);
 		count_waiting(ch, c, -1);
 		DL_DELETE(ch->waiting, c);
 		if (c->void_at_ms != 0) {
@@ -537,7 +536,8 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct 
 	grants_for_change(ch->grants, first->client, &first->report, op, &first->ticket.footprint,
 	                  reply);
 	if (first->client != NULL)
-		histogram_add(&ch->commit, (core_now_ns(ch->core) - first->arrived_ns) / 1000);
+		histogram_add(&core_counts(ch->core)->commit,
+		              (core_now_ns(ch->core) - first->arrived_ns) / 1000);
 	free_change(first);
 	return *c != NULL;
 }
@@ -562,11 +562,7 @@ uint64_t changes_last_ms(const struct changes *ch)
 	return ch->last_ms;
 }
 
-void changes_get_counts(const struct changes *ch, struct replica_counts *out)
+uint64_t changes_proposed(const struct changes *ch)
 {
-	out->waiting = ch->n_proposed;
-	out->changes = ch->taken;
-	out->change_bytes = ch->taken_bytes;
-	out->commit = ch->commit;
-	out->leases.wait_us_max = ch->wait_us_max;
+	return ch->n_proposed;
 }

@@ -42,6 +42,6 @@ void changes_fail_all(struct changes *ch, int code);
 
 /* The time in milliseconds when a client last sent a change; 0: never. */
 uint64_t changes_last_ms(const struct changes *ch);
-void changes_get_counts(const struct changes *ch, struct replica_counts *out);
+uint64_t changes_proposed(const struct changes *ch); /* how many are not applied yet */
 
 #endif

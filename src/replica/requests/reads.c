@@ -52,8 +52,6 @@ struct reads {
 	uint64_t applied_ms; /* when `last_applied` was applied */
 	uint64_t unsaved_ms; /* when the first entry after `saved_commit` was applied */
 	uint64_t burst_ms;   /* from this time on, a whole burst is allowed again */
-	uint64_t taken, local;
-	struct histogram time;
 };
 
 struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
@@ -132,7 +130,7 @@ static bool answer_under_lease(struct reads *rd, struct replica_client *c,
 	    read_for_client(rd, c, r->origin.caller, &r->op, &reply.result, NULL) != 0 ||
 	    reply.result.err == -EACCES || !grants_cover_read(rd->grants, c, r, &reply.result))
 		return false;
-	histogram_add(&rd->time, 0);
+	histogram_add(&core_counts(rd->core)->read, 0);
 	grants_for_read(rd->grants, c, &r->lease, &r->op, &reply);
 	client_reply_with(c, &reply);
 	return true;
@@ -143,7 +141,7 @@ void reads_add(struct reads *rd, struct replica_client *c, const struct wire_req
 	struct batch *b;
 	struct read *read;
 
-	rd->taken += r->op.kind != FS_OP_RENEW;
+	core_counts(rd->core)->reads += r->op.kind != FS_OP_RENEW;
 	if (answer_under_lease(rd, c, r))
 		return;
 	b = next_batch(rd);
@@ -219,7 +217,8 @@ static bool answer_read(struct reads *rd, struct read *r)
 		grants_for_read(rd->grants, r->client, &r->report, r->op, &reply);
 	}
 	if (r->op->kind != FS_OP_RENEW)
-		histogram_add(&rd->time, (core_now_ns(rd->core) - r->arrived_ns) / 1000);
+		histogram_add(&core_counts(rd->core)->read,
+		              (core_now_ns(rd->core) - r->arrived_ns) / 1000);
 	client_reply_with(r->client, &reply);
 	return true;
 }
@@ -280,7 +279,7 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 	} else if (!long_reads_take(rd->long_reads, c, r->id, r->origin.caller, &r->op, res)) {
 		if (res->err == -EACCES)
 			client_note_refused(c, r->op.kind);
-		rd->local++;
+		core_counts(rd->core)->local_reads++;
 		res->index = core_applied(rd->core);
 		client_reply_with(c, &reply);
 	}
@@ -348,11 +347,4 @@ void reads_fail_all(struct reads *rd, int code)
 void reads_catch_up_again(struct reads *rd)
 {
 	rd->was_current = false;
-}
-
-void reads_get_counts(const struct reads *rd, struct replica_counts *out)
-{
-	out->reads = rd->taken;
-	out->local_reads = rd->local;
-	out->read = rd->time;
 }

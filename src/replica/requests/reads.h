@@ -48,6 +48,5 @@ void reads_probe(struct reads *rd);
 void reads_catch_up_again(struct reads *rd);
 
 void reads_fail_all(struct reads *rd, int code);
-void reads_get_counts(const struct reads *rd, struct replica_counts *out);
 
 #endif
