@@ -395,8 +395,8 @@ static void end_requests(struct replica *r)
 void replica_stop(struct replica *r)
 {
 	end_requests(r);
-	space_stop(r->space);
-	scrubbing_stop(r->scrubbing);
+	if (core_store(r->core) != NULL) /* a job that frees disk space or scrubs could take long */
+		store_reclaim_stop(core_store(r->core));
 	(void)reads_save_commit(r->reads, true);
 	lineage_file_save_now(r->lineage_file);
 	core_stop(r->core);
@@ -406,6 +406,7 @@ void replica_free(struct replica *r, struct store **store)
 {
 	clients_disconnect(r->clients);
 	end_requests(r);
+	stop_leading(r);
 	mount_table_free(r->mounts);
 	free(r->roster_requests);
 	free(r->registrar);
@@ -422,14 +423,13 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->incarnations);
 	events_free(r->events);
 	free(r->scrubbing);
-	compaction_free(r->compaction);
+	free(r->compaction);
 	free(r->backups);
 	receiver_free(r->receiver);
 	free(r->snapshots);
-	lingering_free(r->lingering);
-	writers_clear(&r->writers);
+	free(r->lingering);
 	trimming_free(r->trimming);
-	slow_disk_free(r->slow_disk);
+	free(r->slow_disk);
 	space_free(r->space);
 	free(r->lock_waits);
 	sessions_free(r->sessions);
@@ -437,12 +437,12 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->long_reads);
 	kept_results_expire(&r->kept_results, UINT64_MAX);
 	changes_free(r->changes);
-	tentative_free(r->tentative);
+	free(r->tentative);
 	grants_free(r->grants);
 	gate_free(r->gate);
-	leases_free(r->leases);
-	readers_free(r->readers);
-	keepers_free(r->keepers);
+	free(r->leases);
+	free(r->readers);
+	free(r->keepers);
 	clients_free(r->clients);
 	core_free(r->core, store);
 	free(r->group);

@@ -44,13 +44,8 @@ static void remove_entry(struct mount_table *t, struct mount_entry *e)
 
 void mount_table_free(struct mount_table *t)
 {
-	struct mount_entry *e = t->entries, *next;
-
-	HASH_CLEAR(hh, t->entries);
-	for (; e != NULL; e = next) {
-		next = e->hh.next;
-		free(e);
-	}
+	while (t->entries != NULL)
+		remove_entry(t, t->entries);
 	free(t);
 }
 

@@ -38,15 +38,6 @@ struct compaction *compaction_new(struct core *core, struct space *space,
 	return cp;
 }
 
-void compaction_free(struct compaction *cp)
-{
-	struct raft_pos durable;
-
-	if (cp->flush != NULL)
-		(void)store_flush_end(cp->flush, &durable, NULL);
-	free(cp);
-}
-
 /* ---- log compaction ---- */
 
 /* The last entry that the log can delete. Its change must be flushed, and the log keeps the latest

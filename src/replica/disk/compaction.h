@@ -10,9 +10,9 @@
 
 struct compaction;
 
+/* Free the returned struct with free(), after the end of its job. */
 struct compaction *compaction_new(struct core *core, struct space *space,
                                   const struct snapshots *snapshots);
-void compaction_free(struct compaction *cp);
 
 /* Count an applied entry with `bytes` of payload. The counts decide when the next flush starts. */
 void compaction_note_applied(struct compaction *cp, size_t bytes);

@@ -46,12 +46,6 @@ struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction
 	return sc;
 }
 
-void scrubbing_stop(struct scrubbing *sc)
-{
-	if (sc->step == SCRUB_REWRITING)
-		store_reclaim_stop(core_store(sc->core));
-}
-
 void scrubbing_reset(struct scrubbing *sc)
 {
 	sc->step = SCRUB_IDLE;

@@ -14,7 +14,6 @@ struct scrubbing;
 /* Free the returned struct with free(), after the end of its job. */
 struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction,
                                 struct snapshots *snapshots, const struct receiver *receiver);
-void scrubbing_stop(struct scrubbing *sc);  /* end the job soon: the node stops */
 void scrubbing_reset(struct scrubbing *sc); /* a Raft snapshot has replaced the state machine */
 
 /* At the end of each turn, before compaction_work(). */

@@ -122,12 +122,6 @@ void space_free(struct space *s)
 	free(s);
 }
 
-void space_stop(struct space *s)
-{
-	if (s->reclaiming)
-		store_reclaim_stop(core_store(s->core));
-}
-
 static bool is_tight(const struct space *s)
 {
 	return s->free_bytes < TIGHT_RESERVES * s->reserve_bytes;

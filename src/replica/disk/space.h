@@ -25,8 +25,6 @@ struct space;
 struct space *space_new(struct core *core, struct changes *changes, const struct sessions *sessions,
                         struct replica_opts *opts);
 void space_free(struct space *s);
-/* Before the replica stops: interrupt the job that frees disk space, which could take long. */
-void space_stop(struct space *s);
 
 /* How many bytes of the log to keep for followers that are a little behind, and how many more for
  * nodes that are receiving a snapshot. */

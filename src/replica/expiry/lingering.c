@@ -39,15 +39,9 @@ struct lingering *lingering_new(struct core *core, struct changes *changes, stru
 void lingering_clear(struct lingering *l)
 {
 	linger_table_clear(&l->table);
+	buf_free(&l->out);
 	l->has_begun = false;
 	l->added = 0;
-}
-
-void lingering_free(struct lingering *l)
-{
-	lingering_clear(l);
-	buf_free(&l->out);
-	free(l);
 }
 
 /* Begin as soon as this node leads, and has applied the entries of earlier terms. False: not yet. */

@@ -11,8 +11,8 @@
 
 struct lingering;
 
+/* Free the returned struct with free(), after lingering_clear(). */
 struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space);
-void lingering_free(struct lingering *l);
 /* This node no longer leads: forget all files and mounts. */
 void lingering_clear(struct lingering *l);
 

@@ -49,8 +49,7 @@ struct trimming *trimming_new(struct core *core, struct changes *changes, struct
 
 void trimming_free(struct trimming *t)
 {
-	if (t != NULL)
-		shares_free(t->shares);
+	shares_free(t->shares);
 	free(t);
 }
 

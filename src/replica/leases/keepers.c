@@ -207,9 +207,3 @@ void keepers_clear(struct keepers *ks)
 		drop_first_change(ks);
 	ks->has_begun = false;
 }
-
-void keepers_free(struct keepers *ks)
-{
-	keepers_clear(ks);
-	free(ks);
-}

@@ -12,8 +12,8 @@
 
 struct keepers;
 
+/* Free the returned struct with free(), after keepers_clear(). */
 struct keepers *keepers_new(struct core *core);
-void keepers_free(struct keepers *ks);
 /* This leader has called keepers_doubt() for all sessions that have not reported in its term. */
 void keepers_begin(struct keepers *ks);
 void keepers_clear(struct keepers *ks); /* this node no longer leads */

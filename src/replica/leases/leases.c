@@ -524,9 +524,3 @@ void leases_clear(struct leases *ls)
 	}
 	ls->others_ended = false;
 }
-
-void leases_free(struct leases *ls)
-{
-	leases_clear(ls);
-	free(ls);
-}

@@ -49,12 +49,6 @@ void readers_clear(struct readers *rs)
 	}
 }
 
-void readers_free(struct readers *rs)
-{
-	readers_clear(rs);
-	free(rs);
-}
-
 bool is_reader(const struct replica_client *c)
 {
 	return !client_has_right(c, FS_RIGHT_CHANGE);

@@ -13,8 +13,8 @@
 
 struct readers;
 
+/* Free the returned struct with free(), after readers_clear(). */
 struct readers *readers_new(struct core *core, struct leases *leases);
-void readers_free(struct readers *rs);  /* after leases_free() */
 void readers_clear(struct readers *rs); /* after leases_clear() */
 
 bool is_reader(const struct replica_client *c);

@@ -38,12 +38,6 @@ struct tentative *tentative_new(struct core *core, struct leases *leases)
 	return t;
 }
 
-void tentative_free(struct tentative *t)
-{
-	buf_free(&t->decisions);
-	free(t);
-}
-
 /* ---- the leader ---- */
 
 void tentative_note_round(struct tentative *t, uint64_t took_ns)
@@ -93,7 +87,7 @@ void tentative_propose(struct tentative *t)
 
 void tentative_clear(struct tentative *t)
 {
-	buf_clear(&t->decisions);
+	buf_free(&t->decisions);
 }
 
 /* ---- applying ---- */

@@ -11,8 +11,8 @@
 
 struct tentative;
 
+/* Free the returned struct with free(), after tentative_clear(). */
 struct tentative *tentative_new(struct core *core, struct leases *leases);
-void tentative_free(struct tentative *t);
 
 /* ---- for the leader ---- */
 
