@@ -392,9 +392,8 @@ static void handle_request(struct replica *r, struct replica_client *c,
 	} else if (rc == 0 && !fs_op_is_write(q->op.kind)) {
 		if (!q->local)
 			reads_add(r->reads, c, q);
-		else if (members_is_removed(r->members)) /* it receives no changes any more */
-			client_refuse(c, q->id, RFS_ENOTLEADER);
-		else if (seen_check_differs(&c->seen))
+		else if (members_is_removed(r->members) || /* it receives no changes any more */
+		         seen_check_differs(&c->seen))
 			client_refuse(c, q->id, RFS_ENOTLEADER);
 		else
 			reads_answer_local(r->reads, c, q);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "../legacy/legacy.h"
 #include "../store/check.h"
 #include "../store/scrub.h"
@@ -20,11 +21,6 @@
 /* Warn about a sync of the log that takes longer than this, at most once in SLOW_LOG_MS. */
 #define SLOW_SYNC_US 500000u
 #define SLOW_LOG_MS  1000u
-
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 void replica_set_time(struct replica *r, uint64_t mono_ns, uint64_t date_ns)
 {
@@ -109,9 +105,7 @@ void replica_propose(struct replica *r)
 	if (core_is_inactive(r->core))
 		return;
 	/* A node that was left out may be recovered in turn. It must then lead, to make its own roster. */
-	comparison_set_left_out(r->comparison,
-	                        r->is_revoked && !trust_lists_former_voter(r->trust));
-	comparison_work(r->comparison);
+	comparison_work(r->comparison, r->is_revoked && !trust_lists_former_voter(r->trust));
 	replica_stop_serving(r);
 	repair_work(r->repair);
 	core_tick(r->core);
@@ -346,7 +340,7 @@ static uint64_t use_store(struct replica *r)
 	if (replica_is_diverged(r)) /* a client that gets no events asks another node */
 		return scrubbing_wake_ms(r->scrubbing);
 	wake = events_send(r->events, reads_was_current(r->reads)) ? 0 : events_wake_ms(r->events);
-	return earlier(wake, scrubbing_wake_ms(r->scrubbing));
+	return min_u64(wake, scrubbing_wake_ms(r->scrubbing));
 }
 
 void replica_end_turn(struct replica *r)
@@ -367,19 +361,19 @@ void replica_end_turn(struct replica *r)
 	wake = replica_is_damaged(r) ? repair_wake_ms(r->repair) : use_store(r);
 	if (manage_certs(r))
 		wake = 0;
-	wake = earlier(wake, snapshots_wake_ms(r->snapshots));
-	wake = earlier(wake, changes_wake_ms(r->changes));
-	wake = earlier(wake, tentative_wake_ms(r->tentative));
-	wake = earlier(wake, space_wake_ms(r->space));
-	wake = earlier(wake, lingering_wake_ms(r->lingering));
-	wake = earlier(wake, settings_wake_ms(r->settings));
-	wake = earlier(wake, trimming_wake_ms(r->trimming));
-	wake = earlier(wake, checking_wake_ms(r->checking));
-	wake = earlier(wake, comparison_wake_ms(r->comparison));
-	wake = earlier(wake, reads_save_commit(r->reads, false));
-	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
-	wake = earlier(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);
-	r->wake_ms = earlier(wake, core_end_turn(r->core));
+	wake = min_u64(wake, snapshots_wake_ms(r->snapshots));
+	wake = min_u64(wake, changes_wake_ms(r->changes));
+	wake = min_u64(wake, tentative_wake_ms(r->tentative));
+	wake = min_u64(wake, space_wake_ms(r->space));
+	wake = min_u64(wake, lingering_wake_ms(r->lingering));
+	wake = min_u64(wake, settings_wake_ms(r->settings));
+	wake = min_u64(wake, trimming_wake_ms(r->trimming));
+	wake = min_u64(wake, checking_wake_ms(r->checking));
+	wake = min_u64(wake, comparison_wake_ms(r->comparison));
+	wake = min_u64(wake, reads_save_commit(r->reads, false));
+	wake = min_u64(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
+	wake = min_u64(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);
+	r->wake_ms = min_u64(wake, core_end_turn(r->core));
 }
 
 uint64_t replica_wake_ms(const struct replica *r)

@@ -19,10 +19,7 @@ struct link {
 	bool is_admitted;              /* the peer has said the same */
 	bool confirms;                 /* see struct wire_comparison */
 	raft_term first_term;          /* in the first such message */
-	struct raft_pos last;          /* in the latest one */
-	struct wire_fingerprint state; /* in the latest one */
-	raft_index differs_at;         /* in the latest one */
-	bool is_diverged;              /* in the latest one */
+	struct wire_comparison latest; /* of these messages */
 	uint64_t heard_ms;
 };
 
@@ -176,8 +173,8 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 		if (!link->has_checked || core_now_ms(cm->core) - link->heard_ms >= HEARD_MS)
 			return never;
 		a.term = max_u64(a.term, link->first_term);
-		if (!link->is_diverged && raft_pos_is_older(a.floor, link->last))
-			a.floor = link->last;
+		if (!link->latest.is_diverged && raft_pos_is_older(a.floor, link->latest.last))
+			a.floor = link->latest.last;
 	}
 	a.own_term = a.term; /* so that its own next election is late enough */
 	return a;
@@ -222,11 +219,6 @@ static void decide(struct comparison *cm)
 	if (memcmp(&a, &cm->abstention, sizeof(a)) != 0 &&
 	    core_step(cm->core, (struct raft_event){.kind = RAFT_EV_ABSTAIN, .abstention = a}) == 0)
 		cm->abstention = a;
-}
-
-void comparison_set_left_out(struct comparison *cm, bool is_left_out)
-{
-	cm->is_left_out = is_left_out;
 }
 
 /* A peer that has its state from a Raft snapshot may be unable to see a difference. So a node that may be in
@@ -335,7 +327,7 @@ static raft_index find_shared_difference(const struct comparison *cm,
                                          const struct wire_fingerprint *f)
 {
 	for (size_t i = 0; i < cm->records->n_peers; i++) {
-		const struct link *other = &cm->links[i];
+		const struct wire_comparison *other = &cm->links[i].latest;
 		const raft_index at = cm->records->peers[i].differs_at;
 
 		if (at != 0 && other->differs_at != 0 && at <= f->pos.index &&
@@ -468,10 +460,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 			link->first_term = m->term;
 		link->has_checked = true;
 		link->is_admitted = link->is_admitted || (m->has_checked && m->differs_at == 0);
-		link->last = m->last;
-		link->state = m->state;
-		link->differs_at = m->differs_at;
-		link->is_diverged = m->is_diverged;
+		link->latest = *m;
 		link->heard_ms = core_now_ms(cm->core);
 		if (differs_at == 0)
 			take_agreement(cm, peer, m);
@@ -504,12 +493,13 @@ void comparison_note_repair(struct comparison *cm)
 	cm->records->repaired = core_applied(cm->core);
 }
 
-void comparison_work(struct comparison *cm)
+void comparison_work(struct comparison *cm, bool is_left_out)
 {
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	const bool was_behind = cm->rollback.is_behind;
 	size_t n;
 
+	cm->is_left_out = is_left_out;
 	/* Damage explains a difference, and a repair ends it. */
 	for (size_t i = 0; core_damage(cm->core) != NULL && i < cm->records->n_peers; i++)
 		cm->records->peers[i].differs_at = 0;

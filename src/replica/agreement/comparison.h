@@ -36,14 +36,13 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
                         const struct wire_comparison *m);
 /* See replica_note_stranger(). */
 void comparison_note_stranger(struct comparison *cm, raft_id id);
-/* A node has proved that the cluster goes on without this one (replica_set_revoked()). Nodes that `raftctl
- * recover` has left out together may be a majority of their members, so they must stop by themselves. */
-void comparison_set_left_out(struct comparison *cm, bool is_left_out);
 /* Whether to handle the Raft messages and Raft snapshots of node `id`. */
 bool comparison_admits(struct comparison *cm, raft_id id);
 
-/* Call this in each turn. It sets core_is_diverged(). */
-void comparison_work(struct comparison *cm);
+/* Call this in each turn. It sets core_is_diverged().
+ * `is_left_out`: a node has proved that the cluster goes on without this one (replica_set_revoked()). Nodes that
+ * `raftctl recover` has left out together may be a majority of their members, so they must stop by themselves. */
+void comparison_work(struct comparison *cm, bool is_left_out);
 uint64_t comparison_wake_ms(const struct comparison *cm);
 
 /* Set st->is_diverged, is_rolled_back and rollbacks, and `agrees` and `differs` of st->members. */

@@ -72,22 +72,17 @@ static void copy_text(char to[WIRE_TEXT_MAX], const struct buf *from)
 		               from->len > WIRE_TEXT_MAX - 4 ? "..." : "");
 }
 
-static struct fs_str str_of(const char *text)
-{
-	return (struct fs_str){text, (uint32_t)strlen(text)};
-}
-
 static void describe_change(const struct store_cmd *cmd, const struct buf *path,
                             struct wire_change *out)
 {
 	const struct store_origin *o = &cmd->origin;
 	struct buf author = {0};
 
-	past_put_source(&author, &(struct past_stamp){.author = str_of(o->author),
+	past_put_source(&author, &(struct past_stamp){.author = fs_str_of(o->author),
 	                                              .has_uid = o->has_uid,
 	                                              .uid = o->uid,
-	                                              .program = str_of(o->source.program),
-	                                              .user = str_of(o->source.user)});
+	                                              .program = fs_str_of(o->source.program),
+	                                              .user = fs_str_of(o->source.user)});
 	out->date_ns = cmd->time_ns;
 	copy_text(out->path, path);
 	copy_text(out->author, &author);

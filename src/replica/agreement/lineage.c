@@ -119,11 +119,6 @@ enum lineage_result lineage_compare(const struct lineage *l, const struct wire_f
 	return digest == f->digest ? LINEAGE_SAME : LINEAGE_OTHER;
 }
 
-bool lineage_contradicts(const struct lineage *l, const struct wire_fingerprint *f)
-{
-	return lineage_compare(l, f) == LINEAGE_OTHER;
-}
-
 bool lineage_find_digest(const struct lineage *l, raft_index index, uint64_t *digest)
 {
 	return digests_find(&l->digests, index, digest);

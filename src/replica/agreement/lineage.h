@@ -30,7 +30,6 @@ void lineage_note_store(struct lineage *l);
 /* Get the fingerprint of the applied state; zeros if the store is damaged. */
 void lineage_get_fingerprint(const struct lineage *l, struct wire_fingerprint *f);
 enum lineage_result lineage_compare(const struct lineage *l, const struct wire_fingerprint *f);
-bool lineage_contradicts(const struct lineage *l, const struct wire_fingerprint *f);
 /* See replica_find_digest(). */
 bool lineage_find_digest(const struct lineage *l, raft_index index, uint64_t *digest);
 

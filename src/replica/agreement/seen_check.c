@@ -10,7 +10,8 @@ static enum wire_seen_verdict judge_state(const struct seen_check *s,
 		return WIRE_SEEN_FITS;
 	if (state->pos.index > core_applied(s->core))
 		return WIRE_SEEN_AHEAD;
-	return lineage_contradicts(s->lineage, state) ? WIRE_SEEN_DIFFERS : WIRE_SEEN_FITS;
+	return lineage_compare(s->lineage, state) == LINEAGE_OTHER ? WIRE_SEEN_DIFFERS
+	                                                           : WIRE_SEEN_FITS;
 }
 
 static enum wire_seen_verdict judge_all(struct seen_check *s)

@@ -229,9 +229,8 @@ void client_send_result(struct replica_client *c, uint64_t request, const struct
 
 	if (hint) {
 		reply.leader_id = core_status(c->all->core).leader;
-		if (reply.leader_id != 0)
-			(void)snprintf(reply.leader_address, sizeof(reply.leader_address), "%s",
-			               core_address_of(c->all->core, reply.leader_id));
+		(void)snprintf(reply.leader_address, sizeof(reply.leader_address), "%s",
+		               core_address_of(c->all->core, reply.leader_id));
 	}
 	send_reply(c, &reply);
 }

@@ -42,8 +42,6 @@ static void drop_waiting(struct lock *l, struct waiting *w)
 
 static void drop_lock(struct lock_waits *lw, struct lock *l)
 {
-	while (l->waiting != NULL)
-		drop_waiting(l, l->waiting);
 	HASH_DEL(lw->locks, l);
 	free(l);
 }
@@ -122,12 +120,13 @@ void lock_waits_await(struct lock_waits *lw, struct replica_client *c, const str
 
 /* ---- the end of waiting ---- */
 
-static void notify_all(const struct lock *l, const struct fs_result *res, bool hint)
+static void end_waits(struct lock_waits *lw, struct lock *l, const struct fs_result *res, bool hint)
 {
-	const struct waiting *w;
-
-	LL_FOREACH (l->waiting, w)
-		client_send_result(w->client, w->request, res, hint);
+	while (l->waiting != NULL) {
+		client_send_result(l->waiting->client, l->waiting->request, res, hint);
+		drop_waiting(l, l->waiting);
+	}
+	drop_lock(lw, l);
 }
 
 void lock_waits_notify(struct lock_waits *lw, const struct store_lock_news *news)
@@ -136,21 +135,14 @@ void lock_waits_notify(struct lock_waits *lw, const struct store_lock_news *news
 	struct lock *l;
 
 	HASH_FIND(hh, lw->locks, &news->asked, sizeof(news->asked), l);
-	if (l == NULL)
-		return;
-	notify_all(l, &res, false);
-	drop_lock(lw, l);
+	if (l != NULL)
+		end_waits(lw, l, &res, false);
 }
 
 void lock_waits_fail_all(struct lock_waits *lw, int code)
 {
-	const struct fs_result res = {.err = code};
-	struct lock *l, *next;
-
-	HASH_ITER (hh, lw->locks, l, next) {
-		notify_all(l, &res, true);
-		drop_lock(lw, l);
-	}
+	while (lw->locks != NULL)
+		end_waits(lw, lw->locks, &(struct fs_result){.err = code}, true);
 }
 
 void lock_waits_client_lost(struct lock_waits *lw, struct replica_client *c)

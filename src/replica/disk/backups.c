@@ -148,7 +148,7 @@ static void begin_backup(struct backups *bs, struct replica_client *c,
 		return;
 	}
 	if (!ask->with_history)
-		chunks_omit_past(b->chunks);
+		store_snapshot_omit_past(chunks_snapshot(b->chunks));
 	b->all = bs;
 	b->client = c;
 	client_ref(c);
@@ -156,7 +156,7 @@ static void begin_backup(struct backups *bs, struct replica_client *c,
 	b->heard_ms = core_now_ms(bs->core);
 	DL_APPEND(bs->first, b);
 	log_info("backup for %s begins: state after log entry %llu", c->name,
-	         ull(chunks_info(b->chunks)->pos.index));
+	         ull(store_snapshot_info(chunks_snapshot(b->chunks))->pos.index));
 	chunks_work(b->chunks);
 }
 

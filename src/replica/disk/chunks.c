@@ -50,25 +50,9 @@ int chunks_open(struct chunks **out, struct core *core, const struct changes *ch
 	ch->changes = changes;
 	ch->reader = *reader;
 	ch->sn = sn;
-	buf_init(&ch->chunk);
 	core_hold_store(core);
 	*out = ch;
 	return 0;
-}
-
-void chunks_omit_past(struct chunks *ch)
-{
-	store_snapshot_omit_past(ch->sn);
-}
-
-void chunks_make_bare(struct chunks *ch)
-{
-	store_snapshot_make_bare(ch->sn, store_epoch(core_store(ch->core)));
-}
-
-void chunks_add_events(struct chunks *ch)
-{
-	store_snapshot_add_events(ch->sn);
 }
 
 void chunks_close(struct chunks *ch)
@@ -164,9 +148,9 @@ int chunks_seek(struct chunks *ch, uint64_t next)
 
 /* ---- status ---- */
 
-const struct store_snapshot_info *chunks_info(const struct chunks *ch)
+struct store_snapshot *chunks_snapshot(const struct chunks *ch)
 {
-	return store_snapshot_info(ch->sn);
+	return ch->sn;
 }
 
 uint64_t chunks_bytes(const struct chunks *ch)

@@ -28,14 +28,8 @@ int chunks_open(struct chunks **out, struct core *core, const struct changes *ch
 /* End a stream. This may be called from on_chunk() and on_error(). */
 void chunks_close(struct chunks *ch);
 
-/* Leave out the history. Call this before the first chunks_work(). */
-void chunks_omit_past(struct chunks *ch);
-/* See store_snapshot_make_bare(). Call this directly after chunks_open(). */
-void chunks_make_bare(struct chunks *ch);
-/* See store_snapshot_add_events(). Call this before the first chunks_work(). */
-void chunks_add_events(struct chunks *ch);
-
-const struct store_snapshot_info *chunks_info(const struct chunks *ch);
+/* The source of the stream. The caller may choose its contents before the first chunks_work(). */
+struct store_snapshot *chunks_snapshot(const struct chunks *ch);
 uint64_t chunks_bytes(const struct chunks *ch); /* sent so far */
 
 /* The receiver has acknowledged all chunks below number `next`, so the stream can continue. */

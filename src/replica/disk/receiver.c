@@ -2,6 +2,7 @@
 #include "receiver.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
@@ -12,8 +13,9 @@
 #define REPORT_MS 250u  /* how often to report to all members that a snapshot is arriving */
 
 struct chunk {
-	struct buf bytes;
 	struct chunk *next;
+	size_t len;
+	uint8_t bytes[];
 };
 
 /* The snapshot that is being received. */
@@ -104,12 +106,6 @@ static void report_transfer(struct incoming *in)
 
 /* ---- abandoning a snapshot ---- */
 
-static void free_chunk(struct chunk *c)
-{
-	buf_free(&c->bytes);
-	free(c);
-}
-
 /* Free the snapshot that is being received. If a job is writing a chunk, chunk_written() does
  * it. */
 static void abandon(struct incoming *in)
@@ -122,7 +118,7 @@ static void abandon(struct incoming *in)
 	in->rv->in = NULL;
 	store_import_abandon(in->import);
 	LL_FOREACH_SAFE(in->queue, c, next)
-	free_chunk(c);
+	free(c);
 	free(in);
 }
 
@@ -155,8 +151,7 @@ static void write_chunk(struct replica_job *job)
 	if (in->import == NULL)
 		in->rc = sh->store_import(sh->ctx, in->rv->store_opts, &in->import, &in->err);
 	if (in->rc == 0)
-		in->rc = store_import_chunk(in->import, in->chunk->bytes.data, in->chunk->bytes.len,
-		                            &in->err);
+		in->rc = store_import_chunk(in->import, in->chunk->bytes, in->chunk->len, &in->err);
 	if (in->rc != 1)
 		return;
 	in->rc = store_import_finish(in->import, &in->err);
@@ -182,7 +177,7 @@ static void chunk_written(struct replica_job *job)
 	struct incoming *in = (struct incoming *)job;
 
 	in->writing = false;
-	free_chunk(in->chunk);
+	free(in->chunk);
 	if (in->abandoned || core_is_inactive(in->rv->core)) {
 		abandon(in);
 	} else if (in->rc == 1) {
@@ -260,9 +255,9 @@ static void handle_chunk(struct incoming *in, const struct wire_snapshot *s)
 	/* Ignore other chunks than the next one: the sender sends missing chunks again. */
 	if (s->seq != in->expected || in->complete)
 		return;
-	c = mem_zalloc(sizeof(*c));
-	buf_init(&c->bytes);
-	buf_put(&c->bytes, s->data, s->len);
+	c = mem_alloc(sizeof(*c) + s->len);
+	c->len = s->len;
+	memcpy(c->bytes, s->data, s->len);
 	LL_APPEND(in->queue, c);
 	in->expected++;
 	write_next(in);

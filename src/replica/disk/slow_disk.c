@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../raft/conf.h"
 #include "space.h"
 
@@ -126,19 +127,9 @@ static void probe_disk(struct slow_disk *s)
 
 /* The report rises with the first slow sample. So if all disks become slow together, each node
  * knows that of the others before it is sure about its own. */
-static void send_reports(struct slow_disk *s)
+static uint32_t reported_us(const struct slow_disk *s)
 {
-	const uint64_t us = s->latest_us > s->typical_us ? s->latest_us : s->typical_us;
-	const struct wire_room report = {.node_id = core_id(s->core),
-	                                 .room = space_own_room(s->space),
-	                                 .sync_us = us < UINT32_MAX ? (uint32_t)us : UINT32_MAX};
-	raft_id ids[3 * RAFT_MEMBERS_MAX];
-	const size_t n = raft_conf_members(core_conf(s->core), ids);
-
-	for (size_t i = 0; i < n; i++)
-		if (ids[i] != report.node_id && core_version_of(s->core, ids[i]) >= FS_VERSION_0_3)
-			core_send(s->core, ids[i],
-			          &(struct wire_message){.type = FRAME_ROOM, .room = &report});
+	return (uint32_t)min_u64(max_u64(s->latest_us, s->typical_us), UINT32_MAX);
 }
 
 void slow_disk_receive(struct slow_disk *s, raft_id from, const struct wire_room *report)
@@ -313,7 +304,7 @@ void slow_disk_work(struct slow_disk *s, bool fit)
 		return;
 	probe_disk(s);
 	if (fit)
-		send_reports(s);
+		space_send_report(s->space, reported_us(s));
 	judge_own_disk(s);
 	mark_slow_voters(s);
 	s->outpaced_rounds =

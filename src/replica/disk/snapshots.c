@@ -142,10 +142,11 @@ static void begin_transfer(struct transfer *s)
 	}
 	s->is_bare = s->to == raft_conf_witness(core_conf(ss->core));
 	if (s->is_bare)
-		chunks_make_bare(s->chunks);
+		store_snapshot_make_bare(chunks_snapshot(s->chunks),
+		                         store_epoch(core_store(ss->core)));
 	else
-		chunks_add_events(s->chunks);
-	info = chunks_info(s->chunks);
+		store_snapshot_add_events(chunks_snapshot(s->chunks));
+	info = store_snapshot_info(chunks_snapshot(s->chunks));
 	s->pos = info->pos;
 	s->state = OFFERING;
 	s->began_ms = s->heard_ms = s->logged_ms = core_now_ms(ss->core);
@@ -197,7 +198,6 @@ static void continue_at(struct transfer *s, uint64_t next)
 		log_info("snapshot of entry %llu for node %llu: continuing with chunk %llu",
 		         ull(s->pos.index), ull(s->to), ull(next));
 	s->state = SENDING;
-	chunks_work(s->chunks);
 }
 
 /* Report to raft_step() that node `to` has a snapshot up to entry `pos`; {0}: sending it failed. */

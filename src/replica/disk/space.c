@@ -169,14 +169,15 @@ static void log_room(struct space *s, enum room was)
 	         s->room == ROOM_NONE ? ". The log is waiting for free space" : "");
 }
 
-static void report_room(struct space *s)
+void space_send_report(const struct space *s, uint32_t sync_us)
 {
-	const struct wire_room r = {.node_id = core_id(s->core), .room = s->room};
+	const struct wire_room r = {core_id(s->core), s->room, sync_us};
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	size_t n = raft_conf_members(core_conf(s->core), ids);
 
 	for (size_t i = 0; i < n; i++)
-		if (ids[i] != core_id(s->core))
+		if (ids[i] != r.node_id &&
+		    (sync_us == 0 || core_version_of(s->core, ids[i]) >= FS_VERSION_0_3))
 			core_send(s->core, ids[i],
 			          &(struct wire_message){.type = FRAME_ROOM, .room = &r});
 }
@@ -192,7 +193,7 @@ static void update_room(struct space *s)
 	if (s->room == was)
 		return;
 	log_room(s, was);
-	report_room(s);
+	space_send_report(s, 0);
 }
 
 void space_note_log(struct space *s, int space)
@@ -509,7 +510,7 @@ static void work_regularly(struct space *s)
 	propose_trim(s);
 	if (s->room == ROOM_ENOUGH)
 		return;
-	report_room(s); /* repeat the report to the other nodes: a message may get lost */
+	space_send_report(s, 0); /* repeat the report to the other nodes: a message may get lost */
 	transfer_leadership(s);
 }
 
@@ -535,11 +536,6 @@ void space_work(struct space *s)
 uint64_t space_wake_ms(const struct space *s)
 {
 	return s->measured_ms + MEASURE_MS;
-}
-
-uint32_t space_own_room(const struct space *s)
-{
-	return s->room;
 }
 
 void space_get_status(const struct space *s, struct wire_status *st)

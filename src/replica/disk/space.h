@@ -37,6 +37,8 @@ uint64_t space_hold_bytes(const struct space *s);
 int space_check_change(struct space *s, const struct wire_request *r,
                        bool (*expects_room)(void *ctx), void *ctx);
 
+/* Send a struct wire_room to the other members. One with `sync_us` goes only to those that know it. */
+void space_send_report(const struct space *s, uint32_t sync_us);
 /* Handle another node's report of how much disk space it has. */
 void space_receive_room(struct space *s, raft_id from, const struct wire_room *r);
 /* Call this for each applied change. After a deletion, disk space can be freed. */
@@ -58,7 +60,6 @@ uint64_t space_wake_ms(const struct space *s);
 
 /* Whether node `id` has recently reported that it has no room for new data. */
 bool space_is_full_at(struct space *s, raft_id id);
-uint32_t space_own_room(const struct space *s); /* as in struct wire_room */
 void space_get_status(const struct space *s, struct wire_status *st);
 
 /* Whether this node's disk is nearly full, or so many others are full that changes are rejected. */

@@ -50,9 +50,8 @@ void members_reply(struct members *ms, struct replica_client *c, uint64_t reques
 	va_start(ap, fmt);
 	(void)vsnprintf(r.text, sizeof(r.text), fmt, ap);
 	va_end(ap);
-	if (r.leader_id != 0)
-		(void)snprintf(r.leader_address, sizeof(r.leader_address), "%s",
-		               core_address_of(ms->core, r.leader_id));
+	(void)snprintf(r.leader_address, sizeof(r.leader_address), "%s",
+	               core_address_of(ms->core, r.leader_id));
 	client_send(c, &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &r});
 	client_end_request(c);
 }

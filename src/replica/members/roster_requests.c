@@ -36,7 +36,7 @@ static void set_outcome(const struct roster_requests *rr, struct wire_admin_repl
 	reply->code = err->code;
 	if (err->code != 0)
 		(void)snprintf(reply->text, sizeof(reply->text), "%.255s", err->msg);
-	if (err->code == RFS_ENOTLEADER && leader != 0) {
+	if (err->code == RFS_ENOTLEADER) {
 		reply->leader_id = leader;
 		(void)snprintf(reply->leader_address, sizeof(reply->leader_address), "%s",
 		               core_address_of(rr->core, leader));
