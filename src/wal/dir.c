@@ -59,12 +59,6 @@ int dir_list(struct wal *w, struct wal_listing *out, struct rfs_err *err)
 	return 0;
 }
 
-void dir_listing_free(struct wal_listing *l)
-{
-	free(l->seqs);
-	l->seqs = NULL;
-}
-
 /* ---- creating a log directory ---- */
 
 static int sync_parent(struct wal *w, struct rfs_err *err)

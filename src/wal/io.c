@@ -5,7 +5,7 @@
 #include "../base/log.h"
 #include "wal_priv.h"
 
-void wal_path(const struct wal *w, const char *name, char out[WAL_PATH_BYTES_MAX])
+static void wal_path(const struct wal *w, const char *name, char out[WAL_PATH_BYTES_MAX])
 {
 	(void)snprintf(out, WAL_PATH_BYTES_MAX, "%s/%s", w->dir, name);
 }
@@ -24,56 +24,42 @@ static int report_io_error(const struct wal *w, const char *name, const char *ca
 /* Record when the writer thread begins a system call, so that a hanging disk is noticed. */
 static void begin_call(struct wal *w)
 {
-	uint64_t now = w->threaded ? clock_mono_ms() : 0;
-
-	(void)pthread_mutex_lock(&w->mu);
-	w->call_since_ms = now;
-	(void)pthread_mutex_unlock(&w->mu);
+	w->call_since_ms = w->threaded ? clock_mono_ms() : 0;
 }
 
 static void end_call(struct wal *w)
 {
-	(void)pthread_mutex_lock(&w->mu);
 	w->call_since_ms = 0;
-	(void)pthread_mutex_unlock(&w->mu);
 }
 
 uint64_t wal_stalled_ms(struct wal *w)
 {
-	uint64_t since;
+	const uint64_t since = w->call_since_ms;
 
-	(void)pthread_mutex_lock(&w->mu);
-	since = w->call_since_ms;
-	(void)pthread_mutex_unlock(&w->mu);
 	return since != 0 ? clock_mono_ms() - since : 0;
 }
 
-int io_open(struct wal *w, const char *name, bool create, int *fd, struct rfs_err *err)
+int io_open_untimed(struct wal *w, const char *name, bool create, int *fd, struct rfs_err *err)
 {
 	char path[WAL_PATH_BYTES_MAX];
 	int rc;
 
 	wal_path(w, name, path);
-	begin_call(w);
 	rc = w->ops->open(w->ops->ctx, path, create, fd);
-	end_call(w);
 	if (rc == 0)
 		return 0;
 	*fd = -1;
 	return report_io_error(w, name, create ? "create" : "open", rc, err);
 }
 
-int io_open_to_read(struct wal *w, const char *name, int *fd, struct rfs_err *err)
+int io_open(struct wal *w, const char *name, bool create, int *fd, struct rfs_err *err)
 {
-	char path[WAL_PATH_BYTES_MAX];
 	int rc;
 
-	wal_path(w, name, path);
-	rc = w->ops->open(w->ops->ctx, path, false, fd);
-	if (rc == 0)
-		return 0;
-	*fd = -1;
-	return report_io_error(w, name, "open", rc, err);
+	begin_call(w);
+	rc = io_open_untimed(w, name, create, fd, err);
+	end_call(w);
+	return rc;
 }
 
 int io_read(const struct wal *w, int fd, const char *name, void *p, size_t n, uint64_t offset,

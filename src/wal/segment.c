@@ -32,20 +32,13 @@ bool wal_is_no_room(int code)
 	return code == -ENOSPC || code == -EDQUOT;
 }
 
-static void change_disk_bytes(struct wal *w, uint64_t more, uint64_t less)
-{
-	(void)pthread_mutex_lock(&w->mu);
-	w->disk_bytes = w->disk_bytes + more - less;
-	(void)pthread_mutex_unlock(&w->mu);
-}
-
 void spare_drop(struct wal *w)
 {
 	if (w->spare_fd < 0)
 		return;
 	io_close(w, &w->spare_fd);
 	(void)io_unlink(w, WAL_SEGMENT_TMP, NULL);
-	change_disk_bytes(w, 0, w->spare_filled);
+	w->disk_bytes -= w->spare_filled;
 	w->spare_filled = 0;
 }
 
@@ -57,7 +50,7 @@ static int fill_with_zeros(struct wal *w, uint64_t upto, struct rfs_err *err)
 		rc = io_open(w, WAL_SEGMENT_TMP, true, &w->spare_fd, err);
 	w->can_allocate = rc == 0 && io_try_allocate(w, w->spare_fd, upto);
 	if (w->can_allocate) {
-		change_disk_bytes(w, upto - w->spare_filled, 0);
+		w->disk_bytes += upto - w->spare_filled;
 		w->spare_filled = upto;
 	}
 	while (rc == 0 && w->spare_filled < upto) {
@@ -68,7 +61,7 @@ static int fill_with_zeros(struct wal *w, uint64_t upto, struct rfs_err *err)
 		if (rc != 0)
 			break;
 		w->spare_filled += n;
-		change_disk_bytes(w, n, 0);
+		w->disk_bytes += n;
 	}
 	return rc == 0 ? io_sync(w, w->spare_fd, WAL_SEGMENT_TMP, err) : rc;
 }

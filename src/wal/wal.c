@@ -94,9 +94,10 @@ static int open_dir(struct wal *w, const struct wal_identity *want, struct wal_r
 	if (rc == 0 && !l.identity) {
 		rc = dir_make(w, &l, err);
 		rec->created = rc == 0;
-		dir_listing_free(&l);
-		if (rc == 0)
-			rc = dir_list(w, &l, err);
+	}
+	if (rec->created) {
+		free(l.seqs);
+		rc = dir_list(w, &l, err);
 	}
 	if (rc == 0)
 		rc = identity_read(w, want, err);
@@ -104,7 +105,7 @@ static int open_dir(struct wal *w, const struct wal_identity *want, struct wal_r
 		rc = state_read(w, &rec->state_mended, err);
 	if (rc == 0)
 		rc = wal_recover(w, &l, rec, err);
-	dir_listing_free(&l);
+	free(l.seqs);
 	return rc;
 }
 
@@ -433,7 +434,7 @@ static int open_segment_to_read(struct wal *w, const struct segment *s, struct r
 		return 0;
 	io_close(w, &w->read_fd);
 	w->read_seq = s->seq;
-	return io_open_to_read(w, s->name, &w->read_fd, err);
+	return io_open_untimed(w, s->name, false, &w->read_fd, err);
 }
 
 static int read_disk_run(struct wal *w, const struct disk_run *run, uint8_t *p,
@@ -613,11 +614,5 @@ void wal_get_syncs(struct wal *w, struct histogram *out)
 
 uint64_t wal_disk_bytes(const struct wal *w)
 {
-	struct wal *u = (struct wal *)(uintptr_t)w;
-	uint64_t bytes;
-
-	(void)pthread_mutex_lock(&u->mu);
-	bytes = w->disk_bytes;
-	(void)pthread_mutex_unlock(&u->mu);
-	return bytes;
+	return w->disk_bytes;
 }

@@ -120,9 +120,11 @@ struct wal {
 	uint64_t first_live; /* sequence number of the oldest segment to keep */
 	struct wal_done done;
 	struct histogram syncs;
-	struct rfs_err err;     /* cause of done.error */
-	uint64_t call_since_ms; /* when the writer's present system call began; 0: none */
-	uint64_t disk_bytes;
+	struct rfs_err err; /* cause of done.error */
+
+	/* used by both threads, without a lock */
+	_Atomic uint64_t call_since_ms; /* when the writer's present system call began; 0: none */
+	_Atomic uint64_t disk_bytes;
 
 	/* used only by the writer thread */
 	pthread_t thread;
@@ -148,11 +150,10 @@ static inline struct segment *newest_segment(const struct wal *w)
 
 /* ---- io.c: complete reads and writes; errors name the file and the system call ---- */
 
-void wal_path(const struct wal *w, const char *name, char out[WAL_PATH_BYTES_MAX]);
 void wal_segment_name(uint64_t seq, char out[WAL_NAME_BYTES]);
 int io_open(struct wal *w, const char *name, bool create, int *fd, struct rfs_err *err);
 /* Open a file for the owner's thread. wal_stalled_ms() measures only calls of the writer thread. */
-int io_open_to_read(struct wal *w, const char *name, int *fd, struct rfs_err *err);
+int io_open_untimed(struct wal *w, const char *name, bool create, int *fd, struct rfs_err *err);
 int io_read(const struct wal *w, int fd, const char *name, void *p, size_t n, uint64_t offset,
             struct rfs_err *err);
 int io_write(struct wal *w, int fd, const char *name, const void *p, size_t n, uint64_t offset,
@@ -172,12 +173,11 @@ int state_write(struct wal *w, struct rfs_err *err);
 
 struct wal_listing {
 	bool exists, identity, state;
-	uint64_t *seqs; /* sorted */
+	uint64_t *seqs; /* sorted; the caller of dir_list() frees them */
 	size_t n_seqs, seqs_cap;
 };
 
 int dir_list(struct wal *w, struct wal_listing *out, struct rfs_err *err);
-void dir_listing_free(struct wal_listing *l);
 int dir_make(struct wal *w, const struct wal_listing *l, struct rfs_err *err);
 int identity_read(struct wal *w, const struct wal_identity *want, struct rfs_err *err);
 int state_read(struct wal *w, bool *mended, struct rfs_err *err);
