@@ -11,24 +11,12 @@ static int apply_entry(struct store *store, const struct raft_entry *e, struct r
 	struct fs_result result;
 	struct store_cmd cmd;
 	struct fs_op op;
-	uint32_t version;
-	int rc;
 
-	switch (e->kind) {
-	case RAFT_ENTRY_TENTATIVE: /* a void one */
-	case RAFT_ENTRY_DECISION:
-	case RAFT_ENTRY_WITHHELD:
-	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, &result, err);
-	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
-	case RAFT_ENTRY_COMMAND:
-		rc = wire_get_command(e->data, e->len, &cmd, &op, err);
-		return rc == 0 ? store_apply(store, e->pos, &cmd, &result, err) : rc;
-	case RAFT_ENTRY_VERSION:
-		rc = wire_get_version(e->data, e->len, &version, err);
-		return rc == 0 ? store_set_version(store, e->pos, version, err) : rc;
-	case RAFT_ENTRY_MIGRATED: return legacy_apply(store, e, err);
-	}
-	return rfs_err_set(err, RFS_ECORRUPT, "unknown kind of log entry: %d", (int)e->kind);
+	if (e->kind == RAFT_ENTRY_MIGRATED)
+		return legacy_apply(store, e, err);
+	if (e->kind == RAFT_ENTRY_COMMAND && wire_get_command(e->data, e->len, &cmd, &op, err) != 0)
+		return err->code;
+	return store_apply_entry(store, e, &cmd, &result, err);
 }
 
 int replay_log(struct store *store, struct wal *wal, raft_index last, struct rfs_err *err)

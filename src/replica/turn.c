@@ -165,30 +165,6 @@ static ssize_t decode_group(struct apply_group *g, size_t n, enum decision fate,
 	return (ssize_t)n;
 }
 
-/* A leader proposes only what all members understand (settings.h). A node that does not understand
- * an entry must stop: if it skipped the entry, its state would differ from that of the others. */
-static int apply_to_store(struct replica *r, const struct raft_entry *e,
-                          const struct store_cmd *cmd, struct fs_result *res, struct rfs_err *err)
-{
-	struct store *store = core_store(r->core);
-	uint32_t version;
-	int rc;
-
-	switch (e->kind) {
-	case RAFT_ENTRY_TENTATIVE: /* a void one */
-	case RAFT_ENTRY_DECISION:
-	case RAFT_ENTRY_WITHHELD:
-	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, res, err);
-	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
-	case RAFT_ENTRY_COMMAND: return store_apply(store, e->pos, cmd, res, err);
-	case RAFT_ENTRY_VERSION:
-		rc = wire_get_version(e->data, e->len, &version, err);
-		return rc == 0 ? store_set_version(store, e->pos, version, err) : rc;
-	case RAFT_ENTRY_MIGRATED: return legacy_apply(store, e, err);
-	}
-	return rfs_err_set(err, RFS_ECORRUPT, "unknown kind of log entry: %d", (int)e->kind);
-}
-
 static void answer_client(struct replica *r, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res)
 {
@@ -205,14 +181,19 @@ static void answer_client(struct replica *r, const struct raft_entry *e,
 		client_reply_with(c, &reply);
 }
 
+/* A leader proposes only what all members understand (settings.h). A node that does not understand
+ * an entry must stop: if it skipped the entry, its state would differ from that of the others. */
 static int apply_entry(struct replica *r, const struct raft_entry *e, const struct store_cmd *cmd,
                        struct rfs_err *err)
 {
 	const struct replica_shell *sh = core_shell(r->core);
 	const struct raft_pos before = store_applied(core_store(r->core));
 	struct fs_result res = {0};
+	const int rc = e->kind == RAFT_ENTRY_MIGRATED
+	                       ? legacy_apply(core_store(r->core), e, err)
+	                       : store_apply_entry(core_store(r->core), e, cmd, &res, err);
 
-	if (apply_to_store(r, e, cmd, &res, err) != 0)
+	if (rc != 0)
 		return rfs_err_prefix(err, "log entry %llu", ull(e->pos.index));
 	if (sh->applied != NULL)
 		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? cmd : NULL, &res);

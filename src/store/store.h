@@ -162,6 +162,10 @@ struct raft_pos store_applied(const struct store *s);
 int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cmd,
                 struct fs_result *res, struct rfs_err *err);
 
+/* Apply a log entry of any kind but RAFT_ENTRY_MIGRATED. `cmd` is the decoded command, if the entry has one. */
+int store_apply_entry(struct store *s, const struct raft_entry *e, const struct store_cmd *cmd,
+                      struct fs_result *res, struct rfs_err *err);
+
 /* Prepare to apply up to STORE_PREFETCH_MAX operations. This only makes store_apply() faster: it
  * changes nothing, reads no disk, and accepts any operation. */
 #define STORE_PREFETCH_MAX 64u
