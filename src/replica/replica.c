@@ -27,16 +27,16 @@
 static void handle_notice(struct replica *r, const struct raft_notice *note)
 {
 	if (note->kind == RAFT_NOTE_CONF || note->kind == RAFT_NOTE_INSTALLED) {
-		members_conf_changed(r->members);
+		members_conf_changed(&r->members);
 	} else if (note->kind == RAFT_NOTE_CONF_COMMITTED &&
-	           members_conf_committed(r->members, note->index)) {
+	           members_conf_committed(&r->members, note->index)) {
 		r->send_status = true;
 	} else if (note->kind == RAFT_NOTE_REMOVED) {
-		members_set_removed(r->members);
+		r->members.removed = true;
 	} else if (note->kind == RAFT_NOTE_TRANSFER_END && note->text != NULL) {
-		members_transfer_failed(r->members, note->text);
+		members_transfer_failed(&r->members, note->text);
 	} else if (note->kind == RAFT_NOTE_LEADER && note->peer != 0) {
-		members_leader_elected(r->members, note->peer);
+		members_leader_elected(&r->members, note->peer);
 		reads_probe(r->reads);
 	}
 }
@@ -46,13 +46,13 @@ static void stop_leading(struct replica *r)
 	changes_fail_all(r->changes, RFS_EUNKNOWN);
 	gate_close(r->gate);
 	leases_clear(r->leases);
-	readers_clear(r->readers);
-	tentative_clear(r->tentative);
-	keepers_clear(r->keepers);
-	lingering_clear(r->lingering);
+	readers_clear(&r->readers);
+	tentative_clear(&r->tentative);
+	keepers_clear(&r->keepers);
+	lingering_clear(&r->lingering);
 	writers_clear(&r->writers);
-	lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
-	members_fail_all(r->members, RFS_ENOTLEADER);
+	lock_waits_fail_all(&r->lock_waits, RFS_ENOTLEADER);
+	members_fail_all(&r->members, RFS_ENOTLEADER);
 }
 
 static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
@@ -64,14 +64,14 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 	for (size_t i = 0; i < out->n_reads; i++)
 		reads_on_ready(r->reads, &out->reads[i]);
 	if (was != RAFT_LEADER && core_leads(r->core)) {
-		sessions_begin(r->sessions);
+		sessions_begin(&r->sessions);
 		writers_begin(&r->writers, core_now_ms(r->core));
 		r->send_status = true; /* changes wait for mounts to report to the new leader */
 	} else if (was == RAFT_LEADER && !core_leads(r->core)) {
 		stop_leading(r); /* for a damaged leader, in the step of repair_begin() */
 	}
 	for (size_t i = 0; i < out->n_snapshot_to; i++)
-		snapshots_start(r->snapshots, out->snapshot_to[i]);
+		snapshots_start(&r->snapshots, out->snapshot_to[i]);
 }
 
 static void on_change(void *ctx, const struct store_change *c)
@@ -79,7 +79,7 @@ static void on_change(void *ctx, const struct store_change *c)
 	struct replica *r = ctx;
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	events_add(r->events, c);
+	events_add(&r->events, c);
 }
 
 static void on_lock(void *ctx, const struct store_lock_news *news)
@@ -87,7 +87,7 @@ static void on_lock(void *ctx, const struct store_lock_news *news)
 	struct replica *r = ctx;
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	lock_waits_notify(r->lock_waits, news);
+	lock_waits_notify(&r->lock_waits, news);
 }
 
 void replica_report_version(struct replica *r)
@@ -106,31 +106,31 @@ void replica_stop_serving(struct replica *r)
 	const bool has_just_diverged = core_is_diverged(r->core) && !r->was_diverged;
 
 	r->was_diverged = core_is_diverged(r->core);
-	if (!repair_begin(r->repair) && !has_just_diverged)
+	if (!repair_begin(&r->repair) && !has_just_diverged)
 		return;
 	reads_fail_all(r->reads, RFS_ENOTLEADER);
 	reads_catch_up_again(r->reads);
-	long_reads_fail_all(r->long_reads, RFS_ESHUTDOWN);
-	backups_end_all(r->backups, RFS_EBUSYLIMIT,
+	long_reads_fail_all(&r->long_reads, RFS_ESHUTDOWN);
+	backups_end_all(&r->backups, RFS_EBUSYLIMIT,
 	                replica_is_damaged(r) ? CHUNKS_DAMAGED : "this node has diverged");
-	snapshots_end_all(r->snapshots);
+	snapshots_end_all(&r->snapshots);
 }
 
 static void on_installed(void *ctx, const struct raft_conf *conf)
 {
 	struct replica *r = ctx;
 
-	compaction_reset(r->compaction);
-	scrubbing_reset(r->scrubbing);
+	compaction_reset(&r->compaction);
+	scrubbing_reset(&r->scrubbing);
 	lineage_note_store(r->lineage);
-	if (repair_end(r->repair)) {
-		checking_repeat_soon(r->checking);
+	if (repair_end(&r->repair)) {
+		checking_repeat_soon(&r->checking);
 		comparison_note_repair(r->comparison);
 	}
 	if (conf != NULL)
 		incarnations_update(r->incarnations, conf);
 	replica_report_version(r);
-	events_begin(r->events);
+	events_begin(&r->events);
 }
 
 /* ---- start ---- */
@@ -142,7 +142,7 @@ static int open_store(struct replica *r, const struct wal_recovered *rec, struct
 	int rc = core_open_store(r->core, &damage);
 
 	if (rc == 0 && core_applied(r->core) >= rec->base.index) {
-		checking_begin(r->checking);
+		checking_begin(&r->checking);
 		return 0;
 	}
 	if (rc == 0) {
@@ -277,43 +277,56 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	                                    .on_change = on_change,
 	                                    .on_lock = on_lock,
 	                                    .ctx = r};
-	r->clients = clients_new(core);
-	r->keepers = keepers_new(core);
-	r->leases = leases_new(core, r->keepers);
-	r->gate = gate_new(core, r->leases, r->keepers);
-	r->readers = readers_new(core, r->leases);
-	r->grants = grants_new(core, r->leases, r->readers, r->gate);
-	r->tentative = tentative_new(core, r->leases);
-	r->changes = changes_new(core, r->gate, r->grants, r->tentative);
-	r->sessions = sessions_new(core, r->changes);
-	r->long_reads = long_reads_new(core);
-	r->reads = reads_new(core, r->grants, r->sessions, r->long_reads, r->tentative);
-	r->lock_waits = lock_waits_new(core);
-	r->space = space_new(core, r->changes, r->sessions, &r->opts);
+	r->clients = (struct clients){.core = core};
+	r->keepers = (struct keepers){.core = core};
+	r->leases = leases_new(core, &r->keepers);
+	r->gate = gate_new(core, r->leases, &r->keepers);
+	r->readers = (struct readers){.core = core, .leases = r->leases};
+	r->grants = (struct grants){
+	        .core = core, .leases = r->leases, .readers = &r->readers, .gate = r->gate};
+	r->tentative = (struct tentative){.core = core, .leases = r->leases};
+	r->changes = changes_new(core, r->gate, &r->grants, &r->tentative);
+	r->sessions = (struct sessions){.core = core, .changes = r->changes};
+	r->long_reads = (struct long_reads){.core = core};
+	r->reads = reads_new(core, &r->grants, &r->sessions, &r->long_reads, &r->tentative);
+	r->lock_waits = (struct lock_waits){.core = core};
+	r->space = space_new(core, r->changes, &r->sessions, &r->opts);
 	r->slow_disk = slow_disk_new(core, r->space);
-	r->lingering = lingering_new(core, r->changes, r->space);
+	r->lingering = (struct lingering){.core = core, .changes = r->changes, .space = r->space};
 	r->trimming = trimming_new(core, r->changes, r->space);
-	r->snapshots = snapshots_new(core, r->changes);
-	r->receiver = receiver_new(core, &r->store_opts, on_installed, r);
-	r->backups = backups_new(core, r->changes);
-	r->compaction = compaction_new(core, r->space, r->snapshots);
-	r->scrubbing = scrubbing_new(core, r->compaction, r->snapshots, r->receiver);
-	r->events = events_new(core);
+	r->snapshots = (struct snapshots){.core = core, .changes = r->changes};
+	r->receiver = (struct receiver){
+	        .core = core, .store_opts = &r->store_opts, .installed = on_installed, .ctx = r};
+	r->backups = (struct backups){.core = core, .changes = r->changes};
+	r->compaction =
+	        (struct compaction){.core = core, .space = r->space, .snapshots = &r->snapshots};
+	r->scrubbing = (struct scrubbing){.core = core,
+	                                  .compaction = &r->compaction,
+	                                  .snapshots = &r->snapshots,
+	                                  .receiver = &r->receiver};
+	r->events = (struct events){.core = core};
 	r->incarnations = incarnations_new(core);
-	r->checking = checking_new(core);
-	r->repair = repair_new(core, r->changes, r->snapshots, r->receiver, r->incarnations);
-	r->lineage_file = lineage_file_new(core);
-	r->lineage = lineage_new(core, lineage_file_records(r->lineage_file));
-	r->comparison = comparison_new(core, r->lineage_file, r->lineage, r->checking);
-	r->members = members_new(core, r->incarnations);
-	r->addresses = addresses_new(core, r->incarnations, r->members);
+	r->checking = (struct checking){.core = core};
+	r->repair = (struct repair){.core = core,
+	                            .changes = r->changes,
+	                            .snapshots = &r->snapshots,
+	                            .receiver = &r->receiver,
+	                            .incarnations = r->incarnations};
+	r->lineage_file = (struct lineage_file){.core = core};
+	r->lineage = lineage_new(core, &r->lineage_file.records);
+	r->comparison = comparison_new(core, &r->lineage_file, r->lineage, &r->checking);
+	r->members = (struct members){.core = core, .incarnations = r->incarnations};
+	r->addresses = addresses_new(core, r->incarnations, &r->members);
 	r->runs = runs_new(core);
-	r->settings = settings_new(core, r->changes, r->incarnations);
-	if (shell->keyring != NULL) {
-		r->trust = trust_new(core);
-		r->registrar = registrar_new(core, r->changes, r->members, r->trust);
-	}
-	r->roster_requests = roster_requests_new(core, r->trust, r->registrar, r->settings);
+	r->settings = (struct settings){
+	        .core = core, .changes = r->changes, .incarnations = r->incarnations};
+	r->trust = shell->keyring != NULL ? trust_new(core) : NULL;
+	r->registrar = (struct registrar){
+	        .core = core, .changes = r->changes, .members = &r->members, .trust = r->trust};
+	r->roster_requests = (struct roster_requests){.core = core,
+	                                              .trust = r->trust,
+	                                              .registrar = &r->registrar,
+	                                              .settings = &r->settings};
 }
 
 static int recover(struct replica *r, struct rfs_err *err)
@@ -332,17 +345,17 @@ static int recover(struct replica *r, struct rfs_err *err)
 	if (rc == 0)
 		rc = get_conf(r, state, err);
 	if (rc == 0) {
-		events_begin(r->events);
+		events_begin(&r->events);
 		log_recovered(r, &rec);
 		r->opts.raft.incarnation = rec.identity.incarnation;
 		state->applied = core_applied(r->core);
 		state->commit = rec.commit;
 		reads_set_saved_commit(r->reads, rec.commit);
-		tentative_set_recovered(r->tentative, rec.commit);
+		r->tentative.recovered = rec.commit;
 		rc = core_start(r->core, &rec, state, err);
 	}
 	free(state);
-	return rc == 0 ? repair_check_possible(r->repair, err) : rc;
+	return rc == 0 ? repair_check_possible(&r->repair, err) : rc;
 }
 
 int replica_open(struct replica **out, const struct replica_opts *opts,
@@ -369,12 +382,12 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	*out = r;
 	store_find_set_aside(core_store(r->core), set_aside, sizeof(set_aside));
 	r->had_set_aside = set_aside[0] != '\0';
-	lineage_file_load(r->lineage_file);
+	lineage_file_load(&r->lineage_file);
 	lineage_note_store(r->lineage);
 	incarnations_begin(r->incarnations);
 	comparison_begin(r->comparison);
 	replica_report_version(r);
-	members_conf_changed(r->members);
+	members_conf_changed(&r->members);
 	return 0;
 }
 
@@ -384,12 +397,12 @@ static void end_requests(struct replica *r)
 {
 	/* End waiting requests with an error, so that the clients try another node at once. */
 	changes_fail_all(r->changes, RFS_EUNKNOWN);
-	lock_waits_fail_all(r->lock_waits, RFS_ESHUTDOWN);
+	lock_waits_fail_all(&r->lock_waits, RFS_ESHUTDOWN);
 	reads_fail_all(r->reads, RFS_ESHUTDOWN);
-	long_reads_fail_all(r->long_reads, RFS_ESHUTDOWN);
-	members_fail_all(r->members, RFS_ESHUTDOWN);
-	backups_end_all(r->backups, RFS_ESHUTDOWN, "the node is shutting down");
-	snapshots_end_all(r->snapshots);
+	long_reads_fail_all(&r->long_reads, RFS_ESHUTDOWN);
+	members_fail_all(&r->members, RFS_ESHUTDOWN);
+	backups_end_all(&r->backups, RFS_ESHUTDOWN, "the node is shutting down");
+	snapshots_end_all(&r->snapshots);
 }
 
 void replica_stop(struct replica *r)
@@ -398,52 +411,37 @@ void replica_stop(struct replica *r)
 	if (core_store(r->core) != NULL) /* a job that frees disk space or scrubs could take long */
 		store_reclaim_stop(core_store(r->core));
 	(void)reads_save_commit(r->reads, true);
-	lineage_file_save_now(r->lineage_file);
+	lineage_file_save_now(&r->lineage_file);
 	core_stop(r->core);
 }
 
 void replica_free(struct replica *r, struct store **store)
 {
-	clients_disconnect(r->clients);
+	clients_disconnect(&r->clients);
 	end_requests(r);
 	stop_leading(r);
 	mount_table_free(r->mounts);
-	free(r->roster_requests);
-	free(r->registrar);
 	trust_free(r->trust);
-	free(r->settings);
 	free(r->addresses);
 	free(r->runs);
-	free(r->members);
 	free(r->comparison);
 	free(r->lineage);
-	lineage_file_free(r->lineage_file);
-	free(r->repair);
-	checking_free(r->checking);
+	lineage_file_clear(&r->lineage_file);
+	checking_close(&r->checking);
 	free(r->incarnations);
-	events_free(r->events);
-	free(r->scrubbing);
-	free(r->compaction);
-	free(r->backups);
-	receiver_free(r->receiver);
-	free(r->snapshots);
-	free(r->lingering);
+	events_clear(&r->events);
+	receiver_clear(&r->receiver);
 	trimming_free(r->trimming);
 	free(r->slow_disk);
 	space_free(r->space);
-	free(r->lock_waits);
-	sessions_free(r->sessions);
+	sessions_clear(&r->sessions);
 	free(r->reads);
-	free(r->long_reads);
 	kept_results_expire(&r->kept_results, UINT64_MAX);
 	changes_free(r->changes);
-	free(r->tentative);
-	grants_free(r->grants);
+	grants_clear(&r->grants);
 	gate_free(r->gate);
 	free(r->leases);
-	free(r->readers);
-	free(r->keepers);
-	clients_free(r->clients);
+	clients_clear(&r->clients);
 	core_free(r->core, store);
 	free(r->group);
 	free(r);

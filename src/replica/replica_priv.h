@@ -1,7 +1,10 @@
 /* The struct replica, and its parts: one for each header below. Three files pass events between the
  * parts: replica.c (start, stop, and what parts report to each other), request.c (messages from
  * clients and nodes) and turn.c (the steps of a turn). A part knows only the parts that it gets as
- * arguments. */
+ * arguments.
+ *
+ * Most parts are members of this struct. make_parts() sets their pointers to the parts that they use, and
+ * all their other fields begin as zeros. The other parts keep their struct private, and have a constructor. */
 #ifndef RFS_REPLICA_REPLICA_PRIV_H
 #define RFS_REPLICA_REPLICA_PRIV_H
 
@@ -40,41 +43,40 @@ struct replica {
 	uint32_t magic;
 	struct core *core;
 	struct incarnations *incarnations;
-	struct members *members;
+	struct members members;
 	struct addresses *addresses;
 	struct runs *runs;
-	struct clients *clients;
-	struct keepers *keepers;
+	struct clients clients;
+	struct keepers keepers;
 	struct leases *leases;
-	struct readers *readers;
+	struct readers readers;
 	struct gate *gate;
-	struct grants *grants;
-	struct tentative *tentative;
+	struct grants grants;
+	struct tentative tentative;
 	struct changes *changes;
 	struct reads *reads;
-	struct long_reads *long_reads;
-	struct sessions *sessions;
-	struct lock_waits *lock_waits;
-	struct settings *settings;
+	struct long_reads long_reads;
+	struct sessions sessions;
+	struct lock_waits lock_waits;
+	struct settings settings;
 	struct space *space;
 	struct slow_disk *slow_disk;
-	struct lingering *lingering;
+	struct lingering lingering;
 	struct trimming *trimming;
-	struct snapshots *snapshots;
-	struct receiver *receiver;
-	struct backups *backups;
-	struct compaction *compaction;
-	struct scrubbing *scrubbing;
-	struct checking *checking;
-	struct repair *repair;
-	struct lineage_file *lineage_file;
+	struct snapshots snapshots;
+	struct receiver receiver;
+	struct backups backups;
+	struct compaction compaction;
+	struct scrubbing scrubbing;
+	struct checking checking;
+	struct repair repair;
+	struct lineage_file lineage_file;
 	struct lineage *lineage;
 	struct comparison *comparison;
-	struct events *events;
-	bool is_revoked;             /* see replica_set_revoked() */
+	struct events events;
 	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
-	struct registrar *registrar; /* NULL if `trust` is */
-	struct roster_requests *roster_requests;
+	struct registrar registrar;  /* not used without `trust` */
+	struct roster_requests roster_requests;
 	struct mount_table *mounts;
 	struct kept_results kept_results;
 	struct writers writers;

@@ -79,11 +79,11 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	else if (m->type == FRAME_RAFT)
 		(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_MSG, .msg = m->raft});
 	else if (m->type == FRAME_SNAPSHOT)
-		receiver_handle(r->receiver, m->snapshot);
+		receiver_handle(&r->receiver, m->snapshot);
 	else if (m->snapshot_ack->is_damaged)
-		repair_take_report(r->repair, m->snapshot_ack);
+		repair_take_report(&r->repair, m->snapshot_ack);
 	else
-		snapshots_handle_ack(r->snapshots, m->snapshot_ack);
+		snapshots_handle_ack(&r->snapshots, m->snapshot_ack);
 	return 0;
 }
 
@@ -111,8 +111,7 @@ void replica_lost_node(struct replica *r, raft_id id)
 
 void replica_set_revoked(struct replica *r, bool revoked)
 {
-	members_set_revoked(r->members, revoked);
-	r->is_revoked = revoked;
+	r->members.revoked = revoked;
 }
 
 /* ---- addresses ---- */
@@ -197,16 +196,16 @@ bool replica_is_clone(const struct replica *r)
 struct replica_client *replica_add_client(struct replica *r, void *link, enum fs_right right,
                                           uint64_t id, const char *name)
 {
-	return client_add(r->clients, r, link, right, id, name);
+	return client_add(&r->clients, r, link, right, id, name);
 }
 
 void replica_lost_client(struct replica_client *c)
 {
 	struct replica *r = c->replica;
 
-	lock_waits_client_lost(r->lock_waits, c);
-	events_client_lost(r->events, c);
-	backups_client_lost(r->backups, c);
+	lock_waits_client_lost(&r->lock_waits, c);
+	events_client_lost(&r->events, c);
+	backups_client_lost(&r->backups, c);
 	mount_table_conn_lost(r->mounts, c);
 	client_lost(c);
 }
@@ -214,12 +213,12 @@ void replica_lost_client(struct replica_client *c)
 bool replica_get_value(struct replica_client *c, uint64_t request, uint64_t ino, uint64_t offset,
                        uint64_t len, struct buf *out)
 {
-	return long_reads_get_value(c->replica->long_reads, c, request, ino, offset, len, out);
+	return long_reads_get_value(&c->replica->long_reads, c, request, ino, offset, len, out);
 }
 
 void replica_release_values(struct replica_client *c, uint64_t request)
 {
-	long_reads_release_values(c->replica->long_reads, c, request);
+	long_reads_release_values(&c->replica->long_reads, c, request);
 }
 
 bool replica_take_result(struct replica *r, raft_index index, struct buf *out)
@@ -254,7 +253,7 @@ static bool is_foreign_session(const struct replica *r, const struct replica_cli
                                uint64_t session)
 {
 	if (is_reader(c))
-		return session != 0 && !readers_owns_session(r->readers, c, session);
+		return session != 0 && !readers_owns_session(&r->readers, c, session);
 	return store_session_is_foreign(core_store(r->core), session, client_caller(c));
 }
 
@@ -281,7 +280,7 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		return RFS_ENOTLEADER;
 	rc = fs_op_fits(&q->op, store_version(core_store(r->core)))
 	             ? 0
-	             : settings_check_version(r->settings, fs_op_version(&q->op));
+	             : settings_check_version(&r->settings, fs_op_version(&q->op));
 	if (rc == -EOPNOTSUPP &&
 	    log_limit_allows(&r->unknown_ops, "messages about unknown operations"))
 		log_warn("%s: refused operation %u with flags %x, which the cluster's protocol "
@@ -297,7 +296,7 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 	if (r->opts.accepts_plain && may_restrict(&q->op))
 		return -EPERM;
 	/* A change that is rejected because of full disks also keeps the session open. */
-	sessions_heard(r->sessions, q->session);
+	sessions_heard(&r->sessions, q->session);
 	rc = space_check_change(r->space, q, history_makes_room, r->trimming);
 	if (rc == -ENOSPC)
 		trimming_explain_refusal(r->trimming);
@@ -305,7 +304,7 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		rc = changes_add(r->changes, c, q);
 	if (rc != 0)
 		return rc;
-	sessions_note_proposed(r->sessions, q->session, q->seq);
+	sessions_note_proposed(&r->sessions, q->session, q->seq);
 	return 0;
 }
 
@@ -341,7 +340,7 @@ static int check_role(struct replica *r, struct replica_client *c, struct wire_r
 	if (!core_leads(r->core))
 		return RFS_ENOTLEADER;
 	q->origin.caller = readers_session_owner(c);
-	return readers_check_change(r->readers, c, q);
+	return readers_check_change(&r->readers, c, q);
 }
 
 /* The result has no index, because a client with local reads would refuse older states. */
@@ -381,18 +380,18 @@ static void handle_request(struct replica *r, struct replica_client *c,
 	if (rc == 0)
 		rc = check_role(r, c, q);
 	if ((rc == 0 || rc == -EOPNOTSUPP) && !q->local &&
-	    settings_delays_request(r->settings, &q->op))
+	    settings_delays_request(&r->settings, &q->op))
 		rc = RFS_EBUSYLIMIT;
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
-		lock_waits_await(r->lock_waits, c, q);
+		lock_waits_await(&r->lock_waits, c, q);
 	} else if (rc == 0 && writers_is_message(&q->op)) {
 		answer_about_writers(r, c, q);
 	} else if (rc == 0 && q->op.kind == FS_OP_IN_USE) {
-		lingering_handle_report(r->lingering, c, q);
+		lingering_handle_report(&r->lingering, c, q);
 	} else if (rc == 0 && !fs_op_is_write(q->op.kind)) {
 		if (!q->local)
 			reads_add(r->reads, c, q);
-		else if (members_is_removed(r->members) || /* it receives no changes any more */
+		else if (members_is_removed(&r->members) || /* it receives no changes any more */
 		         seen_check_differs(&c->seen))
 			client_refuse(c, q->id, RFS_ENOTLEADER);
 		else
@@ -419,7 +418,7 @@ static void handle_keep_alive(struct replica *r, struct replica_client *c, uint6
 	reply.expired = is_foreign_session(r, c, session) ||
 	                !store_session_has_client(core_store(r->core), session);
 	if (!reply.expired)
-		sessions_heard(r->sessions, session);
+		sessions_heard(&r->sessions, session);
 	if (!reply.expired && client_caller(c).id != 0 &&
 	    store_version(core_store(r->core)) >= FS_VERSION_0_2 &&
 	    store_session_caller(core_store(r->core), session) == 0)
@@ -433,17 +432,17 @@ static void suspend_node(struct replica *r, struct replica_client *c, const stru
 	uint64_t ms = ask->period_ms;
 
 	if (!r->opts.allow_suspend) {
-		members_reply(r->members, c, ask->id, -EPERM,
+		members_reply(&r->members, c, ask->id, -EPERM,
 		              "node %llu may not be suspended: its configuration does not have "
 		              "[debug] allow_suspend = true",
 		              ull(core_id(r->core)));
 	} else if (ms == 0 || ms > SUSPEND_MS_MAX) {
-		members_reply(r->members, c, ask->id, -EINVAL,
+		members_reply(&r->members, c, ask->id, -EINVAL,
 		              "a node can be suspended for 1 ms to %u s, not for %llu ms",
 		              SUSPEND_MS_MAX / 1000, ull(ms));
 	} else {
 		log_warn("an operator has suspended this node for %llu ms", ull(ms));
-		members_reply(r->members, c, ask->id, 0, "node %llu is suspended for %llu ms",
+		members_reply(&r->members, c, ask->id, 0, "node %llu is suspended for %llu ms",
 		              ull(core_id(r->core)), ull(ms));
 		r->resume_ms = core_now_ms(r->core) + ms;
 		core_suspend(r->core, true);
@@ -493,11 +492,11 @@ static void change_members(struct replica *r, struct replica_client *c,
 
 	ask.is_witness = h != NULL ? h->is_witness : ask.is_witness || c->witness != 0;
 	if (ask.kind == WIRE_ADMIN_ADD && ask.is_witness && core_leads(r->core))
-		rc = settings_check_version(r->settings, FS_VERSION_0_4);
+		rc = settings_check_version(&r->settings, FS_VERSION_0_4);
 	if (rc != 0)
-		members_reply(r->members, c, ask.id, rc, ROSTER_WITNESS_NEEDS_UPGRADE);
+		members_reply(&r->members, c, ask.id, rc, ROSTER_WITNESS_NEEDS_UPGRADE);
 	else
-		members_handle(r->members, c, &ask);
+		members_handle(&r->members, c, &ask);
 }
 
 static void handle_admin(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
@@ -509,11 +508,11 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 	client_begin_request(c);
 	if (client_check_right(c, FS_RIGHT_ADMIN, "administration") != 0)
 		members_reply(
-		        r->members, c, ask->id, -EACCES,
+		        &r->members, c, ask->id, -EACCES,
 		        "permission denied: this needs an admin certificate (--cert FILE --key "
 		        "FILE)");
-	else if (ask->kind == WIRE_ADMIN_TRANSFER && repair_is_needed_by(r->repair, ask->member))
-		members_reply(r->members, c, ask->id, -EINVAL,
+	else if (ask->kind == WIRE_ADMIN_TRANSFER && repair_is_needed_by(&r->repair, ask->member))
+		members_reply(&r->members, c, ask->id, -EINVAL,
 		              "node %llu cannot lead, because its store is damaged",
 		              ull(ask->member));
 	else if (ask->kind == WIRE_ADMIN_SUSPEND)
@@ -555,7 +554,7 @@ static bool answer_about_certs(struct replica *r, struct replica_client *c,
                                const struct wire_message *m)
 {
 	if (m->type == FRAME_ADMIN)
-		return roster_requests_answer_admin(r->roster_requests, c, m->admin);
+		return roster_requests_answer_admin(&r->roster_requests, c, m->admin);
 	if (m->type != FRAME_RENEWAL || r->trust == NULL)
 		return false;
 	trust_answer_renewal(r->trust, c, m->renewal);
@@ -580,7 +579,7 @@ static bool answer_witness(struct replica *r, struct replica_client *c,
 		client_refuse(c, m->request->id, -EACCES);
 	} else if (m->type == FRAME_ADMIN) {
 		client_begin_request(c);
-		members_reply(r->members, c, m->admin->id, -EACCES,
+		members_reply(&r->members, c, m->admin->id, -EACCES,
 		              "permission denied: " CERT_WITNESS_REFUSAL);
 	}
 	return true;
@@ -607,10 +606,10 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 			return 0;
 		if (seen_check_differs(&c->seen) && !m->watch->stop)
 			return 0;
-		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
+		return events_handle(&r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:
-		backups_handle(r->backups, c, m->backup,
-		               receiver_is_busy(r->receiver) || core_is_witness(r->core));
+		backups_handle(&r->backups, c, m->backup,
+		               receiver_is_busy(&r->receiver) || core_is_witness(r->core));
 		return 0;
 	case FRAME_RAFT:
 	case FRAME_SNAPSHOT:
@@ -639,7 +638,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 
 void replica_enroll(struct replica *r, const struct replica_enrollment *e, struct buf *out)
 {
-	roster_requests_enroll(r->roster_requests, e, out);
+	roster_requests_enroll(&r->roster_requests, e, out);
 }
 
 /* ---- administration ---- */

@@ -83,9 +83,9 @@ static void work_periodically(struct replica *r)
 	if (now < r->period_ms)
 		return;
 	r->period_ms = now + PERIOD_MS;
-	sessions_expire(r->sessions);
-	keepers_check(r->keepers);
-	readers_work(r->readers);
+	sessions_expire(&r->sessions);
+	keepers_check(&r->keepers);
+	readers_work(&r->readers);
 	reads_probe(r->reads);
 	kept_results_expire(&r->kept_results, now);
 	replica_mark_commit(r);
@@ -95,7 +95,7 @@ static void add_reservations(struct replica *r)
 {
 	struct fs_op op;
 
-	while (keepers_next_change(r->keepers, &op))
+	while (keepers_next_change(&r->keepers, &op))
 		changes_add_own(r->changes, &op);
 }
 
@@ -105,27 +105,27 @@ void replica_propose(struct replica *r)
 	if (core_is_inactive(r->core))
 		return;
 	/* A node that was left out may be recovered in turn. It must then lead, to make its own roster. */
-	comparison_work(r->comparison, r->is_revoked && !trust_lists_former_voter(r->trust));
+	comparison_work(r->comparison, r->members.revoked && !trust_lists_former_voter(r->trust));
 	replica_stop_serving(r);
-	repair_work(r->repair);
+	repair_work(&r->repair);
 	core_tick(r->core);
 	work_periodically(r);
-	sessions_expire_files(r->sessions);
+	sessions_expire_files(&r->sessions);
 	space_work(r->space);
-	lingering_work(r->lingering);
-	settings_propose(r->settings);
+	lingering_work(&r->lingering);
+	settings_propose(&r->settings);
 	trimming_work(r->trimming);
 	leases_expire(r->leases);
 	add_reservations(r);
 	changes_propose(r->changes);
 	slow_disk_work(r->slow_disk, !replica_refuses_reads(r));
 	reads_start_round(r->reads);
-	if (r->registrar == NULL || registrar_is_idle(r->registrar)) {
-		members_promote(r->members);
+	if (r->trust == NULL || registrar_is_idle(&r->registrar)) {
+		members_promote(&r->members);
 		addresses_record(r->addresses);
 	}
 	addresses_share(r->addresses);
-	snapshots_work(r->snapshots);
+	snapshots_work(&r->snapshots);
 	if (core_out(r->core)->want_flush)
 		(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_FLUSH});
 }
@@ -176,7 +176,7 @@ static void answer_client(struct replica *r, const struct raft_entry *e,
 	if (res->data_len > ETCD_RESULT_BYTES_MAX) /* see kept_results.h */
 		reply.result.data_len = 0;
 	if (res->err == RFS_EWAITING)
-		lock_waits_add(r->lock_waits, c, reply.id, cmd, res);
+		lock_waits_add(&r->lock_waits, c, reply.id, cmd, res);
 	else
 		client_reply_with(c, &reply);
 }
@@ -197,17 +197,17 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 		return rfs_err_prefix(err, "log entry %llu", ull(e->pos.index));
 	if (sh->applied != NULL)
 		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? cmd : NULL, &res);
-	compaction_note_applied(r->compaction, e->len);
+	compaction_note_applied(&r->compaction, e->len);
 	lineage_note_applied(r->lineage, before, e);
 	if (e->kind == RAFT_ENTRY_VERSION)
 		replica_report_version(r);
 	if (e->kind == RAFT_ENTRY_COMMAND) {
 		core_follow_steady_clock(r->core);
 		space_note_applied(r->space, cmd->op);
-		lingering_note_applied(r->lingering, cmd->op);
+		lingering_note_applied(&r->lingering, cmd->op);
 		trimming_note_applied(r->trimming, cmd->op);
-		sessions_applied(r->sessions, cmd, &res);
-		keepers_note_applied(r->keepers, cmd->op);
+		sessions_applied(&r->sessions, cmd, &res);
+		keepers_note_applied(&r->keepers, cmd->op);
 		kept_results_add(&r->kept_results, cmd->op, &res, core_now_ms(r->core));
 	}
 	answer_client(r, e, cmd, &res);
@@ -253,7 +253,7 @@ bool replica_apply(struct replica *r)
 	next = core_applied(r->core) + 1;
 	if (next > upto)
 		return false;
-	if (tentative_judge_next(r->tentative, &fate, &err) != 0 ||
+	if (tentative_judge_next(&r->tentative, &fate, &err) != 0 ||
 	    (fate != DECISION_OPEN && apply_entries(r, next, upto, fate, &err) != 0)) {
 		/* Otherwise the log is damaged, or has an entry that this program does not know. */
 		if (store_has_met_damage(core_store(r->core)))
@@ -269,14 +269,14 @@ bool replica_apply(struct replica *r)
 
 static void receive_snapshot(struct replica *r)
 {
-	if (receiver_waits_for_state(r->receiver)) {
+	if (receiver_waits_for_state(&r->receiver)) {
 		/* Stop reading the state machine that will be replaced. */
-		snapshots_end_all(r->snapshots);
-		long_reads_close_readers(r->long_reads);
-		backups_end_all(r->backups, RFS_EBUSYLIMIT,
+		snapshots_end_all(&r->snapshots);
+		long_reads_close_readers(&r->long_reads);
+		backups_end_all(&r->backups, RFS_EBUSYLIMIT,
 		                "this node is replacing its data by a snapshot");
 	}
-	receiver_work(r->receiver);
+	receiver_work(&r->receiver);
 }
 
 static void send_status_to_all(struct replica *r)
@@ -288,7 +288,7 @@ static void send_status_to_all(struct replica *r)
 	r->send_status = false;
 	st = (struct wire_status){0};
 	replica_get_status(r, &st);
-	clients_send_all(r->clients, &(struct wire_message){.type = FRAME_STATUS, .status = &st});
+	clients_send_all(&r->clients, &(struct wire_message){.type = FRAME_STATUS, .status = &st});
 }
 
 /* Returns true if the next turn must begin at once. */
@@ -297,14 +297,14 @@ static bool manage_certs(struct replica *r)
 	if (r->trust == NULL)
 		return false;
 	trust_work(r->trust);
-	return registrar_work(r->registrar);
+	return registrar_work(&r->registrar);
 }
 
 static bool must_check_yield(const struct replica *r)
 {
 	const struct store *store = core_store(r->core);
 
-	return replica_is_damaged(r) || receiver_is_busy(r->receiver) ||
+	return replica_is_damaged(r) || receiver_is_busy(&r->receiver) ||
 	       store_scrub_wanted(store) > store_scrubbed(store);
 }
 
@@ -313,15 +313,16 @@ static uint64_t use_store(struct replica *r)
 {
 	uint64_t wake;
 
-	long_reads_work(r->long_reads);
-	backups_work(r->backups);
-	scrubbing_work(r->scrubbing);
-	compaction_work(r->compaction);
+	long_reads_work(&r->long_reads);
+	backups_work(&r->backups);
+	scrubbing_work(&r->scrubbing);
+	compaction_work(&r->compaction);
 	send_status_to_all(r);
 	if (replica_is_diverged(r)) /* a client that gets no events asks another node */
-		return scrubbing_wake_ms(r->scrubbing);
-	wake = events_send(r->events, reads_was_current(r->reads)) ? 0 : events_wake_ms(r->events);
-	return min_u64(wake, scrubbing_wake_ms(r->scrubbing));
+		return scrubbing_wake_ms(&r->scrubbing);
+	wake = events_send(&r->events, reads_was_current(r->reads)) ? 0
+	                                                            : events_wake_ms(&r->events);
+	return min_u64(wake, scrubbing_wake_ms(&r->scrubbing));
 }
 
 void replica_end_turn(struct replica *r)
@@ -335,25 +336,25 @@ void replica_end_turn(struct replica *r)
 	if (!replica_refuses_reads(r))
 		reads_answer_ready(r->reads);
 	replica_stop_serving(r);
-	checking_work(r->checking, must_check_yield(r));
+	checking_work(&r->checking, must_check_yield(r));
 	receive_snapshot(r);
 	if (core_is_inactive(r->core)) /* installing the snapshot has failed */
 		return;
-	wake = replica_is_damaged(r) ? repair_wake_ms(r->repair) : use_store(r);
+	wake = replica_is_damaged(r) ? repair_wake_ms(&r->repair) : use_store(r);
 	if (manage_certs(r))
 		wake = 0;
-	wake = min_u64(wake, snapshots_wake_ms(r->snapshots));
+	wake = min_u64(wake, snapshots_wake_ms(&r->snapshots));
 	wake = min_u64(wake, changes_wake_ms(r->changes));
-	wake = min_u64(wake, tentative_wake_ms(r->tentative));
+	wake = min_u64(wake, tentative_wake_ms(&r->tentative));
 	wake = min_u64(wake, space_wake_ms(r->space));
-	wake = min_u64(wake, lingering_wake_ms(r->lingering));
-	wake = min_u64(wake, settings_wake_ms(r->settings));
+	wake = min_u64(wake, lingering_wake_ms(&r->lingering));
+	wake = min_u64(wake, settings_wake_ms(&r->settings));
 	wake = min_u64(wake, trimming_wake_ms(r->trimming));
-	wake = min_u64(wake, checking_wake_ms(r->checking));
+	wake = min_u64(wake, checking_wake_ms(&r->checking));
 	wake = min_u64(wake, comparison_wake_ms(r->comparison));
 	wake = min_u64(wake, reads_save_commit(r->reads, false));
 	wake = min_u64(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
-	wake = min_u64(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);
+	wake = min_u64(wake, keepers_have_work(&r->keepers) ? 0 : r->period_ms);
 	r->wake_ms = min_u64(wake, core_end_turn(r->core));
 }
 

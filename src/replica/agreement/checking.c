@@ -14,26 +14,9 @@
 #define PAUSE_MS_MAX 500u
 #define RETRY_MS     100u /* until the next attempt to begin a check */
 
-struct checking {
-	struct replica_job job; /* one step */
-	struct core *core;
-
-	struct store_check *check; /* NULL: none is in progress */
-	bool is_in_step;
-	uint64_t due_ms; /* of the next step */
-	uint64_t began_ms, step_began_ns;
-	raft_index applied; /* at the end of the last step */
-	uint64_t good_s;    /* the date of the last good check */
-	int rc;             /* of the last step */
-	struct rfs_err err;
-};
-
-struct checking *checking_new(struct core *core)
+static bool is_enabled(const struct checking *ck)
 {
-	const struct checking ck = {
-	        .core = core, .due_ms = core_opts(core)->check_interval_ms != 0 ? 0 : UINT64_MAX};
-
-	return mem_dup(&ck, sizeof(ck));
+	return core_opts(ck->core)->check_interval_ms != 0;
 }
 
 static bool open_check(struct checking *ck)
@@ -46,7 +29,7 @@ static bool open_check(struct checking *ck)
 	return true;
 }
 
-static void close_check(struct checking *ck)
+void checking_close(struct checking *ck)
 {
 	if (ck->check == NULL)
 		return;
@@ -55,15 +38,9 @@ static void close_check(struct checking *ck)
 	ck->check = NULL;
 }
 
-void checking_free(struct checking *ck)
-{
-	close_check(ck);
-	free(ck);
-}
-
 static void finish_check(struct checking *ck)
 {
-	close_check(ck);
+	checking_close(ck);
 	ck->due_ms = core_now_ms(ck->core) + core_opts(ck->core)->check_interval_ms;
 	if (ck->rc == 0) {
 		ck->good_s = (uint64_t)core_date_s(ck->core);
@@ -78,7 +55,7 @@ void checking_begin(struct checking *ck)
 	struct store *store = core_store(ck->core);
 	struct rfs_err err;
 
-	if (ck->due_ms == UINT64_MAX || !open_check(ck))
+	if (!is_enabled(ck) || !open_check(ck))
 		return;
 	ck->rc = store_check_continue(
 	        ck->check, store_has_damage_mark(store) ? UINT64_MAX : FIRST_STEP_BYTES, &ck->err);
@@ -90,8 +67,7 @@ void checking_begin(struct checking *ck)
 
 void checking_repeat_soon(struct checking *ck)
 {
-	if (ck->due_ms != UINT64_MAX)
-		ck->due_ms = 0;
+	ck->due_ms = 0;
 }
 
 /* ---- steps ---- */
@@ -126,8 +102,8 @@ void checking_work(struct checking *ck, bool must_yield)
 	if (ck->is_in_step)
 		return;
 	if (must_yield)
-		close_check(ck);
-	if (now < ck->due_ms)
+		checking_close(ck);
+	if (now < checking_wake_ms(ck))
 		return;
 	if (must_yield || (ck->check == NULL && !open_check(ck))) {
 		ck->due_ms = now + RETRY_MS;
@@ -141,10 +117,5 @@ void checking_work(struct checking *ck, bool must_yield)
 
 uint64_t checking_wake_ms(const struct checking *ck)
 {
-	return ck->is_in_step ? UINT64_MAX : ck->due_ms;
-}
-
-void checking_get_status(const struct checking *ck, struct wire_status *st)
-{
-	st->checked_s = ck->good_s;
+	return ck->is_in_step || !is_enabled(ck) ? UINT64_MAX : ck->due_ms;
 }

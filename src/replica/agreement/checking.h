@@ -7,10 +7,21 @@
 
 #include "../core/core.h"
 
-struct checking;
+struct checking {
+	struct replica_job job; /* one step */
+	struct core *core;
 
-struct checking *checking_new(struct core *core);
-void checking_free(struct checking *ck); /* after the end of its job */
+	struct store_check *check; /* NULL: none is in progress */
+	bool is_in_step;
+	uint64_t due_ms; /* of the next step */
+	uint64_t began_ms, step_began_ns;
+	raft_index applied; /* at the end of the last step */
+	uint64_t good_s;    /* the date of the last good check */
+	int rc;             /* of the last step */
+	struct rfs_err err;
+};
+
+void checking_close(struct checking *ck); /* abandon the check; its job must have ended */
 
 /* Begin the first check of a store that was just opened. Blocks. */
 void checking_begin(struct checking *ck);
@@ -19,8 +30,5 @@ void checking_begin(struct checking *ck);
 void checking_work(struct checking *ck, bool must_yield);
 uint64_t checking_wake_ms(const struct checking *ck);
 void checking_repeat_soon(struct checking *ck);
-
-/* Set st->checked_s. */
-void checking_get_status(const struct checking *ck, struct wire_status *st);
 
 #endif

@@ -49,7 +49,7 @@ struct comparison *comparison_new(struct core *core, struct lineage_file *file,
 
 	cm->core = core;
 	cm->file = file;
-	cm->records = lineage_file_records(file);
+	cm->records = &file->records;
 	cm->lineage = lineage;
 	cm->checking = checking;
 	cm->rollback = (struct rollback){.core = core, .records = cm->records};

@@ -13,21 +13,6 @@
 
 #define DENIED_LOG_MS 1000u /* between two log lines */
 
-struct clients {
-	struct core *core;
-	struct replica_client *first;
-	unsigned connected;
-	uint64_t denied_logged_ms;
-};
-
-struct clients *clients_new(struct core *core)
-{
-	struct clients *cs = mem_zalloc(sizeof(*cs));
-
-	cs->core = core;
-	return cs;
-}
-
 void clients_disconnect(struct clients *cs)
 {
 	struct replica_client *c;
@@ -36,7 +21,7 @@ void clients_disconnect(struct clients *cs)
 		c->link = NULL;
 }
 
-void clients_free(struct clients *cs)
+void clients_clear(struct clients *cs)
 {
 	struct replica_client *c, *next;
 
@@ -44,7 +29,6 @@ void clients_free(struct clients *cs)
 		DL_DELETE(cs->first, c);
 		free(c);
 	}
-	free(cs);
 }
 
 struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
@@ -280,9 +264,4 @@ void clients_send_all(struct clients *cs, const struct wire_message *m)
 
 	DL_FOREACH (cs->first, c)
 		client_send(c, m);
-}
-
-unsigned clients_count(const struct clients *cs)
-{
-	return cs->connected;
 }

@@ -9,7 +9,12 @@
 #include "../core/core.h"
 #include "../agreement/seen_check.h"
 
-struct clients;
+struct clients {
+	struct core *core;
+	struct replica_client *first;
+	unsigned connected;
+	uint64_t denied_logged_ms;
+};
 
 struct replica_client {
 	struct clients *all;
@@ -32,10 +37,9 @@ struct replica_client {
 	struct seen_check seen;
 };
 
-struct clients *clients_new(struct core *core);
 void clients_disconnect(struct clients *cs); /* send no answers any more */
 /* Free all clients, even those that are still referenced. */
-void clients_free(struct clients *cs);
+void clients_clear(struct clients *cs);
 
 struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
                                   enum fs_right right, uint64_t id, const char *name);
@@ -77,6 +81,5 @@ void client_send_result(struct replica_client *c, uint64_t request, const struct
                         bool hint);
 
 void clients_send_all(struct clients *cs, const struct wire_message *m);
-unsigned clients_count(const struct clients *cs); /* connected ones */
 
 #endif

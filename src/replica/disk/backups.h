@@ -5,10 +5,11 @@
 #include "chunks.h"
 #include "../clients/client.h"
 
-struct backups;
-
-/* Free the returned struct with free(), after backups_end_all(). */
-struct backups *backups_new(struct core *core, const struct changes *changes);
+struct backups {
+	struct core *core;
+	const struct changes *changes;
+	struct backup *first;
+};
 
 /* Handle the message with which a client begins, continues or stops a backup. `busy`: this node is
  * receiving a snapshot, and therefore cannot begin a backup. */

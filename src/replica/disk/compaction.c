@@ -9,33 +9,9 @@
 /* The log is also cut between flushes, because a node needs memory for each of its entries. */
 #define CUTS_PER_FLUSH 4u
 
-struct compaction {
-	struct replica_job job;
-	struct core *core;
-	struct space *space;
-	const struct snapshots *snapshots;
-
-	struct store_flush *flush; /* NULL: none is running */
-	uint64_t bytes, entries;   /* applied since the last flush began */
-	uint64_t not_before_ms;
-	raft_index cut_at; /* the applied index when the log was last cut */
-	raft_index wanted; /* a flush is due while this entry is applied and not flushed */
-};
-
 static void flush_work(struct replica_job *job)
 {
 	store_flush_work(((struct compaction *)job)->flush);
-}
-
-struct compaction *compaction_new(struct core *core, struct space *space,
-                                  const struct snapshots *snapshots)
-{
-	struct compaction *cp = mem_zalloc(sizeof(*cp));
-
-	cp->core = core;
-	cp->space = space;
-	cp->snapshots = snapshots;
-	return cp;
 }
 
 /* ---- log compaction ---- */

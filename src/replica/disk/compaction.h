@@ -8,11 +8,18 @@
 #include "snapshots.h"
 #include "space.h"
 
-struct compaction;
+struct compaction {
+	struct replica_job job;
+	struct core *core;
+	struct space *space;
+	const struct snapshots *snapshots;
 
-/* Free the returned struct with free(), after the end of its job. */
-struct compaction *compaction_new(struct core *core, struct space *space,
-                                  const struct snapshots *snapshots);
+	struct store_flush *flush; /* NULL: none is running */
+	uint64_t bytes, entries;   /* applied since the last flush began */
+	uint64_t not_before_ms;
+	raft_index cut_at; /* the applied index when the log was last cut */
+	raft_index wanted; /* a flush is due while this entry is applied and not flushed */
+};
 
 /* Count an applied entry with `bytes` of payload. The counts decide when the next flush starts. */
 void compaction_note_applied(struct compaction *cp, size_t bytes);

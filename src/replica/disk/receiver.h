@@ -13,13 +13,16 @@
 
 #include "../core/core.h"
 
-struct receiver;
+struct receiver {
+	struct core *core;
+	const struct store_opts *store_opts;
+	/* Called after a snapshot was installed. `conf`: its configuration, or NULL. */
+	void (*installed)(void *ctx, const struct raft_conf *conf);
+	void *ctx;
+	struct incoming *in; /* NULL: none */
+};
 
-/* Calls installed() after installing a snapshot. `conf`: its configuration, or NULL. */
-struct receiver *receiver_new(struct core *core, const struct store_opts *store_opts,
-                              void (*installed)(void *ctx, const struct raft_conf *conf),
-                              void *ctx);
-void receiver_free(struct receiver *rv);
+void receiver_clear(struct receiver *rv);
 
 /* Handle an offer of a snapshot, or one of its chunks. */
 void receiver_handle(struct receiver *rv, const struct wire_snapshot *s);

@@ -11,35 +11,6 @@
 #define GIVE_UP_MS 30000u /* without a healthy leader */
 #define REMIND_MS  30000u /* between two warnings that the leader sends no Raft snapshot */
 
-struct repair {
-	struct core *core;
-	struct changes *changes;
-	struct snapshots *snapshots;
-	const struct receiver *receiver;
-	const struct incarnations *incarnations;
-
-	bool is_running;
-	uint64_t reported_ms;
-	uint64_t led_ms;      /* when a healthy node was last known to lead */
-	uint64_t received_ms; /* when a Raft snapshot was last arriving */
-	uint64_t repairs;
-	char damage[WIRE_TEXT_MAX];
-	struct node_report damaged[RAFT_MEMBERS_MAX]; /* other nodes */
-};
-
-struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
-                          const struct receiver *receiver, const struct incarnations *incarnations)
-{
-	struct repair *rp = mem_zalloc(sizeof(*rp));
-
-	rp->core = core;
-	rp->changes = changes;
-	rp->snapshots = snapshots;
-	rp->receiver = receiver;
-	rp->incarnations = incarnations;
-	return rp;
-}
-
 /* ---- other nodes ---- */
 
 bool repair_is_needed_by(struct repair *rp, raft_id id)

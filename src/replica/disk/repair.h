@@ -16,11 +16,21 @@
 #include "receiver.h"
 #include "snapshots.h"
 
-struct repair;
+struct repair {
+	struct core *core;
+	struct changes *changes;
+	struct snapshots *snapshots;
+	const struct receiver *receiver;
+	const struct incarnations *incarnations;
 
-/* Free the returned struct with free(). */
-struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
-                          const struct receiver *receiver, const struct incarnations *incarnations);
+	bool is_running;
+	uint64_t reported_ms;
+	uint64_t led_ms;      /* when a healthy node was last known to lead */
+	uint64_t received_ms; /* when a Raft snapshot was last arriving */
+	uint64_t repairs;
+	char damage[WIRE_TEXT_MAX];
+	struct node_report damaged[RAFT_MEMBERS_MAX]; /* other nodes */
+};
 
 /* Returns RFS_ECORRUPT, with the way out, if the store is damaged and no other node can lead. */
 int repair_check_possible(const struct repair *rp, struct rfs_err *err);

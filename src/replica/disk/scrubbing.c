@@ -13,39 +13,6 @@
 #define RETRY_MS     5000u /* shortest pause after a failure */
 #define RETRY_PAUSES 10u   /* after a job that has failed in 1 s, pause this many seconds */
 
-enum scrub_step {
-	SCRUB_IDLE,
-	SCRUB_CUTTING,   /* flush, and delete the log */
-	SCRUB_WAITING,   /* for old readers of the database, or for the end of a pause */
-	SCRUB_REWRITING, /* the job runs */
-};
-
-struct scrubbing {
-	struct replica_job job;
-	struct core *core;
-	struct compaction *compaction;
-	struct snapshots *snapshots;
-	const struct receiver *receiver;
-
-	enum scrub_step step;
-	raft_index index; /* of the scrub that is in progress */
-	uint64_t began_ms, job_began_ms, not_before_ms;
-	int rc; /* of the job */
-	struct rfs_err err;
-};
-
-struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction,
-                                struct snapshots *snapshots, const struct receiver *receiver)
-{
-	struct scrubbing *sc = mem_zalloc(sizeof(*sc));
-
-	sc->core = core;
-	sc->compaction = compaction;
-	sc->snapshots = snapshots;
-	sc->receiver = receiver;
-	return sc;
-}
-
 void scrubbing_reset(struct scrubbing *sc)
 {
 	sc->step = SCRUB_IDLE;

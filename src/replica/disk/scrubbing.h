@@ -9,11 +9,27 @@
 #include "compaction.h"
 #include "receiver.h"
 
-struct scrubbing;
+enum scrub_step {
+	SCRUB_IDLE,
+	SCRUB_CUTTING,   /* flush, and delete the log */
+	SCRUB_WAITING,   /* for old readers of the database, or for the end of a pause */
+	SCRUB_REWRITING, /* the job runs */
+};
 
-/* Free the returned struct with free(), after the end of its job. */
-struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction,
-                                struct snapshots *snapshots, const struct receiver *receiver);
+struct scrubbing {
+	struct replica_job job;
+	struct core *core;
+	struct compaction *compaction;
+	struct snapshots *snapshots;
+	const struct receiver *receiver;
+
+	enum scrub_step step;
+	raft_index index; /* of the scrub that is in progress */
+	uint64_t began_ms, job_began_ms, not_before_ms;
+	int rc; /* of the job */
+	struct rfs_err err;
+};
+
 void scrubbing_reset(struct scrubbing *sc); /* a Raft snapshot has replaced the state machine */
 
 /* At the end of each turn, before compaction_work(). */

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
-#include "linger_table.h"
 
 #define WORK_MS      200u
 #define FREE_LOST_MS 2000u /* if a FREE entry is not applied by then, propose another */
@@ -12,29 +11,6 @@
  * unread reports. */
 #define LATE_MS  2000u
 #define HURRY_MS 1000u /* files are freed early for this time after a PAST_DRAIN */
-
-struct lingering {
-	struct core *core;
-	struct changes *changes;
-	struct space *space;
-	bool has_begun;
-	struct linger_table table;
-	raft_index added;               /* the table has the files of all entries up to this one */
-	uint64_t worked_ms;             /* last call of lingering_work() */
-	uint64_t due_ms;                /* when to search for files to free */
-	struct buf out;                 /* an answer, or the files of a FREE entry */
-	const struct access_view *view; /* of the mount whose report is being handled */
-};
-
-struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space)
-{
-	struct lingering *l = mem_zalloc(sizeof(*l));
-
-	l->core = core;
-	l->changes = changes;
-	l->space = space;
-	return l;
-}
 
 void lingering_clear(struct lingering *l)
 {

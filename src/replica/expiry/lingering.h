@@ -8,11 +8,21 @@
 
 #include "../requests/changes.h"
 #include "../disk/space.h"
+#include "linger_table.h"
 
-struct lingering;
+struct lingering {
+	struct core *core;
+	struct changes *changes;
+	struct space *space;
+	bool has_begun;
+	struct linger_table table;
+	raft_index added;               /* the table has the files of all entries up to this one */
+	uint64_t worked_ms;             /* last call of lingering_work() */
+	uint64_t due_ms;                /* when to search for files to free */
+	struct buf out;                 /* an answer, or the files of a FREE entry */
+	const struct access_view *view; /* of the mount whose report is being handled */
+};
 
-/* Free the returned struct with free(), after lingering_clear(). */
-struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space);
 /* This node no longer leads: forget all files and mounts. */
 void lingering_clear(struct lingering *l);
 

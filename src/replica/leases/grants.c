@@ -14,38 +14,12 @@
 /* Lookups in a larger directory are no sign of a walk, unless a program has listed it. */
 #define UNLISTED_NAMES_MAX 4096u
 
-struct grants {
-	struct core *core;
-	struct leases *leases;
-	struct readers *readers;
-	struct gate *gate;
-	/* Of the current reply: */
-	const struct replica_client *client;
-	struct buf inodes, entries;
-	uint64_t bytes_left; /* for contents in `entries` */
-	struct buf result,
-	        listing; /* copies, because the store's next read overwrites its result */
-};
-
-struct grants *grants_new(struct core *core, struct leases *leases, struct readers *readers,
-                          struct gate *gate)
-{
-	struct grants *gr = mem_zalloc(sizeof(*gr));
-
-	gr->core = core;
-	gr->leases = leases;
-	gr->readers = readers;
-	gr->gate = gate;
-	return gr;
-}
-
-void grants_free(struct grants *gr)
+void grants_clear(struct grants *gr)
 {
 	buf_free(&gr->inodes);
 	buf_free(&gr->entries);
 	buf_free(&gr->result);
 	buf_free(&gr->listing);
-	free(gr);
 }
 
 /* ---- objects ---- */

@@ -19,23 +19,6 @@ struct planned_change {
 	struct planned_change *prev, *next;
 };
 
-struct keepers {
-	struct core *core;
-	struct doubt *doubts;
-	bool has_begun;
-	bool must_search; /* for reservations of sessions that are not in doubt */
-	struct planned_change *planned;
-	uint64_t progress;
-};
-
-struct keepers *keepers_new(struct core *core)
-{
-	struct keepers *ks = mem_zalloc(sizeof(*ks));
-
-	ks->core = core;
-	return ks;
-}
-
 /* ---- doubts ---- */
 
 static struct doubt *find_doubt(const struct keepers *ks, uint64_t session)

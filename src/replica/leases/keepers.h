@@ -10,10 +10,15 @@
 
 #include "../core/core.h"
 
-struct keepers;
+struct keepers {
+	struct core *core;
+	struct doubt *doubts;
+	bool has_begun;
+	bool must_search; /* for reservations of sessions that are not in doubt */
+	struct planned_change *planned;
+	uint64_t progress;
+};
 
-/* Free the returned struct with free(), after keepers_clear(). */
-struct keepers *keepers_new(struct core *core);
 /* This leader has called keepers_doubt() for all sessions that have not reported in its term. */
 void keepers_begin(struct keepers *ks);
 void keepers_clear(struct keepers *ks); /* this node no longer leads */

@@ -11,10 +11,13 @@
 #define READER_SESSIONS_MAX   1024u /* of one certificate, which many hosts may share */
 #define READER_SESSION_MS_MAX 60000u
 
-struct readers;
+struct readers {
+	struct core *core;
+	struct leases *leases;
+	struct account *accounts;
+	struct log_limit pause_log, session_log;
+};
 
-/* Free the returned struct with free(), after readers_clear(). */
-struct readers *readers_new(struct core *core, struct leases *leases);
 void readers_clear(struct readers *rs); /* after leases_clear() */
 
 bool is_reader(const struct replica_client *c);

@@ -14,30 +14,6 @@
 #define GRACE_MS     5u
 #define PAUSE_LEASES 2u
 
-struct tentative {
-	struct core *core;
-	struct leases *leases;
-
-	uint64_t rounds, shortest_ns[2];
-	uint64_t paused_until_ms;
-	struct buf decisions; /* the payloads that are not proposed yet */
-
-	raft_index recovered;
-	/* From `ended_ms` on, no mount can use a cache lease of a term before `term`. */
-	raft_term term;
-	uint64_t ended_ms;
-};
-
-struct tentative *tentative_new(struct core *core, struct leases *leases)
-{
-	struct tentative *t = mem_zalloc(sizeof(*t));
-
-	t->core = core;
-	t->leases = leases;
-	t->shortest_ns[0] = t->shortest_ns[1] = UINT64_MAX;
-	return t;
-}
-
 /* ---- the leader ---- */
 
 void tentative_note_round(struct tentative *t, uint64_t took_ns)
@@ -50,7 +26,8 @@ void tentative_note_round(struct tentative *t, uint64_t took_ns)
 
 uint64_t tentative_offer_ms(const struct tentative *t)
 {
-	const uint64_t round_ns = min_u64(t->shortest_ns[0], t->shortest_ns[1]);
+	const uint64_t round_ns = t->rounds > ROUNDS ? min_u64(t->shortest_ns[0], t->shortest_ns[1])
+	                                             : t->shortest_ns[0];
 	const uint64_t now = core_now_ms(t->core);
 
 	if (t->rounds < ROUNDS_MIN || round_ns < core_opts(t->core)->far_us * 1000ull ||
@@ -91,11 +68,6 @@ void tentative_clear(struct tentative *t)
 }
 
 /* ---- applying ---- */
-
-void tentative_set_recovered(struct tentative *t, raft_index index)
-{
-	t->recovered = index;
-}
 
 /* Whether the cache leases of `term` have ended. This node must have an entry of a later term, so another
  * leader was elected after the mounts had asked for these leases. */

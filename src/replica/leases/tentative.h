@@ -9,10 +9,19 @@
 #include "../../wal/decision.h"
 #include "leases.h"
 
-struct tentative;
+struct tentative {
+	struct core *core;
+	struct leases *leases;
 
-/* Free the returned struct with free(), after tentative_clear(). */
-struct tentative *tentative_new(struct core *core, struct leases *leases);
+	uint64_t rounds, shortest_ns[2];
+	uint64_t paused_until_ms;
+	struct buf decisions; /* the payloads that are not proposed yet */
+
+	raft_index recovered; /* this node had applied the entries up to here before it restarted */
+	/* From `ended_ms` on, no mount can use a cache lease of a term before `term`. */
+	raft_term term;
+	uint64_t ended_ms;
+};
 
 /* ---- for the leader ---- */
 
@@ -28,8 +37,6 @@ void tentative_clear(struct tentative *t); /* this node no longer leads */
 
 /* ---- for applying ---- */
 
-/* This node had applied the entries up to `index` before it restarted. */
-void tentative_set_recovered(struct tentative *t, raft_index index);
 /* Get the fate of the next entry to apply, which must be committed. DECISION_OPEN: it must not be
  * applied yet. Other entries than tentative ones are valid. Errors: as wal_read(). */
 int tentative_judge_next(struct tentative *t, enum decision *fate, struct rfs_err *err);

@@ -11,10 +11,14 @@
 #include "../clients/client.h"
 #include "incarnations.h"
 
-struct members;
-
-/* Free the returned struct with free(), after members_fail_all(). */
-struct members *members_new(struct core *core, struct incarnations *incarnations);
+struct members {
+	struct core *core;
+	struct incarnations *incarnations;
+	bool removed;    /* according to the log, or to another node */
+	bool revoked;    /* see replica_set_revoked() */
+	bool was_member; /* this node has been a member at some time since it started */
+	struct waiting *waiting;
+};
 
 /* Change the configuration to `conf`. Errors: those of RAFT_EV_CHANGE. */
 int members_change(struct members *ms, const struct raft_conf *conf);
@@ -37,9 +41,7 @@ void members_conf_changed(struct members *ms);
  * false if it is joint, because the membership change is then not complete. */
 bool members_conf_committed(struct members *ms, raft_index index);
 
-/* Another node has reported that this node is no member any more: reject local reads now. */
-void members_set_removed(struct members *ms);
-void members_set_revoked(struct members *ms, bool revoked); /* see replica_set_revoked() */
+/* Whether this node is no member any more. It then rejects local reads. */
 bool members_is_removed(const struct members *ms);
 
 #endif

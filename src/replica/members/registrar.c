@@ -11,45 +11,15 @@
 #define NO_KEY_MS        3000u /* how long a leader waits for the authority's key */
 #define AUTHORITY_LEFT_S (365 * 86400) /* replace an authority that expires within this time */
 
-/* The state of this leader at the time `at_ms`. */
-struct moment {
-	raft_term term;
-	uint64_t roster_hash;
-	raft_index conf_index, last_index;
-	uint64_t at_ms;
-};
-
-struct registrar {
-	struct core *core;
-	struct changes *changes;
-	struct members *members;
-	struct trust *trust;
-	struct moment proposed;   /* when this leader last proposed a roster */
-	struct moment checked;    /* when it last found that the roster agrees with the members */
-	uint64_t no_key_since_ms; /* 0: this node has the authority's key, or does not lead */
-};
-
-struct registrar *registrar_new(struct core *core, struct changes *changes, struct members *members,
-                                struct trust *trust)
-{
-	struct registrar *rg = mem_zalloc(sizeof(*rg));
-
-	rg->core = core;
-	rg->changes = changes;
-	rg->members = members;
-	rg->trust = trust;
-	return rg;
-}
-
-static struct moment get_moment(const struct registrar *rg)
+static struct registrar_moment get_moment(const struct registrar *rg)
 {
 	const struct raft_status st = core_status(rg->core);
 
-	return (struct moment){.term = st.term,
-	                       .roster_hash = trust_applied_hash(rg->trust),
-	                       .conf_index = st.conf_index,
-	                       .last_index = st.last.index,
-	                       .at_ms = core_now_ms(rg->core)};
+	return (struct registrar_moment){.term = st.term,
+	                                 .roster_hash = trust_applied_hash(rg->trust),
+	                                 .conf_index = st.conf_index,
+	                                 .last_index = st.last.index,
+	                                 .at_ms = core_now_ms(rg->core)};
 }
 
 /* ---- proposing ---- */
@@ -62,7 +32,7 @@ static bool is_proposal_recent(const struct registrar *rg)
 /* Whether the last proposal may still be applied. */
 static bool is_proposal_pending(const struct registrar *rg)
 {
-	const struct moment now = get_moment(rg);
+	const struct registrar_moment now = get_moment(rg);
 
 	return rg->proposed.term == now.term && rg->proposed.roster_hash == now.roster_hash &&
 	       (is_proposal_recent(rg) || core_applied(rg->core) < rg->proposed.last_index);
@@ -81,7 +51,7 @@ static bool can_propose(const struct registrar *rg)
 /* Whether this leader has found that the applied roster agrees with the present members. */
 static bool is_checked(const struct registrar *rg)
 {
-	const struct moment now = get_moment(rg);
+	const struct registrar_moment now = get_moment(rg);
 
 	return rg->checked.term == now.term && rg->checked.roster_hash == now.roster_hash &&
 	       rg->checked.conf_index == now.conf_index;

@@ -13,26 +13,6 @@
 /* How long the leader of a new cluster waits for members while a client's request is delayed. */
 #define SHORT_WAIT_MS 1000u
 
-struct settings {
-	struct core *core;
-	struct changes *changes;
-	const struct incarnations *incarnations;
-	uint64_t not_before_ms, history_not_before_ms;
-	/* While the cluster is new: */
-	bool has_delayed_request, has_seen_older_member;
-};
-
-struct settings *settings_new(struct core *core, struct changes *changes,
-                              const struct incarnations *incarnations)
-{
-	struct settings *st = mem_zalloc(sizeof(*st));
-
-	st->core = core;
-	st->changes = changes;
-	st->incarnations = incarnations;
-	return st;
-}
-
 static bool is_new_cluster(const struct settings *st)
 {
 	return core_opts(st->core)->starts_history && store_is_unused(core_store(st->core));

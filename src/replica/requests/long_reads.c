@@ -25,17 +25,6 @@ struct long_read {
 	struct long_read *prev, *next;
 };
 
-struct long_reads {
-	struct replica_job job;
-	struct core *core;
-	struct long_read *waiting, *running;
-	struct long_read *answered; /* their readers are open for deferred values */
-
-	/* While the background job runs, no other thread uses `running` and the fields below. */
-	struct fs_result result;
-	struct rfs_err err;
-};
-
 /* ---- deferred values ---- */
 
 static void close_reader(struct long_reads *lr, struct long_read *r)
@@ -130,14 +119,6 @@ static void read_done(struct replica_job *job)
 	close_unused_readers(lr);
 	if (lr->err.code != 0)
 		core_fail_store(lr->core, &lr->err);
-}
-
-struct long_reads *long_reads_new(struct core *core)
-{
-	struct long_reads *lr = mem_zalloc(sizeof(*lr));
-
-	lr->core = core;
-	return lr;
 }
 
 bool long_reads_take(struct long_reads *lr, struct replica_client *c, uint64_t request,

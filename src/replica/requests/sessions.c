@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
-#include "session_table.h"
 
 /* If sessions_expire() was not called for longer than this, the process was suspended and may have
  * unread messages of clients. Then all timeouts begin again. */
@@ -14,30 +13,9 @@
 #define EXPIRING_MAX 256u
 #define EXPIRING_MS  2000u
 
-struct sessions {
-	struct core *core;
-	struct changes *changes;
-	struct session_table table;
-	bool complete;        /* the table contains all sessions */
-	uint64_t expired_ms;  /* last call of sessions_expire() */
-	size_t expiring;      /* removals of expired files that are not applied yet */
-	uint64_t expiring_ms; /* when they were proposed */
-	struct log_limit log;
-};
-
-struct sessions *sessions_new(struct core *core, struct changes *changes)
-{
-	struct sessions *ss = mem_zalloc(sizeof(*ss));
-
-	ss->core = core;
-	ss->changes = changes;
-	return ss;
-}
-
-void sessions_free(struct sessions *ss)
+void sessions_clear(struct sessions *ss)
 {
 	session_table_clear(&ss->table);
-	free(ss);
 }
 
 void sessions_begin(struct sessions *ss)

@@ -5,11 +5,20 @@
 #define RFS_REPLICA_SESSIONS_H
 
 #include "changes.h"
+#include "session_table.h"
 
-struct sessions;
+struct sessions {
+	struct core *core;
+	struct changes *changes;
+	struct session_table table;
+	bool complete;        /* the table contains all sessions */
+	uint64_t expired_ms;  /* last call of sessions_expire() */
+	size_t expiring;      /* removals of expired files that are not applied yet */
+	uint64_t expiring_ms; /* when they were proposed */
+	struct log_limit log;
+};
 
-struct sessions *sessions_new(struct core *core, struct changes *changes);
-void sessions_free(struct sessions *ss);
+void sessions_clear(struct sessions *ss);
 
 /* This node has become leader: the timeouts of all sessions begin again. */
 void sessions_begin(struct sessions *ss);
