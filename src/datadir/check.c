@@ -119,15 +119,11 @@ static int check_open_store(struct store *s, struct datadir_finding *f, struct r
 	return rc;
 }
 
-static enum datadir_state describe_source(enum store_source source)
-{
-	switch (source) {
-	case STORE_IN_PLACE: return DATADIR_STATE_IN_PLACE;
-	case STORE_RECEIVED: return DATADIR_STATE_RECEIVED;
-	case STORE_MISSING: break;
-	}
-	return DATADIR_STATE_MISSING;
-}
+static const enum datadir_state states[] = {
+        [STORE_IN_PLACE] = DATADIR_STATE_IN_PLACE,
+        [STORE_RECEIVED] = DATADIR_STATE_RECEIVED,
+        [STORE_MISSING] = DATADIR_STATE_MISSING,
+};
 
 /* *installed: the index of the last Raft snapshot that the node has installed. */
 static int check_store(const char *own, struct datadir_finding *f, raft_index *installed,
@@ -139,7 +135,7 @@ static int check_store(const char *own, struct datadir_finding *f, raft_index *i
 	enum store_source source = STORE_IN_PLACE;
 	int rc = store_locate(own, &source, from, err);
 
-	f->state = describe_source(source);
+	f->state = states[source];
 	if (rc != 0 || source == STORE_MISSING)
 		return rc;
 	rc = store_open(&s, from, &opts, err);

@@ -434,7 +434,7 @@ void replica_free(struct replica *r, struct store **store)
 	trimming_free(r->trimming);
 	free(r->slow_disk);
 	space_free(r->space);
-	sessions_clear(&r->sessions);
+	session_table_clear(&r->sessions.table);
 	free(r->reads);
 	kept_results_expire(&r->kept_results, UINT64_MAX);
 	changes_free(r->changes);

@@ -16,8 +16,6 @@ static const char record_magic[4] = {'R', 'F', 'S', 'R'};
 
 _Static_assert(WAL_CLUSTER_NAME_MAX + 1 == 64,
                "the file `identity` has 64 bytes for the cluster's name");
-_Static_assert(WAL_RECORD_BYTES_MIN == ((WAL_RECORD_HEAD_BYTES + 8) & ~7u),
-               "WAL_RECORD_BYTES_MIN must be the size of a record without payload");
 
 /* ---- heads ---- */
 

@@ -14,7 +14,6 @@
 #define WAL_HEAD_BYTES        128u
 #define WAL_STATE_BYTES       (2 * WAL_BLOCK_BYTES)
 #define WAL_RECORD_HEAD_BYTES 48u
-#define WAL_RECORD_BYTES_MIN  56u /* an entry without payload */
 #define WAL_SEGMENT_BYTES_MIN (2 * WAL_BLOCK_BYTES)
 #define WAL_SEGMENT_BYTES_MAX (1u << 30)
 #define WAL_END_MARK          0xEDu

@@ -409,11 +409,3 @@ void *wire_get(const struct frame *f, struct rfs_err *err)
 	free(m);
 	return NULL;
 }
-
-void wire_put_command_of(struct buf *b, const struct wire_request *r, uint64_t time_ns)
-{
-	const struct store_cmd c = {
-	        .session = r->session, .seq = r->seq, .lowest = r->lowest, .time_ns = time_ns};
-
-	wire_put_encoded_command(b, &c, r->op_bytes, r->op_len);
-}

@@ -625,8 +625,4 @@ void wire_put(struct buf *b, enum frame_type type, const void *message);
  * point into the frame. On error, returns NULL: RFS_EPROTO (unknown type) or RFS_ECORRUPT. */
 void *wire_get(const struct frame *f, struct rfs_err *err);
 
-/* Encode the change that a client requests as the payload of a log entry. The operation in the
- * request is copied unchanged. */
-void wire_put_command_of(struct buf *b, const struct wire_request *r, uint64_t time_ns);
-
 #endif

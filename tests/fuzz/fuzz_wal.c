@@ -25,7 +25,7 @@ static void seal_records(uint8_t *seg, uint64_t incarnation, unsigned how)
 	struct wal_place at = {incarnation, 1, 0};
 	uint32_t link = 0;
 
-	for (uint64_t i = WAL_BLOCK_BYTES; i + WAL_RECORD_BYTES_MIN <= SEGMENT;) {
+	for (uint64_t i = WAL_BLOCK_BYTES; i + wal_record_bytes(0) <= SEGMENT;) {
 		uint8_t *p = seg + i, place[24];
 		uint32_t len = get_le32(p + 4);
 		uint64_t n = len <= RAFT_ENTRY_BYTES_MAX ? wal_record_bytes(len) : 0;

@@ -385,7 +385,8 @@ START_TEST(test_the_log_gets_the_bytes_that_the_client_sent)
 	ck_assert_int_eq(
 	        GET(FRAME_REQUEST, b.data + FRAME_HEADER_BYTES, b.len - FRAME_HEADER_BYTES, &got),
 	        0);
-	wire_put_command_of(&log, &got, 9);
+	cmd = (struct store_cmd){got.session, got.seq, got.lowest, .time_ns = 9};
+	wire_put_encoded_command(&log, &cmd, got.op_bytes, got.op_len);
 	ck_assert_int_eq(wire_get_command(log.data, log.len, &cmd, &op, &err), 0);
 	ck_assert_uint_eq(cmd.session, 7);
 	ck_assert_uint_eq(cmd.seq, 8);

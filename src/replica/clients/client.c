@@ -200,12 +200,6 @@ static void send_reply(struct replica_client *c, struct wire_reply *reply)
 	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});
 }
 
-void client_send_events(struct replica_client *c, struct wire_events *events)
-{
-	seen_check_get_news(&c->seen, &events->state);
-	client_send(c, &(struct wire_message){.type = FRAME_EVENTS, .events = events});
-}
-
 void client_send_result(struct replica_client *c, uint64_t request, const struct fs_result *res,
                         bool hint)
 {

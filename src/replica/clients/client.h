@@ -75,7 +75,6 @@ void client_end_request(struct replica_client *c);
 
 /* Send a message to the client, if it is still connected. This does not end a request. */
 void client_send(struct replica_client *c, const struct wire_message *m);
-void client_send_events(struct replica_client *c, struct wire_events *events);
 /* Send a result without ending the request. If `hint`, the reply names the leader. */
 void client_send_result(struct replica_client *c, uint64_t request, const struct fs_result *res,
                         bool hint);

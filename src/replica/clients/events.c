@@ -300,7 +300,8 @@ static void send_events(struct events *ev, struct replica_client *c, struct wire
 {
 	m->has_leader = core_status(ev->core).leader != 0;
 	m->applied = core_applied(ev->core);
-	client_send_events(c, m);
+	seen_check_get_news(&c->seen, &m->state);
+	client_send(c, &(struct wire_message){.type = FRAME_EVENTS, .events = m});
 }
 
 static void send_lost(struct events *ev, struct watch *w)

@@ -284,7 +284,8 @@ bool space_is_needed(struct space *s)
  * answer ENOSPC: the copy may still be applied. */
 static bool is_new(const struct space *s, const struct wire_request *r)
 {
-	return core_is_up_to_date(s->core) && sessions_proposed(s->sessions, r->session) < r->seq &&
+	return core_is_up_to_date(s->core) &&
+	       session_table_proposed(&s->sessions->table, r->session) < r->seq &&
 	       store_session_is_new(core_store(s->core), r->session, r->seq);
 }
 

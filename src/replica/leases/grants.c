@@ -24,14 +24,10 @@ void grants_clear(struct grants *gr)
 
 /* ---- objects ---- */
 
-static bool may_grant(const struct grants *gr, uint64_t object, uint64_t session)
-{
-	return !gate_is_pinned(gr->gate, object) && !gate_is_contended(gr->gate, object, session);
-}
-
 static bool grant_object(struct grants *gr, struct lease *l, uint64_t session, uint64_t object)
 {
-	return may_grant(gr, object, session) && leases_add_holder(gr->leases, l, object);
+	return !gate_is_pinned(gr->gate, object) && !gate_is_contended(gr->gate, object, session) &&
+	       leases_add_holder(gr->leases, l, object);
 }
 
 static enum access_level level_of_mount(const struct grants *gr, uint64_t ino)

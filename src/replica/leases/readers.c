@@ -57,11 +57,7 @@ static struct account *find_or_add_account(struct readers *rs, const struct repl
 
 struct fs_caller readers_session_owner(const struct replica_client *c)
 {
-	struct fs_caller owner = client_caller(c);
-
-	if (is_reader(c))
-		owner.id = ~owner.id;
-	return owner;
+	return (struct fs_caller){~c->id, .is_limited = true};
 }
 
 /* Other clients may also use a session without an owner, which an older version has opened. */

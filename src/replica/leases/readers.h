@@ -24,7 +24,7 @@ bool is_reader(const struct replica_client *c);
 
 /* ---- sessions ---- */
 
-/* The caller that owns the sessions of `c`. Certificates that were made by hand have the same id
+/* The caller that owns the sessions of the reader `c`. Certificates that were made by hand have the same id
  * if they have the same name, so a reader's sessions get another id than the certificate. */
 struct fs_caller readers_session_owner(const struct replica_client *c);
 bool readers_owns_session(const struct readers *rs, const struct replica_client *c,

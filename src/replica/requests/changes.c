@@ -319,6 +319,8 @@ static bool must_retry_claim(const struct changes *ch, const struct wire_request
 
 int changes_add(struct changes *ch, struct replica_client *c, const struct wire_request *r)
 {
+	const struct store_cmd cmd = {r->session, r->seq, r->lowest,
+	                              .time_ns = core_date_ns(ch->core)};
 	size_t start = ch->bytes.len;
 	struct change *change;
 
@@ -334,7 +336,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	if (r->origin.caller.is_limited && core_is_up_to_date(ch->core) &&
 	    add_if_refused(ch, change, r))
 		return 0;
-	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));
+	wire_put_encoded_command(&ch->bytes, &cmd, r->op_bytes, r->op_len);
 	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX - WIRE_STAMP_BYTES_MAX) {
 		ch->bytes.len = start;
 		free_change(change);

@@ -13,11 +13,6 @@
 #define EXPIRING_MAX 256u
 #define EXPIRING_MS  2000u
 
-void sessions_clear(struct sessions *ss)
-{
-	session_table_clear(&ss->table);
-}
-
 void sessions_begin(struct sessions *ss)
 {
 	session_table_clear(&ss->table);
@@ -80,11 +75,6 @@ void sessions_note_proposed(struct sessions *ss, uint64_t id, uint64_t seq)
 	if (!complete_table(ss))
 		add_session(ss, id, core_opts(ss->core)->session_timeout_ms);
 	session_table_set_proposed(&ss->table, id, seq);
-}
-
-uint64_t sessions_proposed(const struct sessions *ss, uint64_t id)
-{
-	return session_table_proposed(&ss->table, id);
 }
 
 static void propose_session_end(void *ctx, uint64_t id)

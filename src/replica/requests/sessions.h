@@ -18,8 +18,6 @@ struct sessions {
 	struct log_limit log;
 };
 
-void sessions_clear(struct sessions *ss);
-
 /* This node has become leader: the timeouts of all sessions begin again. */
 void sessions_begin(struct sessions *ss);
 /* Record that the client of session `id` has sent something: its timeout begins again. */
@@ -28,9 +26,8 @@ void sessions_heard(struct sessions *ss, uint64_t id);
 void sessions_applied(struct sessions *ss, const struct store_cmd *cmd,
                       const struct fs_result *res);
 
-/* Set and get the highest sequence number that this leader has proposed for a session; 0: none. */
+/* Record the highest sequence number that this leader has proposed for a session. */
 void sessions_note_proposed(struct sessions *ss, uint64_t id, uint64_t seq);
-uint64_t sessions_proposed(const struct sessions *ss, uint64_t id);
 
 /* Propose the end of all sessions that have been silent for too long. Call this regularly. */
 void sessions_expire(struct sessions *ss);
