@@ -372,7 +372,7 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	make_parts(r, shell);
 	core_set_time(r->core, mono_ns, date_ns);
 	r->started_ms = core_now_ms(r->core);
-	r->mounts = mount_table_new(r->started_ms);
+	r->mounts.began_ms = r->started_ms;
 	rc = recover(r, err);
 	if (rc != 0) {
 		core_stop(r->core);
@@ -420,7 +420,7 @@ void replica_free(struct replica *r, struct store **store)
 	clients_disconnect(&r->clients);
 	end_requests(r);
 	stop_leading(r);
-	mount_table_free(r->mounts);
+	mount_table_clear(&r->mounts);
 	trust_free(r->trust);
 	free(r->addresses);
 	free(r->runs);

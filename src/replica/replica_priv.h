@@ -77,7 +77,7 @@ struct replica {
 	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
 	struct registrar registrar;  /* not used without `trust` */
 	struct roster_requests roster_requests;
-	struct mount_table *mounts;
+	struct mount_table mounts;
 	struct kept_results kept_results;
 	struct writers writers;
 	struct last_change last_change;

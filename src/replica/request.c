@@ -206,7 +206,7 @@ void replica_lost_client(struct replica_client *c)
 	lock_waits_client_lost(&r->lock_waits, c);
 	events_client_lost(&r->events, c);
 	backups_client_lost(&r->backups, c);
-	mount_table_conn_lost(r->mounts, c);
+	mount_table_conn_lost(&r->mounts, c);
 	client_lost(c);
 }
 
@@ -458,7 +458,7 @@ static const char *host_of(const struct replica *r, struct replica_client *c)
 static void take_mount_report(struct replica *r, struct replica_client *c,
                               const struct wire_mount *report)
 {
-	if (!mount_table_take_report(r->mounts, c, host_of(r, c), report, core_now_ms(r->core)) &&
+	if (!mount_table_take_report(&r->mounts, c, host_of(r, c), report, core_now_ms(r->core)) &&
 	    log_limit_allows(&r->unlisted_mounts, "messages about too many mounts"))
 		log_warn("%s: 'raftctl status' will not show this mount: a node lists %u mounts, "
 		         "and "
@@ -472,7 +472,7 @@ static void send_mounts(struct replica *r, struct replica_client *c, uint64_t re
 	struct wire_admin_reply reply = {.id = request};
 	struct buf list = {0};
 
-	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL,
+	mount_table_put_list(&r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL,
 	                     client_has_right(c, FS_RIGHT_ADMIN) ? NULL : host_of(r, c),
 	                     core_now_ms(r->core), &list);
 	reply.roster = list.data;

@@ -226,7 +226,7 @@ void replica_get_counts(const struct replica *r, struct replica_counts *out)
 
 void replica_put_mounts(const struct replica *r, struct buf *out)
 {
-	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL, NULL,
+	mount_table_put_list(&r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL, NULL,
 	                     core_now_ms(r->core), out);
 }
 

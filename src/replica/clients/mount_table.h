@@ -20,10 +20,12 @@
 #define MOUNT_LOST_MS        (3 * WIRE_MOUNT_REPORT_MS) /* a mount that is silent for longer is lost */
 #define MOUNT_FORGET_MS      (24 * 3600 * 1000ull)
 
-struct mount_table;
+struct mount_table {
+	struct mount_entry *entries;
+	uint64_t began_ms; /* the caller sets only this field */
+};
 
-struct mount_table *mount_table_new(uint64_t now_ms);
-void mount_table_free(struct mount_table *t);
+void mount_table_clear(struct mount_table *t);
 
 /* Record a report of a mount on `host`. `conn` only identifies its connection, which has
  * one entry at most. At a limit, the entry that has been without a connection for the longest time is
