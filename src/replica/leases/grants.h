@@ -16,8 +16,8 @@ struct grants {
 	const struct replica_client *client;
 	struct buf inodes, entries;
 	uint64_t bytes_left; /* for contents in `entries` */
-	struct buf result,
-	        listing; /* copies, because the store's next read overwrites its result */
+	/* Copies, because the store's next read overwrites its result. */
+	struct buf result, listing;
 };
 
 void grants_clear(struct grants *gr);

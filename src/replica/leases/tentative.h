@@ -13,7 +13,7 @@ struct tentative {
 	struct core *core;
 	struct leases *leases;
 
-	uint64_t rounds, shortest_ns[2];
+	uint64_t rounds, shortest_ns[2]; /* the second one is set after a full series of rounds */
 	uint64_t paused_until_ms;
 	struct buf decisions; /* the payloads that are not proposed yet */
 

@@ -22,8 +22,7 @@ struct registrar {
 	struct members *members;
 	struct trust *trust;
 	struct registrar_moment proposed; /* when this leader last proposed a roster */
-	struct registrar_moment
-	        checked;          /* when it last found that the roster agrees with the members */
+	struct registrar_moment checked;  /* when the roster last agreed with the members */
 	uint64_t no_key_since_ms; /* 0: this node has the authority's key, or does not lead */
 };
 
