@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 
 struct inode_item *inode_set_add(struct inode_item **set, uint64_t ino)
 {
@@ -37,20 +38,13 @@ void inode_item_add_name(struct inode_item *item, struct fs_str name)
 	item->groups[item->n_groups++] = fs_name_cookie(name);
 }
 
-static int compare_groups(const void *a, const void *b)
-{
-	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 void inode_item_sort(struct inode_item *item)
 {
 	size_t n = 1;
 
 	if (item->n_groups == 0)
 		return;
-	qsort(item->groups, item->n_groups, sizeof(uint64_t), compare_groups);
+	qsort(item->groups, item->n_groups, sizeof(uint64_t), compare_u64_items);
 	for (size_t i = 1; i < item->n_groups; i++)
 		if (item->groups[i] != item->groups[n - 1])
 			item->groups[n++] = item->groups[i];

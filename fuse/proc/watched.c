@@ -8,13 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../src/base/mem.h"
-
-static int compare_inos(const void *a, const void *b)
-{
-	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return (x > y) - (x < y);
-}
+#include "../../src/base/minmax.h"
 
 static bool read_hex_field(const char *line, const char *key, uint64_t *value)
 {
@@ -95,12 +89,13 @@ void watched_scan(struct watched *w, uint64_t dev)
 	if (d != NULL)
 		(void)closedir(d);
 	if (w->n > 0)
-		qsort(w->inos, w->n, sizeof(*w->inos), compare_inos);
+		qsort(w->inos, w->n, sizeof(*w->inos), compare_u64_items);
 }
 
 bool watched_has(const struct watched *w, uint64_t ino)
 {
-	return w->n > 0 && bsearch(&ino, w->inos, w->n, sizeof(*w->inos), compare_inos) != NULL;
+	return w->n > 0 &&
+	       bsearch(&ino, w->inos, w->n, sizeof(*w->inos), compare_u64_items) != NULL;
 }
 
 void watched_free(struct watched *w)

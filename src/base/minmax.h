@@ -1,4 +1,4 @@
-/* The smaller and the larger of two numbers. */
+/* Compares numbers. */
 #ifndef RFS_BASE_MINMAX_H
 #define RFS_BASE_MINMAX_H
 
@@ -12,6 +12,18 @@ static inline uint64_t min_u64(uint64_t a, uint64_t b)
 static inline uint64_t max_u64(uint64_t a, uint64_t b)
 {
 	return a > b ? a : b;
+}
+
+/* Returns -1, 0 or 1. */
+static inline int compare_u64(uint64_t a, uint64_t b)
+{
+	return (a > b) - (a < b);
+}
+
+/* For qsort() and bsearch() in an array of uint64_t. */
+static inline int compare_u64_items(const void *a, const void *b)
+{
+	return compare_u64(*(const uint64_t *)a, *(const uint64_t *)b);
 }
 
 #endif

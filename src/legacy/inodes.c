@@ -5,25 +5,21 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "../store/inodes/inode.h"
 #include "../store/lifetime/load.h"
 #include "../store/names/dir.h"
 #include "../store/names/dir_paths.h"
 #include "../store/names/names.h"
 
-static int compare_numbers(uint64_t a, uint64_t b)
-{
-	return (a > b) - (a < b);
-}
-
 static int compare_names(const void *left, const void *right)
 {
 	const struct inode_name *a = left, *b = right;
 
 	if (a->ino != b->ino)
-		return compare_numbers(a->ino, b->ino);
-	return a->at.dir != b->at.dir ? compare_numbers(a->at.dir, b->at.dir)
-	                              : compare_numbers(a->at.cookie, b->at.cookie);
+		return compare_u64(a->ino, b->ino);
+	return a->at.dir != b->at.dir ? compare_u64(a->at.dir, b->at.dir)
+	                              : compare_u64(a->at.cookie, b->at.cookie);
 }
 
 void inodes_sort_names(struct name_list *list)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <xxhash.h>
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "op.h"
 
 #define KEY_BIT (1ull << 63)
@@ -49,11 +50,6 @@ bool access_id_is_key(uint64_t id)
 
 /* ---- the order of the lists ---- */
 
-static int compare_numbers(uint64_t a, uint64_t b)
-{
-	return (a > b) - (a < b);
-}
-
 static int compare_dirs(const void *left, const void *right)
 {
 	const struct access_dir *a = left, *b = right;
@@ -66,21 +62,21 @@ static int compare_rules(const void *left, const void *right)
 	const struct access_rule *a = left, *b = right;
 	int order = fs_str_cmp(a->path, b->path);
 
-	return order != 0 ? order : compare_numbers(a->subject, b->subject);
+	return order != 0 ? order : compare_u64(a->subject, b->subject);
 }
 
 static int compare_members(const void *left, const void *right)
 {
 	const struct access_member *a = left, *b = right;
 
-	return a->id != b->id ? compare_numbers(a->id, b->id) : fs_str_cmp(a->group, b->group);
+	return a->id != b->id ? compare_u64(a->id, b->id) : fs_str_cmp(a->group, b->group);
 }
 
 static int compare_numbered(const void *left, const void *right)
 {
 	const struct numbered_dir *a = left, *b = right;
 
-	return compare_numbers(a->number, b->number);
+	return compare_u64(a->number, b->number);
 }
 
 typedef int compare_fn(const void *left, const void *right);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/mem.h"
+#include "../base/minmax.h"
 
 _Static_assert(CERT_WORD_MAX == ACCESS_NAME_BYTES_MAX, "a NAME fits into store_origin.author");
 
@@ -45,13 +46,6 @@ void author_make_printable(char *author)
 
 /* ---- changes of groups ---- */
 
-static int compare_ids(const void *left, const void *right)
-{
-	const uint64_t *a = left, *b = right;
-
-	return (*a > *b) - (*a < *b);
-}
-
 /* This does not compare with the old roster, because a restore deletes that one. */
 static void forget_unlisted_keys(const struct roster *next, const struct access_table *rights,
                                  struct buf *out)
@@ -66,11 +60,12 @@ static void forget_unlisted_keys(const struct roster *next, const struct access_
 		named[n++] = rights->members[i].id;
 	for (size_t i = 0; i < rights->n_rules; i++)
 		named[n++] = rights->rules[i].subject;
-	qsort(listed, next->n_hosts, sizeof(*listed), compare_ids);
-	qsort(named, n, sizeof(*named), compare_ids);
+	qsort(listed, next->n_hosts, sizeof(*listed), compare_u64_items);
+	qsort(named, n, sizeof(*named), compare_u64_items);
 	for (size_t i = 0; i < n; i++)
 		if (access_id_is_key(named[i]) && (i == 0 || named[i] != named[i - 1]) &&
-		    bsearch(&named[i], listed, next->n_hosts, sizeof(*listed), compare_ids) == NULL)
+		    bsearch(&named[i], listed, next->n_hosts, sizeof(*listed), compare_u64_items) ==
+		            NULL)
 			access_change_put(out,
 			                  &(struct access_change){ACCESS_FORGET, {.id = named[i]}});
 	free(listed);

@@ -5,6 +5,7 @@
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "wal_priv.h"
 
 #define IDENTITY "identity"
@@ -35,13 +36,6 @@ static void add_to_listing(void *arg, const char *name)
 	l->seqs[l->n_seqs++] = seq;
 }
 
-static int compare_seqs(const void *a, const void *b)
-{
-	const uint64_t *x = a, *y = b;
-
-	return (*x > *y) - (*x < *y);
-}
-
 int dir_list(struct wal *w, struct wal_listing *out, struct rfs_err *err)
 {
 	int rc;
@@ -55,7 +49,7 @@ int dir_list(struct wal *w, struct wal_listing *out, struct rfs_err *err)
 		                   rfs_strerror(rc));
 	out->exists = true;
 	if (out->n_seqs > 1)
-		qsort(out->seqs, out->n_seqs, sizeof(*out->seqs), compare_seqs);
+		qsort(out->seqs, out->n_seqs, sizeof(*out->seqs), compare_u64_items);
 	return 0;
 }
 

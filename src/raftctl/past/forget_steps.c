@@ -4,16 +4,10 @@
 #include <sys/param.h>
 #include "../../base/err.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "forget.h"
 
 /* ---- sets ---- */
-
-static int compare_numbers(const void *left, const void *right)
-{
-	const uint64_t *a = left, *b = right;
-
-	return (*a > *b) - (*a < *b);
-}
 
 void forget_add_number(struct forget_numbers *set, uint64_t number)
 {
@@ -26,7 +20,7 @@ void forget_sort_numbers(struct forget_numbers *set)
 	size_t n = 0;
 
 	if (set->n > 0)
-		qsort(set->at, set->n, sizeof(*set->at), compare_numbers);
+		qsort(set->at, set->n, sizeof(*set->at), compare_u64_items);
 	for (size_t i = 0; i < set->n; i++)
 		if (n == 0 || set->at[n - 1] != set->at[i])
 			set->at[n++] = set->at[i];
@@ -36,7 +30,7 @@ void forget_sort_numbers(struct forget_numbers *set)
 bool forget_has_number(const struct forget_numbers *sorted, uint64_t number)
 {
 	return sorted->n > 0 &&
-	       bsearch(&number, sorted->at, sorted->n, sizeof(number), compare_numbers) != NULL;
+	       bsearch(&number, sorted->at, sorted->n, sizeof(number), compare_u64_items) != NULL;
 }
 
 void forget_free_numbers(struct forget_numbers *set)

@@ -69,17 +69,10 @@ static bool is_much_slower(uint64_t us, uint64_t than_us)
 	return us > 2 * than_us + NOISE_US;
 }
 
-static int compare_times(const void *a, const void *b)
-{
-	const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 /* Sorts `us`. Of two middle values, returns the larger one; 0 if `n` is 0. */
 static uint64_t median_of(uint64_t *us, size_t n)
 {
-	qsort(us, n, sizeof(*us), compare_times);
+	qsort(us, n, sizeof(*us), compare_u64_items);
 	return n > 0 ? us[n / 2] : 0;
 }
 

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <utlist.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
 #include "../records/notes.h"
@@ -26,13 +27,6 @@ struct store_departing {
 	size_t n;
 	uint64_t inos[];
 };
-
-static int compare_inos(const void *left, const void *right)
-{
-	const uint64_t *a = left, *b = right;
-
-	return (*a > *b) - (*a < *b);
-}
 
 static struct store_departing *add_part(struct store *s, uint64_t index, uint64_t part, size_t n)
 {
@@ -65,7 +59,7 @@ void store_departing_add(struct store *s, uint64_t *inos, size_t n)
 {
 	if (n == 0 || s->trial) /* a trial reaches files only by their names */
 		return;
-	qsort(inos, n, sizeof(*inos), compare_inos);
+	qsort(inos, n, sizeof(*inos), compare_u64_items);
 	for (size_t at = 0; at < n; at += RECORD_DEPARTING_MAX) {
 		const struct store_departing *last =
 		        s->departing->parts != NULL ? s->departing->parts->prev : NULL;
@@ -91,7 +85,7 @@ bool store_departing_correct(const struct store *s, struct store_inode *n)
 		return false;
 	DL_FOREACH (s->departing->parts, d) {
 		if (ino < d->inos[0] || ino > d->inos[d->n - 1] ||
-		    bsearch(&ino, d->inos, d->n, sizeof(ino), compare_inos) == NULL)
+		    bsearch(&ino, d->inos, d->n, sizeof(ino), compare_u64_items) == NULL)
 			continue;
 		n->parent = n->cookie = n->attr.nlink = 0;
 		return true;
