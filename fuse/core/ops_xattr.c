@@ -21,6 +21,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/xattr.h>
+#include "../../src/base/text.h"
 #include "handle.h"
 #include "owned.h"
 #include "past_inodes.h"
@@ -39,11 +40,6 @@
 #define VERSION    "user.raft.version"
 #define CAPABILITY "security.capability"
 
-static bool has_prefix(const char *name, const char *prefix)
-{
-	return strncmp(name, prefix, strlen(prefix)) == 0;
-}
-
 static bool is_acl_name(const char *name)
 {
 	return acl_kind_of(fs_str_of(name)) != ACL_NONE;
@@ -53,8 +49,8 @@ static bool is_supported(const struct mount *m, const char *name)
 {
 	if (is_acl_name(name))
 		return m->options->acl;
-	return has_prefix(name, "user.") || has_prefix(name, TRUSTED) ||
-	       (has_prefix(name, "security.") && strcmp(name, "security.selinux") != 0);
+	return text_has_prefix(name, "user.") || text_has_prefix(name, TRUSTED) ||
+	       (text_has_prefix(name, "security.") && strcmp(name, "security.selinux") != 0);
 }
 
 /* Reply with an error if the mount does not support this use of the extended attribute `name`.
@@ -260,7 +256,8 @@ static bool is_shown_in_list(const struct request *r, struct fs_str name)
 		return r->mount->options->acl;
 	if (r->args.op.at != 0 && strcmp(name.p, CAPABILITY) == 0)
 		return false;
-	return !has_prefix(name.p, TRUSTED) || (r->req != NULL && requester_of(r->req).uid == 0);
+	return !text_has_prefix(name.p, TRUSTED) ||
+	       (r->req != NULL && requester_of(r->req).uid == 0);
 }
 
 static void list_xattr_done(struct request *r, const struct fs_result *res)

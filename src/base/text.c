@@ -168,3 +168,8 @@ bool text_to_amount(const char *text, uint64_t *n)
 	*n <<= shift;
 	return true;
 }
+
+bool text_has_prefix(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) == 0;
+}

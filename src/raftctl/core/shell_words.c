@@ -173,7 +173,7 @@ char *words_trim_line(char *line)
 
 	while (n > 0 && (line[n - 1] == '\n' || line[n - 1] == '\r'))
 		line[--n] = '\0';
-	while (strncmp(line, mark, strlen(mark)) == 0)
+	while (text_has_prefix(line, mark))
 		line += strlen(mark);
 	return line;
 }

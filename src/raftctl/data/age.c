@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../base/subprocess.h"
+#include "../../base/text.h"
 #include "../keys/value.h"
 
 #define KEY_FD          3           /* age reads the private key from here */
@@ -30,18 +31,13 @@ struct age {
 	struct rfs_err *err;
 };
 
-static bool begins_with(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 bool age_is_encrypted(const void *head, size_t n)
 {
 	char text[AGE_HEAD_BYTES + 1] = "";
 
 	memcpy(text, head, n < AGE_HEAD_BYTES ? n : AGE_HEAD_BYTES);
-	return begins_with(text, "age-encryption.org/") ||
-	       begins_with(text, "-----BEGIN AGE ENCRYPTED FILE-----");
+	return text_has_prefix(text, "age-encryption.org/") ||
+	       text_has_prefix(text, "-----BEGIN AGE ENCRYPTED FILE-----");
 }
 
 /* ---- the process ---- */
@@ -222,13 +218,13 @@ FILE *age_encrypt(const struct buf *recipients, int to, struct rfs_err *err)
 
 static bool is_public_key(const char *text)
 {
-	return begins_with(text, "age1") ||
-	       (begins_with(text, "ssh-") && strchr(text, ' ') != NULL);
+	return text_has_prefix(text, "age1") ||
+	       (text_has_prefix(text, "ssh-") && strchr(text, ' ') != NULL);
 }
 
 static size_t mark_bytes(const char *text)
 {
-	return begins_with(text, BYTE_ORDER_MARK) ? strlen(BYTE_ORDER_MARK) : 0;
+	return text_has_prefix(text, BYTE_ORDER_MARK) ? strlen(BYTE_ORDER_MARK) : 0;
 }
 
 /* Append the lines of `text` without byte order marks, and without white space at their ends. */
@@ -242,7 +238,7 @@ static void put_trimmed_lines(struct buf *out, const char *text)
 		while (last > text && isspace((unsigned char)last[-1]))
 			last--;
 		buf_printf(out, "%.*s\n", (int)(last - text), text);
-		text = end + (begins_with(end, "\r\n") ? 2 : *end != '\0');
+		text = end + (text_has_prefix(end, "\r\n") ? 2 : *end != '\0');
 	} while (*text != '\0');
 }
 
@@ -257,12 +253,13 @@ static int read_key_file(FILE *f, struct buf *text, struct rfs_err *err)
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s", rfs_strerror(-errno));
 	else if (n > KEY_FILE_MAX)
 		rc = rfs_err_set(err, RFS_ECONFIG, "the file is too large for a file of keys");
-	else if (begins_with(raw, "\xff\xfe") || begins_with(raw, "\xfe\xff") ||
+	else if (text_has_prefix(raw, "\xff\xfe") || text_has_prefix(raw, "\xfe\xff") ||
 	         (n >= 2 && (raw[0] == '\0') != (raw[1] == '\0')))
 		rc = rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "the file is in UTF-16. To convert it: iconv -f UTF-16 -t UTF-8 FILE");
-	else if (begins_with(raw, "age-encryption.org/")) /* a key with a passphrase is binary */
+	else if (text_has_prefix(raw,
+	                         "age-encryption.org/")) /* a key with a passphrase is binary */
 		buf_put(text, raw, n);
 	else
 		put_trimmed_lines(text, raw);
@@ -369,7 +366,7 @@ static bool is_post_quantum(const struct buf *recipients)
 	bool is_it;
 
 	first[strcspn(first, "\n")] = '\0';
-	is_it = begins_with(first, "age1") && contains(first, "pq1");
+	is_it = text_has_prefix(first, "age1") && contains(first, "pq1");
 	free(first);
 	return is_it;
 }

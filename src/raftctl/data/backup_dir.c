@@ -36,7 +36,7 @@ void backup_name_format(struct backup_name *name, const char *maker, uint64_t da
 /* If *text begins with `prefix`, move it past that. */
 static bool skip_prefix(const char **text, const char *prefix)
 {
-	const bool has_it = strncmp(*text, prefix, strlen(prefix)) == 0;
+	const bool has_it = text_has_prefix(*text, prefix);
 
 	*text += has_it ? strlen(prefix) : 0;
 	return has_it;

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../base/text.h"
 #include "../core/output.h"
 #include "call.h"
 #include "failure.h"
@@ -28,11 +29,6 @@ struct listing {
 
 /* ---- listing ---- */
 
-static bool starts_with(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static void add_key(struct listing *l, const char *key, uint64_t parent, const struct fs_attr *attr)
 {
 	ctl_dir_add(&l->keys, fs_str_of(key), attr);
@@ -53,7 +49,7 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 
 		if (e == NULL) {
 			(void)tree_walk_leave(&w);
-		} else if (!starts_with(key, l->prefix) ||
+		} else if (!text_has_prefix(key, l->prefix) ||
 		           access_level_of_path(l->rights.view, fs_str_of(key)) < ACCESS_PASS) {
 			continue;
 		} else if (S_ISDIR(e->attr.mode)) {
@@ -76,7 +72,7 @@ static int list_table(struct listing *l)
 	for (const struct ctl_entry *e = files.at; e < files.at + files.n; e++) {
 		char *path = mem_printf(KEY_TABLE_NAME "/%s", e->name);
 
-		if (starts_with(path, l->prefix) ||
+		if (text_has_prefix(path, l->prefix) ||
 		    key_table_begins_with(fs_str_of(e->name), fs_str_of(l->prefix)))
 			add_key(l, path, table.ino, &e->attr);
 		free(path);
@@ -95,7 +91,7 @@ static int list_keys(struct listing *l)
 	int rc = ctl_resolve(l->ctl, l->prefix, n, &attr);
 
 	buf_put(&path, l->prefix, n);
-	if (rc == 0 && S_ISDIR(attr.mode) && !starts_with(l->prefix, KEY_TABLE_NAME "/"))
+	if (rc == 0 && S_ISDIR(attr.mode) && !text_has_prefix(l->prefix, KEY_TABLE_NAME "/"))
 		rc = list_tree(l, &path, attr.ino);
 	buf_free(&path);
 	if (rc == 0 || rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP)

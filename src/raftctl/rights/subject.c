@@ -3,14 +3,10 @@
 
 #include <string.h>
 #include <time.h>
+#include "../../base/text.h"
 
 #define GROUP_PREFIX "group:"
 #define CERT_PREFIX  "cert:"
-
-static bool has_prefix(const char *who, const char *prefix)
-{
-	return strncmp(who, prefix, strlen(prefix)) == 0;
-}
 
 bool subject_is_everyone(uint64_t id)
 {
@@ -39,7 +35,7 @@ enum cert_role rights_role_of(const struct rights *r, uint64_t id)
 /* Begin `s` as the subject with the name `who`, which may have `prefix`. */
 static int take_name(const struct rights *r, const char *who, const char *prefix, struct subject *s)
 {
-	const char *name = who + (has_prefix(who, prefix) ? strlen(prefix) : 0);
+	const char *name = who + (text_has_prefix(who, prefix) ? strlen(prefix) : 0);
 
 	*s = (struct subject){.id = access_id_of_name(fs_str_of(name))};
 	if (!cert_word_ok(name))
@@ -134,11 +130,11 @@ int rights_find_subject(struct rights *r, const char *who, struct subject *s)
 {
 	int status;
 
-	if (has_prefix(who, CERT_PREFIX))
+	if (text_has_prefix(who, CERT_PREFIX))
 		return rights_find_cert(r, who, s);
 	status = rights_find_group(r, who, s);
 	s->role = rights_role_of(r, s->id);
-	if (status != CTL_DONE || !r->has_roster || has_prefix(who, GROUP_PREFIX) ||
+	if (status != CTL_DONE || !r->has_roster || text_has_prefix(who, GROUP_PREFIX) ||
 	    id_in_roster(r, who) == 0)
 		return status;
 	if (s->is_unknown)
