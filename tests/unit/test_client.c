@@ -657,7 +657,7 @@ END_TEST
 static void move_away(uint64_t first, uint64_t last)
 {
 	for (uint64_t id = first; id <= last; id++)
-		memcpy(fake_node(f, id)->identity.cluster, "moved", 6);
+		memcpy(fake_node(f, id)->identity.hello.cluster, "moved", 6);
 }
 
 START_TEST(test_requests_fail_at_once_if_all_answering_nodes_refuse_the_client)
@@ -701,7 +701,7 @@ START_TEST(test_a_client_that_keeps_trying_continues_when_it_is_no_longer_refuse
 	ck_assert_int_eq(g.err, RFS_ENOQUORUM);
 	ck_assert_ptr_nonnull(strstr(info().last_error, "belongs to cluster \"moved\""));
 	for (uint64_t id = 1; id <= 3; id++)
-		memcpy(fake_node(f, id)->identity.cluster, "demo", 5);
+		memcpy(fake_node(f, id)->identity.hello.cluster, "demo", 5);
 	put_and_wait();
 }
 END_TEST
