@@ -5,7 +5,6 @@
 #include "available/available.h"
 #include "core/core.h"
 #include "core/pages.h"
-#include "device.h"
 #include "fuse_protocol.h"
 #include "page_cache.h"
 #include "proc/processes.h"

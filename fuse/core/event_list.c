@@ -2,7 +2,6 @@
 #include "event_list.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>

@@ -1,7 +1,6 @@
 /* Reports to the leader which removed files this mount uses. */
 #include "in_use.h"
 
-#include <stdlib.h>
 #include "handle.h"
 
 #define REPORT_EVERY_MS   1000u

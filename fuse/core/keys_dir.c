@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include "ops.h"
 #include "reply.h"
 #include "request.h"

@@ -7,7 +7,6 @@
 #include "handle.h"
 #include "pages.h"
 #include "past_inodes.h"
-#include "reply.h"
 #include "request.h"
 #include "requester.h"
 #include "virtual.h"

@@ -22,7 +22,6 @@
 #include <string.h>
 #include <sys/xattr.h>
 #include "../../src/base/text.h"
-#include "handle.h"
 #include "owned.h"
 #include "past_inodes.h"
 #include "reply.h"

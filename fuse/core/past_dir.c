@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 #include "failures.h"
 #include "handle.h"
 #include "listing.h"

@@ -9,7 +9,6 @@
 #include "../store/store.h"
 #include "../wal/file.h"
 #include "../wal/wal.h"
-#include "../wire/codec.h"
 #include "lock.h"
 #include "migration.h"
 

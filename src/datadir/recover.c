@@ -10,7 +10,6 @@
 #include "../base/clock.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
-#include "../wire/codec.h"
 #include "founder_ids.h"
 #include "left_out.h"
 #include "lock.h"

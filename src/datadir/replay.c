@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include "../legacy/legacy.h"
 #include "../wal/decision.h"
-#include "../wire/codec.h"
 
 static int apply_entry(struct store *store, const struct raft_entry *e, struct rfs_err *err)
 {

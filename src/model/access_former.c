@@ -2,7 +2,6 @@
 #include "access_former.h"
 
 #include <sys/param.h>
-#include "../base/mem.h"
 
 #define UNKNOWN_ZONE UINT64_MAX
 

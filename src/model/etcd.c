@@ -1,7 +1,6 @@
 /* Compares paths with the ranges of etcd's API, and encodes its requests and results. */
 #include "etcd.h"
 
-#include <string.h>
 #include "../base/fields.h"
 
 /* ---- ranges ---- */

@@ -11,7 +11,6 @@
 #include <stdint.h>
 #include "name.h"
 #include "past.h"
-#include "result.h"
 
 #define FS_ROOT_INO        1u
 #define FS_WRITE_BYTES_MAX (1u << 20) /* largest atomic write */

@@ -1,7 +1,6 @@
 /* Runs calls: receives their requests, runs their functions in turn, and sends their answers. */
 #include "call_priv.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <utlist.h>

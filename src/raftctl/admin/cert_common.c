@@ -2,10 +2,8 @@
 #include "cmd_cert.h"
 
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
-#include "../../model/access.h"
 #include "../../tls/host_files.h"
 #include "../keys/call.h"
 

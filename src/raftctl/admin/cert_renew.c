@@ -2,11 +2,9 @@
 #include "cmd_cert.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
-#include "../../base/mem.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
 #include "../../tls/managed.h"

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include "../../base/mem.h"
 #include "../../model/when.h"
 #include "../../tls/issue.h"
 #include "../core/confirm.h"

@@ -2,7 +2,6 @@
 #ifndef RFS_RAFTCTL_ADMIN_MOUNT_LIST_H
 #define RFS_RAFTCTL_ADMIN_MOUNT_LIST_H
 
-#include "../core/survey.h"
 #include "../core/verdict.h"
 
 /* A mount that runs has reported within this time. */

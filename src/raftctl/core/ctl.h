@@ -9,14 +9,12 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <uv.h>
-#include "../../base/buf.h"
 #include "../../base/err.h"
 #include "../../model/access.h"
 #include "../../model/op.h"
 #include "../../base/text.h"
 #include "../../client/client.h"
 #include "../../config/config.h"
-#include "../../tls/context.h"
 #include "args.h"
 
 enum ctl_exit {

@@ -14,7 +14,6 @@
 #include "../../model/file_step.h"
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../keys/condition.h"
 #include "../keys/failure.h"
 #include "../keys/list_dir.h"
 #include "../keys/value.h"

@@ -1,7 +1,6 @@
 /* Prints what a deployment would change, or has changed. */
 #include <errno.h>
 #include <inttypes.h>
-#include <string.h>
 #include <unistd.h>
 #include "../past/listing.h"
 #include "../past/patch.h"

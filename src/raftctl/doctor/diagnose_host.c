@@ -5,7 +5,6 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../base/mem.h"
-#include "../../client/tolerance.h"
 #include "advice.h"
 
 #define RECOVER_TERM_STEP 1000000u /* see store/store.h */

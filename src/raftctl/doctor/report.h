@@ -2,7 +2,6 @@
 #ifndef RFS_RAFTCTL_DOCTOR_REPORT_H
 #define RFS_RAFTCTL_DOCTOR_REPORT_H
 
-#include <limits.h>
 #include <jansson.h>
 #include "../core/shell_words.h"
 #include "../../base/buf.h"

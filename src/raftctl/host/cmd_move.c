@@ -10,7 +10,6 @@
 #include "../../base/fsdir.h"
 #include "../../base/listen.h"
 #include "../../base/log.h"
-#include "../../base/mem.h"
 #include "../../tls/host_files.h"
 #include "../../tls/managed.h"
 #include "../core/survey.h"

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/fsdir.h"
 #include "../../datadir/backup_report.h"
 #include "../../tls/host_files.h"
 #include "../keys/call.h"

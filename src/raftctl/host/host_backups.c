@@ -1,7 +1,6 @@
 /* Turns the daily backups on and off, with the options of a command. */
 #include "host_backups.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

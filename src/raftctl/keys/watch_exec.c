@@ -1,7 +1,6 @@
 /* Collects changed keys, and runs the command of 'raftctl watch --exec' with them. */
 #include "watch_exec.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

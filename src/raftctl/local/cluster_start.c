@@ -1,6 +1,5 @@
 /* cluster start: choose the nodes to start, start them, and wait until they are up. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>

@@ -1,8 +1,6 @@
 /* cluster start|stop|restart ID|status: run the nodes of a cluster file on this machine */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include "../../base/mem.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "cluster.h"

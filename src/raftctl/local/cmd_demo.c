@@ -11,7 +11,6 @@
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../base/listen.h"
-#include "../../base/mem.h"
 #include "../../base/subprocess.h"
 #include "../core/output.h"
 #include "../core/survey.h"

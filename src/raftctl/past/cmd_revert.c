@@ -1,6 +1,5 @@
 /* The command 'raftctl revert': makes a directory what it was at a point. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"

@@ -1,9 +1,7 @@
 /* The command 'connect' of raftctl's shell: chooses the node that receives the next commands. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include "../../base/mem.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "shell.h"

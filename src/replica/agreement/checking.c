@@ -1,8 +1,6 @@
 /* Decides when a node checks its store, and how fast. */
 #include "checking.h"
 
-#include <stdlib.h>
-#include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../store/check.h"
 

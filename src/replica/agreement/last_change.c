@@ -2,7 +2,6 @@
 #include "last_change.h"
 
 #include <stdio.h>
-#include <string.h>
 #include "../../model/etcd.h"
 #include "../../model/txn.h"
 

@@ -3,9 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include "../../base/mem.h"
 
 #define SAVE_EVERY_MS 1000u
 

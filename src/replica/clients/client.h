@@ -6,7 +6,6 @@
 #define RFS_REPLICA_CLIENT_H
 
 #include "../../store/access.h"
-#include "../core/core.h"
 #include "../agreement/seen_check.h"
 
 struct clients {

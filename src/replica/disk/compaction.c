@@ -2,8 +2,6 @@
 #include "compaction.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include "../../base/mem.h"
 
 #define RETRY_MS 1000u /* pause after a flush that failed because the disk was full */
 /* The log is also cut between flushes, because a node needs memory for each of its entries. */

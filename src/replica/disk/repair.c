@@ -2,7 +2,6 @@
 #include "repair.h"
 
 #include <stdio.h>
-#include "../../base/mem.h"
 #include "../../model/repair_failure.h"
 #include "../../raft/conf.h"
 

@@ -2,7 +2,6 @@
 #include "scrubbing.h"
 
 #include <errno.h>
-#include "../../base/mem.h"
 #include "../../raft/conf.h"
 #include "../../store/scrub.h"
 

@@ -1,7 +1,6 @@
 /* Sends snapshots to nodes that need entries which the log no longer contains. */
 #include "snapshots.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <utlist.h>
 #include "../../base/mem.h"

@@ -16,7 +16,6 @@
 #ifndef RFS_REPLICA_SPACE_H
 #define RFS_REPLICA_SPACE_H
 
-#include "../requests/changes.h"
 #include "../requests/sessions.h"
 
 struct space;

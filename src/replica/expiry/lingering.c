@@ -2,8 +2,6 @@
 #include "lingering.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include "../../base/mem.h"
 
 #define WORK_MS      200u
 #define FREE_LOST_MS 2000u /* if a FREE entry is not applied by then, propose another */

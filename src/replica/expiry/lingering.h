@@ -6,7 +6,6 @@
 #ifndef RFS_REPLICA_LINGERING_H
 #define RFS_REPLICA_LINGERING_H
 
-#include "../requests/changes.h"
 #include "../disk/space.h"
 #include "linger_table.h"
 

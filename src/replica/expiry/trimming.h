@@ -6,7 +6,6 @@
 #ifndef RFS_REPLICA_TRIMMING_H
 #define RFS_REPLICA_TRIMMING_H
 
-#include "../requests/changes.h"
 #include "../disk/space.h"
 
 struct trimming;

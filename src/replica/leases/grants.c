@@ -2,8 +2,6 @@
 #include "grants.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include "../../base/mem.h"
 #include "../../base/minmax.h"
 
 #define CHANGE_ITEMS_MAX 16u /* the reply to a change grants at most this many objects */

@@ -2,7 +2,6 @@
 #include "registrar.h"
 
 #include <stdio.h>
-#include "../../base/mem.h"
 #include "../../roster/callers.h"
 #include "../../store/access.h"
 

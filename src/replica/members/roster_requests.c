@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include "../../base/mem.h"
 #include "../core/witness.h"
 
 static void set_outcome(const struct roster_requests *rr, struct wire_admin_reply *reply,

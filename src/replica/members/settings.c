@@ -3,8 +3,6 @@
 #include "settings.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include "../../base/mem.h"
 #include "../../raft/conf.h"
 #include "../../store/past.h"
 

@@ -3,7 +3,6 @@
 #include "budget.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <xxhash.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"

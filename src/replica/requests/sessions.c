@@ -2,8 +2,6 @@
 #include "sessions.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include "../../base/mem.h"
 
 /* If sessions_expire() was not called for longer than this, the process was suspended and may have
  * unread messages of clients. Then all timeouts begin again. */

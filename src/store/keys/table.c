@@ -2,7 +2,6 @@
  * locks, Raft snapshots and the history need not know about it. */
 #include "table.h"
 
-#include <errno.h>
 #include <sys/stat.h>
 #include "../inodes/inode.h"
 #include "../lifetime/load.h"

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include "../../model/acl.h"
 #include "../../model/key_table.h"
 #include "../inodes/inode.h"
 #include "../past/past_tree.h"

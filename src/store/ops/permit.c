@@ -10,7 +10,6 @@
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
 #include "../names/table_lookup.h"
-#include "../sessions/session.h"
 
 static int refuse_caller(struct store *s, struct access_refusal why)
 {

@@ -2,7 +2,6 @@
 #ifndef RFS_STORE_OPS_ZONE_MOVE_H
 #define RFS_STORE_OPS_ZONE_MOVE_H
 
-#include "../../model/access.h"
 #include "../names/names.h"
 
 /* A directory and its new name; `to` NULL: it is removed. */

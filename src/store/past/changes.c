@@ -11,12 +11,10 @@
 #include "pages.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include "../../model/key_table.h"
-#include "../inodes/zones.h"
 #include "../records/authors.h"
 #include "past_tree.h"
 

@@ -3,7 +3,6 @@
 #define RFS_STORE_PAST_DROP_H
 
 #include "images.h"
-#include "points.h"
 
 /* Make a point unreadable. Its images stay until store_past_drop_some() has reached them. */
 void store_point_drop(struct store *s, struct record_point *p);

@@ -3,7 +3,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../inodes/inode.h"
-#include "../inodes/zones.h"
 #include "past_tree.h"
 
 struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file)

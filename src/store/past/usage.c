@@ -6,7 +6,6 @@
 #include "pages.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include "past_tree.h"
 

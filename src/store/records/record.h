@@ -12,7 +12,6 @@
 #include <stdint.h>
 #include "../../base/buf.h"
 #include "../../model/etcd.h"
-#include "../../model/op.h"
 #include "../../engine/bytes.h"
 #include "../store.h"
 
