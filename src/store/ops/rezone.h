@@ -18,9 +18,4 @@ struct store_rezoning {
 int store_rezone(struct store *s, struct access_table *draft, const struct store_rezoning *at,
                  uint64_t *changed);
 
-/* The last steps of each change of the table. -EUSERS if the draft exceeds a limit. This sorts its lists. */
-int store_rights_check_limits(struct access_table *draft);
-/* Replace the table by an encoded one, and report that. */
-void store_rights_install(struct store *s, const struct buf *encoded);
-
 #endif

@@ -16,7 +16,7 @@
 #include "../lifetime/load.h"
 #include "../names/dir_paths.h"
 #include "../names/table_lookup.h"
-#include "rezone.h"
+#include "new_rights.h"
 
 #define MOVES_MAX 2u
 
