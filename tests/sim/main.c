@@ -325,7 +325,7 @@ static void run_kept_seeds(void)
 	run_with(302760,
 	         "witness=1,spoil=300"); /* a witness waited for the snapshot of a dead leader */
 	run_with(303742, "witness=1");   /* the simulator expected smaller entries */
-	run_with(299308, "witness=1");   /* these two send tiny chunks over a slow network */
+	run_with(299308, "witness=1");   /* these two sent the history in tiny chunks */
 	run_with(307075, "witness=1");
 	/* The connection to a process that had lost its power admitted a clone of its memory. */
 	run_with(301514825, "witness=1,tentative=1");

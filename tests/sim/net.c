@@ -74,7 +74,7 @@ static void copy_message(struct sim *s, struct sim_event *e, const struct wire_m
 uint64_t net_delay(struct sim *s)
 {
 	if (s->calm)
-		return sim_shorten_late(s, s->plan.delay_max_us);
+		return s->plan.delay_max_us;
 	return rng_between(&s->rng, s->plan.delay_min_us, s->plan.delay_max_us);
 }
 

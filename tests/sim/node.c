@@ -21,6 +21,7 @@
 #include "watch_past.h"
 #include "witness.h"
 
+#define SLOW_JOBS_US 15000000u /* after the last other fault */
 
 struct sim_event *node_post(struct sim_node *v, uint64_t after_us, enum sim_event_kind kind)
 {
@@ -168,6 +169,12 @@ static size_t unsent_bytes(void *ctx, void *link)
 	return 0;
 }
 
+/* Slow jobs are a fault too: two snapshots in tiny chunks would take half a minute. */
+static uint64_t shorten_late(const struct sim *s, uint64_t us)
+{
+	return s->now_us > s->plan.run_us + SLOW_JOBS_US ? us / 10 : us;
+}
+
 static void start_job(void *ctx, struct replica_job *job)
 {
 	struct sim_node *v = ctx;
@@ -177,7 +184,7 @@ static void start_job(void *ctx, struct replica_job *job)
 
 	if (sim_chance(s, s->plan.slow_disk))
 		us += rng_below(&s->rng, 2000000);
-	us = sim_shorten_late(s, us);
+	us = shorten_late(s, us);
 	while (v->jobs[i].job != NULL)
 		rfs_check(++i < NODE_JOBS_MAX);
 	v->jobs[i] = (struct sim_job){.job = job};
@@ -478,8 +485,8 @@ static void take_job(struct sim_node *v, struct sim_job *job)
 	struct sim *s = v->sim;
 
 	node_work(v, job);
-	node_post(v, sim_shorten_late(s, rng_below(&s->rng, s->plan.disk_max_us)), SIM_JOB_DONE)
-	        ->job = job;
+	node_post(v, shorten_late(s, rng_below(&s->rng, s->plan.disk_max_us)), SIM_JOB_DONE)->job =
+	        job;
 }
 
 static void give(struct sim_node *v, const struct sim_event *e)

@@ -358,10 +358,6 @@ static inline uint64_t sim_true_us(const struct sim *s)
 	return s->now_us + s->skipped_us;
 }
 
-/* Slow jobs and a slow network are faults too: with them, a snapshot in tiny chunks takes half a minute.
- * Returns the duration `us`, or a tenth of it if the other faults have been over for a long time. */
-uint64_t sim_shorten_late(const struct sim *s, uint64_t us);
-
 /* world.c */
 struct sim *sim_new(uint64_t seed);
 /* Run the simulation. Returns false if an invariant did not hold, if the nodes did not agree in

@@ -26,12 +26,6 @@
 /* Time after the last fault within which all clients must have their answers, and all nodes the
  * same log. */
 #define CALM_US 30000000u
-#define SLOW_US 15000000u /* after the last other fault */
-
-uint64_t sim_shorten_late(const struct sim *s, uint64_t us)
-{
-	return s->now_us > s->plan.run_us + SLOW_US ? us / 10 : us;
-}
 
 void sim_trace(const struct sim *s, const char *fmt, ...)
 {
