@@ -8,7 +8,7 @@
 
 /* Each view can freeze one more layer, and each layer makes iterators a little slower. */
 #define LAYERS_TO_FLUSH 4u
-#define LAYERS_MAX      64u
+#define LAYERS_MAX      ENGINE_HINTS
 /* Clients wait while a flushed layer is released, and that takes time for each record. */
 #define RECORDS_TO_FLUSH 200000u
 #define RELEASE_AHEAD    16u /* releasing a layer prefetches this many records ahead */
