@@ -82,6 +82,8 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 		buf_clear(copy);
 		buf_put(copy, w.value.p, w.value.len);
 		bad = record_get_image((struct engine_bytes){copy->data, copy->len}, image);
+	} else if (rc > 0) {
+		bad = record_get_image(w.value, &(struct record_image){0});
 	}
 	if (bad != NULL)
 		rc = store_fail_record(s, w.key_bytes, bad);
