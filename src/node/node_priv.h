@@ -243,6 +243,6 @@ void node_api_remember_address(const struct node_conn *c);
 
 /* web.c */
 int web_start(struct node *n, struct rfs_err *err); /* if n->self.metrics_port is not 0 */
-void web_stop(struct node *n);                      /* asynchronous: see n->closing */
+void web_stop(struct node *n);                      /* a later turn of the loop frees it */
 
 #endif

@@ -1,7 +1,7 @@
 /* The struct replica, and its parts: one for each header below. Three files pass events between the
  * parts: replica.c (start, stop, and what parts report to each other), request.c (messages from
- * clients and nodes) and turn.c (the steps of a turn). A part knows only the parts that it gets as
- * arguments.
+ * clients and nodes) and turn.c (the steps of a turn). A part knows only the parts that
+ * make_parts() gives it.
  *
  * Most parts are members of this struct. make_parts() sets their pointers to the parts that they use, and
  * all their other fields begin as zeros. The other parts keep their struct private, and have a constructor. */
