@@ -23,7 +23,7 @@
 #include "layer.h"
 
 #define ENGINE_MEMORY_DEFAULT (64u << 20)
-#define ENGINE_HINTS          64u /* one for each frozen layer; more layers cause a flush */
+#define ENGINE_HINTS          64u /* one for each frozen layer */
 
 struct engine_cursor;
 struct engine_snapshot;
