@@ -166,10 +166,7 @@ static bool read_record(struct copy_file *f, FILE *in, uint64_t left)
 
 static struct fs_str read_string(struct reader *r)
 {
-	uint32_t len = reader_u32(r);
-	const char *p = (const char *)reader_bytes(r, len);
-
-	return r->bad ? FS_STR("") : (struct fs_str){p, len};
+	return fs_str_read(r, reader_u32(r));
 }
 
 /* Move the first address of `list` to `address`. Returns false if there is none. */

@@ -68,7 +68,7 @@ static void report_failure(const struct request *r, const char *op, int code,
 			buf_put_u8(&where, '/');
 		buf_put(&where, why->path.p, why->path.len);
 		f.right = why->needed == ACCESS_WRITE ? "write" : "read";
-		f.where = (struct fs_str){(const char *)where.data, (uint32_t)where.len};
+		f.where = fs_str_of_buf(&where);
 	}
 	client_get_info(m->client, &info);
 	m->last_error_ns = m->shell->date_ns(m);

@@ -216,8 +216,7 @@ void closes_load(struct closes *c, struct reader saved)
 
 		file.ino = reader_u64(&saved);
 		file.parent = reader_u64(&saved);
-		file.path.len = reader_u32(&saved);
-		file.path.p = (const char *)reader_bytes(&saved, file.path.len);
+		file.path = fs_str_read(&saved, reader_u32(&saved));
 		if (!saved.bad)
 			p = find_or_add(c, &file, session, first_index);
 		if (p != NULL)

@@ -710,8 +710,7 @@ void notify_suspend(struct notify *n, void (*done)(void *ctx, bool ok), void *ct
 	drop_queue(n);
 	buf_clear(&n->saved_closes);
 	closes_save(&n->closes, &n->saved_closes);
-	m->notify_closes =
-	        (struct fs_str){(const char *)n->saved_closes.data, (uint32_t)n->saved_closes.len};
+	m->notify_closes = fs_str_of_buf(&n->saved_closes);
 	n->is_suspended = true;
 	n->on_suspended = done;
 	n->suspended_ctx = ctx;

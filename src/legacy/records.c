@@ -87,8 +87,7 @@ static const char *convert_dentry(struct conversion *c, const struct old_record 
 
 	if (d.ino != 0) {
 		d.type = reader_u8(&r);
-		d.name.len = (uint32_t)reader_left(&r);
-		d.name.p = (const char *)reader_bytes(&r, d.name.len);
+		d.name = fs_str_read(&r, reader_left(&r));
 		inodes_add_name(&c->names, d.ino,
 		                (struct record_name){old->key.first, old->key.second});
 	}

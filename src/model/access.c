@@ -230,11 +230,9 @@ static void put_text(struct buf *b, struct fs_str text)
 static struct fs_str get_text(struct reader *r, uint32_t len_max)
 {
 	uint64_t len = reader_varint(r);
-	const uint8_t *p;
 
 	r->bad |= len > len_max;
-	p = reader_bytes(r, len);
-	return r->bad ? FS_STR("") : (struct fs_str){(const char *)p, (uint32_t)len};
+	return fs_str_read(r, len);
 }
 
 static void put_member(struct buf *b, const struct access_member *m)
@@ -366,8 +364,7 @@ static bool get_history_modes(struct reader *r, struct access_table *t)
 		uint32_t mode;
 
 		if (dir == ACCESS_FORMER_MARK && reader_left(r) > 0) {
-			t->former_bytes =
-			        (struct fs_str){(const char *)r->p, (uint32_t)reader_left(r)};
+			t->former_bytes = fs_str_read(r, reader_left(r));
 			break;
 		}
 		mode = reader_u8(r);
@@ -383,16 +380,13 @@ static bool get_history_modes(struct reader *r, struct access_table *t)
 
 bool access_former_next(struct reader *r, struct access_former *f)
 {
-	uint64_t len;
-
 	f->zone = reader_varint(r);
 	f->ino = reader_varint(r);
 	f->above = reader_varint(r);
 	f->last_point = reader_varint(r);
 	f->history = (enum past_mode)reader_u8(r);
 	f->is_closed = reader_u8(r) != 0;
-	len = reader_varint(r);
-	f->levels = (struct fs_str){(const char *)reader_bytes(r, len), (uint32_t)len};
+	f->levels = fs_str_read(r, reader_varint(r));
 	f->home = NULL;
 	return !r->bad && f->history <= PAST_OFF;
 }

@@ -56,8 +56,7 @@ bool access_exceeds_dir(const struct access_dir *dir, const struct access_dir *o
 	bool exceeds;
 
 	access_levels_put(&levels, other);
-	exceeds = access_exceeds_levels(
-	        dir, (struct fs_str){(const char *)levels.data, (uint32_t)levels.len});
+	exceeds = access_exceeds_levels(dir, fs_str_of_buf(&levels));
 	buf_free(&levels);
 	return exceeds;
 }

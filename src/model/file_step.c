@@ -52,8 +52,7 @@ bool file_step_next(struct reader *r, struct file_step *step)
 	step->atime_ns = (int64_t)reader_varint(&data);
 	step->mtime_ns = (int64_t)reader_varint(&data);
 	step->ino = reader_varint(&data);
-	step->data.len = (uint32_t)reader_left(&data);
-	step->data.p = (const char *)reader_bytes(&data, step->data.len);
+	step->data = fs_str_read(&data, reader_left(&data));
 	r->bad = data.bad || step->kind < FILE_STEP_PUT || step->kind > FILE_STEP_REMOVE ||
 	         (step->kind == FILE_STEP_PUT && !describes_file(step));
 	return !r->bad;

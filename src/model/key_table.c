@@ -109,29 +109,23 @@ bool key_table_has_path(struct fs_str path, struct fs_str *name)
 	const struct fs_str prefix = FS_STR(KEY_TABLE_NAME "/");
 
 	path = etcd_path_of(path);
-	if (path.len <= prefix.len || memcmp(path.p, prefix.p, prefix.len) != 0)
+	if (path.len <= prefix.len || !fs_str_has_prefix(path, prefix))
 		return false;
 	*name = (struct fs_str){path.p + prefix.len, path.len - prefix.len};
 	return true;
-}
-
-static bool begins_with(struct fs_str text, struct fs_str prefix)
-{
-	return text.len >= prefix.len &&
-	       fs_str_cmp((struct fs_str){text.p, prefix.len}, prefix) == 0;
 }
 
 bool key_table_begins_with(struct fs_str name, struct fs_str prefix)
 {
 	char key[FS_NAME_BYTES_MAX];
 
-	return begins_with(etcd_path_of(key_table_key(name, key)), prefix);
+	return fs_str_has_prefix(etcd_path_of(key_table_key(name, key)), prefix);
 }
 
 bool key_path_is_within(struct fs_str path, struct fs_str dir)
 {
 	return dir.len == 0 ||
-	       (begins_with(path, dir) && (path.len == dir.len || path.p[dir.len] == '/'));
+	       (fs_str_has_prefix(path, dir) && (path.len == dir.len || path.p[dir.len] == '/'));
 }
 
 bool key_table_is_within(struct fs_str name, struct fs_str dir)

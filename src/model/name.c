@@ -13,12 +13,30 @@ struct fs_str fs_str_of(const char *terminated)
 	return (struct fs_str){terminated, (uint32_t)n};
 }
 
+struct fs_str fs_str_of_buf(const struct buf *b)
+{
+	return (struct fs_str){(const char *)b->data, (uint32_t)b->len};
+}
+
+struct fs_str fs_str_read(struct reader *r, size_t len)
+{
+	const char *p = (const char *)reader_bytes(r, len);
+
+	return r->bad ? FS_STR("") : (struct fs_str){p, (uint32_t)len};
+}
+
 int fs_str_cmp(struct fs_str a, struct fs_str b)
 {
 	uint32_t len = a.len < b.len ? a.len : b.len;
 	int order = len > 0 ? memcmp(a.p, b.p, len) : 0;
 
 	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
+}
+
+bool fs_str_has_prefix(struct fs_str text, struct fs_str prefix)
+{
+	return prefix.len == 0 ||
+	       (text.len >= prefix.len && memcmp(text.p, prefix.p, prefix.len) == 0);
 }
 
 int fs_name_check(struct fs_str name)

@@ -2,8 +2,7 @@
 #ifndef RFS_MODEL_NAME_H
 #define RFS_MODEL_NAME_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "../base/buf.h"
 
 #define FS_NAME_BYTES_MAX 255u
 #define FS_PATH_BYTES_MAX 4095u /* longest path, or target of a symbolic link */
@@ -17,7 +16,11 @@ struct fs_str {
 
 #define FS_STR(literal) ((struct fs_str){(literal), (uint32_t)(sizeof(literal) - 1)})
 struct fs_str fs_str_of(const char *terminated);
+struct fs_str fs_str_of_buf(const struct buf *b); /* valid until `b` changes */
+/* Take `len` bytes from `r`, without copying them. If there are too few, the result is "". */
+struct fs_str fs_str_read(struct reader *r, size_t len);
 int fs_str_cmp(struct fs_str a, struct fs_str b); /* in byte order, as memcmp() */
+bool fs_str_has_prefix(struct fs_str text, struct fs_str prefix);
 
 /* Check the name of a directory entry: 0, -ENAMETOOLONG, or -EINVAL: it is empty, "." or "..", or
  * contains '/' or NUL. */

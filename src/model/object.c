@@ -123,9 +123,7 @@ bool object_entry_next(struct reader *r, struct object_entry *e)
 	if (!object_inode_next(r, &e->inode))
 		return false;
 	e->dir = reader_u64(r);
-	e->name.len = reader_u16(r);
-	e->name.p = (const char *)reader_bytes(r, e->name.len);
-	e->contents.len = reader_u32(r);
-	e->contents.p = (const char *)reader_bytes(r, e->contents.len);
+	e->name = fs_str_read(r, reader_u16(r));
+	e->contents = fs_str_read(r, reader_u32(r));
 	return !r->bad;
 }

@@ -28,8 +28,7 @@ bool restore_step_next(struct reader *r, struct restore_step *step)
 	step->point = reader_varint(&data);
 	step->old_ino = reader_varint(&data);
 	step->mtime_ns = (int64_t)reader_varint(&data);
-	step->from.len = (uint32_t)reader_left(&data);
-	step->from.p = (const char *)reader_bytes(&data, step->from.len);
+	step->from = fs_str_read(&data, reader_left(&data));
 	r->bad = data.bad || step->kind < RESTORE_CREATE ||
 	         (step->kind > RESTORE_MTIME && step->kind != RESTORE_STAGED);
 	return !r->bad;

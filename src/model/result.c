@@ -104,8 +104,7 @@ bool fs_dirent_next(struct reader *r, struct fs_dirent *d)
 		return false;
 	d->cookie = reader_u64(r);
 	fs_attr_get(r, &d->attr);
-	d->name.len = reader_u16(r);
-	d->name.p = (const char *)reader_bytes(r, d->name.len);
+	d->name = fs_str_read(r, reader_u16(r));
 	return !r->bad;
 }
 
@@ -159,8 +158,7 @@ bool fs_quota_next(struct reader *r, struct fs_quota *q)
 	q->inodes_max = reader_u64(r);
 	q->bytes = reader_u64(r);
 	q->inodes = reader_u64(r);
-	q->path.len = reader_u16(r);
-	q->path.p = (const char *)reader_bytes(r, q->path.len);
+	q->path = fs_str_read(r, reader_u16(r));
 	return !r->bad;
 }
 

@@ -20,8 +20,7 @@ bool fs_txn_next(struct reader *r, struct fs_txn_step *step)
 	if (reader_left(r) == 0)
 		return false;
 	step->kind = (enum fs_txn_kind)reader_u8(r);
-	step->key.len = reader_u16(r);
-	step->key.p = (const char *)reader_bytes(r, step->key.len);
+	step->key = fs_str_read(r, reader_u16(r));
 	step->version = reader_u64(r);
 	step->data_len = reader_u32(r);
 	step->data = reader_bytes(r, step->data_len);

@@ -83,7 +83,7 @@ static bool parse_leader(struct call *c, struct etcd_key *key, struct buf *value
 		api_error_translate(&c->error, -EMSGSIZE);
 	else if (!values->get(values->ctx, key->deferred_ino, 0, key->deferred_bytes, value))
 		api_error_translate(&c->error, RFS_EUNKNOWN);
-	key->value = recipe_str_of(value);
+	key->value = fs_str_of_buf(value);
 	return c->error.code == API_OK;
 }
 

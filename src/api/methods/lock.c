@@ -28,7 +28,7 @@ struct queue_place {
 
 static struct etcd_range own_key_of(const struct waiter *w)
 {
-	return recipe_one_key(recipe_str_of(&w->key));
+	return recipe_one_key(fs_str_of_buf(&w->key));
 }
 
 /* Append the steps that find the own key, and the key before it; or the first key, if w->revision is 0. */
@@ -166,8 +166,8 @@ static void answer_campaign(struct call *c, uint64_t create_revision)
 	struct emitter *e = call_begin_answer(c, c->wait->joined);
 	const size_t leader = emit_begin(e, 2, "leader");
 
-	emit_bytes(e, 1, "name", recipe_str_of(&c->wait->name));
-	emit_bytes(e, 2, "key", recipe_str_of(&c->wait->key));
+	emit_bytes(e, 1, "name", fs_str_of_buf(&c->wait->name));
+	emit_bytes(e, 2, "key", fs_str_of_buf(&c->wait->key));
 	emit_number(e, 3, "rev", create_revision);
 	emit_number(e, 4, "lease", c->lease_id);
 	emit_end(e, leader);
@@ -203,7 +203,7 @@ static void wait_for_blocker(struct call *c, const struct etcd_key *blocker)
 		buf_clear(&w->blocker);
 		buf_put(&w->blocker, "/", emit_has_slash(&w->all, blocker) ? 1 : 0);
 		buf_put(&w->blocker, blocker->path.p, blocker->path.len);
-		range = recipe_one_key(recipe_str_of(&w->blocker));
+		range = recipe_one_key(fs_str_of_buf(&w->blocker));
 	}
 	wait_for_deletion(w, range, c->result.index + 1);
 }
@@ -220,7 +220,7 @@ static void find_blocker(struct call *c)
 	}
 	buf_put(&w->blocker, older->key.data, older->key.len);
 	/* The older key was not deleted before that waiter's index. */
-	wait_for_deletion(w, recipe_one_key(recipe_str_of(&w->blocker)),
+	wait_for_deletion(w, recipe_one_key(fs_str_of_buf(&w->blocker)),
 	                  MIN(MAX(older->revision, older->index), w->revision));
 }
 
@@ -237,7 +237,7 @@ static void end_waiting(struct call *c, uint64_t create_revision)
 		answer_campaign(c, create_revision);
 	else
 		emit_bytes(call_begin_answer(c, c->result.index), 2, "key",
-		           recipe_str_of(&c->wait->key));
+		           fs_str_of_buf(&c->wait->key));
 }
 
 static void check_place(struct call *c)
@@ -276,7 +276,7 @@ static void add_join_steps(struct call *c, bool must_write)
 {
 	const struct waiter *w = c->wait;
 	const struct etcd_range key = own_key_of(w);
-	const struct fs_str value = recipe_str_of(&w->value);
+	const struct fs_str value = fs_str_of_buf(&w->value);
 
 	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = 3});
 	if (!must_write) {

@@ -7,11 +7,6 @@
 
 /* ---- keys ---- */
 
-struct fs_str recipe_str_of(const struct buf *b)
-{
-	return (struct fs_str){(const char *)b->data, (uint32_t)b->len};
-}
-
 /* Also with JSON, "a" and "/a" are two locks. */
 struct etcd_range recipe_one_key(struct fs_str key)
 {

@@ -7,7 +7,6 @@
 
 #define RECIPE_NAME_BYTES_MAX 4096u
 
-struct fs_str recipe_str_of(const struct buf *b);
 /* The range of all candidates. It points into `bounds`, which must be empty. */
 struct etcd_range recipe_range_of(struct fs_str name, struct buf *bounds);
 struct etcd_range recipe_one_key(struct fs_str key);

@@ -136,8 +136,7 @@ static void put_error_details(struct buf *b, const struct api_error *error)
 	emit_number(&status, 1, "code", error->code);
 	emit_text(&status, 2, "message", error->text);
 	api_error_emit_details(error, &status);
-	emit_base64(b,
-	            (struct fs_str){(const char *)status.bytes.data, (uint32_t)status.bytes.len});
+	emit_base64(b, fs_str_of_buf(&status.bytes));
 	buf_free(&status.bytes);
 }
 

@@ -218,11 +218,6 @@ void events_clear(struct events *ev)
 
 /* ---- sending ---- */
 
-static bool begins_with(struct fs_str text, struct fs_str prefix)
-{
-	return text.len >= prefix.len && memcmp(text.p, prefix.p, prefix.len) == 0;
-}
-
 /* Whether a watch of the paths that begin with `prefix` includes `path`. It also includes the
  * directories above the prefix, and the keys in the table that begin with it. An empty path is
  * unknown, and therefore included. */
@@ -230,10 +225,11 @@ static bool includes_path(struct fs_str path, struct fs_str prefix)
 {
 	struct fs_str name;
 
-	if (path.len == 0 || begins_with(path, prefix) ||
+	if (path.len == 0 || fs_str_has_prefix(path, prefix) ||
 	    (key_table_has_path(path, &name) && key_table_begins_with(name, prefix)))
 		return true;
-	return prefix.len > path.len && prefix.p[path.len] == '/' && begins_with(prefix, path);
+	return prefix.len > path.len && prefix.p[path.len] == '/' &&
+	       fs_str_has_prefix(prefix, path);
 }
 
 static bool is_wanted(const struct wire_event *e, const struct watch *w)

@@ -459,7 +459,7 @@ static void put_event(struct buf *b, struct history_event e, struct buf *zones)
 	buf_clear(zones);
 	buf_put_u64(zones, e.zone);
 	buf_put_u64(zones, e.last_zone);
-	e.prev.path = (struct fs_str){(const char *)zones->data, (uint32_t)zones->len};
+	e.prev.path = fs_str_of_buf(zones);
 	buf_put_u8(b, (uint8_t)e.kind);
 	buf_put_u8(b, e.lacks_value);
 	buf_put_u8(b, e.lacks_prev_value);

@@ -75,7 +75,7 @@ static bool read_value(struct store *s, const struct store_inode *n, struct buf 
 		return false;
 	buf_clear(b);
 	store_file_read(s, n, 0, n->attr.size, b);
-	key->value = (struct fs_str){(const char *)b->data, (uint32_t)b->len};
+	key->value = fs_str_of_buf(b);
 	return true;
 }
 

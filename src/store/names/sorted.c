@@ -101,7 +101,7 @@ static bool make_entry(struct store *s, struct engine_bytes value, struct buf *t
 		buf_put(text, e->name.p, e->name.len);
 	if (S_ISDIR((uint32_t)e->type << 12))
 		buf_put_u8(text, '/');
-	e->name = (struct fs_str){(const char *)text->data, (uint32_t)text->len};
+	e->name = fs_str_of_buf(text);
 	return true;
 }
 

@@ -290,7 +290,7 @@ static struct fs_str extend_text(struct trie_walk *t, uint32_t len, struct fs_st
 {
 	t->text.len = len;
 	buf_put(&t->text, more.p, more.len);
-	return (struct fs_str){(const char *)t->text.data, (uint32_t)t->text.len};
+	return fs_str_of_buf(&t->text);
 }
 
 /* 1: the record is after the span. */

@@ -42,11 +42,6 @@ struct checked_dir {
 	struct buf cookies; /* of the names that it adds, without their ordinals */
 };
 
-static struct fs_str current_path(const struct checking *c)
-{
-	return (struct fs_str){(const char *)c->path.data, (uint32_t)c->path.len};
-}
-
 static void set_last_name(struct checking *c, size_t dir_len, struct fs_str name)
 {
 	c->path.len = dir_len;
@@ -56,10 +51,12 @@ static void set_last_name(struct checking *c, size_t dir_len, struct fs_str name
 
 static int check_right(struct checking *c, enum access_level needs)
 {
-	return access_level_of_path(c->s->view, current_path(c)) >= needs
+	return access_level_of_path(c->s->view, fs_str_of_buf(&c->path)) >= needs
 	               ? 0
-	               : store_refuse(c->s, (struct access_refusal){needs, .path = current_path(c)},
-	                              c->res);
+	               : store_refuse(
+	                         c->s,
+	                         (struct access_refusal){needs, .path = fs_str_of_buf(&c->path)},
+	                         c->res);
 }
 
 /* ---- the fingerprint ---- */
@@ -187,7 +184,7 @@ static int check_new_name(struct checking *c, struct checked_dir *dir, const str
 		return RFS_EPRECONDITION;
 	buf_put_u64(&dir->cookies, store_dir_cookie(c->s, t->key));
 	if (S_ISREG(t->mode))
-		return store_table_has(c->s, current_path(c),
+		return store_table_has(c->s, fs_str_of_buf(&c->path),
 		                       store_plan_spelling(c->s, t, dir->spelling))
 		               ? -EEXIST
 		               : check_staged(c, dir, t->ino);

@@ -35,7 +35,7 @@ static int store_found_load(struct store *s, struct store_search *q, const struc
 	*key = store_key_of(s, &n, store_found_name(q, f));
 	buf_clear(&s->value);
 	store_file_read(s, &n, 0, bytes_max, &s->value);
-	key->value = (struct fs_str){(const char *)s->value.data, (uint32_t)s->value.len};
+	key->value = fs_str_of_buf(&s->value);
 	return store_status(s);
 }
 

@@ -120,7 +120,7 @@ static void add_former(const struct store *s, struct plan *p, const struct acces
 
 	f.history = store_zone_history(s, dir->zone, &f.last_point);
 	access_levels_put(&levels, dir);
-	f.levels = (struct fs_str){(const char *)levels.data, (uint32_t)levels.len};
+	f.levels = fs_str_of_buf(&levels);
 	access_former_put(&p->formers, &f);
 	buf_free(&levels);
 }
@@ -224,8 +224,7 @@ static int fill_draft(struct store *s, struct plan *p)
 	for (size_t i = 0; rc == 0 && i < p->n_moves; i++)
 		rc = add_new_parents(s, p, &p->moves[i]);
 	access_former_trim(&p->formers);
-	p->draft.former_bytes =
-	        (struct fs_str){(const char *)p->formers.data, (uint32_t)p->formers.len};
+	p->draft.former_bytes = fs_str_of_buf(&p->formers);
 	free(is_needed);
 	return rc != 0 ? rc : store_rights_check_limits(&p->draft);
 }

@@ -85,10 +85,9 @@ static bool covers_name(struct gap_search *g, struct past_tree *t, struct record
 	if (prefix.len == 0)
 		return fs_str_cmp(dir, g->key) == 0 || access_path_is_below(dir, g->key);
 	if (fs_str_cmp(dir, g->key) != 0)
-		return dir.len >= prefix.len && memcmp(dir.p, prefix.p, prefix.len) == 0;
+		return fs_str_has_prefix(dir, prefix);
 	return store_past_dentry(t, at.dir, at.cookie, &d) == 0 &&
-	       d.name.len >= g->op->past.name.len &&
-	       memcmp(d.name.p, g->op->past.name.p, g->op->past.name.len) == 0;
+	       fs_str_has_prefix(d.name, g->op->past.name);
 }
 
 /* Whether the file has a name below the key, and the caller may see it. */

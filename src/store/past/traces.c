@@ -211,7 +211,7 @@ static struct fs_str find_path(struct scan *sc, const struct record_key_parts *k
 	if (sc->path.len > 0)
 		buf_put_u8(&sc->path, '/');
 	buf_put(&sc->path, d.name.p, d.name.len);
-	return (struct fs_str){(const char *)sc->path.data, (uint32_t)sc->path.len};
+	return fs_str_of_buf(&sc->path);
 }
 
 static void trace_entry(struct scan *sc, const struct record_image *image)

@@ -397,8 +397,7 @@ static const char *get_dentry_key(struct reader *r, struct record_dentry *d)
 		return "the name has an impossible spelling";
 	if (d->in_table ? !etcd_is_exact(d->spelling) : reader_left(r) > 0)
 		return "the name has an impossible key";
-	d->key.len = (uint32_t)reader_left(r);
-	d->key.p = (const char *)reader_bytes(r, d->key.len);
+	d->key = fs_str_read(r, reader_left(r));
 	return NULL;
 }
 

@@ -95,7 +95,7 @@ static void blank_xattrs(struct nameless *nl, struct engine_bytes *value)
 
 	blank_end(nl, value, 0);
 	for (r = reader_of(value->p, value->len); record_next_xattr(&r, &x);)
-		if (x.value_len > 0 && (x.name.len < 7 || memcmp(x.name.p, "system.", 7) != 0))
+		if (x.value_len > 0 && !fs_str_has_prefix(x.name, FS_STR("system.")))
 			memset(nl->value.data + (x.value - value->p), BLANK, x.value_len);
 }
 
