@@ -3,25 +3,17 @@
 
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 #include "../../src/model/key_table.h"
 
 struct copy_right {
-	uint64_t ino;
+	uint64_t ino;   /* first, for compare_u64_items() */
 	uint32_t flags; /* see copy_rights_flags() */
 };
 
-static int compare_inodes(const void *a, const void *b)
-{
-	uint64_t x = ((const struct copy_right *)a)->ino, y = ((const struct copy_right *)b)->ino;
-
-	return (x > y) - (x < y);
-}
-
 static const struct copy_right *find_right(const struct copy_rights *r, uint64_t ino)
 {
-	const struct copy_right wanted = {.ino = ino};
-
-	return r->n > 0 ? bsearch(&wanted, r->dirs, r->n, sizeof(wanted), compare_inodes) : NULL;
+	return r->n > 0 ? bsearch(&ino, r->dirs, r->n, sizeof(*r->dirs), compare_u64_items) : NULL;
 }
 
 uint32_t copy_rights_flags(const struct copy_rights *r, uint64_t ino)
@@ -49,7 +41,7 @@ static struct copy_rights collect_rights(const struct access_table *t,
 		         access_level_of_dir(view, dir->parent) == ACCESS_PASS)
 			r.dirs[r.n++] = (struct copy_right){dir->ino, 0};
 	}
-	qsort(r.dirs, r.n, sizeof(*r.dirs), compare_inodes);
+	qsort(r.dirs, r.n, sizeof(*r.dirs), compare_u64_items);
 	return r;
 }
 

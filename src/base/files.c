@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <time.h>
 #include "log.h"
+#include "minmax.h"
 
 #define WAIT_NS         10000000L
 #define STORE_SHARE     8
@@ -50,10 +51,9 @@ unsigned files_of_store(void)
 {
 	struct rlimit l;
 
-	if (getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur / STORE_SHARE > STORE_FILES_MAX)
+	if (getrlimit(RLIMIT_NOFILE, &l) != 0)
 		return STORE_FILES_MAX;
-	return l.rlim_cur / STORE_SHARE < STORE_FILES_MIN ? STORE_FILES_MIN
-	                                                  : (unsigned)(l.rlim_cur / STORE_SHARE);
+	return (unsigned)clamp_u64(STORE_FILES_MIN, l.rlim_cur / STORE_SHARE, STORE_FILES_MAX);
 }
 
 void files_restore_limit(pid_t child)

@@ -14,13 +14,18 @@ static inline uint64_t max_u64(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
+static inline uint64_t clamp_u64(uint64_t least, uint64_t v, uint64_t most)
+{
+	return v < least ? least : min_u64(v, most);
+}
+
 /* Returns -1, 0 or 1. */
 static inline int compare_u64(uint64_t a, uint64_t b)
 {
 	return (a > b) - (a < b);
 }
 
-/* For qsort() and bsearch() in an array of uint64_t. */
+/* For qsort() and bsearch() in an array of uint64_t, or of structs that begin with one. */
 static inline int compare_u64_items(const void *a, const void *b)
 {
 	return compare_u64(*(const uint64_t *)a, *(const uint64_t *)b);

@@ -16,6 +16,7 @@
 #include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "rocks_abort.h"
 #include "rocks_files.h"
 
@@ -454,9 +455,7 @@ static size_t write_buffer_bytes(const char *dir)
 	if (statvfs(dir, &st) != 0)
 		return WRITE_BUFFER_BYTES_MAX;
 	bytes = (uint64_t)st.f_blocks * st.f_frsize / WRITE_BUFFER_SHARE;
-	if (bytes < WRITE_BUFFER_BYTES_MIN)
-		return WRITE_BUFFER_BYTES_MIN;
-	return bytes < WRITE_BUFFER_BYTES_MAX ? (size_t)bytes : WRITE_BUFFER_BYTES_MAX;
+	return (size_t)clamp_u64(WRITE_BUFFER_BYTES_MIN, bytes, WRITE_BUFFER_BYTES_MAX);
 }
 
 /* A compaction writes new tables before it deletes the old ones, so it needs free space. On a small

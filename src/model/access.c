@@ -12,7 +12,7 @@
 #define KEY_BIT (1ull << 63)
 
 struct numbered_dir {
-	uint64_t number;
+	uint64_t number; /* first, for compare_u64_items() */
 	const struct access_dir *dir;
 };
 
@@ -72,13 +72,6 @@ static int compare_members(const void *left, const void *right)
 	return a->id != b->id ? compare_u64(a->id, b->id) : fs_str_cmp(a->group, b->group);
 }
 
-static int compare_numbered(const void *left, const void *right)
-{
-	const struct numbered_dir *a = left, *b = right;
-
-	return compare_u64(a->number, b->number);
-}
-
 typedef int compare_fn(const void *left, const void *right);
 
 static void sort_list(void *list, size_t n, size_t size, compare_fn *compare)
@@ -103,8 +96,8 @@ static bool is_ascending(const void *list, size_t n, size_t size, compare_fn *co
 static const struct access_dir *find_numbered(const struct numbered_dir *list, size_t n,
                                               uint64_t number)
 {
-	const struct numbered_dir *found = bsearch(&(struct numbered_dir){number, NULL}, list, n,
-	                                           sizeof(*list), compare_numbered);
+	const struct numbered_dir *found =
+	        bsearch(&number, list, n, sizeof(*list), compare_u64_items);
 
 	return found != NULL ? found->dir : NULL;
 }
@@ -426,8 +419,8 @@ static bool build_index(struct access_table *t)
 			x->by_zone[x->n_zones++] =
 			        (struct numbered_dir){t->dirs[i].zone, &t->dirs[i]};
 	}
-	sort_list(x->by_ino, t->n_dirs, sizeof(*x->by_ino), compare_numbered);
-	sort_list(x->by_zone, x->n_zones, sizeof(*x->by_zone), compare_numbered);
+	sort_list(x->by_ino, t->n_dirs, sizeof(*x->by_ino), compare_u64_items);
+	sort_list(x->by_zone, x->n_zones, sizeof(*x->by_zone), compare_u64_items);
 	x->is_restricted = access_find_rule(t->dirs, everyone) == NULL;
 	for (size_t i = 0; i < t->n_rules; i++)
 		x->is_restricted |=

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include "../base/check.h"
 #include "../base/files.h"
+#include "../base/minmax.h"
 #include "../metrics/http.h"
 
 /* Files that the log, the event loop, TLS, sent snapshots and clients in this process may open. */
@@ -27,22 +28,17 @@
 /* The lowest limit of open files with which a node starts. It is enough for about 15 clients. */
 #define FILES_MIN 224u
 
-static unsigned clamp(unsigned least, unsigned v, unsigned most)
-{
-	return v < least ? least : v > most ? most : v;
-}
-
 static unsigned share_of_api(unsigned files)
 {
 	unsigned spare = files > CLIENTS_FIRST ? files - CLIENTS_FIRST : 0;
 
-	return clamp(API_FILES_MIN, spare / 2, API_FILES_MAX);
+	return (unsigned)clamp_u64(API_FILES_MIN, spare / 2, API_FILES_MAX);
 }
 
 int node_share_files(struct node *n, struct rfs_err *err)
 {
 	unsigned limit = files_raise_limit();
-	unsigned strangers = clamp(STRANGERS_MIN, limit / 16, STRANGERS_MAX);
+	unsigned strangers = (unsigned)clamp_u64(STRANGERS_MIN, limit / 16, STRANGERS_MAX);
 	unsigned others = OWN_FILES + STORES * (files_of_store() + STORE_OTHER_FILES) +
 	                  NODES_ACCEPTED + RAFT_MEMBERS_MAX + HTTP_CONNECTIONS_MAX + strangers;
 
@@ -54,7 +50,7 @@ int node_share_files(struct node *n, struct rfs_err *err)
 		        limit, FILES_MIN);
 	rfs_check(others < limit);
 	/* The node opens a connection to the leader for each client whose messages it forwards. */
-	n->forwards_max = clamp(1, (limit - others) / 8, NODE_FORWARDS_MAX);
+	n->forwards_max = (unsigned)clamp_u64(1, (limit - others) / 8, NODE_FORWARDS_MAX);
 	others += n->forwards_max;
 	rfs_check(others < limit);
 	n->api_files_max = share_of_api(limit - others);
@@ -62,6 +58,6 @@ int node_share_files(struct node *n, struct rfs_err *err)
 	rfs_check(others < limit);
 	n->limits.nodes_max = NODES_ACCEPTED;
 	n->limits.strangers_max = strangers;
-	n->limits.clients_max = clamp(1, limit - others, CLIENTS_MAX);
+	n->limits.clients_max = (unsigned)clamp_u64(1, limit - others, CLIENTS_MAX);
 	return 0;
 }

@@ -7,7 +7,7 @@
 #include "../model/access.h"
 
 struct absence {
-	uint64_t id;
+	uint64_t id; /* first, for compare_u64_items() */
 	uint64_t absent_ms;
 	bool is_present;  /* in this round */
 	bool must_report; /* present since the last report */
@@ -19,20 +19,11 @@ void absences_free(struct absences *a)
 	*a = (struct absences){0};
 }
 
-static int compare_absences(const void *left, const void *right)
-{
-	const struct absence *a = left, *b = right;
-
-	return (a->id > b->id) - (a->id < b->id);
-}
-
 static struct absence *find_absence(const struct absences *a, uint64_t id)
 {
-	const struct absence key = {.id = id};
-
 	if (a->n_hosts == 0)
 		return NULL;
-	return bsearch(&key, a->hosts, a->n_hosts, sizeof(key), compare_absences);
+	return bsearch(&id, a->hosts, a->n_hosts, sizeof(*a->hosts), compare_u64_items);
 }
 
 static void note_present(struct absences *a, uint64_t id)
@@ -62,7 +53,7 @@ static void follow_roster(struct absences *a, const struct roster *r)
 			hosts[n++] = known != NULL ? *known : (struct absence){.id = id};
 		}
 	}
-	qsort(hosts, n, sizeof(*hosts), compare_absences);
+	qsort(hosts, n, sizeof(*hosts), compare_u64_items);
 	free(a->hosts);
 	a->hosts = hosts;
 	a->n_hosts = n;

@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 
 struct open_file {
-	uint64_t ino, closed_index;
+	uint64_t ino; /* first, for compare_u64_items() */
+	uint64_t closed_index;
 };
 
 struct writers_report {
@@ -42,13 +44,6 @@ static struct writers_report *find_report(const struct writers *w, uint64_t sess
 	return report;
 }
 
-static int compare_files(const void *a, const void *b)
-{
-	const struct open_file *x = a, *y = b;
-
-	return (x->ino > y->ino) - (x->ino < y->ino);
-}
-
 static int take_report(struct writers *w, const struct writers_context *c, const struct fs_op *op,
                        struct reader *pairs)
 {
@@ -70,7 +65,7 @@ static int take_report(struct writers *w, const struct writers_context *c, const
 		report->files[i].ino = reader_u64(pairs);
 		report->files[i].closed_index = reader_u64(pairs);
 	}
-	qsort(report->files, n, sizeof(report->files[0]), compare_files);
+	qsort(report->files, n, sizeof(report->files[0]), compare_u64_items);
 	HASH_ADD(hh, w->by_session, session, sizeof(report->session), report);
 	return 0;
 }
@@ -97,7 +92,8 @@ static void answer_pair(const struct writers *w, const struct writers_context *c
 		put_answer(out, WRITER_SILENT,
 		           c->now_ms < w->complete_ms ? 0 : WRITERS_ALL_CHANGES);
 	} else {
-		file = bsearch(&key, report->files, report->n_files, sizeof(key), compare_files);
+		file = bsearch(&key, report->files, report->n_files, sizeof(key),
+		               compare_u64_items);
 		if (file != NULL)
 			put_answer(out, WRITER_OPEN, file->closed_index);
 		else

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../raft/conf.h"
 #include "../../store/past.h"
 #include "../requests/refusals.h"
@@ -72,11 +73,6 @@ struct space {
 	uint64_t freeing_bytes_max;
 };
 
-static uint64_t clamp(uint64_t least, uint64_t v, uint64_t most)
-{
-	return v < least ? least : v > most ? most : v;
-}
-
 /* ---- sizes ---- */
 
 static bool measure(struct space *s)
@@ -105,13 +101,14 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 	s->flushed_past_bytes = s->freeing_bytes_max = UINT64_MAX;
 	total = measure(s) ? s->total_bytes : UINT64_MAX;
 	set_default(&opts->log.segment_bytes,
-	            clamp(SEGMENT_BYTES_MIN, total / SEGMENT_PART, SEGMENT_BYTES_MAX));
-	set_default(&opts->raft.uncommitted_bytes_max,
-	            clamp(UNCOMMITTED_BYTES_MIN, total / UNCOMMITTED_PART, UNCOMMITTED_BYTES_MAX));
+	            clamp_u64(SEGMENT_BYTES_MIN, total / SEGMENT_PART, SEGMENT_BYTES_MAX));
+	set_default(
+	        &opts->raft.uncommitted_bytes_max,
+	        clamp_u64(UNCOMMITTED_BYTES_MIN, total / UNCOMMITTED_PART, UNCOMMITTED_BYTES_MAX));
 	set_default(&opts->flush_bytes,
-	            clamp(SEGMENT_BYTES_MIN, total / SEGMENT_PART, FLUSH_BYTES_MAX));
-	s->keep_bytes = clamp(0, total / KEEP_PART, opts->keep_bytes);
-	s->hold_bytes = clamp(SEGMENT_BYTES_MIN, total / KEEP_PART, HOLD_BYTES_MAX);
+	            clamp_u64(SEGMENT_BYTES_MIN, total / SEGMENT_PART, FLUSH_BYTES_MAX));
+	s->keep_bytes = min_u64(total / KEEP_PART, opts->keep_bytes);
+	s->hold_bytes = clamp_u64(SEGMENT_BYTES_MIN, total / KEEP_PART, HOLD_BYTES_MAX);
 	s->reserve_bytes = wire_room_reserve_bytes(total);
 	return s;
 }
@@ -211,7 +208,7 @@ void space_note_log(struct space *s, int space)
 void space_receive_room(struct space *s, raft_id from, const struct wire_room *r)
 {
 	*core_find_report(s->others, from) = (struct node_report){
-	        from, clamp(ROOM_NONE, r->room, ROOM_ENOUGH), core_now_ms(s->core)};
+	        from, clamp_u64(ROOM_NONE, r->room, ROOM_ENOUGH), core_now_ms(s->core)};
 }
 
 /* The disk space of node `id`. Another node repeats its report only while it has too little. */
@@ -361,8 +358,8 @@ static void limit_copies(struct space *s)
 
 	if (s->total_bytes == 0)
 		return;
-	s->flushed_past_bytes = clamp(0, s->flushed_past_bytes, past.bytes);
-	room = s->free_bytes - clamp(0, past.bytes - s->flushed_past_bytes, s->free_bytes);
+	s->flushed_past_bytes = min_u64(s->flushed_past_bytes, past.bytes);
+	room = s->free_bytes - min_u64(past.bytes - s->flushed_past_bytes, s->free_bytes);
 	changes_set_lacks_room(s->changes, room < s->reserve_bytes || space_is_exhausted(s));
 	if (past.n_names == 0 || room >= TIGHT_RESERVES * s->reserve_bytes)
 		s->freeing_bytes_max = UINT64_MAX;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include "../../base/minmax.h"
 #include "../inodes/quota.h"
 #include "../inodes/zones.h"
 #include "../keys/path.h"
@@ -248,11 +249,6 @@ static int check_step(struct checking *c, struct checked_dir *dir, const struct 
 	return slot.found ? check_existing_name(c, dir, t, &slot) : check_new_name(c, dir, t);
 }
 
-static int compare_cookies(const void *a, const void *b)
-{
-	return memcmp(a, b, sizeof(uint64_t));
-}
-
 /* Several new names with the same hash need as many free ordinals. The used ones have no gap. */
 static int check_ordinals(struct store *s, const struct checked_dir *dir)
 {
@@ -261,7 +257,7 @@ static int check_ordinals(struct store *s, const struct checked_dir *dir)
 	uint64_t same = 1;
 
 	if (all->len > 0)
-		qsort(all->data, all->len / 8, 8, compare_cookies);
+		qsort(all->data, all->len / 8, 8, compare_u64_items);
 	for (size_t at = 8; at < all->len; at += 8) {
 		const uint64_t cookie = get_le64(all->data + at);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 
 #define BLANK '*' /* neither a chunk nor the target of a link may end with a zero */
 
@@ -52,24 +53,16 @@ static void add_range(struct nameless_list *list, uint64_t number, uint64_t firs
 	list->at[list->n++] = (struct nameless_range){number, first};
 }
 
-static int compare_ranges(const void *a, const void *b)
-{
-	const struct nameless_range *x = a, *y = b;
-
-	return (x->number > y->number) - (x->number < y->number);
-}
-
 static void sort_ranges(struct nameless_list *list)
 {
 	if (list->n > 0)
-		qsort(list->at, list->n, sizeof(*list->at), compare_ranges);
+		qsort(list->at, list->n, sizeof(*list->at), compare_u64_items);
 }
 
 static bool has_range(const struct nameless_list *list, uint64_t number, uint64_t chunk)
 {
-	const struct nameless_range wanted = {number, 0};
 	const struct nameless_range *r =
-	        list->n > 0 ? bsearch(&wanted, list->at, list->n, sizeof(*r), compare_ranges)
+	        list->n > 0 ? bsearch(&number, list->at, list->n, sizeof(*r), compare_u64_items)
 	                    : NULL;
 
 	return r != NULL && chunk >= r->first;

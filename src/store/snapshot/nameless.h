@@ -9,7 +9,7 @@
 #include "../records/state.h"
 
 struct nameless_range {
-	uint64_t number; /* of an inode or a content */
+	uint64_t number; /* of an inode or a content; first, for compare_u64_items() */
 	uint64_t first;  /* for a content: the first chunk that no file with a name has */
 };
 
