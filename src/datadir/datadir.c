@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
+#include "../wal/file.h"
 #include "lock.h"
 #include "migration.h"
 
@@ -21,15 +22,10 @@ void datadir_init(struct datadir *d, const char *given, const char *parent, raft
 /* Remember a fact for later starts in an empty file. Set *is_true if an earlier start has done so. */
 static int remember(const struct datadir *d, const char *name, bool *is_true, struct rfs_err *err)
 {
-	char path[DATADIR_PATH_MAX], temporary[PATH_MAX];
-	FILE *f;
-
-	if (access(datadir_path(path, d->path, name), F_OK) == 0)
+	if (datadir_has(d->path, name))
 		*is_true = true;
 	else if (*is_true)
-		return (f = fsdir_new_file(path, temporary, err)) != NULL
-		               ? fsdir_finish_file(f, temporary, path, 0, err)
-		               : err->code;
+		return file_replace(&file_ops_posix, d->path, name, "", 0, err);
 	return 0;
 }
 

@@ -8,11 +8,9 @@
 #include "../base/log.h"
 #include "paths.h"
 
-#define ADDRESS_BYTES (CONFIG_HOST_MAX + 16)
-
 int left_out_write(const char *dir, const struct left_out *list, struct rfs_err *err)
 {
-	char path[DATADIR_PATH_MAX], temporary[PATH_MAX], address[ADDRESS_BYTES];
+	char path[DATADIR_PATH_MAX], temporary[PATH_MAX], address[CONFIG_ENDPOINT_BYTES];
 	FILE *f = fsdir_new_file(datadir_path(path, dir, DATADIR_LEFT_OUT), temporary, err);
 
 	if (f == NULL)
@@ -26,7 +24,7 @@ int left_out_write(const char *dir, const struct left_out *list, struct rfs_err 
 
 void left_out_read(const char *dir, struct left_out *list)
 {
-	char path[DATADIR_PATH_MAX], line[ADDRESS_BYTES + 32], *rest;
+	char path[DATADIR_PATH_MAX], line[CONFIG_ENDPOINT_BYTES + 32], *rest;
 	FILE *f = fopen(datadir_path(path, dir, DATADIR_LEFT_OUT), "re");
 
 	list->n = 0;

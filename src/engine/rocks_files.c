@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
 
@@ -129,15 +130,12 @@ static int count_table_files(const char *dir, uint64_t upto, struct tables *t, s
 
 uint64_t rocks_scrub_read_mark(const char *dir)
 {
-	char *path = mem_printf("%s/" MARK_FILE, dir), line[32] = "", *end;
-	FILE *f = fopen(path, "re");
+	char *path = mem_printf("%s/" MARK_FILE, dir), line[32], *end;
 	uint64_t mark;
 
+	(void)files_read_start(path, line, sizeof(line));
 	free(path);
-	if (f == NULL)
-		return 0;
-	mark = strtoull(fgets(line, sizeof(line), f) != NULL ? line : "", &end, 10);
-	(void)fclose(f);
+	mark = strtoull(line, &end, 10);
 	return *end == '\n' ? mark : 0;
 }
 
