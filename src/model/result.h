@@ -41,7 +41,7 @@ struct fs_result {
 /* A directory entry in the result of READDIR. A further READDIR with its `cookie` returns the
  * entries after it, even if entries were added or removed in between. 3 <= cookie < 2^63. */
 struct fs_dirent {
-	uint64_t cookie;
+	uint64_t cookie; /* first, for compare_u64_items() */
 	struct fs_attr attr;
 	struct fs_str name;
 };

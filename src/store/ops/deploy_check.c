@@ -52,12 +52,11 @@ static void set_last_name(struct checking *c, size_t dir_len, struct fs_str name
 
 static int check_right(struct checking *c, enum access_level needs)
 {
-	return access_level_of_path(c->s->view, fs_str_of_buf(&c->path)) >= needs
-	               ? 0
-	               : store_refuse(
-	                         c->s,
-	                         (struct access_refusal){needs, .path = fs_str_of_buf(&c->path)},
-	                         c->res);
+	const struct fs_str path = fs_str_of_buf(&c->path);
+
+	if (access_level_of_path(c->s->view, path) >= needs)
+		return 0;
+	return store_refuse(c->s, (struct access_refusal){needs, .path = path}, c->res);
 }
 
 /* ---- the fingerprint ---- */

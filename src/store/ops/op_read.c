@@ -110,13 +110,6 @@ static int list_all_names(struct store *s, const struct fs_op *op)
 	return rc != 0 ? rc : store_status(s);
 }
 
-static int compare_cookies(const void *left, const void *right)
-{
-	const struct fs_dirent *a = left, *b = right;
-
-	return (a->cookie > b->cookie) - (a->cookie < b->cookie);
-}
-
 /* List only the names that lead to readable directories. They are all in the table of rights, so the
  * cost does not depend on the hidden names. */
 static int list_ways(struct store *s, const struct fs_op *op)
@@ -144,7 +137,7 @@ static int list_ways(struct store *s, const struct fs_op *op)
 	    slot.cookie > op->list.after)
 		ways[n++] = (struct fs_dirent){
 		        slot.cookie, {.ino = slot.ino, .mode = S_IFDIR}, FS_STR(KEY_TABLE_NAME)};
-	qsort(ways, n, sizeof(*ways), compare_cookies);
+	qsort(ways, n, sizeof(*ways), compare_u64_items);
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = put_entry(s, op, ways[i]);
 	free(ways);
