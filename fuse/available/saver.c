@@ -102,16 +102,13 @@ static struct inode_item *note_changed(struct saver *s, uint64_t ino)
 static void note_changed_name(struct saver *s, uint64_t dir, struct fs_str path)
 {
 	struct inode_item *item = note_changed(s, dir);
-	const char *slash =
-	        path.len > 0 && dir != FS_ROOT_INO ? memrchr(path.p, '/', path.len) : NULL;
-	uint32_t skip = slash != NULL ? (uint32_t)(slash - path.p) + 1 : 0;
 
 	if (item == NULL)
 		return;
 	if (path.len == 0 || s->n_changed_names++ >= CHANGED_MAX)
 		item->all_names = true;
 	else
-		inode_item_add_name(item, (struct fs_str){path.p + skip, path.len - skip});
+		inode_item_add_name(item, dir == FS_ROOT_INO ? path : fs_path_last_name(path));
 }
 
 /* If the host may have had rights in between that it has never seen, the nodes may have hidden events

@@ -14,6 +14,11 @@
 #include "../core/reply.h"
 #include "../core/request.h"
 
+static bool ends_in_name(struct fs_str path, const char *name)
+{
+	return fs_str_cmp(fs_path_last_name(path), fs_str_of(name)) == 0;
+}
+
 /* Whether the notifier may repeat change `e` of another mount now, and `e` is of this kind. */
 static bool expects(const struct expected_change *e, enum store_change_kind kind)
 {
@@ -23,7 +28,7 @@ static bool expects(const struct expected_change *e, enum store_change_kind kind
 static bool has_path(const struct change *ch, fuse_ino_t parent, const char *name)
 {
 	return ch->message.parent == parent &&
-	       fs_str_cmp(last_name(ch->text, ch->message.path_len), fs_str_of(name)) == 0;
+	       ends_in_name((struct fs_str){ch->text, ch->message.path_len}, name);
 }
 
 static bool has_old_path(const struct change *ch, fuse_ino_t parent, const char *name)
@@ -31,7 +36,7 @@ static bool has_old_path(const struct change *ch, fuse_ino_t parent, const char 
 	const struct notify_message *c = &ch->message;
 
 	return c->old_parent == parent &&
-	       fs_str_cmp(last_name(ch->text + c->path_len, c->old_path_len), fs_str_of(name)) == 0;
+	       ends_in_name((struct fs_str){ch->text + c->path_len, c->old_path_len}, name);
 }
 
 /* ---- lookups ---- */

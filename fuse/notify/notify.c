@@ -523,7 +523,7 @@ static void enqueue_event(struct notify *n, struct notify_message message, uint6
 	message.replaced = take_replaced(n, &message, index, path);
 	if (message.replaced != 0 && message.kind == STORE_CHANGE_CREATE) {
 		temporary = mem_printf("%.*s" REPLACING_NAME,
-		                       (int)(path.len - last_name(path.p, path.len).len), path.p);
+		                       (int)(path.len - fs_path_last_name(path).len), path.p);
 		old = fs_str_of(temporary);
 		message.kind = STORE_CHANGE_RENAME;
 		message.old_parent = message.parent;

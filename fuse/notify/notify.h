@@ -34,7 +34,6 @@
 #ifndef RFS_FUSE_NOTIFY_NOTIFY_H
 #define RFS_FUSE_NOTIFY_NOTIFY_H
 
-#include <string.h>
 #include "notifier.h"
 #include "../linux_mount.h"
 
@@ -83,14 +82,6 @@ struct expected_change {
 	bool done;
 	bool was_refused; /* by the kernel, so the notifier has announced the change again */
 };
-
-static inline struct fs_str last_name(const char *path, uint32_t len)
-{
-	const char *slash = len > 0 ? memrchr(path, '/', len) : NULL;
-	const char *name = slash != NULL ? slash + 1 : path;
-
-	return (struct fs_str){name, len - (uint32_t)(name - path)};
-}
 
 /* The change that the notifier is repeating; NULL: another process has sent `req`. */
 struct expected_change *notify_expected(fuse_req_t req);

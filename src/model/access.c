@@ -295,13 +295,6 @@ static void encode_default(struct buf *out)
 
 /* ---- decoding; each function returns false if the table is damaged ---- */
 
-static struct fs_str parent_path(struct fs_str path)
-{
-	const char *slash = memrchr(path.p, '/', path.len);
-
-	return (struct fs_str){path.p, slash != NULL ? (uint32_t)(slash - path.p) : 0};
-}
-
 static bool get_dirs(struct reader *r, struct access_table *t)
 {
 	for (size_t i = 0; i < t->n_dirs; i++) {
@@ -315,7 +308,7 @@ static bool get_dirs(struct reader *r, struct access_table *t)
 	for (size_t i = 1; i < t->n_dirs; i++) {
 		struct access_dir *dir = &t->dirs[i];
 
-		dir->parent = find_dir(t, parent_path(dir->path));
+		dir->parent = find_dir(t, fs_path_parent(dir->path));
 		if (dir->parent == NULL || dir->zone > t->last_zone)
 			return false;
 	}

@@ -51,23 +51,17 @@ static bool match_name(struct fs_str pattern, struct fs_str name, uint64_t *work
 	return true;
 }
 
-static struct fs_str take_last_name(struct fs_str *path)
-{
-	const char *slash = memrchr(path->p, '/', path->len), *end = path->p + path->len;
-	const char *name = slash != NULL ? slash + 1 : path->p;
-
-	path->len = slash != NULL ? (uint32_t)(slash - path->p) : 0;
-	return (struct fs_str){name, (uint32_t)(end - name)};
-}
-
 static bool match_path(struct fs_str pattern, struct fs_str path, bool is_dir, uint64_t *work)
 {
 	const bool is_anchored = pattern.p[0] == '/', wants_dir = pattern.p[pattern.len - 1] == '/';
 
 	pattern.len -= wants_dir;
-	while (pattern.len > 0 && path.len > 0)
-		if (!match_name(take_last_name(&pattern), take_last_name(&path), work))
+	while (pattern.len > 0 && path.len > 0) {
+		if (!match_name(fs_path_last_name(pattern), fs_path_last_name(path), work))
 			return false;
+		pattern = fs_path_parent(pattern);
+		path = fs_path_parent(path);
+	}
 	return pattern.len == 0 && (path.len == 0 || !is_anchored) && (is_dir || !wants_dir);
 }
 

@@ -77,6 +77,21 @@ bool fs_path_next(struct fs_str *rest, struct fs_str *component)
 	return true;
 }
 
+struct fs_str fs_path_parent(struct fs_str path)
+{
+	const uint32_t before = path.len - fs_path_last_name(path).len;
+
+	return (struct fs_str){path.p, before > 0 ? before - 1 : 0};
+}
+
+struct fs_str fs_path_last_name(struct fs_str path)
+{
+	const char *slash = path.len > 0 ? memrchr(path.p, '/', path.len) : NULL;
+
+	return slash != NULL ? (struct fs_str){slash + 1, path.len - (uint32_t)(slash + 1 - path.p)}
+	                     : path;
+}
+
 int fs_path_check(struct fs_str path)
 {
 	uint32_t begin = path.len > 0 && path.p[0] == '/';

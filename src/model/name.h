@@ -35,5 +35,8 @@ int fs_path_check(struct fs_str path);
 
 /* Move the first name of the path `rest` to `component`. Returns false if `rest` has none. */
 bool fs_path_next(struct fs_str *rest, struct fs_str *component);
+/* The parts of a path before and after its last slash. Without a slash, the parent is "". */
+struct fs_str fs_path_parent(struct fs_str path);
+struct fs_str fs_path_last_name(struct fs_str path);
 
 #endif
