@@ -266,10 +266,10 @@ static void print_files(const struct creation *c)
 	                                       {"ca", HOST_CA_FILE},
 	                                       {"cert", HOST_CERT_FILE},
 	                                       {"key", HOST_KEY_FILE}};
-	char path[CONFIG_PATH_MAX + 16], date[CTL_DATE_BYTES];
+	const struct ctl_date date = ctl_date(authority_expiry_s(c->cert));
+	char path[CONFIG_PATH_MAX + 16];
 	json_t *object;
 
-	(void)ctl_format_date(authority_expiry_s(c->cert), date);
 	if (!c->ctl->args.json) {
 		text_print(stdout,
 		           "created the certificate %s: role %s, %s%s, valid until %.10s\n"
@@ -277,13 +277,13 @@ static void print_files(const struct creation *c)
 		           "for clients of etcd's API:\n  cacert: %s/" HOST_CA_FILE "\n"
 		           "  cert:   %s/" HOST_CERT_FILE "\n  key:    %s/" HOST_KEY_FILE "\n",
 		           c->who.name, cert_role_name(c->who.role),
-		           c->groups[0] != '\0' ? "groups " : "no groups", c->groups, date, c->path,
-		           c->path, c->path, c->path);
+		           c->groups[0] != '\0' ? "groups " : "no groups", c->groups, date.text,
+		           c->path, c->path, c->path, c->path);
 		return;
 	}
 	object = json_pack("{s:s, s:s, s:o, s:s}", "name", c->who.name, "role",
 	                   cert_role_name(c->who.role), "groups", ctl_json_groups(c->groups),
-	                   "expires", date);
+	                   "expires", date.text);
 	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
 		(void)snprintf(path, sizeof(path), "%s/%s", c->path, files[i][1]);
 		ctl_json_set_bytes(object, files[i][0], path, strlen(path));

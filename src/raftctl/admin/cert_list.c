@@ -35,16 +35,15 @@ static void put_host(const struct roster *r, const struct roster_host *h, const 
 {
 	const char *kind = h->is_service ? "service" : "host";
 	bool is_old = roster_has_old_cert(r, h);
-	char date[CTL_DATE_BYTES];
+	const struct ctl_date date = ctl_date(h->cert_expires_s);
 
-	(void)ctl_format_date(h->cert_expires_s, date);
 	buf_printf(cells, "%s\t%s\t", h->name, cert_role_label(h->role, h->is_witness));
 	if (h->role == CERT_NODE)
 		buf_printf(cells, "%" PRIu64 "\t%s\t", h->node_id, h->address);
 	else
 		buf_printf(cells, "-\t-\t");
 	buf_printf(cells, "%s\t%s\t%.10s%s\n", h->ephemeral_s != 0 ? "ephemeral" : kind,
-	           groups[0] != '\0' ? groups : "-", h->is_service ? date : "-",
+	           groups[0] != '\0' ? groups : "-", h->is_service ? date.text : "-",
 	           is_old                                             ? " (old authority)"
 	           : h->is_service && h->cert_expires_s <= time(NULL) ? " (expired)"
 	                                                              : "");
@@ -54,8 +53,8 @@ static void put_host(const struct roster *r, const struct roster_host *h, const 
 	                        ctl_json_id(h->node_id), "address",
 	                        h->role == CERT_NODE ? h->address : NULL, "public_key", h->key,
 	                        "kind", kind, "groups", ctl_json_groups(groups), "expires",
-	                        h->is_service ? date : NULL, "old_authority", is_old, "ephemeral",
-	                        h->ephemeral_s != 0));
+	                        h->is_service ? date.text : NULL, "old_authority", is_old,
+	                        "ephemeral", h->ephemeral_s != 0));
 }
 
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)

@@ -12,19 +12,19 @@
 
 static int print_renewed(const struct ctl *ctl, const char *file)
 {
-	char date[CTL_DATE_BYTES];
 	struct issue_facts facts;
 	struct rfs_err err = {0};
 	json_t *object;
 
 	if (issue_show(file, &facts, &err) != 0)
 		return cert_report_error(ctl, &err);
-	(void)ctl_format_date(facts.ends_s, date);
 	if (!ctl->args.json) {
-		text_print(stdout, "renewed %s: valid until %.10s\n", file, date);
+		text_print(stdout, "renewed %s: valid until %.10s\n", file,
+		           ctl_date(facts.ends_s).text);
 		return CTL_DONE;
 	}
-	object = json_pack("{s:s, s:s}", "name", facts.name.name, "expires", date);
+	object = json_pack("{s:s, s:s}", "name", facts.name.name, "expires",
+	                   ctl_date(facts.ends_s).text);
 	ctl_json_set_bytes(object, "cert", file, strlen(file));
 	ctl_json_print(object);
 	return CTL_DONE;

@@ -21,7 +21,7 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 {
 	struct tls_files made = {0};
 	struct issue_facts facts = {0};
-	char text[CERT_URI_MAX], date[CTL_DATE_BYTES];
+	char text[CERT_URI_MAX];
 	struct rfs_err err = {0};
 
 	if (issue_cert(dir, who, days, &made, &err) != 0 ||
@@ -32,11 +32,11 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 		ctl_json_print(json_pack("{s:s, s:s, s:s, s:s, s:s}", "uri", text, "role",
 		                         cert_role_label(who->role, who->is_witness), "cert",
 		                         made.cert, "key", made.key, "expires",
-		                         ctl_format_date(facts.ends_s, date)));
+		                         ctl_date(facts.ends_s).text));
 	} else {
 		cert_name_describe(who, text);
 		text_print(stdout, "%s: %s, until %.10s\n", made.cert, text,
-		           ctl_format_date(facts.ends_s, date));
+		           ctl_date(facts.ends_s).text);
 	}
 	return CTL_DONE;
 }
@@ -206,15 +206,13 @@ static int show_run(struct ctl *ctl)
 {
 	struct issue_facts facts;
 	struct rfs_err err = {0};
-	char begins[CTL_DATE_BYTES], ends[CTL_DATE_BYTES];
 	int64_t left_s;
 
 	if (issue_show(ctl->args.operands[1], &facts, &err) != 0)
 		return ctl_error(ctl, err.code == -EACCES ? CTL_REFUSED : CTL_NO, "%s", err.msg);
 	left_s = facts.ends_s - (int64_t)time(NULL);
-	(ctl->args.json ? print_certificate_json
-	                : print_certificate_text)(&facts, ctl_format_date(facts.begins_s, begins),
-	                                          ctl_format_date(facts.ends_s, ends), left_s);
+	(ctl->args.json ? print_certificate_json : print_certificate_text)(
+	        &facts, ctl_date(facts.begins_s).text, ctl_date(facts.ends_s).text, left_s);
 	return left_s > 0 ? CTL_DONE : CTL_NO;
 }
 

@@ -77,15 +77,13 @@ static bool has_history(const struct wire_status *st)
 
 static void print_history(const struct wire_status *st)
 {
-	char date[CTL_DATE_BYTES];
-
 	if (st->history.n_points == 0) {
 		(void)printf("history: %s\n", past_mode_name(st->history.mode));
 		return;
 	}
 	(void)printf("history: %s of %s, back to %s%s\n", ctl_size(st->history.bytes).text,
 	             ctl_size(st->history.bytes_max).text,
-	             ctl_local_date(st->history.oldest_ns, date),
+	             ctl_local_date(st->history.oldest_ns).text,
 	             st->is_history_short || st->history.is_full
 	                     ? "; it is at its limit: 'raftctl history' shows what uses the space"
 	                     : "");

@@ -27,7 +27,7 @@ static json_t *add_uses(json_t *object, const struct roster_token *t)
 static void print_new_token(struct ctl *ctl, const struct token *token,
                             const struct roster_token *listed)
 {
-	char text[TOKEN_TEXT_BYTES], date[CTL_DATE_BYTES], command[1024];
+	char text[TOKEN_TEXT_BYTES], command[1024];
 	struct client_info info;
 
 	client_get_info(ctl->client, &info);
@@ -40,9 +40,8 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 		        json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
 		                  ROSTER_TOKEN_ID_CHARS, "token", text, "role",
 		                  cert_role_label(listed->role, listed->is_witness), "expires",
-		                  ctl_format_date(listed->expires_s, date), "address",
-		                  info.leader_address, "command", command, "groups",
-		                  ctl_json_groups(listed->groups)),
+		                  ctl_date(listed->expires_s).text, "address", info.leader_address,
+		                  "command", command, "groups", ctl_json_groups(listed->groups)),
 		        listed));
 	else
 		(void)puts(command);
@@ -306,21 +305,22 @@ static int list_tokens(struct ctl *ctl)
 	for (size_t i = 0; i < r.n_tokens; i++) {
 		const struct roster_token *t = &r.tokens[i];
 		const struct roster_host *h = roster_find_key(&r, t->key);
-		char date[CTL_DATE_BYTES], absence[WHEN_TEXT_BYTES];
+		char absence[WHEN_TEXT_BYTES];
 		json_t *item;
 
 		if (t->expires_s <= (int64_t)time(NULL))
 			continue;
 		buf_printf(&cells, "%.*s\t%s\t%s\t%s\t%s\t%u\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
-		           cert_role_label(t->role, t->is_witness),
-		           ctl_format_date(t->expires_s, date), h != NULL ? h->name : "-",
-		           t->groups[0] != '\0' ? t->groups : "-", roster_uses_left(t),
+		           cert_role_label(t->role, t->is_witness), ctl_date(t->expires_s).text,
+		           h != NULL ? h->name : "-", t->groups[0] != '\0' ? t->groups : "-",
+		           roster_uses_left(t),
 		           t->ephemeral_s != 0 ? when_format_duration(t->ephemeral_s, absence)
 		                               : "-");
-		item = json_pack(
-		        "{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash, ROSTER_TOKEN_ID_CHARS, "role",
-		        cert_role_label(t->role, t->is_witness), "expires", date, "used_by",
-		        h != NULL ? h->name : NULL, "groups", ctl_json_groups(t->groups));
+		item = json_pack("{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash,
+		                 ROSTER_TOKEN_ID_CHARS, "role",
+		                 cert_role_label(t->role, t->is_witness), "expires",
+		                 ctl_date(t->expires_s).text, "used_by", h != NULL ? h->name : NULL,
+		                 "groups", ctl_json_groups(t->groups));
 		(void)json_array_append_new(list, add_uses(item, t));
 	}
 	ctl_print_list(ctl, "tokens", list, &cells);

@@ -77,13 +77,12 @@ void backup_status_print(const struct survey *s)
 static json_t *good_backup_json(const struct wire_status *st)
 {
 	const struct wire_backup_report *r = &st->backup;
-	char date[CTL_DATE_BYTES];
 	json_t *o;
 
 	if (r->good_s == 0)
 		return json_null();
 	o = json_pack("{s:I, s:s, s:I, s:b, s:b}", "node", (json_int_t)st->node_id, "date",
-	              ctl_format_date((int64_t)r->good_s, date), "age_seconds",
+	              ctl_date((int64_t)r->good_s).text, "age_seconds",
 	              (json_int_t)backup_status_age_s(st, r->good_s), "encrypted", r->is_encrypted,
 	              "without_majority", r->without_majority);
 	ctl_json_set_bytes(o, "file", r->file, strlen(r->file));

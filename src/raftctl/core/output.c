@@ -88,51 +88,51 @@ struct ctl_size ctl_size(uint64_t bytes)
 	return size;
 }
 
-const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES])
+struct ctl_date ctl_date(int64_t at_s)
 {
 	time_t t = (time_t)at_s;
+	struct ctl_date date;
 	struct tm tm;
 
 	if (gmtime_r(&t, &tm) == NULL ||
-	    strftime(out, CTL_DATE_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
-		out[0] = '\0';
-	return out;
+	    strftime(date.text, sizeof(date.text), "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
+		date.text[0] = '\0';
+	return date;
 }
 
-const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES])
+struct ctl_date ctl_local_date(int64_t date_ns)
 {
-	_Static_assert(CTL_DATE_BYTES >= WHEN_TEXT_BYTES, "a local date fits");
-	return when_format_local(date_ns, out);
+	struct ctl_date date;
+
+	_Static_assert(sizeof(date.text) >= WHEN_TEXT_BYTES, "a local date fits");
+	(void)when_format_local(date_ns, date.text);
+	return date;
 }
 
 json_t *ctl_history_json(const struct past_status *st)
 {
-	char date[CTL_DATE_BYTES], lost[CTL_DATE_BYTES];
-
-	return json_pack(
-	        "{s:s, s:s?, s:I, s:I, s:I, s:I, s:I, s:b, s:b, s:o*}", "mode",
-	        past_mode_name(st->mode), "oldest",
-	        st->n_points > 0 ? ctl_format_date(st->oldest_ns / 1000000000, date) : NULL,
-	        "bytes", (json_int_t)st->bytes, "bytes_max", (json_int_t)st->bytes_max,
-	        "keep_seconds", (json_int_t)st->keep_s, "points", (json_int_t)st->n_points,
-	        "snapshots", (json_int_t)st->n_names, "sampling", st->is_sampling, "full",
-	        st->is_full, "not_kept",
-	        st->lost_ns == 0 ? NULL
-	                         : json_pack("{s:s, s:I}", "time",
-	                                     ctl_format_date(st->lost_ns / 1000000000, lost),
-	                                     "bytes", (json_int_t)st->lost_bytes));
+	return json_pack("{s:s, s:s?, s:I, s:I, s:I, s:I, s:I, s:b, s:b, s:o*}", "mode",
+	                 past_mode_name(st->mode), "oldest",
+	                 st->n_points > 0 ? ctl_date(st->oldest_ns / 1000000000).text : NULL,
+	                 "bytes", (json_int_t)st->bytes, "bytes_max", (json_int_t)st->bytes_max,
+	                 "keep_seconds", (json_int_t)st->keep_s, "points", (json_int_t)st->n_points,
+	                 "snapshots", (json_int_t)st->n_names, "sampling", st->is_sampling, "full",
+	                 st->is_full, "not_kept",
+	                 st->lost_ns == 0 ? NULL
+	                                  : json_pack("{s:s, s:I}", "time",
+	                                              ctl_date(st->lost_ns / 1000000000).text,
+	                                              "bytes", (json_int_t)st->lost_bytes));
 }
 
 struct ctl_history_loss ctl_history_loss(const struct past_status *st)
 {
 	const uint64_t enough = MAX(st->lost_bytes, st->bytes_max) * 2;
-	char date[CTL_DATE_BYTES];
 	struct ctl_history_loss loss;
 
 	(void)snprintf(loss.what, sizeof(loss.what),
 	               "the command or script of %s has removed or overwritten %s. That is too "
 	               "much for the history, so old contents of these files were not kept",
-	               ctl_local_date(st->lost_ns, date), ctl_size(st->lost_bytes).text);
+	               ctl_local_date(st->lost_ns).text, ctl_size(st->lost_bytes).text);
 	(void)snprintf(loss.command, sizeof(loss.command), "raftctl history set --bytes %lluM",
 	               (unsigned long long)(enough >> 20) + 1);
 	return loss;

@@ -18,12 +18,12 @@ struct ctl_size {
 };
 struct ctl_size ctl_size(uint64_t bytes);
 
-#define CTL_DATE_BYTES 32
-/* Write a time in seconds since 1970 as "2026-11-20T12:00:00Z". Returns `out`. */
-const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES]);
-
-/* Write a date as "2026-12-24 18:03:11" in the local time zone. Returns `out`. */
-const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES]);
+/* Use ctl_date(at_s).text, like ctl_size(). */
+struct ctl_date {
+	char text[32];
+};
+struct ctl_date ctl_date(int64_t at_s);          /* "2026-11-20T12:00:00Z" */
+struct ctl_date ctl_local_date(int64_t date_ns); /* "2026-12-24 18:03:11" in the local time zone */
 
 /* The state of the history, for `status` and `history`. */
 json_t *ctl_history_json(const struct past_status *st);

@@ -205,10 +205,9 @@ static void set_health(json_t *object, const struct survey *s, raft_id id)
 
 static json_t *store_check_json(const struct wire_status *st)
 {
-	char date[CTL_DATE_BYTES];
 	json_t *o =
 	        json_pack("{s:s?, s:b, s:I, s:n}", "last_good",
-	                  st->checked_s != 0 ? ctl_format_date((int64_t)st->checked_s, date) : NULL,
+	                  st->checked_s != 0 ? ctl_date((int64_t)st->checked_s).text : NULL,
 	                  "damaged", st->is_damaged, "repairs", (json_int_t)st->repairs, "damage");
 
 	if (st->damage[0] != '\0')
@@ -218,12 +217,11 @@ static json_t *store_check_json(const struct wire_status *st)
 
 static json_t *change_json(const struct wire_change *c)
 {
-	char date[CTL_DATE_BYTES];
 	json_t *o;
 
 	if (c->date_ns == 0)
 		return json_null();
-	o = json_pack("{s:s}", "date", ctl_format_date((int64_t)(c->date_ns / 1000000000u), date));
+	o = json_pack("{s:s}", "date", ctl_date((int64_t)(c->date_ns / 1000000000u)).text);
 	ctl_json_set_text(o, "path", c->path);
 	ctl_json_set_text(o, "author", c->author);
 	return o;

@@ -14,7 +14,6 @@ static void print_settings(const struct host *h, const struct backup_plan *plan)
 {
 	const char *keys = (const char *)plan->recipients.data;
 	struct wire_backup_report report;
-	char date[CTL_DATE_BYTES];
 
 	host_print_step("daily backups: %s\ndirectory: %s\nkeep: %" PRIu64,
 	                plan->enabled_s != 0 ? "on" : "off", plan->dir, plan->keep);
@@ -29,7 +28,7 @@ static void print_settings(const struct host *h, const struct backup_plan *plan)
 	host_backups_read_report(h, &report);
 	if (report.error[0] != '\0')
 		host_print_step("the last attempt, at %s, failed: %s",
-		                ctl_local_date((int64_t)(report.tried_s * 1000000000u), date),
+		                ctl_local_date((int64_t)(report.tried_s * 1000000000u)).text,
 		                report.error);
 	if (plan->target.remote[0] != '\0')
 		host_print_step("copied to: %s%s%s\nrclone's file: %s", plan->target.remote,

@@ -202,10 +202,8 @@ static void advise_starting_own(struct diagnosis *d, const struct node_facts *no
 /* Append "DATE, PATH, by AUTHOR", as far as these are known. */
 static void put_change(struct buf *out, const struct wire_change *c)
 {
-	char date[CTL_DATE_BYTES];
-
 	buf_printf(out, "%s",
-	           c->date_ns != 0 ? ctl_local_date((int64_t)c->date_ns, date) : "not known");
+	           c->date_ns != 0 ? ctl_local_date((int64_t)c->date_ns).text : "not known");
 	if (c->path[0] != '\0')
 		buf_printf(out, ", ");
 	text_put_escaped(out, c->path, strlen(c->path));

@@ -131,12 +131,11 @@ static void report_future_certificate(struct diagnosis *d, const struct identity
 {
 	const struct facts *f = d->facts;
 	struct report *r = d->report;
-	char date[CTL_DATE_BYTES];
 
 	report_add(
 	        r, who->err.code != 0 ? FINDING_PROBLEM : FINDING_WARNING,
 	        "%s is not valid before %s: a clock was ahead when it was issued, or is behind now",
-	        who->files.cert, ctl_format_date(who->begins_s, date));
+	        who->files.cert, ctl_date(who->begins_s).text);
 	report_step(r, "date -u  # if that is wrong: timedatectl set-ntp true");
 	if (!facts_is_managed(f) || is_service(f))
 		report_only_if(r, "the date is right");

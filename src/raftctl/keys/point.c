@@ -48,7 +48,6 @@ int ctl_need_history(struct ctl *ctl, struct past_status *st)
 int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, struct when *w)
 {
 	const int64_t now_ns = (int64_t)clock_real_ns();
-	char date[CTL_DATE_BYTES];
 	struct rfs_err why = {0};
 
 	if (!when_parse(fs_str_of(text), now_ns, w))
@@ -64,7 +63,7 @@ int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, 
 		(void)ctl_error(ctl, CTL_DONE,
 		                "--%s '%s' lies in the future, so it means the newest point before "
 		                "it. The local time is %s",
-		                option, text, ctl_local_date(now_ns, date));
+		                option, text, ctl_local_date(now_ns).text);
 	return CTL_DONE;
 }
 
@@ -79,7 +78,6 @@ int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *foun
 
 int ctl_point_failed(struct ctl *ctl, const char *text, int code)
 {
-	char date[CTL_DATE_BYTES];
 	struct past_status st = {0};
 	int status;
 
@@ -95,7 +93,7 @@ int ctl_point_failed(struct ctl *ctl, const char *text, int code)
 		        "%s: no such snapshot. 'raftctl snapshot list' shows the snapshots", text);
 	return ctl_error(ctl, CTL_NO,
 	                 "%s: not kept: the history only reaches back to %s (point %" PRIu64 ")",
-	                 text, ctl_local_date(st.oldest_ns, date), st.oldest_index);
+	                 text, ctl_local_date(st.oldest_ns).text, st.oldest_index);
 }
 
 /* The oldest point after `index`, which is at most `newest`. 0: not known. */

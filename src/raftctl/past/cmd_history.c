@@ -81,7 +81,7 @@ static void put_loss_by_age(struct ctl *ctl, const struct past_status *st, const
 	           when_format_duration(st->keep_s, a), when_format_duration(keep_s, b));
 	if (loses_now)
 		buf_printf(out, " The old versions from %s to %s are deleted for good",
-		           ctl_local_date(st->oldest_ns, a), ctl_local_date(limit_ns, b));
+		           ctl_local_date(st->oldest_ns).text, ctl_local_date(limit_ns).text);
 	else
 		buf_printf(out, " Each old version is then deleted for good after %s", b);
 	buf_printf(out, "%s.", st->n_names > 0 ? ", except in snapshots" : "");
@@ -158,7 +158,7 @@ static int set_limits(struct ctl *ctl)
 /* Ask on the terminal whether the whole history may be deleted. Returns an exit code. */
 static int confirm_deletion(struct ctl *ctl)
 {
-	char answer[64] = "", date[CTL_DATE_BYTES];
+	char answer[64] = "";
 	struct past_status st;
 	const int rc = ctl_past_status(ctl, &st);
 
@@ -169,7 +169,7 @@ static int confirm_deletion(struct ctl *ctl)
 	(void)ctl_error(ctl, CTL_DONE,
 	                "this deletes the whole history since %s and all its %" PRIu64
 	                " snapshots, and cannot be undone",
-	                ctl_local_date(st.oldest_ns, date), st.n_names);
+	                ctl_local_date(st.oldest_ns).text, st.n_names);
 	if (!isatty(STDIN_FILENO))
 		return ctl_error(ctl, CTL_USAGE, "to do that: raftctl history off --yes");
 	(void)fputs("Type yes to continue: ", stderr);
@@ -354,12 +354,10 @@ static void put_duration(struct buf *b, uint64_t s)
 
 static void put_status(struct buf *cells, const struct past_status *st)
 {
-	char date[CTL_DATE_BYTES];
-
 	buf_printf(cells, "mode\t%s\n", past_mode_name(st->mode));
 	if (st->n_points > 0)
 		buf_printf(cells, "oldest\t%s (point %" PRIu64 ")\n",
-		           ctl_local_date(st->oldest_ns, date), st->oldest_index);
+		           ctl_local_date(st->oldest_ns).text, st->oldest_index);
 	buf_printf(cells, "size\t");
 	put_bytes(cells, st->bytes);
 	buf_printf(cells, " in %" PRIu64 " points%s\nlimits\t", st->n_points,

@@ -66,11 +66,10 @@ static void put_prefix(struct log *l, struct buf *b)
 {
 	const struct past_stamp *stamp = &l->stamp;
 	const bool is_recent = llabs((int64_t)clock_real_ns() - stamp->date_ns) < RECENT_NS;
-	char date[CTL_DATE_BYTES] = "";
 	struct buf author = {0};
 
 	buf_printf(b, "%4" PRIu64 "  %s  ", stamp->index,
-	           ctl_local_date(stamp->date_ns, date) + (is_recent ? strlen("2026-") : 0));
+	           ctl_local_date(stamp->date_ns).text + (is_recent ? strlen("2026-") : 0));
 	past_put_host_and_user(&author, stamp);
 	put_column(b, author.data, author.len, &l->author_width);
 	put_column(b, stamp->program.p, stamp->program.len, &l->program_width);
@@ -106,10 +105,9 @@ static void set_name(json_t *o, const char *field, struct fs_str name)
 static int print_json(const struct log *l, const struct past_line *line, const struct buf *patch)
 {
 	const struct past_stamp *stamp = &l->stamp;
-	char date[CTL_DATE_BYTES];
 	json_t *o = json_pack("{s:I, s:s, s:n, s:o?}", "index", (json_int_t)stamp->index, "time",
-	                      ctl_format_date(stamp->date_ns / (int64_t)NS_PER_S, date), "author",
-	                      "uid", stamp->has_uid ? json_integer(stamp->uid) : NULL);
+	                      ctl_date(stamp->date_ns / (int64_t)NS_PER_S).text, "author", "uid",
+	                      stamp->has_uid ? json_integer(stamp->uid) : NULL);
 
 	set_name(o, "author", stamp->author);
 	set_name(o, "user", past_user_name(stamp));
@@ -440,7 +438,6 @@ static int check_known(struct log *l)
 static int log_run(struct ctl *ctl)
 {
 	struct log l = {.ctl = ctl};
-	char date[CTL_DATE_BYTES];
 	struct past_status st;
 	int status = take_options(&l), rc;
 
@@ -467,7 +464,7 @@ static int log_run(struct ctl *ctl)
 	else if (rc == 0 && l.query.from == 0 && (l.since_ns != 0 || l.lines == 0) &&
 	         isatty(STDERR_FILENO))
 		(void)ctl_error(ctl, CTL_DONE, "the history reaches back to %s",
-		                ctl_local_date(st.oldest_ns, date));
+		                ctl_local_date(st.oldest_ns).text);
 	return CTL_DONE;
 }
 

@@ -21,7 +21,6 @@ static int list_snapshots(struct ctl *ctl)
 	struct past_points all;
 	const int rc = past_read_snapshots(ctl, &all);
 	struct buf cells = {0};
-	char date[CTL_DATE_BYTES];
 	json_t *list;
 
 	if (rc != 0)
@@ -32,13 +31,13 @@ static int list_snapshots(struct ctl *ctl)
 		buf_printf(&cells, "NAME\tPOINT\tCREATED\n");
 	for (const struct past_point *p = all.at; p < all.at + all.n; p++) {
 		json_t *o = json_pack("{s:I, s:s}", "point", (json_int_t)p->stamp.index, "created",
-		                      ctl_format_date(p->named_ns / 1000000000, date));
+		                      ctl_date(p->named_ns / 1000000000).text);
 
 		ctl_json_set_bytes(o, "name", p->name.p, p->name.len);
 		(void)json_array_append_new(list, o);
 		text_put_escaped(&cells, p->name.p, p->name.len);
 		buf_printf(&cells, "\t%" PRIu64 "\t%s\n", p->stamp.index,
-		           ctl_local_date(p->named_ns, date));
+		           ctl_local_date(p->named_ns).text);
 	}
 	ctl_print_list(ctl, "snapshots", list, &cells);
 	return CTL_DONE;

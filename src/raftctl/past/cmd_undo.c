@@ -101,7 +101,6 @@ static int widen_to_job(struct request *r)
 {
 	struct ctl *ctl = r->u.ctl;
 	const uint64_t number = r->part.number;
-	char first[CTL_DATE_BYTES], last[CTL_DATE_BYTES];
 	struct past_choice job = {0};
 	struct past_span span;
 	int rc, status;
@@ -123,8 +122,8 @@ static int widen_to_job(struct request *r)
 	    (status = past_find_undos_of_job(ctl, &r->part, &r->undos)) != CTL_DONE)
 		return status;
 	return ctl_error(ctl, CTL_DONE, "the job has run %zu command%s, from %s to %s", job.n,
-	                 job.n == 1 ? "" : "s", ctl_local_date(span.first_ns, first),
-	                 ctl_local_date(span.last_ns, last));
+	                 job.n == 1 ? "" : "s", ctl_local_date(span.first_ns).text,
+	                 ctl_local_date(span.last_ns).text);
 }
 
 /* ---- what the user may have meant instead ---- */
@@ -456,12 +455,12 @@ static int choose_extent(struct request *r)
 {
 	const struct past_found *g = &r->part;
 	const char *me = local_source_of_raftctl()->user;
-	char date[CTL_DATE_BYTES], *text;
+	char *text;
 
 	(void)progress_end(&r->u.progress);
 	r->u.who = mem_strdup(g->who);
 	text = mem_printf("command %" PRIu64 " was run by %s at %s", g->number, g->who,
-	                  ctl_local_date(g->stamp.date_ns, date));
+	                  ctl_local_date(g->stamp.date_ns).text);
 	if (g->user[0] != '\0' && strcmp(g->user, me) != 0)
 		plan_warn(&r->u.plan, "%s", text);
 	else if (isatty(STDERR_FILENO))

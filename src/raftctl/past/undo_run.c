@@ -181,7 +181,7 @@ static int make_snapshot(struct run *r)
 {
 	struct ctl *ctl = r->u->ctl;
 	const time_t now = (time_t)(clock_real_ns() / 1000000000);
-	char date[CTL_DATE_BYTES] = "", name[sizeof(r->snapshot)];
+	char date[32] = "", name[sizeof(r->snapshot)];
 	int rc = -EEXIST;
 	struct tm tm;
 
