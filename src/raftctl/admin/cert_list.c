@@ -146,7 +146,7 @@ int cert_list_run(struct ctl *ctl)
 			ctl_put_groups(rights, &r.hosts[i], &groups);
 			put_host(&r, &r.hosts[i], (const char *)groups.data, &cells, list);
 		}
-		ctl_print_list(ctl, "certificates", list, &cells);
+		ctl_print_table(ctl, json_pack("{s:o}", "certificates", list), &cells);
 		if (!ctl->args.json)
 			cert_warn_of_old(ctl, &r);
 	}

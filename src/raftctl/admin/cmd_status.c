@@ -52,7 +52,7 @@ static void print_table(const struct ctl *ctl, const struct survey *s)
 		           st->is_diverged ? ", diverged" : "",
 		           st->is_rolled_back ? ", rolled back" : "");
 	}
-	ctl_print_list(ctl, "", NULL, &cells);
+	ctl_print_table(ctl, NULL, &cells);
 }
 
 static void print_hosts(const struct ctl *ctl, const struct survey *s,

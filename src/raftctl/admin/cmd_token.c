@@ -323,7 +323,7 @@ static int list_tokens(struct ctl *ctl)
 		                 "groups", ctl_json_groups(t->groups));
 		(void)json_array_append_new(list, add_uses(item, t));
 	}
-	ctl_print_list(ctl, "tokens", list, &cells);
+	ctl_print_table(ctl, json_pack("{s:o}", "tokens", list), &cells);
 	roster_free(&r);
 	return CTL_DONE;
 }

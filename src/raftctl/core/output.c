@@ -138,19 +138,24 @@ struct ctl_history_loss ctl_history_loss(const struct past_status *st)
 	return loss;
 }
 
-void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells)
+void ctl_print_buf(struct buf *text)
+{
+	if (text->len > 0)
+		(void)fwrite(text->data, 1, text->len, stdout);
+	buf_free(text);
+}
+
+void ctl_print_table(const struct ctl *ctl, json_t *object, struct buf *cells)
 {
 	struct buf table = {0};
 
 	if (ctl->args.json) {
-		ctl_json_print(json_pack("{s:O}", name, list));
+		ctl_json_print(object);
 	} else {
 		buf_put_u8(cells, 0);
 		ctl_put_table(&table, (const char *)cells->data);
-		if (table.len > 0)
-			(void)fwrite(table.data, 1, table.len, stdout);
+		ctl_print_buf(&table);
+		json_decref(object);
 	}
-	json_decref(list);
-	buf_free(&table);
 	buf_free(cells);
 }

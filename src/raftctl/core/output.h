@@ -9,8 +9,9 @@
  * newline ends each row. Each column becomes as wide as its widest cell. */
 void ctl_put_table(struct buf *out, const char *cells);
 
-/* Print `cells` as a table, or with --json an object whose member `name` is `list`. Frees both. */
-void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells);
+/* Print `cells` as a table, or with --json `object`. Frees both. */
+void ctl_print_table(const struct ctl *ctl, json_t *object, struct buf *cells);
+void ctl_print_buf(struct buf *text); /* on standard output; frees `text` */
 
 /* Use ctl_size(bytes).text for a size such as "1.5 MiB". */
 struct ctl_size {

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../base/text.h"
 #include "catch_up.h"
+#include "output.h"
 #include "survey.h"
 
 void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
@@ -146,8 +147,7 @@ void verdict_print(const struct verdict *v)
 	struct buf text = {0};
 
 	verdict_put_text(v, &text);
-	(void)fwrite(text.data, 1, text.len, stdout);
-	buf_free(&text);
+	ctl_print_buf(&text);
 }
 
 void verdict_put_json(const struct verdict *v, json_t *object)

@@ -9,9 +9,9 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
-#include "../../base/progress.h"
 #include "../../datadir/scratch.h"
 #include "../core/confirm.h"
+#include "../core/output.h"
 #include "age.h"
 #include "backup_order.h"
 #include "backup_plan.h"
@@ -84,7 +84,7 @@ static void list_clusters(const struct ctl *ctl, const char *dir, const struct b
 {
 	for (size_t i = 0; i < list->n; i++) {
 		size_t earlier = 0, n = 0, oldest = i;
-		char size[32], *path;
+		char *path;
 
 		for (size_t j = 0; j < list->n; j++) {
 			if (!backup_names_share_cluster(&list->at[j], &list->at[i]))
@@ -98,12 +98,12 @@ static void list_clusters(const struct ctl *ctl, const char *dir, const struct b
 		latest->at = mem_grow(latest->at, &latest->cap, latest->n + 1, sizeof(*latest->at));
 		latest->at[latest->n++] = list->at[i];
 		path = backup_remote_path(dir, list->at[i].text);
-		progress_format_bytes(list->at[i].bytes, size, sizeof(size));
 		(void)ctl_error(
 		        ctl, CTL_DONE,
 		        "cluster %zu: %zu backup%s since %.4s-%.2s-%.2s; the last has %s: %s",
 		        latest->n, n, n == 1 ? "" : "s", list->at[oldest].text,
-		        list->at[oldest].text + 4, list->at[oldest].text + 6, size, path);
+		        list->at[oldest].text + 4, list->at[oldest].text + 6,
+		        ctl_size(list->at[i].bytes).text, path);
 		free(path);
 	}
 }

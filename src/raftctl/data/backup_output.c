@@ -10,6 +10,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
 #include "../../wire/codec.h"
+#include "../core/output.h"
 #include "age.h"
 #include "backup_dir.h"
 
@@ -62,18 +63,16 @@ static int check_room(const struct backup_output *o, size_t n, struct rfs_err *e
 {
 	struct statvfs fs;
 	uint64_t spared;
-	char size[32];
 
 	if (!o->spares_disk || fstatvfs(fileno(o->file), &fs) != 0 || fs.f_blocks == 0)
 		return 0;
 	spared = SPARED_RESERVES * wire_room_reserve_bytes((uint64_t)fs.f_blocks * fs.f_frsize);
 	if ((uint64_t)fs.f_bavail * fs.f_frsize >= spared + n)
 		return 0;
-	progress_format_bytes(spared, size, sizeof(size));
 	return rfs_err_set(err, -ENOSPC,
 	                   "%s would leave less than %s of its disk free. Delete files there, or "
 	                   "choose another disk: raftctl backups on --backup-dir DIR",
-	                   o->path, size);
+	                   o->path, ctl_size(spared).text);
 }
 
 int backup_output_write(struct backup_output *o, const void *chunk, size_t n, struct rfs_err *err)

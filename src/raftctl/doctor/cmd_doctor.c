@@ -17,10 +17,9 @@ static int print_diagnosis(const struct ctl *ctl, const struct facts *f)
 		ctl_json_print(report_to_json(&report));
 	} else {
 		report_put_text(&report, &text);
-		(void)fwrite(text.data, 1, text.len, stdout);
+		ctl_print_buf(&text);
 	}
 	status = report.n_problems == 0 ? CTL_DONE : CTL_NO;
-	buf_free(&text);
 	report_clear(&report);
 	return status;
 }

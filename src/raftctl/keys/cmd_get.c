@@ -100,8 +100,7 @@ static int print_line(struct ctl *ctl, const char *key, struct ctl_value *v, str
 	else /* print the value without a newline at its end */
 		text_put_escaped(&line, v->data.data, v->data.len - ends_with_newline(v));
 	buf_put_u8(&line, '\n');
-	(void)fwrite(line.data, 1, line.len, stdout);
-	buf_free(&line);
+	ctl_print_buf(&line);
 	return 0;
 }
 

@@ -44,8 +44,7 @@ static void print_locks_text(const struct fs_lock *l, const char *key, const str
 	           is_waiting(l) ? "waiting since" : "token", l->token, l->session, l->pid);
 	who_put_on_terminal(&b, "  by ", who);
 	buf_put_u8(&b, '\n');
-	(void)fwrite(b.data, 1, b.len, stdout);
-	buf_free(&b);
+	ctl_print_buf(&b);
 }
 
 static void add_json(json_t *list, const struct fs_lock *l, const char *key,

@@ -43,9 +43,7 @@ static void print_list_text(const struct ctl_dir *d, bool detailed)
 			buf_printf(&b, "  ttl=%" PRIu64, e->attr.ttl_s);
 		buf_put_u8(&b, '\n');
 	}
-	if (b.len > 0)
-		(void)fwrite(b.data, 1, b.len, stdout);
-	buf_free(&b);
+	ctl_print_buf(&b);
 }
 
 static void print_list_json(const struct ctl_dir *d)

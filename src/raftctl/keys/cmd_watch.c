@@ -48,8 +48,7 @@ static void print_change_text(const struct wire_event *e)
 	if (e->owner != 0)
 		buf_printf(&b, " owner=%llu", ull(e->owner));
 	buf_put_u8(&b, '\n');
-	(void)fwrite(b.data, 1, b.len, stdout);
-	buf_free(&b);
+	ctl_print_buf(&b);
 }
 
 static void print_json_line(json_t *o)

@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../core/survey.h"
+#include "../core/output.h"
 #include "monitor.h"
 
 static void print_status_text(const struct monitor *m)
@@ -23,8 +24,7 @@ static void print_status_text(const struct monitor *m)
 	buf_printf(&text, "writes %.0f/s, reads %.0f/s, duration of changes: p50 %s, p99 %s\n",
 	           m->writes[0], m->reads[0], p50, p99);
 	monitor_put_verdict(m, &text);
-	(void)fwrite(text.data, 1, text.len, stdout);
-	buf_free(&text);
+	ctl_print_buf(&text);
 }
 
 /* Print the state of the cluster once. Ask the nodes twice, to get the changes per second. */

@@ -7,7 +7,6 @@
 #include "../../base/clock.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
-#include "../../base/progress.h"
 #include "../../base/units.h"
 #include "../core/confirm.h"
 #include "../core/shell_words.h"
@@ -91,16 +90,13 @@ static void put_loss_by_age(struct ctl *ctl, const struct past_status *st, const
 
 static void put_loss_by_size(const struct past_status *st, uint64_t bytes_max, struct buf *out)
 {
-	char size[32], limit[32];
-
 	if (bytes_max >= st->bytes || bytes_max >= st->bytes_max)
 		return;
-	progress_format_bytes(st->bytes, size, sizeof(size));
-	progress_format_bytes(bytes_max, limit, sizeof(limit));
 	buf_printf(out,
 	           " --bytes shrinks the history from %s to %s. The oldest versions are deleted "
 	           "for good%s.",
-	           size, limit, st->n_names > 0 ? ", except in snapshots" : "");
+	           ctl_size(st->bytes).text, ctl_size(bytes_max).text,
+	           st->n_names > 0 ? ", except in snapshots" : "");
 }
 
 /* Ask before new limits delete versions. A limit of 0 is not changed. Returns an exit code. */
@@ -333,14 +329,6 @@ static void free_usage(struct dir_use *table)
 
 /* ---- the summary: rows, each as cells and as JSON ---- */
 
-static void put_bytes(struct buf *b, uint64_t bytes)
-{
-	char text[32];
-
-	progress_format_bytes(bytes, text, sizeof(text));
-	buf_printf(b, "%s", text);
-}
-
 static void put_duration(struct buf *b, uint64_t s)
 {
 	const uint64_t unit = s % 86400 == 0 ? 86400 : s % 3600 == 0 ? 3600 : s % 60 == 0 ? 60 : 1;
@@ -358,13 +346,10 @@ static void put_status(struct buf *cells, const struct past_status *st)
 	if (st->n_points > 0)
 		buf_printf(cells, "oldest\t%s (point %" PRIu64 ")\n",
 		           ctl_local_date(st->oldest_ns).text, st->oldest_index);
-	buf_printf(cells, "size\t");
-	put_bytes(cells, st->bytes);
-	buf_printf(cells, " in %" PRIu64 " points%s\nlimits\t", st->n_points,
-	           st->is_dropping ? "; dropped points are still being deleted" : "");
+	buf_printf(cells, "size\t%s in %" PRIu64 " points%s\nlimits\t", ctl_size(st->bytes).text,
+	           st->n_points, st->is_dropping ? "; dropped points are still being deleted" : "");
 	put_duration(cells, st->keep_s);
-	buf_printf(cells, ", ");
-	put_bytes(cells, st->bytes_max);
+	buf_printf(cells, ", %s", ctl_size(st->bytes_max).text);
 	buf_printf(cells, "\nsnapshots\t%" PRIu64 "\nsampling\t%s\n", st->n_names,
 	           st->is_full ? "stopped: the history is full. Delete snapshots, or raise --bytes"
 	           : st->is_sampling ? "all files, because there were too many changes lately"
@@ -408,10 +393,8 @@ static json_t *put_usage(struct buf *cells, const struct dir_use *use)
 	json_t *list = json_array();
 
 	for (size_t i = 0; use != NULL && i < DIRS_SHOWN; use = use->hh.next, i++) {
-		char bytes[32];
-
-		progress_format_bytes(use->bytes, bytes, sizeof(bytes));
-		buf_printf(cells, "%s\t%-10s  ", i == 0 ? "used by" : "", bytes);
+		buf_printf(cells, "%s\t%-10s  ", i == 0 ? "used by" : "",
+		           ctl_size(use->bytes).text);
 		ctl_json_set_nonzero(add_dir(cells, list, fs_str_of(use->path)), "bytes",
 		                     use->bytes);
 	}
@@ -421,21 +404,13 @@ static json_t *put_usage(struct buf *cells, const struct dir_use *use)
 static void print_rows(const struct ctl *ctl, const struct past_status *st,
                        const struct access_table *t, const struct dir_use *usage)
 {
-	struct buf cells = {0}, table = {0};
+	struct buf cells = {0};
 	json_t *o = ctl_history_json(st);
 
 	put_status(&cells, st);
 	(void)json_object_set_new(o, "directories", put_modes(&cells, t));
 	(void)json_object_set_new(o, "usage", put_usage(&cells, usage));
-	buf_put_u8(&cells, 0);
-	ctl_put_table(&table, (const char *)cells.data);
-	if (ctl->args.json)
-		ctl_json_print(json_incref(o));
-	else
-		(void)fwrite(table.data, 1, table.len, stdout);
-	json_decref(o);
-	buf_free(&cells);
-	buf_free(&table);
+	ctl_print_table(ctl, o, &cells);
 }
 
 static int print_summary(struct ctl *ctl)

@@ -39,7 +39,7 @@ static int list_snapshots(struct ctl *ctl)
 		buf_printf(&cells, "\t%" PRIu64 "\t%s\n", p->stamp.index,
 		           ctl_local_date(p->named_ns).text);
 	}
-	ctl_print_list(ctl, "snapshots", list, &cells);
+	ctl_print_table(ctl, json_pack("{s:o}", "snapshots", list), &cells);
 	return CTL_DONE;
 }
 

@@ -409,7 +409,7 @@ int access_run_reset(struct rights *r)
 		rights_print_json(r, json_pack("{s:b, s:o}", "changed", c.changed, "rules", rules));
 		buf_free(&cells);
 	} else {
-		ctl_print_list(r->ctl, "rules", rules, &cells);
+		ctl_print_table(r->ctl, rules, &cells);
 	}
 	return CTL_DONE;
 }

@@ -87,8 +87,10 @@ int access_run_list(struct rights *r)
 	int status = access_take_path(r->ctl, 1, path);
 
 	if (status == CTL_DONE)
-		ctl_print_list(r->ctl, "rules", access_list_rules(r->own.table, path, &cells),
-		               &cells);
+		ctl_print_table(
+		        r->ctl,
+		        json_pack("{s:o}", "rules", access_list_rules(r->own.table, path, &cells)),
+		        &cells);
 	return status;
 }
 

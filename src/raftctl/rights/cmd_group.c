@@ -113,8 +113,10 @@ static int list_run(struct rights *r)
 	int status = is_one ? take_group(r, true, &group) : CTL_DONE;
 
 	if (status == CTL_DONE)
-		ctl_print_list(r->ctl, "groups", list_groups(r, is_one ? group.name : NULL, &cells),
-		               &cells);
+		ctl_print_table(r->ctl,
+		                json_pack("{s:o}", "groups",
+		                          list_groups(r, is_one ? group.name : NULL, &cells)),
+		                &cells);
 	return status;
 }
 
@@ -145,7 +147,7 @@ static int change_group(struct rights *r, const char *group, const struct buf *c
 	} else if (is_gone) {
 		(void)printf("the group %s has no members and no rules now\n", group);
 	} else {
-		ctl_print_list(r->ctl, "groups", json_incref(list), &cells);
+		ctl_print_table(r->ctl, NULL, &cells);
 	}
 	json_decref(list);
 	buf_free(&cells);

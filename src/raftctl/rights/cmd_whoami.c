@@ -60,11 +60,7 @@ static int print_identity(struct rights *r)
 	           cert_role_name(role));
 	(void)json_object_set_new(o, "groups", list_own_groups(r, &cells));
 	(void)json_object_set_new(o, "rights", list_own_rights(r, role, &cells));
-	if (ctl->args.json)
-		ctl_json_print(o);
-	else
-		ctl_print_list(ctl, "", o, &cells);
-	buf_free(&cells);
+	ctl_print_table(ctl, o, &cells);
 	return CTL_DONE;
 }
 
