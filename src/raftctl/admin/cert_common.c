@@ -15,8 +15,7 @@ int cert_report_error(const struct ctl *ctl, const struct rfs_err *err)
 
 int cert_check_managed_options(const struct ctl *ctl)
 {
-	if (ctl_args_option(&ctl->args, "days") == NULL &&
-	    ctl_args_option(&ctl->args, "authority") == NULL)
+	if (!ctl_has_option(ctl, "days") && !ctl_has_option(ctl, "authority"))
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_USAGE,
 	                 "--days and --authority are only for clusters that are set up by hand");

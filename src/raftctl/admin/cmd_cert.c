@@ -148,7 +148,7 @@ static int find_cluster(const struct ctl *ctl, struct config *cfg, struct rfs_er
 static int init_run(struct ctl *ctl, int days)
 {
 	const char *dir = ctl->args.operands[1];
-	bool all = ctl_args_option(&ctl->args, "all") != NULL;
+	bool all = ctl_has_option(ctl, "all");
 	struct config cfg = {0};
 	struct rfs_err err = {0};
 	int status;
@@ -239,7 +239,7 @@ static int check_options(const struct ctl *ctl, const char *sub)
 	for (size_t i = 0; i < sizeof(of_create) / sizeof(of_create[0]); i++) {
 		const char *name = of_create[i];
 
-		if (ctl_args_option(&ctl->args, name) != NULL && strcmp(sub, "create") != 0 &&
+		if (ctl_has_option(ctl, name) && strcmp(sub, "create") != 0 &&
 		    !(strcmp(name, "authority") == 0 && strcmp(sub, "renew") == 0))
 			return ctl_error(ctl, CTL_USAGE,
 			                 "--%s is for 'cert create', not for 'cert %s'", name, sub);

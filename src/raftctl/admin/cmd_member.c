@@ -197,24 +197,23 @@ static int add_member(struct ctl *ctl, struct wire_admin *what)
 		                       "nodes can reach the new one",
 		                       ctl->args.operands[2]);
 	config_format_endpoint(host, port, what->address, sizeof(what->address));
-	what->learner = ctl_args_option(&ctl->args, "learner") != NULL;
-	what->is_witness = ctl_args_option(&ctl->args, "witness") != NULL;
+	what->learner = ctl_has_option(ctl, "learner");
+	what->is_witness = ctl_has_option(ctl, "witness");
 	status = ctl_admin(ctl, NULL, what);
 	(void)fflush(stdout);
-	return status == CTL_DONE && ctl_args_option(&ctl->args, "wait") != NULL
-	               ? wait_for_node(ctl, what)
-	               : status;
+	return status == CTL_DONE && ctl_has_option(ctl, "wait") ? wait_for_node(ctl, what)
+	                                                         : status;
 }
 
 static int change_member(struct ctl *ctl, struct wire_admin *what)
 {
 	int status;
 
-	if (ctl_args_option(&ctl->args, "learner") != NULL)
+	if (ctl_has_option(ctl, "learner"))
 		return ctl_usage_error(ctl, "--learner can only be used with 'member add'", NULL);
-	if (ctl_args_option(&ctl->args, "witness") != NULL)
+	if (ctl_has_option(ctl, "witness"))
 		return ctl_usage_error(ctl, "--witness can only be used with 'member add'", NULL);
-	if (ctl_args_option(&ctl->args, "wait") != NULL)
+	if (ctl_has_option(ctl, "wait"))
 		return ctl_usage_error(ctl, "--wait can only be used with 'member add'", NULL);
 	status = ctl_parse_node(ctl, ctl->args.operands[1], &what->member);
 	if (status != CTL_DONE)

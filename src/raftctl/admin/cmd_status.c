@@ -60,7 +60,7 @@ static void print_hosts(const struct ctl *ctl, const struct survey *s,
 {
 	struct buf text = {0};
 
-	host_table_put(s, mounts, ctl_args_option(&ctl->args, "mounts") != NULL, &text);
+	host_table_put(s, mounts, ctl_has_option(ctl, "mounts"), &text);
 	if (text.len > 0 && ctl_is_limited(ctl))
 		buf_printf(&text, "to see the mounts of other hosts, use a certificate with the "
 		                  "role admin\n");

@@ -214,7 +214,7 @@ static int copy_host(struct ctl *ctl, const char *name, struct wire_admin *what)
 	struct roster r;
 	int status;
 
-	if (ctl_args_option(&ctl->args, "role") != NULL || what->groups[0] != '\0')
+	if (ctl_has_option(ctl, "role") || what->groups[0] != '\0')
 		return ctl_usage_error(ctl, "--like cannot be used with --role or --group", NULL);
 	status = ctl_admin_roster(ctl, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER}, &r);
 	if (status != CTL_DONE)
@@ -256,8 +256,7 @@ static int create_run(struct ctl *ctl)
 {
 	const char *role_name = ctl_args_option(&ctl->args, "role");
 	const char *ttl = ctl_args_option(&ctl->args, "ttl");
-	enum cert_role role =
-	        ctl_args_option(&ctl->args, "group") != NULL ? CERT_CLIENT : CERT_NODE;
+	enum cert_role role = ctl_has_option(ctl, "group") ? CERT_CLIENT : CERT_NODE;
 	uint64_t ttl_s = TTL_S_DEFAULT;
 	const char *like = ctl_args_option(&ctl->args, "like");
 	struct wire_admin what = {0};
@@ -271,7 +270,7 @@ static int create_run(struct ctl *ctl)
 	if (role_name != NULL && !cert_role_parse(what.is_witness ? "node" : role_name, &role))
 		return ctl_usage_error(ctl, "--role must be node, witness, admin, client or reader",
 		                       role_name);
-	if (what.is_witness && ctl_args_option(&ctl->args, "group") != NULL)
+	if (what.is_witness && ctl_has_option(ctl, "group"))
 		return ctl_usage_error(ctl, "a witness has no rights, so it joins no group", NULL);
 	if (ttl != NULL && !parse_ttl(ttl, &ttl_s))
 		return ctl_usage_error(ctl, "--ttl must be a time from 1s to 1y, such as 15m", ttl);

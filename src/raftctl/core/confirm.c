@@ -23,8 +23,8 @@ int ctl_confirm(struct ctl *ctl, const char *fmt, ...)
 	va_start(ap, fmt);
 	ctl_vprint_notice(ctl, fmt, ap);
 	va_end(ap);
-	if (ctl_args_option(&ctl->args, "yes") != NULL || !isatty(STDIN_FILENO) ||
-	    !isatty(STDERR_FILENO) || ctl_user_agrees(ctl, "Continue?"))
+	if (ctl_has_option(ctl, "yes") || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) ||
+	    ctl_user_agrees(ctl, "Continue?"))
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }

@@ -260,6 +260,11 @@ void ctl_free_second(struct ctl *ctl, struct ctl *second)
 	free(second);
 }
 
+bool ctl_has_option(const struct ctl *ctl, const char *name)
+{
+	return ctl_args_option(&ctl->args, name) != NULL;
+}
+
 bool ctl_is_delegated(const struct ctl_args *args)
 {
 	const char *option = args->command->delegated_option;

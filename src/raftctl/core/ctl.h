@@ -80,6 +80,7 @@ void ctl_close(struct ctl *ctl);
 struct ctl *ctl_new_second(const struct ctl *ctl);
 void ctl_free_second(struct ctl *ctl, struct ctl *second);
 
+bool ctl_has_option(const struct ctl *ctl, const char *name); /* see ctl_args_option() */
 /* Whether only raftfs can run this command line (start/start.h). */
 bool ctl_is_delegated(const struct ctl_args *args);
 /* Run the command ctl->args.command. Connects to the cluster if necessary, and disconnects unless

@@ -32,7 +32,7 @@ struct exported {
 
 static bool with_privileges(const struct copying *x)
 {
-	return ctl_args_option(&x->ctl->args, "privileges") != NULL;
+	return ctl_has_option(x->ctl, "privileges");
 }
 
 /* ---- the next small files of a directory are read together, to save round trips ---- */

@@ -31,7 +31,7 @@ static void print_backup(const struct ctl *ctl, const struct backup_source *from
 
 static int choose_source(struct ctl *ctl, struct backup_source *from)
 {
-	const bool needs_majority = ctl_args_option(&ctl->args, "without-majority") == NULL;
+	const bool needs_majority = !ctl_has_option(ctl, "without-majority");
 	struct rfs_err err = {0};
 	int rc, status;
 
@@ -52,8 +52,7 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 {
 	struct backup_output to = {.path = ctl->args.operands[0], .recipients = recipients};
 	struct backup_source from = {.stopped_dir = ctl_args_option(&ctl->args, "from-data"),
-	                             .with_history =
-	                                     ctl_args_option(&ctl->args, "with-history") != NULL};
+	                             .with_history = ctl_has_option(ctl, "with-history")};
 	struct rfs_err err = {0};
 	int status = choose_source(ctl, &from);
 

@@ -128,11 +128,6 @@ static int manage_backups(struct host *h, struct rfs_err *err)
 	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 
-static bool has_option(const struct ctl *ctl, const char *name)
-{
-	return ctl_args_option(&ctl->args, name) != NULL;
-}
-
 int run_backups(struct ctl *ctl)
 {
 	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
@@ -140,16 +135,16 @@ int run_backups(struct ctl *ctl)
 
 	if (verb != NULL && !turns_on && strcmp(verb, "off") != 0 && strcmp(verb, "now") != 0)
 		return ctl_usage_error(ctl, "the argument must be on, off or now", verb);
-	if (!turns_on && ctl->args.n_given > (ctl_args_option(&ctl->args, "yes") != NULL ? 1u : 0u))
+	if (!turns_on && ctl->args.n_given > (ctl_has_option(ctl, "yes") ? 1u : 0u))
 		return ctl_usage_error(ctl, "only 'backups on' changes the settings", NULL);
-	if (has_option(ctl, "encrypt-to") && has_option(ctl, "no-encryption"))
+	if (ctl_has_option(ctl, "encrypt-to") && ctl_has_option(ctl, "no-encryption"))
 		return ctl_usage_error(ctl, "use either --encrypt-to or --no-encryption", NULL);
-	if (has_option(ctl, "with-history") && has_option(ctl, "no-history"))
+	if (ctl_has_option(ctl, "with-history") && ctl_has_option(ctl, "no-history"))
 		return ctl_usage_error(ctl, "use either --with-history or --no-history", NULL);
-	if (has_option(ctl, "copy-to") && has_option(ctl, "no-copy"))
+	if (ctl_has_option(ctl, "copy-to") && ctl_has_option(ctl, "no-copy"))
 		return ctl_usage_error(ctl, "use either --copy-to or --no-copy", NULL);
-	if (has_option(ctl, "for-cluster") && !has_option(ctl, "encrypt-to") &&
-	    !has_option(ctl, "no-encryption") && !has_option(ctl, "backup-keep"))
+	if (ctl_has_option(ctl, "for-cluster") && !ctl_has_option(ctl, "encrypt-to") &&
+	    !ctl_has_option(ctl, "no-encryption") && !ctl_has_option(ctl, "backup-keep"))
 		return ctl_usage_error(
 		        ctl, "--for-cluster needs --encrypt-to, --no-encryption or --backup-keep",
 		        NULL);

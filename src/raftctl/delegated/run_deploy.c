@@ -67,7 +67,7 @@ static int check_removals(const struct deploy *d, bool is_dry)
 	if (removed <= all / 2)
 		return CTL_DONE;
 	if (!is_dry && d->x->is_tar && d->x->directories + d->n_wanted == 0 &&
-	    ctl_args_option(&d->ctl->args, "yes") == NULL)
+	    !ctl_has_option(d->ctl, "yes"))
 		return ctl_error(d->ctl, CTL_NO,
 		                 "the tar file is empty, as after an error of tar. To remove all "
 		                 "files in %s/, add --yes",
@@ -79,12 +79,12 @@ static int check_removals(const struct deploy *d, bool is_dry)
 
 static int deploy_stages(struct deploy *d, int fd)
 {
-	const bool is_dry = ctl_args_option(&d->ctl->args, "dry-run") != NULL;
+	const bool is_dry = ctl_has_option(d->ctl, "dry-run");
 	struct ctl_modes modes;
 	int status = ctl_modes_take(d->ctl, &modes);
 
 	d->owner = modes.more;
-	if (!is_dry && ctl_args_option(&d->ctl->args, "names-only") != NULL)
+	if (!is_dry && ctl_has_option(d->ctl, "names-only"))
 		return ctl_usage_error(d->ctl, "--names-only needs --dry-run", NULL);
 	if (status == CTL_DONE && !find_max_remove(d, 0, &(uint64_t){0}))
 		return ctl_usage_error(

@@ -92,7 +92,7 @@ static int extract_key(struct ctl *ctl, char *key)
 		                 "%s: no such key in the backup. --list shows its keys", key);
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc, false);
-	if (ctl_args_option(&ctl->args, "list") != NULL)
+	if (ctl_has_option(ctl, "list"))
 		return list_files(ctl, key, &attr);
 	if (to == NULL)
 		return print_file(ctl, key, &attr);
@@ -129,8 +129,8 @@ static int check_target(struct ctl *ctl)
 
 int run_extract(struct ctl *ctl)
 {
-	const bool lists = ctl_args_option(&ctl->args, "list") != NULL;
-	const bool copies = ctl_args_option(&ctl->args, "to") != NULL;
+	const bool lists = ctl_has_option(ctl, "list");
+	const bool copies = ctl_has_option(ctl, "to");
 	char key[FS_PATH_BYTES_MAX + 1];
 	struct backup_view *view = NULL;
 	struct rfs_err err = {0};

@@ -194,14 +194,14 @@ static int choose_voters(const struct ctl *ctl, struct survivor *s, struct rfs_e
 
 static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, const char *file)
 {
-	bool sure = ctl_args_option(&ctl->args, RECOVER_YES) != NULL;
+	bool sure = ctl_has_option(ctl, RECOVER_YES);
 	struct survivor_plan plan;
 	struct rfs_err err = {0};
 
 	if (choose_voters(ctl, s, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	survivor_get_plan(s, &plan);
-	if (ctl_args_option(&ctl->args, RECOVER_SPLIT) == NULL &&
+	if (!ctl_has_option(ctl, RECOVER_SPLIT) &&
 	    check_majority_is_lost(ctl, s, &plan, file) != CTL_DONE)
 		return CTL_NO;
 	if (!ctl->args.json)

@@ -27,7 +27,7 @@ static int report_name(struct deploy *d, const struct deploy_name *name, bool is
 	const struct past_line line = line_of(name);
 	struct past_patch patch = {0};
 	struct rfs_err err = {0};
-	const bool has_diff = is_dry && ctl_args_option(&d->ctl->args, "names-only") == NULL;
+	const bool has_diff = is_dry && !ctl_has_option(d->ctl, "names-only");
 	int rc = has_diff ? past_patch_make(d->ctl, &line, true, &name->data, &patch, &err) : 0;
 
 	if (rc == 0 && list != NULL) {

@@ -422,7 +422,7 @@ static int join_host(struct host *h, struct rfs_err *err)
 
 static int join_run(struct ctl *ctl)
 {
-	const bool has_file = ctl_args_option(&ctl->args, "token-file") != NULL;
+	const bool has_file = ctl_has_option(ctl, "token-file");
 
 	if (!has_file && ctl->args.n_operands < 2)
 		return ctl_usage_error(ctl, "too few arguments: give TOKEN or --token-file", NULL);

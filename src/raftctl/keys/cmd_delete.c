@@ -64,8 +64,7 @@ static int delete_run(struct ctl *ctl)
 		rc = ctl_condition_take(ctl, key, &only_if);
 	if (rc != 0)
 		return rc;
-	if (ctl_args_option(&ctl->args, "recursive") != NULL ||
-	    ctl_args_option(&ctl->args, "r") != NULL)
+	if (ctl_has_option(ctl, "recursive") || ctl_has_option(ctl, "r"))
 		op.flags |= FS_F_RECURSIVE;
 	if (op.flags != 0 && (status = confirm_rules(ctl, key)) != CTL_DONE)
 		return status;

@@ -105,7 +105,7 @@ static int ls_run(struct ctl *ctl)
 	if (rc != 0)
 		status = ctl_failed(ctl, key, rc, false);
 	else
-		ctl_print_dir(ctl, &d, ctl_args_option(&ctl->args, "l") != NULL);
+		ctl_print_dir(ctl, &d, ctl_has_option(ctl, "l"));
 	ctl_dir_free(&d);
 	return status;
 }

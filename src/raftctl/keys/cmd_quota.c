@@ -202,8 +202,7 @@ static int quota_run(struct ctl *ctl)
 	bool is_set = strcmp(verb, "set") == 0, is_list = strcmp(verb, "list") == 0;
 	int status;
 
-	if (!is_set && (ctl_args_option(&ctl->args, "bytes") != NULL ||
-	                ctl_args_option(&ctl->args, "inodes") != NULL))
+	if (!is_set && (ctl_has_option(ctl, "bytes") || ctl_has_option(ctl, "inodes")))
 		return ctl_usage_error(ctl, "--bytes and --inodes only work with 'quota set'",
 		                       NULL);
 	if (!is_set && !is_list && strcmp(verb, "get") != 0 && strcmp(verb, "remove") != 0)

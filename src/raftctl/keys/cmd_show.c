@@ -208,7 +208,7 @@ static int print_all(struct listing *l, struct rfs_err *err)
 {
 	int rc = 0;
 
-	if (ctl_args_option(&l->ctl->args, "keys") == NULL)
+	if (!ctl_has_option(l->ctl, "keys"))
 		rc = print_values(l, err);
 	else
 		for (size_t i = 0; i < l->keys.n; i++)

@@ -314,7 +314,7 @@ static int watch_run(struct ctl *ctl)
 	        .left = UINT64_MAX,
 	        .exec = {.command = ctl_args_option(&ctl->args, "exec")},
 	        .state = {.path = ctl_args_option(&ctl->args, "state")},
-	        .allow_loss = ctl_args_option(&ctl->args, "allow-loss") != NULL,
+	        .allow_loss = ctl_has_option(ctl, "allow-loss"),
 	};
 	const int status = ctl_take_key(ctl, &prefix, CTL_KEY_PREFIX);
 

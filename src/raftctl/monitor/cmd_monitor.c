@@ -50,7 +50,7 @@ static int print_monitor_once(struct monitor *m)
 static int monitor_run(struct ctl *ctl)
 {
 	static struct monitor m; /* static: late answers of nodes are still written to it */
-	bool text = ctl->args.json || ctl_args_option(&ctl->args, "once") != NULL;
+	bool text = ctl->args.json || ctl_has_option(ctl, "once");
 	int status;
 
 	if (ctl_is_witness(ctl))

@@ -355,8 +355,7 @@ static int take_arguments(struct destruction *d, size_t operand)
 		return rc;
 	d->f.key = d->key;
 	d->shown = d->key[0] != '\0' ? d->key : "/";
-	d->f.is_recursive = ctl_args_option(&ctl->args, "recursive") != NULL ||
-	                    ctl_args_option(&ctl->args, "r") != NULL;
+	d->f.is_recursive = ctl_has_option(ctl, "recursive") || ctl_has_option(ctl, "r");
 	if (operand >= ctl->args.n_operands || ctl->args.operands[operand][0] == '\0')
 		return ctl_usage_error(ctl, "KEY is missing", NULL);
 	if (d->key[0] == '\0' && d->f.deletes_key)
@@ -382,7 +381,7 @@ static bool needs_recursive(struct destruction *d)
 
 static bool is_confirmed(const struct destruction *d)
 {
-	if (ctl_args_option(&d->ctl->args, "yes") != NULL || !isatty(STDIN_FILENO))
+	if (ctl_has_option(d->ctl, "yes") || !isatty(STDIN_FILENO))
 		return true;
 	print_other_names(stderr, &d->f);
 	text_print(stderr, "Destroy %s of %s (files: %zu)? ",

@@ -160,7 +160,7 @@ static int confirm_deletion(struct ctl *ctl)
 
 	if (rc != 0)
 		return ctl_past_failed(ctl, "history", rc, false);
-	if (st.mode == PAST_OFF || ctl_args_option(&ctl->args, "yes") != NULL)
+	if (st.mode == PAST_OFF || ctl_has_option(ctl, "yes"))
 		return CTL_DONE;
 	(void)ctl_error(ctl, CTL_DONE,
 	                "this deletes the whole history since %s and all its %" PRIu64
@@ -439,8 +439,7 @@ static int history_run(struct ctl *ctl)
 
 	if (verb != NULL && strcmp(verb, "set") == 0)
 		return set_limits(ctl);
-	if (ctl_args_option(&ctl->args, "keep") != NULL ||
-	    ctl_args_option(&ctl->args, "bytes") != NULL)
+	if (ctl_has_option(ctl, "keep") || ctl_has_option(ctl, "bytes"))
 		return ctl_usage_error(ctl, "--keep and --bytes only work with 'history set'",
 		                       NULL);
 	if (verb != NULL && strcmp(verb, "forget") == 0)

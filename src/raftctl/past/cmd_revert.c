@@ -85,7 +85,7 @@ static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_f
 
 	if (rc < 0)
 		return ctl_past_failed(ctl, key, rc, false);
-	if (rc == 0 || ctl_args_option(&ctl->args, "force") != NULL)
+	if (rc == 0 || ctl_has_option(ctl, "force"))
 		return CTL_DONE;
 	return ctl_confirm(ctl,
 	                   "another command has changed %s while command %" PRIu64
@@ -134,8 +134,8 @@ static int confirm_whole_tree(struct ctl *ctl)
 	struct mount_path here;
 	int status = CTL_DONE;
 
-	if (ctl->args.n_operands > 0 || ctl_args_option(&ctl->args, "dry-run") != NULL ||
-	    ctl_args_option(&ctl->args, "force") != NULL)
+	if (ctl->args.n_operands > 0 || ctl_has_option(ctl, "dry-run") ||
+	    ctl_has_option(ctl, "force"))
 		return CTL_DONE;
 	if (mount_path_begin(&here, ctl, ".") && mount_path_finish(&here, &ignored) == 0 &&
 	    here.key[0] != '\0')

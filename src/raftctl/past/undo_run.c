@@ -37,7 +37,7 @@ struct run {
 
 static bool has_option(const struct run *r, const char *name)
 {
-	return ctl_args_option(&r->u->ctl->args, name) != NULL;
+	return ctl_has_option(r->u->ctl, name);
 }
 
 static const char *shown_key(const char *key)

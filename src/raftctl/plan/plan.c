@@ -12,11 +12,6 @@
 #include "../keys/failure.h"
 #include "../keys/lock_list.h"
 
-static bool has_option(const struct plan *plan, const char *name)
-{
-	return ctl_args_option(&plan->ctl->args, name) != NULL;
-}
-
 void plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects)
 {
 	plan->files = mem_grow(plan->files, &plan->cap, plan->n + 1, sizeof(*plan->files));
@@ -56,12 +51,12 @@ void plan_warn(struct plan *plan, const char *fmt, ...)
 static bool shows_line(struct plan *plan, size_t *n)
 {
 	plan->must_ask = true;
-	return (*n)++ < PLAN_LINES_MAX || has_option(plan, "dry-run");
+	return (*n)++ < PLAN_LINES_MAX || ctl_has_option(plan->ctl, "dry-run");
 }
 
 static void end_lines(const struct plan *plan, size_t n)
 {
-	if (n > PLAN_LINES_MAX && !has_option(plan, "dry-run"))
+	if (n > PLAN_LINES_MAX && !ctl_has_option(plan->ctl, "dry-run"))
 		(void)ctl_error(plan->ctl, CTL_DONE, "and %zu more; --json lists all",
 		                n - PLAN_LINES_MAX);
 }
@@ -114,7 +109,8 @@ int plan_show(struct plan *plan)
 
 static bool is_decided(const struct plan *plan)
 {
-	return has_option(plan, "yes") || has_option(plan, "force") || has_option(plan, "dry-run");
+	return ctl_has_option(plan->ctl, "yes") || ctl_has_option(plan->ctl, "force") ||
+	       ctl_has_option(plan->ctl, "dry-run");
 }
 
 bool plan_can_ask(const struct plan *plan)

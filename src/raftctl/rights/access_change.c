@@ -194,7 +194,7 @@ static int make_change(struct rights *r, struct change *c)
 	if (status != CTL_DONE)
 		return status;
 	op.access.path = fs_str_of(c->path[0] != '\0' ? c->path : "/");
-	if (ctl_args_option(&ctl->args, "recursive") != NULL)
+	if (ctl_has_option(ctl, "recursive"))
 		op.flags |= FS_F_RECURSIVE;
 	c->was_missing = is_missing(ctl, c->path);
 	status = confirm_change(r, c);

@@ -67,7 +67,7 @@ static int access_run(struct ctl *ctl)
 		if (n < subcommands[i].operands_min || n > subcommands[i].operands_max)
 			return ctl_error(ctl, CTL_USAGE, "usage: raftctl access %s %s", verb,
 			                 subcommands[i].operands);
-		if (ctl_args_option(&ctl->args, "recursive") != NULL && strcmp(verb, "revoke") != 0)
+		if (ctl_has_option(ctl, "recursive") && strcmp(verb, "revoke") != 0)
 			return ctl_usage_error(ctl, "--recursive only works with 'access revoke'",
 			                       NULL);
 		if (subcommands[i].is_change && ctl_is_limited(ctl))

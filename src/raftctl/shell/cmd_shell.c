@@ -292,7 +292,7 @@ static int shell_run(struct ctl *ctl)
 	        .ctl = ctl,
 	        .given = ctl->args,
 	        .base = ctl->args,
-	        .keep_going = ctl_args_option(&ctl->args, "k") != NULL,
+	        .keep_going = ctl_has_option(ctl, "k"),
 	};
 	int status = CTL_DONE;
 
