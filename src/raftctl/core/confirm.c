@@ -29,14 +29,15 @@ int ctl_confirm(struct ctl *ctl, const char *fmt, ...)
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
 
-int ctl_confirm_operands(struct ctl *ctl)
+int ctl_confirm_and_run(struct ctl *ctl)
 {
 	const char *word = ctl->args.like_option;
 
-	if (word == NULL)
-		return CTL_DONE;
-	return ctl_confirm(ctl,
-	                   "%s is not an option of %s, so it is taken as a name. If you mean that, "
-	                   "write -- in front of it",
-	                   word, ctl->args.command->name);
+	if (word != NULL &&
+	    ctl_confirm(ctl,
+	                "%s is not an option of %s, so it is taken as a name. If you mean that, "
+	                "write -- in front of it",
+	                word, ctl->args.command->name) != CTL_DONE)
+		return CTL_NO;
+	return ctl_run(ctl);
 }

@@ -18,7 +18,7 @@ bool ctl_user_agrees(struct ctl *ctl, const char *question);
  * Returns CTL_DONE to continue. Otherwise it says that nothing was changed, and returns CTL_NO. */
 int ctl_confirm(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
-/* Like ctl_confirm(), if an operand looks like a short option that the command lacks. */
-int ctl_confirm_operands(struct ctl *ctl);
+/* Call ctl_run(). If an operand looks like a short option that the command lacks, confirm first. */
+int ctl_confirm_and_run(struct ctl *ctl);
 
 #endif

@@ -123,9 +123,7 @@ static int run_on_other_cluster(struct ctl *ctl, const struct ctl_args *args)
 	int status;
 
 	other->args = *args;
-	status = ctl_confirm_operands(other);
-	if (status == CTL_DONE)
-		status = ctl_run(other);
+	status = ctl_confirm_and_run(other);
 	ctl_free_second(ctl, other);
 	return status;
 }
@@ -150,9 +148,7 @@ static int run_args(struct shell *sh, struct ctl_args *args)
 	memcpy(args->endpoints, from->endpoints, sizeof(args->endpoints));
 	ctl->args = *args;
 	report_chosen_node(sh);
-	status = ctl_confirm_operands(ctl);
-	if (status == CTL_DONE)
-		status = ctl_run(ctl);
+	status = ctl_confirm_and_run(ctl);
 	report_chosen_node(sh);
 	if (ctl->client != NULL)
 		ctl_surveys_end(ctl);

@@ -82,9 +82,7 @@ int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated)
 		(void)puts("raftctl " RAFTFS_VERSION);
 		return flush_stdout(&ctl, CTL_DONE);
 	}
-	status = ctl_confirm_operands(&ctl);
-	if (status == CTL_DONE)
-		status = flush_stdout(&ctl, ctl_run(&ctl));
+	status = flush_stdout(&ctl, ctl_confirm_and_run(&ctl));
 	if (ctl.has_lookup)
 		_exit(status);
 	return status;
