@@ -4,7 +4,6 @@
 #include "cmd_cert.h"
 
 #include <errno.h>
-#include <grp.h>
 #include <inttypes.h>
 #include <pwd.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
 #include "../../tls/service_dir.h"
+#include "../keys/modes.h"
 #include "admin.h"
 #include "cmd_token.h"
 
@@ -36,38 +36,22 @@ struct creation {
 
 /* ---- the files ---- */
 
-static bool parse_id(const char *text, uint32_t *id)
-{
-	uint64_t n = 0;
-	bool ok = text_to_number(text, &n) && n < UINT32_MAX;
-
-	*id = (uint32_t)n;
-	return ok;
-}
-
 /* Parse USER[:GROUP]. The default group is that of the user. */
 static int parse_owner(const char *text, struct service_owner *owner, struct rfs_err *err)
 {
 	/* NOLINTBEGIN(concurrency-mt-unsafe): only this thread looks up users */
 	const char *colon = strchr(text, ':');
 	const struct passwd *user;
-	const struct group *group;
 	char name[256];
 
 	(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(text, ":"), text);
-	user = getpwnam(name);
-	if (user == NULL && !parse_id(name, &owner->uid))
+	if (!ctl_find_user(name, &owner->uid))
 		return rfs_err_set(err, -EINVAL, "--owner: there is no user '%s'", name);
+	user = getpwnam(name);
 	if (user == NULL)
 		user = getpwuid(owner->uid);
-	owner->uid = user != NULL ? user->pw_uid : owner->uid;
 	owner->gid = user != NULL ? user->pw_gid : owner->uid;
-	if (colon == NULL)
-		return 0;
-	group = getgrnam(colon + 1);
-	if (group != NULL)
-		owner->gid = group->gr_gid;
-	else if (!parse_id(colon + 1, &owner->gid))
+	if (colon != NULL && !ctl_find_group(colon + 1, &owner->gid))
 		return rfs_err_set(err, -EINVAL, "--owner: there is no group '%s'", colon + 1);
 	return 0;
 	/* NOLINTEND(concurrency-mt-unsafe) */

@@ -34,7 +34,7 @@ static bool parse_id(const char *text, uint32_t *id)
 	return true;
 }
 
-static bool find_user(const char *name, uint32_t *uid)
+bool ctl_find_user(const char *name, uint32_t *uid)
 {
 	const struct passwd *user = getpwnam(name);
 
@@ -43,7 +43,7 @@ static bool find_user(const char *name, uint32_t *uid)
 	return user != NULL || parse_id(name, uid);
 }
 
-static bool find_group(const char *name, uint32_t *gid)
+bool ctl_find_group(const char *name, uint32_t *gid)
 {
 	const struct group *group = getgrnam(name);
 
@@ -69,9 +69,9 @@ static int take_owner(const struct ctl *ctl, const char *text, struct fs_modes *
 
 	if (user[0] == '\0' && (group == NULL || group[0] == '\0'))
 		why = "give USER, USER:GROUP or :GROUP";
-	else if (user[0] != '\0' && !find_user(user, &m->uid))
+	else if (user[0] != '\0' && !ctl_find_user(user, &m->uid))
 		why = "this host has no such user. Give a name or a number";
-	else if (group != NULL && !(group[0] != '\0' ? find_group(group, &m->gid)
+	else if (group != NULL && !(group[0] != '\0' ? ctl_find_group(group, &m->gid)
 	                                             : find_login_group(m->uid, &m->gid)))
 		why = "this host has no such group. Give a name or a number";
 	m->valid |= (user[0] != '\0' ? FS_SET_UID : 0) | (group != NULL ? FS_SET_GID : 0);

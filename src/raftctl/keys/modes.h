@@ -16,6 +16,10 @@ struct ctl_modes {
 	struct fs_modes more;
 };
 
+/* Get the id for a name on this host, or else for a number. Returns false if `name` is neither. */
+bool ctl_find_user(const char *name, uint32_t *uid);
+bool ctl_find_group(const char *name, uint32_t *gid);
+
 /* Read the umask and the options. Returns 0, or an exit code after printing an error. */
 int ctl_modes_take(const struct ctl *ctl, struct ctl_modes *m);
 /* Ask for the cluster's protocol version, and reduce `m` to what this version has. Returns 0, or an
