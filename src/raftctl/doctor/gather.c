@@ -186,19 +186,16 @@ static void gather_rights(struct facts *f, struct ctl *connection, uint64_t time
 
 static void gather_quota(struct facts *f, struct ctl *connection)
 {
-	struct ctl_call call = {0};
 	struct fs_quota q;
 	struct reader r;
 
 	if (f->survey == NULL || !tolerance_of_survey(f->survey).has_quorum)
 		return;
-	if (ctl_do(connection, &call, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}) != 0)
-		buf_clear(&call.data);
-	for (r = reader_of(call.data.data, call.data.len); fs_quota_next(&r, &q);)
+	(void)ctl_ask_data(connection, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+	while (fs_quota_next(&r, &q))
 		if (q.path.len == 0)
 			f->quota = q;
 	f->quota.path = (struct fs_str){0};
-	ctl_call_end(&call);
 }
 
 void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)

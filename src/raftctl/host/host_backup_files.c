@@ -109,12 +109,11 @@ static void save_policy(const struct host *h, const struct backup_policy *policy
 	free(text);
 }
 
-/* -EOPNOTSUPP: the cluster's protocol version lacks the operation. */
+/* -EOPNOTSUPP: the cluster's protocol version lacks the operation. `answer`: see ctl_ask_data(). */
 static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct fs_op *op,
-                        struct buf *answer, struct rfs_err *err)
+                        struct reader *answer, struct rfs_err *err)
 {
 	struct ctl *client = host_connect(h, err);
-	struct ctl_call call = {0};
 	int rc;
 
 	if (client == NULL)
@@ -123,11 +122,8 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 	rc = ctl_ask(client, &(struct fs_op){.kind = FS_OP_RENEW}, NULL); /* gets the version */
 	if (rc == 0)
 		rc = client_protocol_version(client->client) >= FS_VERSION_0_3
-		             ? ctl_do(client, &call, op)
+		             ? ctl_ask_data(client, op, answer)
 		             : -EOPNOTSUPP;
-	if (rc == 0 && answer != NULL && call.data.len > 0)
-		buf_put(answer, call.data.data, call.data.len);
-	ctl_call_end(&call);
 	ctl_free_second(h->ctl, client);
 	if (rc == -EOPNOTSUPP)
 		return rfs_err_set(err, rc, "first upgrade all nodes");
@@ -137,15 +133,14 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 int host_policy_fetch(const struct host *h, uint64_t timeout_ms, struct backup_policy *policy,
                       struct rfs_err *err)
 {
-	struct buf text = {0};
+	struct reader text = reader_of("", 0);
 	int rc = call_cluster(h, timeout_ms, &(struct fs_op){.kind = FS_OP_BACKUP_POLICY_GET},
 	                      &text, err);
 
 	if (rc == 0 || rc == -EOPNOTSUPP)
-		rc = backup_policy_parse(policy, text.data, text.len)
+		rc = backup_policy_parse(policy, text.p, reader_left(&text))
 		             ? 0
 		             : rfs_err_set(err, RFS_EVERSION, "their format is unknown");
-	buf_free(&text);
 	if (rc != 0)
 		return rfs_err_prefix(err, "cannot read the cluster's settings for backups");
 	*err = (struct rfs_err){0};
@@ -174,7 +169,7 @@ int host_policy_publish(const struct host *h, const struct backup_policy *policy
 		return rfs_err_set(err, RFS_ECONFIG, "--encrypt-to: the keys must be UTF-8");
 	op.write.data_len = (uint32_t)strlen(text);
 	rc = op.write.data_len <= FS_BACKUP_POLICY_BYTES_MAX
-	             ? call_cluster(h, h->ctl->timeout_ms, &op, NULL, err)
+	             ? call_cluster(h, h->ctl->timeout_ms, &op, &(struct reader){0}, err)
 	             : rfs_err_set(err, RFS_ECONFIG, "too many keys");
 	free(text);
 	if (rc != 0)
