@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "../../base/minmax.h"
 #include "../../client/tolerance.h"
 #include "../../roster/roster.h"
 #include "backup_status.h"
@@ -91,10 +92,8 @@ const char *ctl_find_clone(const struct survey *s, raft_id id)
 
 static int by_id(const void *a, const void *b)
 {
-	raft_id x = (*(const struct survey_node *const *)a)->at.id;
-	raft_id y = (*(const struct survey_node *const *)b)->at.id;
-
-	return (x > y) - (x < y);
+	return compare_u64((*(const struct survey_node *const *)a)->at.id,
+	                   (*(const struct survey_node *const *)b)->at.id);
 }
 
 size_t ctl_sort_nodes(const struct survey *s, const struct survey_node *nodes[SURVEY_NODES_MAX])

@@ -127,9 +127,8 @@ static int check_data_dir(const struct ctl *ctl, const char *path)
 static bool has_backups(const char *dir)
 {
 	struct backup_list list = {0};
-	struct rfs_err ignored = {0};
 
-	(void)backup_dir_list(dir, NULL, &list, &ignored);
+	(void)backup_dir_list(dir, NULL, &list, NULL);
 	free(list.at);
 	return list.n > 0;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "call.h"
 #include "list_dir.h"
 
@@ -58,9 +59,7 @@ int lock_list_get(struct lock_list *all, uint64_t session)
 
 static int compare_inode(const void *ino, const void *l)
 {
-	uint64_t a = *(const uint64_t *)ino, b = ((const struct named_lock *)l)->lock.ino;
-
-	return (a > b) - (a < b);
+	return compare_u64(*(const uint64_t *)ino, ((const struct named_lock *)l)->lock.ino);
 }
 
 struct named_lock *lock_list_find(const struct lock_list *all, uint64_t ino)

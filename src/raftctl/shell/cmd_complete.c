@@ -9,11 +9,10 @@
 static const char *split_beginning(struct words *w, const char *line)
 {
 	static const char *const endings[] = {"\"\"", "\"", "'"};
-	struct rfs_err err = {0};
 
 	for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]); i++) {
 		char *text = mem_printf("%s%s", line, endings[i]);
-		int rc = words_split(w, text, &err);
+		int rc = words_split(w, text, NULL);
 
 		free(text);
 		if (rc == 0)
