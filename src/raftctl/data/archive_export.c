@@ -30,11 +30,6 @@ struct exported {
 	bool stripped; /* it has lost set-ID bits or file capabilities */
 };
 
-static bool with_privileges(const struct copying *x)
-{
-	return ctl_has_option(x->ctl, "privileges");
-}
-
 /* ---- the next small files of a directory are read together, to save round trips ---- */
 
 struct read_ahead {
@@ -179,7 +174,7 @@ static int describe_file(struct copying *x, struct exported *f)
 	struct stat st = fs_stat_of(a);
 	int rc;
 
-	f->with_privileges = with_privileges(x);
+	f->with_privileges = ctl_has_option(x->ctl, "privileges");
 	if (!f->with_privileges && !S_ISDIR(a->mode))
 		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
 	f->stripped = st.st_mode != a->mode;
@@ -267,7 +262,7 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 		x->skipped++;
 		return CTL_DONE;
 	}
-	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !with_privileges(x)) {
+	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !ctl_has_option(x->ctl, "privileges")) {
 		x->devices++;
 		return CTL_DONE;
 	}

@@ -242,8 +242,8 @@ static int take_options(struct diff *d)
 	struct past_status st;
 	int status = ctl_take_folder(d->ctl, 0, d->key);
 
-	d->names_only = ctl_args_option(a, "name-status") != NULL;
-	d->counts = ctl_args_option(a, "stat") != NULL;
+	d->names_only = ctl_has_option(d->ctl, "name-status");
+	d->counts = ctl_has_option(d->ctl, "stat");
 	if (status != CTL_DONE)
 		return status;
 	if (from == NULL)

@@ -411,8 +411,8 @@ static int take_options(struct log *l)
 	int status = ctl_take_folder(l->ctl, 0, l->key);
 
 	l->by = ctl_args_option(a, "by");
-	l->with_patches = ctl_args_option(a, "p") != NULL;
-	l->lists_all = ctl_args_option(a, "all") != NULL;
+	l->with_patches = ctl_has_option(l->ctl, "p");
+	l->lists_all = ctl_has_option(l->ctl, "all");
 	l->sums_up = !l->lists_all && !l->with_patches && !a->json;
 	l->query = (struct past_query){l->key, 0, PAST_NOW, .has_scratch = l->lists_all};
 	if (status != CTL_DONE)

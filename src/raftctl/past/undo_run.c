@@ -35,11 +35,6 @@ struct run {
 	char snapshot[PAST_NAME_BYTES_MAX + 1]; /* "": none was made */
 };
 
-static bool has_option(const struct run *r, const char *name)
-{
-	return ctl_has_option(r->u->ctl, name);
-}
-
 static const char *shown_key(const char *key)
 {
 	return key[0] != '\0' ? key : "/";
@@ -111,7 +106,7 @@ static int report_skips(const struct run *r)
 
 	for (size_t i = 0; i < u->n_skips; i++)
 		n_missing += u->skips[i].why != 0;
-	fails = n_missing > 0 && !has_option(r, "skip-missing");
+	fails = n_missing > 0 && !ctl_has_option(r->u->ctl, "skip-missing");
 	for (const struct undo_skip *s = u->skips; s < u->skips + u->n_skips; s++)
 		if ((!fails || s->why != 0) && (n_shown++ < PLAN_LINES_MAX || r->is_dry))
 			(void)ctl_error(u->ctl, CTL_DONE, "%s %s: %s",
@@ -456,7 +451,7 @@ int undo_run(struct undo *u, uint64_t point)
 	struct buf b = {0};
 	int status = CTL_DONE;
 
-	r.is_dry = has_option(&r, "dry-run");
+	r.is_dry = ctl_has_option(u->ctl, "dry-run");
 	undo_match(u);
 	if (u->status != CTL_DONE)
 		return u->status;
