@@ -395,13 +395,11 @@ static void add_operands(struct completion *c, struct ctl *ctl, const struct ctl
 /* With --help, the parser accepts a line that lacks operands. */
 static bool parse_beginning(struct ctl_args *line, char **argv, char *const *words, size_t n)
 {
-	struct rfs_err err = {0};
-
 	argv[0] = "raftctl";
 	argv[1] = "--help";
 	memcpy(argv + 2, words, n * sizeof(*words));
 	argv[n + 2] = NULL;
-	return ctl_args_parse(line, (int)n + 2, argv, &err) == 0;
+	return ctl_args_parse(line, (int)n + 2, argv, NULL) == 0;
 }
 
 void completion_find(struct completion *c, struct ctl *ctl, char *const *words, size_t n)
