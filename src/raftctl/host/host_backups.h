@@ -49,7 +49,7 @@ int host_target_parse_options(const struct host *h, struct backup_plan *plan, st
 /* Let the report describe the target of `plan`. A new target has no copy yet. */
 void host_target_update_report(struct wire_copy_report *r, const struct backup_plan *plan);
 /* Warn of the backups of other clusters in `list`, which is of `dir`. Returns how many of them are from
- * clusters than that of `made`. */
+ * other clusters than that of `made`. */
 uint64_t host_warn_of_foreign_backups(const char *dir, const struct backup_list *list,
                                       const struct backup_name *made);
 

@@ -39,13 +39,14 @@ FILE *ctl_temporary_file(void)
 int ctl_memory_file(const void *p, size_t n)
 {
 	const int fd = memfd_create("raftctl", MFD_CLOEXEC);
+	const ssize_t written = fd < 0 ? -1 : n > 0 ? pwrite(fd, p, n, 0) : 0;
+	const int rc = written < 0 ? -errno : -ENOMEM;
 
-	if (fd < 0)
-		return -errno;
-	if (n == 0 || pwrite(fd, p, n, 0) == (ssize_t)n)
+	if (written == (ssize_t)n)
 		return fd;
-	(void)close(fd);
-	return -ENOMEM;
+	if (fd >= 0)
+		(void)close(fd);
+	return rc;
 }
 
 static int set_local_error(struct rfs_err *err, const char *what)
