@@ -8,11 +8,6 @@
 #include "check.h"
 #include "mem.h"
 
-void buf_init(struct buf *b)
-{
-	*b = (struct buf){0};
-}
-
 void buf_free(struct buf *b)
 {
 	free(b->data);

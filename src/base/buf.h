@@ -7,12 +7,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* A buffer of zeros is empty. */
 struct buf {
 	uint8_t *data;
 	size_t len, cap;
 };
 
-void buf_init(struct buf *b);
 void buf_free(struct buf *b);
 void buf_clear(struct buf *b); /* empties the buffer, but keeps its memory */
 /* Make room for n bytes after the contents of the buffer, and return a pointer to this room. */

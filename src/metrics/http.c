@@ -94,7 +94,7 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c, const cha
 	}
 	rq.origin = get_header(c, "Origin");
 	rq.host = get_header(c, "Host");
-	buf_init(&a.body);
+	a.body = (struct buf){0};
 	if (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) {
 		h->serve(h->ctx, &rq, &a);
 	} else {

@@ -151,7 +151,7 @@ static void accept_tls(struct net_conn *c)
 		          "this node was too busy to begin the TLS handshake in time");
 		return;
 	}
-	buf_init(&c->in);
+	c->in = (struct buf){0};
 	c->tls = tls_stream_new(c->self->tls, true);
 	conn_take_records(c, first.data, first.len);
 	buf_free(&first);

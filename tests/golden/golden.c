@@ -99,8 +99,8 @@ static bool run_file(const char *path, bool rewrite, bool verbose)
 	struct buf in, out;
 	bool ok = false;
 
-	buf_init(&in);
-	buf_init(&out);
+	in = (struct buf){0};
+	out = (struct buf){0};
 	if (!read_file(path, &in)) {
 		printf("  cannot read: %s\n", strerror(errno));
 	} else {

@@ -266,9 +266,8 @@ int raw_client(void)
 	                       .cluster = "demo"};
 	unsigned n = bed.n_accepted;
 	int fd = raw_connect();
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	wire_put(&b, FRAME_HELLO, &h);
 	raw_send_buf(fd, &b);
 	BED_UNTIL(bed.n_accepted == n + 1);

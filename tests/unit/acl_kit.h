@@ -56,9 +56,8 @@ static inline struct acl acl_kit_of(const char *text)
 static inline void acl_kit_is(const struct acl *a, const char *text)
 {
 	struct fs_str wanted = acl_kit_bytes(text);
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	acl_put(&b, a);
 	ck_assert_uint_eq(b.len, wanted.len);
 	ck_assert_mem_eq(b.data, wanted.p, wanted.len);

@@ -78,9 +78,8 @@ START_TEST(test_bytes_that_are_not_the_format)
 {
 	struct fs_str whole = acl_kit_bytes("u::rw-,u:5:rwx,g::r--,m::rw-,o::---");
 	uint8_t bytes[64];
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	for (uint32_t n = 1; n < whole.len; n++) {
 		int rc = acl_get(&a, whole.p, n);
 
@@ -121,9 +120,8 @@ static void put_entry(struct buf *b, uint16_t tag, uint32_t id)
 
 START_TEST(test_the_largest_list)
 {
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	for (uint32_t more = 0; more < 2; more++) {
 		buf_clear(&b);
 		buf_put_u32(&b, 2);

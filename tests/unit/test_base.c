@@ -55,10 +55,9 @@ END_TEST
 
 START_TEST(test_reader_stops_at_the_end_and_stays_bad)
 {
-	struct buf b;
+	struct buf b = {0};
 	struct reader r;
 
-	buf_init(&b);
 	buf_put_u16(&b, 0x0102);
 	buf_put_u64(&b, 0x1122334455667788u);
 	buf_put_u8(&b, 9);
@@ -76,9 +75,8 @@ END_TEST
 
 START_TEST(test_buf_keeps_bytes_while_it_grows)
 {
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	for (unsigned i = 0; i < 10000; i++)
 		buf_put_u32(&b, i);
 	for (unsigned i = 0; i < 10000; i++)
@@ -171,9 +169,8 @@ START_TEST(test_dirents_can_be_read_back_and_a_truncated_one_is_noticed)
 	                      .name = FS_STR("entry")};
 	struct fs_dirent got;
 	struct reader r;
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	fs_dirent_put(&b, &d);
 	r = reader_of(b.data, b.len);
 	ck_assert(fs_dirent_next(&r, &got));

@@ -306,7 +306,7 @@ START_TEST(test_the_data_directory_must_fit)
 
 	refused(NAMED "data_directory = \"\"\n" NODE, 3, "cluster.data_directory",
 	        "must not be empty");
-	buf_init(&b);
+	b = (struct buf){0};
 	buf_printf(&b, "%sdata_directory = \"", NAMED);
 	memset(buf_reserve(&b, 4095), 'd', 4095);
 	b.len += 4095;
@@ -350,7 +350,7 @@ START_TEST(test_there_must_be_nodes_and_not_too_many)
 
 	refused(NAMED, 1, "node", "the file has no node");
 	refused("node = []\n" NAMED, 1, "node", "the file has no node");
-	buf_init(&b);
+	b = (struct buf){0};
 	buf_printf(&b, "%s", NAMED);
 	for (int i = 1; i <= CONFIG_NODES_MAX + 1; i++)
 		buf_printf(&b, "[[node]]\nid = %d\nhost = \"h\"\nport = %d\n", i, i);

@@ -9,7 +9,7 @@ static struct buf b;
 
 static void setup(void)
 {
-	buf_init(&b);
+	b = (struct buf){0};
 }
 
 static void teardown(void)

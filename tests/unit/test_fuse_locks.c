@@ -705,9 +705,8 @@ START_TEST(test_getlk_reports_the_conflicting_lock)
 	struct flock ask = {.l_type = F_WRLCK};
 	struct fs_result res = {0};
 	struct call *c;
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	for (unsigned round = 0; round < 2; round++) {
 		/* In the second round, the lock belongs to another mount. Its process may run on
 		 * another host, so F_GETLK must return 0 instead of the process id. */

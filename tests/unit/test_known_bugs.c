@@ -134,7 +134,7 @@ START_TEST(test_jetcd_a_retried_append_is_applied_once)
 	kit_reopen_disk(&k);
 	retry(&k, k.session, &index);
 
-	buf_init(&b);
+	b = (struct buf){0};
 	opts.engine = engine_mem_open();
 	ck_assert_int_eq(store_snapshot_open(k.s, 0, &sn, &k.err), 0);
 	ck_assert_int_eq(store_import_begin(&im, "", &opts, &k.err), 0);

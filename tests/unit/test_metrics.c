@@ -92,9 +92,8 @@ END_TEST
 START_TEST(test_families_are_written_as_prometheus_reads_them)
 {
 	struct histogram h = {0};
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	histogram_add(&h, 15);
 	expo_counter(&b, "x_total", "What it is.", 3);
 	expo_family(&b, "y", "gauge", "Another.");

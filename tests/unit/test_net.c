@@ -47,7 +47,7 @@ int __wrap_getaddrinfo(const char *node, const char *service, const struct addri
 static void setup(void)
 {
 	bed_setup();
-	buf_init(&b);
+	b = (struct buf){0};
 }
 
 static void teardown(void)

@@ -14,7 +14,7 @@ static struct buf b;
 static void setup(void)
 {
 	bed_setup();
-	buf_init(&b);
+	b = (struct buf){0};
 }
 
 static void teardown(void)

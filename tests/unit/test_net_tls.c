@@ -22,7 +22,7 @@ static void setup(void)
 	certs_setup();
 	ca = certs_authority("net", "demo");
 	bed_setup();
-	buf_init(&b);
+	b = (struct buf){0};
 	bed.node.tls = certs_context(ca, certs_node(1));
 }
 
@@ -252,8 +252,8 @@ static struct tls_stream *hand_stream(struct tls_context *t, int fd, size_t cut,
 	bool greeted = false;
 	unsigned idle_turns = 0;
 
-	buf_init(&plain);
-	buf_init(&in);
+	plain = (struct buf){0};
+	in = (struct buf){0};
 	bed_begin_wait();
 	for (*said = 0;;) {
 		struct buf *out = tls_stream_out(s);
@@ -343,8 +343,8 @@ static void answer_cut(struct tls_context *t, size_t cut, struct end *d, int lis
 	struct buf plain, in;
 	struct rfs_err err;
 
-	buf_init(&plain);
-	buf_init(&in);
+	plain = (struct buf){0};
+	in = (struct buf){0};
 	bed_begin_wait();
 	for (*said = 0; *said < cut && !tls_stream_is_ready(s);) {
 		struct buf *out = tls_stream_out(s);

@@ -197,10 +197,9 @@ static void import_color(const char *dir, struct kit *source)
 	struct rfs_err err = {0};
 	struct store_snapshot *sn;
 	struct store_import *im;
-	struct buf b;
+	struct buf b = {0};
 	int rc = 0;
 
-	buf_init(&b);
 	ck_assert_int_eq(store_snapshot_open(source->s, 0, &sn, &err), 0);
 	ck_assert_int_eq(store_import_begin(&im, dir, &(struct store_opts){0}, &err), 0);
 	while (store_snapshot_next(sn, &b, &err) > 0)

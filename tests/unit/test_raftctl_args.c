@@ -291,9 +291,8 @@ END_TEST
 
 static void escapes_to(const char *bytes, size_t n, const char *text)
 {
-	struct buf b;
+	struct buf b = {0};
 
-	buf_init(&b);
 	text_put_escaped(&b, bytes, n);
 	buf_put_u8(&b, 0);
 	ck_assert_str_eq((const char *)b.data, text);
@@ -345,7 +344,7 @@ START_TEST(test_base64_as_in_rfc_4648)
 	for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
 		struct buf b;
 
-		buf_init(&b);
+		b = (struct buf){0};
 		ctl_put_base64(&b, pairs[i][0], strlen(pairs[i][0]));
 		buf_put_u8(&b, 0);
 		ck_assert_str_eq((const char *)b.data, pairs[i][1]);

@@ -97,7 +97,7 @@ static bool take_one(struct store_snapshot *sn, struct stream *t)
 	int rc;
 
 	ck_assert_uint_lt(t->n, CHUNKS_MAX);
-	buf_init(&t->chunk[t->n]);
+	t->chunk[t->n] = (struct buf){0};
 	rc = store_snapshot_next(sn, &t->chunk[t->n], &err);
 	ck_assert_msg(rc >= 0, "%s", err.msg);
 	t->n += rc > 0;
@@ -348,7 +348,7 @@ START_TEST(test_chunks_are_of_bounded_size)
 	 * file */
 	ck_assert_uint_eq(large, 5);
 	stream_free(&t);
-	buf_init(&b);
+	b = (struct buf){0};
 	ck_assert_int_eq(store_snapshot_open(k.s, 0, &sn, &k.err), 0);
 	while (store_snapshot_next(sn, &b, &k.err) > 0)
 		ck_assert_uint_le(b.len, STORE_SNAPSHOT_CHUNK_BYTES_MAX);
@@ -604,10 +604,9 @@ static void forge_body(struct buf *out, const struct chunk *c, enum forgery f)
 static int import_forged(struct sink *sink, const struct stream *t, enum forgery f)
 {
 	uint32_t link = 0;
-	struct buf b;
+	struct buf b = {0};
 	int rc = 0;
 
-	buf_init(&b);
 	for (size_t i = 0; i < t->n && rc == 0; i++) {
 		uint64_t seq = i - (f == FORGE_NO_HEAD);
 		struct chunk c;
@@ -678,7 +677,7 @@ START_TEST(test_source_with_a_damaged_record_gives_no_end)
 	v.p = copy;
 	engine_put(k.s->e, record_key_bytes(&key), v);
 	engine_commit(k.s->e);
-	buf_init(&b);
+	b = (struct buf){0};
 	sn = hold(&k);
 	while ((rc = store_snapshot_next(sn, &b, &k.err)) > 0)
 		;

@@ -45,10 +45,9 @@ static void import_into(struct pair *p, struct kit *source)
 {
 	struct store_import *im;
 	struct store_snapshot *sn;
-	struct buf b;
+	struct buf b = {0};
 	int rc = 0;
 
-	buf_init(&b);
 	ck_assert_int_eq(store_snapshot_open(source->s, 0, &sn, &p->err), 0);
 	ck_assert_msg(store_import_begin(&im, p->dir, &(struct store_opts){0}, &p->err) == 0, "%s",
 	              p->err.msg);

@@ -8,7 +8,7 @@ static struct buf steps;
 static void setup(void)
 {
 	kit_open_memory(&k);
-	buf_init(&steps);
+	steps = (struct buf){0};
 }
 
 static void teardown(void)
@@ -286,7 +286,7 @@ START_TEST(test_truncated_and_oversized_transactions_are_refused)
 	step(FS_TXN_SET, "a", 0, "1");
 	first = steps.len;
 	step(FS_TXN_IF_VALUE, "a", 0, "1");
-	buf_init(&whole);
+	whole = (struct buf){0};
 	buf_put(&whole, steps.data, steps.len);
 	for (size_t n = 0; n < whole.len; n++) {
 		buf_clear(&steps);

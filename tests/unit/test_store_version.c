@@ -148,10 +148,9 @@ static int carry(struct kit *from, const struct store_opts *to, struct rfs_err *
 {
 	struct store_snapshot *sn;
 	struct store_import *im;
-	struct buf b;
+	struct buf b = {0};
 	int rc;
 
-	buf_init(&b);
 	ck_assert_int_eq(store_snapshot_open(from->s, 0, &sn, err), 0);
 	ck_assert_int_eq(store_import_begin(&im, "", to, err), 0);
 	do {

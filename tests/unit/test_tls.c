@@ -420,9 +420,8 @@ START_TEST(test_bytes_pass_in_pieces_of_any_size)
 	static const size_t pieces[] = {1, 2, 3, 7, 100, 1000, SIZE_MAX};
 	struct tls_context *c = certs_context(ca, certs_named(CERT_CLIENT, "alice"));
 	struct tls_context *s = certs_context(ca, certs_node(1));
-	struct buf said;
+	struct buf said = {0};
 
-	buf_init(&said);
 	for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]); i++) {
 		open_pair(c, s);
 		carry_all(pieces[i]);
@@ -450,7 +449,7 @@ START_TEST(test_one_call_of_seal_makes_few_records)
 	open_pair(certs_context(ca, certs_named(CERT_CLIENT, "alice")),
 	          certs_context(ca, certs_node(1)));
 	carry_all(SIZE_MAX);
-	buf_init(&said);
+	said = (struct buf){0};
 	for (uint32_t k = 0; k < 1000; k++)
 		buf_put(&said, "a short frame", 13);
 	ck_assert_int_eq(tls_stream_seal(client.s, &said, &err), 0);

@@ -18,7 +18,7 @@ static struct rfs_err err;
 
 static void setup(void)
 {
-	buf_init(&b);
+	b = (struct buf){0};
 	err = (struct rfs_err){0};
 }
 

@@ -28,7 +28,7 @@ void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 
 	if (sent.at == 0 && fs_op_has(op->kind, FS_READS_PAST))
 		sent.at = ctl->at;
-	buf_init(&call->data);
+	call->data = (struct buf){0};
 	call->done = false;
 	if (ctl->read_local != NULL) {
 		struct fs_result result;

@@ -280,10 +280,9 @@ int store_import_chunk(struct store_import *im, const void *p, size_t n, struct 
 static int put_meta(struct store_import *im, struct rfs_err *err)
 {
 	struct record_key k = record_key(RECORD_META, 0, 0);
-	struct buf b;
+	struct buf b = {0};
 	int rc;
 
-	buf_init(&b);
 	record_put_meta(&b, &im->meta);
 	engine_put(im->e, record_key_bytes(&k), (struct engine_bytes){b.data, b.len});
 	engine_commit(im->e);
