@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/mem.h"
-#include "../codec/emit.h"
 
 /* A batch ends with the revision that reaches one of these limits. */
 #define BATCH_BYTES  8192u

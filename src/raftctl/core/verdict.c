@@ -5,7 +5,6 @@
 #include "../../base/text.h"
 #include "catch_up.h"
 #include "output.h"
-#include "survey.h"
 
 void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
 {

@@ -7,7 +7,6 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../core/confirm.h"
-#include "../data/backup_dir.h"
 #include "host_backup_files.h"
 #include "host_command.h"
 #include "host_options.h"

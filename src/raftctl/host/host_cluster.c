@@ -8,7 +8,6 @@
 #include "../../datadir/lock.h"
 #include "../../tls/host_files.h"
 #include "../admin/admin.h"
-#include "../core/survey.h"
 #include "../core/verdict.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */

@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../core/shell_words.h"
-#include "host.h"
 #include "host_lost_settings.h"
 #include "host_options.h"
 #include "host_runner.h"

@@ -12,7 +12,6 @@
 #include "../../tls/issue.h"
 #include "host_options.h"
 #include "../core/shell_words.h"
-#include "host.h"
 
 #define FILE_BYTES_MAX (1u << 20)
 #define MOUNT_UNITS    HOST_UNITS_DIR "/" HOST_MOUNT_UNIT

@@ -14,7 +14,6 @@
 #include <unistd.h>
 #include "../../tls/host_files.h"
 #include "../admin/cmd_token.h"
-#include "host.h"
 #include "host_address.h"
 #include "host_backups.h"
 #include "host_cluster.h"

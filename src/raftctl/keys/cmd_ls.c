@@ -7,7 +7,6 @@
 #include <time.h>
 #include "../core/output.h"
 #include "failure.h"
-#include "list_dir.h"
 #include "point.h"
 #include "take_key.h"
 

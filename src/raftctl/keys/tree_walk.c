@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
-#include "list_dir.h"
 
 struct tree_level *tree_walk_enter(struct tree_walk *w, uint64_t ino, void *data)
 {

@@ -15,8 +15,6 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../model/modes.h"
-#include "call.h"
-#include "condition.h"
 #include "list_dir.h"
 #include "xattrs.h"
 

@@ -16,7 +16,6 @@
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
 #include "../process/process.h"
-#include "cluster.h"
 
 #define POLL_MS       20u
 #define CMDLINE_BYTES 16384u

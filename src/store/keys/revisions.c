@@ -12,7 +12,6 @@
 #include "../inodes/inode.h"
 #include "../inodes/owner.h"
 #include "../lifetime/load.h"
-#include "../names/dir_paths.h"
 #include "../names/names.h"
 #include "../names/report.h"
 #include "../sessions/session.h"

@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include "../inodes/inode.h"
 #include "../records/notes.h"
-#include "dir_paths.h"
 
 /* Find the key of the N record for a name that log entry `since` has created. That is the record of
  * `name`, or with NULL the first free one. */

@@ -7,7 +7,6 @@
 #include "drop.h"
 
 #include <sys/param.h>
-#include "images.h"
 
 #define CHUNK_STEPS 16u /* moving the image of a chunk counts as this many steps */
 
