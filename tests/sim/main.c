@@ -330,6 +330,7 @@ static void run_kept_seeds(void)
 	/* The connection to a process that had lost its power admitted a clone of its memory. */
 	run_with(301514825, "witness=1,tentative=1");
 	run_with(27828, "tentative=1"); /* the simulator took an entry for younger than its stamp */
+	run_with(254, "jobs=1,burst=5"); /* the same, with a longer wait */
 	run(3017, NULL); /* a leader took the entries of a lost disk for those of the new one */
 	/* A former leader ignored a second leader of its term for ever. */
 	run_with(4001125, "clients=1,run_us=2500000,client_think_us=200000");

@@ -201,15 +201,19 @@ static void check_names(struct past_watch *w)
 
 /* ---- dropping points ---- */
 
-/* The leader can append changes that it has accepted within 100 ms in several steps, between which days are
- * skipped. Their age counts from the first step. */
+/* Days can be skipped between the acceptance of a change and its appending. So this function also counts
+ * from the first change that the leader has accepted within the second before. */
 static uint64_t find_accepted_us(const struct past_watch *w, raft_index index)
 {
 	const uint64_t accepted_ns = w->entries[index].accepted_ns;
+	raft_index first = index;
 
-	while (accepted_ns != 0 && accepted_ns - w->entries[index - 1].accepted_ns < NS_PER_S / 10)
-		index--;
-	return w->sim->watch->committed[index]->appended_us;
+	while (first > 1 && accepted_ns != 0 &&
+	       accepted_ns - w->entries[first - 1].accepted_ns < NS_PER_S)
+		first--;
+	return MIN(w->sim->watch->committed[index]->appended_us,
+	           w->sim->watch->committed[first]->appended_us +
+	                   (accepted_ns - w->entries[first].accepted_ns) / 1000);
 }
 
 /* Whether `age_s` can have passed since an entry on a clock that runs a tenth too fast. */
