@@ -6,7 +6,7 @@
 # must pass without it. $B/mutants/seeds lists these runs, and can replace the file.
 # A third column in `seeds` has settings for that seed (--set). For rights_*, the search runs only seeds with users,
 # and for past_*, only seeds with editors. For handover_*, it turns handovers on. For kernel_*, it runs the seeds with walkers.
-# For tentative_*, it turns tentative entries on. For past_job_*, it runs the seeds with long jobs.
+# For tentative_*, it turns tentative entries on. For past_job_*, it gives three editors a long job each.
 # For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault. For deploy_*, it turns deployments on.
 # For fleet_*, it turns fleet tokens on. For absence_*, it keeps a voter off. For recover_*, it recovers a node.
 # For hog_*, it lets one program fill the history. For witness_*, it adds a witness.
@@ -50,7 +50,7 @@ list_attempts() { # NAME
 	[[ $name != absence_* ]] || search+=' --only errand_every_us --set absence=1,switch_off=0,nodes=7,run_us=15000000'
 	[[ $name != recover_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only fork --set recover=1"
 	[[ $name != past_* ]] || search+=' --only editors'
-	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only burst"
+	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only editors --set editors=3,jobs=1,burst=5,upgrade_us=0"
 	[[ $name != hog_* ]] || search+=' --only editors --set hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0,upgrade_us=0'
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
