@@ -12,13 +12,16 @@ from test_services import listed
 
 PAGE = "docs/operate/fleets.md"
 
+
 def invite(node, *options):
     made = json.loads(node.ctl("token", "create", "--json", *options))
     return made["address"], made["token"]
 
+
 def uses_left(node):
     """Of the newest token."""
     return json.loads(node.ctl("token", "list", "--json"))["tokens"][-1]["uses_left"]
+
 
 @limit(120)
 def test_50_hosts_join_with_one_token_at_once_and_the_51st_is_refused(env):
@@ -35,6 +38,7 @@ def test_50_hosts_join_with_one_token_at_once_and_the_51st_is_refused(env):
         equal(set(web), {"web", *(f"web-{i}" for i in range(2, 51))}, "the clients in the group")
         equal((len({cert["public_key"] for cert in web.values()}), uses_left(a)), (50, 0), "different keys, and uses left")
 
+
 @limit(40)
 def test_wrong_options_and_nodes_are_refused_and_use_nothing(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
@@ -50,6 +54,7 @@ def test_wrong_options_and_nodes_are_refused_and_use_nothing(env):
             check(reason in said and token not in said, f"wanted '{reason}' and no token: {said}")
         check("not both" in new.ctl("join", address, token, "--token-file", "x", "--foreground", code=2), "join accepts two tokens")
         equal(a.ctl("token", "list").split()[-2:], ["3", "-"], "the columns 'uses left' and 'ephemeral'")
+
 
 @limit(60)
 def test_join_waits_for_the_cluster_and_a_repeat_takes_no_second_use(env):
@@ -82,6 +87,7 @@ def test_join_waits_for_the_cluster_and_a_repeat_takes_no_second_use(env):
         web.start()
         equal((list(listed(a)), uses_left(a)), (["a", "web"], 1), "the hosts and the uses left")
 
+
 @limit(90)
 def test_only_an_ephemeral_host_that_reaches_no_node_is_removed(env):
     with ManagedCluster(env.dir, namespaces=["a", "b", "far", "off", "gone"], quick_end=True) as cluster:
@@ -102,6 +108,7 @@ def test_only_an_ephemeral_host_that_reaches_no_node_is_removed(env):
         gone.proc.wait(10)
         gone.join(invitation, "--mount-only")
         equal((listed(a)["gone"]["groups"], uses_left(a)), ([], 0), "the groups of the new host with the old name, and the uses left")
+
 
 @limit(60)
 def test_the_commands_of_the_recipe_for_cloud_init_mount_the_directory(env):
