@@ -186,6 +186,24 @@ START_TEST(test_writes_are_fast_ten_seconds_after_the_leaders_disk_became_slow)
 }
 END_TEST
 
+START_TEST(test_an_idle_leader_hands_over_although_its_last_writes_were_acknowledged_late)
+{
+	struct sim_node *slow;
+
+	start(3, 100, SECONDS, _i);
+	slow = find_leader();
+	set_all_disks(100 * MS, 100 * MS);
+	for (int i = 0; i <= _i; i++)
+		ck_assert_uint_ge(time_next_write(), 100 * MS);
+	writer.pause_us = NEVER;
+	run_for(SECONDS);
+	set_all_disks(FAST_US, FAST_US);
+	set_disk(slow, 30 * MS, 30 * MS);
+	run_for(10 * SECONDS);
+	ck_assert_ptr_ne(find_leader(), slow);
+}
+END_TEST
+
 START_TEST(test_the_leader_stays_if_all_disks_are_slow)
 {
 	start(3, 100, pauses_us[_i % 3], _i);
@@ -231,7 +249,9 @@ END_TEST
 
 START_TEST(test_the_leader_stays_if_the_network_is_slower_than_its_disk)
 {
-	start(3, 20 * MS, SECONDS, _i);
+	start(3, _i == 0 ? 20 * MS : 100, SECONDS, _i);
+	sim->plan.delay_min_us = sim->plan.delay_max_us = 20 * MS;
+	run_for(10 * SECONDS);
 	set_disk(find_leader(), 20 * MS, 20 * MS);
 	run_for(60 * SECONDS);
 	ck_assert(status_of(find_leader()).is_disk_slow);
@@ -296,11 +316,14 @@ int main(void)
 	tcase_set_timeout(t, 120);
 	tcase_add_loop_test(t, test_writes_are_fast_ten_seconds_after_the_leaders_disk_became_slow,
 	                    0, 24);
+	tcase_add_loop_test(
+	        t, test_an_idle_leader_hands_over_although_its_last_writes_were_acknowledged_late,
+	        0, 3);
 	tcase_add_loop_test(t, test_the_leader_stays_if_all_disks_are_slow, 0, 9);
 	tcase_add_test(t, test_the_leader_stays_if_every_quorum_has_a_slow_disk);
 	tcase_add_loop_test(t, test_the_leader_stays_if_the_disks_are_noisy, 0, 6);
 	tcase_add_loop_test(t, test_the_leader_stays_after_short_stalls, 0, 6);
-	tcase_add_test(t, test_the_leader_stays_if_the_network_is_slower_than_its_disk);
+	tcase_add_loop_test(t, test_the_leader_stays_if_the_network_is_slower_than_its_disk, 0, 2);
 	tcase_add_test(t, test_handovers_become_rare_if_leading_makes_a_disk_slow);
 	tcase_add_loop_test(t, test_a_slow_follower_leads_only_on_request_and_not_for_long, 0, 12);
 	suite_add_tcase(s, t);

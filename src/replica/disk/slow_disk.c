@@ -26,12 +26,13 @@
 #define PAUSE_MS_MIN 2000u
 #define PAUSE_MS_MAX 600000u
 
-/* The leader times one entry at a time, until the voter acknowledges it. */
+/* The leader times one entry at a time, until the voter acknowledges it. The result at most doubles
+ * with each entry, because an idle leader would keep the time of a stall for ever. */
 struct ack_timer {
 	raft_id id;
 	raft_index index; /* 0: no entry is being timed */
 	uint64_t began_ns;
-	uint64_t took_us; /* UINT64_MAX: not known yet */
+	uint64_t took_us; /* UINT32_MAX: not known yet */
 };
 
 struct slow_disk {
@@ -230,11 +231,11 @@ static void time_acknowledgements(struct slow_disk *s)
 		struct raft_peer_status peer;
 
 		if (t->id != conf->voters[i] || s->timed_term != own.term)
-			*t = (struct ack_timer){.id = conf->voters[i], .took_us = UINT64_MAX};
+			*t = (struct ack_timer){.id = conf->voters[i], .took_us = UINT32_MAX};
 		if (t->id == own.id || !raft_get_peer(core_raft(s->core), t->id, &peer))
 			continue;
 		if (t->index != 0 && peer.match >= t->index) {
-			t->took_us = (now_ns - t->began_ns) / 1000;
+			t->took_us = min_u64((now_ns - t->began_ns) / 1000, 2 * t->took_us + 1);
 			t->index = 0;
 		}
 		if (t->index == 0 && peer.match < own.last.index) {
