@@ -102,6 +102,7 @@ def ends_of_handles(top):
     unlocks or syncs the file, or reads or writes the mapping."""
     def truncated(end):
         fd = os.open(top / "t", os.O_WRONLY | os.O_TRUNC)
+        os.close(os.dup(fd)) # on a host that starts many threads, the first close(2) never counts as the last (truncation.h)
         yield
         end(fd)
 
@@ -153,10 +154,11 @@ def under_way(waiting, early=None, gate=None):
     if gate:
         os.write(gate[1], b"." * len(early))
         children.update(early)
+        wait_for(lambda: not any(map(stands_at_gate, early.values())), 10, "the children to begin their second step")
     settled = time.monotonic() + slow(0.5)
     wait_for(lambda: time.monotonic() > settled, 2, "the calls to start")
     for name, pid in children.items():
-        check(state_of(pid) != "Z" and not stands_at_gate(pid), f"{name} did not wait for the cluster")
+        check(state_of(pid) != "Z", f"{name} did not wait for the cluster")
     return children
 
 
