@@ -87,7 +87,7 @@ static int fail_output(struct archive *a, struct tar_output *out)
 
 static bool put_output(struct tar_output *out, ZSTD_inBuffer in, ZSTD_EndDirective mode)
 {
-	uint8_t bytes[16384];
+	uint8_t bytes[16384] = {0};
 	size_t left;
 
 	if (out->zstd == NULL)
