@@ -8,6 +8,7 @@
 uint64_t clock_mono_ns(void); /* monotonic time; continues while the host sleeps */
 uint64_t clock_mono_ms(void);
 uint64_t clock_real_ns(void);    /* time since the epoch; jumps if the clock is set */
+uint64_t clock_thread_ns(void);  /* processor time that this thread has used */
 uint64_t clock_random_u64(void); /* 64 random bits from the kernel */
 
 #endif

@@ -128,8 +128,8 @@ struct net_listener {
 	void (*on_stranger_left)(struct net_listener *l); /* there is room for a new connection */
 
 	uv_timer_t shake_timer;
-	uint64_t settled_ns, spent_ns; /* time used by TLS handshakes: see reduce_spent_time() */
-	uint64_t busy_until_ms;        /* see listener_is_too_late() */
+	uint64_t window, spent_ns; /* time used by TLS handshakes: see listener_may_shake() */
+	uint64_t busy_until_ms;    /* see listener_is_too_late() */
 
 	uv_timer_t frame_timer;      /* checks incomplete frames regularly */
 	struct net_conn *unfinished; /* clients with an incomplete frame, oldest frame first */

@@ -4,16 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 #include "../base/check.h"
+#include "../base/minmax.h"
 #include "../roster/callers.h"
 #include "conn_priv.h"
 
 /* A TLS handshake costs the server 0.1 to 1.5 ms of processor time, depending on the version of
  * OpenSSL, and can cost a client almost nothing. Hundreds may arrive in one turn of the loop, and
- * meanwhile no Raft heartbeat is sent. Therefore handshakes may use a quarter of the loop's time,
+ * meanwhile no Raft heartbeat is sent. Therefore handshakes may use a quarter of a processor,
  * and further ones wait. */
-#define SHAKE_WINDOW_NS 10000000u
+#define SHAKE_WINDOW_MS 10u
 #define SHAKE_BUDGET_NS 2500000u
-/* If a step of a handshake takes longer, the process was probably not running. Counted in full, a
+/* If a step of a handshake takes longer, the virtual machine was paused. Counted in full, a
  * pause would keep all new connections out for three times as long as it has lasted. */
 #define SHAKE_STEP_NS_MAX 50000000u
 
@@ -103,29 +104,18 @@ void handshake_done(struct net_conn *c)
 
 /* ---- processor time ---- */
 
-/* TLS handshakes may use SHAKE_BUDGET_NS in each period of SHAKE_WINDOW_NS. Subtract the budgets of
- * the periods since the last call from the time that handshakes have used. */
-static void reduce_spent_time(struct net_listener *l)
-{
-	uint64_t now_ns = uv_hrtime(), windows = (now_ns - l->settled_ns) / SHAKE_WINDOW_NS;
-
-	if (windows == 0)
-		return;
-	l->settled_ns = now_ns;
-	l->spent_ns = windows * SHAKE_BUDGET_NS < l->spent_ns
-	                      ? l->spent_ns - windows * SHAKE_BUDGET_NS
-	                      : 0;
-}
-
+/* Each period of SHAKE_WINDOW_MS takes SHAKE_BUDGET_NS off the time that handshakes have used. The
+ * loop's clock stands still during a turn, so a turn that a busy host slows down gets no more. */
 bool listener_may_shake(struct net_conn *c, uv_timer_cb on_waited)
 {
 	struct net_listener *l = c->listener;
+	const uint64_t window = uv_now(l->loop) / SHAKE_WINDOW_MS;
 
-	reduce_spent_time(l);
+	l->spent_ns -= min_u64((window - l->window) * SHAKE_BUDGET_NS, l->spent_ns);
+	l->window = window;
 	c->queued = l->spent_ns >= SHAKE_BUDGET_NS;
 	if (c->queued && !uv_is_active((uv_handle_t *)&l->shake_timer))
-		rfs_check(uv_timer_start(&l->shake_timer, on_waited, SHAKE_WINDOW_NS / 1000000u,
-		                         0) == 0);
+		rfs_check(uv_timer_start(&l->shake_timer, on_waited, SHAKE_WINDOW_MS, 0) == 0);
 	return !c->queued;
 }
 
@@ -146,5 +136,5 @@ bool listener_is_too_late(const struct net_conn *c)
 
 void listener_spent(struct net_conn *c, uint64_t ns)
 {
-	c->listener->spent_ns += ns < SHAKE_STEP_NS_MAX ? ns : SHAKE_STEP_NS_MAX;
+	c->listener->spent_ns += min_u64(ns, SHAKE_STEP_NS_MAX);
 }

@@ -5,6 +5,7 @@
 #include <netinet/tcp.h>
 #include <utlist.h>
 #include "../base/check.h"
+#include "../base/clock.h"
 #include "conn_priv.h"
 
 #define IN_FIRST_BYTES     65536u
@@ -112,12 +113,12 @@ static void conn_on_eof(struct net_conn *c)
 static void conn_take_records(struct net_conn *c, const void *p, size_t n)
 {
 	bool shakes = c->state == CONN_HANDSHAKE && c->listener != NULL;
-	uint64_t began_ns = shakes ? uv_hrtime() : 0;
+	uint64_t began_ns = shakes ? clock_thread_ns() : 0;
 	struct rfs_err err = {0};
 	int rc = tls_stream_take(c->tls, p, n, &c->in, &err);
 
 	if (shakes)
-		listener_spent(c, uv_hrtime() - began_ns);
+		listener_spent(c, clock_thread_ns() - began_ns);
 	if (rc != 0 && rc != -EPIPE)
 		buf_clear(&c->out); /* after a TLS error, drop the frames: send only the alert */
 	if (tls_stream_out(c->tls)->len > 0)

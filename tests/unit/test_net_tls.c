@@ -2,11 +2,13 @@
  * or hang during the handshake, and many connections at once. */
 #include <check.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "../../src/base/clock.h"
 #include "../../src/net/conn_priv.h"
 #include "../../src/tls/stream.h"
 #include "../support/certs.h"
@@ -536,6 +538,34 @@ START_TEST(test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out)
 }
 END_TEST
 
+/* Let the process run for 0.2 ms in every 10 ms. */
+static void lose_the_processor(int signal_number)
+{
+	const int saved = errno;
+
+	(void)signal_number;
+	(void)usleep(10000);
+	(void)ualarm(200, 0);
+	errno = saved;
+}
+
+START_TEST(test_the_time_in_which_other_programs_run_keeps_nobody_out)
+{
+	const struct sigaction busy = {.sa_handler = lose_the_processor, .sa_flags = SA_RESTART};
+	struct end *d, *a;
+	uint64_t began_ns;
+
+	call_as(certs_named(CERT_CLIENT, "alice"));
+	bed.limits.connect_timeout_ms = 60000;
+	ck_assert_int_eq(sigaction(SIGALRM, &busy, NULL), 0);
+	began_ns = clock_thread_ns();
+	(void)ualarm(200, 0);
+	bed_connect(&d, &a);
+	(void)ualarm(0, 0);
+	ck_assert_uint_le(a->conn->listener->spent_ns, clock_thread_ns() - began_ns);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("net_tls");
@@ -569,6 +599,7 @@ int main(void)
 	tcase_add_test(t, test_no_handshake_begins_for_a_client_that_is_about_to_give_up);
 	tcase_add_test(t, test_a_handshake_that_had_to_wait_is_not_closed_to_make_room);
 	tcase_add_test(t, test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out);
+	tcase_add_test(t, test_the_time_in_which_other_programs_run_keeps_nobody_out);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);
