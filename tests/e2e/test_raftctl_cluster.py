@@ -104,6 +104,8 @@ def test_a_cluster_of_five_works_with_two_nodes_killed(env):
     equal(own.ctl("get", "color"), "blue", "value with two of five killed")
     own.ctl("set", "color", "green")
     equal([own.pid(1), own.pid(2)], [None, None], "pids of the killed")
+    said = own.ctl("cluster", "start", "-d", "--no-auto-restart")
+    check("is up: 5 nodes" in said, f"start of the two killed nodes: {said}")
     own.ctl("cluster", "stop")
     equal(processes_of(own.toml), [], "processes left")
 

@@ -22,6 +22,7 @@ struct start {
 	const struct cluster *c;
 	FILE *notes;                  /* where to print notes: stdout, or with --json stderr */
 	struct cluster_choice choice; /* the nodes to start */
+	size_t n_running;             /* further nodes that were chosen, but already run */
 	bool incomplete;              /* a node was not started, because it is not yet a member */
 };
 
@@ -179,6 +180,7 @@ static int select_nodes(struct start *s, bool named)
 		}
 		here++;
 		status = update_running(s, node, &runs);
+		s->n_running += runs;
 		if (runs)
 			continue;
 		/* Several nodes that were added to the file later could form a second cluster. */
@@ -225,14 +227,15 @@ static int spawn_supervisor(const struct start *s, pid_t *pid, struct rfs_err *e
 static void print_cluster_up(const struct start *s, const struct survey_leader *leader)
 {
 	const struct cluster *c = s->c;
+	const size_t n = s->choice.n + s->n_running;
 
 	if (c->ctl->args.json) {
 		ctl_json_print(json_pack("{s:s, s:I, s:o, s:s}", "cluster", c->cfg.name, "nodes",
-		                         (json_int_t)s->choice.n, "leader", ctl_json_id(leader->id),
-		                         "logs", c->cfg.data_directory));
+		                         (json_int_t)n, "leader", ctl_json_id(leader->id), "logs",
+		                         c->cfg.data_directory));
 		return;
 	}
-	(void)printf("the cluster '%s' is up: %zu nodes", c->cfg.name, s->choice.n);
+	(void)printf("the cluster '%s' is up: %zu nodes", c->cfg.name, n);
 	if (leader->id != 0)
 		(void)printf(", node %" PRIu64 " at %s leads", leader->id, leader->address);
 	text_print(stdout, "\nlogs: %s; to stop all: raftctl cluster stop\n",
