@@ -542,10 +542,10 @@ cov: deps-dev
 release-check:
 	@scripts/deps.sh build test lint dev deb
 	@$(MAKE) $(PARALLEL) check-programs
-	@scripts/stages.sh test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' 'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' \
+	@scripts/stages.sh test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-s3 test-web test-alarms \
 		test-archive-hosts test-deb 'tidy &' 'sim-fresh FRESH=1000 &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
-		known-bugs 'bench BENCH=--quick' bench-release 'bench-scale SCALE=distance'
+		'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' known-bugs 'bench BENCH=--quick' bench-release 'bench-scale SCALE=distance'
 
 .PHONY: man
 ## man: write raftctl's commands and the mount's options into the manual, from their --help texts

@@ -3,7 +3,7 @@
 
 Environment:
   B, MODE, RAFTFS_BIN  the build directory, its mode, and the folder of the programs; the Makefile sets them
-  E2E_JOBS             how many end-to-end tests run at the same time (default: 3 for each core, at most 12)
+  E2E_JOBS             how many end-to-end tests run at the same time (default: 3 for each core, or 2 with sanitizers; at most 12)
   E2E_ONLY             a regular expression for the names of the end-to-end tests to run, instead of those of the suite
   SIM_SEEDS            a..b: the seeds to run, instead of those of the suite
   SIM_FRESH            N or N:FAMILY: run N seeds of each family from a random seed on, instead of those of the suite
@@ -173,7 +173,8 @@ def run_sim(tier):
 
 
 def run_e2e(tier):
-    jobs = os.environ.get("E2E_JOBS") or str(min(3 * CORES, 12))
+    for_each_core = 2 if os.environ.get("MODE") in ("asan", "tsan") else 3
+    jobs = os.environ.get("E2E_JOBS") or str(min(for_each_core * CORES, 12))
     only = os.environ.get("E2E_ONLY", "")
     argv = ["/usr/bin/python3", "tests/e2e/run.py", "--suite", "all" if only else tier.suite, "-j", jobs, "-k", only]
     process = PROCESSES.start([*argv, "--json"])

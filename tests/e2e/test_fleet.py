@@ -4,7 +4,7 @@ import json
 import re
 import signal
 
-from harness import check, equal, limit, need_fuse
+from harness import check, equal, limit, need_fuse, slow
 from hosts import Hosts
 from managed import ManagedCluster
 from test_manual import Host, block_of, token_in
@@ -29,7 +29,8 @@ def test_50_hosts_join_with_one_token_at_once_and_the_51st_is_refused(env):
         nodes = a, _, _ = cluster.grow("a", "b", "c")
         a.ctl("set", "color", "blue")
         _, token = invite(a, "--uses", 50, "--group", "web")
-        hosts = [cluster.host(f"h{i}").launch("join", nodes[i % 3].address, token, "--mount-only", "--name", "web", "--wait", "1m")
+        hosts = [cluster.host(f"h{i}").launch("join", nodes[i % 3].address, token, "--mount-only", "--name", "web",
+                                              "--wait", f"{slow(60):.0f}s")
                  for i in range(51)]
         joined = [host for host in hosts if host.wait_said("ready: |no uses left", 90)[0] == "ready: "]
         equal([host.proc.wait(10) for host in hosts if host not in joined], [4], "the exit codes of the refused hosts")
