@@ -116,9 +116,21 @@ static int close_output(struct archive *a, void *output)
 
 	if (fclose(out->file) != 0)
 		rc = fail_output(a, out);
+	out->file = NULL;
+	return rc;
+}
+
+/* libarchive does not close the output of a failed export. */
+static int free_output(struct archive *a, void *output)
+{
+	struct tar_output *out = output;
+
+	(void)a;
+	if (out->file != NULL)
+		(void)fclose(out->file);
 	(void)ZSTD_freeCCtx(out->zstd);
 	free(out);
-	return rc;
+	return ARCHIVE_OK;
 }
 
 static int open_output(struct copying *x)
@@ -139,8 +151,8 @@ static int open_output(struct copying *x)
 		rfs_check(out.zstd != NULL);
 		(void)ZSTD_CCtx_setParameter(out.zstd, ZSTD_c_checksumFlag, 1);
 	}
-	return archive_write_open(x->archive, mem_dup(&out, sizeof(out)), NULL, write_output,
-	                          close_output);
+	return archive_write_open2(x->archive, mem_dup(&out, sizeof(out)), NULL, write_output,
+	                           close_output, free_output);
 }
 
 static int write_header(struct copying *x, struct archive_entry *e)
