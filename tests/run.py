@@ -241,8 +241,7 @@ def main():
     os.chdir(Path(__file__).resolve().parent.parent)
     os.environ.setdefault("E2E_DISK", "memory")
     os.environ.setdefault("CK_DEFAULT_TIMEOUT", "120")
-    if os.environ.get("MODE") in ("asan", "tsan"):
-        os.environ.setdefault("CK_TIMEOUT_MULTIPLIER", "3")  # like E2E_SLOW
+    os.environ.setdefault("CK_TIMEOUT_MULTIPLIER", {"asan": "3", "tsan": "10"}.get(os.environ.get("MODE"), "1"))
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: PROCESSES.stop())
 
