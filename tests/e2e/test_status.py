@@ -10,7 +10,7 @@ import subprocess
 from contextlib import ExitStack
 
 from disks import SmallDisk
-from harness import FULL, check, equal, errno_of, limit, program, slow, text_of, wait_for
+from harness import FULL, SLOW, check, equal, errno_of, limit, program, slow, text_of, wait_for
 from managed import ManagedCluster
 
 TWO_VOTERS = "the cluster has two voters"
@@ -30,8 +30,10 @@ def wait_mounts(host, **states):
 
 
 def check_no_warnings(*hosts):
+    """With a sanitizer, a program on a busy machine can really need more time for a TLS handshake than a node allows."""
+    slowness = "slow disk" if SLOW == 1 else "slow disk|too busy to begin the TLS handshake|while waiting for the TLS handshake"
     for host in hosts:
-        equal(re.findall(r"^\S+ \S+ [WE] (?!.*slow disk).*", host.said(), re.M), [], f"warnings of host {host.name}")
+        equal(re.findall(rf"^\S+ \S+ [WE] (?!.*(?:{slowness})).*", host.said(), re.M), [], f"warnings of host {host.name}")
 
 
 def leave_on_a_terminal(host, answer):
