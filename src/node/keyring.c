@@ -21,7 +21,7 @@ static const struct roster *get_roster(void *ctx)
 static void use_roster(void *ctx, const struct roster *r)
 {
 	struct node *n = ctx;
-	const struct node_peer *p;
+	struct node_peer *p;
 	const struct node_conn *c;
 
 	(void)tls_managed_take_roster(n->tls, r);
@@ -29,7 +29,7 @@ static void use_roster(void *ctx, const struct roster *r)
 		if (c->peer_id != 0 && roster_find_key(r, net_conn_peer(c->net)->key) == NULL)
 			net_conn_close(c->net);
 	DL_FOREACH (n->peers, p)
-		peer_retry_now(n, p->id); /* the new roster may list its key */
+		peer_retry_now(p); /* the new roster may list its key */
 }
 
 static bool is_connected(void *ctx, const struct roster_host *h)

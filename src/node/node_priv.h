@@ -210,7 +210,7 @@ void peers_update(void *node, const struct raft_conf *conf); /* connect to its m
 void peer_send(void *node, raft_id to, const struct wire_message *m);
 struct node_peer *peer_by_id(const struct node *n, raft_id id);
 void peers_add_listed(struct node *n); /* pass the addresses of the cluster file to the replica */
-void peer_retry_now(struct node *n, raft_id id);
+void peer_retry_now(struct node_peer *p);
 /* Check that a member is a witness exactly if the configuration says so. Error: RFS_EIDENTITY. */
 int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rfs_err *err);
 /* The process `run` of another node has connected to this node. */

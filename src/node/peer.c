@@ -95,11 +95,11 @@ void peers_add_listed(struct node *n)
 	add_listed(n, n->config.contacts, n->config.n_contacts);
 }
 
-void peer_retry_now(struct node *n, raft_id id)
+/* The pauses begin anew too, because this attempt may go to an old address, or be closed. */
+void peer_retry_now(struct node_peer *p)
 {
-	struct node_peer *p = peer_by_id(n, id);
-
-	if (p != NULL && p->net == NULL)
+	p->retry_span_ms = 0;
+	if (p->net == NULL)
 		(void)uv_timer_start(&p->retry, on_retry, 0, 0);
 }
 
@@ -107,7 +107,7 @@ static void peer_reconnect(struct node_peer *p)
 {
 	if (p->net != NULL)
 		net_conn_close(p->net);
-	peer_retry_now(p->node, p->id);
+	peer_retry_now(p);
 }
 
 int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rfs_err *err)
@@ -137,8 +137,8 @@ void peer_take_hello(struct node *n, const struct net_peer *from, const struct r
 
 	if (p != NULL && (is_other_process || has_moved))
 		peer_reconnect(p);
-	else
-		peer_retry_now(n, from->id);
+	else if (p != NULL)
+		peer_retry_now(p);
 }
 
 static void free_if_gone(struct node_peer *p)
@@ -184,11 +184,8 @@ struct node_peer *peer_by_id(const struct node *n, raft_id id)
 {
 	struct node_peer *p;
 
-	DL_FOREACH (n->peers, p) {
-		if (p->id == id)
-			return p;
-	}
-	return NULL;
+	DL_SEARCH_SCALAR(n->peers, p, id, id);
+	return p;
 }
 
 /* ---- events of the connection ---- */
