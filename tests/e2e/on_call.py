@@ -8,7 +8,7 @@ import re
 import shlex
 from dataclasses import dataclass, field
 
-from harness import BIN, TREE, Proc, check, equal, run, slow, text_of, wait_for
+from harness import BIN, TREE, Failure, Proc, check, equal, run, slow, text_of, wait_for
 from managed import JOIN_COMMAND
 
 DESTRUCTIVE = re.compile(r"raftctl (rebuild|recover|leave|member remove)|--rebuild|--replace|--restore")
@@ -93,7 +93,12 @@ class OnCall:
             nonlocal timeout
             findings, timeout = self.examine(place, timeout), min(timeout * 1.3, slow(3))
             return judge(findings)
-        return wait_for(attempt, 30, f"doctor to say {what}")
+        try:
+            return wait_for(attempt, 30, f"doctor to say {what}")
+        except Failure as failure:
+            lines = (self.directory / "doctor.log").read_text().splitlines()
+            complaints = [line for line in lines if not line.startswith("ok")]
+            raise Failure("\n".join([f"{failure}. Its last report, on {place.toml}:", *complaints])) from None
 
     def find(self, place, says=None, at_once=True, result="problem", true=None):
         """Wait for a report whose only problem, or only warning, has the text of the row, and return that finding. `at_once`: no report
