@@ -214,6 +214,9 @@ static void tick(struct sim *s)
 	if (s->now_us >= all->skip_at_us)
 		tidy_up(s);
 	for (struct cert_host *h = all->all; h < all->all + all->n; h++) {
+		if (h->owes_key != 0)
+			sim_fail(s, "node %u has not passed a new key of the authority on",
+			         h->at + 1);
 		errand_work(h);
 		if (h->node == NULL && h->cert.authority != 0 && !h->identity->has_vanished &&
 		    s->now_us >= h->ask_at_us)

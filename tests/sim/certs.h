@@ -86,6 +86,7 @@ struct cert_host {
 	char authority_key[ROSTER_PEM_BYTES];
 
 	struct cert_renewal renewal;
+	unsigned owes_key;  /* a bit for each connected voter that has not been sent its new key */
 	uint64_t ask_at_us; /* without a node: when it next asks for news */
 
 	/* its present errand */

@@ -109,11 +109,17 @@ static void load_authority_key(void *node, char key[ROSTER_PEM_BYTES])
 static void save_authority_key(void *node, const char *key)
 {
 	struct sim_node *v = node;
+	struct cert_host *own = host_of(v);
+	const struct roster *r = &own->roster;
 
-	if (sim_chance(v->sim, v->sim->plan.key_crash))
+	if (sim_chance(v->sim, v->sim->plan.key_crash)) {
 		v->failed = true;
-	else
-		(void)snprintf(host_of(v)->authority_key, ROSTER_PEM_BYTES, "%s", key);
+		return;
+	}
+	(void)snprintf(own->authority_key, ROSTER_PEM_BYTES, "%s", key);
+	for (const struct roster_host *h = r->hosts; h < r->hosts + r->n_hosts; h++)
+		if (roster_may_know_key(h) && sim_keyring.is_connected(v, h))
+			own->owes_key |= 1u << (h->node_id - 1);
 }
 
 /* ---- the certificate of a host ---- */

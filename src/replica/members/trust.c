@@ -349,8 +349,10 @@ static void adopt_roster(struct trust *t, const struct roster *r, const char key
 		roster_for_each_revoked(old, r, disconnect_revoked, t);
 		t->keyring->use_roster(t->ctx, r);
 	}
-	if (use_authority_key(t, key))
+	if (use_authority_key(t, key)) {
 		t->keyring->save_authority_key(t->ctx, key);
+		is_new = true; /* a follower's roster may have overtaken the key's creator */
+	}
 	if (is_new)
 		share_roster(t);
 	renew_own_cert(t);
