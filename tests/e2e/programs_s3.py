@@ -30,7 +30,9 @@ def policy_of_the_manual():
 
 @contextmanager
 def s3_server(env):
-    """Runs in a network namespace that has only loopback. Yields the words that run a command there."""
+    """Runs in a network namespace that has only loopback. Yields the words that run a command there.
+
+    Only one can run on a machine, because its sockets in /tmp have fixed names."""
     for name in [name for name in os.environ if name.startswith(("AWS_", "RCLONE_"))]:
         del os.environ[name]  # only the test's file defines the remote
     (env.dir / "data-s3").mkdir()
@@ -48,8 +50,12 @@ def s3_server(env):
         wait_for(lambda: "isolated" in server.said(), 10, "the network namespace")
         inside = ["nsenter", f"--net=/proc/{server.pid}/ns/net"]
         wait_for(lambda: subprocess.check_output([*inside, "ss", "-Hltn", "sport = 8333"]), 120, "the S3 server", every=0.5)
-        done = run([*inside, "rclone", "--config", define_s3(env, SECRET), "mkdir", "far:backups"], env.dir, 60)
-        equal(done.returncode, 0, f"the exit code of rclone mkdir, which printed {done.stderr}")
+        # After the first upload, a new server stalls the next ones until it is 15 s old. In a backup, rclone would time out and
+        # repeat the upload, and both would arrive.
+        uploads = [["copyto", env.dir / "iam.json", f"far:backups/{name}"] for name in ("first", "second")]
+        for words in ["mkdir", "far:backups"], *uploads:
+            done = run([*inside, "rclone", "--config", define_s3(env, SECRET), *words], env.dir, 60)
+            equal(done.returncode, 0, f"the exit code of rclone {words[0]}, which printed {done.stderr}")
         yield inside
     finally:
         server.popen.kill()
