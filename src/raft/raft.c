@@ -102,7 +102,8 @@ static const char *msg_fault(struct raft *r, const struct raft_msg *m)
 		return "a message of an unknown kind";
 	if (m->from == 0 || m->from == r->opts.id || m->to != r->opts.id)
 		return "a message with a wrong sender or receiver";
-	if (m->term == 0 || m->term > RAFT_NUMBER_MAX)
+	/* A new node can refuse a pre-vote before it has a term. */
+	if ((m->term == 0 && m->kind != RAFT_MSG_PRE_VOTE_RESP) || m->term > RAFT_NUMBER_MAX)
 		return "a message with a term out of range";
 	if (m->kind == RAFT_MSG_APPEND)
 		return raft_append_fault(m);

@@ -318,6 +318,7 @@ static void run_kept_seeds(void)
 	run(1849, NULL);  /* cleanup in the same entry hid the version of another job */
 	run(2000033, NULL); /* a simulated node did not connect again after a lost link */
 	run(2000081, NULL); /* a directory without history showed later extended attributes */
+	run(2642257, NULL); /* a new node refused a pre-vote in term 0, which counted as an error */
 	/* A node reported a false difference, because two peers had entries of the same later term. */
 	run_with(4000680, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
 	/* A leader that removed itself left the witness ahead of the other server. */

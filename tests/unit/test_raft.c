@@ -153,6 +153,29 @@ START_TEST(test_raft_follower_that_was_frozen_waits_for_the_leader_first)
 }
 END_TEST
 
+START_TEST(test_raft_node_without_a_term_may_refuse_a_pre_vote)
+{
+	const struct raft_recovered rec = {.term = 3, .conf = {.voters = {1, 2, 3}, .n_voters = 3}};
+	const struct raft_msg ask = {.kind = RAFT_MSG_PRE_VOTE, .from = 1, .to = 2, .term = 4};
+	struct raft_opts opts = opts_small;
+	struct raft *asker, *fresh;
+	struct raft_out answer, out;
+
+	opts.id = 1;
+	asker = raft_new(&opts, &rec, 0);
+	opts.id = 2;
+	fresh = raft_new(&opts, &(struct raft_recovered){0}, 0);
+	raft_step(fresh, &(struct raft_event){RAFT_EV_DISK, .stalled = true}, &answer);
+	raft_step(fresh, &(struct raft_event){RAFT_EV_MSG, .msg = &ask}, &answer);
+	ck_assert(answer.n_msgs == 1 && answer.msgs[0].reject && answer.msgs[0].term == 0);
+
+	raft_step(asker, &(struct raft_event){RAFT_EV_MSG, .msg = &answer.msgs[0]}, &out);
+	ck_assert_uint_eq(out.n_notices, 0);
+	raft_free(fresh);
+	raft_free(asker);
+}
+END_TEST
+
 /* ---- configurations ---- */
 
 START_TEST(test_raft_configuration_reads_back_as_it_was_written)
@@ -899,6 +922,7 @@ int main(void)
 	tcase_add_test(t, test_raft_refuses_proposals_beyond_the_limit_of_uncommitted_bytes);
 	tcase_add_test(t, test_raft_clock_advances_at_most_one_heartbeat_interval_per_turn);
 	tcase_add_test(t, test_raft_follower_that_was_frozen_waits_for_the_leader_first);
+	tcase_add_test(t, test_raft_node_without_a_term_may_refuse_a_pre_vote);
 	suite_add_tcase(s, t);
 
 	t = tcase_create("random");
