@@ -2,7 +2,7 @@
 
 from clones import Clone
 from harness import check, equal
-from night import emergency
+from night import emergency, ip_of
 
 CAUSES = ["cloned host"]
 
@@ -14,6 +14,12 @@ def cloned_host(night):
     with Clone(night.cluster, original, "copy") as clone:
         for command in ["leave", "--yes"], ["leave", "--force"], ["move"]:
             check("raftctl leave --clone" in clone.ctl(*command, code=1), f"{command} on a stopped clone does not name the way out")
+
+        # Only the other nodes tell of the original now, so doctor asks them again.
+        night.cluster.network.ip("copy", f"route add unreachable {ip_of(original)}")
+        report = clone.ctl("doctor", "--timeout", "3", code=1)
+        check("problem" in report, f"doctor prints no report: {report}")
+        night.cluster.network.ip("copy", f"route del unreachable {ip_of(original)}")
 
         clone.launch().wait_said("this node is a clone.*raftctl leave --clone")
         check("raftctl move" not in clone.said(), clone.said())

@@ -29,16 +29,15 @@ static int doctor_run(struct ctl *ctl)
 	struct facts *f = mem_zalloc(sizeof(*f));
 	/* The shell may be connected to another cluster than that of this host. */
 	struct ctl *connection = ctl_new_second(ctl);
-	int status;
+	int rc;
 
 	connection->args = ctl->args;
 	gather_facts(f, connection,
 	             ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : DOCTOR_TIMEOUT_MS);
-	status =
-	        ctl_interrupted() ? ctl_error(ctl, CTL_NO, "interrupted") : print_diagnosis(ctl, f);
+	rc = ctl_interrupted() ? ctl_error(ctl, CTL_NO, "interrupted") : print_diagnosis(ctl, f);
 	ctl_free_second(ctl, connection);
 	facts_free(f);
-	return status;
+	return rc;
 }
 
 static const char details[] =

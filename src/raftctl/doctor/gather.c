@@ -203,6 +203,7 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	f->user = geteuid();
 	(void)gethostname(f->hostname, sizeof(f->hostname) - 1);
 	gather_host(f, &connection->args);
+	f->host.ctl = connection; /* host_has_original() may ask the nodes again */
 	gather_own_nodes(f);
 	gather_locks(f, timeout_ms);
 	if (f->config_err.code == 0 && ctl_open(connection, &f->survey_err) == 0)
