@@ -15,7 +15,7 @@ def cloned_host(night):
         for command in ["leave", "--yes"], ["leave", "--force"], ["move"]:
             check("raftctl leave --clone" in clone.ctl(*command, code=1), f"{command} on a stopped clone does not name the way out")
 
-        # Only the other nodes tell of the original now, so doctor asks them again.
+        # Doctor cannot reach the original now, so it asks the other nodes again.
         night.cluster.network.ip("copy", f"route add unreachable {ip_of(original)}")
         report = clone.ctl("doctor", "--timeout", "3", code=1)
         check("problem" in report, f"doctor prints no report: {report}")
