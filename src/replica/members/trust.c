@@ -351,7 +351,7 @@ static void adopt_roster(struct trust *t, const struct roster *r, const char key
 	}
 	if (use_authority_key(t, key)) {
 		t->keyring->save_authority_key(t->ctx, key);
-		is_new = true; /* a follower's roster may have overtaken the key's creator */
+		is_new = true; /* pass the key on, even if the roster has arrived before it */
 	}
 	if (is_new)
 		share_roster(t);
