@@ -105,8 +105,8 @@ def large_tree(systems: Systems) -> Iterator[Row]:
         many, few = ({key: median(r[key] for r in column) for key in column[0]} for column in zip(*results))
         what = f"`raftctl deploy` that replaces {files:,} files of {name}"
         yield Row(what, "ms", many["ms"], f"{files // 10:,} files", few["ms"], target=Target(most=12))
-        yield Row(f"{what}, beside the local disk", "ms", many["ms"], "`tar x` and `sync` on ext4", local["ms"], target=Target(most=3))
-        yield Row(f"{what}: its memory", "MiB", many["mib"], f"{files // 10:,} files", few["mib"], target=Target(most=12))
+        yield Row(f"{what}, compared with ext4", "ms", many["ms"], "`tar x` and `sync` on ext4", local["ms"], target=Target(most=3))
+        yield Row(f"{what}: peak memory of `raftctl`", "MiB", many["mib"], f"{files // 10:,} files", few["mib"], target=Target(most=12))
         yield Row(f"{what}: longest write of another client", "ms", many["waited"])
         if refused := sum(r["refused"] for pair in results for r in pair):
             yield Row(f"{what}: failed writes of that client in all runs", "writes", refused)
