@@ -37,7 +37,7 @@ def unshare(flags):
 
 
 def own_network():
-    """Give this process a loopback interface of its own. The samples contain the ports of their nodes."""
+    """Give this process a loopback interface of its own, for ports that a test cannot choose, such as those in the samples."""
     unshare(CLONE_NEWNET)
     command("ip", "link", "set", "lo", "up")
 

@@ -6,6 +6,7 @@ import re
 import signal
 
 from harness import Proc, check, equal, limit, program, run, text_of, wait_for
+from samples import own_network
 from test_updown import processes_of
 
 
@@ -16,15 +17,19 @@ def demo(env, *args, code=0):
     return done.stdout.decode()
 
 
-def short_dir(env):
-    """Create a temporary folder for this test. Its path is short, because demo requires that."""
+def prepare(env):
+    """Create a temporary folder for this test. Its path is short, because demo requires that.
+
+    The demo chooses its ports itself, and could take the port of another test's stopped node. So it gets a network of its own."""
+    if os.geteuid() == 0:
+        own_network()
     env.short = f"/tmp/d{os.getpid()}"
     os.mkdir(env.short)
 
 
 @limit(60)
 def test_the_demo_kills_a_leader_without_losing_a_write_and_cleans_up(env):
-    short_dir(env)
+    prepare(env)
     try:
         said = demo(env)
         for part in ("was elected leader", "raftctl get color gives blue", "the leader, node", "all 60 writes succeeded", "60 of 60 keys", "all three nodes have the same state", "app/db.conf is back", "is deleted"):
@@ -41,7 +46,7 @@ def test_the_demo_kills_a_leader_without_losing_a_write_and_cleans_up(env):
 
 @limit(60)
 def test_a_demo_that_is_interrupted_cleans_up_too(env):
-    short_dir(env)
+    prepare(env)
     try:
         p = Proc("demo", [program("raftctl"), "demo"], env.dir / "demo.log", env={"TMPDIR": env.short})
         wait_for(lambda: "60 keys" in p.said(), 15, "the third step")
