@@ -19,6 +19,7 @@ from etcd_grpc import Grpc, GrpcError
 from harness import Cluster, errno_of, free_ports, program, run, slow, wait_for
 from managed import ManagedCluster
 from sample_backups import new_key
+from test_witness import add_witness, wait_settled
 
 MOUNT_OPTIONS = """
     subdir=a subdir=/ uid=0 uid=4294967294 gid=0 umask=777 read=linearizable read=local read=available commit=write commit=close
@@ -44,7 +45,7 @@ SETTINGS = {
            "events_bytes=8388608 events_bytes=4294967296",
     "debug": "allow_suspend=true core_dumps=true",
     "tls": "ca='a' ca='a',mode='optional' ca='a',mode='required' ca='a',cert='{id}',key='{id}' ca='a',client_cert='c',client_key='k'",
-    "node": "metrics_port=65535 metrics_port=2,metrics_host='0.0.0.0' api_port=65535 api_port=2,api_host='0.0.0.0'",
+    "node": "metrics_port=65535 metrics_port=2,metrics_host='0.0.0.0' api_port=65535 api_port=2,api_host='0.0.0.0' witness=false",
 }
 
 # Arguments of raftctl, run in this order in the test's directory. After "=", the text on standard output is data that scripts parse.
@@ -269,6 +270,42 @@ JOB_COMMANDS = """
     reconfigure
     leave --clone
 """
+
+# The same since 0.4.0, on the first of two servers. Node 3 is their witness.
+SERVER_COMMANDS = """
+    member list
+    cert list
+    transfer 3
+    token create --role witness
+    token list
+    cert init authority --name other
+    cert witness authority 3
+    cert show authority/node-3.pem
+    config check witness.toml
+    deploy source app
+    set app/more more
+    set app/own.pid 1
+    deploy source app --exclude-from patterns --dry-run --names-only
+    deploy source app --exclude-from absent
+    deploy source app --max-remove 1
+    deploy source app --max-remove 10%
+    deploy source app --exclude-from patterns --max-remove 1 --yes
+    undo {number}
+    history
+    backups on --with-history --copy-to far:copies --rclone-config rclone.conf --copy-unencrypted --write-once
+    backups now
+    backups on --no-history
+    status
+"""
+
+# The same on the witness.
+WITNESS_COMMANDS = """
+    status
+    get app/conf
+    set app/conf changed
+    backups on
+    leave --dry-run
+"""
 WITHOUT_JSON = ("backups", "leave", "extract full absent", "reconfigure")
 
 # Requests of etcd's API, sent in this order: the route of JSON below /v3/, the method of gRPC, and the fields.
@@ -486,7 +523,7 @@ def running_cluster(env):
             yield from (f"json {row}: {field}" for field in fields_of(json.loads(done.stdout)))
 
 
-def host_command_results(env, host, rows, key=None):
+def host_command_results(env, host, rows, key=None, place="a host"):
     def raftctl(row):
         where = [] if row.startswith("--cluster") else ["--data-dir", host.data]
         flags = [] if row.startswith(WITHOUT_JSON) else ["--json"]
@@ -495,9 +532,9 @@ def host_command_results(env, host, rows, key=None):
     (env.dir / "holds").write_text("set a 1\n")
     for row in map(str.strip, rows.strip().splitlines()):
         done = raftctl(row)
-        yield f"exit {row}, on a host: {done.returncode}"
+        yield f"exit {row}, on {place}: {done.returncode}"
         if done.stdout.startswith((b"{", b"[")):
-            yield from (f"json {row}, on a host: {field}" for value in json_values(done.stdout.decode()) for field in fields_of(value))
+            yield from (f"json {row}, on {place}: {field}" for value in json_values(done.stdout.decode()) for field in fields_of(value))
     for finding in json.loads(raftctl("doctor").stdout)["findings"]:  # their results depend on the machine
         yield f"json doctor: check {finding['check']}"
         yield from (f"json doctor: .findings[].{name} is {type(finding[name]).__name__}" for name in ("check", "result", "steps"))
@@ -557,15 +594,19 @@ def running_host(env):
         yield from host_command_results(env, host, HOST_COMMANDS)
 
 
-def host_with_jobs(env):
-    """What 0.3.0 has added, on a host of `raftctl init`."""
-    if b"deploy" not in run([program("raftctl"), "--help"], env.dir).stdout.split():
-        return
+def create_source_and_remote(env):
     (env.dir / "source").mkdir()
     (env.dir / "source/conf").write_text("deployed\n")
     (env.dir / "source/link").symlink_to("conf")
     (env.dir / "rclone.conf").touch(0o600)
     (env.dir / "rclone.conf").write_text(f"[far]\ntype = alias\nremote = {env.dir}/far\n")
+
+
+def host_with_jobs(env):
+    """What 0.3.0 has added, on a host of `raftctl init`."""
+    if b"deploy" not in run([program("raftctl"), "--help"], env.dir).stdout.split():
+        return
+    create_source_and_remote(env)
     new_key(env.dir / "wrong-key")
     with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
         host = cluster.host("a").init("--cluster-name", "e2e")
@@ -574,6 +615,36 @@ def host_with_jobs(env):
         with open(host / "locked", "w") as locked:
             fcntl.lockf(locked, fcntl.LOCK_EX)
             yield from (f"json lock list, on a host: {field}" for field in fields_of(json.loads(host.ctl("lock", "list", "--json"))))
+
+
+def probes_and_leader_moves(leader):
+    address, port = api_address(leader)
+    api = Api(port, tls_of(leader.tls), address)
+    for path in ("/livez", "/readyz", "/livez?verbose", "/readyz?verbose&exclude=data_corruption"):
+        status, answer = api.send(path, verb="GET")
+        yield from (f"api {path}: {fact}" for fact in (status, *answer.decode().splitlines()))
+    for target in (99, leader.id):
+        status, answer = api.send("maintenance/transfer-leadership", {"targetID": target})
+        yield from (f"api /v3/maintenance/transfer-leadership to {target}: {fact}" for fact in (status, *fields_of(answer)))
+
+
+def servers_with_witness(env):
+    """What 0.4.0 has added, on hosts of `raftctl init`."""
+    if b"--witness" not in run([program("raftd"), "--help"], env.dir).stdout:
+        return
+    create_source_and_remote(env)
+    (env.dir / "patterns").write_text("*.pid\n/unmatched\n")
+    nodes = "".join(f"[[node]]\nid={id}\nhost='127.0.0.1'\nport={id}\n" for id in (1, 2, 3))
+    (env.dir / "witness.toml").write_text(f"[cluster]\nname='c'\n{nodes}witness=true\n")
+    with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
+        a = cluster.host("a").init("--cluster-name", "e2e")
+        yield from probes_and_leader_moves(a)
+        cluster.host("b").join(a.invitation)
+        witness = add_witness(cluster, a)
+        yield from host_command_results(env, a, SERVER_COMMANDS, place="a server")
+        wait_settled(witness.ctl)
+        yield from host_command_results(env, witness, WITNESS_COMMANDS, place="a witness")
+        yield from (f"text member list, on a server: {shape_of(line)}" for line in a.ctl("member", "list").splitlines())
 
 
 def without_cluster(env, tree):

@@ -29,6 +29,7 @@ from sample_files import commit_at_close, create_files, create_plain_files, crea
 from samples import (API_PORT, HOME, SAMPLES, Embedded, SampleCluster, command, compare, describe,  # noqa: E402
                      describe_plainly, describe_tree, known_fields, managed_hosts, own_home, own_network, unpack)
 from test_available import wait_saved  # noqa: E402
+from test_witness import wait_settled  # noqa: E402
 
 FIRST = "5a7681b"  # has -o commit=close; has no owners, no etcd API, no saved copies and no `raftctl init`
 PLAIN = (FIRST, "908e144")  # have no history, no rights, and only keys that are paths
@@ -270,11 +271,15 @@ def make_saved(commit):
     write_manifest(f"{commit}/saved", shown)
 
 
-def make_init(commit):
-    """The clock is set back. So the hosts' certificates have expired in every run of the tests, not only in later ones."""
-    a, b, c, web = hosts = managed_hosts()
+def set_clock_back():
+    """So the hosts' certificates have expired in every run of the tests, not only in later ones."""
     library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
     os.environ.update(LD_PRELOAD=str(library), FAKETIME="-400d", DONT_FAKE_MONOTONIC="1", NO_FAKE_STAT="1")
+
+
+def make_init(commit):
+    a, b, c, web = hosts = managed_hosts()
+    set_clock_back()
     a.init("--cluster-name", "sample")
     b.join(a.invitation)
     c.join(b.invitation)
@@ -300,10 +305,34 @@ def make_init(commit):
     write_manifest(f"{commit}/init", {"commands": commands, "state": shown})
 
 
+def make_witness(commit):
+    a, b, w = hosts = managed_hosts(("a", "b", "w"))
+    set_clock_back()
+    a.init("--cluster-name", "sample")
+    b.join(a.invitation)
+    w.launch("join", *a.invite("--role", "witness")).wait_said("ready: ")
+    wait_settled(a.ctl)
+    sample_backups.create_write_once(a)
+    create_files(a / "on-both", a.ctl, acls=False)
+    w.stop()  # a node flushes when it stops; what follows is only in its log
+    w.launch()
+    wait_settled(a.ctl)
+    b.kill()
+    create_files(a / "only-on-a", a.ctl, acls=False)
+    shown = describe(a.mount, a.ctl)
+    w.kill()
+    a.kill()
+    del os.environ["LD_PRELOAD"]
+    pack(f"{commit}/witness", HOME, *(host.data.name for host in hosts), sample_backups.FOLDER)
+    write_manifest(f"{commit}/witness", {"commands": {host.name: host.args for host in hosts}, "state": shown})
+
+
 def makers(commit):
     found = {"cluster": make_cluster, "embedded": make_embedded}
     if commit == FIRST:
         return {**found, "cluster-protocol-1": lambda c: make_cluster(c, "-protocol-1", HELD)}
+    if is_since(commit, "9b0f3cb4"):
+        found["witness"] = make_witness
     return {**found, "saved": make_saved, "init": make_init}
 
 

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import harness
 
-RELEASES = ("5a7681b", "908e144", "bc91218", "71556b54")
-PROTOCOLS = {"908e144": 1, "bc91218": 3, "71556b54": 4}  # the newest version of each; the first release has its own
+RELEASES = ("5a7681b", "908e144", "bc91218", "71556b54", "9b0f3cb4")
+PROTOCOLS = {"908e144": 1, "bc91218": 3, "71556b54": 4, "9b0f3cb4": 5}  # the newest version of each; the first release has its own
 
 
 def is_since(commit, first):

@@ -1,6 +1,6 @@
-"""The settings for daily backups that 0.3.0 added, for the stored samples and for the tests of upgrades.
+"""The settings for daily backups that 0.3.0 and 0.4.0 added, for the stored samples and for the tests of upgrades.
 
-The functions take three hosts with a node. Host a follows the cluster, b has its own settings, and c makes no backups."""
+create() and use() take three hosts with a node. Host a follows the cluster, b has its own settings, and c makes no backups."""
 
 import json
 import re
@@ -51,3 +51,26 @@ def use(a, b, c):
         made = back_up(host)
         equal((made.parent, made.suffix), (directory, ".age"), f"the directory and the suffix of a backup of host {host.name}")
         host.ctl("check", made, "--identity", folder / key)
+
+
+def create_write_once(host):
+    """Since 0.4.0: the host's backups have the history, and their copies are never deleted."""
+    folder = host.directory / FOLDER
+    folder.mkdir()
+    (folder / "rclone.conf").touch(0o600)
+    (folder / "rclone.conf").write_text(f"[far]\ntype = alias\nremote = {folder}\n")
+    host.ctl("backups", "on", "--with-history", "--backup-keep", 1, "--copy-to", "far:copies", "--rclone-config", folder / "rclone.conf",
+             "--copy-unencrypted", "--write-once")
+    back_up(host)
+
+
+def use_write_once(host):
+    copies = host.directory / FOLDER / "copies"
+    oldest = min(copies.rglob("*.backup"))
+    host.ctl("set", "replaced", "only the history has this")
+    host.ctl("snapshot", "create", "before-the-backup")
+    host.ctl("set", "replaced", "new")
+    made = back_up(host)
+    check(b"only the history has this" in made.read_bytes(), "a new backup lacks the history")
+    for copy in (oldest, oldest.with_name(made.name)):
+        host.ctl("check", copy)

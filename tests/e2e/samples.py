@@ -232,9 +232,9 @@ class Embedded:
         return done.stdout.decode()
 
 
-def managed_hosts():
-    """The hosts of the sample "init": three with a node, and one with only a mount. Needs own_home()."""
-    hosts = [ManagedHost(HOME, name, None) for name in ("a", "b", "c", "web")]
+def managed_hosts(names=("a", "b", "c", "web")):
+    """The hosts of a sample. "init" has three with a node, and one with only a mount. Needs own_home()."""
+    hosts = [ManagedHost(HOME, name, None) for name in names]
     for port, host in enumerate(hosts, 7001):
         host.address = f"127.0.0.1:{port}"
     return hosts

@@ -50,6 +50,11 @@ def test_every_released_output_for_jobs_deployments_and_backup_settings_is_uncha
     compare("jobs.txt", interfaces.host_with_jobs(env), since="71556b54")
 
 
+@limit(180)
+def test_every_released_output_of_two_servers_and_a_witness_is_unchanged(env):
+    compare("witness.txt", interfaces.servers_with_witness(env), since="9b0f3cb4")
+
+
 def test_a_mount_with_commit_close_commits_each_write_at_once(env):
     with env.cluster(1) as cluster:
         mount = cluster.mount("a", "commit=close,sync")

@@ -11,6 +11,7 @@ from sample_features import (CLIENTS, describe_embedded, describe_sample, descri
 from sample_files import pattern
 from samples import Embedded, SampleCluster, compare, describe, managed_hosts, own_home, own_network, unpack
 from test_available import is_stale, wait_normal, wait_saved
+from test_witness import files_with, wait_settled
 
 
 def check_offline(ctl, *paths):
@@ -176,6 +177,46 @@ def open_hosts(env, sample):
         host.ctl("check", host.data / "nodes" / str(host.id))
 
 
+def open_witness(env, sample):
+    """Server a has committed the last changes with the witness alone. All certificates have expired."""
+    own_network()
+    own_home(env.dir)
+    manifest = unpack(sample, env.dir)
+    a, b, w = hosts = managed_hosts(("a", "b", "w"))
+    for host in hosts:
+        host.args = manifest["commands"][host.name]
+        check_offline(host.ctl, host.data / "nodes" / str(host.id))
+    a.mount.mkdir()
+    b.mount.mkdir()
+    for host in (b, w):
+        host.launch().wait_said("renewed the certificate")
+
+    def witness_is_ahead():
+        nodes = json.JSONDecoder().raw_decode(b.ctl("status", "--json", code=None))[0]["nodes"]
+        last = {node["id"]: node.get("last") or 0 for node in nodes}
+        return last[w.id] > last[b.id] > 0
+    wait_for(witness_is_ahead, 30, "the witness to report the entries that server b lacks")
+    b.ctl("ls", "--timeout", 3, code=3)
+    a.start()
+    wait_settled(a.ctl)
+    equal(a.members(), {a.id: "voter", b.id: "voter", w.id: "witness"}, "members")
+    b.wait_said("is mounted at")
+    for host in (a, b):
+        wait_for(lambda: errno_of(os.getxattr, host.mount, "user.raft.stale") == "ENODATA", 30, f"host {host.name} to reach the nodes")
+        compare(describe(host.mount, host.ctl), manifest["state"], f"the mount of host {host.name}")
+    sample_backups.use_write_once(a)
+    wait_settled(a.ctl)
+    a.kill()
+    b.ctl("set", "only-on-b", "committed with the witness")
+    change_files(b.mount, manifest["state"])
+    w.ctl("get", "only-on-b", code=4)
+    b.kill()
+    w.kill()
+    equal([bool(files_with(host.data, b"only-on-")) for host in hosts], [True, True, False], "which hosts have names of files")
+    for host in hosts:
+        host.ctl("check", host.data / "nodes" / str(host.id))
+
+
 @limit(90)
 def test_5a7681b_cluster_commits_its_last_entry(env):
     open_cluster(env, "5a7681b/cluster", "with node 1")
@@ -299,3 +340,43 @@ def test_71556b54_saved_copy(env):
 @limit(120)
 def test_71556b54_hosts_of_raftctl_init(env):
     open_hosts(env, "71556b54/init")
+
+
+@limit(240)
+def test_9b0f3cb4_cluster_commits_its_last_entry(env):
+    open_cluster(env, "9b0f3cb4/cluster", "with node 1")
+
+
+@limit(240)
+def test_9b0f3cb4_cluster_drops_its_last_entry(env):
+    open_cluster(env, "9b0f3cb4/cluster", "without node 1")
+
+
+@limit(60)
+def test_9b0f3cb4_backup(env):
+    open_backup(env, "9b0f3cb4/backup")
+
+
+@limit(120)
+def test_9b0f3cb4_backup_with_history(env):
+    open_backup(env, "9b0f3cb4/backup-with-history")
+
+
+@limit(120)
+def test_9b0f3cb4_embedded_store(env):
+    open_embedded(env, "9b0f3cb4/embedded")
+
+
+@limit(60)
+def test_9b0f3cb4_saved_copy(env):
+    open_saved(env, "9b0f3cb4/saved")
+
+
+@limit(120)
+def test_9b0f3cb4_hosts_of_raftctl_init(env):
+    open_hosts(env, "9b0f3cb4/init")
+
+
+@limit(180)
+def test_9b0f3cb4_two_servers_and_a_witness(env):
+    open_witness(env, "9b0f3cb4/witness")

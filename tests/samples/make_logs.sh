@@ -27,4 +27,5 @@ record 5a7681b 4000 200 build/release/libraftfs.a -lprotobuf-c
 record 908e144 8000 50 tests/support/any_op.c build/release/libraftfs.a
 record bc91218 12000 50 tests/support/any_op.c tests/support/engine_mem.c tests/support/kvmap.c build/release/libraftfs.a
 record 71556b54 12000 50 tests/support/any_op.c tests/support/engine_mem.c tests/support/kvmap.c build/release/libraftfs.a
+record 9b0f3cb4 12000 50 tests/support/any_op.c tests/support/engine_mem.c tests/support/kvmap.c build/release/libraftfs.a
 [ -n "${is_known:-}" ] || { echo "tests/samples/make_logs.sh: $wanted is no release" >&2; exit 1; }

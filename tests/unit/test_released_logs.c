@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include "../../src/base/fsdir.h"
 #include "../../src/legacy/legacy.h"
+#include "../../src/model/restore.h"
 #include "../../src/store/snapshot/chunk.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/wire/codec.h"
@@ -89,10 +90,22 @@ static void expect_digest(struct store *s, uint64_t wanted)
 	              (unsigned long long)d.pos.index);
 }
 
-/* How many entries of a log use what protocol version 4 has added. */
+/* How many entries of a log use what protocol versions 4 and 5 have added. */
 struct replayed {
 	unsigned with_job, deployments, sorting_steps;
+	unsigned with_wish, drops_of_contents, mappings, staged_restores;
 };
+
+static bool is_staged_restore(const struct fs_op *op)
+{
+	struct restore_step first;
+	struct reader steps;
+
+	if (op->kind != FS_OP_RESTORE)
+		return false;
+	steps = reader_of(op->txn.steps, op->txn.steps_len);
+	return restore_step_next(&steps, &first) && first.kind == RESTORE_STAGED;
+}
 
 /* If this fails, nodes of two releases would reach different states. Make the change depend on the
  * cluster's protocol version. */
@@ -126,6 +139,11 @@ static struct replayed replay_and_compare_digests(const char *path)
 		n.with_job += res.err == 0 && cmd.origin.source.job != 0;
 		n.deployments += res.err == 0 && op.kind == FS_OP_DEPLOY;
 		n.sorting_steps += op.kind == FS_OP_TRIM && store_has_to_sort(s);
+		n.with_wish += res.err == 0 && cmd.origin.wish.keep != PAST_KEEP_UNKNOWN;
+		n.drops_of_contents +=
+		        res.err == 0 && op.kind == FS_OP_PAST_DROP && op.past.images_len > 0;
+		n.mappings += res.err == 0 && op.kind == FS_OP_LOCK_MAP;
+		n.staged_restores += res.err == 0 && is_staged_restore(&op);
 	}
 	ck_assert_uint_gt(compared, 0);
 	store_close(s);
@@ -152,6 +170,17 @@ START_TEST(test_entries_of_protocol_version_4_do_what_they_did_in_71556b54)
 	ck_assert_uint_gt(n.with_job, 0);
 	ck_assert_uint_gt(n.deployments, 0);
 	ck_assert_uint_gt(n.sorting_steps, 0);
+}
+END_TEST
+
+START_TEST(test_entries_of_protocol_version_5_do_what_they_did_in_9b0f3cb4)
+{
+	const struct replayed n = replay_and_compare_digests("tests/samples/9b0f3cb4/log.xz");
+
+	ck_assert_uint_gt(n.with_wish, 0);
+	ck_assert_uint_gt(n.drops_of_contents, 0);
+	ck_assert_uint_gt(n.mappings, 0);
+	ck_assert_uint_gt(n.staged_restores, 0);
 }
 END_TEST
 
@@ -255,9 +284,11 @@ int main(void)
 	Suite *s = suite_create("released_logs");
 	TCase *second = tcase_create("908e144"), *first = tcase_create("5a7681b");
 	TCase *third = tcase_create("bc91218"), *fourth = tcase_create("71556b54");
+	TCase *fifth = tcase_create("9b0f3cb4");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
+	tcase_add_test(fifth, test_entries_of_protocol_version_5_do_what_they_did_in_9b0f3cb4);
 	tcase_add_test(fourth, test_entries_of_protocol_version_4_do_what_they_did_in_71556b54);
 	tcase_add_test(third, test_entries_of_protocol_version_3_do_what_they_did_in_bc91218);
 	tcase_add_test(second, test_entries_of_protocol_version_1_do_what_they_did_in_908e144);
@@ -266,6 +297,7 @@ int main(void)
 	        first,
 	        test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result);
 	tcase_add_loop_test(first, test_a_cut_or_changed_backup_of_5a7681b_is_refused, 0, 2);
+	suite_add_tcase(s, fifth);
 	suite_add_tcase(s, fourth);
 	suite_add_tcase(s, third);
 	suite_add_tcase(s, second);
