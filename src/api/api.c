@@ -2,6 +2,7 @@
 #include "api.h"
 
 #include "../base/mem.h"
+#include "../replica/refusal.h"
 #include "exchange/exchange_priv.h"
 #include "methods/call.h"
 #include "transport/conns.h"
@@ -17,8 +18,7 @@ void api_work(struct api *a)
 {
 	api_listener_work(a->tcp);
 	api_listener_work(a->local);
-	if (replica_refuses_reads(a->opts.replica)) /* the clients then use another node */
-		api_conns_close(a->conns, NULL);
+	api_conns_set_refusal(a->conns, refusal_reason(a->opts.replica));
 	api_conns_receive(a->conns);
 	(void)api_http_work(a); /* receives requests */
 	waiters_work(a->waiters);

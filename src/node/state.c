@@ -6,6 +6,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../net/revocation.h"
+#include "../replica/refusal.h"
 
 void node_set_time(struct node *n)
 {
@@ -16,9 +17,7 @@ bool node_is_ready(const struct node *n)
 {
 	struct raft_status st = raft_get_status(replica_raft(n->replica));
 
-	return !n->failed && !n->stopping && st.leader != 0 &&
-	       (n->dir.is_witness ? !replica_is_diverged(n->replica)
-	                          : !replica_refuses_reads(n->replica)) &&
+	return !n->failed && !n->stopping && st.leader != 0 && refusal_fault(n->replica) == NULL &&
 	       revocation_reason(n->identity.revocation) == NULL;
 }
 

@@ -12,10 +12,10 @@
 #include "../metrics/events.h"
 #include "../metrics/expo.h"
 #include "../net/revocation.h"
+#include "../replica/refusal.h"
 
 #define SECOND_MS 1000u
 #define MARGIN_MS 5u /* wait a little longer: a timer may fire a millisecond early */
-#define DIVERGED  "diverged: the data of this node differs from that of others; type: raftctl doctor"
 
 /* The web page metrics/page.html, which the Makefile links into the program. */
 extern const char _binary_src_metrics_page_html_start[], _binary_src_metrics_page_html_end[];
@@ -79,12 +79,36 @@ static void serve_health(const struct node *n, struct http_answer *a)
 	const bool is_diverged = !n->failed && !n->stopping && replica_is_diverged(n->replica);
 
 	a->status = n->failed || is_diverged ? 503 : 200;
-	buf_printf(&a->body, "%s\n", n->failed ? "failed" : is_diverged ? DIVERGED : "ok");
+	buf_printf(&a->body, "%s\n", n->failed ? "failed" : is_diverged ? refusal_fault(n->replica) : "ok");
+}
+
+/* Most other causes also leave the node without a leader, so that one comes last. */
+static const char *explain_unready(struct node *n)
+{
+	struct wire_status st = {0};
+
+	if (revocation_reason(n->identity.revocation) != NULL)
+		return revocation_reason(n->identity.revocation);
+	if (refusal_fault(n->replica) != NULL)
+		return refusal_fault(n->replica);
+	if (n->is_isolated || n->is_address_gone)
+		return "isolated: this host does not have the node's address; type: raftctl doctor";
+	replica_get_status(n->replica, &st);
+	if (strcmp(st.role, "removed") == 0)
+		return "removed: this node is no longer a member of the cluster";
+	if (strcmp(st.role, "waiting") == 0)
+		return "waiting: this node waits to be added to a cluster";
+	if (st.disk_hangs)
+		return "disk hangs: a write to the log has not returned; type: raftctl doctor";
+	if (st.is_rolled_back)
+		return "rolled back: this node has gone back in time, and no leader is known";
+	if (st.is_witness)
+		return "no leader is known; a witness cannot lead, so a node with all data must be up and reachable";
+	return "no leader is known; a majority of the nodes must be up and reachable";
 }
 
 static void serve_ready(struct node *n, struct http_answer *a)
 {
-	const char *why = revocation_reason(n->identity.revocation);
 	struct raft_status st;
 
 	if (node_is_ready(n)) {
@@ -93,11 +117,7 @@ static void serve_ready(struct node *n, struct http_answer *a)
 		return;
 	}
 	a->status = 503;
-	if (why == NULL)
-		why = replica_is_diverged(n->replica)
-		              ? DIVERGED
-		              : "no leader is known; a majority of the nodes must be up";
-	buf_printf(&a->body, "not ready: %s\n", why);
+	buf_printf(&a->body, "not ready: %s\n", explain_unready(n));
 }
 
 static void serve_page(struct node *n, struct http_answer *a)

@@ -177,6 +177,15 @@ def is_api_refused(c, id):
             return True
 
 
+def check_probes_name_the_damage(c, id):
+    probes = [[f"http://127.0.0.1:{c.metrics[id]}/ready"]]
+    if not c.tls:
+        probes += [["--unix-socket", "api.sock", f"http://localhost/{path}"] for path in ("health", "readyz?verbose", "livez")]
+    for probe in probes:
+        said = text_of(run(["curl", "-s", "--noproxy", "*", "-w", "%{http_code}", *probe], c.directory, cwd=c.data(id)))
+        check("damaged: " in said and said.endswith("503"), f"the answer of {probe[-1]}: {said}")
+
+
 @limit(60)
 def test_a_damaged_node_without_a_leader_answers_nothing_until_it_has_its_copy(env):
     with Fragile(env, check_interval_s=1) as c:
@@ -190,6 +199,7 @@ def test_a_damaged_node_without_a_leader_answers_nothing_until_it_has_its_copy(e
         for _ in "before", "after a restart":
             check(errno_of((mount / "conf/f0").read_bytes) not in ("ok", "ENOENT"), "the damaged node answers a local read")
             check(c.tls or is_api_refused(c, 1), "the damaged node answers a request of etcd's API")
+            check_probes_name_the_damage(c, 1)
             c.ctl("--timeout", 1, "backup", env.dir / "backup", code=3)
             equal((c.status()[1]["store_check"]["damaged"], c.metric(1, "raftfs_store_damaged")), (True, 1), "status and metric")
             c.kill(1)

@@ -172,6 +172,7 @@ def test_a_node_that_is_not_in_the_cluster_file_serves_metrics_with_an_option(en
         cluster.join(4, None, "--metrics", f"0.0.0.0:{port}")
         wait_for(lambda: "waits to be added" in cluster.log(4).read_text(), 10, "node 4 to say that it waits")
         equal(get(port, "/ready")[0], 503, "/ready of a server that waits to be added")
+        check("waits to be added" in get(port, "/ready")[2], "/ready does not say that the node waits")
         cluster.ctl("member", "add", "4", cluster.address(4))
         wait_for(lambda: get(port, "/ready")[0] == 200, 10, "node 4 to be ready")
         equal(samples(get(port, "/metrics")[2])['raftfs_role{role="leader"}'], 0, "a follower's role")

@@ -28,7 +28,7 @@ void method_health(struct call *c)
 		read_with_majority(c, answer_health);
 }
 
-/* c->awaited has the checks. A node with damaged data closes its connections, so only the majority can fail. */
+/* c->awaited has the checks. Only the majority can fail: transport/unavailable.h answers for damaged data. */
 static void answer_checks(struct call *c)
 {
 	const bool has_failed = c->result.err != 0;

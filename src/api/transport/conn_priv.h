@@ -40,6 +40,7 @@ struct api_conn {
 
 struct api_conns {
 	struct api *api;
+	const char *refusal; /* see api_conns_set_refusal() */
 	struct api_conn *by_id;
 	/* Handshakes are slow and anybody can begin one, so they must not delay the other queue. */
 	struct api_conn *ready, *ready_handshakes;

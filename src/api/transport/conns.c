@@ -17,6 +17,7 @@
 #include "conn_priv.h"
 #include "http.h"
 #include "http2.h"
+#include "unavailable.h"
 
 #define SEND_BYTES     (128u << 10) /* of one connection in one turn */
 #define HANDSHAKES_MAX 256u
@@ -156,11 +157,25 @@ static void begin_http(struct api_conn *c)
 		c->http = channel_open(c->all->api->loop, fd, api_conn_mark_ready, c);
 }
 
+static void refuse_client(struct api_conn *c, const char *reason)
+{
+	struct buf answer = {0};
+
+	if (!unavailable_answer(&c->opening, reason, &answer))
+		return;
+	api_conn_send_bytes(c, &answer);
+	api_conn_set_state(c, STATE_FINISHING);
+	buf_free(&answer);
+}
+
 static void choose_protocol(struct api_conn *c)
 {
+	const char *refusal = c->all->refusal;
 	size_t n = strlen(HTTP2_PREFACE_START);
 
-	if (memcmp(c->opening.data, HTTP2_PREFACE_START, MIN(n, c->opening.len)) != 0) {
+	if (refusal != NULL) {
+		refuse_client(c, refusal);
+	} else if (memcmp(c->opening.data, HTTP2_PREFACE_START, MIN(n, c->opening.len)) != 0) {
 		begin_http(c);
 	} else if (c->opening.len >= n) {
 		api_conn_set_state(c, STATE_HTTP2);
@@ -412,8 +427,19 @@ void api_conns_close(struct api_conns *all, const char *key)
 	struct api_conn *c, *next;
 
 	HASH_ITER (hh, all->by_id, c, next)
-		if (key == NULL ||
-		    (c->tls != NULL && strcmp(tls_stream_peer_key(c->tls), key) == 0))
+		if (c->tls != NULL && strcmp(tls_stream_peer_key(c->tls), key) == 0)
+			close_conn(c);
+}
+
+void api_conns_set_refusal(struct api_conns *all, const char *reason)
+{
+	struct api_conn *c, *next;
+
+	all->refusal = reason;
+	if (reason == NULL)
+		return;
+	HASH_ITER (hh, all->by_id, c, next)
+		if (c->state != STATE_HANDSHAKE && c->state != STATE_OPENING)
 			close_conn(c);
 }
 

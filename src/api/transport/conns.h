@@ -10,8 +10,11 @@ void api_conns_free(struct api_conns *all); /* closes all connections */
 void api_conns_receive(struct api_conns *all);
 /* Send what the exchanges have queued, with one system call for each connection. */
 void api_conns_send(struct api_conns *all);
-/* Close the connections of the certificate with this public key; NULL: all connections. */
+/* Close the connections of the certificate with this public key. */
 void api_conns_close(struct api_conns *all, const char *key);
+/* Set why the node serves no data, as a constant text; NULL: it serves. A reason closes all connections
+ * that have begun a protocol. For new ones, see unavailable.h. */
+void api_conns_set_refusal(struct api_conns *all, const char *reason);
 
 /* Whether another connection may be added. At a limit, an idle connection is closed for it. */
 bool api_conns_make_room(struct api_conns *all);

@@ -1,0 +1,12 @@
+/* The only answer of a node that serves no data: it gives health checks the reason. Other clients get no
+ * answer at all, because only a failed connection makes all of them try another node. */
+#ifndef RFS_API_TRANSPORT_UNAVAILABLE_H
+#define RFS_API_TRANSPORT_UNAVAILABLE_H
+
+#include "../../base/buf.h"
+
+/* `opening` has the first bytes of a connection. Returns false if more are needed. Otherwise the
+ * connection must end, after the answer of HTTP/1 that may have been appended to `out`. */
+bool unavailable_answer(const struct buf *opening, const char *reason, struct buf *out);
+
+#endif
