@@ -22,7 +22,7 @@ int past_choice_check_version(uint32_t version, struct rfs_err *err)
 		return 0;
 	return rfs_err_set(err, -EOPNOTSUPP,
 	                   "the cluster has protocol version %u, which has no history; upgrade all "
-	                   "nodes, and then run 'raftctl history on'",
+	                   "nodes, remove protocol_version_max, and then run 'raftctl history on'",
 	                   version);
 }
 

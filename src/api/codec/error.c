@@ -33,7 +33,7 @@ static const struct {
         {RFS_ESHUTDOWN, API_UNAVAILABLE, "etcdserver: server stopped"},
         {-EOPNOTSUPP, API_PRECONDITION,
          "raftfs: this request needs a newer protocol version than the cluster has; upgrade all "
-         "nodes, and see raftctl status"},
+         "nodes, remove protocol_version_max, and see raftctl status"},
         {-EISDIR, API_INVALID, "raftfs: the key is a directory, so it cannot also be a file"},
         {-ENOTDIR, API_INVALID,
          "raftfs: a part of the key before a slash is a file, so it cannot also be a directory"},

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../core/old_protocol.h"
 #include "../deploy/deploy.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
@@ -14,10 +15,10 @@ static int ask_cluster(struct deploy *d)
 	int rc = own_rights_get(d->ctl, &d->rights);
 
 	if (rc == 0 && client_protocol_version(d->ctl->client) < FS_VERSION_0_3)
-		return ctl_error(
-		        d->ctl, CTL_NO,
+		return old_protocol_error(
+		        d->ctl,
 		        "deploy needs protocol version %u, and the cluster has an older one. "
-		        "Upgrade all nodes, or use 'raftctl import'",
+		        "Until then, use 'raftctl import'",
 		        FS_VERSION_0_3);
 	if (rc == 0)
 		rc = ctl_past_status(d->ctl, &d->history);

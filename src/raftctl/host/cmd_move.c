@@ -200,7 +200,8 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 		return rfs_err_set(
 		        err, -EOPNOTSUPP,
 		        "nothing was changed, because node %llu only supports protocol version 1, "
-		        "and cannot follow a move. First upgrade its host",
+		        "and cannot follow a move. First upgrade its host, or remove "
+		        "protocol_version_max from its cluster file",
 		        ull(before->old_node));
 	rc = host_check_address(m->host->address, err);
 	if (rc != -EADDRINUSE || !before->has_node)

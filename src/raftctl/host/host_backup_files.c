@@ -126,7 +126,9 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 		             : -EOPNOTSUPP;
 	ctl_free_second(h->ctl, client);
 	if (rc == -EOPNOTSUPP)
-		return rfs_err_set(err, rc, "first upgrade all nodes");
+		return rfs_err_set(err, rc,
+		                   "first upgrade all nodes, and remove protocol_version_max from "
+		                   "their cluster files");
 	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s", rfs_strerror(rc));
 }
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "../../client/uv/local_source.h"
 #include "../../model/key_table.h"
+#include "../../model/op_codec.h"
 #include "../../model/op_table.h"
 
 #define TURN_MS 1000u
@@ -60,10 +61,19 @@ int ctl_wait(struct ctl *ctl, struct ctl_call *call)
 	return call->result.err;
 }
 
+/* A node answers a read that its protocol version lacks with -EINVAL, like a malformed one. */
+static bool is_unknown_read(const struct ctl *ctl, const struct fs_op *op, int code)
+{
+	return code == -EINVAL && ctl->client != NULL && !fs_op_is_write(op->kind) &&
+	       !fs_op_fits(op, client_protocol_version(ctl->client));
+}
+
 int ctl_do(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 {
 	ctl_start(ctl, call, op);
-	return ctl_wait(ctl, call);
+	if (is_unknown_read(ctl, op, ctl_wait(ctl, call)))
+		call->result.err = -EOPNOTSUPP;
+	return call->result.err;
 }
 
 int ctl_ask(struct ctl *ctl, const struct fs_op *op, struct fs_result *result)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../model/key_table.h"
+#include "../core/old_protocol.h"
 #include "list_dir.h"
 
 static int failed_in_time(struct ctl *ctl, const char *key, int code, bool change)
@@ -67,8 +68,6 @@ static const struct {
         {RFS_EDESTROYED,
          "this value was destroyed with 'raftctl destroy' or 'raftctl history forget'"},
         {-EFBIG, "the value is too large"},
-        {-EOPNOTSUPP, "the leader runs an older version, which does not support this command. "
-                      "'raftctl status --json' shows the versions"},
         {-ENOSPC, "no space left: the disks of the nodes are full ('raftctl status'), or the "
                   "cluster's quota is used up ('raftctl quota list')"},
         {-EDQUOT, "the quota of a parent directory is used up. 'raftctl quota list' shows the "
@@ -88,6 +87,9 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 		                 change ? "; the change may or may not have happened" : "");
 	if (status == CTL_NO_ANSWER)
 		return failed_in_time(ctl, key, code, change);
+	if (code == -EOPNOTSUPP)
+		return old_protocol_error(ctl, "%s: the cluster does not support this command",
+		                          key);
 	if (code == -ENOTDIR)
 		return explain_not_directory(ctl, key, change);
 	if (ctl->client != NULL)

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include "../../base/mem.h"
 #include "../../base/text.h"
+#include "../core/old_protocol.h"
 #include "call.h"
 #include "failure.h"
 
@@ -105,11 +106,12 @@ int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
 	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)
 		return CTL_DONE;
 	if (m->more.valid != 0 || masked == 0) /* the mode 0 would mean 0644 */
-		return ctl_error(ctl, CTL_NO,
-		                 "%s: nothing was stored: %s protocol version %u, and the cluster "
-		                 "has an older one. 'raftctl status --json' shows the versions",
-		                 key, masked == 0 ? "this umask needs" : "--mode and --owner need",
-		                 FS_VERSION_0_2);
+		return old_protocol_error(
+		        ctl,
+		        "%s: nothing was stored: %s protocol version %u, and the cluster "
+		        "has an older one",
+		        key, masked == 0 ? "this umask needs" : "--mode and --owner need",
+		        FS_VERSION_0_2);
 	*m = (struct ctl_modes){.new_file = masked};
 	return CTL_DONE;
 }

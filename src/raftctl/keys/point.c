@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include "../../base/clock.h"
+#include "../core/old_protocol.h"
 #include "call.h"
 #include "failure.h"
 
@@ -12,9 +13,9 @@
 int ctl_past_failed(struct ctl *ctl, const char *key, int code, bool change)
 {
 	if (code == -EOPNOTSUPP)
-		return ctl_error(ctl, CTL_NO,
-		                 "the cluster has no history yet, because a node runs an older "
-		                 "version. 'raftctl status --json' shows the versions");
+		return old_protocol_error(
+		        ctl,
+		        "the cluster's protocol version is too old for this use of the history");
 	if (code == -ESTALE)
 		return ctl_error(ctl, CTL_NO, "%s: %s", key[0] != '\0' ? key : "/",
 		                 CTL_POINT_DROPPED);
