@@ -72,11 +72,11 @@ may_include() { # FILE
 	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/admin" ;;
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
-	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data" ;;
+	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data raftctl/host/host_layout.h" ;;
 	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,plan,past,data,deploy} ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
-	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/keys raftctl/data raftctl/host raftctl/doctor" ;;
+	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/data raftctl/host raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;

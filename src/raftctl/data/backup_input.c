@@ -12,10 +12,12 @@
 #include "../../datadir/scratch.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
+#include "../host/host_layout.h"
 #include "age.h"
 #include "backup_order.h"
 #include "backup_plan.h"
 #include "backup_remote.h"
+#include "kept_backups.h"
 
 #define DOWNLOAD_TIMEOUT_MS 30000u
 #define ONLY_FILE           "backup"
@@ -36,19 +38,44 @@ static int load_own_plan(const struct ctl *ctl, struct backup_plan *plan, struct
 	return rc == 0 || rc == -ENOENT ? 0 : rfs_err_set(err, rc, "%s", why.msg);
 }
 
-/* A host that has left its cluster, or is being restored, has no settings. */
+/* Get the directory that `raftctl leave` has noted in `settings_dir`, or else `usual`. Returns false if
+ * there is no note, and `usual` does not exist. */
+static bool find_kept_dir(const char *settings_dir, const char *usual, char dir[PATH_MAX])
+{
+	struct kept_backups kept;
+
+	kept_backups_read(&kept, settings_dir);
+	(void)snprintf(dir, PATH_MAX, "%s", kept.n > 0 ? kept.dirs[0] : usual);
+	return kept.n > 0 || access(dir, F_OK) == 0;
+}
+
+/* A host that has left its cluster, or is being restored, has no settings. It may have run with services
+ * or with --foreground. If both have left backups, the options decide. */
+static void find_former_dir(const struct ctl *ctl, char dir[PATH_MAX])
+{
+	const char *given = ctl->args.data_dir;
+	const char *data_dir = given != NULL ? given : HOST_DEFAULT_DATA_DIR;
+	char *usual = mem_printf("%s/" BACKUP_FOREGROUND_DIR, data_dir), of_foreground[PATH_MAX];
+	const bool had_services = find_kept_dir(HOST_ETC_DIR, BACKUP_DEFAULT_DIR, dir);
+
+	if (find_kept_dir(data_dir, usual, of_foreground) &&
+	    (!had_services || given != NULL || ctl_has_option(ctl, "foreground")))
+		memcpy(dir, of_foreground, PATH_MAX);
+	free(usual);
+}
+
 static int find_own_dir(const struct ctl *ctl, char dir[PATH_MAX], struct rfs_err *err)
 {
-	const char *data_dir = ctl->args.data_dir, *given;
 	struct backup_plan plan = {0};
+	const char *given;
 
 	if (load_own_plan(ctl, &plan, err) != 0)
 		return err->code;
 	given = plan.dir[0] != '\0' ? plan.dir : ctl_args_option(&ctl->args, "backup-dir");
-	(void)snprintf(dir, PATH_MAX, "%s/" BACKUP_FOREGROUND_DIR,
-	               data_dir != NULL ? data_dir : "");
-	if (given != NULL || data_dir == NULL || access(dir, F_OK) != 0)
-		(void)snprintf(dir, PATH_MAX, "%s", given != NULL ? given : BACKUP_DEFAULT_DIR);
+	if (given != NULL)
+		(void)snprintf(dir, PATH_MAX, "%s", given);
+	else
+		find_former_dir(ctl, dir);
 	return 0;
 }
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../core/confirm.h"
+#include "../data/kept_backups.h"
 #include "host_backup_files.h"
 #include "host_command.h"
 #include "host_options.h"
@@ -325,6 +326,20 @@ void host_backups_set_up(const struct host *h)
 		                err.msg, on ? "on" : "off");
 }
 
+/* The default directory needs no note, unless an earlier note would hide it. */
+static void keep_backups(const struct host *h, const char *dir)
+{
+	struct rfs_err err = {0};
+	char path[PATH_MAX];
+
+	host_print_step("kept the backups in %s; delete them when you no longer need them", dir);
+	if (strcmp(dir, host_backups_default_dir(h, path)) == 0 &&
+	    access(host_config_path(h, KEPT_BACKUPS_FILE, path), F_OK) != 0)
+		return;
+	if (kept_backups_add(h->foreground ? h->data_dir : HOST_ETC_DIR, dir, &err) != 0)
+		host_print_step("warning: \"latest\" will not find these backups: %s", err.msg);
+}
+
 void host_backups_remove(const struct host *h)
 {
 	struct backup_plan plan;
@@ -338,9 +353,10 @@ void host_backups_remove(const struct host *h)
 		(void)host_systemctl("stop", HOST_BACKUP_SERVICE, NULL, NULL);
 		(void)host_systemctl("reset-failed", HOST_BACKUP_SERVICE, NULL, NULL);
 	}
-	if (host_backups_load(h, &plan, &ignored) == 0 && !host_dir_is_empty(plan.dir))
-		host_print_step("kept the backups in %s; delete them when you no longer need them",
-		                plan.dir);
+	/* A repeated `leave` finds no settings, and must not note the default directory. */
+	if (host_backups_load(h, &plan, &ignored) == 0 && !host_dir_is_empty(plan.dir) &&
+	    access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
+		keep_backups(h, plan.dir);
 	buf_free(&plan.recipients);
 	(void)unlink(host_config_path(h, BACKUP_PLAN_FILE, path));
 	(void)unlink(host_config_path(h, BACKUP_POLICY_FILE, path));

@@ -1,0 +1,41 @@
+/* Reads and writes the list of the directories with kept backups. */
+#include "kept_backups.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/files.h"
+#include "../../base/fsdir.h"
+#include "../../base/mem.h"
+
+void kept_backups_read(struct kept_backups *kept, const char *settings_dir)
+{
+	char *path = mem_printf("%s/" KEPT_BACKUPS_FILE, settings_dir);
+	char text[sizeof(kept->dirs)] = "", *rest = text;
+
+	(void)files_read_start(path, text, sizeof(text));
+	free(path);
+	kept->n = 0;
+	for (char *line; kept->n < KEPT_BACKUPS_MAX && (line = strsep(&rest, "\n")) != NULL;)
+		if (line[0] == '/' &&
+		    snprintf(kept->dirs[kept->n], PATH_MAX, "%s", line) < PATH_MAX)
+			kept->n++;
+}
+
+int kept_backups_add(const char *settings_dir, const char *dir, struct rfs_err *err)
+{
+	char *path = mem_printf("%s/" KEPT_BACKUPS_FILE, settings_dir), temporary[PATH_MAX];
+	FILE *f = fsdir_new_file(path, temporary, err);
+	struct kept_backups earlier;
+	int rc = err->code;
+
+	if (f != NULL) {
+		kept_backups_read(&earlier, settings_dir);
+		(void)fprintf(f, "%s\n", dir);
+		for (size_t i = 0; i < earlier.n; i++)
+			if (strcmp(earlier.dirs[i], dir) != 0)
+				(void)fprintf(f, "%s\n", earlier.dirs[i]);
+		rc = fsdir_finish_file(f, temporary, path, 0, err);
+	}
+	free(path);
+	return rc;
+}
