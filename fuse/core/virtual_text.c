@@ -40,6 +40,19 @@ void virtual_put_members(const struct survey *s, struct buf *b)
 	}
 }
 
+/* The line of a node that does not answer has no role. */
+static void put_witness(const struct survey *s, struct buf *b)
+{
+	const struct wire_status *membership = survey_membership(s);
+
+	for (size_t i = 0; membership != NULL && i < membership->n_members; i++) {
+		const struct wire_member *m = &membership->members[i];
+
+		if (m->is_witness)
+			buf_printf(b, "witness: %llu %s\n", ull(m->id), m->address);
+	}
+}
+
 static void put_nodes(const struct survey *s, struct buf *b)
 {
 	for (size_t i = 0; i < s->n; i++) {
@@ -183,6 +196,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 		buf_printf(b, "at: %llu\n", ull(exact_index_of(m->at)));
 	buf_printf(b, "leader: ");
 	virtual_put_leader(s, b);
+	put_witness(s, b);
 	buf_printf(b, "reachable: %zu of %zu\n", reachable, shown);
 	put_client(&info, b);
 	put_cache(m, &info, s, b);

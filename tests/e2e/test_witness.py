@@ -239,3 +239,23 @@ def test_four_nodes_and_a_witness_survive_the_loss_of_a_site(env):
             equal(cluster.ctl("get", "before").stdout, str(site[0]).encode(), "the value")
             cluster.start(*site)
             wait_settled(cluster.ctl, "2 more failures")
+
+
+@limit(90)
+def test_the_second_join_invites_a_witness_and_the_commands_know_it(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b = cluster.grow("a", "b")
+        check("to add a witness" not in a.said(), "a single node invites a witness")
+        says(b.said(), "as a full node, which gets all data")
+        w = cluster.host("w").launch("join", *b.wait_said(r"to add a witness.*: raftctl join (\S+) (\S+)").groups())
+        w.wait_said("ready: this host is the witness")
+        equal(json.loads(w.ctl("whoami", "--json")),
+              {"name": "w", "role": "witness", "groups": [], "rights": [{"right": "none", "directory": "/"}]}, "whoami")
+        says(w.ctl("config", "check"), "\nwitness 3\n")
+        wait_for(lambda: json.loads(a.ctl("config", "check", "--json"))["witness"] == 3, 10, "a server to list the witness")
+        w.kill()
+        wait_for(lambda: f"\nwitness: 3 {w.address}\n" in (a / ".raft/status").read_text(), 10, "the mount to name the witness")
+        a.ctl("cert", "create", "service", "--out", env.dir / "service")
+        said = a.ctl("member", "remove", "w")
+        check("locks out" in said and not any(word in said for word in ("invalid", "authority", "mounts")), f"member remove says: {said}")
+        cluster.host("c").join(b.invitation)

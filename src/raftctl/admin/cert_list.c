@@ -73,7 +73,7 @@ void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
 
 static bool removal_ends_authority(const struct roster_host *node)
 {
-	return node->has_voted && node->expected_until_s <= time(NULL);
+	return roster_may_know_key(node) && node->expected_until_s <= time(NULL);
 }
 
 void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
@@ -101,9 +101,8 @@ int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id)
 	if (n > 0 && removal_ends_authority(node))
 		(void)snprintf(tokens, sizeof(tokens), ", and makes %zu unused token%s invalid", n,
 		               n == 1 ? "" : "s");
-	return ctl_confirm(ctl,
-	                   "removing node %" PRIu64 " also locks out host %s with its mounts%s", id,
-	                   node->name, tokens);
+	return ctl_confirm(ctl, "removing node %" PRIu64 " also locks out host %s%s%s", id,
+	                   node->name, node->is_witness ? "" : " with its mounts", tokens);
 }
 
 /* The rules belong to the key, so a new certificate with the same name does not get them back. */

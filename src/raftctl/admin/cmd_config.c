@@ -4,11 +4,13 @@
 #include <string.h>
 #include <unistd.h>
 #include "../core/output.h"
+#include "../core/survey.h"
 #include "foreign_config.h"
 
 static void print_config(const struct ctl *ctl, const struct config *cfg)
 {
 	json_t *o = json_object(), *nodes = json_array();
+	raft_id witness = 0;
 
 	if (!ctl->args.json)
 		text_print(stdout, "cluster %s\ndata_directory %s\n", cfg->name,
@@ -22,11 +24,16 @@ static void print_config(const struct ctl *ctl, const struct config *cfg)
 			(void)printf("node %" PRIu64 " %s\n", n->id, address);
 		(void)json_array_append_new(nodes, json_pack("{s:I, s:s}", "id", (json_int_t)n->id,
 		                                             "address", address));
+		if (n->is_witness)
+			witness = n->id;
 	}
+	if (!ctl->args.json && witness != 0)
+		(void)printf("witness %" PRIu64 "\n", witness);
 	ctl_json_set_bytes(o, "file", cfg->path, strlen(cfg->path));
 	(void)json_object_set_new(o, "cluster", json_string(cfg->name));
 	ctl_json_set_bytes(o, "data_directory", cfg->data_directory, strlen(cfg->data_directory));
 	(void)json_object_set_new(o, "nodes", nodes);
+	(void)json_object_set_new(o, "witness", ctl_json_id(witness));
 	if (ctl->args.json)
 		ctl_json_print(o);
 	else
@@ -129,6 +136,8 @@ static const char details[] =
         "  cluster demo\n"
         "  data_directory /srv/raftfs/data\n"
         "  node 1 127.0.0.1:7001\n"
+        "\n"
+        "If one of the nodes is a witness, the line \"witness ID\" follows.\n"
         "\n"
         "import converts the cluster file of another Raft system to a cluster.toml:\n"
         "\n"

@@ -24,17 +24,28 @@ static json_t *add_uses(json_t *object, const struct roster_token *t)
 
 /* ---- create ---- */
 
-static void print_new_token(struct ctl *ctl, const struct token *token,
-                            const struct roster_token *listed)
+static void format_join_command(struct ctl *ctl, const struct token *token,
+                                const struct roster_token *listed, char command[CTL_JOIN_COMMAND_BYTES])
 {
-	char text[TOKEN_TEXT_BYTES], command[1024];
+	char text[TOKEN_TEXT_BYTES];
 	struct client_info info;
 
 	client_get_info(ctl->client, &info);
 	token_format(token, text);
-	(void)snprintf(command, sizeof(command), "raftctl join %s %s%s%s", info.leader_address,
+	(void)snprintf(command, CTL_JOIN_COMMAND_BYTES, "raftctl join %s %s%s%s", info.leader_address,
 	               text, listed->role == CERT_NODE ? "" : " --mount-only",
 	               listed->uses != 0 ? " --wait 10m" : "");
+}
+
+static void print_new_token(struct ctl *ctl, const struct token *token,
+                            const struct roster_token *listed)
+{
+	char text[TOKEN_TEXT_BYTES], command[CTL_JOIN_COMMAND_BYTES];
+	struct client_info info;
+
+	client_get_info(ctl->client, &info);
+	token_format(token, text);
+	format_join_command(ctl, token, listed, command);
 	if (ctl->args.json)
 		ctl_json_print(add_uses(
 		        json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
@@ -163,10 +174,16 @@ static int create_token(struct ctl *ctl, struct wire_admin *what)
 	return status;
 }
 
-int ctl_print_join_command(struct ctl *ctl)
+int ctl_create_join_command(struct ctl *ctl, bool is_witness, char command[CTL_JOIN_COMMAND_BYTES])
 {
-	return create_token(
-	        ctl, &(struct wire_admin){.role = CERT_NODE, .period_ms = TTL_S_DEFAULT * 1000});
+	struct wire_admin what = {.role = CERT_NODE, .is_witness = is_witness, .period_ms = TTL_S_DEFAULT * 1000};
+	struct roster_token listed = {0};
+	struct token token;
+	int status = ctl_add_token(ctl, &what, &token, &listed);
+
+	if (status == CTL_DONE)
+		format_join_command(ctl, &token, &listed, command);
+	return status;
 }
 
 /* A number without a unit means seconds. */

@@ -6,8 +6,11 @@
 #include "../../tls/token.h"
 #include "../core/output.h"
 
-/* Create a token for a node, and print "raftctl join ADDRESS TOKEN". Returns an exit code. */
-int ctl_print_join_command(struct ctl *ctl);
+#define CTL_JOIN_COMMAND_BYTES 1024
+
+/* Create a token for a node or a witness, and write "raftctl join ADDRESS TOKEN" to `command`. Prints
+ * only errors, and returns an exit code. */
+int ctl_create_join_command(struct ctl *ctl, bool is_witness, char command[CTL_JOIN_COMMAND_BYTES]);
 
 /* Create a token with the role, period_ms, groups and service in `what`. The secret is created here,
  * and the cluster receives only its hash. Prints only errors, and returns an exit code. */

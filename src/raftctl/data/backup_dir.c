@@ -42,7 +42,7 @@ static bool skip_prefix(const char **text, const char *prefix)
 	return has_it;
 }
 
-static bool parse_name(const char *text, const char *maker, struct backup_name *name)
+bool backup_name_parse(const char *text, struct backup_name *name, char maker[NAME_MAX + 1])
 {
 	const char *end = NULL, *rest;
 
@@ -59,8 +59,20 @@ static bool parse_name(const char *text, const char *maker, struct backup_name *
 	name->is_partial = skip_prefix(&rest, BACKUP_PARTIAL);
 	name->without_majority = strstr(text, NO_MAJORITY BACKUP) != NULL;
 	end -= name->without_majority ? strlen(NO_MAJORITY) : 0;
-	return (name->is_partial || rest[0] == '\0') &&
-	       (maker == NULL || (skip_prefix(&text, maker) && text == end));
+	(void)snprintf(maker, NAME_MAX + 1, "%.*s", (int)(end - text), text);
+	return name->is_partial || rest[0] == '\0';
+}
+
+static bool parse_name(const char *text, const char *maker, struct backup_name *name)
+{
+	char found[NAME_MAX + 1];
+
+	return backup_name_parse(text, name, found) && (maker == NULL || strcmp(found, maker) == 0);
+}
+
+const char *backup_name_end_pattern(bool without_majority)
+{
+	return without_majority ? NO_MAJORITY BACKUP "*" : BACKUP "*";
 }
 
 bool backup_name_is_of(const struct backup_name *name, const char *maker)

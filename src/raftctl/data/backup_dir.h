@@ -24,6 +24,10 @@ struct backup_name {
 	uint64_t index;
 	uint64_t bytes; /* 0: not known */
 };
+/* Whether `text` is the name of a backup, finished or not. If so, fill in `name` and `maker`. */
+bool backup_name_parse(const char *text, struct backup_name *name, char maker[NAME_MAX + 1]);
+/* Get the shell pattern for the end of the names of a maker's backups. */
+const char *backup_name_end_pattern(bool without_majority);
 bool backup_name_is_of(const struct backup_name *name, const char *maker);
 bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b);
 /* For qsort(3): the latest date first, but dates in the future last. */

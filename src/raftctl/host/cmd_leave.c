@@ -15,6 +15,7 @@
 #include "host_command.h"
 #include "host_data.h"
 #include "leave_effects.h"
+#include "old_data.h"
 
 /* Check that the cluster can remove the node. Error: RFS_EIDENTITY if the cluster refuses this host. */
 static int check_removal(const struct host *h, struct host_view *view, struct rfs_err *err)
@@ -207,6 +208,8 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 		host_print_step("kept the data and the keys as %s/*.left-*; delete them when you "
 		                "no longer need them",
 		                h->data_dir);
+	if (!is_clone) /* backups with its name may be those of the original */
+		old_data_print(h);
 	return 0;
 }
 

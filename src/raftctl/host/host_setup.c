@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "../../tls/host_files.h"
 #include "../admin/cmd_token.h"
+#include "../core/survey.h"
 #include "host_address.h"
 #include "host_backups.h"
 #include "host_cluster.h"
@@ -24,10 +25,14 @@
 #include "host_options.h"
 #include "host_runner.h"
 #include "host_wait.h"
+#include "old_data.h"
 
 #define REVOKED_TEXT                                                                               \
 	"the cluster has revoked this host's certificate, and a host that is set up uses no "      \
 	"token. To join again, first type 'raftctl leave'; 'raftctl doctor' prints all steps"
+
+#define ADD_WITNESS "to add a witness, which only votes and gets no data"
+#define ADD_NODE    "to add another host as a full node, which gets all data"
 
 struct attempt {
 	struct host *host;
@@ -192,21 +197,42 @@ static void explain_foreign_top(const struct host *h)
 		                (unsigned)geteuid());
 }
 
-/* Print the join command for the next host. An error here does not fail the setup. */
-static void print_next_command(const struct host *h)
+/* Whether the cluster has two voters, and would accept a witness as the third. */
+static bool lacks_witness(struct ctl *client)
+{
+	const struct wire_status *st = survey_membership(host_survey(client));
+	unsigned voters = 0;
+
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		if (st->members[i].is_witness)
+			return false;
+		voters += !st->members[i].learner;
+	}
+	return voters == 2 && st->protocol_version >= FS_VERSION_0_4;
+}
+
+/* Print the join commands for the next host. An error here does not fail the setup. Scripts rely on the
+ * command for a full node being the last line, and the only one that begins with "raftctl join". */
+static void print_next_commands(const struct host *h)
 {
 	const char *wanted = getenv("RAFTFS_PRINT_TOKEN"); // NOLINT(concurrency-mt-unsafe)
 	struct rfs_err err = {0};
-	struct ctl *client;
+	struct ctl *client = host_connect(h, &err);
+	const bool prints_tokens = client != NULL && (wanted == NULL || strcmp(wanted, "1") == 0);
+	char command[CTL_JOIN_COMMAND_BYTES];
 
-	if (wanted != NULL && strcmp(wanted, "1") != 0) {
-		host_print_step("to add another host, type: raftctl token create");
-		return;
+	if (client != NULL && lacks_witness(client)) {
+		if (prints_tokens && ctl_create_join_command(client, true, command) == CTL_DONE)
+			host_print_step(ADD_WITNESS ", run on that host within a day: %s", command);
+		else
+			host_print_step(ADD_WITNESS ", type: raftctl token create --role witness");
 	}
-	client = host_connect(h, &err);
-	host_print_step("to add another host, run this command on that host within a day:");
-	if (client == NULL || ctl_print_join_command(client) != CTL_DONE)
-		host_print_step("no token was created. To create one, type: raftctl token");
+	if (prints_tokens && ctl_create_join_command(client, false, command) == CTL_DONE) {
+		host_print_step(ADD_NODE ", run this command on that host within a day:");
+		host_print_step("%s", command);
+	} else {
+		host_print_step(ADD_NODE ", type: raftctl token create");
+	}
 	ctl_free_second(h->ctl, client);
 }
 
@@ -278,6 +304,8 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	host_print_etcdctl(h);
 	if (a->setup->add_node != NULL && host_has_node(h))
 		host_print_verdict(h);
+	if (!host_has_data(h))
+		old_data_print(h);
 	if (h->is_witness) {
 		host_print_step("ready: this host is the witness of cluster %s", h->cluster);
 		return 0;
@@ -285,7 +313,7 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
 	explain_foreign_top(h);
 	if (host_has_node(h))
-		print_next_command(h);
+		print_next_commands(h);
 	return 0;
 }
 

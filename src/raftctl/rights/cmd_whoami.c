@@ -1,5 +1,6 @@
 /* The command 'raftctl whoami': shows the certificate that raftctl uses, and what it may do. */
 #include "../core/output.h"
+#include "../core/survey.h"
 #include "rights.h"
 
 static json_t *list_own_groups(const struct rights *r, struct buf *cells)
@@ -64,9 +65,27 @@ static int print_identity(struct rights *r)
 	return CTL_DONE;
 }
 
+/* The nodes do not send the rights to a witness, and it has none. */
+static int print_witness(struct ctl *ctl)
+{
+	const char *name, *none = access_level_name(ACCESS_NONE);
+	struct rfs_err refusal = {0};
+	struct buf cells = {0};
+
+	if (survey_refused(ctl_survey(ctl, ctl->timeout_ms, 0), &refusal))
+		return ctl_error(ctl, CTL_REFUSED, "%s", refusal.msg);
+	name = ctl_cert_name(ctl);
+	buf_printf(&cells, "name\t%s\nrole\twitness\ngroups\t-\n%s\t/\n", name, none);
+	ctl_print_table(ctl,
+	                json_pack("{s:s, s:s, s:[], s:[{s:s, s:s}]}", "name", name, "role",
+	                          "witness", "groups", "rights", "right", none, "directory", "/"),
+	                &cells);
+	return CTL_DONE;
+}
+
 static int whoami_run(struct ctl *ctl)
 {
-	return rights_run(ctl, print_identity);
+	return ctl_is_witness(ctl) ? print_witness(ctl) : rights_run(ctl, print_identity);
 }
 
 static const char details[] =
