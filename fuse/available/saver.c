@@ -557,6 +557,9 @@ void saver_put_status(const struct saver *s, struct buf *b)
 	buf_printf(b, "saved: %s\nsaved_index: %llu\nsaved_bytes: %llu (limit: %llu)\n", s->dir,
 	           (unsigned long long)s->stored_index, (unsigned long long)s->copy.bytes,
 	           (unsigned long long)s->budget.bytes_max);
+	buf_printf(b, "saved_limit_bytes: %llu\n", (unsigned long long)s->budget.bytes_max);
+	if (s->too_small && s->copy.lacking > 0)
+		buf_printf(b, "saved_too_small: yes\n");
 	if (s->copy.root == 0)
 		buf_printf(b, "saved_lacks: everything\n");
 	else if (s->copy.lacking > 0)

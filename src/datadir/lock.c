@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../model/repair_failure.h"
 #include "paths.h"
 
 #define LOCK_WAIT_MS  500u
@@ -117,6 +118,8 @@ static void parse_lock_file(const char *text, struct datadir_lock_state *state)
 	code = strtol(rest, &rest, 10);
 	if (code < 0 && code > INT_MIN && *rest == ' ')
 		(void)rfs_err_set(&state->failure, (int)code, "%s", rest + 1);
+	state->has_damaged_store = code == RFS_ECORRUPT && strstr(rest, REPAIR_FAILED) != NULL;
+	state->has_whole_log = state->has_damaged_store && strstr(rest, REPAIR_WHOLE_LOG) != NULL;
 }
 
 int datadir_probe_lock(const char *dir, struct datadir_lock_state *state)

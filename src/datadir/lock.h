@@ -30,6 +30,8 @@ struct datadir_lock_state {
 	uid_t owner;
 	long pid;               /* of the node that has started last; 0: not known */
 	struct rfs_err failure; /* see datadir_note_failure(); code 0: none */
+	bool has_damaged_store; /* the failure is only that the node could not repair its store */
+	bool has_whole_log;     /* if so: the node can build a new store from its log */
 };
 
 /* Examine the lock file. Returns 0 or -errno. A node that starts at this moment is not disturbed,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/raftctl/core/old_protocol.h"
 #include "../../src/raftctl/doctor/diagnose.h"
 #include "../../src/raftctl/doctor/gather.h"
 
@@ -52,8 +53,10 @@ static void set_nodes(const char *states)
 
 static void set_mount_status(const char *lines)
 {
-	(void)snprintf(f->mounts->status, sizeof(f->mounts->status),
-	               "\nversion: " RAFTFS_VERSION "\n%s", lines);
+	char *status = mem_printf("version: " RAFTFS_VERSION "\n%s", lines);
+
+	mount_status_parse(&f->mounts->status, status);
+	free(status);
 }
 
 /* A healthy host from `raftctl init`, with services. */
@@ -80,6 +83,7 @@ static void set_up(void)
 	        .unit = {.name = "raftd@1.service", .state = "running", .at_boot = "enabled"}};
 	f->mounts = mem_zalloc(sizeof(*f->mounts));
 	f->n_mounts = 1;
+	f->mounts->is_of_host = true;
 	f->survey = &survey;
 	set_mount_status("");
 	set_nodes("+L+");
@@ -205,6 +209,7 @@ START_TEST(test_a_running_command_gets_no_advice_but_to_wait)
 {
 	f->host.state = HOST_UNFINISHED;
 	SET_TEXT(f->host.origin, "join host2:7001");
+	f->origin = host_origin_of(&f->host);
 	expect_one_problem("was interrupted", "next: raftctl join host2:7001 TOKEN");
 	f->is_revoked = true;
 	expect_one_problem("was interrupted", "next: raftctl leave");
@@ -339,8 +344,35 @@ START_TEST(test_an_incomplete_saved_copy_is_reported)
 	set_mount_status("saved: /s\nsaved_bytes: 9 (limit: 134217728)\nsaved_lacks: 2; saved_max= "
 	                 "is too small\n");
 	expect_one_problem("lacks 2", "saved_max=256");
+	set_mount_status(
+	        "saved: /s\nsaved_limit_bytes: 1048576\nsaved_too_small: yes\nsaved_lacks: 3\n");
+	expect_one_problem("lacks 3", "saved_max=2\n");
 	set_mount_status("saved: /s\nsaved_error: No space\n");
 	expect_one_problem("No space", "df -h /s");
+}
+END_TEST
+
+START_TEST(test_only_whole_lines_of_the_status_of_a_mount_count)
+{
+	set_mount_status(
+	        "reads: local\nstale: since 1\nsubdir: leader: none\nsaved_index: 1\nleader");
+	run();
+	ASSERT(report.n_problems == 0 && report.n_warnings == 0 && !says("saved copy"));
+	set_mount_status("leader: none");
+	expect_one_problem("reaches no leader", ".raft/status");
+}
+END_TEST
+
+START_TEST(test_an_old_protocol_is_blamed_on_the_release_the_setting_or_an_absent_node)
+{
+	set_nodes("+L-");
+	survey.nodes[0].status.protocol_version_max = FS_VERSION_0_2;
+	survey.nodes[1].status.protocol_version_max = FS_VERSION_0_2;
+	SET_TEXT(survey.nodes[1].status.version, "0.2.0");
+	old_protocol_explain(&survey, &text);
+	ASSERT(says("Node 1 has protocol_version_max = 3") && !says("Node 1 runs"));
+	ASSERT(says("Node 2 runs the older release 0.2.0") && !says("Node 2 has"));
+	ASSERT(says("Node 3 does not answer"));
 }
 END_TEST
 
@@ -612,6 +644,9 @@ int main(void)
 	tcase_add_test(tc, test_a_data_directory_without_a_host_needs_init_or_join);
 	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
+	tcase_add_test(tc, test_only_whole_lines_of_the_status_of_a_mount_count);
+	tcase_add_test(tc,
+	               test_an_old_protocol_is_blamed_on_the_release_the_setting_or_an_absent_node);
 	tcase_add_test(tc, test_an_overdue_backup_is_a_problem_unless_another_host_has_one);
 	tcase_add_test(tc, test_an_old_copy_is_a_problem_unless_another_host_has_one);
 	tcase_add_test(tc, test_a_node_that_is_behind_is_a_problem_unless_it_advances);

@@ -58,19 +58,19 @@ static struct command_part setup_options(const struct host *h, bool is_set_up)
 void advise_setup(struct diagnosis *d)
 {
 	const struct host *h = &d->facts->host;
-	const char *backup = strstr(h->origin, " --restore ");
+	const struct host_origin origin = d->facts->origin;
 	const bool is_ready = h->state == HOST_READY;
 	const struct command_part o = setup_options(h, is_ready);
 
-	if (strncmp(h->origin, "join ", 5) == 0)
+	if (origin.kind == ORIGIN_JOIN)
 		report_step(d->report, "raftctl join %s TOKEN%s  # %s",
-		            words_quote(h->origin + 5).text, o.text,
+		            words_quote(origin.operand).text, o.text,
 		            !is_ready && d->facts->config_path[0] == '\0'
 		                    ? "with the token of the first attempt, or a new one"
 		                    : "any word serves as TOKEN");
-	else if (backup != NULL && !(is_ready && h->foreground))
+	else if (origin.kind == ORIGIN_RESTORE && !(is_ready && h->foreground))
 		report_step(d->report, "raftctl init --restore %s%s",
-		            words_quote(backup + strlen(" --restore ")).text, o.text);
+		            words_quote(origin.operand).text, o.text);
 	else
 		report_step(d->report, "raftctl init%s", o.text);
 }

@@ -1,4 +1,4 @@
-/* Checks the daily backups of all hosts. */
+/* Checks the daily backups of all hosts, and the old data of this one. */
 #include "../../base/log.h"
 #include "../core/backup_status.h"
 #include "advice.h"
@@ -53,6 +53,24 @@ static bool are_all_off(const struct survey *s)
 	return true;
 }
 
+static void report_old_data(const struct old_data *old, struct report *r)
+{
+	for (size_t i = 0; i < old->n; i++) {
+		struct buf text = {0}, command = {0};
+
+		old_data_describe(&old->items[i], &text, &command);
+		report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
+		report_step(r, "ls -l %s", words_quote(old->items[i].dir).text);
+		report_only_if(r, "the cluster works, and you need nothing of that");
+		report_step(r, "%s", (const char *)command.data);
+		buf_free(&text);
+		buf_free(&command);
+	}
+	if (old->code != 0)
+		report_add(r, FINDING_SKIPPED, "cannot search this host for old backups: %s",
+		           rfs_strerror(old->code));
+}
+
 void diagnose_backups(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -61,6 +79,7 @@ void diagnose_backups(struct diagnosis *d)
 	bool is_backup_bad = false, is_copy_bad = false;
 	struct buf text = {0};
 
+	report_old_data(&f->old_data, r);
 	if (!f->has_record || f->host.is_witness || !f->survey->answered)
 		return;
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;

@@ -93,11 +93,11 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 }
 
 /* A cluster with a roster accepts an expired certificate, and renews it. So there it is a problem
- * only if nothing else explains the missing renewal. */
+ * only if nothing else explains the missing renewal. That of a service is renewed by hand. */
 static enum finding_result judge_expiry(const struct facts *f, int64_t days)
 {
-	bool is_running =
-	        f->n_mounts > 0 && f->mounts[0].code == 0 && !facts_mount_is_cut_off(&f->mounts[0]);
+	bool is_running = !is_service(f) && f->n_mounts > 0 && f->mounts[0].code == 0 &&
+	                  !f->mounts[0].status.is_cut_off;
 
 	return days < PROBLEM_DAYS && (!facts_is_managed(f) || is_running) ? FINDING_PROBLEM
 	                                                                   : FINDING_WARNING;
@@ -107,7 +107,7 @@ static void check_expiry(struct diagnosis *d, const struct identity_facts *who)
 {
 	const struct facts *f = d->facts;
 	const char *path = who->authority_expires ? who->files.ca : who->files.cert;
-	int64_t days = (who->expiry_s - f->now_s) / DAY_S;
+	int64_t days = who->has_old_authority ? 0 : (who->expiry_s - f->now_s) / DAY_S;
 	struct report *r = d->report;
 
 	if (days >= (facts_is_managed(f) ? MANAGED_WARNING_DAYS : WARNING_DAYS)) {
@@ -115,9 +115,8 @@ static void check_expiry(struct diagnosis *d, const struct identity_facts *who)
 		           (long long)days);
 		return;
 	}
-	if (is_service(f)) /* the nodes accept its key anyway */
-		report_add(r, FINDING_WARNING, "%s is due for renewal, or is from an old authority",
-		           path);
+	if (who->has_old_authority)
+		report_add(r, judge_expiry(f, days), "%s is from an old authority", path);
 	else if (who->expiry_s <= f->now_s)
 		report_add(r, judge_expiry(f, days), "%s has expired", path);
 	else

@@ -3,7 +3,6 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
-#include "../../model/repair_failure.h"
 #include "../core/output.h"
 #include "advice.h"
 
@@ -127,11 +126,9 @@ static bool has_damaged_data(const struct facts *f, const struct node_facts *nod
 /* Returns false unless the node has stopped only because of its store, and a start can repair that. */
 static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
 {
-	const char *why = node->lock.failure.msg;
 	const bool has_source = diagnose_can_rebuild(d, node);
 
-	if (strstr(why, REPAIR_FAILED) == NULL ||
-	    (!has_source && strstr(why, REPAIR_WHOLE_LOG) == NULL))
+	if (!node->lock.has_damaged_store || (!has_source && !node->lock.has_whole_log))
 		return false;
 	if (!has_source)
 		report_step(

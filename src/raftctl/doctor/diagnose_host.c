@@ -113,15 +113,6 @@ static void report_no_host(struct diagnosis *d)
 	            dir.text);
 }
 
-/* Whether the cluster file is right, but the files of keys that it names cannot be loaded. */
-static bool has_damaged_keys(const struct facts *f)
-{
-	char dir[PATH_MAX];
-
-	return f->has_record && f->config_err.code == RFS_ECONFIG &&
-	       strstr(f->config_err.msg, host_data_path(&f->host, HOST_TLS_DIR "/", dir)) != NULL;
-}
-
 void diagnose_config(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -132,7 +123,7 @@ void diagnose_config(struct diagnosis *d)
 		report_unreadable_record(d);
 	else if (f->has_record && f->host.state != HOST_READY)
 		report_unfinished_command(d);
-	else if (f->lacks_key || has_damaged_keys(f))
+	else if (f->lacks_key || f->has_damaged_roster)
 		report_lost_keys(d);
 	else if (f->config_err.code == -EISDIR && !f->has_record)
 		report_no_host(d);

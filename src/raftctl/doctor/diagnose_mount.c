@@ -1,6 +1,5 @@
 /* Checks the mounts of the cluster on this host, and their saved copies. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
 #include "advice.h"
@@ -12,7 +11,9 @@ static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_fact
 	if (m->is_in_fstab)
 		report_step(d->report, "mount %s", words_quote(m->path).text);
 	else
-		report_step(d->report, "raftfs %s%s%s%s%s  # add your mount options",
+		report_step(d->report,
+		            "raftfs %s%s%s%s%s  # add your mount options. If it was a bind mount, "
+		            "bind it again instead",
 		            words_quote(m->path).text, f->cfg.path[0] != '\0' ? " --cluster " : "",
 		            words_quote(f->cfg.path).text,
 		            m->subdir[0] != '\0' ? " -o subdir=" : "", words_quote(m->subdir).text);
@@ -21,7 +22,7 @@ static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_fact
 /* A new raftfs mounts on top of a dead one. Unmounting would show programs an empty directory. */
 static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
 {
-	if (!d->facts->has_record)
+	if (!m->is_of_host)
 		advise_mounting_by_hand(d, m);
 	else if (d->facts->has_services)
 		report_step(d->report, "systemctl restart %s",
@@ -30,16 +31,14 @@ static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
 
 static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *m)
 {
-	const struct facts *f = d->facts;
-
 	report_add(d->report, FINDING_PROBLEM, "%s does not answer: %s", m->path,
 	           rfs_strerror(m->code));
 	if (m->pid != 0)
 		report_step(d->report, "kill -KILL %ld  # its raftfs%s", m->pid,
-		            f->has_record ? "; a new one starts by itself" : "");
+		            m->is_of_host ? "; a new one starts by itself" : "");
 	else
 		report_step(d->report, "pgrep -a raftfs  # end the one of this mount with SIGKILL");
-	if (!f->has_record)
+	if (!m->is_of_host)
 		advise_mounting_by_hand(d, m);
 }
 
@@ -47,17 +46,15 @@ static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *
 
 static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 {
-	char value[FACTS_VALUE_BYTES];
-	const char *limit = strstr(facts_mount_value(m, "saved_bytes", value), "limit: ");
-	uint64_t mib = limit != NULL ? 2 * (strtoull(limit + 7, NULL, 10) >> 20) : 0;
+	const uint64_t mib = 2 * (m->status.saved.bytes_max >> 20);
 	const struct facts *f = d->facts;
 
-	if (!f->has_record) {
+	if (!m->is_of_host) {
 		report_step(d->report,
 		            "raftfs %s --take-over --cluster %s -o read=available,saved=%s,"
 		            "saved_max=%llu%s%s  # add your other mount options",
 		            words_quote(m->path).text, words_quote(f->cfg.path).text,
-		            words_quote(facts_mount_value(m, "saved", value)).text, ull(mib),
+		            words_quote(m->status.saved.dir).text, ull(mib),
 		            m->subdir[0] != '\0' ? ",subdir=" : "", words_quote(m->subdir).text);
 	} else if (f->has_services) {
 		report_step(d->report,
@@ -73,24 +70,24 @@ static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 
 static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 {
-	char dir[FACTS_VALUE_BYTES], error[FACTS_VALUE_BYTES], lacks[FACTS_VALUE_BYTES];
+	const struct saved_status *saved = &m->status.saved;
 	struct report *r = d->report;
 
-	if (facts_mount_value(m, "saved", dir)[0] == '\0')
+	if (!saved->exists)
 		return;
-	if (facts_mount_value(m, "saved_error", error)[0] != '\0') {
+	if (saved->has_failed) {
 		report_add(r, FINDING_PROBLEM, "the saved copy of %s is out of date on disk: %s",
-		           m->path, error);
+		           m->path, saved->error);
 		report_step(r, "df -h %s  # if the disk is full, delete other files on it",
-		            words_quote(dir).text);
-	} else if (strstr(facts_mount_value(m, "saved_lacks", lacks), "saved_max=") != NULL) {
+		            words_quote(saved->dir).text);
+	} else if (saved->is_too_small) {
 		report_add(r, FINDING_PROBLEM,
 		           "the saved copy of %s lacks %s. Without a quorum, they cannot be read",
-		           m->path, lacks);
+		           m->path, saved->lacks);
 		advise_larger_copy(d, m);
-	} else if (facts_mount_is_filling(m)) {
+	} else if (saved->is_filling) {
 		report_add(r, FINDING_WARNING, "the saved copy of %s is still being filled%s%s",
-		           m->path, lacks[0] != '\0' ? "; it lacks " : "", lacks);
+		           m->path, saved->lacks[0] != '\0' ? "; it lacks " : "", saved->lacks);
 		report_step(r, "raftctl doctor  # again in a minute; filling needs a quorum");
 	} else {
 		report_add(r, FINDING_OK, "the saved copy of %s is complete", m->path);
@@ -102,20 +99,16 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 /* Whether stale reads would come from a node that refuses them. */
 static bool has_no_source(const struct facts *f, const struct mount_facts *m)
 {
-	char saved[FACTS_VALUE_BYTES];
-
-	return f->n_nodes == 1 && facts_mount_value(m, "saved", saved)[0] == '\0' &&
+	return f->n_nodes == 1 && !m->status.saved.exists &&
 	       ctl_serves_no_data(facts_answer_of(f, f->nodes[0].at.id));
 }
 
 static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	enum finding_result result = d->explains_no_quorum ? FINDING_WARNING : FINDING_PROBLEM;
-	char since[FACTS_VALUE_BYTES];
 
-	if (facts_mount_is_stale(m))
-		report_add(d->report, result, "%s is stale %s: %s", m->path,
-		           facts_mount_value(m, "stale", since),
+	if (m->status.is_stale)
+		report_add(d->report, result, "%s is stale %s: %s", m->path, m->status.stale_since,
 		           has_no_source(d->facts, m)
 		                   ? "reads and writes fail, because the node of this host serves "
 		                     "no data"
@@ -131,19 +124,17 @@ static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *
 
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
 {
-	char version[FACTS_VALUE_BYTES];
-
-	if (facts_mount_is_cut_off(m))
+	if (m->status.is_cut_off)
 		report_cut_off_mount(d, m);
 	else
 		report_add(d->report, FINDING_OK, "%s answers", m->path);
 	check_saved_copy(d, m);
-	if (strcmp(facts_mount_value(m, "version", version), RAFTFS_VERSION) == 0)
+	if (strcmp(m->status.version, RAFTFS_VERSION) == 0)
 		return;
 	report_add(d->report, FINDING_WARNING,
-	           "%s runs version %s, but this raftctl has version %s", m->path, version,
-	           RAFTFS_VERSION);
-	if (d->facts->has_record)
+	           "%s runs version %s, but this raftctl has version %s", m->path,
+	           m->status.version, RAFTFS_VERSION);
+	if (m->is_of_host)
 		advise_host_command(d, "upgrade", NULL);
 	else
 		report_step(d->report,
@@ -155,7 +146,7 @@ static void report_ended_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	const struct facts *f = d->facts;
 	bool is_restarting =
-	        f->is_supervised || (f->has_record && strcmp(f->mount_unit.state, "dead") != 0);
+	        m->is_of_host && (f->is_supervised || strcmp(f->mount_unit.state, "dead") != 0);
 
 	report_add(d->report, FINDING_PROBLEM, "%s is %s%s", m->path,
 	           m->code == -ENOENT ? "not mounted" : "dead: its raftfs process has ended",

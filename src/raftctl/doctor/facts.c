@@ -2,7 +2,6 @@
 #include "facts.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 void facts_free(struct facts *f)
 {
@@ -31,32 +30,4 @@ const struct node_facts *facts_own_node(const struct facts *f, raft_id id)
 const struct survey_node *facts_answer_of(const struct facts *f, raft_id id)
 {
 	return f->survey != NULL ? survey_answer_of(f->survey, id) : NULL;
-}
-
-const char *facts_mount_value(const struct mount_facts *m, const char *key,
-                              char value[FACTS_VALUE_BYTES])
-{
-	int n = snprintf(value, FACTS_VALUE_BYTES, "\n%s: ", key);
-	const char *line = strstr(m->status, value), *at = line != NULL ? line + n : "";
-
-	(void)snprintf(value, FACTS_VALUE_BYTES, "%.*s", (int)strcspn(at, "\n"), at);
-	return value;
-}
-
-/* A mount with read=local always marks its answers as stale. That is not a fault. */
-bool facts_mount_is_stale(const struct mount_facts *m)
-{
-	return strstr(m->status, "\nstale: since ") != NULL &&
-	       strstr(m->status, "\nreads: local\n") == NULL;
-}
-
-bool facts_mount_is_cut_off(const struct mount_facts *m)
-{
-	return facts_mount_is_stale(m) || strstr(m->status, "\nleader: none\n") != NULL;
-}
-
-bool facts_mount_is_filling(const struct mount_facts *m)
-{
-	return strstr(m->status, "\nsaved_filling: ") != NULL ||
-	       strstr(m->status, "\nsaved_lacks: ") != NULL;
 }

@@ -13,13 +13,15 @@
 #include "../core/survey.h"
 #include "../host/host.h"
 #include "../host/host_lost_settings.h"
+#include "../host/host_origin.h"
 #include "../host/host_runner.h"
+#include "../host/old_data.h"
+#include "mount_status.h"
 
-#define FACTS_PATH_MAX     (CONFIG_PATH_MAX + 64)
-#define FACTS_STATUS_BYTES 16384
-#define FACTS_STEADY_MS    2000u /* a node that has run this long is not in a restart loop */
-#define FACTS_LOOP_STARTS  2u    /* so many starts while doctor is watching are a restart loop */
-#define FACTS_STUCK_MS     2000u /* a node that is behind, and gains nothing for this long, is stuck */
+#define FACTS_PATH_MAX    (CONFIG_PATH_MAX + 64)
+#define FACTS_STEADY_MS   2000u /* a node that has run this long is not in a restart loop */
+#define FACTS_LOOP_STARTS 2u    /* so many starts while doctor is watching are a restart loop */
+#define FACTS_STUCK_MS    2000u /* a node that is behind, and gains nothing for this long, is stuck */
 
 /* A unit of systemd. */
 struct unit_facts {
@@ -58,10 +60,11 @@ struct node_facts {
 struct mount_facts {
 	char path[PATH_MAX];
 	char subdir[PATH_MAX]; /* "": the whole directory */
+	bool is_of_host; /* `raftctl init` or `join` has set it up, and it restarts by itself */
 	bool is_in_fstab;
-	long pid;                        /* of a mount that hangs; 0: not known */
-	int code;                        /* why .raft/status could not be read */
-	char status[FACTS_STATUS_BYTES]; /* its text */
+	long pid;                   /* of a mount that hangs; 0: not known */
+	int code;                   /* why .raft/status could not be read */
+	struct mount_status status; /* if `code` is 0 */
 };
 
 /* A mount that lacks the option nosuid or nodev. */
@@ -87,6 +90,7 @@ struct identity_facts {
 	char unreadable[TLS_PATH_MAX]; /* a file that `user` may not read; "": none */
 	struct rfs_err err;            /* why the program would refuse the files */
 	int64_t begins_s, expiry_s;
+	bool has_old_authority; /* not expired, but the cluster has replaced its issuer */
 	bool authority_expires; /* earlier than the certificate */
 	enum cert_role role;
 };
@@ -108,11 +112,14 @@ struct facts {
 	char record_dir[PATH_MAX];
 	struct rfs_err record_err; /* why host.json could not be read, although it exists */
 	bool has_record;           /* `raftctl init` or `raftctl join` has set up this host */
-	struct host host;          /* if `has_record`; so are the next three */
-	bool is_being_changed;     /* a command such as join or rebuild is running */
-	bool is_supervised;        /* `raftctl --foreground` runs */
-	bool lacks_key;            /* the host's private key does not exist */
-	enum host_loss loss; /* unless HOST_LOST_NOTHING, `host` and `is_supervised` are set */
+	struct host host;          /* if `has_record`; so are the next six */
+	struct host_origin origin;
+	struct old_data old_data; /* only of a host that is not meant to have data */
+	bool has_damaged_roster;
+	bool is_being_changed; /* a command such as join or rebuild is running */
+	bool is_supervised;    /* `raftctl --foreground` runs */
+	bool lacks_key;        /* the host's private key does not exist */
+	enum host_loss loss;   /* unless HOST_LOST_NOTHING, `host` and `is_supervised` are set */
 	char hostname[HOST_NAME_MAX + 1];
 	bool has_services; /* systemd runs the programs of this cluster file */
 
@@ -159,14 +166,5 @@ void facts_free(struct facts *f); /* takes `f`, but not its survey */
 bool facts_is_managed(const struct facts *f); /* the cluster manages this host's certificate */
 const struct node_facts *facts_own_node(const struct facts *f, raft_id id);   /* NULL: none */
 const struct survey_node *facts_answer_of(const struct facts *f, raft_id id); /* NULL: none */
-
-#define FACTS_VALUE_BYTES 1024
-
-/* Copy the value of the line "KEY: VALUE" of the status, or "" if there is none. Returns `value`. */
-const char *facts_mount_value(const struct mount_facts *m, const char *key,
-                              char value[FACTS_VALUE_BYTES]);
-bool facts_mount_is_stale(const struct mount_facts *m);
-bool facts_mount_is_cut_off(const struct mount_facts *m); /* stale, or without a leader */
-bool facts_mount_is_filling(const struct mount_facts *m); /* its saved copy */
 
 #endif

@@ -222,5 +222,7 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	if (f->config_err.code == 0)
 		gather_mounts(f, timeout_ms);
 	gather_backups(f, timeout_ms);
+	if (f->has_record && !host_has_data(&f->host))
+		old_data_find(&f->old_data, &f->host, timeout_ms);
 	f->now_s = time(NULL);
 }

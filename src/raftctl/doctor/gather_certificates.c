@@ -5,6 +5,7 @@
 #include <pwd.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
@@ -72,6 +73,18 @@ static int become_user(uid_t uid)
 	return setuid(uid) == 0 ? 0 : -errno;
 }
 
+/* A managed certificate also loads if the present authority does not confirm it. Find out why not. */
+static void examine_unconfirmed(struct identity_facts *who, int64_t ends_s)
+{
+	struct rfs_err ignored = {0};
+	struct issue_facts authority;
+
+	who->authority_expires = issue_show(who->files.ca, &authority, &ignored) == 0 &&
+	                         authority.ends_s <= time(NULL);
+	who->expiry_s = who->authority_expires ? authority.ends_s : ends_s;
+	who->has_old_authority = who->begins_s <= time(NULL) && who->expiry_s > time(NULL);
+}
+
 static int probe_identity(const void *cfg, void *result)
 {
 	struct identity_facts *who = result;
@@ -94,6 +107,8 @@ static int probe_identity(const void *cfg, void *result)
 	if (rc == 0) {
 		who->expiry_s = tls_context_expiry_s(tls, &expiring);
 		who->authority_expires = strcmp(expiring, who->files.ca) == 0;
+		if (who->expiry_s == 0)
+			examine_unconfirmed(who, shown.ends_s);
 	}
 	return 0;
 }

@@ -109,6 +109,18 @@ static bool find_data_dir(const struct facts *f, const struct ctl_args *args, ch
 	return given != NULL || f->config_path[0] == '\0';
 }
 
+static bool has_damaged_roster(const struct host *h)
+{
+	struct rfs_err err = {0};
+	char dir[PATH_MAX];
+	struct roster r;
+
+	if (host_files_read_roster(host_data_path(h, HOST_TLS_DIR, dir), &r, &err) != 0)
+		return err.code != -EACCES;
+	roster_free(&r);
+	return false;
+}
+
 void gather_host(struct facts *f, const struct ctl_args *args)
 {
 	char dir[PATH_MAX];
@@ -118,4 +130,7 @@ void gather_host(struct facts *f, const struct ctl_args *args)
 		f->loss = host_find_loss(&f->host, dir[0] != '\0' ? dir : NULL);
 	if (f->has_record || f->loss != HOST_LOST_NOTHING)
 		f->is_supervised = f->host.foreground && host_is_supervised(&f->host);
+	f->origin = host_origin_of(&f->host);
+	f->has_damaged_roster =
+	        f->has_record && f->config_err.code == RFS_ECONFIG && has_damaged_roster(&f->host);
 }

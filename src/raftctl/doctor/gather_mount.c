@@ -14,31 +14,34 @@
 #include "../../base/mem.h"
 #include "../../client/tolerance.h"
 #include "../core/probe.h"
+#include "../process/process.h"
 #include "gather.h"
 
-#define MOUNT_TYPE "fuse.raftfs"
-#define SEARCH_MS  5000u /* for reading the command lines of all processes */
+#define MOUNT_TYPE   "fuse.raftfs"
+#define STATUS_BYTES 16384
+#define SEARCH_MS    5000u /* for reading the command lines of all processes */
 
 /* ---- the status of a mount ---- */
 
 static int probe_status(const void *mount, void *status)
 {
-	char path[FACTS_PATH_MAX];
+	char path[FACTS_PATH_MAX], text[STATUS_BYTES] = "";
 	int fd;
 
-	memset(status, 0, FACTS_STATUS_BYTES);
 	(void)snprintf(path, sizeof(path), "%s/.raft/status", (const char *)mount);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
-	return fd >= 0 && read(fd, status, FACTS_STATUS_BYTES - 1) >= 0 ? 0 : -errno;
+	if (fd < 0 || read(fd, text, sizeof(text) - 1) < 0)
+		return -errno;
+	mount_status_parse(status, text);
+	return 0;
 }
 
 /* Whether the mount may recover by itself in a moment: after an election, or after a restart. */
 static bool may_settle(const struct facts *f, const struct mount_facts *m)
 {
 	if (m->code != 0)
-		return m->code != -EACCES &&
-		       (f->is_supervised || (f->has_record && f->has_services));
-	return (facts_mount_is_cut_off(m) || facts_mount_is_filling(m)) &&
+		return m->code != -EACCES && m->is_of_host && (f->is_supervised || f->has_services);
+	return (m->status.is_cut_off || m->status.saved.is_filling) &&
 	       (f->survey == NULL || tolerance_of_survey(f->survey).has_quorum);
 }
 
@@ -77,7 +80,7 @@ static void read_status(const struct facts *f, struct mount_facts *m, uint64_t t
 
 	for (;;) {
 		m->code =
-		        probe_run(m->path, m->status, sizeof(m->status), timeout_ms, probe_status);
+		        probe_run(m->path, &m->status, sizeof(m->status), timeout_ms, probe_status);
 		if (!may_settle(f, m) || clock_mono_ms() >= deadline_ms || ctl_interrupted())
 			break;
 		uv_sleep(GATHER_AGAIN_MS);
@@ -142,7 +145,23 @@ static void note_missing_mount(struct facts *f, const struct mntent *e)
 		add_mount(f, e->mnt_dir, e->mnt_fsname);
 }
 
-/* On a host from `raftctl init` or `join`, only the flags of further mounts are checked. */
+/* Whether a `raftctl --foreground` runs the mount. One machine can have several such hosts. */
+static bool is_supervised(const char *mount)
+{
+	char path[64], text[256] = "";
+	const char *name_end;
+	long pid = 0;
+
+	if (probe_run(mount, &pid, sizeof(pid), SEARCH_MS, probe_processes) != 0 || pid == 0)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%ld/stat", pid);
+	(void)files_read_start(path, text, sizeof(text));
+	name_end = strrchr(text, ')'); /* "PID (NAME) STATE PARENT ..." */
+	return name_end != NULL &&
+	       process_get_name((pid_t)strtol(name_end + strlen(") S"), NULL, 10), text) &&
+	       strcmp(text, "raftctl") == 0;
+}
+
 static void note_mount(struct facts *f, const struct mntent *e)
 {
 	struct unsafe_mount m = {.allows_suid = hasmntopt(e, "nosuid") == NULL,
@@ -156,7 +175,7 @@ static void note_mount(struct facts *f, const struct mntent *e)
 		f->unsafe_mounts = mem_realloc(f->unsafe_mounts, ++f->n_unsafe_mounts * sizeof(m));
 	if (i < f->n_unsafe_mounts)
 		f->unsafe_mounts[i] = m;
-	if (!f->has_record)
+	if (!f->has_record || !is_supervised(e->mnt_dir)) /* each host checks its own */
 		add_mount(f, e->mnt_dir, e->mnt_fsname);
 }
 
@@ -175,18 +194,37 @@ static void scan_table(struct facts *f, const char *table, const char *type,
 		(void)endmntent(file);
 }
 
+/* Whether `m` is a working bind mount: of a part of a mount, which has no .raft, or of a listed mount. */
+static bool is_working_bind_mount(const struct facts *f, const struct mount_facts *m)
+{
+	if (m->is_of_host)
+		return false;
+	if (m->code == -ENOENT || m->code == -ENOTDIR)
+		return lists_mount("/proc/self/mounts", m->path);
+	for (const struct mount_facts *earlier = f->mounts; m->code == 0 && earlier < m; earlier++)
+		if (strcmp(earlier->path, m->status.mount_point) == 0)
+			return true;
+	return false;
+}
+
 void gather_mounts(struct facts *f, uint64_t timeout_ms)
 {
-	if (f->has_record && f->host.is_witness)
-		return;
-	scan_table(f, "/proc/self/mounts", MOUNT_TYPE, note_mount);
-	if (f->has_record)
+	const bool has_own_mount = f->has_record && !f->host.is_witness;
+	size_t n = 0;
+
+	if (has_own_mount) {
 		add_mount(f, f->host.mount, "");
-	else
-		scan_table(f, "/etc/fstab", "raftfs", note_missing_mount);
-	for (size_t i = 0; i < f->n_mounts && !ctl_interrupted(); i++)
+		f->mounts[0].is_of_host = true;
+	}
+	scan_table(f, "/proc/self/mounts", MOUNT_TYPE, note_mount);
+	scan_table(f, "/etc/fstab", "raftfs", note_missing_mount);
+	for (size_t i = 0; i < f->n_mounts && !ctl_interrupted(); i++) {
 		read_status(f, &f->mounts[i], timeout_ms);
-	if (f->has_record && f->has_services &&
+		if (!is_working_bind_mount(f, &f->mounts[i]))
+			f->mounts[n++] = f->mounts[i];
+	}
+	f->n_mounts = n;
+	if (has_own_mount && f->has_services &&
 	    host_name_unit(&f->host, HOST_MOUNT, f->mount_unit.name))
 		gather_unit(&f->mount_unit);
 }

@@ -79,8 +79,11 @@ void gather_lock(struct node_facts *node, uint64_t timeout_ms)
 	        probe_run(node->data_dir, &node->lock, sizeof(node->lock), timeout_ms, probe_lock);
 	node->starts += before.pid != 0 && node->lock.pid != before.pid;
 	/* A node that fails a while after each start deletes its failure with each start. */
-	if (node->lock.failure.code == 0)
+	if (node->lock.failure.code == 0) {
 		node->lock.failure = before.failure;
+		node->lock.has_damaged_store = before.has_damaged_store;
+		node->lock.has_whole_log = before.has_whole_log;
+	}
 }
 
 static bool is_paused(long pid)

@@ -10,6 +10,7 @@
 #include "../core/shell_words.h"
 #include "host_lost_settings.h"
 #include "host_options.h"
+#include "host_origin.h"
 #include "host_runner.h"
 
 static int lock_fd = -1;
@@ -119,11 +120,12 @@ int host_open_ready(struct host *h, struct rfs_err *err)
 
 void host_print_start_command(const struct host *h)
 {
-	const bool has_joined = strncmp(h->origin, "join ", 5) == 0;
+	const struct host_origin origin = host_origin_of(h);
+	const bool has_joined = origin.kind == ORIGIN_JOIN;
 
 	host_print_step(
 	        "to start this host, type: raftctl %s%s%s%s --foreground --data-dir %s%s",
-	        has_joined ? "join " : "init", has_joined ? words_quote(h->origin + 5).text : "",
+	        has_joined ? "join " : "init", has_joined ? words_quote(origin.operand).text : "",
 	        has_joined ? " TOKEN" : "", host_has_node(h) ? "" : " --mount-only",
 	        words_quote(h->data_dir).text, has_joined ? "  # any word serves as TOKEN" : "");
 }

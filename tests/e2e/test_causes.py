@@ -1,0 +1,50 @@
+"""raftctl names the true cause of a fault."""
+
+import json
+import subprocess
+
+from harness import Mount, check, detach, equal, limit, text_of, wait_for
+from managed import ManagedCluster
+from test_daily_backups import says
+
+
+@limit(60)
+def test_a_held_protocol_version_is_not_blamed_on_an_old_release(env):
+    with env.cluster(1, start=False) as cluster:
+        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", "[cluster]\nprotocol_version_max = 1\n"))
+        cluster.start()
+        for command in ("history", "on"), ("log",), ("set", "key", "value", "--mode", "600"), ("snapshot", "create", "old"):
+            said = text_of(cluster.ctl(*command, code=1))
+            check("Node 1 has protocol_version_max = 1" in said and " runs " not in said, f"{command} says: {said}")
+
+
+@limit(60)
+def test_doctor_finds_a_dead_second_mount(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init("--cluster-name", "second-mount")
+        second = Mount(env.dir, "second", ["--cluster", a.toml])
+        for path in a / "part", env.dir / "bound":
+            path.mkdir()
+        subprocess.run(["mount", "--bind", a / "part", env.dir / "bound"], check=True)
+        says(a.ctl("doctor"), "mnt-second answers")
+        subprocess.run(["umount", env.dir / "bound"], check=True)
+        second.proc.kill()
+        problems = [f for f in json.loads(a.ctl("doctor", "--json", code=1))["findings"] if f["result"] == "problem"]
+        equal([step["command"].split()[:2] for f in problems for step in f["steps"]], [["raftfs", str(second.path)]], "the advice")
+        detach(second.path)
+        a.ctl("doctor")
+
+
+@limit(60)
+def test_a_certificate_from_an_old_authority_has_not_expired(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b = cluster.grow("a", "b")
+        cert = a.tls / "host.pem"
+        old = cert.read_bytes()
+        b.ctl("leave")
+        b.proc.wait(30)
+        wait_for(lambda: cert.read_bytes() != old, 20, "a certificate from the new authority")
+        a.stop()
+        cert.write_bytes(old)
+        said = a.ctl("doctor", "--timeout", 1, code=None)
+        check("is from an old authority" in said and "has expired" not in said, f"doctor says: {said}")
