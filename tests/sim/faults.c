@@ -10,6 +10,7 @@
 #include "node.h"
 #include "programs.h"
 #include "rollbacks.h"
+#include "witness.h"
 
 /* Choose how long a fault lasts, in µs. */
 static uint64_t draw_us(struct rng *r)
@@ -351,6 +352,11 @@ void faults_next(struct sim *s)
 	sim_post(s, rng_between(&r, 1, 2 * s->plan.fault_every_us), SIM_FAULT, 0);
 	if ((s->plan.without >> (number % 64) & 1) != 0 || rollbacks_pauses_faults(s))
 		return;
+	if (witness_is_full(s)) { /* keep a server off, so that a leader needs the witness for long */
+		if (s->nodes[0].up)
+			node_crash(&s->nodes[0], END_POWER);
+		return;
+	}
 	if (s->plan.spoil != 0 && rng_permille(&r, (unsigned)s->plan.spoil)) {
 		spoil_store(s, v, &r);
 		return;

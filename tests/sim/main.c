@@ -83,6 +83,13 @@ static bool add_witness(struct sim_plan *plan, uint64_t seed)
 	return plan->errand_every_us + plan->fork + plan->forge == 0;
 }
 
+static bool add_full_witness(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	plan->full_witness = 1;
+	return plan->editors != 0 && plan->fault_every_us != 0;
+}
+
 #define HOG_SETTINGS "hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0"
 
 static bool add_hog(struct sim_plan *plan, uint64_t seed)
@@ -114,6 +121,7 @@ static const struct family {
         {"hogs", 1, SIM_MOVES_SEED, 400, add_hog},
         {"witnesses", 1, SIM_ANY_KEY_SEED, 200, add_witness},
         {"witness-rollbacks", SIM_ROLLBACKS_SEED, 1000000000, 60, add_witness},
+        {"witness-disks", 1, SIM_MOVES_SEED, 150, add_full_witness},
         {"recoveries", SIM_ROLLBACKS_SEED, 1000000000, 100, add_recovery},
 };
 #define N_FAMILIES (sizeof(families) / sizeof(families[0]))

@@ -259,11 +259,14 @@ static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
 static bool disk_room(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes)
 {
 	const struct sim_node *v = ctx;
-	const struct sim *s = v->sim;
+	struct sim *s = v->sim;
 	bool is_short = s->plan.short_us != 0 && !s->calm && s->now_us / s->plan.short_us % 2 == 1;
 
 	*total_bytes = 64u << 20;
 	*free_bytes = v->full || is_short ? 0 : 32u << 20;
+	if (s->plan.full_witness != 0)
+		witness_measure_disk(v, total_bytes, free_bytes);
+	s->was_server_full |= *free_bytes == 0 && !node_is_witness(v);
 	return true;
 }
 

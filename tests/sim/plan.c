@@ -274,6 +274,11 @@ static void settle_single_loads(struct sim_plan *p)
 /* A witness needs protocol version 5, so after an upgrade it is added later. */
 static void settle_witness(struct sim_plan *p)
 {
+	if (p->full_witness != 0) {
+		p->witness = 1;
+		p->history_bytes = PAST_BYTES_MIN;
+		p->short_us = p->weights[FAULT_FULL] = 0;
+	}
 	if (p->errand_every_us + p->fork + p->forge != 0)
 		p->witness = 0;
 	if (p->witness == 0)
@@ -342,6 +347,7 @@ static const char *const names[] = {"nodes",
                                     "hog",
                                     "fleet",
                                     "witness",
+                                    "full_witness",
                                     "scripts",
                                     "run_us",
                                     "client_timeout_ms",

@@ -108,6 +108,7 @@ struct sim_plan {
 	uint64_t hog;     /* 1: see person.c; no seed chooses this */
 	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
 	uint64_t witness; /* 1: see witness.h; no seed chooses this */
+	uint64_t full_witness; /* 1: see witness_measure_disk(); no seed chooses this */
 	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */
 	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
@@ -340,6 +341,7 @@ struct sim {
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
 	bool calm;     /* the faults are over */
 	bool is_forked; /* the history may have forked, so watch.h checks nothing any more */
+	bool was_server_full; /* a node with data has found its disk full */
 	bool expires;  /* an operator has ended sessions */
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */
 	uint64_t n_faults, n_connections, next_value;

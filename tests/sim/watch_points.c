@@ -230,7 +230,7 @@ static void check_dropped(const struct past_watch *w, size_t i)
 	const struct watched_point *old = &w->points[i];
 
 	w->sim->totals.dropped++;
-	if (w->mode == PAST_OFF || old->is_excess || s->totals.full > 0 || s->plan.short_us != 0 ||
+	if (w->mode == PAST_OFF || old->is_excess || s->was_server_full ||
 	    may_be_older(w, find_end(w, old->p.index), old->keep_s))
 		return;
 	sim_fail(w->sim, "point %llu is dropped, although the limits allow it to stay",

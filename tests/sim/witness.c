@@ -36,6 +36,18 @@ void witness_check_store(const struct sim_node *v)
 		sim_fail(v->sim, "the witness is a %s", raft_role_name(v->role));
 }
 
+bool witness_is_full(const struct sim *s)
+{
+	return s->plan.full_witness != 0 && !s->calm && s->now_us > s->plan.run_us / 2;
+}
+
+/* The servers' disks are small too, because a full disk keeps a history of 1/512 of its size. */
+void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes)
+{
+	*total_bytes = node_is_witness(v) ? 64u << 10 : 2u << 20;
+	*free_bytes = node_is_witness(v) && witness_is_full(v->sim) ? 0 : *total_bytes / 2;
+}
+
 bool witness_is_covered_without(const struct sim_node *v)
 {
 	const struct sim *s = v->sim;

@@ -265,14 +265,55 @@ uint64_t space_reserve_bytes(const struct space *s)
 	return s->reserve_bytes;
 }
 
-bool space_is_exhausted(struct space *s)
+/* Whether so many disks are full that changes are rejected. */
+static bool is_exhausted(struct space *s)
 {
 	return !quorum_has_room(s, ROOM_ENOUGH) && quorum_has_room(s, ROOM_NONE);
 }
 
+static bool stores_data(const struct space *s, raft_id id)
+{
+	return id != raft_conf_witness(core_conf(s->core));
+}
+
+static uint64_t has_room_after_freeing(const void *ctx, raft_id id)
+{
+	const struct room_query *q = ctx;
+
+	return has_room(q->space, id, stores_data(q->space, id) ? ROOM_NONE : q->least);
+}
+
+bool space_can_be_made(struct space *s)
+{
+	const struct room_query q = {s, ROOM_ENOUGH};
+
+	return is_exhausted(s) &&
+	       raft_conf_quorum(core_conf(s->core), has_room_after_freeing, &q) > 0;
+}
+
+/* Whether deletions must be stored in the reserve of a voter with data. */
+static bool needs_full_server(struct space *s)
+{
+	const struct raft_conf *conf = core_conf(s->core);
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+
+	if (!is_exhausted(s))
+		return false;
+	for (size_t i = raft_conf_members(conf, ids); i-- > 0;)
+		if (raft_conf_is_voter(conf, ids[i]) && stores_data(s, ids[i]) &&
+		    has_room(s, ids[i], ROOM_NONE) && space_is_full_at(s, ids[i]))
+			return true;
+	return false;
+}
+
+bool space_waits_for_witness(struct space *s)
+{
+	return is_exhausted(s) && !space_can_be_made(s);
+}
+
 bool space_is_needed(struct space *s)
 {
-	return is_tight(s) || space_is_exhausted(s);
+	return is_tight(s) || needs_full_server(s);
 }
 
 /* ---- rejecting changes ---- */
@@ -324,7 +365,7 @@ static raft_id voter_with_room(struct space *s)
 
 	for (size_t i = 0; i < n; i++) {
 		if (ids[i] == core_id(s->core) || !raft_conf_stays_voter(conf, ids[i]) ||
-		    ids[i] == raft_conf_witness(conf) || !has_room(s, ids[i], ROOM_ENOUGH) ||
+		    !stores_data(s, ids[i]) || !has_room(s, ids[i], ROOM_ENOUGH) ||
 		    !raft_get_peer(core_raft(s->core), ids[i], &st) || st.match < match)
 			continue;
 		match = st.match;
@@ -360,7 +401,7 @@ static void limit_copies(struct space *s)
 		return;
 	s->flushed_past_bytes = min_u64(s->flushed_past_bytes, past.bytes);
 	room = s->free_bytes - min_u64(past.bytes - s->flushed_past_bytes, s->free_bytes);
-	changes_set_lacks_room(s->changes, room < s->reserve_bytes || space_is_exhausted(s));
+	changes_set_lacks_room(s->changes, room < s->reserve_bytes || needs_full_server(s));
 	if (past.n_names == 0 || room >= TIGHT_RESERVES * s->reserve_bytes)
 		s->freeing_bytes_max = UINT64_MAX;
 	else if (room >= s->reserve_bytes / 2 && !s->flush_failed)

@@ -61,10 +61,12 @@ uint64_t space_wake_ms(const struct space *s);
 bool space_is_full_at(struct space *s, raft_id id);
 void space_get_status(const struct space *s, struct wire_status *st);
 
-/* Whether this node's disk is nearly full, or so many others are full that changes are rejected. */
+/* Whether this node's disk is nearly full, or changes are rejected while that of another voter with data is full. */
 bool space_is_needed(struct space *s);
-/* Whether so many disks are full that changes are rejected. */
-bool space_is_exhausted(struct space *s);
+/* While full disks make the leader reject changes, one of these two is true. Either freeing data can give a
+ * quorum room, or each quorum needs the full witness, on which that frees nothing. */
+bool space_can_be_made(struct space *s);
+bool space_waits_for_witness(struct space *s);
 
 /* How many bytes of removed files the leader may free with its next entry. */
 uint64_t space_freeing_bytes_max(const struct space *s);

@@ -31,7 +31,7 @@ struct trimming {
 	uint64_t due_ms, explain_at_ms;
 	bool is_searching;
 
-	bool is_full; /* space_is_exhausted() */
+	bool is_full; /* space_can_be_made() */
 	/* Of the moment at which `is_full` was set: */
 	uint64_t full_since_ms, bytes_when_full;
 };
@@ -84,7 +84,7 @@ static void follow_disks(struct trimming *t)
 	const struct store *s = core_store(t->core);
 	const bool was_full = t->is_full;
 
-	t->is_full = may_propose(t) && space_is_exhausted(t->space);
+	t->is_full = may_propose(t) && space_can_be_made(t->space);
 	if (!t->is_full || was_full)
 		return;
 	t->full_since_ms = core_now_ms(t->core);
@@ -122,11 +122,20 @@ static void put_names(struct store *s, struct buf *out)
 void trimming_explain_refusal(struct trimming *t)
 {
 	struct store *s = core_store(t->core);
+	const bool is_witness_full = space_waits_for_witness(t->space);
 	struct buf names = {0};
 
-	if (core_now_ms(t->core) < t->explain_at_ms || store_past_status(s).n_names == 0)
+	if (core_now_ms(t->core) < t->explain_at_ms ||
+	    (!is_witness_full && store_past_status(s).n_names == 0))
 		return;
 	t->explain_at_ms = core_now_ms(t->core) + EXPLAIN_MS;
+	if (is_witness_full) {
+		log_warn("refused a change, because the majority needs the witness, whose disk is "
+		         "full. Deleting the cluster's files frees nothing there. Make room on the "
+		         "host of node %llu, or bring a missing node back",
+		         ull(raft_conf_witness(core_conf(t->core))));
+		return;
+	}
 	put_names(s, &names);
 	log_warn("refused a change, because the disks are full. The history keeps %llu KiB for "
 	         "snapshots, "
