@@ -9,7 +9,8 @@
 # For tentative_*, it turns tentative entries on. For past_job_*, it gives three editors a long job each.
 # For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault. For deploy_*, it turns deployments on.
 # For fleet_*, it turns fleet tokens on. For absence_*, it keeps a voter off. For recover_*, it recovers a node.
-# For hog_*, it lets one program fill the history. For witness_*, it adds a witness.
+# For hog_*, it lets one program fill the history. For witness_*, it adds a witness: with a full disk for witness_disk_*,
+# with forged states for witness_fork_*, and with managed certificates for witness_roster_*.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -57,6 +58,9 @@ list_attempts() { # NAME
 	[[ $name != deploy_* ]] || search+=' --set deploys=1'
 	[[ $name != maps_* ]] || search+=' --set maps=1'
 	[[ $name != witness_* ]] || search+=' --set witness=1'
+	[[ $name != witness_disk_* ]] || search="--seeds 1..$cap --only editors --set full_witness=1"
+	[[ $name != witness_fork_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only forge --set witness=1"
+	[[ $name != witness_roster_* ]] || search+=' --only errand_every_us'
 	[[ $name != tentative_* ]] || search+=' --only mounts --set tentative=2'
 	[[ ! $name =~ ^(rollback|fork|forge|clone)_ ]] || search="--seeds 4000000..$((4000000 + cap)) --only ${name%%_*}"
 	echo "$search"

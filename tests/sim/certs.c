@@ -194,7 +194,7 @@ static void ask_for_news(struct cert_host *h)
 
 	h->ask_at_us = s->now_us + (sim_chance(s, 50) ? 5 * ASK_US : ASK_US);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (s->nodes[i].up)
+		if (s->nodes[i].up && !node_is_witness(&s->nodes[i]))
 			links_ask(h, i, 0,
 			          &(struct wire_message){.type = FRAME_RENEWAL, .renewal = &ask});
 }

@@ -12,7 +12,7 @@
 #ifndef RFS_SIM_CERTS_H
 #define RFS_SIM_CERTS_H
 
-#include "node.h"
+#include "witness.h"
 
 #define CERT_HOSTS_MAX (SIM_NODES_MAX + 3) /* the first `plan.nodes` hosts have a node */
 #define IDENTITIES_MAX 128
@@ -23,6 +23,7 @@
 struct sim_token {
 	char hash[ROSTER_HASH_BYTES]; /* the simulator uses it as the secret too */
 	enum cert_role role;
+	bool is_witness;
 	int64_t ttl_s;
 	bool is_created; /* the cluster has acknowledged it */
 	bool is_dead;    /* the cluster has acknowledged its revocation, or it has long expired */
@@ -95,6 +96,11 @@ struct cert_host {
 	uint64_t repeat_at_us;
 	unsigned contact; /* the index of the node that gets the request */
 };
+
+static inline bool cert_host_is_witness(const struct cert_host *h)
+{
+	return h->node != NULL && node_is_witness(h->node);
+}
 
 /* The connection over which one node sends to another. */
 struct sim_link {

@@ -43,6 +43,18 @@ static bool is_settled(const struct sim *s)
 	return all->conf.n_old == 0 && find_working_leader(s) != NULL;
 }
 
+/* Whether another running voter has the data. A witness cannot supply what the absent one lacks. */
+static bool has_other_server(const struct cert_host *h)
+{
+	const struct sim *s = h->sim;
+
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (v != h->node && v->up && !node_is_witness(v) &&
+		    raft_conf_is_voter(&s->certs->conf, v->id))
+			return true;
+	return false;
+}
+
 /* The voters that the absent one knows go down first. */
 static void stop_minority(struct sim *s)
 {
@@ -54,7 +66,7 @@ static void stop_minority(struct sim *s)
 		struct cert_host *h = &all->all[i < s->plan.nodes ? i : i - s->plan.nodes];
 
 		if (!h->node->up || !raft_conf_is_voter(&all->conf, h->node->id) ||
-		    (i < s->plan.nodes && !links_trusts(a->host, h)))
+		    !has_other_server(h) || (i < s->plan.nodes && !links_trusts(a->host, h)))
 			continue;
 		node_crash(h->node, END_POWER);
 		h->node->absent = true;

@@ -60,6 +60,7 @@ static void send_admin(struct cert_host *h, enum wire_admin_kind kind)
 	if (kind == WIRE_ADMIN_TOKEN_ADD || kind == WIRE_ADMIN_TOKEN_REVOKE) {
 		memcpy(ask.name, me->token->hash, sizeof(ask.name));
 		ask.role = me->token->role;
+		ask.is_witness = me->token->is_witness;
 		ask.uses = me->token->uses;
 		ask.ephemeral_s = me->token->ephemeral_s;
 		ask.period_ms = (uint64_t)me->token->ttl_s * 1000;
@@ -92,14 +93,14 @@ static void send_request(struct cert_host *h)
 	}
 }
 
-/* Choose any running node, even a removed one. */
+/* Choose any running node with data, even a removed one. */
 static unsigned draw_contact(struct sim *s)
 {
 	unsigned at = 0;
 
 	for (unsigned tries = 0; tries == 0 || (tries < 8 && !s->nodes[at].up); tries++)
 		at = (unsigned)rng_below(&s->rng, s->plan.nodes);
-	return at;
+	return node_is_witness(&s->nodes[at]) ? 0 : at;
 }
 
 /* The worst moment to undo a join is when the leader is about to promote the node. */
@@ -246,6 +247,9 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 		errand = join_with_old_token;
 		is_token_new = false;
 	}
+	/* The token decides whether a node is a witness, but a simulated node cannot change. */
+	if (!is_token_new && h->node != NULL && token->is_witness != cert_host_is_witness(h))
+		return NULL;
 	if (all->n_identities == IDENTITIES_MAX ||
 	    (is_token_new ? all->n_tokens == TOKENS_MAX : !token->is_created) ||
 	    (h->node != NULL && !wipe_node(h)))
@@ -254,6 +258,7 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 		token = new_token(s, h->node != NULL
 		                             ? CERT_NODE
 		                             : rng_between(&s->rng, CERT_READER, CERT_NODE));
+	token->is_witness |= cert_host_is_witness(h);
 	keyring_reset(h);
 	h->identity->token = token;
 	if (h->node != NULL)

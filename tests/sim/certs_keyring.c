@@ -230,6 +230,8 @@ void keyring_take_roster(struct cert_host *h, const struct wire_roster *m)
 
 	if (m->authority_key[0] != '\0')
 		sim_fail(h->sim, "a client on host %u gets the key of the authority", h->at + 1);
+	if (cert_host_is_witness(h))
+		witness_check_roster(h->sim, m);
 	rfs_check(roster_decode(&r, m->roster, m->roster_len, NULL) == 0);
 	if (roster_is_newer(&r, h->roster.generation, h->roster.version))
 		save_roster(h, &r);

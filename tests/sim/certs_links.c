@@ -138,6 +138,8 @@ static void send_roster(struct sim_node *v, unsigned to, const struct wire_roste
 	struct sim_link *l = &s->certs->links[v->at][to];
 	struct buf frame = {0};
 
+	witness_check_message(v, &s->nodes[to],
+	                      &(struct wire_message){.type = FRAME_ROSTER, .roster = m});
 	if (m->authority_key[0] != '\0') {
 		watch_authority_key_sent(&s->certs->all[to], m->authority_key);
 		s->certs->all[v->at].owes_key &= ~(1u << to);

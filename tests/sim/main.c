@@ -90,6 +90,26 @@ static bool add_full_witness(struct sim_plan *plan, uint64_t seed)
 	return plan->editors != 0 && plan->fault_every_us != 0;
 }
 
+static bool add_witness_to_fork(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	plan->witness = 1;
+	return plan->fork + plan->forge != 0;
+}
+
+static bool add_witness_to_recovery(struct sim_plan *plan, uint64_t seed)
+{
+	plan->witness = 1;
+	return add_recovery(plan, seed);
+}
+
+static bool add_witness_to_roster(struct sim_plan *plan, uint64_t seed)
+{
+	plan->witness = 1;
+	plan->fleet = seed % 4 == 1;
+	return seed % 4 == 0 ? add_absence(plan, seed) : plan->errand_every_us != 0;
+}
+
 #define HOG_SETTINGS "hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0"
 
 static bool add_hog(struct sim_plan *plan, uint64_t seed)
@@ -122,6 +142,9 @@ static const struct family {
         {"witnesses", 1, SIM_ANY_KEY_SEED, 200, add_witness},
         {"witness-rollbacks", SIM_ROLLBACKS_SEED, 1000000000, 60, add_witness},
         {"witness-disks", 1, SIM_MOVES_SEED, 150, add_full_witness},
+        {"witness-forks", SIM_ROLLBACKS_SEED, 1000000000, 60, add_witness_to_fork},
+        {"witness-recoveries", SIM_ROLLBACKS_SEED, 1000000000, 60, add_witness_to_recovery},
+        {"witness-certificates", 1, SIM_MOVES_SEED, 300, add_witness_to_roster},
         {"recoveries", SIM_ROLLBACKS_SEED, 1000000000, 100, add_recovery},
 };
 #define N_FAMILIES (sizeof(families) / sizeof(families[0]))
@@ -336,6 +359,11 @@ static void run_kept_seeds(void)
 	run_with(303742, "witness=1");   /* the simulator expected smaller entries */
 	run_with(299308, "witness=1");   /* these two sent the history in tiny chunks */
 	run_with(307075, "witness=1");
+	/* Both servers had lost entries that the witness knew of, and nobody recovered one of them. */
+	run_with(549431994, "witness=1");
+	run_with(549432154, "witness=1");
+	run_with(71181, "witness=1,fleet=1"); /* a simulated host asked only the witness */
+	run_with(72907, "witness=1"); /* the simulator missed a roster that the witness applied first */
 	/* The connection to a process that had lost its power admitted a clone of its memory. */
 	run_with(301514825, "witness=1,tentative=1");
 	run_with(27828, "tentative=1"); /* the simulator took an entry for younger than its stamp */

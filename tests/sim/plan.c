@@ -279,8 +279,6 @@ static void settle_witness(struct sim_plan *p)
 		p->history_bytes = PAST_BYTES_MIN;
 		p->short_us = p->weights[FAULT_FULL] = 0;
 	}
-	if (p->errand_every_us + p->fork + p->forge != 0)
-		p->witness = 0;
 	if (p->witness == 0)
 		return;
 	p->first_version = 0;

@@ -10,6 +10,7 @@
 #include "../../src/raft/conf.h"
 #include "programs.h"
 #include "rollbacks.h"
+#include "witness.h"
 
 /* As in src/datadir/recover.c, the command refuses a node that has crashed while it installed a snapshot. */
 static bool continues_state(struct wal *wal, const struct wal_recovered *log,
@@ -39,14 +40,11 @@ static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal
 	return true;
 }
 
-bool recoveries_cause(struct sim *s)
+bool recoveries_recover(struct sim_node *chosen, bool is_late)
 {
+	struct sim *s = chosen->sim;
 	struct sim_rollbacks *all = s->rollbacks;
-	struct sim_node *chosen = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
-	const bool is_late = rng_permille(&all->rng, 300);
 
-	if (s->is_forked || !chosen->up || chosen->dying || chosen->disk_faulty || chosen->full)
-		return false;
 	node_crash(chosen, END_KILL);
 	sim_post(s, rng_between(&all->rng, 1, is_late ? 3000000 : 10000), SIM_RESTART, chosen->at);
 	if (!node_change_data(chosen, begin_epoch))
@@ -60,6 +58,18 @@ bool recoveries_cause(struct sim *s)
 		sim_post(s, rng_between(&all->rng, 10000, 100000), SIM_RESTART, v->at);
 	}
 	return true;
+}
+
+bool recoveries_cause(struct sim *s)
+{
+	struct sim_rollbacks *all = s->rollbacks;
+	struct sim_node *chosen = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
+	const bool is_late = rng_permille(&all->rng, 300);
+
+	if (s->is_forked || !chosen->up || chosen->dying || chosen->disk_faulty || chosen->full ||
+	    node_is_witness(chosen))
+		return false;
+	return recoveries_recover(chosen, is_late);
 }
 
 /* ---- checks ---- */

@@ -9,6 +9,7 @@
 #include "../../src/replica/replica_priv.h"
 #include "../../src/store/records/state.h"
 #include "watch.h"
+#include "witness.h"
 
 #define TICK_US    2000u
 #define FAULTS_MAX 3u /* each rollback repeats the run, with all earlier rollbacks */
@@ -249,7 +250,7 @@ static bool forge_state(struct sim *s)
 	struct fs_result res;
 	struct raft_pos pos;
 
-	if (!v->up || store_applied(v->store).index == 0)
+	if (!v->up || node_is_witness(v) || store_applied(v->store).index == 0)
 		return false;
 	pos = store_applied(v->store);
 	sim_trace(s, "node %u: its state after entry %llu is forged", v->at + 1, ull(pos.index));

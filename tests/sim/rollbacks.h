@@ -78,6 +78,8 @@ bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m
 
 /* recoveries.c */
 bool recoveries_cause(struct sim *s); /* returns false if that is not possible now */
+/* The same for a running node. `is_late`: it may start long after the kept nodes. */
+bool recoveries_recover(struct sim_node *chosen, bool is_late);
 void recoveries_watch_received(const struct sim_node *v, const struct wire_comparison *m);
 void recoveries_watch_turn(struct sim_node *v);
 void recoveries_judge(struct sim *s); /* instead of watch_forks_judge() */

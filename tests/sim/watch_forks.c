@@ -1,5 +1,8 @@
 /* Checks a cluster whose history may have forked. The states that the nodes have had form a tree. Two nodes
- * differ if neither state leads to the other one. */
+ * differ if neither state leads to the other one.
+ *
+ * A witness has no state, and so is on no side. If a majority goes on, the witness must follow it, or report
+ * that it has diverged. */
 #include <stdlib.h>
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
@@ -7,6 +10,7 @@
 #include "../../src/replica/replica_priv.h"
 #include "programs.h"
 #include "rollbacks.h"
+#include "witness.h"
 
 #define REPORT_US 3000000u /* after the faults, each difference must be reported within this time */
 
@@ -24,6 +28,17 @@ static struct rollback_node *find_record(const struct sim_node *v)
 static bool can_fork(const struct sim *s)
 {
 	return s->plan.fork + s->plan.forge != 0;
+}
+
+/* The node with data after `v`, or NULL. The first node is never the witness. */
+static const struct sim_node *next_server(const struct sim_node *v)
+{
+	const struct sim_node *end = v->sim->nodes + v->sim->plan.nodes;
+
+	while (++v < end)
+		if (!node_is_witness(v))
+			return v;
+	return NULL;
 }
 
 /* ---- the tree ---- */
@@ -56,6 +71,8 @@ static void record_state(struct sim_node *v, const struct fork_state *before)
 	struct store_digest key = {0};
 	struct fork_state *st;
 
+	if (node_is_witness(v))
+		return;
 	store_get_digest(v->store, &key);
 	HASH_FIND(hh, all->states, &key, sizeof(key), st);
 	if (st == NULL) {
@@ -146,9 +163,9 @@ static bool has_reported(const struct sim_node *v)
 	const struct sim *s = v->sim;
 	unsigned n_same = 0;
 
-	if (replica_is_diverged(v->replica))
+	if (replica_is_diverged(v->replica) || node_is_witness(v))
 		return true;
-	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
+	for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
 		if (is_same_side(find_record(v)->state, find_record(o)->state) || is_hidden(v, o) ||
 		    is_hidden(o, v))
 			n_same++;
@@ -201,7 +218,7 @@ static bool has_majority(const struct sim_node *v)
 	const struct sim *s = v->sim;
 	unsigned n_same = 0;
 
-	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++) {
+	for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o)) {
 		const bool sees_agreement = can_see_agreement(v, o);
 
 		/* A difference that neither can refute spreads to all nodes with the state of `o`. */
@@ -222,11 +239,11 @@ static bool is_serving(const struct sim_node *v)
  * both sides, unless its log has shown a difference. */
 static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_node *v))
 {
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v)) {
 		const struct fork_state *newest = find_record(v)->state;
 		unsigned n = 0;
 
-		for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
+		for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
 			n += counts(o) && find_known_difference(v, o) == 0 &&
 			     (has_data_of(newest, find_record(o)->state) || is_hidden(v, o));
 		if (n > s->plan.nodes / 2)
@@ -263,15 +280,58 @@ static void rebuild_node(struct sim_node *v)
 	node_start(v);
 }
 
+/* If all servers have lost entries that the witness knows of, the cluster may wait. `raftctl status` then
+ * advises to recover the server with the newest log. Returns that server, or NULL. */
+static struct sim_node *find_server_to_recover(struct sim *s)
+{
+	const struct sim_node *witness = &s->nodes[SIM_WITNESS - 1], *best = s->nodes;
+
+	if (s->plan.witness == 0 || s->plan.fork == 0 || !is_serving(witness))
+		return NULL;
+	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v)) {
+		if (node_leads(v))
+			return NULL;
+		if (raft_pos_is_older(raft_get_status(best->raft).last,
+		                      raft_get_status(v->raft).last))
+			best = v;
+	}
+	return raft_pos_is_older(raft_get_status(best->raft).last,
+	                         raft_get_status(witness->raft).last)
+	               ? &s->nodes[best->at]
+	               : NULL;
+}
+
+static void trace_nodes(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		struct wire_status st = {0};
+
+		if (v->up)
+			replica_get_status(v->replica, &st);
+		sim_trace(s,
+		          "node %u: is in term %llu, has entry %llu of term %llu, and has applied "
+		          "%llu%s%s",
+		          v->at + 1, ull(st.term), ull(st.last), ull(st.last_term), ull(st.applied),
+		          st.is_diverged ? "; diverged" : "",
+		          st.is_rolled_back ? "; rolled back" : "");
+	}
+}
+
 void watch_forks_judge(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
 
+	if (s->verbose && s->now_us % REPORT_US == 0)
+		trace_nodes(s);
 	if (all->is_split || !await_reports(s) || s->now_us < all->quiet_since_us + REPORT_US)
 		return;
 	all->is_split = !has_side_of(s, is_serving);
 	if (all->is_split && has_side_of(s, has_majority))
 		sim_fail(s, "too many nodes are diverged, although a majority agrees");
+	if (!all->is_split && find_server_to_recover(s) != NULL) {
+		(void)recoveries_recover(find_server_to_recover(s), false);
+		return;
+	}
 	if (!all->is_split && !programs_done(s))
 		return; /* the majority must work without the diverged nodes */
 	all->is_judged = true;
@@ -291,7 +351,7 @@ void watch_forks_end(struct sim *s)
 		hosts_kill_all(s);
 		return;
 	}
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v))
 		if (find_record(v)->state != find_record(s->nodes)->state)
 			sim_fail(s, "nodes 1 and %u end with different states", v->at + 1);
 }

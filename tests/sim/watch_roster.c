@@ -81,7 +81,8 @@ static void check_admitted(struct sim *s, struct sim_identity *id, const struct 
 	if (id->token->uses == 0 && before != NULL && before != id &&
 	    (!before->undoes || is_listed(s, before)))
 		sim_fail(s, "%s has joined with the token that %s has used", id->key, before->key);
-	if (h->role > id->token->role || h->node_id != id->node_id)
+	if (h->role > id->token->role || h->node_id != id->node_id ||
+	    h->is_witness != id->token->is_witness)
 		sim_fail(s, "%s has joined with a role that it may not have", id->key);
 	id->token->holder = id;
 	id->was_listed = true;
@@ -145,6 +146,9 @@ static void check_voters(struct sim *s)
 			continue;
 		if (!watch_is_listed(h))
 			sim_fail(s, "node %u is a voter, but the roster locks it out", h->at + 1);
+		if (cert_host_is_witness(h) != (raft_conf_witness(&all->conf) == h->node->id))
+			sim_fail(s, "the members are wrong about whether node %u is a witness",
+			         h->at + 1);
 		h->identity->was_voter = true;
 	}
 }
@@ -154,7 +158,7 @@ void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
 {
 	struct sim *s = v->sim;
 
-	if (e->pos.index <= s->certs->applied)
+	if (e->pos.index <= s->certs->applied || node_is_witness(v))
 		return;
 	s->certs->applied = e->pos.index;
 	if (e->kind == RAFT_ENTRY_CONFIG) {
@@ -272,7 +276,7 @@ const char *watch_member_work(const struct cert_host *h)
 		return "has not applied all log entries";
 	if (!watch_is_listed(h))
 		return "is a member without a certificate";
-	if (raft_conf_is_voter(&all->conf, v->id) &&
+	if (raft_conf_is_voter(&all->conf, v->id) && !node_is_witness(v) &&
 	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority))
 		return "is a voter without the key of the authority";
 	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
@@ -287,7 +291,8 @@ static bool knows_a_member(const struct cert_host *h)
 	const struct sim_certs *all = h->sim->certs;
 
 	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
-		if (watch_is_member(other) && links_trusts(h, other))
+		if (watch_is_member(other) && !cert_host_is_witness(other) &&
+		    links_trusts(h, other))
 			return true;
 	return false;
 }

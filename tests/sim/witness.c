@@ -1,10 +1,27 @@
 /* Checks that a witness learns nothing, and that it lets the cluster survive any one failure. */
 #include "witness.h"
 
+#include "../../src/base/check.h"
+#include "certs.h"
 #include "watch.h"
 
 #define SETTLE_US   1000000u /* a node must have kept up for an election timeout */
 #define FAILOVER_US 3000000u
+
+void witness_check_roster(struct sim *s, const struct wire_roster *m)
+{
+	struct roster r;
+
+	if (m->authority_key[0] != '\0')
+		sim_fail(s, "the witness gets the key of the authority");
+	rfs_check(roster_decode(&r, m->roster, m->roster_len, NULL) == 0);
+	if (r.n_tokens > 0)
+		sim_fail(s, "the witness gets a token");
+	for (size_t i = 0; i < r.n_hosts; i++)
+		if (r.hosts[i].role != CERT_NODE)
+			sim_fail(s, "the witness learns of %s, which has no node", r.hosts[i].name);
+	roster_free(&r);
+}
 
 void witness_check_message(const struct sim_node *from, const struct sim_node *to,
                            const struct wire_message *m)
@@ -23,6 +40,8 @@ void witness_check_message(const struct sim_node *from, const struct sim_node *t
 	}
 	if (m->type == FRAME_COMPARISON && m->comparison->state.digest != 0)
 		sim_fail(from->sim, "the witness gets a digest");
+	if (m->type == FRAME_ROSTER)
+		witness_check_roster(from->sim, m->roster);
 }
 
 void witness_check_store(const struct sim_node *v)
@@ -104,6 +123,8 @@ void witness_try_failure(struct sim *s)
 	raft_index last;
 
 	sim_run_until(s, s->now_us + SETTLE_US);
+	if (s->certs != NULL && s->certs->conf.n_voters < 3)
+		return;
 	last = cut_power_during_writes(v);
 	v->absent = true;
 	await_commit(s, last, "a single failure");

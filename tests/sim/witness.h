@@ -14,6 +14,7 @@ static inline bool node_is_witness(const struct sim_node *v)
 /* Check a message before it is sent. */
 void witness_check_message(const struct sim_node *from, const struct sim_node *to,
                            const struct wire_message *m);
+void witness_check_roster(struct sim *s, const struct wire_roster *m); /* one that it gets */
 void witness_check_store(const struct sim_node *v);
 /* With `full_witness`: the witness has a tiny disk, which fills up. The other disks always have room. */
 bool witness_is_full(const struct sim *s);
