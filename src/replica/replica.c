@@ -314,7 +314,9 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	                            .incarnations = r->incarnations};
 	r->lineage_file = (struct lineage_file){.core = core};
 	r->lineage = lineage_new(core, &r->lineage_file.records);
-	r->comparison = comparison_new(core, &r->lineage_file, r->lineage, &r->checking);
+	r->comparison = comparison_new(core, &r->lineage_file, r->lineage, &r->checking,
+	                               replica_get_health, r);
+	r->peer_health = peer_health_new(core);
 	r->members = (struct members){.core = core, .incarnations = r->incarnations};
 	r->addresses = addresses_new(core, r->incarnations, &r->members);
 	r->runs = runs_new(core);
@@ -424,6 +426,7 @@ void replica_free(struct replica *r, struct store **store)
 	trust_free(r->trust);
 	free(r->addresses);
 	free(r->runs);
+	free(r->peer_health);
 	free(r->comparison);
 	free(r->lineage);
 	lineage_file_clear(&r->lineage_file);

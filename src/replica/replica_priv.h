@@ -27,6 +27,7 @@
 #include "disk/receiver.h"
 #include "disk/repair.h"
 #include "members/roster_requests.h"
+#include "agreement/peer_health.h"
 #include "agreement/runs.h"
 #include "disk/scrubbing.h"
 #include "requests/sessions.h"
@@ -73,6 +74,7 @@ struct replica {
 	struct lineage_file lineage_file;
 	struct lineage *lineage;
 	struct comparison *comparison;
+	struct peer_health *peer_health;
 	struct events events;
 	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
 	struct registrar registrar;  /* not used without `trust` */
@@ -103,6 +105,8 @@ struct replica {
 	bool had_set_aside; /* at the start: see wire_status.set_aside */
 };
 
+/* A comparison_health_fn. */
+void replica_get_health(void *replica, struct wire_health *h);
 /* Call this regularly. It records the commit index for wire_status.earlier_commit. */
 void replica_mark_commit(struct replica *r);
 /* Call replica_shell.version_raised() if the protocol version of the cluster has changed. */

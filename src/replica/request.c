@@ -68,6 +68,7 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 		rc = incarnations_check(r->incarnations, from, incarnation, like, err);
 	if (rc != 0)
 		return rc;
+	peer_health_receive(r->peer_health, from, m);
 	if (m->type == FRAME_ROOM)
 		slow_disk_receive(r->slow_disk, from, m->room);
 	if (m->type == FRAME_COMPARISON)
@@ -162,7 +163,8 @@ bool replica_hear_run(struct replica *r, const struct replica_run *run)
 
 void replica_close_run(struct replica *r, const struct replica_run *run)
 {
-	runs_close(r->runs, run);
+	if (runs_close(r->runs, run))
+		peer_health_forget(r->peer_health, run->id);
 }
 
 void replica_reach_run(struct replica *r, const struct replica_run *run)

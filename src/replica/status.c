@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include "../raft/conf.h"
 
-#define SILENT_MS      1000u /* a follower silent for this plus an election timeout is "down" */
 #define STORE_BYTES_MS 2000u /* how often to measure the size of the state machine on disk */
 #define MARK_MS        3000u /* a follower that lacks entries of this age is catching up */
 
@@ -21,6 +20,13 @@ static bool is_old_voter(const struct raft_conf *conf, raft_id id)
 		if (conf->old[i] == id)
 			return true;
 	return false;
+}
+
+/* While such a voter lags, the witness may get entries that it lacks. */
+static bool lags_beside_witness(const struct raft_conf *conf, const struct raft_peer_status *ps)
+{
+	return raft_conf_witness(conf) != 0 && raft_conf_witness(conf) != ps->id &&
+	       raft_conf_is_voter(conf, ps->id) && !ps->keeps_up;
 }
 
 static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
@@ -50,11 +56,64 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	if (!raft_get_peer(core_raft(r->core), id, &ps))
 		return;
 	m->match = ps.match;
-	m->lags = raft_conf_witness(conf) != 0 && !m->is_witness && !m->learner && !ps.keeps_up;
+	m->lags = lags_beside_witness(conf, &ps);
 	/* A connection to a host without power stays open for seconds, so check for answers too. */
-	if (id != core_id(r->core) &&
-	    core_raft_ms(r->core) >= ps.heard_ms + SILENT_MS + r->opts.raft.election_max_ms)
+	if (id != core_id(r->core) && !peer_health_is_recent(r->peer_health, ps.heard_ms))
 		m->up = false;
+}
+
+/* Describe node `id`, which this node hears. */
+static struct wire_contact describe_contact(struct replica *r, raft_id id)
+{
+	const struct wire_health *theirs = peer_health_of(r->peer_health, id);
+	const struct raft_conf *conf = core_conf(r->core);
+	struct wire_contact c = {.id = id};
+	struct raft_peer_status ps;
+
+	c.is_linked = core_version_of(r->core, id) != 0 && comparison_admits(r->comparison, id) &&
+	              (theirs == NULL || wire_find_contact(theirs, core_id(r->core)) != NULL);
+	if (!raft_get_peer(core_raft(r->core), id, &ps))
+		return c;
+	c.is_linked &= peer_health_is_recent(r->peer_health, ps.heard_ms);
+	c.lags = ps.snapshot || (ps.match != 0 && ps.match < r->commit_marks[1]) ||
+	         lags_beside_witness(conf, &ps);
+	return c;
+}
+
+void replica_get_health(void *replica, struct wire_health *h)
+{
+	struct replica *r = replica;
+	const struct raft_status rs = core_status(r->core);
+	raft_id heard[WIRE_CONTACTS_MAX];
+
+	*h = (struct wire_health){.id = rs.id,
+	                          .last = rs.last,
+	                          .term = rs.term,
+	                          .leader_id = rs.leader,
+	                          .conf_index = rs.conf_index,
+	                          .room = space_room(r->space),
+	                          .disk_hangs = r->log_stalled,
+	                          .is_damaged = replica_is_damaged(r),
+	                          .is_diverged = replica_is_diverged(r),
+	                          .is_rolled_back = comparison_is_rolled_back(r->comparison),
+	                          .needs_witness = raft_needs_witness(core_raft(r->core)),
+	                          .n_contacts = peer_health_list_heard(r->peer_health, heard)};
+	for (size_t i = 0; i < h->n_contacts; i++)
+		h->contacts[i] = describe_contact(r, heard[i]);
+}
+
+static void fill_reports(struct replica *r, struct wire_status *st)
+{
+	struct wire_health *own = &st->reports[0];
+
+	replica_get_health(r, own);
+	st->n_reports = 1;
+	for (size_t i = 0; i < own->n_contacts; i++) {
+		const struct wire_health *theirs = peer_health_of(r->peer_health, own->contacts[i].id);
+
+		if (theirs != NULL)
+			st->reports[st->n_reports++] = *theirs;
+	}
 }
 
 static void fill_members(struct replica *r, struct wire_status *st)
@@ -212,6 +271,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->conf_index = rs.conf_index;
 	st->conf_joint = core_conf(r->core)->n_old > 0;
 	fill_members(r, st);
+	fill_reports(r, st);
 	comparison_get_status(r->comparison, st);
 	fill_load(r, st);
 	fill_history(r, st);

@@ -115,6 +115,25 @@ static const struct field member[] = {
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);
 
+#define STRUCT wire_contact
+static const struct field contact[] = {
+	[1] = FIELD(id), FIELD(is_linked), FIELD(lags),
+};
+#undef STRUCT
+static const struct fields contact_fields = FIELDS(contact, struct wire_contact);
+
+/* 13 fields. `in` is empty, or the name of a struct wire_health with a dot. */
+#define HEALTH_FIELDS(in) \
+	FIELD(in id), FIELD(in last.index), FIELD(in last.term), FIELD(in term), FIELD(in leader_id), \
+	FIELD(in conf_index), FIELD(in room), FIELD(in disk_hangs), FIELD(in is_damaged), \
+	FIELD(in is_diverged), FIELD(in is_rolled_back), FIELD(in needs_witness), \
+	FIELD_ARRAY(in contacts, in n_contacts, contact_fields)
+
+#define STRUCT wire_health
+static const struct field health[] = {[1] = HEALTH_FIELDS()};
+#undef STRUCT
+static const struct fields health_fields = FIELDS(health, struct wire_health);
+
 #define STRUCT wire_status_request
 static const struct field status_request[] = {
 	[1] = FIELD(id), FIELD(session),
@@ -153,7 +172,7 @@ static const struct field status[] = {
 	[120] = FIELD(backup.copy.enabled_s), FIELD(backup.copy.good_s), FIELD(backup.copy.target),
 	[123] = FIELD(backup.copy.error), FIELD(backup.copy.foreign), FIELD(backup.foreign),
 	[126] = FIELD(backup.lacks_age), FIELD(is_witness), FIELD(needs_witness),
-	[129] = FIELD(is_withheld),
+	[129] = FIELD(is_withheld), FIELD_ARRAY(reports, n_reports, health_fields),
 	[100] = FIELD(last_change.date_ns), FIELD(last_change.path), FIELD(last_change.author),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),
@@ -269,6 +288,7 @@ static const struct field comparison[] = {
 	[10] = FIELD(state.term_id), FIELD(is_damaged), FIELD(is_rolled_back), FIELD(your_term),
 	[14] = FIELD(your_held.index), FIELD(your_held.term), FIELD(differs_at), FIELD(has_checked),
 	[18] = FIELD(confirms), FIELD(is_diverged),
+	[20] = HEALTH_FIELDS(health.),
 };
 #undef STRUCT
 

@@ -228,6 +228,35 @@ static inline const char *wire_member_kind(const struct wire_member *m)
 	return m->learner ? "learner" : m->is_witness ? "witness" : "voter";
 }
 
+/* Another node from which messages arrive. */
+struct wire_contact {
+	uint64_t id;
+	bool is_linked; /* Raft's messages pass in both directions */
+	bool lags;      /* only from the leader: the node does not keep up with the log */
+};
+
+/* A node's report about its health. Since release 1.0.0, it is part of each comparison and status. */
+#define WIRE_CONTACTS_MAX 16u
+struct wire_health {
+	uint64_t id;
+	struct raft_pos last; /* of the log */
+	/* As in struct wire_status: */
+	uint64_t term, leader_id, conf_index;
+	uint32_t room;
+	bool disk_hangs, is_damaged, is_diverged, is_rolled_back, needs_witness;
+	struct wire_contact contacts[WIRE_CONTACTS_MAX];
+	size_t n_contacts;
+};
+
+/* NULL: the node that has made the report does not hear node `id`. */
+static inline const struct wire_contact *wire_find_contact(const struct wire_health *h, uint64_t id)
+{
+	for (size_t i = 0; i < h->n_contacts; i++)
+		if (h->contacts[i].id == id)
+			return &h->contacts[i];
+	return NULL;
+}
+
 /* A date of a backup that is later than the clock by more than this comes from a wrong clock. */
 #define BACKUP_CLOCK_SLACK_S 3600u
 
@@ -327,6 +356,9 @@ struct wire_status {
 	bool is_witness;     /* the node has no data, and reports no digest */
 	bool is_withheld;    /* the asker is a witness, so all about data, disks and clients is 0 */
 	bool needs_witness;  /* see raft_needs_witness() */
+	/* The node's own report, and then the latest ones of the nodes that it hears. */
+	struct wire_health reports[1 + WIRE_CONTACTS_MAX];
+	size_t n_reports;
 };
 
 /* The numbers are part of the protocol. */
@@ -520,6 +552,7 @@ struct wire_events {
 
 /* Free space on a node's disk. 1: none. 2: enough only for changes that free space, such as
  * deleting a file. 3: enough for all changes. */
+#define WIRE_ROOM_NONE   1u
 #define WIRE_ROOM_ENOUGH 3u
 struct wire_room {
 	uint64_t node_id;
@@ -566,6 +599,8 @@ struct wire_comparison {
 	struct raft_pos your_held;
 	raft_index differs_at; /* not 0: the states of the two nodes differ after this entry */
 	bool confirms;         /* the sender has found the receiver's latest state in its own past */
+
+	struct wire_health health; /* the sender's; id 0: its release sends none */
 };
 
 /* A client's request for the whole state, as a backup. The client begins with `next` 0, and later

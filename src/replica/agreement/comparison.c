@@ -29,6 +29,8 @@ struct comparison {
 	struct lineage_records *records;
 	const struct lineage *lineage;
 	struct checking *checking;
+	comparison_health_fn *get_health;
+	void *ctx;
 
 	struct link links[LINEAGE_PEERS_MAX];
 	struct rollback rollback;
@@ -43,7 +45,8 @@ struct comparison {
 };
 
 struct comparison *comparison_new(struct core *core, struct lineage_file *file,
-                                  const struct lineage *lineage, struct checking *checking)
+                                  const struct lineage *lineage, struct checking *checking,
+                                  comparison_health_fn *get_health, void *ctx)
 {
 	struct comparison *cm = mem_zalloc(sizeof(*cm));
 
@@ -52,6 +55,8 @@ struct comparison *comparison_new(struct core *core, struct lineage_file *file,
 	cm->records = &file->records;
 	cm->lineage = lineage;
 	cm->checking = checking;
+	cm->get_health = get_health;
+	cm->ctx = ctx;
 	cm->rollback = (struct rollback){.core = core, .records = cm->records};
 	return cm;
 }
@@ -274,6 +279,7 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	    is_replaying(cm))
 		return;
 	lineage_get_fingerprint(cm->lineage, &m.state);
+	cm->get_health(cm->ctx, &m.health);
 	core_send(cm->core, peer->id,
 	          &(struct wire_message){.type = FRAME_COMPARISON, .comparison = &m});
 }
@@ -527,6 +533,11 @@ void comparison_work(struct comparison *cm, bool is_left_out)
 uint64_t comparison_wake_ms(const struct comparison *cm)
 {
 	return is_replaying(cm) ? cm->replay_until_ms : cm->due_ms;
+}
+
+bool comparison_is_rolled_back(const struct comparison *cm)
+{
+	return cm->rollback.is_behind;
 }
 
 void comparison_get_status(const struct comparison *cm, struct wire_status *st)

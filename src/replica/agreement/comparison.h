@@ -19,9 +19,13 @@
 
 struct comparison;
 
+/* Fill in the report about this node that each comparison carries (peer_health.h). */
+typedef void comparison_health_fn(void *ctx, struct wire_health *health);
+
 /* Borrows all parts. Free the returned struct with free(). */
 struct comparison *comparison_new(struct core *core, struct lineage_file *file,
-                                  const struct lineage *lineage, struct checking *checking);
+                                  const struct lineage *lineage, struct checking *checking,
+                                  comparison_health_fn *get_health, void *ctx);
 /* Call this after core_start() and lineage_file_load(). */
 void comparison_begin(struct comparison *cm);
 
@@ -45,6 +49,7 @@ bool comparison_admits(struct comparison *cm, raft_id id);
 void comparison_work(struct comparison *cm, bool is_left_out);
 uint64_t comparison_wake_ms(const struct comparison *cm);
 
+bool comparison_is_rolled_back(const struct comparison *cm);
 /* Set st->is_diverged, is_rolled_back and rollbacks, and `agrees` and `differs` of st->members. */
 void comparison_get_status(const struct comparison *cm, struct wire_status *st);
 

@@ -157,12 +157,14 @@ bool runs_hear(struct runs *rs, const struct replica_run *run)
 	return true;
 }
 
-void runs_close(struct runs *rs, const struct replica_run *run)
+bool runs_close(struct runs *rs, const struct replica_run *run)
 {
 	struct record *r = find_record(rs, run);
 
-	if (r != NULL && r->accepted.conn == run->conn)
-		r->accepted.conn = NULL;
+	if (r == NULL || r->accepted.conn != run->conn)
+		return false;
+	r->accepted.conn = NULL;
+	return true;
 }
 
 bool runs_reach(struct runs *rs, const struct replica_run *run)

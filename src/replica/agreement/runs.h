@@ -28,7 +28,8 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
                struct rfs_err *err);
 bool runs_accept(struct runs *rs, const struct replica_run *run);
 bool runs_hear(struct runs *rs, const struct replica_run *run);
-void runs_close(struct runs *rs, const struct replica_run *run);
+/* Returns whether this node had accepted that connection. */
+bool runs_close(struct runs *rs, const struct replica_run *run);
 /* Returns true if this node had accepted another process. What that has announced is then void. */
 bool runs_reach(struct runs *rs, const struct replica_run *run);
 void runs_lose(struct runs *rs, raft_id id); /* the connection that this node has opened */

@@ -577,6 +577,11 @@ uint64_t space_wake_ms(const struct space *s)
 	return s->measured_ms + MEASURE_MS;
 }
 
+uint32_t space_room(const struct space *s)
+{
+	return s->room;
+}
+
 void space_get_status(const struct space *s, struct wire_status *st)
 {
 	st->disk_free = s->free_bytes;

@@ -59,6 +59,7 @@ uint64_t space_wake_ms(const struct space *s);
 
 /* Whether node `id` has recently reported that it has no room for new data. */
 bool space_is_full_at(struct space *s, raft_id id);
+uint32_t space_room(const struct space *s); /* as in struct wire_room */
 void space_get_status(const struct space *s, struct wire_status *st);
 
 /* Whether this node's disk is nearly full, or changes are rejected while that of another voter with data is full. */

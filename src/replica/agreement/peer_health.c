@@ -1,0 +1,102 @@
+/* Keeps the time of each other node's last message, and its last report. */
+#include "peer_health.h"
+
+#include "../../base/mem.h"
+#include "../../raft/conf.h"
+
+/* A node is no longer heard after this time plus an election timeout. That is at least four comparisons. */
+#define SILENT_MS 1000u
+
+struct peer {
+	raft_id id; /* 0: this place is free */
+	uint64_t heard_ms, reported_ms;
+	struct wire_health report; /* id 0: none has arrived */
+};
+
+struct peer_health {
+	struct core *core;
+	struct peer peers[WIRE_CONTACTS_MAX];
+};
+
+_Static_assert(RAFT_MEMBERS_MAX <= WIRE_CONTACTS_MAX, "a report must hold all members");
+
+struct peer_health *peer_health_new(struct core *core)
+{
+	struct peer_health *ph = mem_zalloc(sizeof(*ph));
+
+	ph->core = core;
+	return ph;
+}
+
+/* A new peer replaces the one that has been silent for the longest time. */
+static struct peer *find_or_add_peer(struct peer_health *ph, raft_id id)
+{
+	struct peer *oldest = ph->peers;
+
+	for (struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++) {
+		if (p->id == id)
+			return p;
+		if (oldest->id != 0 && (p->id == 0 || p->heard_ms < oldest->heard_ms))
+			oldest = p;
+	}
+	*oldest = (struct peer){.id = id};
+	return oldest;
+}
+
+void peer_health_receive(struct peer_health *ph, raft_id from, const struct wire_message *m)
+{
+	struct peer *p = find_or_add_peer(ph, from);
+
+	p->heard_ms = core_raft_ms(ph->core);
+	if (m->type != FRAME_COMPARISON || m->comparison->health.id != from)
+		return;
+	p->report = m->comparison->health;
+	p->reported_ms = p->heard_ms;
+}
+
+void peer_health_forget(struct peer_health *ph, raft_id id)
+{
+	for (struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
+		if (p->id == id)
+			*p = (struct peer){0};
+}
+
+bool peer_health_is_recent(const struct peer_health *ph, uint64_t heard_ms)
+{
+	return core_raft_ms(ph->core) <
+	       heard_ms + SILENT_MS + core_opts(ph->core)->raft.election_max_ms;
+}
+
+/* Before FS_VERSION_0_3, followers send each other no comparisons, so an open connection must do. */
+static bool is_connected_without_comparisons(const struct peer_health *ph, raft_id id)
+{
+	const uint32_t version = id != core_id(ph->core) ? core_version_of(ph->core, id) : 0;
+
+	return version != 0 && !core_leads(ph->core) &&
+	       (version < FS_VERSION_0_3 ||
+	        core_opts(ph->core)->protocol_version_max < FS_VERSION_0_3);
+}
+
+size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CONTACTS_MAX])
+{
+	raft_id members[3 * RAFT_MEMBERS_MAX];
+	const size_t n_members = raft_conf_members(core_conf(ph->core), members);
+	size_t n = 0;
+
+	for (const struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
+		if (p->id != 0 && peer_health_is_recent(ph, p->heard_ms) &&
+		    !is_connected_without_comparisons(ph, p->id))
+			ids[n++] = p->id;
+	for (size_t i = 0; i < n_members && n < WIRE_CONTACTS_MAX; i++)
+		if (is_connected_without_comparisons(ph, members[i]))
+			ids[n++] = members[i];
+	return n;
+}
+
+const struct wire_health *peer_health_of(const struct peer_health *ph, raft_id id)
+{
+	for (const struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
+		if (p->report.id == id && peer_health_is_recent(ph, p->reported_ms))
+			return &p->report;
+	return NULL;
+}

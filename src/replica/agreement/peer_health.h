@@ -1,0 +1,27 @@
+/* Remembers which other nodes this node hears, and what each has last reported about its health.
+ *
+ * A node's status includes these reports. So a client learns about a node that it cannot reach from
+ * any node that hears it (src/client/health/view.h). No decision of a node depends on them. */
+#ifndef RFS_REPLICA_PEER_HEALTH_H
+#define RFS_REPLICA_PEER_HEALTH_H
+
+#include "../core/core.h"
+
+struct peer_health;
+
+/* Free the returned struct with free(). */
+struct peer_health *peer_health_new(struct core *core);
+
+/* Call this for each message of node `from`. */
+void peer_health_receive(struct peer_health *ph, raft_id from, const struct wire_message *m);
+/* The connection on which node `id` has sent its messages has ended. */
+void peer_health_forget(struct peer_health *ph, raft_id id);
+
+/* Whether a node that was last heard at `heard_ms`, by core_raft_ms(), still counts as running. */
+bool peer_health_is_recent(const struct peer_health *ph, uint64_t heard_ms);
+/* Get the nodes from which messages arrive. Returns their number. */
+size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CONTACTS_MAX]);
+/* Returns the recent report of node `id`, or NULL. Releases before 1.0.0 send none. */
+const struct wire_health *peer_health_of(const struct peer_health *ph, raft_id id);
+
+#endif
