@@ -13,6 +13,27 @@ groups:
           description: >-
             `raftctl status` shows which nodes are missing. Type `raftctl doctor` on their hosts.
 
+      # Each node has the verdict of `raftctl status`. The node that sees most has the best one.
+      - alert: RaftfsNoWrites
+        expr: max by (job) (raftfs_takes_writes) == 0 and max by (job) (raftfs_has_leader) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster has a leader, but too few voters can store writes.
+          description: >-
+            `raftctl status` names the voters. Type `raftctl doctor` on their hosts.
+
+      - alert: RaftfsNoFailover
+        expr: max by (job) (raftfs_survives_failures and raftfs_takes_writes == 1 and raftfs_voters > 2) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: One more failure can stop the cluster, because a voter or a link between two voters does not work.
+          description: >-
+            `raftctl status` names the voter or the link. Type `raftctl doctor` on the hosts concerned.
+
       - alert: RaftfsAllNodesDown
         expr: max by (job) (up{job=~"raftfs.*"}) == 0
         for: 1m

@@ -37,6 +37,34 @@ const struct wire_status *survey_membership(const struct survey *s)
 	return newest;
 }
 
+/* If the survey contains a node at several addresses, only the one with the highest rank is shown:
+ * 2 if the node has answered at this address, 1 if the list of members contains it, otherwise 0. */
+static int rank_of(const struct survey_node *n, const struct wire_member *m)
+{
+	return n->reachable ? 2 : m != NULL && strcmp(m->address, n->address) == 0;
+}
+
+void survey_choose_shown(struct survey *s)
+{
+	const struct wire_status *membership = survey_membership(s);
+
+	for (size_t i = 0; i < s->n; i++) {
+		struct survey_node *n = &s->nodes[i];
+		const struct wire_member *m = survey_member_of(membership, n->at.id);
+		int rank = rank_of(n, m);
+
+		n->hidden = !n->reachable && (n->at.is_contact ||
+		                              (n->at.id != 0 && membership != NULL && m == NULL));
+		for (size_t k = 0; k < s->n && n->at.id != 0; k++) {
+			int other = k != i && s->nodes[k].at.id == n->at.id
+			                    ? rank_of(&s->nodes[k], m)
+			                    : -1;
+
+			n->hidden |= other > rank || (other == rank && k < i);
+		}
+	}
+}
+
 const struct survey_node *survey_answer_of(const struct survey *s, raft_id id)
 {
 	for (size_t i = 0; i < s->n; i++)

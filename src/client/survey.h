@@ -52,6 +52,8 @@ void survey_end_all(struct client *c);
 /* Returns the status with the newest list of members; a committed list is preferred. NULL: no
  * answer contains a list. Borrowed until survey_end(). */
 const struct wire_status *survey_membership(const struct survey *s);
+/* Set `hidden` of all nodes. Call this after each answer or failure. */
+void survey_choose_shown(struct survey *s);
 /* Returns member `id` of that list; NULL: it is no member, or `st` is NULL. */
 const struct wire_member *survey_member_of(const struct wire_status *st, raft_id id);
 

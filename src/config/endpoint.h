@@ -18,7 +18,7 @@ struct config_node {
 	char host[CONFIG_HOST_MAX + 1]; /* host name, IPv4 or IPv6 address */
 	uint16_t port;
 	bool is_witness;
-	bool is_contact; /* only a hint that some node may have this address; then `id` is 0 */
+	bool is_contact; /* only a hint that some node may have this address; `id` may be 0 */
 	/* Where the node serves its metrics and its web page; port 0: nowhere. The host is
 	 * "127.0.0.1" if the cluster file names none. */
 	char metrics_host[CONFIG_HOST_MAX + 1];

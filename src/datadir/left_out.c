@@ -8,6 +8,8 @@
 #include "../base/log.h"
 #include "paths.h"
 
+#define WITNESS_MARK " witness"
+
 int left_out_write(const char *dir, const struct left_out *list, struct rfs_err *err)
 {
 	char path[DATADIR_PATH_MAX], temporary[PATH_MAX], address[CONFIG_ENDPOINT_BYTES];
@@ -17,7 +19,8 @@ int left_out_write(const char *dir, const struct left_out *list, struct rfs_err 
 		return err->code;
 	for (const struct config_node *n = list->nodes; n < list->nodes + list->n; n++) {
 		config_format_endpoint(n->host, n->port, address, sizeof(address));
-		(void)fprintf(f, "%llu %s\n", ull(n->id), address);
+		(void)fprintf(f, "%llu %s%s\n", ull(n->id), address,
+		              n->is_witness ? WITNESS_MARK : "");
 	}
 	return fsdir_finish_file(f, temporary, path, 0, err);
 }
@@ -32,9 +35,13 @@ void left_out_read(const char *dir, struct left_out *list)
 		return;
 	while (list->n < CONFIG_NODES_MAX && fgets(line, sizeof(line), f) != NULL) {
 		struct config_node *n = &list->nodes[list->n];
+		char *mark = strstr(line, WITNESS_MARK "\n");
 
+		if (mark != NULL)
+			*mark = '\0';
 		line[strcspn(line, "\n")] = '\0';
-		*n = (struct config_node){.id = strtoull(line, &rest, 10)};
+		*n = (struct config_node){.id = strtoull(line, &rest, 10),
+		                          .is_witness = mark != NULL};
 		list->n += n->id != 0 && rest[0] == ' ' &&
 		           config_parse_endpoint(rest + 1, n->host, &n->port) == 0;
 	}

@@ -1,4 +1,5 @@
 /* The file "left-out" has the voters that the last `raftctl recover` has removed, as lines "ID HOST:PORT".
+ * The line of a witness ends with " witness".
  * No node contacts them any more. So only this file lets `raftctl doctor` see that one of them goes on as a
  * second cluster. */
 #ifndef RFS_DATADIR_LEFT_OUT_H

@@ -199,15 +199,17 @@ void survivor_close(struct survivor *s)
 	free(s);
 }
 
-size_t survivor_get_other_voters(const struct survivor *s,
-                                 struct config_node nodes[CONFIG_NODES_MAX])
+size_t survivor_get_other_members(const struct survivor *s,
+                                  struct config_node nodes[CONFIG_NODES_MAX])
 {
 	size_t n = 0;
 
 	for (const struct raft_member *m = s->conf.members;
 	     m < s->conf.members + s->conf.n_members && n < CONFIG_NODES_MAX; m++) {
-		nodes[n] = (struct config_node){.id = m->id};
-		n += m->id != s->log.identity.node_id && raft_conf_is_voter(&s->conf, m->id) &&
+		nodes[n] = (struct config_node){.id = m->id,
+		                                .is_witness = m->is_witness,
+		                                .is_contact = !raft_conf_is_voter(&s->conf, m->id)};
+		n += m->id != s->log.identity.node_id && raft_conf_is_member(&s->conf, m->id) &&
 		     config_parse_endpoint(m->address, nodes[n].host, &nodes[n].port) == 0;
 	}
 	return n;
@@ -268,6 +270,8 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
 	list_voters(&s->conf, NULL, &plan->before);
 	list_voters(&s->next, NULL, &plan->after);
 	list_voters(&s->conf, &s->next, &plan->removed);
+	if (raft_conf_witness(&s->next) == 0)
+		plan->removed_witness = raft_conf_witness(&s->conf);
 }
 
 /* ---- the change ---- */
@@ -288,10 +292,10 @@ static int forget_lineage(const struct survivor *s, struct rfs_err *err)
 static int note_left_out(const struct survivor *s, struct rfs_err *err)
 {
 	struct left_out list = {0};
-	const size_t n = survivor_get_other_voters(s, list.nodes);
+	const size_t n = survivor_get_other_members(s, list.nodes);
 
 	for (size_t i = 0; i < n; i++)
-		if (!raft_conf_is_voter(&s->next, list.nodes[i].id))
+		if (!list.nodes[i].is_contact && !raft_conf_is_voter(&s->next, list.nodes[i].id))
 			list.nodes[list.n++] = list.nodes[i];
 	return list.n > 0 ? left_out_write(s->dir, &list, err) : 0;
 }

@@ -21,9 +21,10 @@ bool survivor_keep_voter(struct survivor *s, raft_id id);
 /* Find the addresses of the remaining voters. Error: RFS_ECONFIG: an address is unknown. */
 int survivor_find_addresses(struct survivor *s, struct rfs_err *err);
 
-/* Get the addresses of the other voters before the recovery. Returns their number. */
-size_t survivor_get_other_voters(const struct survivor *s,
-                                 struct config_node nodes[CONFIG_NODES_MAX]);
+/* Get the addresses of the other members before the recovery. Returns their number. A learner is
+ * marked as a contact. */
+size_t survivor_get_other_members(const struct survivor *s,
+                                  struct config_node nodes[CONFIG_NODES_MAX]);
 
 struct survivor_voters {
 	raft_id ids[CONFIG_NODES_MAX];
@@ -37,6 +38,7 @@ struct survivor_plan {
 	raft_index applied;      /* before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
 	struct survivor_voters before, after, removed;
+	raft_id removed_witness; /* 0: none */
 };
 /* Describe what survivor_recover() will do, or has done. */
 void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan);

@@ -7,6 +7,8 @@
 #include "../base/clock.h"
 #include "../base/fields.h"
 #include "../base/files.h"
+#include "../base/mem.h"
+#include "../client/health/tolerance.h"
 #include "../datadir/backup_report.h"
 #include "../metrics/expo.h"
 #include "../store/history.h"
@@ -41,6 +43,26 @@ static void put_role(const struct raft_status *st, struct buf *b)
 	expo_gauge(b, "raftfs_uncommitted_bytes",
 	           "Leader: bytes of the log entries that are not committed yet.",
 	           st->uncommitted_bytes);
+}
+
+/* The status has the reports of the other nodes, so the verdict needs no request to them. */
+static void put_verdict(const struct wire_status *st, struct buf *b)
+{
+	struct survey *s = mem_zalloc(sizeof(*s));
+	struct tolerance t;
+
+	s->nodes[s->n++] = (struct survey_node){.at.id = st->node_id, .reachable = true, .status = *st};
+	t = tolerance_of_survey(s);
+	free(s);
+	expo_gauge(b, "raftfs_takes_writes", "1 while this node sees that the cluster takes writes.",
+	           t.takes_writes);
+	expo_gauge(b, "raftfs_survives_failures",
+	           "How many more voters may fail, as far as this node sees.", t.failures);
+	expo_gauge(b, "raftfs_partial_view",
+	           "1 while this node hears too few others to judge the whole cluster.", t.is_partial);
+	expo_gauge(b, "raftfs_voters", "Voters of the cluster.", t.voters);
+	expo_gauge(b, "raftfs_working_voters", "Voters that work, as far as this node sees.",
+	           t.working);
 }
 
 static void put_log(const struct wire_status *st, struct buf *b)
@@ -348,6 +370,7 @@ void report_metrics(struct node *n, struct buf *out)
 	replica_get_counts(n->replica, &counts);
 	put_identity(&st, out);
 	put_role(&rs, out);
+	put_verdict(&st, out);
 	put_log(&st, out);
 	put_state(n, &st, out);
 	put_agreement(&st, out);

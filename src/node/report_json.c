@@ -5,7 +5,7 @@
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "../client/backup_status.h"
-#include "../client/tolerance.h"
+#include "../client/health/warnings.h"
 #include "../metrics/events.h"
 #include "web.h"
 
@@ -181,14 +181,16 @@ static json_t *surveyed_node(const struct overview *v, const struct wire_member 
 	const struct survey_node *answer = survey_answer_of(v->latest, m->id);
 	const struct survey_node *before =
 	        v->before != NULL ? survey_answer_of(v->before, m->id) : NULL;
-	enum node_health health = tolerance_health_of(v->latest, m->id);
+	enum node_health health = view_health_of(v->latest, m->id);
 	json_t *o = json_pack("{s:b}", "reachable", answer != NULL);
 
 	set(o, "id", m->id);
 	set_text(o, "name", survey_name_of(v->latest, m->id));
 	set_text(o, "address", m->address);
 	set_text(o, "health", node_health_name(health));
-	if (answer != NULL || health != NODE_DOWN)
+	if (warnings_of_node(v->latest, m->id) != NULL)
+		set_text(o, "warning", warnings_of_node(v->latest, m->id));
+	if (answer != NULL || (health != NODE_DOWN && health != NODE_UNREACHABLE))
 		set_text(o, "role", role_of(m, answer, leader));
 	set(o, "match", m->match);
 	if (answer == NULL)
@@ -211,14 +213,17 @@ static void put_verdict(const struct survey *s, json_t *o)
 	tolerance_describe(&t, &text);
 	set_text(o, "verdict", (const char *)text.data);
 	set_text(o, "level",
-	         !t.takes_writes || tolerance_nodes_differ(s) ? "bad"
-	         : t.failures == 0 || t.working < t.voters ? "warn"
+	         !t.takes_writes || view_nodes_differ(s) ? "bad"
+	         : t.failures == 0 || !t.is_healthy ? "warn"
 	                                                   : "good");
 	if (t.voters == 2 && !t.joint)
-		(void)json_array_append_new(warnings, json_string(tolerance_warn_of_two(s, 0)));
-	buf_clear(&text);
-	if (tolerance_warn_of_witness(s, &text))
-		(void)json_array_append_new(warnings, json_string((const char *)text.data));
+		(void)json_array_append_new(warnings, json_string(warnings_of_two_voters(s, 0)));
+	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++) {
+		buf_clear(&text);
+		if ((*put)(s, &text))
+			(void)json_array_append_new(warnings, json_string((const char *)text.data));
+	}
+	(void)json_object_set_new(o, "partial_view", json_boolean(t.is_partial));
 	(void)json_object_set_new(o, "warnings", warnings);
 	buf_free(&text);
 }
@@ -258,13 +263,12 @@ static json_t *backups(const struct survey *s)
 
 static json_t *overview_json(const struct overview *v)
 {
-	const struct wire_status *st = tolerance_members(v->latest);
+	const struct wire_status *st = view_members(v->latest);
 	json_t *o = json_object(), *nodes = json_array();
 	struct survey_leader leader;
 
 	survey_get_leader(v->latest, &leader);
-	if (!leader.known)
-		leader.id = 0;
+	leader.id = tolerance_of_survey(v->latest).leader;
 	set(o, "leader", leader.id);
 	set(o, "term", leader.term);
 	put_verdict(v->latest, o);

@@ -158,3 +158,33 @@ tests:
           - {labels: '{alertname="RaftfsStoreNotChecked", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsStoreReplaced", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsStoreReplaced", job="raftfs-young"}', value: 1}
+
+  # The verdict: full disks, a broken link, two voters, and five of which one is cut off.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_has_leader{job="raftfs-full", instance="a"}', values: 1x9}
+      - {series: 'raftfs_takes_writes{job="raftfs-full", instance="a"}', values: 0x9}
+      - {series: 'raftfs_survives_failures{job="raftfs-full", instance="a"}', values: 0x9}
+      - {series: 'raftfs_voters{job="raftfs-full", instance="a"}', values: 3x9}
+      - {series: 'raftfs_has_leader{job="raftfs-link", instance="a"}', values: 1x9}
+      - {series: 'raftfs_takes_writes{job="raftfs-link", instance="a"}', values: 1x9}
+      - {series: 'raftfs_survives_failures{job="raftfs-link", instance="a"}', values: 0x9}
+      - {series: 'raftfs_voters{job="raftfs-link", instance="a"}', values: 3x9}
+      - {series: 'raftfs_has_leader{job="raftfs-two", instance="a"}', values: 1x9}
+      - {series: 'raftfs_takes_writes{job="raftfs-two", instance="a"}', values: 1x9}
+      - {series: 'raftfs_survives_failures{job="raftfs-two", instance="a"}', values: 0x9}
+      - {series: 'raftfs_voters{job="raftfs-two", instance="a"}', values: 2x9}
+      - {series: 'raftfs_has_leader{job="raftfs-five", instance="a"}', values: 1x9}
+      - {series: 'raftfs_takes_writes{job="raftfs-five", instance="a"}', values: 1x9}
+      - {series: 'raftfs_survives_failures{job="raftfs-five", instance="a"}', values: 1x9}
+      - {series: 'raftfs_voters{job="raftfs-five", instance="a"}', values: 5x9}
+      - {series: 'raftfs_has_leader{job="raftfs-five", instance="cut-off"}', values: 0x9}
+      - {series: 'raftfs_takes_writes{job="raftfs-five", instance="cut-off"}', values: 0x9}
+      - {series: 'raftfs_survives_failures{job="raftfs-five", instance="cut-off"}', values: 0x9}
+      - {series: 'raftfs_voters{job="raftfs-five", instance="cut-off"}', values: 5x9}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RaftfsNoWrites", job="raftfs-full"}', value: 1}
+          - {labels: '{alertname="RaftfsNoFailover", job="raftfs-link"}', value: 1}

@@ -105,7 +105,7 @@ def test_the_life_of_a_cluster_with_names_and_mounts(env):
         b.kill()
         wait_mounts(a, a="stale", b="lost", web="stale")
         expect(a.ctl("status"), "^web .* stale: reads come from its saved copy$", "3 of 3 mounts are not ok", "^no quorum")
-        expect(a.ctl("leave", "--dry-run", code=3), "no other node answers")
+        expect(a.ctl("leave", "--dry-run", code=3), "would have no majority that works: node 2 is down")
 
 
 @limit(60)

@@ -1,8 +1,10 @@
 /* Tests how many more failures a cluster survives, according to the answers of its nodes. */
 #include <check.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../src/client/tolerance.h"
+#include "../../src/client/health/refusals.h"
+#include "../../src/client/health/tolerance.h"
 #include "../../src/raftctl/core/catch_up.h"
 
 /* `kinds` and `states` have one letter for each member. Node 1 is the leader, if there is one.
@@ -20,7 +22,7 @@ static const struct example {
         {"vvvll", "++-++", "survives no more failures: 2 of 3"},
         {"vvvl", "+++-", "survives 1 more failure: 3 of 3"},
         {"vvv", "++c", "survives no more failures: 2 of 3"},
-        {"vvv", "+ll", "survives 1 more failure: 3 of 3"},
+        {"vvv", "+ll", "survives no more failures, as far as this host can see: 3 of 3"},
         {"vvv", "l++", "survives 1 more failure: 3 of 3"},
         {"vvvvv", "l+++c", "survives 1 more failure: 4 of 5"},
         {"vvn", "+++", "survives no more failures: 2 of 2 voters work (the voters are being"},
@@ -28,7 +30,7 @@ static const struct example {
         {"vvo", "+-+", "no quorum: 1 of 2"},
         {"vvv", "+--", "no quorum: 1 of 3 voters works, but a quorum needs 2"},
         {"vvv", "ccc", "no quorum: 3 of 3 voters work, but there is no leader"},
-        {"vvv", "---", "no quorum: no member"},
+        {"vvv", "---", "no quorum, as far as this host can see: no member"},
         {"vvv", "++f", "survives no more failures: 2 of 3 voters work (1 disk is full)"},
         {"vvv", "++F", "survives no more failures: 2 of 3"},
         {"vvv", "fff",
@@ -81,6 +83,7 @@ static void fill_survey(struct survey *s, const struct example *e)
 		st.is_diverged = e->states[i] == 'd';
 		st.is_rolled_back = e->states[i] == 't';
 		s->nodes[i].reachable = strchr("-lFD", e->states[i]) == NULL;
+		s->nodes[i].err.code = e->states[i] == '-' ? -ECONNREFUSED : 0;
 		s->nodes[i].status = s->nodes[i].reachable ? st : (struct wire_status){0};
 	}
 }
@@ -96,6 +99,52 @@ START_TEST(test_only_working_voters_of_the_weaker_group_count)
 	tolerance_describe(&t, &text);
 	ck_assert_msg(strstr((char *)text.data, examples[_i].sentence) != NULL, "%s", text.data);
 	buf_free(&text);
+}
+END_TEST
+
+/* `cuts` has pairs of nodes, such as "23 24". */
+static void cut_links(struct survey *s, const char *cuts)
+{
+	for (size_t i = 0; i < strlen(cuts); i += 3) {
+		s->nodes[cuts[i] - '1'].status.members[cuts[i + 1] - '1'].up = false;
+		s->nodes[cuts[i + 1] - '1'].status.members[cuts[i] - '1'].up = false;
+	}
+}
+
+START_TEST(test_links_between_followers_count)
+{
+	static const struct {
+		const char *states, *cuts;
+		unsigned failures;
+	} cases[] = {
+	        {"+++", "23", 0},
+	        {"++++", "23", 0}, /* node 4 reaches both, but either may have the longest log */
+	        {"+++++", "23", 1},
+	        {"+++++", "23 45", 1},
+	        {"+++++", "23 24 34", 0},
+	};
+	static struct survey s;
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		fill_survey(&s, &(struct example){&"vvvvv"[5 - strlen(cases[i].states)], cases[i].states, ""});
+		cut_links(&s, cases[i].cuts);
+		ck_assert(tolerance_of_survey(&s).takes_writes && !tolerance_of_survey(&s).is_healthy);
+		ck_assert_uint_eq(tolerance_of_survey(&s).failures, cases[i].failures);
+		ck_assert_int_eq(refusal_of_restart(&s, 1, &(struct rfs_err){0}) == 0, cases[i].failures > 0);
+		ck_assert_int_eq(refusal_of_restart(&s, 2, &(struct rfs_err){0}), 0);
+	}
+}
+END_TEST
+
+/* These statuses have no reports, like those of releases before 1.0.0. */
+START_TEST(test_one_follower_of_an_older_release_is_enough_to_refuse_a_recovery)
+{
+	static struct survey s;
+
+	fill_survey(&s, &(struct example){"vvvvv", "l-+--", ""});
+	ck_assert_int_eq(refusal_of_recovery(&s, 2, &(struct rfs_err){0}), -EAGAIN);
+	fill_survey(&s, &(struct example){"vvvvv", "--c--", ""});
+	ck_assert_int_eq(refusal_of_recovery(&s, 2, &(struct rfs_err){0}), 0);
 }
 END_TEST
 
@@ -126,6 +175,8 @@ int main(void)
 
 	tcase_add_loop_test(c, test_only_working_voters_of_the_weaker_group_count, 0,
 	                    sizeof(examples) / sizeof(examples[0]));
+	tcase_add_test(c, test_links_between_followers_count);
+	tcase_add_test(c, test_one_follower_of_an_older_release_is_enough_to_refuse_a_recovery);
 	tcase_add_test(c, test_the_progress_of_a_snapshot_never_exceeds_its_estimate);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);

@@ -1,6 +1,7 @@
 /* The command 'raftctl leader': finds the node that leads the cluster, and prints its address. */
 #include <inttypes.h>
 #include "../../base/clock.h"
+#include "../../client/health/tolerance.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 
@@ -40,6 +41,7 @@ static bool ask_all_nodes(struct search *s, uint64_t timeout_ms)
 		survey_get_leader(survey, &s->leader);
 		certain = s->leader.confirmed && s->leader.claims;
 	} while (!certain && survey->pending > 0 && !ctl_interrupted());
+	s->leader.known |= s->leader.id != 0 && tolerance_of_survey(survey).leader == s->leader.id;
 	s->answered |= survey->answered;
 	(void)survey_refused(survey, &s->refusal);
 	/* Perhaps this machine cannot reach a majority of the nodes. Then accept a leader that

@@ -1,4 +1,5 @@
 /* The command 'raftctl member': lists, adds, promotes and removes nodes of the cluster. */
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include "../../base/clock.h"
@@ -12,12 +13,11 @@
 
 #define LIST_GRACE_MS 500u
 #define POLL_MS       200u
-#define CHECK_MS_MAX  2000u
 
 static void warn_of_two_voters(const struct ctl *ctl, const struct survey *s)
 {
 	if (!ctl->args.json && verdict_has_two_voters(s))
-		(void)fprintf(stderr, "raftctl: warning: %s\n", tolerance_warn_of_two(s, 0));
+		(void)fprintf(stderr, "raftctl: warning: %s\n", warnings_of_two_voters(s, 0));
 }
 
 /* ---- list ---- */
@@ -72,24 +72,13 @@ static int list_members(struct ctl *ctl)
 /* A removal stops the cluster until a majority of the remaining voters is up, so wait for that first. */
 static int wait_for_other_voters(struct ctl *ctl, raft_id id)
 {
-	const uint64_t check_ms = ctl->timeout_ms < CHECK_MS_MAX ? ctl->timeout_ms : CHECK_MS_MAX;
-	const uint64_t deadline_ms = clock_mono_ms() + ctl->timeout_ms;
-	struct tolerance others;
+	struct rfs_err why = {0};
+	const int rc = ctl_check_refusal(ctl, refusal_of_removal, id, ctl->timeout_ms, &why);
 
-	do {
-		struct survey *s = ctl_survey(ctl, check_ms, POLL_MS);
-		const bool has_quorum = tolerance_of_survey(s).has_quorum;
-
-		others = tolerance_without(s, id);
-		survey_end(s);
-		if (!has_quorum || others.has_quorum || others.voters == 0)
-			return CTL_DONE;
-		uv_sleep(POLL_MS);
-	} while (!ctl_interrupted() && clock_mono_ms() < deadline_ms);
+	if (rc != RFS_ENOQUORUM && rc != -EINTR)
+		return CTL_DONE; /* the leader gives the other refusals itself */
 	return ctl_error(ctl, CTL_NO_ANSWER,
-	                 "node %" PRIu64 " was not removed: only %u of the %u other voters can be "
-	                 "reached, which is no majority. First start or remove the missing nodes",
-	                 id, others.connected, others.voters);
+	                 "node %" PRIu64 " was not removed: %s. Type 'raftctl doctor'", id, why.msg);
 }
 
 static int remove_member(struct ctl *ctl, const struct wire_admin *what)
@@ -113,7 +102,7 @@ static int remove_member(struct ctl *ctl, const struct wire_admin *what)
 static bool has_caught_up(const struct survey *s, const struct wire_admin *added,
                           const struct catch_up *c)
 {
-	const struct wire_status *st = tolerance_members(s);
+	const struct wire_status *st = view_members(s);
 	const struct wire_member *m = survey_member_of(st, added->member);
 
 	if (m == NULL || st->leader_id != st->node_id || c->is_snapshot)
@@ -165,7 +154,7 @@ static int promote_member(struct ctl *ctl, const struct wire_admin *what)
 
 	do {
 		struct survey *s = ctl_survey(ctl, ctl->timeout_ms, POLL_MS);
-		const struct wire_status *st = tolerance_members(s);
+		const struct wire_status *st = view_members(s);
 		const struct wire_member *m = survey_member_of(st, what->member);
 
 		is_missing = m != NULL && m->learner && !m->up && st->leader_id == st->node_id;

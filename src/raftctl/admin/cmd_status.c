@@ -147,9 +147,7 @@ static void print_json(const struct ctl *ctl, const struct survey *s,
 	const char *cluster = ctl->cluster;
 	size_t n = ctl_sort_nodes(s, nodes);
 	json_t *list = json_array(), *o;
-	struct survey_leader leader;
 
-	survey_get_leader(s, &leader);
 	for (size_t i = 0; i < n; i++) {
 		(void)json_array_append_new(list, ctl_node_json(nodes[i]));
 		if (cluster[0] == '\0') /* use the cluster name that this node reports */
@@ -157,7 +155,7 @@ static void print_json(const struct ctl *ctl, const struct survey *s,
 	}
 	o = json_pack("{s:s?, s:o, s:b, s:o?, s:o, s:o}", "cluster",
 	              cluster[0] != '\0' ? cluster : NULL, "leader",
-	              ctl_json_id(leader.known ? leader.id : 0), "restricted", ctl_is_restricted(s),
+	              ctl_json_id(v->tolerance.leader), "restricted", ctl_is_restricted(s),
 	              "history", has_history(newest) ? ctl_history_json(&newest->history) : NULL,
 	              "nodes", list, "mounts", mount_list_json(mounts));
 	(void)json_object_set_new(o, "backup", backup_status_newest_json(s));
@@ -200,7 +198,7 @@ static int status_run(struct ctl *ctl)
 	verdict_end(&v);
 	free(mounts.at);
 	if (s->answered)
-		return tolerance_nodes_differ(s) ? CTL_NO : CTL_DONE;
+		return view_nodes_differ(s) ? CTL_NO : CTL_DONE;
 	if (survey_refused(s, &err))
 		return ctl_error(ctl, CTL_REFUSED, "%s", err.msg);
 	return ctl_error(ctl, CTL_NO_ANSWER,
@@ -246,9 +244,10 @@ static const char details[] =
         "\n"
         "The last line says how many more voters may fail before writes stop. A voter counts\n"
         "as failed if it is down, cut off from the leader or catching up, if its store is\n"
-        "damaged or has diverged, or if its disk is full or hangs. In JSON this is\n"
-        "\"survives_failures\", which is null while the cluster takes no writes. After a warning,\n"
-        "'raftctl doctor' finds the cause.\n"
+        "damaged or has diverged, or if its disk is full or hangs. Broken links between voters\n"
+        "count too. In JSON this is \"survives_failures\", which is null while the cluster takes\n"
+        "no writes. If this host learns nothing about some voters, the line says \"as far as this\n"
+        "host can see\" (\"partial_view\"). After a warning, 'raftctl doctor' finds the cause.\n"
         "\n"
         "Waits up to 2 s for the nodes, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 1 the data of the nodes differs; 2 wrong\n"

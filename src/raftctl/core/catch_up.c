@@ -5,7 +5,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "output.h"
 
 #define FIRST_MS    1000u /* until the progress is shown */
@@ -14,7 +14,7 @@
 
 struct catch_up catch_up_of(const struct survey *s, raft_id id)
 {
-	const struct wire_status *st = tolerance_members(s);
+	const struct wire_status *st = view_members(s);
 	const struct wire_member *m = survey_member_of(st, id);
 	const struct survey_node *own = survey_answer_of(s, id);
 

@@ -5,13 +5,17 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../../base/minmax.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../../roster/roster.h"
 #include "backup_status.h"
 #include "catch_up.h"
 #include "output.h"
+
+#define GRACE_MS 500u
+#define AGAIN_MS 100u
 
 struct survey *ctl_survey_start(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms)
 {
@@ -38,6 +42,28 @@ struct survey *ctl_survey(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_m
 void ctl_surveys_end(struct ctl *ctl)
 {
 	survey_end_all(ctl->client);
+}
+
+int ctl_check_refusal(struct ctl *ctl, refusal_fn *refusal, raft_id id, uint64_t patience_ms,
+                      struct rfs_err *err)
+{
+	const uint64_t deadline_ms = clock_mono_ms() + patience_ms;
+
+	for (;; uv_sleep(AGAIN_MS)) {
+		struct survey *s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+		struct rfs_err why = {0};
+
+		if (ctl_interrupted())
+			(void)rfs_err_set(&why, -EINTR, "interrupted");
+		else if (!survey_refused(s, &why))
+			(void)refusal(s, id, &why);
+		survey_end(s);
+		if (why.code == 0)
+			return 0;
+		if ((why.code != RFS_ENOQUORUM && why.code != -EAGAIN) ||
+		    clock_mono_ms() >= deadline_ms)
+			return rfs_err_set(err, why.code, "%s", why.msg);
+	}
 }
 
 const char *ctl_node_address(const struct survey_node *n)
@@ -109,8 +135,6 @@ size_t ctl_sort_nodes(const struct survey *s, const struct survey_node *nodes[SU
 
 /* ---- the names of nodes ---- */
 
-#define GRACE_MS 500u
-
 void ctl_put_node(struct buf *out, const struct survey *s, raft_id id)
 {
 	const char *name = survey_name_of(s, id);
@@ -131,7 +155,7 @@ static void add_to_list(struct buf *list, const struct survey *s, raft_id id)
 
 int ctl_find_node(const struct survey *s, const char *text, raft_id *id, struct rfs_err *err)
 {
-	const struct wire_status *st = tolerance_members(s);
+	const struct wire_status *st = view_members(s);
 	struct buf all = {0}, found = {0};
 	unsigned n_found = 0;
 	uint64_t number;
@@ -186,8 +210,8 @@ json_t *ctl_json_id(raft_id id)
 
 static void set_health(json_t *object, const struct survey *s, raft_id id)
 {
-	const bool is_member = survey_member_of(tolerance_members(s), id) != NULL;
-	const enum node_health health = tolerance_health_of(s, id);
+	const bool is_member = survey_member_of(view_members(s), id) != NULL;
+	const enum node_health health = view_health_of(s, id);
 	const struct catch_up c = catch_up_of(s, id);
 	json_t *progress = NULL;
 
@@ -196,7 +220,7 @@ static void set_health(json_t *object, const struct survey *s, raft_id id)
 		                     "done", (json_int_t)c.done, "total", (json_int_t)c.total);
 	(void)json_object_update_new(
 	        object, json_pack("{s:s?, s:o?}", "health",
-	                          is_member || health == NODE_DOWN || health == NODE_DIVERGED
+	                          is_member || health != NODE_CUT_OFF
 	                                  ? node_health_name(health)
 	                                  : NULL,
 	                          "catching_up", progress));

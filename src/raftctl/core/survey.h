@@ -3,7 +3,7 @@
 #define RFS_RAFTCTL_CORE_SURVEY_H
 
 #include <jansson.h>
-#include "../../client/survey.h"
+#include "../../client/health/refusals.h"
 #include "ctl.h"
 
 /* Ask all nodes for their status. After the first answer, the other nodes have `grace_ms`
@@ -13,6 +13,11 @@ struct survey *ctl_survey_start(struct ctl *ctl, uint64_t timeout_ms, uint64_t g
 /* Ask all nodes for their status, and wait until the result is complete or for Ctrl-C. */
 struct survey *ctl_survey(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms);
 void ctl_surveys_end(struct ctl *ctl); /* free all surveys */
+
+/* Ask all nodes, and return what `refusal` says about node `id`. An election or a new connection may
+ * cause RFS_ENOQUORUM and -EAGAIN, so these count only if they last for `patience_ms`. */
+int ctl_check_refusal(struct ctl *ctl, refusal_fn *refusal, raft_id id, uint64_t patience_ms,
+                      struct rfs_err *err);
 
 /* Get the nodes of `s` that raftctl shows, sorted by id. Returns their number. Borrows `s`. */
 size_t ctl_sort_nodes(const struct survey *s, const struct survey_node *nodes[SURVEY_NODES_MAX]);

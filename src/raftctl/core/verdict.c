@@ -13,30 +13,10 @@ void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
 	buf_free(text);
 }
 
-/* Returns what is wrong with the member, or NULL. */
-static const char *fault_of(const struct survey *s, raft_id id)
-{
-	switch (tolerance_health_of(s, id)) {
-	case NODE_DOWN: return "is down";
-	case NODE_CUT_OFF: return "runs, but has no contact with the leader";
-	case NODE_DISK_HANGS: return "has a disk that hangs";
-	case NODE_DAMAGED: return "has a damaged store, and waits for a copy from the leader";
-	case NODE_DIVERGED:
-		return "has diverged: its data differs from that of other nodes, so it serves "
-		       "nothing";
-	case NODE_ROLLED_BACK:
-		return "has gone back in time, and does not vote until it has caught up";
-	case NODE_DISK_FULL: return "has a full disk";
-	case NODE_CATCHING_UP: return "is catching up";
-	case NODE_WORKS: break;
-	}
-	return survey_answer_of(s, id) == NULL ? "works, but does not answer this host" : NULL;
-}
-
 static void judge_member(struct verdict *v, const struct survey *s, const struct wire_member *m)
 {
-	const char *fault = fault_of(s, m->id);
-	const bool catches_up = tolerance_health_of(s, m->id) == NODE_CATCHING_UP;
+	const char *fault = warnings_of_node(s, m->id);
+	const bool catches_up = view_health_of(s, m->id) == NODE_CATCHING_UP;
 	const struct catch_up progress = catch_up_of(s, m->id);
 	char how_far[CATCH_UP_TEXT_BYTES];
 	struct buf text = {0};
@@ -85,14 +65,14 @@ static void judge_clone(struct verdict *v, const struct survey *s, raft_id id)
 static void judge_former_members(struct verdict *v, const struct survey *s)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (!n->hidden && tolerance_health_of(s, n->at.id) == NODE_DIVERGED &&
-		    survey_member_of(tolerance_members(s), n->at.id) == NULL)
+		if (!n->hidden && view_health_of(s, n->at.id) == NODE_DIVERGED &&
+		    survey_member_of(view_members(s), n->at.id) == NULL)
 			judge_member(v, s, &(struct wire_member){.id = n->at.id});
 }
 
 bool verdict_has_two_voters(const struct survey *s)
 {
-	const struct wire_status *st = tolerance_members(s);
+	const struct wire_status *st = view_members(s);
 	unsigned voters = 0;
 
 	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
@@ -105,7 +85,7 @@ bool verdict_has_two_voters(const struct survey *s)
 
 void verdict_begin(struct verdict *v, const struct survey *s)
 {
-	const struct wire_status *st = tolerance_members(s);
+	const struct wire_status *st = view_members(s);
 	struct buf text = {0};
 
 	*v = (struct verdict){.tolerance = tolerance_of_survey(s), .warnings = json_array()};
@@ -119,10 +99,11 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 		judge_clone(v, s, st->members[i].id);
 	}
 	judge_former_members(v, s);
-	if (tolerance_warn_of_witness(s, &text))
-		verdict_add_warning(v, &text, true);
+	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++)
+		if ((*put)(s, &text))
+			verdict_add_warning(v, &text, true);
 	if (verdict_has_two_voters(s))
-		(void)json_array_append_new(v->warnings, json_string(tolerance_warn_of_two(s, 0)));
+		(void)json_array_append_new(v->warnings, json_string(warnings_of_two_voters(s, 0)));
 }
 
 void verdict_end(struct verdict *v)
@@ -161,5 +142,7 @@ void verdict_put_json(const struct verdict *v, json_t *object)
 	                          "takes_writes", t->takes_writes, "voters", (int)t->voters,
 	                          "working_voters", (int)t->working, "verdict",
 	                          (const char *)text.data, "warnings", v->warnings));
+	(void)json_object_update_new(object, json_pack("{s:b, s:b}", "partial_view", t->is_partial,
+	                                               "reaches_leader", t->reaches_leader));
 	buf_free(&text);
 }

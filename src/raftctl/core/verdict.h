@@ -1,8 +1,8 @@
-/* What raftctl says about the health of the cluster. client/tolerance.h decides it. */
+/* What raftctl says about the health of the cluster. client/health/tolerance.h decides it. */
 #ifndef RFS_RAFTCTL_CORE_VERDICT_H
 #define RFS_RAFTCTL_CORE_VERDICT_H
 
-#include "../../client/tolerance.h"
+#include "../../client/health/warnings.h"
 #include "survey.h"
 
 /* All texts are safe for a terminal. */

@@ -4,7 +4,8 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-#include "../../client/tolerance.h"
+#include "../../base/clock.h"
+#include "../../client/health/refusals.h"
 #include "../../datadir/recover.h"
 #include "../core/output.h"
 #include "../core/survey.h"
@@ -12,7 +13,8 @@
 #include "../host/host.h"
 #include "run.h"
 
-#define ASK_MS 3000u
+#define ASK_MS   3000u
+#define AGAIN_MS 200u
 
 /* ---- output ---- */
 
@@ -72,6 +74,10 @@ static void print_next_steps(const struct survivor_plan *p)
 	             p->removed.n > 0 ? " Then add other hosts with 'raftctl token' (in a cluster "
 	                                "that was set up by hand: 'raftctl member add')"
 	                              : "");
+	if (p->removed_witness != 0)
+		(void)printf("The witness, node %" PRIu64 ", can return when the cluster has two "
+		             "servers. 'raftctl doctor' on its host prints the commands.\n",
+		             p->removed_witness);
 }
 
 static void print_result_json(const char *dir, const struct survivor_plan *p, bool done)
@@ -89,20 +95,13 @@ static void print_result_json(const char *dir, const struct survivor_plan *p, bo
 
 /* ---- the other nodes ---- */
 
-static bool is_of_cluster(const struct survey *s, const char *cluster)
-{
-	const struct wire_status *st = tolerance_members(s);
-
-	return st != NULL && strcmp(st->cluster, cluster) == 0;
-}
-
 static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
                                 const struct survivor_plan *plan)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		const struct wire_status *st = &n->status;
 
-		if (n->reachable && !n->hidden && strcmp(st->cluster, plan->cluster) == 0 &&
+		if (n->reachable && !n->hidden &&
 		    (st->last_term != plan->last.term ? st->last_term > plan->last.term
 		                                      : st->last > plan->last.index))
 			(void)ctl_error(ctl, CTL_DONE,
@@ -118,29 +117,47 @@ static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
 	}
 }
 
-/* A node that refuses this host runs, but does not say whether it has a majority. */
-static int judge_other_voters(const struct ctl *ctl, const struct survey *s,
-                              const struct survivor_plan *plan)
+/* Without a cluster file, a node of another cluster may answer at the address of a lost one. */
+static struct survey *ask_own_cluster(struct ctl *ask, const char *cluster)
 {
-	const struct tolerance t = tolerance_of_survey(s);
-	size_t refusing = 0;
+	struct survey *s = ctl_survey(ask, ASK_MS, ASK_MS);
 
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (n->err.code != RFS_EIDENTITY && n->err.code != RFS_EVERSION)
-			continue;
-		(void)ctl_error(ctl, CTL_DONE, "a node runs, but cannot be asked: %s", n->err.msg);
-		refusing++;
+	for (struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		n->reachable &= strcmp(n->status.cluster, cluster) == 0;
+	survey_choose_shown(s);
+	return s;
+}
+
+static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
+                             const struct survivor_plan *plan)
+{
+	struct survey *s = ask_own_cluster(ask, plan->cluster);
+	const uint64_t deadline_ms = clock_mono_ms() + ASK_MS;
+	struct rfs_err why = {0};
+
+	while (refusal_of_recovery(s, plan->node_id, &why) == -EAGAIN &&
+	       clock_mono_ms() < deadline_ms) {
+		survey_end(s);
+		uv_sleep(AGAIN_MS);
+		why = (struct rfs_err){0};
+		s = ask_own_cluster(ask, plan->cluster);
 	}
-	if (!(is_of_cluster(s, plan->cluster) && 2 * t.connected > t.voters) &&
-	    2 * refusing <= plan->before.n) {
+	if (ctl_interrupted())
+		return ctl_error(ctl, CTL_NO, "interrupted; nothing was changed");
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION)
+			(void)ctl_error(ctl, CTL_DONE, "a node runs, but cannot be asked: %s",
+			                n->err.msg);
+	if (why.code == 0) {
 		warn_of_newer_nodes(ctl, s, plan);
 		return CTL_DONE;
 	}
-	return ctl_error(ctl, CTL_NO,
-	                 "nothing was changed, because a majority of the voters runs without this "
-	                 "node. Recovering would lock out these nodes and their mounts. Start this "
-	                 "node, and type 'raftctl doctor'. To give up their data, first stop them, "
-	                 "or add --" RECOVER_SPLIT);
+	return ctl_error(
+	        ctl, CTL_NO,
+	        "nothing was changed, because %s. Recovering would lock out the other nodes "
+	        "and their mounts. Start this node, and type 'raftctl doctor'. To give up "
+	        "their data, first stop them, or add --" RECOVER_SPLIT,
+	        why.msg);
 }
 
 /* `file`: the cluster file, for its certificates; NULL: there is none. */
@@ -152,10 +169,10 @@ static int check_majority_is_lost(struct ctl *ctl, const struct survivor *s,
 	int status = CTL_DONE;
 
 	ask->args.cluster = file;
-	ask->args.n_endpoints = survivor_get_other_voters(s, ask->args.endpoints);
+	ask->args.n_endpoints = survivor_get_other_members(s, ask->args.endpoints);
 	ask->timeout_ms = ASK_MS;
 	if (ask->args.n_endpoints > 0 && ctl_open(ask, &err) == 0)
-		status = judge_other_voters(ctl, ctl_survey(ask, ASK_MS, ASK_MS), plan);
+		status = judge_other_nodes(ctl, ask, plan);
 	if (err.code != 0)
 		(void)ctl_error(ctl, CTL_DONE,
 		                "the other nodes were not asked whether they run: %s", err.msg);

@@ -2,7 +2,7 @@
 #include "advice.h"
 
 #include <string.h>
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../../base/log.h"
 
 #define TOKEN_COMMENT ADVICE_ON_WORKING_HOST "; prints ADDRESS and TOKEN"
@@ -48,7 +48,7 @@ static struct command_part setup_options(const struct host *h, bool is_set_up)
 	(void)snprintf(o.text, sizeof(o.text), "%s%s", host_has_node(h) ? "" : " --mount-only",
 	               h->foreground ? " --foreground" : "");
 	add_data_dir(&o, h);
-	if (!is_set_up && strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
+	if (!is_set_up && !h->is_witness && strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
 		add_option(&o, "--mount", h->mount);
 	if (!is_set_up && host_has_node(h))
 		add_option(&o, "--listen", h->address);
@@ -143,10 +143,15 @@ void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 	struct command_part o = setup_options(h, false);
 	char replace[32] = "";
 
+	if (h->is_witness)
+		report_step(d->report, "# " ADVICE_TWO_SERVERS);
 	advise_host_command(d, force ? "leave --force" : "leave",
 	                    "renames the data of this host, and deletes none");
+	if (replaces && h->is_witness) /* the certificate of a witness may remove no other node */
+		report_step(d->report, "raftctl member remove %llu  # " ADVICE_ON_WORKING_HOST,
+		            ull(h->id));
 	advise_same_token(d, replaces);
-	if (replaces && h->id != 0)
+	if (replaces && h->id != 0 && !h->is_witness)
 		(void)snprintf(replace, sizeof(replace), " --replace %llu", ull(h->id));
 	if (h->name[0] != '\0' && strcmp(h->name, d->facts->hostname) != 0)
 		add_option(&o, "--name", h->name);
@@ -175,7 +180,7 @@ void advise_returning(struct diagnosis *d)
 			advise_stopping_left_out(d, n);
 	}
 	advise_joining_again(d, false, false);
-	if (host_has_node(&f->host))
+	if (host_has_node(&f->host) && !f->host.is_witness)
 		report_step(d->report,
 		            "ls -d %s/" HOST_NODES_DIR ".left-*/%llu  # " ADVICE_OLD_DATA,
 		            words_quote(f->host.data_dir).text, ull(f->host.id));
@@ -209,6 +214,28 @@ void advise_doctor_on(struct diagnosis *d, const struct survey_node *n)
 {
 	report_step(d->report, "raftctl doctor  # on %s%s", n->at.host,
 	            n->reachable ? "" : "; if that host is off, start it");
+}
+
+void advise_opening_port(struct diagnosis *d, const struct survey_node *n)
+{
+	report_step(d->report,
+	            "nft list ruleset  # on %s; every firewall on the way must allow TCP port %u",
+	            n->at.host, n->at.port);
+}
+
+void advise_if_running(struct diagnosis *d, const struct survey_node *n)
+{
+	if (n->reachable || n->hidden || n->err.code == RFS_EIDENTITY ||
+	    n->err.code == RFS_EVERSION || facts_own_node(d->facts, n->at.id) != NULL)
+		return;
+	report_only_if(d->report, "the node on %s already runs", n->at.host);
+	advise_opening_port(d, n);
+}
+
+void advise_if_any_running(struct diagnosis *d)
+{
+	for (size_t i = 0; i < d->n_sorted; i++)
+		advise_if_running(d, d->sorted[i]);
 }
 
 void advise_sudo(struct diagnosis *d, const char *cluster_file)
@@ -297,11 +324,12 @@ void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
 
 void advise_replacing_host(struct diagnosis *d, raft_id lost)
 {
-	const struct wire_member *m = survey_member_of(tolerance_members(d->survey), lost);
+	const struct wire_member *m = survey_member_of(view_members(d->survey), lost);
 
 	if (facts_is_managed(d->facts) && m != NULL && m->is_witness) {
 		report_step(d->report, "raftctl member remove %llu", ull(lost));
 		report_step(d->report, "raftctl token --role witness  # " TOKEN_COMMENT);
+		report_step(d->report, "raftctl join ADDRESS TOKEN  # on the new host");
 	} else if (facts_is_managed(d->facts)) {
 		report_step(d->report, TOKEN_STEP);
 		report_step(d->report,
@@ -315,7 +343,7 @@ void advise_replacing_host(struct diagnosis *d, raft_id lost)
 
 void advise_adding_hosts(struct diagnosis *d)
 {
-	if (d->facts->n_nodes == 0 && facts_is_managed(d->facts))
+	if ((d->facts->n_nodes == 0 || d->facts->host.is_witness) && facts_is_managed(d->facts))
 		report_step(d->report, TOKEN_STEP);
 	else if (d->facts->has_record)
 		advise_host_command(d, "token", "prints the command that adds a host");
@@ -334,11 +362,12 @@ void advise_recover_command(struct diagnosis *d, const struct node_facts *node, 
 	advise_node_resume(d, node);
 }
 
-void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *kept)
+void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *running,
+                    const char *kept)
 {
-	if (kept[0] != '\0')
+	if (running[0] != '\0')
 		report_step(d->report, "# stop the nodes %s, and start them again at the end",
-		            kept);
+		            running);
 	advise_recover_command(d, node, kept);
 	advise_adding_hosts(d);
 }

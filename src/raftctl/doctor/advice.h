@@ -7,6 +7,9 @@
 #include "diagnose.h"
 
 #define ADVICE_ON_WORKING_HOST "on a host whose node works"
+#define ADVICE_TWO_SERVERS                                                                         \
+	"a witness needs two servers. If the cluster has only one, first add the second: "         \
+	"'raftctl token' there prints the command"
 #define ADVICE_INSTALL                                                                             \
 	"apt install ./raftd_*.deb ./raftfs_*.deb  # the newer packages; or ./install.sh of the "  \
 	"newer archive"
@@ -16,6 +19,11 @@
 /* A command for this host, such as `raftctl rebuild`. `command` may have operands and options. */
 void advise_host_command(struct diagnosis *d, const char *command, const char *comment);
 void advise_doctor_on(struct diagnosis *d, const struct survey_node *n);
+void advise_opening_port(struct diagnosis *d, const struct survey_node *n);
+/* For a node that has not answered: look for a firewall, if doctor on its host finds it running. Only
+ * steps with a condition of their own may follow. The second function covers all such nodes. */
+void advise_if_running(struct diagnosis *d, const struct survey_node *n);
+void advise_if_any_running(struct diagnosis *d);
 void advise_sudo(struct diagnosis *d, const char *cluster_file);
 /* Show the log of a program. `unit`: its unit, if it has one. */
 void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *program);
@@ -39,8 +47,9 @@ void advise_stopping_left_out(struct diagnosis *d, const struct survey_node *n);
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max); /* 0: no limit */
 void advise_new_service(struct diagnosis *d); /* the same for a directory from `cert create` */
 void advise_replacing_host(struct diagnosis *d, raft_id lost);
-/* `kept`: the ids of the other survivors, such as "4,5"; "": none. */
-void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *kept);
+/* `running`: the ids of the other survivors, such as "4,5", or "". `kept`: those that stay voters. */
+void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *running,
+                    const char *kept);
 /* The part of that for this host: stop the node, recover, and start it. */
 void advise_recover_command(struct diagnosis *d, const struct node_facts *node, const char *kept);
 void advise_restore(struct diagnosis *d);

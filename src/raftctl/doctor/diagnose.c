@@ -1,5 +1,5 @@
 /* Runs the checks in the order of cause and effect. */
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../core/survey.h"
 #include "diagnose.h"
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "../../base/log.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../../datadir/paths.h"
 #include "../core/output.h"
 #include "advice.h"
@@ -36,7 +36,8 @@ static void find_other_side(const struct survey *s, struct sides *sides)
 	for (size_t i = 0; i < s->n && sides->other == NULL; i++) {
 		const struct survey_node *n = &s->nodes[i];
 
-		if (n->reachable && (says_differs(own, n->at.id) || says_differs(n, own->at.id)))
+		if (n->reachable && !n->status.is_witness &&
+		    (says_differs(own, n->at.id) || says_differs(n, own->at.id)))
 			sides->other = n;
 	}
 }
@@ -53,6 +54,7 @@ static bool advise_starting_others(struct diagnosis *d)
 		advise_doctor_on(d, n);
 		is_any_missing = true;
 	}
+	advise_if_any_running(d);
 	return is_any_missing;
 }
 
@@ -88,12 +90,23 @@ static void advise_saving(struct diagnosis *d, const struct node_facts *node,
 
 /* ---- continuing with the diverged node ---- */
 
-/* The nodes that answer stay voters. They receive a Raft snapshot, which replaces their data. */
+/* A recovery ends only the differences from the recovered node. */
+static bool would_stay_diverged(const struct sides *sides, const struct survey_node *n)
+{
+	for (size_t i = 0; i < n->status.n_members; i++)
+		if (n->status.members[i].differs &&
+		    n->status.members[i].id != sides->diverged->at.id)
+			return !sides->has_majority;
+	return false;
+}
+
+/* The nodes that can vote for the recovered one stay voters. A Raft snapshot replaces their data. */
 static bool stays_voter(const struct sides *sides, const struct survey_node *n)
 {
 	const struct wire_member *m = survey_member_of(&sides->diverged->status, n->at.id);
 
-	return n->reachable && !n->hidden && n != sides->diverged && m != NULL && !m->learner;
+	return n->reachable && !n->hidden && n != sides->diverged && m != NULL && !m->learner &&
+	       n->status.last != 0 && !n->status.is_rolled_back && !would_stay_diverged(sides, n);
 }
 
 /* `verb`: "stop" or "start". The leader keeps running: alone, it accepts no change. */
@@ -165,6 +178,10 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	    !sides->other->status.is_diverged) {
 		report_step(d->report,
 		            "raftctl doctor  # again, when the other nodes have a leader");
+		report_only_if(d->report, "they elect none within a minute");
+		for (size_t i = 0; i < d->n_sorted; i++)
+			if (!d->sorted[i]->status.is_diverged)
+				advise_opening_port(d, d->sorted[i]);
 		return;
 	}
 	if (sides->has_majority) {
@@ -223,7 +240,8 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 		find_other_side(s, &sides);
 	buf_printf(&text, "the data of node %llu differs from that of ", ull(n->at.id));
 	if (sides.has_majority || !n->reachable)
-		buf_printf(&text, "the majority");
+		buf_printf(&text,
+		           sides.has_majority || d->has_quorum ? "the majority" : "other nodes");
 	else if (sides.other != NULL)
 		buf_printf(&text, "node %llu, and no majority agrees with it",
 		           ull(sides.other->at.id));
@@ -254,10 +272,46 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 	d->explains_no_quorum |= !sides.has_majority;
 }
 
+/* A witness has no side to save or to continue with. Without a leader, the servers' problem comes first. */
+static void report_diverged_witness(struct diagnosis *d, const struct survey_node *n)
+{
+	const struct node_facts *own = facts_own_node(d->facts, n->at.id);
+	const bool can_rebuild =
+	        d->has_quorum && refusal_of_rebuild(d->survey, n->at.id, &(struct rfs_err){0}) == 0;
+
+	report_add(d->report, can_rebuild ? FINDING_PROBLEM : FINDING_WARNING,
+	           "the witness, node %llu, knows of other changes than the servers have, so it "
+	           "does not "
+	           "vote. Perhaps machines were rolled back, and acknowledged changes are lost",
+	           ull(n->at.id));
+	if (!can_rebuild)
+		report_step(d->report, "raftctl doctor  # again, when the servers work");
+	else if (own != NULL)
+		advise_rebuild(d, own);
+	else
+		advise_doctor_on(d, n);
+}
+
+static bool is_witness(const struct survey *s, raft_id id)
+{
+	const struct wire_member *m = survey_member_of(view_members(s), id);
+
+	return m != NULL && m->is_witness;
+}
+
+static bool is_any_silent(const struct diagnosis *d)
+{
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (!d->sorted[i]->reachable)
+			return true;
+	return false;
+}
+
+/* Such a node votes again when it hears all voters. If they all answer, later checks find the cause. */
 static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
 {
 	const bool has_leader = n->status.leader_id != 0;
-	const bool is_cause = !d->has_quorum && !d->explains_no_quorum;
+	const bool is_cause = !d->has_quorum && !d->explains_no_quorum && is_any_silent(d);
 
 	report_add(d->report, is_cause ? FINDING_PROBLEM : FINDING_WARNING,
 	           "node %llu has gone back in time, for example to a snapshot of its machine. It "
@@ -279,7 +333,8 @@ static const struct survey_node *find_main_diverged(const struct facts *f)
 
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
 	     n++)
-		if (!n->hidden && tolerance_health_of(f->survey, n->at.id) == NODE_DIVERGED &&
+		if (!n->hidden && view_health_of(f->survey, n->at.id) == NODE_DIVERGED &&
+		    !is_witness(f->survey, n->at.id) &&
 		    (found == NULL || (facts_own_node(f, found->at.id) == NULL &&
 		                       facts_own_node(f, n->at.id) != NULL)))
 			found = n;
@@ -309,6 +364,19 @@ static void report_outsider(struct diagnosis *d)
 	report_step(d->report, "rm %s/" DATADIR_LEFT_OUT, words_quote(f->nodes[0].data_dir).text);
 }
 
+static void report_former_witness(struct diagnosis *d)
+{
+	const struct config_node *at = &d->facts->former_witness;
+
+	report_add(d->report, FINDING_WARNING,
+	           "'raftctl recover' has left out the witness, node %llu. It has no data, and can "
+	           "join again when the cluster has two servers",
+	           ull(at->id));
+	if (tolerance_of_survey(d->survey).voters < 2)
+		advise_adding_hosts(d);
+	report_step(d->report, "raftctl doctor  # on %s", at->host);
+}
+
 void diagnose_agreement(struct diagnosis *d)
 {
 	const struct survey *s = d->survey;
@@ -317,14 +385,18 @@ void diagnose_agreement(struct diagnosis *d)
 
 	if (d->facts->outsider.id != 0)
 		report_outsider(d);
+	if (d->facts->former_witness.id != 0)
+		report_former_witness(d);
 	if (first != NULL)
 		report_diverged(d, first);
 	for (size_t i = 0; i < d->n_sorted; i++) {
-		const enum node_health health = tolerance_health_of(s, d->sorted[i]->at.id);
+		const enum node_health health = view_health_of(s, d->sorted[i]->at.id);
 		const struct wire_status *st = &d->sorted[i]->status;
 
-		if (health == NODE_DIVERGED && d->sorted[i] != first &&
-		    (d->has_quorum || facts_own_node(d->facts, d->sorted[i]->at.id) != NULL))
+		if (health == NODE_DIVERGED && is_witness(s, d->sorted[i]->at.id))
+			report_diverged_witness(d, d->sorted[i]);
+		else if (health == NODE_DIVERGED && d->sorted[i] != first &&
+		         (d->has_quorum || facts_own_node(d->facts, d->sorted[i]->at.id) != NULL))
 			report_diverged(d, d->sorted[i]);
 		else if (health == NODE_ROLLED_BACK)
 			report_rolled_back(d, d->sorted[i]);
@@ -332,7 +404,7 @@ void diagnose_agreement(struct diagnosis *d)
 			report_add(d->report, FINDING_OK,
 			           "node %llu had gone back in time, and has caught up",
 			           ull(d->sorted[i]->at.id));
-		is_well &= health != NODE_ROLLED_BACK;
+		is_well &= health != NODE_ROLLED_BACK && health != NODE_DIVERGED;
 		for (size_t k = 0; k < st->n_members; k++)
 			has_compared |= st->members[k].agrees && st->members[k].id != st->node_id;
 	}

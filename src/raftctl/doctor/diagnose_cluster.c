@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/warnings.h"
 #include "advice.h"
 
 static bool is_removed(const struct survey_node *n)
@@ -17,39 +17,34 @@ static bool has_data(const struct survey_node *n)
 	return n->reachable && n->status.last != 0 && !is_removed(n);
 }
 
-/* Whether `from` says that it is connected to node `to`. `if_no_member`: it does not know `to`. */
-static bool reaches(const struct survey_node *from, raft_id to, bool if_no_member)
+/* A node that has missed a change of the members may refuse the new ones, until the leader reaches it. */
+static bool may_be_strangers(const struct survey_node *a, const struct survey_node *b)
 {
-	const struct wire_member *m = survey_member_of(&from->status, to);
-
-	return m != NULL ? m->up : if_no_member;
+	return a->status.conf_index != b->status.conf_index && a->status.leader_id != a->at.id &&
+	       b->status.leader_id != b->at.id;
 }
 
-static bool is_reached_by_a_node(const struct survey *s, raft_id id)
+/* Whether the messages of `from` arrive at node `to`. A connection stays open for a while after its link
+ * has broken, so the receiver must confirm it. `if_no_member`: `from` does not know `to`. */
+static bool reaches(const struct survey_node *from, const struct survey_node *to, bool if_no_member)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
+
+	if (m == NULL)
+		return if_no_member;
+	return m->up && (to->status.n_reports == 0 || may_be_strangers(from, to) ||
+	                 wire_find_contact(&to->status.reports[0], from->at.id) != NULL);
+}
+
+static bool is_reached_by_a_node(const struct survey *s, const struct survey_node *to)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (n->reachable && n->at.id != id && reaches(n, id, false))
+		if (n->reachable && n->at.id != to->at.id && reaches(n, to, false))
 			return true;
 	return false;
 }
 
-/* Only the leader notices soon that a host is gone, because followers send each other nothing. */
-static bool is_reached_by_leader(const struct survey *s, raft_id id)
-{
-	struct survey_leader leader;
-
-	survey_get_leader(s, &leader);
-	return leader.claims ? reaches(survey_answer_of(s, leader.id), id, false) : leader.id == id;
-}
-
 /* ---- ports ---- */
-
-static void advise_opening_port(struct diagnosis *d, const struct survey_node *n)
-{
-	report_step(d->report,
-	            "nft list ruleset  # on %s; every firewall on the way must allow TCP port %u",
-	            n->at.host, n->at.port);
-}
 
 /* Hosts that `recover` has left out together may accept each other, and even have a leader. */
 static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
@@ -75,8 +70,10 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	struct report *r = d->report;
 
 	if (n->at.id != 0)
-		report_add(r, FINDING_PROBLEM, "this host cannot reach node %llu: %s",
-		           ull(n->at.id), n->err.msg);
+		report_add(r, FINDING_PROBLEM, "this host cannot reach node %llu%s: %s",
+		           ull(n->at.id),
+		           view_node_runs(d->survey, n->at.id) ? ", although it runs" : "",
+		           n->err.msg);
 	else
 		report_add(r, FINDING_PROBLEM, "this host cannot reach a node: %s", n->err.msg);
 	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
@@ -84,10 +81,11 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 		            n->at.host);
 		advise_doctor_on(d, n);
 		advise_if_left_out(d, n);
-	} else if (is_reached_by_leader(d->survey, n->at.id)) {
+	} else if (view_node_runs(d->survey, n->at.id)) {
 		advise_opening_port(d, n);
 	} else {
 		advise_doctor_on(d, n);
+		advise_if_running(d, n);
 		if (n->err.code == -ECONNREFUSED || n->at.id == 0)
 			return; /* the host is up */
 		report_only_if(r, "that host is lost for good");
@@ -110,7 +108,8 @@ static bool check_refusals(struct diagnosis *d)
 	for (size_t i = 0; i < n * n; i++) {
 		const struct survey_node *from = d->sorted[i / n], *to = d->sorted[i % n];
 
-		if (!has_data(from) || !has_data(to) || !is_refused(from, to))
+		if (!has_data(from) || !has_data(to) || !is_refused(from, to) ||
+		    (d->has_quorum && may_be_strangers(from, to)))
 			continue;
 		report_add(d->report, FINDING_PROBLEM,
 		           "node %llu reaches node %llu at %s, but one of them refuses the other's "
@@ -131,8 +130,9 @@ static bool cannot_connect(const struct survey_node *from, const struct survey_n
 {
 	bool is_leader = from->status.leader_id == from->at.id;
 
-	return has_data(from) && !to->status.is_diverged && !reaches(from, to->at.id, true) &&
-	       !(is_leader && !reaches(to, from->at.id, true));
+	return has_data(from) && !to->status.is_diverged &&
+	       !(has_data(to) && is_refused(from, to)) && !reaches(from, to, true) &&
+	       !(is_leader && !reaches(to, from, true));
 }
 
 static void check_connections_to(struct diagnosis *d, const struct survey_node *to)
@@ -146,14 +146,14 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 			           ull(d->sorted[i]->at.id));
 	if (found > 0) {
 		report_add(d->report, FINDING_PROBLEM,
-		           "node%s %.*s cannot reach node %llu at %s, although it runs",
+		           "node%s %.*s cannot reach node %llu at %s, although it runs%s",
 		           found > 1 ? "s" : "", (int)ids.len, (const char *)ids.data,
-		           ull(to->at.id), to->address);
-		if (to->status.last != 0 || is_reached_by_a_node(d->survey, to->at.id))
-			advise_opening_port(d, to);
-		else
-			advise_doctor_on(d, to); /* it may have lost its data */
-		if (found == 1 && !is_reached_by_a_node(d->survey, to->at.id)) {
+		           ull(to->at.id), to->address,
+		           to->status.last == 0 ? ". It has no data" : "");
+		if (to->status.last == 0)
+			advise_doctor_on(d, to); /* the nodes refuse one that has lost its data */
+		advise_opening_port(d, to);
+		if (found == 1 && !is_reached_by_a_node(d->survey, to)) {
 			report_only_if(d->report, "the port is open there");
 			report_step(d->report,
 			            "# allow outgoing connections on the host of node %.*s",
@@ -172,7 +172,7 @@ static bool connects_to_none(const struct survey *s, const struct survey_node *f
 	for (const struct survey_node *to = s->nodes; to < s->nodes + s->n; to++) {
 		if (to == from || to->hidden || !to->reachable || is_removed(to))
 			continue;
-		if (reaches(from, to->at.id, false))
+		if (reaches(from, to, false))
 			return false;
 		missed += cannot_connect(from, to);
 	}
@@ -222,6 +222,7 @@ static bool check_outgoing(struct diagnosis *d)
 		     n < f->survey->nodes + f->survey->n; n++)
 			if (!n->hidden && facts_own_node(f, n->at.id) == NULL)
 				advise_doctor_on(d, n);
+		advise_if_any_running(d);
 		return true;
 	}
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
@@ -250,15 +251,17 @@ void diagnose_ports(struct diagnosis *d)
 	for (size_t i = 0; i < d->n_sorted; i++) {
 		const struct survey_node *to = d->sorted[i];
 		bool is_explained = facts_own_node(f, to->at.id) != NULL && problems_before > 0;
+		bool is_blocked = !to->reachable && view_node_runs(d->survey, to->at.id);
 
 		if (is_removed(to))
 			continue;
-		if (!has_data(to) && (is_explained || !d->has_quorum))
+		if (!has_data(to) && (is_explained || (!d->has_quorum && !is_blocked)))
 			is_complete = false;
 		else if (to->reachable)
 			check_connections_to(d, to);
 		else
 			report_missing_answer(d, to);
+		d->explains_no_quorum |= is_blocked;
 	}
 	if (d->report->n_problems > problems_before)
 		return;
@@ -312,11 +315,7 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	if (may_have_moved && !f->survey->answered)
 		report_step(d->report, "nft list ruleset  # if those hosts run, this host may "
 		                       "block outgoing connections");
-	if (f->heard_node != 0) {
-		report_only_if(d->report, "node %llu runs: a program of its host sends to this one",
-		               ull(f->heard_node));
-		report_step(d->report, "nft list ruleset  # a firewall may reject the connections");
-	}
+	advise_if_any_running(d);
 	if (may_have_moved && f->has_record) {
 		report_only_if(d->report, "those hosts have new addresses");
 		advise_host_command(d, "move ADDRESS", "the new address of one of them");
@@ -327,25 +326,36 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	d->explains_no_quorum = true;
 }
 
+static void describe_quorum(const struct diagnosis *d, const struct tolerance *t, struct buf *text)
+{
+	struct buf note = {0};
+	struct view v;
+
+	view_init(&v, d->survey);
+	if (!t->has_quorum && d->explains_no_quorum && is_blocked_here(d->facts))
+		buf_printf(text, "this host reaches no quorum; the other nodes may have one");
+	else
+		tolerance_describe(t, text);
+	for (const struct view_node *n = v.nodes; !t->has_quorum && n < v.nodes + v.n; n++)
+		if (view_awaits_recovered_node(&n->report))
+			buf_printf(text, "; node %llu waits for the node that was recovered",
+			           ull(n->id));
+	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++) {
+		if ((*put)(d->survey, &note))
+			buf_printf(text, "; %s", (const char *)note.data);
+		buf_free(&note);
+	}
+}
+
 void diagnose_quorum(struct diagnosis *d)
 {
 	const struct survey *s = d->survey;
 	const struct tolerance t = tolerance_of_survey(s);
-	bool is_healthy = t.has_quorum && t.working == t.voters;
+	const bool is_healthy = t.is_healthy;
 	struct report *r = d->report;
-	struct buf text = {0}, note = {0};
+	struct buf text = {0};
 
-	if (!t.has_quorum && d->explains_no_quorum && is_blocked_here(d->facts))
-		buf_printf(&text, "this host reaches no quorum; the other nodes may have one");
-	else
-		tolerance_describe(&t, &text);
-	for (const struct survey_node *n = s->nodes; !t.has_quorum && n < s->nodes + s->n; n++)
-		if (has_data(n) && tolerance_awaits_recovered_node(&n->status))
-			buf_printf(&text, "; node %llu waits for the node that was recovered",
-			           ull(n->at.id));
-	if (tolerance_warn_of_witness(s, &note))
-		buf_printf(&text, "; %s", (const char *)note.data);
-	buf_free(&note);
+	describe_quorum(d, &t, &text);
 	if (!t.has_quorum && !d->explains_no_quorum) {
 		report_missing_majority(d, &text);
 	} else if (!t.takes_writes && r->n_problems == 0) {
@@ -362,7 +372,7 @@ void diagnose_quorum(struct diagnosis *d)
 			                : "raftctl doctor  # again, when the nodes have caught up");
 	}
 	if (is_healthy && t.voters == 2 && !t.joint) {
-		report_add(r, FINDING_WARNING, "%s", tolerance_warn_of_two(s, 0));
+		report_add(r, FINDING_WARNING, "%s", warnings_of_two_voters(s, 0));
 		advise_adding_hosts(d);
 	}
 	buf_free(&text);

@@ -2,16 +2,21 @@
 #include <stdio.h>
 #include <string.h>
 #include "../../base/log.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../core/output.h"
 #include "advice.h"
 
+#define ID_LIST_BYTES (SURVEY_NODES_MAX * 21ul)
+
 /* A summary of the answers of the voters on other hosts. */
 struct other_voters {
-	unsigned all, with_data;
-	bool some_refuse;                 /* so the cluster may work without this host */
-	const struct survey_node *newest; /* has the newest log; NULL: none has data */
-	char ids[SURVEY_NODES_MAX * 21];  /* of those with data, such as "4,5" */
+	unsigned all, voting; /* `voting`: those that could help to elect a leader now */
+	/* A voter runs, but cannot be asked. It may have the newest data, or even a leader. */
+	bool is_any_hidden;
+	const struct survey_node *newest; /* of those that could be recovered; NULL: none */
+	/* Lists such as "4,5". A node that has gone back in time would wait for the lost voters for
+	 * ever, so a recovery must not keep it. */
+	char running[ID_LIST_BYTES], kept[ID_LIST_BYTES];
 };
 
 /* As in an election, the term of the last entry counts. Nodes before 0.4.0 report only their own term. */
@@ -35,25 +40,37 @@ static bool is_voter(const struct survey *s, raft_id id)
 	return members == NULL || (m != NULL && !m->learner);
 }
 
+static bool can_be_recovered(const struct survey_node *n)
+{
+	return n->status.last != 0 && !n->status.is_witness && !n->status.is_damaged;
+}
+
+static void add_id(char list[ID_LIST_BYTES], raft_id id)
+{
+	const size_t len = strlen(list);
+
+	(void)snprintf(list + len, ID_LIST_BYTES - len, "%s%llu", len > 0 ? "," : "", ull(id));
+}
+
 static struct other_voters find_other_voters(const struct survey *s, raft_id own)
 {
 	struct other_voters v = {0};
-	size_t len = 0;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (n->hidden || n->at.id == own || !is_voter(s, n->at.id))
+		if (n->hidden || (own != 0 && n->at.id == own) || !is_voter(s, n->at.id))
 			continue;
 		v.all++;
-		v.some_refuse |= n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION;
-		if (!n->reachable || n->status.last == 0 || n->status.is_damaged ||
-		    n->status.is_diverged || n->status.is_rolled_back)
+		v.is_any_hidden |= n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION ||
+		                   (!n->reachable && view_node_runs(s, n->at.id));
+		if (!n->reachable || n->status.last == 0 || n->status.is_diverged)
 			continue;
-		v.with_data++;
-		if (n->status.is_witness) /* it helps to a majority, but cannot be recovered */
-			continue;
-		len += (size_t)snprintf(v.ids + len, sizeof(v.ids) - len, "%s%llu",
-		                        len > 0 ? "," : "", ull(n->at.id));
-		if (v.newest == NULL || is_newer(&n->status, &v.newest->status))
+		v.voting += !n->status.is_rolled_back;
+		if (!n->status.is_witness)
+			add_id(v.running, n->at.id);
+		if (!n->status.is_witness && !n->status.is_rolled_back)
+			add_id(v.kept, n->at.id);
+		if (can_be_recovered(n) &&
+		    (v.newest == NULL || is_newer(&n->status, &v.newest->status)))
 			v.newest = n;
 	}
 	return v;
@@ -63,12 +80,10 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 
 bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *node)
 {
-	const struct other_voters others = find_other_voters(d->survey, node->at.id);
-	struct survey_leader leader;
+	const raft_id leader = tolerance_of_survey(d->survey).leader;
 
-	survey_get_leader(d->survey, &leader);
-	return leader.known && leader.id != node->at.id &&
-	       2 * others.with_data > others.all + is_voter(d->survey, node->at.id);
+	return leader != 0 && leader != node->at.id &&
+	       refusal_of_rebuild(d->survey, node->at.id, &(struct rfs_err){0}) == 0;
 }
 
 /* The data of this node may be the only copy of some changes. */
@@ -82,7 +97,8 @@ static void advise_without_majority(struct diagnosis *d, const struct node_facts
 			advise_doctor_on(d, n);
 	report_step(d->report, "ls -l %s  # if its disk is not mounted, mount it",
 	            words_quote(node->data_dir).text);
-	if (others.newest != NULL || others.some_refuse)
+	advise_if_any_running(d);
+	if (others.newest != NULL || others.is_any_hidden)
 		return;
 	report_only_if(d->report, "the data of all nodes is lost for good");
 	advise_restore(d);
@@ -162,24 +178,22 @@ bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 
 /* ---- stores that the nodes have checked ---- */
 
+/* The node repairs itself. So while it cannot get a copy, the cause of that is the problem to solve. */
 static void report_damaged_store(struct diagnosis *d, const struct survey_node *n)
 {
-	const struct survey *s = d->survey;
-	const struct survey_node *leader = survey_answer_of(s, n->status.leader_id);
-	const bool has_source = leader != NULL && !leader->status.is_damaged;
+	const struct survey_node *leader = survey_answer_of(d->survey, n->status.leader_id);
+	const struct tolerance t = tolerance_of_survey(d->survey);
+	const bool has_source =
+	        leader != NULL && !leader->status.is_damaged && t.connected == t.voters;
 
-	report_add(d->report, FINDING_PROBLEM, "the store of node %llu is damaged: %s",
-	           ull(n->at.id), n->status.damage);
+	report_add(d->report, has_source ? FINDING_PROBLEM : FINDING_WARNING,
+	           "the store of node %llu is damaged: %s", ull(n->at.id), n->status.damage);
 	if (has_source && strverscmp(leader->status.version, "0.3") < 0)
 		report_step(d->report, "# upgrade node %llu: its release sends no copy",
 		            ull(leader->at.id));
-	else if (has_source)
-		report_step(d->report, "raftctl doctor  # again, when the node has got its copy");
 	else
-		report_step(
-		        d->report,
-		        "raftctl doctor  # on %s, again in a minute. Start the nodes that are down",
-		        n->at.host);
+		report_step(d->report, "raftctl doctor  # again, when the node has got its copy%s",
+		            has_source ? "" : ". First solve the other problems");
 }
 
 static void report_replaced_store(struct diagnosis *d, const struct survey_node *n)
@@ -241,26 +255,33 @@ void diagnose_stores(struct diagnosis *d)
 
 /* ---- the majority ---- */
 
+/* Whether the voters that answer could elect no leader, even if all links worked. */
+static bool is_election_impossible(const struct survey *s, const struct other_voters *all)
+{
+	struct wire_health newest;
+	struct view v;
+
+	view_init(&v, s);
+	view_get_report(&all->newest->status, &newest);
+	return 2 * all->voting <= all->all + (view_awaits_data(&v) ? 2 : 0) ||
+	       all->newest->status.is_rolled_back || view_awaits_recovered_node(&newest);
+}
+
 void diagnose_lost_majority(struct diagnosis *d)
 {
-	const struct facts *f = d->facts;
-	const struct survey_node *own =
-	        f->n_nodes > 0 ? facts_answer_of(f, f->nodes[0].at.id) : NULL;
+	const struct other_voters all = find_other_voters(d->survey, 0);
+	const struct node_facts *own;
 	struct other_voters others;
 
-	if (own == NULL || own->status.last == 0 || own->status.leader_id != 0 ||
-	    own->status.is_witness || !is_voter(f->survey, own->at.id))
+	if (all.newest == NULL || all.is_any_hidden || !is_election_impossible(d->survey, &all) ||
+	    refusals_find_leader_contact(d->survey, &(struct wire_health){0}))
 		return;
-	others = find_other_voters(f->survey, own->at.id);
-	if (!others.some_refuse &&
-	    (tolerance_awaits_data(f->survey) || 2 * (others.with_data + 1) <= others.all + 1 ||
-	     tolerance_awaits_recovered_node(&own->status))) {
-		report_only_if(d->report,
-		               "the data of those nodes is lost for good, and no other host "
-		               "has a leader");
-		if (others.newest != NULL && is_newer(&others.newest->status, &own->status))
-			advise_doctor_on(d, others.newest);
-		else
-			advise_recover(d, &f->nodes[0], others.ids);
-	}
+	report_only_if(d->report,
+	               "the data of those nodes is lost for good, and no other host has a leader");
+	own = facts_own_node(d->facts, all.newest->at.id);
+	others = find_other_voters(d->survey, all.newest->at.id);
+	if (own != NULL)
+		advise_recover(d, own, others.running, others.kept);
+	else
+		advise_doctor_on(d, all.newest);
 }

@@ -249,9 +249,10 @@ static void report_revocation(struct diagnosis *d)
 	report_add(
 	        d->report, FINDING_PROBLEM,
 	        "the cluster has removed or replaced this host, or has revoked its certificate%s",
-	        host_has_node(&d->facts->host) ? ". If 'raftctl recover' has left it out, its data "
-	                                         "may have changes that the cluster lacks"
-	                                       : "");
+	        host_has_node(&d->facts->host) && !d->facts->host.is_witness
+	                ? ". If 'raftctl recover' has left it out, its data "
+	                  "may have changes that the cluster lacks"
+	                : "");
 	advise_returning(d);
 }
 
@@ -264,6 +265,10 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 		        d->report,
 		        "# if the cluster was restored, only type its 'raftctl join' command here");
 	report_step(d->report, "raftctl cert list  # on %s", by->at.host);
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (facts_own_node(d->facts, d->sorted[i]->at.id) == NULL)
+			advise_doctor_on(d, d->sorted[i]);
+	advise_if_any_running(d);
 	report_only_if(d->report, "the cluster works there, and the list lacks this host (%s)",
 	               d->facts->host.name);
 	advise_returning(d);

@@ -1,7 +1,7 @@
 /* Checks that each member advances. The other checks look for known causes. This one finds a node that
  * answers, but is stuck for any other cause. */
 #include "../../base/log.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../core/catch_up.h"
 #include "advice.h"
 
@@ -17,8 +17,7 @@ static void advise_for_stuck_node(struct diagnosis *d, const struct survey_node 
 {
 	const struct facts *f = d->facts;
 	const struct node_facts *own = facts_own_node(f, n->at.id);
-	const struct survey_node *leader =
-	        facts_answer_of(f, tolerance_members(f->survey)->node_id);
+	const struct survey_node *leader = facts_answer_of(f, view_members(f->survey)->node_id);
 
 	if (own == NULL) {
 		advise_doctor_on(d, n);
@@ -40,7 +39,7 @@ static void advise_for_stuck_node(struct diagnosis *d, const struct survey_node 
 static void check_member(struct diagnosis *d, const struct survey_node *n)
 {
 	const struct survey *s = d->survey;
-	const enum node_health health = tolerance_health_of(s, n->at.id);
+	const enum node_health health = view_health_of(s, n->at.id);
 	const uint64_t stood_ms = stood_ms_of(d->facts, n->at.id);
 	const struct catch_up c = catch_up_of(s, n->at.id);
 	char how_far[CATCH_UP_TEXT_BYTES];
@@ -60,7 +59,7 @@ static void check_member(struct diagnosis *d, const struct survey_node *n)
 void diagnose_progress(struct diagnosis *d)
 {
 	const struct survey *s = d->survey;
-	const struct wire_status *st = tolerance_members(s);
+	const struct wire_status *st = view_members(s);
 
 	if (d->report->n_problems > 0 || !d->has_quorum) {
 		report_add(d->report, FINDING_SKIPPED, "%s",

@@ -157,6 +157,7 @@ struct facts {
 	raft_id heard_node;
 	struct config_node
 	        outsider; /* a node that `recover` has left out, and that runs; id 0: none */
+	struct config_node former_witness; /* the same for a witness, which can form no cluster */
 	struct fs_quota
 	        quota; /* of the whole cluster, without its path; zeros: none, or not known */
 };

@@ -7,7 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/warnings.h"
 #include "../../datadir/left_out.h"
 #include "../../tls/host_files.h"
 #include "../core/probe.h"
@@ -17,6 +17,10 @@
 
 static bool is_fully_connected(const struct survey *s)
 {
+	struct buf links = {0};
+	const bool has_broken_link = warnings_put_links(s, &links);
+
+	buf_free(&links);
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (n->hidden || strcmp(n->status.role, "removed") == 0)
 			continue;
@@ -26,7 +30,7 @@ static bool is_fully_connected(const struct survey *s)
 			if (!n->status.members[k].up)
 				return false;
 	}
-	return tolerance_of_survey(s).has_quorum;
+	return !has_broken_link && tolerance_of_survey(s).has_quorum;
 }
 
 /* A node in a restart loop may answer for a moment after each start. */
@@ -113,10 +117,10 @@ static void take_answer(struct facts *f, const struct config_node *at, const str
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (config_same_address(&n->at, at) &&
 		    (n->reachable || n->err.code == RFS_EIDENTITY))
-			f->outsider = *at;
+			*(at->is_witness ? &f->former_witness : &f->outsider) = *at;
 }
 
-/* Sets f->outsider. */
+/* Sets f->outsider and f->former_witness. */
 static void gather_left_out(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 {
 	struct left_out list = {0};
@@ -172,7 +176,8 @@ static void gather_rights(struct facts *f, struct ctl *connection, uint64_t time
 
 	connection->timeout_ms = timeout_ms;
 	if (f->survey != NULL && ctl_is_limited(connection) &&
-	    tolerance_of_survey(f->survey).has_quorum && own_rights_get(connection, &rights) == 0) {
+	    tolerance_of_survey(f->survey).reaches_leader &&
+	    own_rights_get(connection, &rights) == 0) {
 		f->rights = rights.table;
 		f->rights_id = rights.id;
 		(void)snprintf(f->cert_name, sizeof(f->cert_name), "%s", ctl_cert_name(connection));
@@ -189,7 +194,7 @@ static void gather_quota(struct facts *f, struct ctl *connection)
 	struct fs_quota q;
 	struct reader r;
 
-	if (f->survey == NULL || !tolerance_of_survey(f->survey).has_quorum)
+	if (f->survey == NULL || !tolerance_of_survey(f->survey).reaches_leader)
 		return;
 	(void)ctl_ask_data(connection, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
 	while (fs_quota_next(&r, &q))

@@ -12,7 +12,7 @@
 #include "../../base/clock.h"
 #include "../../base/files.h"
 #include "../../base/mem.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../core/probe.h"
 #include "../process/process.h"
 #include "gather.h"
@@ -42,7 +42,7 @@ static bool may_settle(const struct facts *f, const struct mount_facts *m)
 	if (m->code != 0)
 		return m->code != -EACCES && m->is_of_host && (f->is_supervised || f->has_services);
 	return (m->status.is_cut_off || m->status.saved.is_filling) &&
-	       (f->survey == NULL || tolerance_of_survey(f->survey).has_quorum);
+	       (f->survey == NULL || tolerance_of_survey(f->survey).reaches_leader);
 }
 
 static bool is_raftfs_of(const char *pid, const char *mount)

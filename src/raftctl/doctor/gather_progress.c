@@ -1,5 +1,5 @@
 /* Follows, from one survey to the next, how far each member has come. */
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../core/catch_up.h"
 #include "gather.h"
 
@@ -46,7 +46,7 @@ static bool follow_member(struct facts *f, const struct wire_status *leader,
 
 bool gather_progress(struct facts *f, uint64_t now_ms)
 {
-	const struct wire_status *st = tolerance_members(f->survey);
+	const struct wire_status *st = view_members(f->survey);
 	bool is_behind = false;
 
 	if (!tolerance_of_survey(f->survey).has_quorum) {

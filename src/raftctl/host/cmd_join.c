@@ -3,7 +3,7 @@
 #include <string.h>
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/tolerance.h"
 #include "../../client/uv/enroll.h"
 #include "../../model/when.h"
 #include "../../tls/authority.h"
@@ -318,7 +318,7 @@ static int remove_dead_node(const struct host *h, const char *text, struct rfs_e
 		return rfs_err_prefix(err, "--replace");
 	if (host_view_node(h, id, &view, err) != 0)
 		return err->code;
-	if (view.answers || view.is_up)
+	if (view.runs)
 		return rfs_err_set(err, -EBUSY,
 		                   "node %llu still runs, so it is not replaced. Join without "
 		                   "--replace, and then type 'raftctl leave' on the old host",
@@ -338,7 +338,7 @@ static int take_over_name(struct host *h, struct rfs_err *err)
 
 	if (client == NULL)
 		return err->code;
-	m = survey_member_of(tolerance_members(host_survey(client)), h->id);
+	m = survey_member_of(view_members(host_survey(client)), h->id);
 	is_renamed = m != NULL && cert_word_ok(m->name) && strcmp(m->name, h->name) != 0;
 	if (is_renamed)
 		(void)snprintf(h->name, sizeof(h->name), "%s", m->name);

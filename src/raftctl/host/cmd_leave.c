@@ -27,21 +27,9 @@ static int check_removal(const struct host *h, struct host_view *view, struct rf
 		return err->code;
 	if (view->is_clone)
 		return host_refuse_clone(h, err);
-	if (view->is_voter && !view->has_other_data)
-		return rfs_err_set(err, -EBUSY,
-		                   "node %llu is the last node, so the cluster would end",
-		                   ull(h->id));
-	if (view->is_refused)
+	if (view->is_refused && !(view->is_voter && view->other_voters == 0))
 		return rfs_err_set(err, RFS_EIDENTITY, "the other nodes refuse this host");
-	if (view->other_voters_up == 0)
-		return rfs_err_set(err, RFS_ENOQUORUM, "no other node answers");
-	if (view->is_voter && 2 * view->other_voters_up <= view->other_voters)
-		return rfs_err_set(
-		        err, RFS_ENOQUORUM,
-		        "only %u of the %u other voters can be reached, which is no majority. "
-		        "Start the missing nodes, or remove them with 'raftctl member remove NODE'",
-		        view->other_voters_up, view->other_voters);
-	return 0;
+	return host_check_refusal(h, refusal_of_removal, err);
 }
 
 /* Stop the mount while its certificate is valid, so that it can close its session, which releases its
@@ -95,8 +83,8 @@ static int refuse_to_leave(const struct rfs_err *why, struct rfs_err *err)
 {
 	return rfs_err_set(
 	        err, why->code,
-	        "%s. To leave anyway, and keep a copy of the data: raftctl leave --force",
-	        why->msg);
+	        "%s.%s To leave anyway, and keep a copy of the data: raftctl leave --force",
+	        why->msg, why->code == RFS_ENOQUORUM ? " 'raftctl doctor' says what to do." : "");
 }
 
 /* A diverged node, or a copy that was set aside, may have changes that the remaining nodes lack. */

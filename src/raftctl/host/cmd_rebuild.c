@@ -11,6 +11,7 @@
 
 static int check_other_nodes(const struct host *h, struct rfs_err *err)
 {
+	struct rfs_err why = {0};
 	struct host_view view;
 
 	if (!host_has_node(h))
@@ -21,10 +22,9 @@ static int check_other_nodes(const struct host *h, struct rfs_err *err)
 		return rfs_err_set(
 		        err, RFS_EIDENTITY,
 		        "the other nodes refuse this host. To find out why, type: raftctl doctor");
-	if (!host_others_have_quorum(&view))
-		return rfs_err_set(err, RFS_ENOQUORUM,
-		                   "nothing was changed, because the other nodes have no majority "
-		                   "without this one. 'raftctl status' shows which nodes are up");
+	if (host_check_refusal(h, refusal_of_rebuild, &why) != 0)
+		return rfs_err_set(err, why.code, "nothing was changed: %s. Type 'raftctl doctor'",
+		                   why.msg);
 	return 0;
 }
 

@@ -241,22 +241,16 @@ static int replace_mount(const struct host *h, bool force, enum mount_plan plan,
 
 /* ---- the node, and the whole command ---- */
 
-/* Refuse a restart that would cost the quorum, unless all other voters run: a cluster of one or two
- * nodes loses its quorum in every restart. */
+/* A host that all nodes refuse, perhaps for its version, cannot stop them by its restart. */
 static int check_quorum(const struct host *h, struct rfs_err *err)
 {
-	struct host_view view;
+	struct rfs_err why = {0};
+	const int rc = host_check_refusal(h, refusal_of_restart, &why);
 
-	if (host_view_node(h, h->id, &view, err) != 0)
-		return err->code;
-	if (view.answers && view.other_voters_up < view.other_voters &&
-	    !host_others_have_quorum(&view))
-		return rfs_err_set(
-		        err, RFS_ENOQUORUM,
-		        "only %u of the %u other voters can be reached, so the cluster "
-		        "would stop during the restart. Start the missing nodes, or add --force",
-		        view.other_voters_up, view.other_voters);
-	return 0;
+	if (rc == 0 || rc == RFS_EIDENTITY || rc == RFS_EVERSION)
+		return 0;
+	return rfs_err_set(err, rc, "%s%s", why.msg,
+	                   rc == RFS_ENOQUORUM ? ". Type 'raftctl doctor', or add --force" : "");
 }
 
 /* Repeats the check, because the command may have waited for locks since the first one. */
@@ -316,7 +310,7 @@ static const char details[] =
         "their open files. It first waits as long as --timeout until they have released all\n"
         "locks. If locks remain, it names them and changes nothing.\n"
         "\n"
-        "If other nodes are down and the cluster needs this one, the command refuses. --force\n"
+        "If the other nodes could not go on without this one, the command refuses. --force\n"
         "skips both checks, and does not wait for other nodes.\n"
         "\n"
         "Exit codes: 0 done; 1 failed, or locks remain; 2 wrong usage, or the host is not set up;\n"

@@ -11,6 +11,7 @@
 #include "../core/verdict.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
+#define SETTLE_MS 2000u /* after a start, a node connects to the others within this time */
 
 /* ---- the answers of this host's node, and those of its original ---- */
 
@@ -122,7 +123,7 @@ static bool is_refused_by_others(const struct survey *s, raft_id id)
 	return is_refused;
 }
 
-static void view_members(const struct survey *s, const struct wire_status *st, raft_id id,
+static void summarize_members(const struct wire_status *st, raft_id id,
                          struct host_view *view)
 {
 	view->is_settled = !st->conf_joint && st->conf_index <= st->commit;
@@ -131,12 +132,8 @@ static void view_members(const struct survey *s, const struct wire_status *st, r
 		if (m->id == id) {
 			view->is_member = true;
 			view->is_voter = !m->learner;
-			view->is_up = m->up && st->leader_id == st->node_id;
 		} else if (!m->learner) {
 			view->other_voters++;
-			view->has_other_data |= !m->is_witness;
-			view->other_voters_up += survey_answer_of(s, m->id) != NULL && !m->lags &&
-			                         tolerance_health_of(s, m->id) != NODE_DIVERGED;
 		}
 	}
 }
@@ -160,12 +157,13 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	view->has_leader = leader.known;
 	view->is_refused = is_refused_by_others(s, id);
 	view->answers = node != NULL;
+	view->runs = view_node_runs(s, id);
 	view->is_clone =
 	        id != 0 && id == h->id && host_find_original(h, s) == HOST_ORIGINAL_ANSWERS;
 	view->applied = node != NULL ? node->status.applied : 0;
 	view->progress = catch_up_of(s, id);
 	if (members != NULL)
-		view_members(s, members, id, view);
+		summarize_members(members, id, view);
 	ctl_free_second(h->ctl, client);
 	return host_check_interrupt(err);
 }
@@ -182,6 +180,14 @@ int host_find_node(const struct host *h, const char *text, raft_id *id, struct r
 	return rc;
 }
 
+static int find_broken_links(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	const struct tolerance t = tolerance_of_survey(s);
+
+	(void)id;
+	return t.is_healthy || t.working < t.voters ? 0 : rfs_err_set(err, -EAGAIN, "a link is broken");
+}
+
 void host_print_verdict(const struct host *h)
 {
 	struct ctl *client = host_connect(h, NULL);
@@ -189,15 +195,24 @@ void host_print_verdict(const struct host *h)
 
 	if (client == NULL)
 		return;
+	/* A node that has just joined may still be connecting to the followers. */
+	(void)ctl_check_refusal(client, find_broken_links, h->id, SETTLE_MS, &(struct rfs_err){0});
 	verdict_begin(&v, host_survey(client));
 	verdict_print(&v);
 	verdict_end(&v);
 	ctl_free_second(h->ctl, client);
 }
 
-bool host_others_have_quorum(const struct host_view *view)
+int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err *err)
 {
-	return 2 * view->other_voters_up > view->other_voters + view->is_voter;
+	struct ctl *client = host_connect(h, err);
+	int rc;
+
+	if (client == NULL)
+		return err->code;
+	rc = ctl_check_refusal(client, refusal, h->id, SETTLE_MS, err);
+	ctl_free_second(h->ctl, client);
+	return rc;
 }
 
 int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err)

@@ -2,6 +2,7 @@
 #ifndef RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 #define RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 
+#include "../../client/health/refusals.h"
 #include "../core/catch_up.h"
 #include "../core/survey.h"
 #include "host.h"
@@ -15,11 +16,10 @@ struct host_view {
 	bool is_member;
 	bool is_voter;
 	bool is_settled; /* no change of the members is in progress */
-	bool is_up;      /* the leader is in contact with the node */
+	bool runs;       /* the node answers, or another node hears it */
 	struct catch_up progress;
 	uint64_t applied, leader_commit;
-	bool has_other_data; /* one of the other voters is no witness */
-	unsigned other_voters, other_voters_up;
+	unsigned other_voters;
 };
 
 /* Whether a node has proved to this host that its certificate is revoked. */
@@ -34,8 +34,8 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err);
 /* Print the warnings about the nodes, and how many failures the cluster survives. */
 void host_print_verdict(const struct host *h);
-/* Whether the other voters that answer are a majority, even while the node is stopped. */
-bool host_others_have_quorum(const struct host_view *view);
+/* Ask the nodes, and return what `refusal` says about the node of this host. */
+int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err *err);
 /* Send a request about node `id` to the leader. Removing a node that is no member succeeds. */
 int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err);
 /* Give the cluster's top directory to the user of this process, if it still belongs to root. */

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../base/mem.h"
-#include "../../client/tolerance.h"
+#include "../../client/health/warnings.h"
 #include "../admin/mount_list.h"
 #include "../keys/call.h"
 #include "../keys/lock_list.h"
@@ -66,7 +66,7 @@ static void print_names(struct names *names, const char *effect)
 /* Returns whether the node votes. */
 static bool print_tolerance(const struct host *h, const struct survey *s)
 {
-	const struct wire_member *m = survey_member_of(tolerance_members(s), h->id);
+	const struct wire_member *m = survey_member_of(view_members(s), h->id);
 	const struct tolerance after = tolerance_without(s, h->id);
 	struct buf text = {0};
 
@@ -81,7 +81,7 @@ static bool print_tolerance(const struct host *h, const struct survey *s)
 	host_print_step("- without node %llu, %s", ull(h->id), (const char *)text.data);
 	buf_free(&text);
 	if (after.voters == 2)
-		host_print_step("- warning: then %s", tolerance_warn_of_two(s, h->id));
+		host_print_step("- warning: then %s", warnings_of_two_voters(s, h->id));
 	if (!h->is_witness)
 		host_print_step("- unused tokens become invalid");
 	return true;
@@ -271,7 +271,7 @@ static void print_mount(struct effects *e, const struct survey *s)
 		return;
 	host_print_step("- %s is unmounted", e->host->mount);
 	find_programs(e);
-	if (e->n_files > 0 && s != NULL && tolerance_of_survey(s).has_quorum)
+	if (e->n_files > 0 && s != NULL && tolerance_of_survey(s).reaches_leader)
 		find_session(e, s);
 	if (e->session != 0)
 		find_locks(e);

@@ -67,7 +67,7 @@ static void update_leader(struct monitor *m)
 	raft_id id;
 
 	survey_get_leader(m->now, &leader);
-	id = leader.known ? leader.id : 0;
+	id = tolerance_of_survey(m->now).leader;
 	if (id != 0 && (id != m->leader || leader.term != m->term))
 		monitor_add_event(m, "node %" PRIu64 " leads in term %" PRIu64 "%s", id,
 		                  leader.term, id == m->leader ? " again" : "");

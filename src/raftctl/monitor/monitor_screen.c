@@ -67,7 +67,7 @@ static short colour_of(const struct survey_node *n)
 {
 	if (!n->reachable || n->status.is_diverged)
 		return COLOUR_BAD;
-	if (tolerance_health_of(n->survey, n->at.id) != NODE_WORKS)
+	if (view_health_of(n->survey, n->at.id) != NODE_WORKS)
 		return COLOUR_WARN;
 	if (strcmp(n->status.role, "leader") == 0)
 		return COLOUR_GOOD;

@@ -1,0 +1,174 @@
+/* Asks tolerance.h what would happen without a node, and words the refusals. */
+#include "refusals.h"
+
+#include <errno.h>
+#include "../../base/log.h"
+#include "warnings.h"
+
+/* ---- doing without one node ---- */
+
+/* Older releases relay no reports. A link that this host merely cannot see is no reason to refuse. */
+static node_set init_view_for(struct view *v, const struct survey *s, raft_id id)
+{
+	node_set unreported = 0;
+
+	view_init(v, s);
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		unreported |= n->health == NODE_WORKS ? n->bit & ~v->reported : 0;
+	for (struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		n->links |= (n->bit & unreported) != 0 ? unreported : 0;
+	return view_find(v, id) != NULL ? view_find(v, id)->bit : 0;
+}
+
+/* Refuse with the text `effect`, and name all faults of the voters other than `id`. */
+static int refuse(const struct view *v, raft_id id, const char *effect, struct rfs_err *err)
+{
+	struct buf text = {0}, links = {0};
+	const char *before = ": ";
+
+	buf_printf(&text, "%s", effect);
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		if (n->id == id || n->member->learner || n->health == NODE_WORKS)
+			continue;
+		buf_printf(&text, "%snode %llu %s", before, ull(n->id),
+		           warnings_of_node(v->survey, n->id));
+		before = "; ";
+	}
+	if (warnings_put_links(v->survey, &links))
+		buf_printf(&text, "%s%s", before, (const char *)links.data);
+	if (v->members == NULL)
+		buf_printf(&text, ": no other node answers");
+	(void)rfs_err_set(err, RFS_ENOQUORUM, "%s", (const char *)text.data);
+	buf_free(&text);
+	buf_free(&links);
+	return RFS_ENOQUORUM;
+}
+
+static bool do_all_voters_run(const struct view *v)
+{
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if (!n->member->learner && !n->runs)
+			return false;
+	return true;
+}
+
+int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	struct view v;
+	const node_set node = init_view_for(&v, s, id);
+	const bool takes_writes = tolerance_survives(&v, 0, NEED_WRITES);
+
+	if (node == 0 || !view_find(&v, id)->runs ||
+	    tolerance_survives(&v, node, takes_writes ? NEED_WRITES : NEED_COMMITS))
+		return 0;
+	/* In these cases, waiting for the other nodes would gain nothing. */
+	if (do_all_voters_run(&v) &&
+	    (!view_is_majority(&v, ~node) ||
+	     (v.leader == NULL && !tolerance_survives(&v, 0, NEED_COMMITS))))
+		return 0;
+	return refuse(&v, id, "the cluster would stop during the restart", err);
+}
+
+int refusal_of_rebuild(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	struct view v;
+	const node_set node = init_view_for(&v, s, id);
+
+	if (tolerance_survives(&v, node, NEED_COMMITS))
+		return 0;
+	return refuse(&v, id, "the other nodes have no majority without this one", err);
+}
+
+static bool has_voter_with_data(const struct view *v)
+{
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if ((n->bit & (v->old_voters | v->new_voters)) != 0 && !n->member->is_witness)
+			return true;
+	return false;
+}
+
+int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	struct view v;
+	const node_set member = init_view_for(&v, s, id);
+	const node_set node = member & (v.old_voters | v.new_voters);
+
+	/* The leader loses nothing with a node that does not vote, or that it does not reach. */
+	if (v.leader != NULL && (v.leader->links & node) == 0)
+		return 0;
+	v.old_voters &= ~node;
+	v.new_voters &= ~node;
+	if (node != 0 && !has_voter_with_data(&v))
+		return rfs_err_set(err, -EBUSY,
+		                   "node %llu is the last node, so the cluster would end", ull(id));
+	if (tolerance_survives(&v, node, NEED_COMMITS))
+		return 0;
+	return refuse(&v, id, "the other voters would have no majority that works", err);
+}
+
+/* ---- recovering ---- */
+
+static bool has_leader_contact(const struct wire_health *report)
+{
+	return report->leader_id != 0 && (report->leader_id == report->id ||
+	                                  wire_find_contact(report, report->leader_id) != NULL);
+}
+
+/* The lists of members may be out of date, so every report counts. */
+bool refusals_find_leader_contact(const struct survey *s, struct wire_health *report)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable)
+			continue;
+		view_get_report(&n->status, report);
+		for (size_t i = 1; i < n->status.n_reports && !has_leader_contact(report); i++)
+			if (survey_answer_of(s, n->status.reports[i].id) == NULL)
+				*report = n->status.reports[i];
+		if (has_leader_contact(report))
+			return true;
+	}
+	return false;
+}
+
+/* A node that refuses this host runs, but does not say whether it has a leader. */
+static bool does_majority_refuse(const struct survey *s, raft_id id)
+{
+	size_t all = 1, refusing = 0;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->hidden || n->at.id == id)
+			continue;
+		all++;
+		refusing += n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION;
+	}
+	return 2 * refusing > all;
+}
+
+/* Such a majority may be between two leaders. */
+static bool does_majority_run(const struct view *v, raft_id id)
+{
+	node_set running = 0;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if (n->id != id && n->runs && n->health != NODE_DIVERGED &&
+		    !view_awaits_recovered_node(&n->report) &&
+		    (n->report.id == 0 || n->report.last.index != 0))
+			running |= n->bit;
+	return view_is_majority(v, running);
+}
+
+int refusal_of_recovery(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	struct wire_health contact;
+	struct view v;
+
+	view_init(&v, s);
+	if (does_majority_run(&v, id) || does_majority_refuse(s, id))
+		return rfs_err_set(err, -EBUSY, "a majority of the voters runs without this node");
+	if (!refusals_find_leader_contact(s, &contact))
+		return 0;
+	if (contact.id == contact.leader_id)
+		return rfs_err_set(err, -EAGAIN, "node %llu leads the cluster", ull(contact.id));
+	return rfs_err_set(err, -EAGAIN, "node %llu is in contact with the leader, node %llu",
+	                   ull(contact.id), ull(contact.leader_id));
+}

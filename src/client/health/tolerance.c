@@ -1,0 +1,265 @@
+/* Predicts from a view whether the voters commit after some of them have stopped. */
+#include "tolerance.h"
+
+/* ---- one set of failures ---- */
+
+struct abilities {
+	node_set voting;  /* nodes that may help to elect a leader */
+	node_set sound;   /* nodes that could store what any leader sends */
+	node_set current; /* sound nodes that keep up with the present leader, if there is one */
+	node_set witness;
+};
+
+static bool is_sound(const struct view_node *n, enum tolerance_need need)
+{
+	const struct wire_health *r = &n->report;
+
+	if (!n->runs || n->health == NODE_UNREACHABLE || n->health == NODE_DIVERGED ||
+	    r->disk_hangs || r->is_damaged || r->is_rolled_back)
+		return false;
+	if (need == NEED_COMMITS)
+		return r->room != WIRE_ROOM_NONE;
+	return !n->member->is_full && (r->room == 0 || r->room >= WIRE_ROOM_ENOUGH);
+}
+
+static struct abilities find_abilities(const struct view *v, node_set stopped,
+                                       enum tolerance_need need)
+{
+	struct abilities a = {0};
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		const node_set bit = n->bit & (v->old_voters | v->new_voters) & ~stopped;
+
+		a.voting |= n->runs && n->health != NODE_DIVERGED ? bit : 0;
+		a.sound |= is_sound(n, need) ? bit : 0;
+		a.current |= n->health != NODE_CUT_OFF && !n->is_behind ? bit & a.sound : 0;
+		a.witness |= n->member->is_witness ? bit : 0;
+	}
+	if (view_awaits_data(v))
+		a.current &= ~a.witness;
+	return a;
+}
+
+/* Any follower may have the longest log when the leader fails, and then votes for no other one. So a node
+ * that lacks links to a majority can neither win nor be counted on. If nodes remain after all such nodes
+ * are left out, the one with the longest log wins. A witness is not ahead of a majority that keeps up. */
+static bool is_election_certain(const struct view *v, const struct abilities *a)
+{
+	node_set remaining = a->current, before = 0;
+
+	while (remaining != before) {
+		before = remaining;
+		for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+			if (!view_is_majority(v, n->links & remaining))
+				remaining &= ~n->bit;
+	}
+	return (remaining & ~a->witness) != 0;
+}
+
+/* A node can win with the votes of nodes that store nothing. It then stays leader without committing. */
+static bool can_every_winner_commit(const struct view *v, const struct abilities *a)
+{
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		const node_set unknown = (n->bit & v->reported) == 0 ? ~v->reported : 0;
+
+		if ((n->bit & a->voting & ~a->witness) != 0 &&
+		    view_is_majority(v, (n->links | unknown) & a->voting) &&
+		    !view_is_majority(v, n->links & a->sound))
+			return false;
+	}
+	return true;
+}
+
+bool tolerance_survives(const struct view *v, node_set stopped, enum tolerance_need need)
+{
+	const struct abilities a = find_abilities(v, stopped, need);
+
+	if (v->leader != NULL && (v->leader->bit & a.current) != 0)
+		return view_is_majority(v, a.current);
+	return is_election_certain(v, &a) && can_every_winner_commit(v, &a);
+}
+
+/* ---- all sets of failures ---- */
+
+static bool are_all_linked(const struct view *v, node_set nodes)
+{
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if ((n->bit & nodes) != 0 && (n->links & nodes) != nodes)
+			return false;
+	return true;
+}
+
+/* `most`: the number of failures that leaves a majority of working voters. */
+static unsigned count_survivable_failures(const struct view *v, unsigned most)
+{
+	const node_set voting = find_abilities(v, 0, NEED_WRITES).voting;
+
+	if (are_all_linked(v, voting))
+		return most;
+	if (node_set_count(voting) > WIRE_CONTACTS_MAX) /* no cluster has so many members */
+		return 0;
+	for (node_set stopped = voting; stopped != 0; stopped = (stopped - 1) & voting)
+		if (node_set_count(stopped) <= most && !tolerance_survives(v, stopped, NEED_WRITES))
+			most = node_set_count(stopped) - 1;
+	return most;
+}
+
+/* ---- the verdict ---- */
+
+static unsigned majority_of(const struct tolerance *t)
+{
+	return t->voters / 2 + 1;
+}
+
+/* Returns the number of working voters minus the number that a majority needs. */
+static int count_spare_voters(const struct tolerance *t)
+{
+	return (int)t->working - (int)majority_of(t);
+}
+
+static bool is_connected(const struct view *v, const struct view_node *n)
+{
+	if (n->health == NODE_DIVERGED || n->health == NODE_CUT_OFF)
+		return false;
+	return v->leader != NULL ? (v->leader->links & n->bit) != 0 : n->runs;
+}
+
+static struct tolerance count_voters(const struct view *v, node_set group)
+{
+	struct tolerance t = {0};
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		if ((n->bit & group) == 0)
+			continue;
+		t.voters++;
+		t.connected += is_connected(v, n);
+		t.working += n->health == NODE_WORKS;
+		t.full += n->health == NODE_DISK_FULL;
+	}
+	t.has_quorum = v->leader != NULL && t.connected >= majority_of(&t);
+	return t;
+}
+
+static struct tolerance count_weaker_group(const struct view *v)
+{
+	const struct tolerance a = count_voters(v, v->old_voters);
+	const struct tolerance b = count_voters(v, v->new_voters);
+
+	if (a.has_quorum != b.has_quorum)
+		return a.has_quorum ? b : a;
+	return count_spare_voters(&a) < count_spare_voters(&b) ? a : b;
+}
+
+static node_set find_voters_with(const struct view *v, enum node_health health)
+{
+	node_set found = 0;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		found |= n->health == health ? n->bit : 0;
+	return found & (v->old_voters | v->new_voters);
+}
+
+/* The nodes that have answered may have missed a change of the members. */
+static bool knows_present_members(const struct view *v)
+{
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if (n->report.leader_id != 0 && v->leader == NULL &&
+		    view_find(v, n->report.leader_id) == NULL)
+			return false;
+	return v->leader == NULL || v->leader->report.id == 0 ||
+	       v->leader->report.conf_index == v->members->conf_index;
+}
+
+/* The link between two nodes without reports is unknown. */
+static bool has_gaps(const struct view *v)
+{
+	const node_set unreachable = find_voters_with(v, NODE_UNREACHABLE);
+
+	if (v->leader == NULL)
+		return view_is_majority(v, unreachable);
+	return unreachable != 0 || node_set_count(find_voters_with(v, NODE_WORKS) & ~v->reported) > 1;
+}
+
+static bool reaches_leader(const struct view *v)
+{
+	for (const struct view_node *n = v->nodes; v->leader != NULL && n < v->nodes + v->n; n++)
+		if (n->answer != NULL && !n->member->is_witness && (n->links & v->leader->bit) != 0)
+			return true;
+	return false;
+}
+
+struct tolerance tolerance_without(const struct survey *s, raft_id id)
+{
+	struct tolerance t;
+	struct view v;
+	node_set voters;
+
+	view_init(&v, s);
+	if (v.members == NULL)
+		return (struct tolerance){.is_partial = true};
+	if (view_find(&v, id) != NULL) {
+		v.old_voters &= ~view_find(&v, id)->bit;
+		v.new_voters &= ~view_find(&v, id)->bit;
+	}
+	voters = v.old_voters | v.new_voters;
+	t = count_weaker_group(&v);
+	t.joint = v.members->conf_joint;
+	t.leader = v.leader != NULL ? v.leader->id : 0;
+	t.is_partial = has_gaps(&v) || !knows_present_members(&v);
+	t.reaches_leader = t.has_quorum && reaches_leader(&v);
+	t.takes_writes = t.has_quorum && count_spare_voters(&t) >= 0 && knows_present_members(&v) &&
+	                 tolerance_survives(&v, 0, NEED_WRITES);
+	if (!t.takes_writes)
+		return t;
+	t.failures = count_survivable_failures(&v, (unsigned)count_spare_voters(&t));
+	t.is_healthy = find_voters_with(&v, NODE_WORKS) == voters && are_all_linked(&v, voters);
+	return t;
+}
+
+struct tolerance tolerance_of_survey(const struct survey *s)
+{
+	return tolerance_without(s, 0);
+}
+
+/* ---- the sentence ---- */
+
+static void describe_outcome(const struct tolerance *t, struct buf *out)
+{
+	if (!t->has_quorum)
+		buf_printf(out, "no quorum");
+	else if (t->connected - t->full < majority_of(t))
+		buf_printf(out, "the cluster refuses writes");
+	else if (!t->takes_writes)
+		buf_printf(out, "writes %s wait", count_spare_voters(t) < 0 ? "must" : "may have to");
+	else if (t->failures == 0)
+		buf_printf(out, "the cluster survives no more failures");
+	else
+		buf_printf(out, "the cluster survives %u more failure%s", t->failures,
+		           t->failures == 1 ? "" : "s");
+}
+
+void tolerance_describe(const struct tolerance *t, struct buf *out)
+{
+	if (t->voters == 0) {
+		buf_printf(out, "no quorum, as far as this host can see: no member of the cluster "
+		                "answers");
+		return;
+	}
+	describe_outcome(t, out);
+	buf_printf(out, "%s: %u of %u voters work%s",
+	           t->is_partial ? ", as far as this host can see" : "", t->working, t->voters,
+	           t->working == 1 ? "s" : "");
+	if (count_spare_voters(t) < 0)
+		buf_printf(out, ", but a %s needs %u", t->has_quorum ? "write" : "quorum",
+		           majority_of(t));
+	else if (!t->has_quorum)
+		buf_printf(out, ", but there is no leader");
+	else if (!t->is_partial && (!t->takes_writes || (int)t->failures < count_spare_voters(t)))
+		buf_printf(out, ", but not all of them reach each other");
+	if (t->full > 0)
+		buf_printf(out, " (%u %s full)", t->full, t->full == 1 ? "disk is" : "disks are");
+	if (t->joint)
+		buf_printf(out, " (the voters are being changed)");
+	if (t->is_partial && !t->has_quorum)
+		buf_printf(out, ". The nodes that this host cannot reach may have a quorum");
+}

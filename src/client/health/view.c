@@ -1,0 +1,339 @@
+/* Finds the best report about each member, and derives the links, the leader and each node's health. */
+#include "view.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* A leader of an older release reports no earlier_commit. A node may then lack this many entries. */
+#define LAG_ENTRIES_MAX 10000u
+
+_Static_assert(WIRE_MEMBERS_MAX <= 8 * sizeof(node_set), "each member needs a bit");
+
+const char *node_health_name(enum node_health health)
+{
+	switch (health) {
+	case NODE_DOWN: return "down";
+	case NODE_UNREACHABLE: return "unreachable";
+	case NODE_CUT_OFF: return "cut off";
+	case NODE_DISK_HANGS: return "disk hangs";
+	case NODE_DAMAGED: return "damaged";
+	case NODE_DIVERGED: return "diverged";
+	case NODE_ROLLED_BACK: return "rolled back";
+	case NODE_DISK_FULL: return "disk full";
+	case NODE_CATCHING_UP: return "catching up";
+	case NODE_WORKS: break;
+	}
+	return "ok";
+}
+
+/* ---- reports ---- */
+
+/* Since FS_VERSION_0_3, a node names the run of each member that it hears. */
+static bool old_node_hears(const struct wire_status *st, const struct wire_member *m)
+{
+	return st->protocol_version >= FS_VERSION_0_3 && st->run != 0 ? m->run != 0 : m->up;
+}
+
+void view_get_report(const struct wire_status *st, struct wire_health *report)
+{
+	if (st->n_reports > 0) {
+		*report = st->reports[0];
+		return;
+	}
+	*report = (struct wire_health){.id = st->node_id,
+	                               .term = st->term,
+	                               .leader_id = st->leader_id,
+	                               .last = {st->last, st->last_term},
+	                               .conf_index = st->conf_index,
+	                               .room = st->room,
+	                               .disk_hangs = st->disk_hangs,
+	                               .is_damaged = st->is_damaged,
+	                               .is_diverged = st->is_diverged,
+	                               .is_rolled_back = st->is_rolled_back,
+	                               .needs_witness = st->needs_witness};
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
+		if (m->id != st->node_id && old_node_hears(st, m) &&
+		    report->n_contacts < WIRE_CONTACTS_MAX)
+			report->contacts[report->n_contacts++] = (struct wire_contact){
+			        .id = m->id, .is_linked = m->up, .lags = m->lags || m->snapshot};
+}
+
+static const struct wire_health *find_relayed_report(const struct survey *s, raft_id id)
+{
+	const struct wire_health *newest = NULL;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		for (size_t i = 1; n->reachable && i < n->status.n_reports; i++)
+			if (n->status.reports[i].id == id &&
+			    (newest == NULL || n->status.reports[i].term > newest->term))
+				newest = &n->status.reports[i];
+	return newest;
+}
+
+static int find_error(const struct survey *s, raft_id id)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->at.id == id && !n->hidden)
+			return n->err.code;
+	return 0;
+}
+
+static void add_member(struct view *v, const struct wire_member *m)
+{
+	const struct survey_node *asked = survey_answer_of(v->survey, m->id);
+	const struct wire_health *relayed = find_relayed_report(v->survey, m->id);
+	struct view_node *n = &v->nodes[v->n];
+
+	*n = (struct view_node){.id = m->id,
+	                        .bit = (node_set)1 << v->n,
+	                        .member = m,
+	                        .error = find_error(v->survey, m->id)};
+	v->n++;
+	if (asked != NULL) {
+		n->answer = &asked->status;
+		view_get_report(n->answer, &n->report);
+	} else if (relayed != NULL) {
+		n->report = *relayed;
+	}
+	v->reported |= n->report.id != 0 ? n->bit : 0;
+	v->old_voters |= !m->learner && !m->only_new ? n->bit : 0;
+	v->new_voters |= !m->learner && !m->only_old ? n->bit : 0;
+}
+
+/* ---- links and the leader ---- */
+
+/* A node's own answer is newer than a report that another node has relayed. */
+static int rank_of_report(const struct view_node *n)
+{
+	return n->answer != NULL ? 2 : n->report.id != 0;
+}
+
+static bool reports_link(const struct view_node *from, const struct view_node *to)
+{
+	const struct wire_contact *c = wire_find_contact(&from->report, to->id);
+
+	return c != NULL && c->is_linked;
+}
+
+static bool are_linked(const struct view_node *a, const struct view_node *b)
+{
+	return (rank_of_report(a) < rank_of_report(b) || reports_link(a, b)) &&
+	       (rank_of_report(b) < rank_of_report(a) || reports_link(b, a));
+}
+
+/* Before FS_VERSION_0_3, followers send each other nothing, and notice late that a host is gone. */
+static bool hears(const struct view_node *n, raft_id id)
+{
+	return wire_find_contact(&n->report, id) != NULL &&
+	       (n->answer == NULL || n->answer->protocol_version >= FS_VERSION_0_3 ||
+	        n->report.leader_id == id || n->report.leader_id == n->id);
+}
+
+static void find_links(const struct view *v, struct view_node *n)
+{
+	n->runs = n->report.id != 0;
+	for (const struct view_node *other = v->nodes; other < v->nodes + v->n; other++) {
+		n->runs |= hears(other, n->id);
+		n->links |= other == n || are_linked(n, other) ? other->bit : 0;
+	}
+}
+
+/* One follower is proof enough, because a leader without a majority steps down within an election timeout. */
+static const struct view_node *find_leader(const struct view *v)
+{
+	const struct view_node *found = NULL;
+	raft_term term = 0;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		const struct view_node *named = view_find(v, n->report.leader_id);
+
+		if (named == NULL || !named->runs || n->report.term < term ||
+		    (named->answer != NULL && named->report.leader_id != named->id))
+			continue;
+		found = named;
+		term = n->report.term;
+	}
+	return found;
+}
+
+/* ---- the health of a member ---- */
+
+static bool is_behind(const struct view *v, const struct view_node *n)
+{
+	const struct wire_status *ahead = v->members;
+	const struct wire_contact *c = wire_find_contact(&v->leader->report, n->id);
+	raft_index has = n->member->match; /* only a leader knows it */
+
+	if (c != NULL && c->lags)
+		return true;
+	if (n->answer != NULL && n->answer->durable > has)
+		has = n->answer->durable;
+	if (n->answer == NULL && has == 0)
+		return false;
+	return has < ahead->earlier_commit || (ahead->earlier_commit == 0 && has < ahead->commit &&
+	                                       ahead->commit - has > LAG_ENTRIES_MAX);
+}
+
+/* A damaged store differs too, but is repaired. */
+static bool is_diverged(const struct view *v, const struct view_node *n)
+{
+	if (n->report.id != 0)
+		return n->report.is_diverged && !n->report.is_damaged;
+	return n->member->differs && !v->members->is_diverged;
+}
+
+static enum node_health judge_silent_node(const struct view *v, const struct view_node *n)
+{
+	if (n->error == -ECONNREFUSED)
+		return NODE_DOWN;
+	return n->error == RFS_EIDENTITY || n->error == RFS_EVERSION ||
+	                       view_is_majority(v, ~v->reported)
+	               ? NODE_UNREACHABLE
+	               : NODE_DOWN;
+}
+
+/* Older releases send no reports, so a node that has answered must vouch for them. */
+static bool is_known(const struct view *v, const struct view_node *n)
+{
+	for (const struct view_node *other = v->nodes; other < v->nodes + v->n; other++)
+		if (other->answer != NULL && (other->links & n->bit) != 0 &&
+		    (other == v->leader || n == v->leader))
+			return true;
+	return n->report.id != 0;
+}
+
+/* Without the leader's report, only the follower can say whether it follows. */
+static bool is_cut_off(const struct view *v, const struct view_node *n)
+{
+	if (v->leader == NULL)
+		return view_awaits_recovered_node(&n->report);
+	return (v->leader->links & n->bit) == 0 || (v->leader->report.id == 0 && n != v->leader &&
+	                                            n->report.leader_id != v->leader->id);
+}
+
+static enum node_health judge_node(const struct view *v, const struct view_node *n)
+{
+	if (is_diverged(v, n))
+		return NODE_DIVERGED;
+	if (!n->runs)
+		return judge_silent_node(v, n);
+	if (!is_known(v, n))
+		return NODE_UNREACHABLE;
+	if (n->report.disk_hangs)
+		return NODE_DISK_HANGS;
+	if (n->report.is_rolled_back)
+		return NODE_ROLLED_BACK;
+	if (is_cut_off(v, n))
+		return NODE_CUT_OFF;
+	if (n->report.is_damaged)
+		return NODE_DAMAGED;
+	if ((n->report.room != 0 && n->report.room < WIRE_ROOM_ENOUGH) || n->member->is_full)
+		return NODE_DISK_FULL;
+	return n->is_behind ? NODE_CATCHING_UP : NODE_WORKS;
+}
+
+/* ---- the view ---- */
+
+void view_init(struct view *v, const struct survey *s)
+{
+	*v = (struct view){.survey = s, .members = view_members(s)};
+	if (v->members == NULL)
+		return;
+	for (size_t i = 0; i < v->members->n_members; i++)
+		add_member(v, &v->members->members[i]);
+	for (struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		find_links(v, n);
+	v->leader = find_leader(v);
+	for (struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		n->is_behind = v->leader != NULL && is_behind(v, n);
+		n->health = judge_node(v, n);
+	}
+}
+
+const struct view_node *view_find(const struct view *v, raft_id id)
+{
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if (n->id == id)
+			return n;
+	return NULL;
+}
+
+bool view_is_majority(const struct view *v, node_set nodes)
+{
+	return 2 * node_set_count(nodes & v->old_voters) > node_set_count(v->old_voters) &&
+	       2 * node_set_count(nodes & v->new_voters) > node_set_count(v->new_voters);
+}
+
+static bool is_log_older(const struct view_node *n, const struct view_node *other)
+{
+	const struct raft_pos a = n->report.last, b = other->report.last;
+
+	return a.term != b.term ? a.term < b.term : a.index < b.index;
+}
+
+const struct view_node *view_newest_log(const struct view *v, bool of_witness)
+{
+	const struct view_node *newest = NULL;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if (n->report.id != 0 && !n->member->learner &&
+		    n->member->is_witness == of_witness &&
+		    (newest == NULL || is_log_older(newest, n)))
+			newest = n;
+	return newest;
+}
+
+bool view_awaits_data(const struct view *v)
+{
+	const struct view_node *witness = view_newest_log(v, true);
+	const struct view_node *best = view_newest_log(v, false);
+
+	return v->leader == NULL && witness != NULL && best != NULL && is_log_older(best, witness);
+}
+
+bool view_awaits_recovered_node(const struct wire_health *report)
+{
+	return report->last.term != 0 && raft_has_recovery_between(report->last.term, report->term);
+}
+
+/* ---- single questions about a survey ---- */
+
+const struct wire_status *view_members(const struct survey *s)
+{
+	struct survey_leader leader;
+
+	survey_get_leader(s, &leader);
+	/* The leader uses its latest configuration, even if that is not committed. */
+	return leader.claims ? &survey_answer_of(s, leader.id)->status : survey_membership(s);
+}
+
+enum node_health view_health_of(const struct survey *s, raft_id id)
+{
+	const struct survey_node *asked = survey_answer_of(s, id);
+	struct view v;
+
+	view_init(&v, s);
+	if (view_find(&v, id) != NULL)
+		return view_find(&v, id)->health;
+	if (asked == NULL)
+		return find_error(s, id) == -ECONNREFUSED ? NODE_DOWN : NODE_UNREACHABLE;
+	return asked->status.is_diverged && !asked->status.is_damaged ? NODE_DIVERGED
+	                                                              : NODE_CUT_OFF;
+}
+
+bool view_node_runs(const struct survey *s, raft_id id)
+{
+	struct view v;
+
+	view_init(&v, s);
+	return view_find(&v, id) != NULL ? view_find(&v, id)->runs
+	                                 : survey_answer_of(s, id) != NULL;
+}
+
+bool view_nodes_differ(const struct survey *s)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (!n->hidden && view_health_of(s, n->at.id) == NODE_DIVERGED)
+			return true;
+	return false;
+}

@@ -1,0 +1,159 @@
+/* Words the faults that a view shows. No sentence claims more than the view proves. */
+#include "warnings.h"
+
+#include <errno.h>
+#include "../../base/log.h"
+
+/* ---- one node ---- */
+
+static const char *describe_unreachable(const struct view_node *n)
+{
+	if (n != NULL && (n->error == RFS_EIDENTITY || n->error == RFS_EVERSION))
+		return "cannot be asked, because the node at its address refuses this host";
+	return n != NULL && n->runs ? "runs, but cannot be reached from here"
+	                            : "cannot be reached from here";
+}
+
+const char *warnings_of_node(const struct survey *s, raft_id id)
+{
+	const struct view_node *n;
+	struct view v;
+
+	view_init(&v, s);
+	n = view_find(&v, id);
+	switch (view_health_of(s, id)) {
+	case NODE_DOWN:
+		return n == NULL || n->error == -ECONNREFUSED
+		               ? "is down"
+		               : "cannot be reached from here or from another node: it is off or "
+		                 "cut off";
+	case NODE_UNREACHABLE: return describe_unreachable(n);
+	case NODE_CUT_OFF: return "runs, but has no contact with the leader";
+	case NODE_DISK_HANGS: return "has a disk that hangs";
+	case NODE_DAMAGED: return "has a damaged store, and waits for a copy from the leader";
+	case NODE_DIVERGED:
+		return "has diverged: its data differs from that of other nodes, so it serves "
+		       "nothing";
+	case NODE_ROLLED_BACK:
+		return "has gone back in time, and does not vote until it has caught up";
+	case NODE_DISK_FULL: return "has a full disk";
+	case NODE_CATCHING_UP: return "is catching up";
+	case NODE_WORKS: break;
+	}
+	if (survey_answer_of(s, id) != NULL)
+		return NULL;
+	return n == v.leader ? "leads, but cannot be reached from here"
+	                     : "works, but cannot be reached from here";
+}
+
+/* ---- links ---- */
+
+/* Nodes ignore a node that differs from them or has lost its data. That is no fault of a link. */
+static bool should_have_links(const struct view_node *n)
+{
+	return n->runs && !n->member->learner && n->health != NODE_DIVERGED &&
+	       (n->report.id == 0 || n->report.last.index != 0);
+}
+
+bool warnings_put_links(const struct survey *s, struct buf *out)
+{
+	unsigned found = 0;
+	struct view v;
+
+	view_init(&v, s);
+	for (const struct view_node *a = v.nodes; a < v.nodes + v.n; a++)
+		for (const struct view_node *b = a + 1; b < v.nodes + v.n; b++)
+			if (should_have_links(a) && should_have_links(b) &&
+			    ((a->bit | b->bit) & v.reported) != 0 && (a->links & b->bit) == 0)
+				buf_printf(out, "%s between node %llu and node %llu",
+				           found++ == 0 ? "the link is broken" : ", and",
+				           ull(a->id), ull(b->id));
+	return found > 0;
+}
+
+static bool put_missing_route(const struct survey *s, struct buf *out)
+{
+	const struct tolerance t = tolerance_of_survey(s);
+
+	if (!t.has_quorum || t.reaches_leader)
+		return false;
+	buf_printf(
+	        out,
+	        "this host cannot write, because it reaches neither the leader, node %llu, nor a "
+	        "node with data that follows the leader",
+	        ull(t.leader));
+	return true;
+}
+
+/* ---- the witness ---- */
+
+const char *warnings_of_two_voters(const struct survey *s, raft_id without)
+{
+	const struct wire_status *st = view_members(s);
+
+	for (size_t i = 0; st != NULL && i < st->n_members; i++)
+		if (st->members[i].is_witness && !st->members[i].learner &&
+		    st->members[i].id != without)
+			return "only one voter has the data, because the other is a witness. Add a "
+			       "host with data";
+	return "the cluster has two voters, so it stops if either one fails. Add a third host; a "
+	       "small one is enough, and as a witness it gets no data: raftctl token create --role "
+	       "witness";
+}
+
+/* Append those of `nodes` that are voters with data. Returns their number. */
+static unsigned put_servers(const struct view *v, node_set nodes, const char *between,
+                            struct buf *out)
+{
+	unsigned count = 0;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if ((n->bit & nodes) != 0 && !n->member->learner && !n->member->is_witness)
+			buf_printf(out, "%snode %llu", count++ > 0 ? between : "", ull(n->id));
+	return count;
+}
+
+static void put_fewer_copies(const struct view *v, struct buf *out)
+{
+	node_set storing = v->leader->links;
+	unsigned count;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if (n->is_behind && n != v->leader)
+			storing &= ~n->bit;
+	buf_printf(out, "new writes are only on the disk of ");
+	count = put_servers(v, storing, " and ", out);
+	buf_printf(out, ", because the witness stores no data%s",
+	           count == 1 ? ". If that node fails, the cluster waits for it" : "");
+}
+
+static void put_awaited_data(const struct view *v, struct buf *out)
+{
+	const struct view_node *witness = view_newest_log(v, true),
+	                       *best = view_newest_log(v, false);
+
+	buf_printf(out, "the cluster waits for ");
+	if (put_servers(v, ~v->reported, " or ", out) == 0)
+		buf_printf(out, "data that no node has any more");
+	buf_printf(out,
+	           ": the witness knows of changes up to log entry %llu, but node %llu has only "
+	           "those up to %llu",
+	           ull(witness->report.last.index), ull(best->id), ull(best->report.last.index));
+}
+
+bool warnings_put_witness(const struct survey *s, struct buf *out)
+{
+	struct view v;
+
+	view_init(&v, s);
+	if (v.leader != NULL && v.leader->report.needs_witness)
+		put_fewer_copies(&v, out);
+	else if (view_awaits_data(&v) && !tolerance_of_survey(s).is_partial)
+		put_awaited_data(&v, out);
+	else
+		return false;
+	return true;
+}
+
+warning_fn *const warnings_of_cluster[] = {warnings_put_links, put_missing_route,
+                                           warnings_put_witness, NULL};
