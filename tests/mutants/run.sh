@@ -11,6 +11,7 @@
 # For fleet_*, it turns fleet tokens on. For absence_*, it keeps a voter off. For recover_*, it recovers a node.
 # For hog_*, it lets one program fill the history. For witness_*, it adds a witness: with a full disk for witness_disk_*,
 # with forged states for witness_fork_*, and with managed certificates for witness_roster_*.
+# For admin_*, it adds the administrator.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -32,7 +33,7 @@ build() { # NAME
 			-iquote "$(dirname "$file")" -c -o "$work/$name.o" "$work/$name.c" &&
 		gcc -pthread -Wl,--as-needed,--strip-debug -o "$work/$name" "$work/$name.o" "${objects[@]}" \
 			"$B/libsupport.a" "$B/libraftfs.a" \
-			-luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -lstdc++
+			-luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo -lssl -lcrypto -lm -lstdc++
 }
 
 # Print the simulator's options for each attempt.
@@ -50,6 +51,7 @@ list_attempts() { # NAME
 	[[ $name != fleet_* ]] || search+=' --only errand_every_us --set fleet=1'
 	[[ $name != absence_* ]] || search+=' --only errand_every_us --set absence=1,switch_off=0,nodes=7,run_us=15000000'
 	[[ $name != recover_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only fork --set recover=1"
+	[[ $name != admin_* ]] || search="--seeds 4000000..$((4000000 + cap)) --set admin=1"
 	[[ $name != past_* ]] || search+=' --only editors'
 	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only editors --set editors=3,jobs=1,burst=5,upgrade_us=0"
 	[[ $name != hog_* ]] || search+=' --only editors --set hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0,upgrade_us=0'

@@ -109,7 +109,9 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .keep_bytes = 32u << 20,
 	        .memory_bytes = rng_permille(r, 300) ? rng_between(r, 8192, 65536) : 8u << 20,
 	        .keep_entries = p->keep_entries,
-	        .check_interval_ms = p->spoil != 0 ? rng_between(r, 20, 1000) : 1ull << 50,
+	        .check_interval_ms = p->spoil != 0   ? rng_between(r, 20, 1000)
+	                             : p->admin != 0 ? 1500
+	                                             : 1ull << 50,
 	        .check_step_bytes = p->check_step_bytes != 0 ? p->check_step_bytes : 32768,
 	        .flush_bytes = 1u << 20,
 	        .flush_entries = p->flush_entries,

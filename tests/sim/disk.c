@@ -42,6 +42,8 @@ void disk_work(struct sim_node *v)
 
 	v->disk_busy = false;
 	if (v->hung_until > s->now_us) {
+		if (v->disk_since_us == 0 && s->admin != NULL) /* a retry after a full disk */
+			v->disk_since_us = s->now_us;
 		work_in(v, v->hung_until - s->now_us);
 		return;
 	}

@@ -50,6 +50,12 @@ static bool add_recovery(struct sim_plan *plan, uint64_t seed)
 	return plan->fork != 0;
 }
 
+static bool add_administrator(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	return plan_set(plan, "admin=1");
+}
+
 static bool add_deployments(struct sim_plan *plan, uint64_t seed)
 {
 	(void)seed;
@@ -131,6 +137,7 @@ static const struct family {
         {"keys", SIM_ANY_KEY_SEED, SIM_WALKERS_SEED, 101, NULL},
         {"walkers", SIM_WALKERS_SEED, SIM_ROLLBACKS_SEED, 61, NULL},
         {"rollbacks", SIM_ROLLBACKS_SEED, 1000000000, 101, NULL},
+        {"administrator", SIM_ROLLBACKS_SEED, 1000000000, 300, add_administrator},
         {"handovers", 1, SIM_MOVES_SEED, 150, add_handovers},
         {"tentative", 1, SIM_MOVES_SEED, 200, add_tentative_entries},
         {"damage", 1, SIM_MOVES_SEED, 150, add_damage},
@@ -194,6 +201,15 @@ static const uint64_t kept_rollback_seeds[] = {
         252672023, 252672813, 252673031, 252674325, 252675569, 252678880, 252680686, 252680779,
         252681626, 252682403, 245164440};
 
+/* The same with the administrator. In each one, doctor's advice went in a circle, or was wrong.
+ * 4000005: it waited for the repair of a damaged store, although the majority was gone.
+ * 4000017: it blamed this host for the refusal of a removed node. 4000061, 4000167: it blamed a firewall for a
+ * node without data, or with old members. 4001042, 4002520: it waited for a leader, although a link was cut.
+ * 4001860, 4002434: `recover` kept nodes that never vote for the recovered one. 4003746: it recovered a witness.
+ * The other seeds have found errors of the simulator. */
+static const uint64_t kept_admin_seeds[] = {4000005, 4000017, 4000061, 4000167, 4001042, 4002520, 4001860,
+                                            4002434, 4003746, 4000502, 4001156, 4005791, 4006045};
+
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
                                           "system calls",
@@ -249,6 +265,11 @@ static const char *const total_names[] = {"steps",
                                           "states lost without a report",
                                           "clones",
                                           "connections accepted from clones",
+                                          "verdicts checked",
+                                          "failures that a verdict has allowed",
+                                          "problems that doctor has found",
+                                          "advised rebuilds",
+                                          "advised recoveries",
                                           "deployments",
                                           "returns of absent voters"};
 
@@ -342,6 +363,8 @@ static void run_kept_seeds(void)
 	}
 	for (size_t i = 0; i < sizeof(kept_rollback_seeds) / sizeof(kept_rollback_seeds[0]); i++)
 		run(kept_rollback_seeds[i], NULL);
+	for (size_t i = 0; i < sizeof(kept_admin_seeds) / sizeof(kept_admin_seeds[0]); i++)
+		run_with(kept_admin_seeds[i], "admin=1");
 	run(5692, NULL);  /* a large job lost the contents of a tree that another job had removed */
 	run(10172, NULL); /* an older node that was just removed received the new version */
 	run(15156, NULL); /* the simulator expected a name in a directory without history */

@@ -22,13 +22,14 @@ static bool continues_state(struct wal *wal, const struct wal_recovered *log,
 	       e.pos.term == applied.term;
 }
 
-static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                        const struct wal_recovered *log)
+bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal *wal,
+                            const struct wal_recovered *log, const struct raft_conf *conf)
 {
 	const struct new_epoch epoch = {.term = log->term + RAFT_RECOVERY_TERM_STEP,
-	                                .conf = &v->conf_now,
+	                                .conf = conf,
 	                                .date_ns = node_date_us(v) * 1000,
-	                                .random = v->sim->seed};
+	                                .random =
+	                                        v->sim->seed + 1000000 * v->sim->totals.recoveries};
 	struct rfs_err err = {0};
 
 	if (!continues_state(wal, log, store_applied(store)))
@@ -36,7 +37,15 @@ static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal
 	if (replay_log(store, wal, log->last.index, &err) != 0 ||
 	    new_epoch_write(store, wal, &epoch, &err) != 0)
 		sim_fail(v->sim, "node %u cannot be recovered: %s", v->at + 1, err.msg);
-	v->sim->rollbacks->epoch_term = epoch.term;
+	return true;
+}
+
+static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
+                        const struct wal_recovered *log)
+{
+	if (!recoveries_write_epoch(v, store, wal, log, &v->conf_now))
+		return false;
+	v->sim->rollbacks->epoch_term = log->term + RAFT_RECOVERY_TERM_STEP;
 	return true;
 }
 

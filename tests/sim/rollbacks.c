@@ -8,11 +8,17 @@
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
 #include "../../src/store/records/state.h"
+#include "admin.h"
 #include "watch.h"
 #include "witness.h"
 
 #define TICK_US    2000u
 #define FAULTS_MAX 3u /* each rollback repeats the run, with all earlier rollbacks */
+
+static uint64_t first_fault_us(const struct sim *s)
+{
+	return s->plan.admin != 0 ? ADMIN_FIRST_FAULT_US : 0;
+}
 
 void rollbacks_start(struct sim *s)
 {
@@ -20,7 +26,8 @@ void rollbacks_start(struct sim *s)
 		return;
 	s->rollbacks = mem_zalloc(sizeof(*s->rollbacks));
 	s->rollbacks->rng.s = ~s->seed << 12;
-	s->rollbacks->next_us = rng_between(&s->rollbacks->rng, s->plan.run_us / 8, s->plan.run_us);
+	s->rollbacks->next_us = rng_between(&s->rollbacks->rng,
+	                                    first_fault_us(s) + s->plan.run_us / 8, s->plan.run_us);
 	sim_post(s, TICK_US, SIM_ROLLBACKS, 0);
 }
 
@@ -35,6 +42,8 @@ void rollbacks_free(struct sim *s)
 
 bool rollbacks_pauses_faults(const struct sim *s)
 {
+	if (s->now_us < first_fault_us(s))
+		return true;
 	return s->rollbacks != NULL && (s->rollbacks->leader != NULL || s->rollbacks->is_saving);
 }
 
@@ -70,7 +79,7 @@ static uint64_t choose_moment(const struct sim *s, struct rng *r)
 {
 	const uint64_t most_us = rng_permille(r, 400) ? 300000 : s->now_us;
 
-	return s->now_us - rng_between(r, 1, min_u64(most_us, s->now_us));
+	return s->now_us - rng_between(r, 1, min_u64(most_us, s->now_us - first_fault_us(s)));
 }
 
 /* A random part of the mask `nodes`, which is not empty. */

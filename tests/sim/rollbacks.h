@@ -83,6 +83,9 @@ bool recoveries_recover(struct sim_node *chosen, bool is_late);
 void recoveries_watch_received(const struct sim_node *v, const struct wire_comparison *m);
 void recoveries_watch_turn(struct sim_node *v);
 void recoveries_judge(struct sim *s); /* instead of watch_forks_judge() */
+/* For a node_change_fn: begin an epoch with the members `conf`. Returns false if the command would refuse. */
+bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal *wal,
+                            const struct wal_recovered *log, const struct raft_conf *conf);
 
 /* replay.c */
 /* Put the nodes in the mask `nodes` back into their state at `at_us`. Those that ran then, and are in

@@ -6,6 +6,7 @@
  *   net.c       messages between nodes
  *   faults.c    faults of nodes, disks and network
  *   operator.c  changes the members, and replaces nodes that have lost their disks
+ *   admin.h     an administrator who tries whether status and doctor tell the truth
  *   moves.h     gives nodes new addresses
  *   rollbacks.h  puts nodes back into earlier states
  *   clones.h    starts a copy of a node
@@ -102,6 +103,7 @@ struct sim_plan {
 	uint64_t nodes, founders; /* all nodes, and those with which the cluster starts */
 	uint64_t clients, mounts;
 	uint64_t workstations, walkers;
+	uint64_t admin;   /* 1: see admin.h; no seed chooses this */
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
 	uint64_t maps;    /* 1: the same for mappers.h */
 	uint64_t absence; /* 1: see certs_absence.c; no seed chooses this */
@@ -299,6 +301,7 @@ struct sim_totals {
 	uint64_t decisions, voided, spoiled, repairs;
 	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
 	uint64_t clones, clones_accepted;
+	uint64_t verdicts, tried_failures, advised, rebuilds, recoveries;
 	uint64_t deployments;
 	uint64_t returns; /* of voters that a majority needs */
 };
@@ -321,6 +324,7 @@ struct sim {
 	struct sim_fate *fates; /* by the number that the change writes */
 	size_t n_fates, cap_fates;
 	struct sim_mount *mounts;
+	struct sim_admin *admin;     /* NULL: the administrator has not begun */
 	struct sim_certs *certs;     /* NULL: the cluster does not manage certificates */
 	struct sim_users *users;     /* NULL: the run has none */
 	struct sim_editors *editors; /* NULL: the run has no history, or has users */

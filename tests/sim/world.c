@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "admin.h"
 #include "certs.h"
 #include "clones.h"
 #include "deployer.h"
@@ -142,6 +143,7 @@ void sim_free(struct sim *s)
 	rollbacks_free(s);
 	clones_free(s);
 	watch_free(s->watch);
+	free(s->admin);
 	free(s->nodes);
 	free(s->heap);
 	free(s->keys);
@@ -154,6 +156,10 @@ void sim_free(struct sim *s)
 
 static void take(struct sim *s, struct sim_event *e)
 {
+	if (admin_drops_event(s, e)) {
+		sim_event_free(e);
+		return;
+	}
 	if (e->kind <= SIM_ROOM) {
 		node_take(&s->nodes[e->who], e);
 		return;
@@ -242,6 +248,8 @@ static void begin(struct sim *s)
 {
 	s->given = s->plan;
 	s->rng.s += s->plan.variant << 32;
+	if (s->plan.admin != 0)
+		admin_adjust_plan(&s->plan, s->seed);
 	plan_settle(&s->plan);
 	mounts_start(s);
 	watch_past_start(s);
@@ -270,6 +278,10 @@ static void run(struct sim *s)
 	unsigned who;
 
 	begin(s);
+	if (s->plan.admin != 0) {
+		admin_run(s);
+		return;
+	}
 	while ((work = find_any_work(s, &who)) != NULL || workstations_find_work(s) != NULL) {
 		uint64_t next_us = s->heap[0].at_us;
 

@@ -1,0 +1,172 @@
+/* Makes faults permanent, and lets the administrator examine and repair the cluster. */
+#include "admin.h"
+
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "host.h"
+#include "rollbacks.h"
+
+#define ROUNDS     2
+#define FOREVER_US 1000000000000u
+
+/* The other loads would only cost time. Half of the runs keep the rollbacks that their seed has chosen. */
+void admin_adjust_plan(struct sim_plan *p, uint64_t seed)
+{
+	static const unsigned sizes[] = {2, 3, 3, 3, 4, 5, 5};
+	struct rng r = {~seed << 6};
+
+	p->nodes = p->founders = sizes[rng_below(&r, sizeof(sizes) / sizeof(sizes[0]))];
+	p->witness = p->nodes > 2 && rng_permille(&r, 500);
+	p->run_us = ADMIN_FIRST_FAULT_US + p->run_us / 2;
+	p->job_us /= 8;
+	rfs_check(plan_set(
+	        p,
+	        "clients=1,client_think_us=100000,mounts=0,workstations=0,walkers=0,"
+	        "errand_every_us=0,history=0,first_version=0,move_every_us=0,large=0,"
+	        "editors=0,old_message=0,chunk_bytes=4096,clone=0,forge=0,change=0,rot=0,wipe=0"));
+	if (rng_permille(&r, 500))
+		p->rollback = p->fork = 0;
+}
+
+bool admin_drops_event(const struct sim *s, const struct sim_event *e)
+{
+	return s->admin != NULL && e->kind > SIM_RESTART;
+}
+
+/* ---- faults ---- */
+
+static void switch_off(struct sim_node *v, enum machine_state state)
+{
+	if (v->up)
+		node_crash(v, END_POWER);
+	v->absent = true;
+	admin_host_of(v)->state = state;
+}
+
+static void freeze_node(struct sim_node *v)
+{
+	struct sim *s = v->sim;
+
+	node_resume(v);
+	if (!v->up || v->dying || v->disk_faulty)
+		switch_off(v, MACHINE_OFF);
+	memfs_heal(v->disk);
+	if (v->hung_until > s->now_us)
+		v->hung_until = FOREVER_US;
+	for (unsigned to = 0; to < s->plan.nodes; to++)
+		if (s->blocked[v->at][to] || rollbacks_cuts_off(s, v->at, to))
+			admin_host_of(v)->cuts |= (1u << to) & ~(1u << v->at);
+}
+
+/* Recoveries fork the history on purpose, so the checks of watch.h end here. */
+static void freeze_faults(struct sim *s)
+{
+	sim_trace(s, "the faults are frozen");
+	s->calm = s->is_forked = true;
+	hosts_kill_all(s);
+	FOR_EACH_NODE (s, v)
+		freeze_node(v);
+	rollbacks_free(s);
+	s->rollbacks = NULL;
+	s->plan.fork = s->plan.forge = 0;
+}
+
+static void cut_link(struct sim_node *from, struct sim_node *to, bool is_one_way)
+{
+	if (from == to)
+		return;
+	sim_trace(from->sim, "network: cut from %u to %u%s", from->at + 1, to->at + 1,
+	          is_one_way ? "" : ", and back");
+	admin_host_of(from)->cuts |= 1u << to->at;
+	if (!is_one_way)
+		admin_host_of(to)->cuts |= 1u << from->at;
+}
+
+static void destroy_data(struct sim_node *v, struct rng *r)
+{
+	const uint64_t kind = rng_below(r, 6);
+
+	if (kind < 3) {
+		sim_trace(v->sim, "node %u: its host is lost for good", v->at + 1);
+		switch_off(v, MACHINE_LOST);
+	} else if (kind == 3) {
+		sim_trace(v->sim, "node %u: its log is damaged", v->at + 1);
+		node_crash(v, END_KILL);
+		v->broken = true;
+	} else if (kind == 4) {
+		node_crash(v, END_KILL);
+		node_wipe(v);
+		v->joins = true;
+		node_start(v);
+	} else if (!v->spoiled && !v->full) {
+		sim_trace(v->sim, "node %u: its store is spoiled", v->at + 1);
+		v->spoiled = place_spoil(v->place, true, r);
+	}
+}
+
+/* `keeper` keeps its data, because otherwise only a backup would help. NULL: all nodes keep theirs. */
+static void add_fault(struct sim *s, const struct sim_node *keeper)
+{
+	struct rng *r = &s->admin->rng;
+	struct sim_node *v = &s->nodes[rng_below(r, s->plan.nodes)];
+	struct sim_node *other = &s->nodes[rng_below(r, s->plan.nodes)];
+	const uint64_t kind = rng_below(r, 16);
+
+	if (kind < 7) {
+		cut_link(v, other, kind < 3);
+	} else if (!v->up) {
+		return;
+	} else if (kind == 7) {
+		admin_stop_node(v);
+	} else if (kind == 8) {
+		switch_off(v, MACHINE_OFF);
+	} else if (kind == 9) {
+		sim_trace(s, "node %u: its disk hangs", v->at + 1);
+		v->hung_until = FOREVER_US;
+	} else if (kind < 12) {
+		sim_trace(s, "node %u: its disk is full", v->at + 1);
+		disk_fill(v, kind == 10 ? 0 : 1u << 20);
+	} else if (keeper != NULL && v != keeper) {
+		destroy_data(v, r);
+	}
+}
+
+/* The writes between the faults leave the nodes with different logs. */
+static void add_faults(struct sim *s, const struct sim_node *keeper)
+{
+	struct rng *r = &s->admin->rng;
+
+	for (uint64_t n = rng_below(r, keeper != NULL ? s->plan.nodes + 3 : 3); n > 0; n--) {
+		add_fault(s, keeper);
+		(void)admin_write(s, rng_below(r, 700000), true);
+	}
+	(void)admin_write(s, 500000, true);
+	admin_wait(s, ADMIN_SETTLE_US);
+}
+
+static struct sim_node *choose_server(struct sim *s)
+{
+	struct sim_node *v;
+
+	do
+		v = &s->nodes[rng_below(&s->admin->rng, s->plan.nodes)];
+	while (node_is_witness(v));
+	return v;
+}
+
+/* ---- the run ---- */
+
+/* Data is destroyed only in a cluster that was healthy, so that one server is sure to have some. */
+void admin_run(struct sim *s)
+{
+	sim_run_until(s, s->plan.run_us);
+	s->admin = mem_zalloc(sizeof(*s->admin));
+	s->admin->rng.s = rng_next(&s->rng);
+	freeze_faults(s);
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		add_faults(s, round > 0 ? choose_server(s) : NULL);
+		admin_check_claims(s);
+		admin_follow_advice(s);
+		admin_check_writes(s);
+	}
+}

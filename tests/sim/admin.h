@@ -1,0 +1,104 @@
+/* An administrator who acts on what raftctl says, in runs with the setting `admin`.
+ *
+ * At the end of the run's random time, the present faults become permanent, and more are added. The
+ * administrator then asks on every host, with the real code of src/client/health/ and of doctor:
+ *
+ *   1. If a verdict says that the cluster survives N failures, any N voters stop, and the rest must commit.
+ *      The same holds for a restart or a removal that raftctl does not refuse.
+ *   2. If a verdict says that the cluster takes writes, a write must succeed. What it says about a node
+ *      must be true. A cluster without faults gets no warning.
+ *   3. `recover` must refuse if a node that it can reach is in contact with a leader.
+ *   4. Typing only the commands that doctor prints must lead to one healthy cluster. No acknowledged write
+ *      may be lost, unless doctor has named that loss in a condition.
+ *
+ *   admin.c           the faults, and the order of the steps
+ *   admin_hosts.c     what raftctl finds out on a host
+ *   admin_writes.c    writes, and the search for lost ones
+ *   admin_claims.c    checks 1 to 3
+ *   admin_advice.c    check 4: reads doctor's report
+ *   admin_commands.c  what the advised commands do */
+#ifndef RFS_SIM_ADMIN_H
+#define RFS_SIM_ADMIN_H
+
+#include "../../src/client/survey.h"
+#include "witness.h"
+
+#define ADMIN_WRITES_MAX 4096
+/* `init` and `join` end only when a node has data. No fault begins earlier, or goes back further. */
+#define ADMIN_FIRST_FAULT_US 1000000u
+#define ADMIN_SETTLE_US      3000000u /* after this time, the nodes have noticed any fault */
+
+#define FOR_EACH_NODE(s, v)                                                                        \
+	for (struct sim_node *v = (s)->nodes; (v) < (s)->nodes + (s)->plan.nodes; (v)++)
+
+struct report;
+
+enum machine_state {
+	MACHINE_ON,
+	MACHINE_OFF,
+	MACHINE_LOST,  /* for good */
+	MACHINE_BLANK, /* it has left the cluster, and can join again */
+};
+
+/* The host of a node, as if `raftctl join` had set it up. */
+struct admin_host {
+	enum machine_state state;
+	unsigned cuts;     /* bit i: it cannot open connections to sim.nodes[i] */
+	bool is_expelled;  /* the cluster no longer accepts its certificate */
+	bool is_revoked;   /* and a node has proved that to it */
+	unsigned left_out; /* bit i: `recover` on this host has left out sim.nodes[i] */
+};
+
+struct sim_admin {
+	struct rng rng;
+	struct admin_host hosts[SIM_NODES_MAX];
+	struct survey survey; /* the latest one */
+	bool must_survive[ADMIN_WRITES_MAX];
+	unsigned n_writes;
+	struct raft_conf recovered; /* the members after the latest recovery */
+};
+
+static inline struct admin_host *admin_host_of(const struct sim_node *v)
+{
+	return &v->sim->admin->hosts[v->at];
+}
+
+/* admin.c */
+void admin_adjust_plan(struct sim_plan *p, uint64_t seed); /* before plan_settle() */
+void admin_run(struct sim *s);
+/* Whether the event must not happen, because it would end a fault, or belongs to a client. */
+bool admin_drops_event(const struct sim *s, const struct sim_event *e);
+
+/* admin_hosts.c */
+void admin_wait(struct sim *s, uint64_t us); /* with the present cuts and certificates */
+/* Ask the nodes in the mask `asked` from the host of `from`. The result is valid until the next call. */
+const struct survey *admin_ask(struct sim_node *from, unsigned asked);
+void admin_run_doctor(struct sim_node *on, struct report *report);
+struct sim_node *admin_find_leader(struct sim *s); /* of the highest term; NULL: none */
+struct sim_node *admin_choose_host(struct sim *s); /* one that is on */
+
+/* admin_writes.c */
+/* Returns whether a write was acknowledged within `us`. `needs_room`: full disks make it fail. */
+bool admin_write(struct sim *s, uint64_t us, bool needs_room);
+/* Give up the writes that no running node in the mask `nodes` has. */
+void admin_accept_loss(struct sim *s, unsigned nodes);
+void admin_check_writes(struct sim *s);
+
+/* admin_claims.c */
+void admin_check_claims(struct sim *s);
+/* Returns a host on which `raftctl status` finds a fault, or NULL. */
+struct sim_node *admin_find_warning(struct sim *s);
+
+/* admin_advice.c */
+void admin_follow_advice(struct sim *s);
+
+/* admin_commands.c; those with a result return false if raftctl refuses, or gets no answer */
+void admin_stop_node(struct sim_node *v);
+void admin_start_node(struct sim_node *v);
+bool admin_remove(struct sim_node *on, struct sim_node *v);
+bool admin_rebuild(struct sim_node *v);
+bool admin_leave(struct sim_node *v, bool is_forced);
+bool admin_join(struct sim_node *v); /* a lost machine is first replaced by a new one */
+bool admin_recover(struct sim_node *v, unsigned kept);
+
+#endif

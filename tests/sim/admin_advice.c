@@ -1,0 +1,445 @@
+/* Reads doctor's report as a person would, and types its commands. The administrator knows only what a
+ * person can find out: which hosts are lost for good, and what a firewall or a disk shows when doctor
+ * says to look there. A command or a condition that the tables here lack fails the run. */
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/client/health/tolerance.h"
+#include "../../src/raft/conf.h"
+#include "../../src/raftctl/doctor/report.h"
+#include "admin.h"
+
+#define VISITS_MAX 80
+#define PAUSE_US   2000000u /* between a repair and the next report */
+
+/* One finding of one report. */
+struct visit {
+	struct sim_node *on;
+	const char *finding, *condition;
+	unsigned missing;         /* the members that have not answered with data */
+	unsigned referrals;       /* the hosts on which to run doctor next */
+	unsigned stopped;         /* the nodes to start again at the end */
+	struct sim_node *removed; /* by the previous commands; a new host takes its place */
+	bool has_acted, has_chosen_side;
+};
+
+/* Returns the node whose id follows `words` in `text`, or NULL. */
+static struct sim_node *find_named(struct sim *s, const char *text, const char *words)
+{
+	const char *at = strstr(text, words);
+	const unsigned long id = at != NULL ? strtoul(at + strlen(words), NULL, 10) : 0;
+
+	return id != 0 && id <= s->plan.nodes ? &s->nodes[id - 1] : NULL;
+}
+
+/* The same for a list such as "4,5", as a mask. */
+static unsigned find_listed(const char *text, const char *words)
+{
+	const char *at = strstr(text, words);
+	unsigned nodes = 0;
+
+	for (at = at != NULL ? at + strlen(words) : ""; *at == ',' || (*at > '0' && *at <= '9');
+	     at++)
+		nodes |= *at != ',' ? 1u << (*at - '1') : 0;
+	return nodes;
+}
+
+/* ---- conditions ---- */
+
+static bool has_lost_data(const struct sim_node *v)
+{
+	return admin_host_of(v)->state >= MACHINE_LOST || v->broken || v->lost;
+}
+
+static bool are_missing_nodes_lost(struct visit *w)
+{
+	FOR_EACH_NODE (w->on->sim, v)
+		if ((w->missing >> v->at & 1) != 0 && !has_lost_data(v))
+			return false;
+	return true;
+}
+
+static bool is_majority_lost(struct visit *w)
+{
+	if (!are_missing_nodes_lost(w) || admin_find_leader(w->on->sim) != NULL)
+		return false;
+	admin_accept_loss(w->on->sim, ~0u);
+	return true;
+}
+
+static bool is_named_host_lost(struct visit *w)
+{
+	return admin_host_of(find_named(w->on->sim, w->finding, "node "))->state == MACHINE_LOST;
+}
+
+static bool does_named_node_run(struct visit *w)
+{
+	return find_named(w->on->sim, w->condition, "host")->up;
+}
+
+static bool choose_side(struct visit *w, unsigned nodes)
+{
+	if (w->has_chosen_side || rng_permille(&w->on->sim->admin->rng, 300))
+		return false;
+	admin_accept_loss(w->on->sim, nodes);
+	w->on->sim->totals.diverged++;
+	w->has_chosen_side = true;
+	return true;
+}
+
+static bool chooses_other_side(struct visit *w)
+{
+	return choose_side(w, ~(1u << w->on->at));
+}
+
+static bool chooses_own_side(struct visit *w)
+{
+	return choose_side(w, 1u << w->on->at);
+}
+
+static bool chooses_own_side_after_loss(struct visit *w)
+{
+	return are_missing_nodes_lost(w) && chooses_own_side(w);
+}
+
+static bool has_no_leader(struct visit *w)
+{
+	return admin_find_leader(w->on->sim) == NULL;
+}
+
+static bool is_expelled(struct visit *w)
+{
+	return admin_host_of(w->on)->is_expelled;
+}
+
+static bool has_found_nothing(struct visit *w)
+{
+	return !w->has_acted;
+}
+
+static const struct condition {
+	const char *beginning;
+	bool (*holds)(struct visit *w); /* NULL: never */
+} conditions[] = {
+        {"the data of those nodes is lost for good", is_majority_lost},
+        {"the node on host", does_named_node_run},
+        {"that host is lost for good", is_named_host_lost},
+        {"you continue with the data of the majority", chooses_other_side},
+        {"you continue with the data of node", chooses_own_side},
+        {"the missing nodes are lost for good, and you continue", chooses_own_side_after_loss},
+        {"you prefer the data of node", has_found_nothing},
+        {"the cluster works there, and the list lacks this host", is_expelled},
+        {"the cluster was recovered on", is_expelled},
+        {"they elect none", has_no_leader},
+        {"the port is open there", has_found_nothing},
+        {"that firewall allows them", has_found_nothing},
+        {"that names no cause", NULL}, /* no fault here needs a blind restart */
+        {"no log and no other host names a cause", NULL},
+        {"the node is still stuck", NULL},
+        {"those hosts have new addresses", NULL},
+        {"the data of all nodes is lost for good", NULL},
+        {"you continue with the data of the nodes that joined later", NULL},
+        {"the cluster works again", NULL},
+        {"it says the same there", NULL},
+        {"that node has nothing to do with this cluster", NULL},
+};
+
+static bool begins_with(const char *text, const char *beginning)
+{
+	return strncmp(text, beginning, strlen(beginning)) == 0;
+}
+
+static bool holds(struct visit *w, const char *text)
+{
+	w->condition = text;
+	for (size_t i = 0; i < sizeof(conditions) / sizeof(conditions[0]); i++)
+		if (begins_with(text, conditions[i].beginning))
+			return conditions[i].holds != NULL && conditions[i].holds(w);
+	if (strstr(text, " was recovered, ") == NULL)
+		sim_fail(w->on->sim, "the administrator cannot check whether %s", text);
+	return false;
+}
+
+/* ---- commands; `v` is the node of the host for which `line` is meant ---- */
+
+static bool type_doctor(struct visit *w, struct sim_node *v, const char *line)
+{
+	if (admin_host_of(v)->state == MACHINE_OFF && strstr(line, "start it") != NULL) {
+		admin_start_node(v);
+		w->has_acted = true;
+	}
+	w->referrals |= v != w->on ? 1u << v->at : 0;
+	return true;
+}
+
+static bool open_firewall(struct visit *w, struct sim_node *v, const char *line)
+{
+	const bool is_incoming = strstr(line, "on the way") != NULL;
+
+	if (find_named(v->sim, line, "host of node ") != NULL)
+		v = find_named(v->sim, line, "host of node ");
+	FOR_EACH_NODE (v->sim, other) {
+		struct admin_host *from = admin_host_of(is_incoming ? other : v);
+		const unsigned bit = 1u << (is_incoming ? v : other)->at;
+
+		w->has_acted |= (from->cuts & bit) != 0;
+		from->cuts &= ~bit;
+	}
+	return true;
+}
+
+static bool mend_disk(struct visit *w, struct sim_node *v, const char *line)
+{
+	if (begins_with(line, "df ")) {
+		disk_empty(v);
+	} else if (v->hung_until > v->sim->now_us) {
+		admin_stop_node(v);
+		admin_start_node(v);
+	}
+	w->has_acted = true;
+	return true;
+}
+
+static bool type_systemctl(struct visit *w, struct sim_node *v, const char *line)
+{
+	if (!begins_with(line, "systemctl start"))
+		admin_stop_node(v);
+	if (!begins_with(line, "systemctl stop"))
+		admin_start_node(v);
+	w->has_acted = true;
+	return true;
+}
+
+static bool stop_for_now(struct visit *w, struct sim_node *v, const char *line)
+{
+	w->stopped |= find_listed(line, "# stop the nodes ") | find_listed(line, "# stop node ");
+	FOR_EACH_NODE (v->sim, other)
+		if ((w->stopped >> other->at & 1) != 0)
+			admin_stop_node(other);
+	return true;
+}
+
+/* Returns a machine that is no member, and may get a new server or a new witness; NULL: none. */
+static struct sim_node *find_spare_machine(struct sim *s, bool is_witness)
+{
+	FOR_EACH_NODE (s, v)
+		if (admin_host_of(v)->state >= MACHINE_LOST && admin_host_of(v)->is_expelled &&
+		    node_is_witness(v) == is_witness)
+			return v;
+	return NULL;
+}
+
+static bool has_two_voters(struct sim *s)
+{
+	return admin_find_leader(s) != NULL &&
+	       raft_get_conf(admin_find_leader(s)->raft)->n_voters >= 2;
+}
+
+static bool add_second_server(struct visit *w, struct sim_node *v, const char *line)
+{
+	struct sim_node *spare = find_spare_machine(v->sim, false);
+
+	(void)w;
+	(void)line;
+	if (!has_two_voters(v->sim) && spare != NULL && admin_join(spare))
+		admin_wait(v->sim, PAUSE_US);
+	return has_two_voters(v->sim);
+}
+
+static bool type_join(struct visit *w, struct sim_node *v, const char *line)
+{
+	struct sim_node *replaced = find_named(v->sim, line, "--replace ");
+
+	if (replaced != NULL)
+		return admin_remove(w->on, replaced) && admin_join(replaced);
+	return admin_join(w->removed != NULL ? w->removed : v);
+}
+
+static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
+{
+	w->has_acted = true;
+	if (begins_with(line, "raftctl rebuild"))
+		return admin_rebuild(v);
+	if (begins_with(line, "raftctl recover"))
+		return admin_recover(v, find_listed(line, "--keep "));
+	if (begins_with(line, "raftctl leave"))
+		return admin_leave(v, strstr(line, "--force") != NULL);
+	if (begins_with(line, "raftctl join"))
+		return type_join(w, v, line);
+	w->removed = find_named(v->sim, line, "raftctl member remove ");
+	if (w->removed == NULL)
+		sim_fail(v->sim, "the administrator cannot type: %s", line);
+	return admin_remove(v, w->removed);
+}
+
+static const struct command {
+	const char *beginning;
+	/* Returns false if the command fails. NULL: it does not change the cluster. */
+	bool (*type)(struct visit *w, struct sim_node *v, const char *line);
+} commands[] = {
+        {"raftctl doctor", type_doctor},
+        {"nft list ruleset", open_firewall},
+        {"# allow outgoing connections", open_firewall},
+        {"df ", mend_disk},
+        {"dmesg ", mend_disk},
+        {"systemctl ", type_systemctl},
+        {"# stop ", stop_for_now},
+        {"# a witness needs two servers", add_second_server},
+        {"raftctl token", NULL},
+        {"raftctl backup ", NULL},
+        {"raftctl extract ", NULL},
+        {"raftctl cert list", NULL},
+        {"journalctl ", NULL},
+        {"vmstat ", NULL},
+        {"mkdir ", NULL},
+        {"diff ", NULL},
+        {"ls ", NULL},
+        {"rm -rf /node.sides", NULL},
+        {"", type_raftctl},
+};
+
+static bool type_line(struct visit *w, const char *line)
+{
+	struct sim_node *elsewhere = find_named(w->on->sim, line, "# on host");
+	const struct command *c = commands;
+
+	while (!begins_with(line, c->beginning))
+		c++;
+	sim_trace(w->on->sim, "  $ %s", line);
+	return c->type == NULL || c->type(w, elsewhere != NULL ? elsewhere : w->on, line);
+}
+
+/* ---- reports ---- */
+
+static const char *get_text(const json_t *object, const char *key)
+{
+	return json_string_value(json_object_get(object, key));
+}
+
+/* Simulated hosts have no files of certificates, no mounts and no backups, and their dates are random. */
+static const json_t *find_first(const struct report *r, const char *result)
+{
+	for (size_t i = 0; i < json_array_size(r->findings); i++) {
+		const json_t *finding = json_array_get(r->findings, i);
+
+		if (strcmp(get_text(finding, "result"), result) == 0 &&
+		    strstr("mount backups clock versions rights", get_text(finding, "check")) ==
+		            NULL)
+			return finding;
+	}
+	return NULL;
+}
+
+static void type_steps(struct visit *w, const json_t *steps)
+{
+	const char *condition = NULL;
+	bool applies = true, goes_on = true;
+
+	for (size_t i = 0; goes_on && i < json_array_size(steps); i++) {
+		const json_t *step = json_array_get(steps, i);
+
+		if (get_text(step, "only_if") != condition) {
+			condition = get_text(step, "only_if");
+			applies = holds(w, condition);
+			sim_trace(w->on->sim, "  only if %s: %s", condition,
+			          applies ? "yes" : "no");
+		}
+		goes_on = !applies || type_line(w, get_text(step, "command"));
+	}
+	FOR_EACH_NODE (w->on->sim, v)
+		if ((w->stopped >> v->at & 1) != 0)
+			admin_start_node(v);
+}
+
+/* The manual says to solve the first problem, and to run doctor again. Returns whether there was one. */
+static bool solve_first_problem(struct visit *w)
+{
+	const struct survey *answers = &w->on->sim->admin->survey;
+	struct report report = {0};
+	const json_t *finding;
+
+	admin_run_doctor(w->on, &report);
+	for (const struct survey_node *n = answers->nodes; n < answers->nodes + answers->n; n++)
+		w->missing |= !n->hidden && n->status.last == 0 ? 1u << (n->at.id - 1) : 0;
+	finding = find_first(&report, "problem");
+	w->finding = finding != NULL ? get_text(finding, "text") : "no problem";
+	sim_trace(w->on->sim, "doctor on host %u: %s", w->on->at + 1, w->finding);
+	w->on->sim->totals.advised += finding != NULL;
+	if (finding != NULL)
+		type_steps(w, json_object_get(finding, "steps"));
+	report_clear(&report);
+	return finding != NULL;
+}
+
+/* ---- from host to host ---- */
+
+/* Take a random host that is on out of the mask. NULL: there is none. */
+static struct sim_node *take_referral(struct sim *s, unsigned *referrals)
+{
+	while (*referrals != 0) {
+		struct sim_node *v = &s->nodes[rng_below(&s->admin->rng, s->plan.nodes)];
+		const bool is_referred = (*referrals >> v->at & 1) != 0;
+
+		*referrals &= ~(1u << v->at);
+		if (is_referred && admin_host_of(v)->state == MACHINE_ON)
+			return v;
+	}
+	return NULL;
+}
+
+/* When the cluster is healthy, bring it back to its size. Returns whether it has added a host. */
+static bool add_one_host(struct sim_node *on)
+{
+	struct sim *s = on->sim;
+	struct sim_node *spare = find_spare_machine(s, false);
+
+	if (!tolerance_of_survey(admin_ask(on, ~0u)).is_healthy)
+		return false;
+	FOR_EACH_NODE (s, v) {
+		if (admin_host_of(v)->state != MACHINE_OFF || !admin_host_of(v)->is_expelled)
+			continue;
+		admin_start_node(v);
+		return true;
+	}
+	if (spare == NULL && has_two_voters(s))
+		spare = find_spare_machine(s, true);
+	if (spare != NULL)
+		(void)admin_join(spare);
+	return spare != NULL;
+}
+
+static void check_no_fault_is_left(struct sim *s)
+{
+	const struct sim_node *leader = admin_find_leader(s);
+
+	FOR_EACH_NODE (s, v)
+		if (leader == NULL || !v->up || v->full || admin_host_of(v)->cuts != 0 ||
+		    !raft_conf_is_voter(raft_get_conf(leader->raft), v->id))
+			sim_fail(s, "no host has a warning, although node %u has a fault",
+			         v->at + 1);
+}
+
+void admin_follow_advice(struct sim *s)
+{
+	struct sim_node *on = admin_choose_host(s), *next;
+	unsigned referrals = 0;
+
+	for (unsigned visits = 0; visits < VISITS_MAX; visits++) {
+		struct visit w = {
+		        .on = admin_host_of(on)->state == MACHINE_ON ? on : admin_choose_host(s)};
+		const bool has_problem = solve_first_problem(&w);
+
+		referrals |= w.referrals;
+		next = take_referral(s, &referrals);
+		if (next == NULL && !has_problem && !add_one_host(w.on) &&
+		    (next = admin_find_warning(s)) == NULL) {
+			check_no_fault_is_left(s);
+			return;
+		}
+		if (w.has_acted || next == NULL || next == on || visits % 8 == 7) {
+			(void)admin_write(s, 100000, true);
+			admin_wait(s, PAUSE_US);
+		}
+		on = next != NULL ? next : on;
+	}
+	sim_fail(s, "the advice has not led to a healthy cluster after %u reports", VISITS_MAX);
+}

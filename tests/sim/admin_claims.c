@@ -1,0 +1,185 @@
+/* Makes the verdicts and the refusals of all hosts come true or false. */
+#include <errno.h>
+#include "../../src/base/minmax.h"
+#include "../../src/raftctl/core/verdict.h"
+#include "admin.h"
+
+#define WRITE_US 8000000u /* for several elections and a Raft snapshot */
+
+/* The most that any host has claimed. */
+struct claims {
+	bool takes_writes, has_no_quorum;
+	unsigned failures;
+	unsigned may_restart; /* a mask of nodes */
+};
+
+/* ---- what is said about single nodes ---- */
+
+static bool hears(const struct sim_node *v, const struct sim_node *sender)
+{
+	return v->up && sender->up && !v->sim->blocked[sender->at][v->at];
+}
+
+/* A node without data is refused, and one whose term is not on disk sends nothing. */
+static bool is_audible(const struct sim_node *v)
+{
+	return v->up && !v->lost && raft_get_status(v->raft).is_term_durable;
+}
+
+static void check_node_health(const struct sim_node *on, const struct survey *answers,
+                              const struct sim_node *v)
+{
+	const enum node_health health = view_health_of(answers, v->id);
+	struct sim *s = on->sim;
+	bool is_true = true;
+
+	if (health == NODE_WORKS)
+		is_true = v->up && !v->full && !replica_is_diverged(v->replica);
+	else if (health == NODE_DISK_FULL)
+		is_true = v->full;
+	else if (health == NODE_DISK_HANGS)
+		is_true = v->hung_until > s->now_us;
+	FOR_EACH_NODE (s, other)
+		if (health == NODE_DOWN && survey_answer_of(answers, other->id) != NULL)
+			is_true &= !is_audible(v) || !hears(other, v);
+	if (!is_true)
+		sim_fail(s, "host %u wrongly calls node %u \"%s\"", on->at + 1, v->at + 1,
+		         node_health_name(health));
+}
+
+static void check_recovery_refuses(struct sim_node *on)
+{
+	struct sim *s = on->sim;
+	const struct survey *answers = admin_ask(on, ~(1u << on->at));
+
+	if (refusal_of_recovery(answers, on->id, &(struct rfs_err){0}) != 0)
+		return;
+	FOR_EACH_NODE (s, v)
+		FOR_EACH_NODE (s, leader)
+			if (survey_answer_of(answers, v->id) != NULL && node_leads(leader) &&
+			    raft_get_status(v->raft).leader == leader->id && hears(v, leader))
+				sim_fail(s,
+				         "recover on host %u does not refuse, although node %u "
+				         "follows node %u",
+				         on->at + 1, v->at + 1, leader->at + 1);
+}
+
+/* ---- verdicts ---- */
+
+static void take_verdict(struct sim_node *on, const struct survey *answers, struct claims *c)
+{
+	const struct tolerance t = tolerance_of_survey(answers);
+	struct buf text = {0};
+
+	tolerance_describe(&t, &text);
+	sim_trace(on->sim, "host %u: %s", on->at + 1, (const char *)text.data);
+	buf_free(&text);
+	on->sim->totals.verdicts++;
+	c->takes_writes |= t.takes_writes;
+	c->has_no_quorum |= 2 * t.connected <= t.voters && !t.is_partial;
+	c->failures = (unsigned)max_u64(c->failures, t.failures);
+	FOR_EACH_NODE (on->sim, v)
+		check_node_health(on, answers, v);
+}
+
+static void ask_on_host(struct sim_node *on, struct claims *c)
+{
+	const struct survey *answers = admin_ask(on, ~0u);
+
+	take_verdict(on, answers, c);
+	if (on->up && on->sim->plan.nodes > 2 &&
+	    refusal_of_restart(answers, on->id, &(struct rfs_err){0}) == 0)
+		c->may_restart |= 1u << on->at;
+	take_verdict(on, admin_ask(on, 1u << on->at), c); /* as for the metrics */
+	check_recovery_refuses(on);
+}
+
+/* ---- failures ---- */
+
+/* The power fails during a write, so that the remaining logs may differ. */
+static void check_survives(struct sim *s, unsigned stopped, const char *claim)
+{
+	propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK, .path = FS_STR("nothing")});
+	admin_wait(s, rng_below(&s->admin->rng, 2 * s->plan.delay_max_us));
+	FOR_EACH_NODE (s, v) {
+		if ((stopped >> v->at & 1) == 0 || !v->up)
+			continue;
+		node_crash(v, END_POWER);
+		v->absent = true;
+		s->totals.tried_failures++;
+	}
+	if (!admin_write(s, WRITE_US, true))
+		sim_fail(s, "no write succeeds without the nodes %#x, although %s", stopped, claim);
+}
+
+/* Choose up to `count` running nodes of the mask `among`. The leader's failure is the hardest one. */
+static unsigned choose_nodes(struct sim *s, unsigned among, unsigned count)
+{
+	struct rng *r = &s->admin->rng;
+	unsigned chosen = 0;
+
+	for (unsigned tries = 0; tries < 50 && node_set_count(chosen) < count; tries++) {
+		const struct sim_node *v = &s->nodes[rng_below(r, s->plan.nodes)];
+
+		if (v->up && (node_leads(v) || rng_permille(r, 300)))
+			chosen |= among & 1u << v->at;
+	}
+	return chosen;
+}
+
+static void try_removal(struct sim *s)
+{
+	struct sim_node *v = &s->nodes[rng_below(&s->admin->rng, s->plan.nodes)];
+
+	(void)admin_remove(admin_choose_host(s), v);
+	if (!admin_write(s, WRITE_US, false))
+		sim_fail(s, "the removal of node %u has stopped the cluster", v->at + 1);
+}
+
+void admin_check_claims(struct sim *s)
+{
+	const uint64_t trial = rng_below(&s->admin->rng, 8);
+	struct claims c = {0};
+
+	FOR_EACH_NODE (s, v)
+		if (admin_host_of(v)->state == MACHINE_ON)
+			ask_on_host(v, &c);
+	if (c.has_no_quorum && admin_write(s, 500000, false))
+		sim_fail(s, "a write succeeds, although a verdict says that there is no quorum");
+	if (!c.takes_writes)
+		return;
+	if (trial == 0)
+		try_removal(s);
+	else if (trial < 3)
+		check_survives(s, choose_nodes(s, c.may_restart, 1), "upgrade does not refuse");
+	else
+		check_survives(s, choose_nodes(s, ~0u, c.failures), "a verdict has promised it");
+	admin_wait(s, ADMIN_SETTLE_US);
+}
+
+/* ---- a cluster without faults ---- */
+
+struct sim_node *admin_find_warning(struct sim *s)
+{
+	const uint64_t first = rng_below(&s->admin->rng, s->plan.nodes);
+
+	for (uint64_t i = first; i < first + s->plan.nodes; i++) {
+		struct sim_node *v = &s->nodes[i % s->plan.nodes];
+		struct verdict verdict;
+		bool is_well;
+
+		if (admin_host_of(v)->state != MACHINE_ON)
+			continue;
+		verdict_begin(&verdict, admin_ask(v, ~0u));
+		is_well = !verdict.needs_doctor && verdict.tolerance.is_healthy &&
+		          verdict.tolerance.failures == (verdict.tolerance.voters - 1) / 2 &&
+		          json_array_size(verdict.warnings) ==
+		                  (verdict.tolerance.voters == 2 ? 1u : 0u);
+		if (!is_well && s->verbose)
+			verdict_print(&verdict);
+		verdict_end(&verdict);
+		if (!is_well)
+			return v;
+	}
+	return NULL;
+}

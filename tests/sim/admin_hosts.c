@@ -1,0 +1,182 @@
+/* Produces the surveys and the facts that raftctl would gather on a simulated host. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "../../src/base/mem.h"
+#include "../../src/raftctl/doctor/diagnose.h"
+#include "../../src/replica/core/witness.h"
+#include "admin.h"
+
+#define SET_TEXT(field, ...) (void)snprintf(field, sizeof(field), __VA_ARGS__)
+
+/* ---- connections ---- */
+
+/* Hosts that the cluster has expelled still accept each other. */
+static int try_to_connect(const struct sim_node *from, const struct sim_node *to)
+{
+	const struct admin_host *a = admin_host_of(from), *b = admin_host_of(to);
+
+	if ((a->cuts >> to->at & 1) != 0 || b->state == MACHINE_OFF || b->state == MACHINE_LOST)
+		return -ETIMEDOUT;
+	if (!to->up)
+		return -ECONNREFUSED;
+	return a->is_expelled != b->is_expelled ? RFS_EIDENTITY : 0;
+}
+
+static void update_connections(struct sim_node *from)
+{
+	struct admin_host *h = admin_host_of(from);
+
+	FOR_EACH_NODE (from->sim, to) {
+		const int rc = try_to_connect(from, to);
+
+		from->sim->blocked[from->at][to->at] = rc != 0 && rc != -ECONNREFUSED;
+		h->is_revoked |= h->is_expelled && h->state == MACHINE_ON && rc == RFS_EIDENTITY;
+	}
+	if (from->up)
+		replica_set_revoked(from->replica, h->is_revoked);
+}
+
+void admin_wait(struct sim *s, uint64_t us)
+{
+	FOR_EACH_NODE (s, v)
+		update_connections(v);
+	sim_post(s, us, SIM_OPERATE,
+	         0); /* the queue must not run empty; admin.c drops this event */
+	sim_run_until(s, s->now_us + us);
+}
+
+/* ---- surveys ---- */
+
+static void fetch_status(struct sim_node *v, bool is_for_witness, struct wire_status *st)
+{
+	static struct wire_status all;
+
+	all = (struct wire_status){0};
+	node_begin_turn(v);
+	replica_get_status(v->replica, &all);
+	if (is_for_witness && !node_is_witness(v))
+		witness_redact_status(&all, st);
+	else
+		*st = all;
+}
+
+static struct config_node address_of(const struct sim_node *v)
+{
+	struct config_node at = {.id = v->id, .port = v->port, .is_witness = node_is_witness(v)};
+
+	SET_TEXT(at.host, "host%u", v->at + 1);
+	return at;
+}
+
+const struct survey *admin_ask(struct sim_node *from, unsigned asked)
+{
+	struct survey *s = &from->sim->admin->survey;
+
+	s->n = 0;
+	s->answered = false;
+	FOR_EACH_NODE (from->sim, v) {
+		struct survey_node *n = &s->nodes[s->n];
+		const int rc = try_to_connect(from, v);
+
+		if ((asked >> v->at & 1) == 0)
+			continue;
+		s->n++;
+		*n = (struct survey_node){
+		        .survey = s, .at = address_of(v), .done = true, .reachable = rc == 0};
+		SET_TEXT(n->address, "%s", node_address(v));
+		if (rc == 0)
+			fetch_status(v, node_is_witness(from), &n->status);
+		else
+			(void)rfs_err_set(&n->err, rc, "%s", rfs_strerror(rc));
+		s->answered |= n->reachable;
+	}
+	survey_choose_shown(s);
+	return s;
+}
+
+/* ---- doctor ---- */
+
+static void gather_node(const struct sim_node *v, struct node_facts *node)
+{
+	*node = (struct node_facts){
+	        .at = address_of(v),
+	        .data_dir = "/node",
+	        .lock.is_held = v->up,
+	        .disk = {.total_bytes = 64u << 20, .free_bytes = v->full ? 0 : 32u << 20},
+	        .unit = {.state = "running", .at_boot = "enabled"}};
+	SET_TEXT(node->unit.name, "raftd@%u", v->at + 1);
+	if (v->up && v->hung_until > v->sim->now_us)
+		node->disk.code = -ETIMEDOUT;
+	if (v->broken)
+		(void)rfs_err_set(&node->lock.failure, RFS_ECORRUPT, "a checksum is wrong");
+	else if (!v->up && !v->absent && v->full)
+		(void)rfs_err_set(&node->lock.failure, -ENOSPC, "the disk is full");
+}
+
+static void gather_other_hosts(const struct sim_node *on, struct facts *f)
+{
+	FOR_EACH_NODE (on->sim, v) {
+		if (v->up && try_to_connect(v, on) == 0 && try_to_connect(on, v) == -ETIMEDOUT)
+			f->heard_node = v->id;
+		if ((admin_host_of(on)->left_out >> v->at & 1) != 0 &&
+		    try_to_connect(on, v) == RFS_EIDENTITY)
+			*(node_is_witness(v) ? &f->former_witness : &f->outsider) = address_of(v);
+	}
+}
+
+void admin_run_doctor(struct sim_node *on, struct report *report)
+{
+	struct facts *f = mem_zalloc(sizeof(*f));
+
+	f->has_record = f->has_services = true;
+	f->host = (struct host){.state = HOST_READY,
+	                        .id = on->id,
+	                        .is_witness = node_is_witness(on),
+	                        .data_dir = HOST_DEFAULT_DATA_DIR,
+	                        .mount = HOST_DEFAULT_MOUNT};
+	SET_TEXT(f->host.address, "%s", node_address(on));
+	SET_TEXT(f->config_path, "cluster.toml");
+	SET_TEXT(f->cfg.path, "cluster.toml");
+	SET_TEXT(f->cfg.tls.managed, "tls");
+	f->is_revoked = admin_host_of(on)->is_revoked;
+	gather_node(on, &f->nodes[f->n_nodes++]);
+	gather_other_hosts(on, f);
+	(void)admin_ask(on, ~0u);
+	f->survey = &on->sim->admin->survey;
+	diagnose(f, report);
+	facts_free(f);
+}
+
+/* ---- choosing ---- */
+
+struct sim_node *admin_find_leader(struct sim *s)
+{
+	struct sim_node *found = NULL;
+
+	FOR_EACH_NODE (s, v)
+		if (node_leads(v) && (found == NULL || raft_get_status(v->raft).term >
+		                                               raft_get_status(found->raft).term))
+			found = v;
+	return found;
+}
+
+struct sim_node *admin_choose_host(struct sim *s)
+{
+	const uint64_t first = rng_below(&s->admin->rng, s->plan.nodes);
+	struct sim_node *off = NULL;
+
+	for (uint64_t i = first; i < first + s->plan.nodes; i++) {
+		struct sim_node *v = &s->nodes[i % s->plan.nodes];
+
+		if (admin_host_of(v)->state == MACHINE_ON)
+			return v;
+		if (admin_host_of(v)->state == MACHINE_OFF)
+			off = v;
+	}
+	if (off == NULL)
+		sim_fail(s, "the advice has left no host in the cluster");
+	admin_start_node(off);
+	admin_wait(s, ADMIN_SETTLE_US);
+	return off;
+}
