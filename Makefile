@@ -397,7 +397,7 @@ test-s3: deps-test
 .PHONY: test-upgrade
 ## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test
-	@scripts/build-release.sh 5a7681b 908e144 bc91218 71556b54
+	@scripts/build-release.sh 5a7681b 908e144 bc91218 71556b54 9b0f3cb4
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
@@ -406,17 +406,17 @@ test-upgrade: deps-test
 ## test-systemd: restart, kill and freeze a mount ROUNDS=100 times under a real systemd that reads it (needs root)
 test-systemd: deps-test
 	@scripts/deps.sh deb
-	@scripts/build-release.sh bc91218 71556b54
+	@scripts/build-release.sh bc91218 71556b54 9b0f3cb4
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py
 
 .PHONY: test-last-upgrade
-## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of 0.2.0 and 0.3.0
+## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of 0.3.0 and 0.4.0
 test-last-upgrade: deps-test
-	@scripts/build-release.sh bc91218 71556b54
+	@scripts/build-release.sh 71556b54 9b0f3cb4
 	@$(MAKE) $(PARALLEL) programs
 	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -j 4 \
-		-k 'nodes_of_(bc91218|71556b54)_with|mount_of_(bc91218|71556b54)' upgrade_clusters.py
+		-k 'nodes_of_(71556b54|9b0f3cb4)_with|mount_of_(71556b54|9b0f3cb4)' upgrade_clusters.py
 
 ## sim: the cluster simulator over SEEDS=a..b
 sim: deps-test
@@ -491,9 +491,9 @@ bench: all
 ## bench-release: compare the speed of writes with the last release; fails if a row is a quarter worse
 bench-release: all
 	-@scripts/deps.sh bench
-	@scripts/build-release.sh 71556b54
+	@scripts/build-release.sh 9b0f3cb4
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py --rounds 1 --repeats 3 \
-		--against "$${RAFTFS_RELEASES:-build/releases}/71556b54/bin" overwrite one_writer puts_with_history
+		--against "$${RAFTFS_RELEASES:-build/releases}/9b0f3cb4/bin" overwrite one_writer puts_with_history
 
 .PHONY: bench-scale
 ## bench-scale: 1,000 clients, a million files, and distant hosts (needs root); SCALE=files: only this part

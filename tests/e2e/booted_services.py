@@ -1,6 +1,6 @@
 """raftfs@.service under real systemd, which itself reads the mount. Not part of `make test`:
 
-    scripts/build-release.sh bc91218 71556b54
+    scripts/build-release.sh bc91218 71556b54 9b0f3cb4
     /usr/bin/python3 tests/e2e/run.py -v booted_services.py
 
 Each test boots a container with this machine's /usr. That needs root and the package systemd-container.
@@ -193,6 +193,11 @@ def test_the_service_continues_a_mount_of_release_0_2_0(env):
 @limit(180)
 def test_the_service_continues_a_mount_of_release_0_3_0(env):
     upgrade_in_each_way(env, "71556b54")
+
+
+@limit(180)
+def test_the_service_continues_a_mount_of_release_0_4_0(env):
+    upgrade_in_each_way(env, "9b0f3cb4")
 
 
 @limit(180)

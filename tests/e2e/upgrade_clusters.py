@@ -9,7 +9,7 @@ from contextlib import contextmanager
 import harness
 import sample_backups
 from bystanders import flag_reader, install, mounts_at
-from harness import Cluster, check, equal, errno_of, limit, program, run, text_of, wait_for
+from harness import Cluster, Mount, check, equal, errno_of, limit, program, run, text_of, wait_for
 from etcd_api import ApiCluster
 from etcd_grpc import Grpc
 from load import Load
@@ -22,11 +22,13 @@ from test_handover import hand_over, move_without_a_quorum, outlast_two_handover
 from test_read_local import outlast_cached_names
 from test_notify import Watch, settle
 from test_page import default_port, overview
+from test_witness import MARKER, add_witness, files_with, wait_settled
 
 FIRST, ROLLING = "5a7681b", "908e144"  # from ROLLING on, nodes are upgraded one at a time
 OLD_PROTOCOL = PROTOCOLS[ROLLING]
 FEATURED = "bc91218"  # 0.2.0: has the history, rights, all keys of etcd's API, and the handover
-LAST = "71556b54"  # 0.3.0: also has jobs, deployments, sorted directories, and the cluster's settings for backups
+WITH_JOBS = "71556b54"  # 0.3.0: also has jobs, deployments, sorted directories, and the cluster's settings for backups
+WITH_WITNESS = "9b0f3cb4"  # 0.4.0: also has the witness
 TODAY = harness.BIN
 SHORT_LOG = "\n[log]\nkeep_entries = 20\n"
 
@@ -582,7 +584,12 @@ def test_nodes_of_bc91218_with_history_rights_and_keys_are_upgraded_one_by_one_a
 
 @limit(400)
 def test_nodes_of_71556b54_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
-    upgrade_nodes_and_then_the_mount(env, LAST)
+    upgrade_nodes_and_then_the_mount(env, WITH_JOBS)
+
+
+@limit(400)
+def test_nodes_of_9b0f3cb4_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+    upgrade_nodes_and_then_the_mount(env, WITH_WITNESS)
 
 
 @limit(300)
@@ -592,7 +599,12 @@ def test_nodes_of_bc91218_and_of_today_send_each_other_snapshots_with_history_ri
 
 @limit(300)
 def test_nodes_of_71556b54_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
-    exchange_snapshots(env, LAST)
+    exchange_snapshots(env, WITH_JOBS)
+
+
+@limit(300)
+def test_nodes_of_9b0f3cb4_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
+    exchange_snapshots(env, WITH_WITNESS)
 
 
 @limit(300)
@@ -602,7 +614,12 @@ def test_protocol_version_max_allows_the_way_back_to_bc91218(env):
 
 @limit(300)
 def test_protocol_version_max_allows_the_way_back_to_71556b54(env):
-    upgrade_and_go_back(env, LAST)
+    upgrade_and_go_back(env, WITH_JOBS)
+
+
+@limit(300)
+def test_protocol_version_max_allows_the_way_back_to_9b0f3cb4(env):
+    upgrade_and_go_back(env, WITH_WITNESS)
 
 
 @limit(120)
@@ -644,12 +661,22 @@ def test_a_mount_of_bc91218_with_read_local_leaves_no_old_name_in_the_kernel(env
 
 @limit(90)
 def test_a_mount_of_71556b54_hands_over_its_open_files_directories_and_locks(env):
-    outlast_two_handovers(env, release(LAST))
+    outlast_two_handovers(env, release(WITH_JOBS))
+
+
+@limit(90)
+def test_a_mount_of_9b0f3cb4_hands_over_its_open_files_directories_and_locks(env):
+    outlast_two_handovers(env, release(WITH_WITNESS))
 
 
 @limit(90)
 def test_a_mount_of_71556b54_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
-    move_without_a_quorum(env, release(LAST))
+    move_without_a_quorum(env, release(WITH_JOBS))
+
+
+@limit(90)
+def test_a_mount_of_9b0f3cb4_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+    move_without_a_quorum(env, release(WITH_WITNESS))
 
 
 # Hosts of `raftctl init`
@@ -669,7 +696,7 @@ def upgrade_hosts_with_their_mounts(env, commit):
             a.ctl("access", "grant", "hosts", "write", "shared")
             a.ctl("set", "shared/flag", "on")
             features_of_host(a).create("before", commit, destroy=True)
-            if is_since(commit, LAST):
+            if is_since(commit, WITH_JOBS):
                 sample_backups.create(a, b, c)
             shown = features_of_host(a).describe()
         held = {host: open(host / f"shared/held-{host.name}", "w+b", buffering=0) for host in hosts}
@@ -701,14 +728,75 @@ def upgrade_hosts_with_their_mounts(env, commit):
         equal(sorted(os.listdir(web.mount)), ["before", "shared"], "what the host with limited rights sees")
         equal(errno_of((web / "before/rights/db/password").read_text), "EACCES", "reading a closed file on that host")
         features_of_host(c).use("before", commit)
-        if is_since(commit, LAST):
+        if is_since(commit, WITH_JOBS):
             sample_backups.use(a, b, c)
         wait_for(lambda: len({(n["applied"], n["digest"]) for n in nodes()}) == 1, 15, "all nodes to have the same digest")
 
 
 @limit(300)
 def test_nodes_of_71556b54_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
-    upgrade_hosts_with_their_mounts(env, LAST)
+    upgrade_hosts_with_their_mounts(env, WITH_JOBS)
+
+
+@limit(300)
+def test_nodes_of_9b0f3cb4_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
+    upgrade_hosts_with_their_mounts(env, WITH_WITNESS)
+
+
+def upgrade_servers_and_witness(env, commit, order):
+    """Upgrades the servers "a" and "b" and the witness "w" in this order. After each host, each server fails once."""
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        def installed(name):
+            return env.dir / f"bin-{name}"
+
+        def nodes():
+            return json.loads(a.ctl("status", "--json"))["nodes"]
+
+        for name in order:
+            install(programs_of(commit), installed(name))
+        with programs_in(installed("a")):
+            a = cluster.host("a").init()
+        with programs_in(installed("b")):
+            b = cluster.host("b").join(a.invite())
+        with programs_in(installed("w")):
+            w = add_witness(cluster, a)
+        with release(commit):  # unlike a host's own mount, this one waits for a slow failover beyond `patience`
+            mount = Mount(env.dir, "old", ["--cluster", b.toml], "timeout=30")
+        writers = Writers(env, mount.path)
+        for host in map(cluster.host, order):
+            equal({n["protocol_version"] for n in nodes()}, {PROTOCOLS[commit]}, "protocol versions while an old node is a member")
+            install(TODAY, installed(host.name))
+            with programs_in(installed(host.name)):
+                host.ctl("upgrade")
+            check(os.path.samefile(f"/proc/{host.processes()['raftd']}/exe", installed(host.name) / "raftd"),
+                  f"host {host.name} runs the old raftd")
+            wait_settled(a.ctl)
+            for server in (a, b):
+                server.kill()
+                (mount / f"{MARKER.decode()}-{host.name}-{server.name}").write_bytes(MARKER)
+                writers.progress()
+                with programs_in(installed(server.name)):
+                    server.start()
+                wait_settled(a.ctl)
+        wait_newest_protocol(nodes)
+        writers.finish()
+        equal([path.read_bytes() for path in mount.path.glob(f"{MARKER.decode()}-*")], [MARKER] * 6, "what was written without a server")
+        mount.stop()
+        equal(a.members(), {a.id: "voter", b.id: "voter", w.id: "witness"}, "members")
+        wait_for(lambda: len({(n["applied"], n["digest"]) for n in nodes() if n["id"] != w.id}) == 1, 15,
+                 "both servers to have the same digest")
+        w.stop()
+        equal(files_with(w.data, MARKER), [], "files of the witness with names or contents")
+
+
+@limit(300)
+def test_nodes_of_9b0f3cb4_with_a_witness_fail_over_in_an_upgrade_that_begins_with_the_witness(env):
+    upgrade_servers_and_witness(env, WITH_WITNESS, "wab")
+
+
+@limit(300)
+def test_nodes_of_9b0f3cb4_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
+    upgrade_servers_and_witness(env, WITH_WITNESS, "abw")
 
 
 @limit(300)
