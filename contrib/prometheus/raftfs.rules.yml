@@ -13,7 +13,7 @@ groups:
           description: >-
             `raftctl status` shows which nodes are missing. Type `raftctl doctor` on their hosts.
 
-      # Each node has the verdict of `raftctl status`. The node that sees most has the best one.
+      # Each node that hears enough others has the verdict of `raftctl status`.
       - alert: RaftfsNoWrites
         expr: max by (job) (raftfs_takes_writes) == 0 and max by (job) (raftfs_has_leader) == 1
         for: 1m

@@ -54,15 +54,14 @@ static void put_verdict(const struct wire_status *st, struct buf *b)
 	s->nodes[s->n++] = (struct survey_node){.at.id = st->node_id, .reachable = true, .status = *st};
 	t = tolerance_of_survey(s);
 	free(s);
-	expo_gauge(b, "raftfs_takes_writes", "1 while this node sees that the cluster takes writes.",
-	           t.takes_writes);
-	expo_gauge(b, "raftfs_survives_failures",
-	           "How many more voters may fail, as far as this node sees.", t.failures);
 	expo_gauge(b, "raftfs_partial_view",
 	           "1 while this node hears too few others to judge the whole cluster.", t.is_partial);
+	if (t.is_partial)
+		return;
+	expo_gauge(b, "raftfs_takes_writes", "1 while the cluster takes writes.", t.takes_writes);
+	expo_gauge(b, "raftfs_survives_failures", "How many more voters may fail.", t.failures);
 	expo_gauge(b, "raftfs_voters", "Voters of the cluster.", t.voters);
-	expo_gauge(b, "raftfs_working_voters", "Voters that work, as far as this node sees.",
-	           t.working);
+	expo_gauge(b, "raftfs_working_voters", "Voters that work.", t.working);
 }
 
 static void put_log(const struct wire_status *st, struct buf *b)

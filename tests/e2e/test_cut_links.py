@@ -38,7 +38,7 @@ def cut_only(cluster, links):
 def metrics_of(host):
     lines = run([*host.inside, "curl", "-s", "http://127.0.0.1:17001/metrics"], host.directory, 20).stdout.decode().splitlines()
     values = dict(line.rsplit(" ", 1) for line in lines)
-    return [int(values[f"raftfs_{name}"]) for name in ("takes_writes", "survives_failures", "partial_view")]
+    return [values.get(f"raftfs_{name}") for name in ("takes_writes", "survives_failures", "partial_view")]
 
 
 def find_untruth(host, cuts):
@@ -50,7 +50,7 @@ def find_untruth(host, cuts):
     failures = None if is_alone else 0 if cuts else 1
     is_true = (status["takes_writes"], status["survives_failures"], status["partial_view"]) == (not is_alone, failures, is_alone)
     misses_leader = is_alone or status["nodes"][NAMES.index(host.name)]["health"] == "cut off"
-    is_true &= metrics_of(host) == [not misses_leader, failures or 0, misses_leader]
+    is_true &= metrics_of(host) == ([None, None, "1"] if misses_leader else ["1", str(failures), "0"])
     if is_alone:
         is_true &= [node["health"] for node in status["nodes"]].count("unreachable") == 2 and "may have a quorum" in status["verdict"]
     elif len(cuts) == 1:

@@ -140,7 +140,7 @@ def test_a_removal_that_would_stop_the_cluster_changes_nothing(env):
         dead, alive = (id for id in cluster.ids if id != leader)
         cluster.kill(dead)
         said = text_of(cluster.ctl("member", "remove", str(alive), "--timeout", "2", code=3))
-        check("only 1 of the 2 other voters" in said, f"the reason is missing: {said}")
+        check(f"no majority that works: node {dead} is down" in said, f"the reason is missing: {said}")
         cluster.ctl("member", "remove", str(dead))
         equal(set(cluster.members()), {leader, alive}, "members")
 

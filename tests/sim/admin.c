@@ -141,6 +141,9 @@ static void add_faults(struct sim *s, const struct sim_node *keeper)
 		(void)admin_write(s, rng_below(r, 700000), true);
 	}
 	(void)admin_write(s, 500000, true);
+	FOR_EACH_NODE (s, v)
+		if (!v->disk_busy) /* no node can know that a disk would hang in its next write */
+			v->hung_until = 0;
 	admin_wait(s, ADMIN_SETTLE_US);
 }
 

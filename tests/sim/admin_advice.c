@@ -106,6 +106,12 @@ static bool has_no_leader(struct visit *w)
 	return admin_find_leader(w->on->sim) == NULL;
 }
 
+static bool chooses_own_side_at_last(struct visit *w)
+{
+	admin_wait(w->on->sim, ADMIN_SETTLE_US);
+	return has_no_leader(w) && chooses_own_side(w);
+}
+
 static bool is_expelled(struct visit *w)
 {
 	return admin_host_of(w->on)->is_expelled;
@@ -129,6 +135,7 @@ static const struct condition {
         {"you prefer the data of node", has_found_nothing},
         {"the cluster works there, and the list lacks this host", is_expelled},
         {"the cluster was recovered on", is_expelled},
+        {"they still elect none", chooses_own_side_at_last},
         {"they elect none", has_no_leader},
         {"the port is open there", has_found_nothing},
         {"that firewall allows them", has_found_nothing},
@@ -238,8 +245,9 @@ static bool add_second_server(struct visit *w, struct sim_node *v, const char *l
 {
 	struct sim_node *spare = find_spare_machine(v->sim, false);
 
-	(void)w;
 	(void)line;
+	if (spare == NULL) /* a server that was left out must first leave */
+		w->referrals = (1u << v->sim->plan.nodes) - 1;
 	if (!has_two_voters(v->sim) && spare != NULL && admin_join(spare))
 		admin_wait(v->sim, PAUSE_US);
 	return has_two_voters(v->sim);

@@ -132,7 +132,7 @@ static void try_removal(struct sim *s)
 	struct sim_node *v = &s->nodes[rng_below(&s->admin->rng, s->plan.nodes)];
 
 	(void)admin_remove(admin_choose_host(s), v);
-	if (!admin_write(s, WRITE_US, false))
+	if (!admin_write(s, WRITE_US, true))
 		sim_fail(s, "the removal of node %u has stopped the cluster", v->at + 1);
 }
 

@@ -80,7 +80,11 @@ static bool change_members(struct sim_node *v, bool adds)
 bool admin_remove(struct sim_node *on, struct sim_node *v)
 {
 	sim_trace(v->sim, "host %u: removes node %u", on->at + 1, v->at + 1);
-	if (is_refused(on, refusal_of_removal, v->id) || !change_members(v, false))
+	if (is_refused(on, refusal_of_removal, v->id))
+		return false;
+	/* A removal that times out may still be committed. */
+	admin_host_of(v)->is_expelled |= admin_host_of(v)->state == MACHINE_LOST;
+	if (!change_members(v, false))
 		return false;
 	admin_host_of(v)->is_expelled = true;
 	return true;

@@ -206,9 +206,13 @@ static const uint64_t kept_rollback_seeds[] = {
  * 4000017: it blamed this host for the refusal of a removed node. 4000061, 4000167: it blamed a firewall for a
  * node without data, or with old members. 4001042, 4002520: it waited for a leader, although a link was cut.
  * 4001860, 4002434: `recover` kept nodes that never vote for the recovered one. 4003746: it recovered a witness.
+ * 748527595, 748529521, 551868638, 551868958: it waited for an election that diverged nodes made impossible.
+ * 748528244: it named the wrong end of a link. 748529631: it trusted an old list of members.
+ * 748530536: it overlooked the hanging disk of a node that only others reached.
  * The other seeds have found errors of the simulator. */
 static const uint64_t kept_admin_seeds[] = {4000005, 4000017, 4000061, 4000167, 4001042, 4002520, 4001860,
-                                            4002434, 4003746, 4000502, 4001156, 4005791, 4006045};
+                                            4002434, 4003746, 4000502, 4001156, 4005791, 4006045, 748527595, 748528244, 748529260, 748529521, 748529631, 748530536,
+                                            551867945, 551868638, 551868958, 551869289};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",

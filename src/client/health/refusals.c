@@ -44,6 +44,12 @@ static int refuse(const struct view *v, raft_id id, const char *effect, struct r
 	return RFS_ENOQUORUM;
 }
 
+/* A cluster that takes writes must go on taking them. One with full disks must at least commit. */
+static enum tolerance_need find_need(const struct view *v)
+{
+	return tolerance_survives(v, 0, NEED_WRITES) ? NEED_WRITES : NEED_COMMITS;
+}
+
 static bool do_all_voters_run(const struct view *v)
 {
 	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
@@ -56,10 +62,8 @@ int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 {
 	struct view v;
 	const node_set node = init_view_for(&v, s, id);
-	const bool takes_writes = tolerance_survives(&v, 0, NEED_WRITES);
 
-	if (node == 0 || !view_find(&v, id)->runs ||
-	    tolerance_survives(&v, node, takes_writes ? NEED_WRITES : NEED_COMMITS))
+	if (node == 0 || !view_find(&v, id)->runs || tolerance_survives(&v, node, find_need(&v)))
 		return 0;
 	/* In these cases, waiting for the other nodes would gain nothing. */
 	if (do_all_voters_run(&v) &&
@@ -74,7 +78,7 @@ int refusal_of_rebuild(const struct survey *s, raft_id id, struct rfs_err *err)
 	struct view v;
 	const node_set node = init_view_for(&v, s, id);
 
-	if (tolerance_survives(&v, node, NEED_COMMITS))
+	if (tolerance_survives(&v, node, find_need(&v)))
 		return 0;
 	return refuse(&v, id, "the other nodes have no majority without this one", err);
 }
@@ -92,6 +96,7 @@ int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err)
 	struct view v;
 	const node_set member = init_view_for(&v, s, id);
 	const node_set node = member & (v.old_voters | v.new_voters);
+	const enum tolerance_need need = find_need(&v);
 
 	/* The leader loses nothing with a node that does not vote, or that it does not reach. */
 	if (v.leader != NULL && (v.leader->links & node) == 0)
@@ -101,7 +106,7 @@ int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err)
 	if (node != 0 && !has_voter_with_data(&v))
 		return rfs_err_set(err, -EBUSY,
 		                   "node %llu is the last node, so the cluster would end", ull(id));
-	if (tolerance_survives(&v, node, NEED_COMMITS))
+	if (tolerance_survives(&v, node, need))
 		return 0;
 	return refuse(&v, id, "the other voters would have no majority that works", err);
 }

@@ -17,6 +17,8 @@ static bool is_sound(const struct view_node *n, enum tolerance_need need)
 	if (!n->runs || n->health == NODE_UNREACHABLE || n->health == NODE_DIVERGED ||
 	    r->disk_hangs || r->is_damaged || r->is_rolled_back)
 		return false;
+	if (n->health == NODE_CUT_OFF && r->id == 0) /* nothing else is known about it */
+		return false;
 	if (need == NEED_COMMITS)
 		return r->room != WIRE_ROOM_NONE;
 	return !n->member->is_full && (r->room == 0 || r->room >= WIRE_ROOM_ENOUGH);
@@ -175,6 +177,9 @@ static bool has_gaps(const struct view *v)
 {
 	const node_set unreachable = find_voters_with(v, NODE_UNREACHABLE);
 
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if (n->health == NODE_UNREACHABLE && n->error == RFS_EIDENTITY)
+			return true; /* after a recovery, that node alone may be the cluster */
 	if (v->leader == NULL)
 		return view_is_majority(v, unreachable);
 	return unreachable != 0 || node_set_count(find_voters_with(v, NODE_WORKS) & ~v->reported) > 1;
@@ -230,7 +235,7 @@ static void describe_outcome(const struct tolerance *t, struct buf *out)
 	else if (t->connected - t->full < majority_of(t))
 		buf_printf(out, "the cluster refuses writes");
 	else if (!t->takes_writes)
-		buf_printf(out, "writes %s wait", count_spare_voters(t) < 0 ? "must" : "may have to");
+		buf_printf(out, "writes %s", count_spare_voters(t) < 0 ? "must wait" : "may stop");
 	else if (t->failures == 0)
 		buf_printf(out, "the cluster survives no more failures");
 	else

@@ -206,7 +206,8 @@ static bool is_known(const struct view *v, const struct view_node *n)
 static bool is_cut_off(const struct view *v, const struct view_node *n)
 {
 	if (v->leader == NULL)
-		return view_awaits_recovered_node(&n->report);
+		return view_awaits_recovered_node(&n->report) ||
+		       (n->answer != NULL && strcmp(n->answer->role, "removed") == 0);
 	return (v->leader->links & n->bit) == 0 || (v->leader->report.id == 0 && n != v->leader &&
 	                                            n->report.leader_id != v->leader->id);
 }
@@ -218,7 +219,9 @@ static enum node_health judge_node(const struct view *v, const struct view_node 
 	if (!n->runs)
 		return judge_silent_node(v, n);
 	if (!is_known(v, n))
-		return NODE_UNREACHABLE;
+		return v->leader != NULL && v->leader->report.id != 0 && is_cut_off(v, n)
+		               ? NODE_CUT_OFF
+		               : NODE_UNREACHABLE;
 	if (n->report.disk_hangs)
 		return NODE_DISK_HANGS;
 	if (n->report.is_rolled_back)

@@ -2,6 +2,7 @@
 #include "warnings.h"
 
 #include <errno.h>
+#include <string.h>
 #include "../../base/log.h"
 
 /* ---- one node ---- */
@@ -21,6 +22,9 @@ const char *warnings_of_node(const struct survey *s, raft_id id)
 
 	view_init(&v, s);
 	n = view_find(&v, id);
+	if (n != NULL && n->answer != NULL && v.leader == NULL &&
+	    strcmp(n->answer->role, "removed") == 0)
+		return "was removed from the cluster, so its list of members is out of date";
 	switch (view_health_of(s, id)) {
 	case NODE_DOWN:
 		return n == NULL || n->error == -ECONNREFUSED

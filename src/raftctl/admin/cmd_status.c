@@ -235,7 +235,7 @@ static const char details[] =
         "  no leader  it reaches no leader, so calls wait or fail\n"
         "  lost       no node hears from it: it is dead or cut off; listed for a day\n"
         "  unmounted  it was stopped, and its host has no other mount\n"
-        "  unknown    the host has not reported a mount; older releases never do\n"
+        "  unknown    no report reaches the nodes that answer; older releases send none\n"
         "\n"
         "The line \"history\" says how large the history is, and how far back it reaches. The\n"
         "cluster is restricted if there is a directory in which not everyone may write.\n"

@@ -165,6 +165,7 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 	/* Mounts of older releases do not report, which is no fault during an upgrade. */
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		all_report |= n->reachable && n->status.protocol_version >= FS_VERSION_0_2;
+	all_report &= !mount_list_may_miss_reports(s);
 	for (size_t i = 0; i < mounts->n; i++)
 		faulty += mounts->at[i].state != WIRE_MOUNT_OK &&
 		          (mounts->at[i].state != WIRE_MOUNT_UNKNOWN || all_report);

@@ -130,6 +130,28 @@ static void on_answer(void *ctx, int code, const char *text)
 	f->pending--;
 }
 
+bool mount_list_may_miss_reports(const struct survey *s)
+{
+	const struct tolerance t = tolerance_of_survey(s);
+
+	return !t.reaches_leader && (t.has_quorum || t.is_partial);
+}
+
+static void doubt_lost_mounts(const struct survey *s, struct mount_list *list)
+{
+	if (!mount_list_may_miss_reports(s))
+		return;
+	for (struct wire_mount *m = list->at; m < list->at + list->n; m++) {
+		bool is_beside_node = false;
+
+		for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+			is_beside_node |=
+			        n->reachable && strcmp(survey_name_of(s, n->at.id), m->host) == 0;
+		if (m->state == WIRE_MOUNT_LOST && !is_beside_node)
+			m->state = WIRE_MOUNT_UNKNOWN;
+	}
+}
+
 void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list *list)
 {
 	struct fetch f = {.list = list};
@@ -147,6 +169,8 @@ void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list
 		ctl_turn(ctl, ANSWER_MS);
 	buf_free(&f.answer);
 	mount_list_merge(list, has_roster);
+	if (list->n > 0)
+		doubt_lost_mounts(s, list);
 }
 
 /* ---- as JSON ---- */

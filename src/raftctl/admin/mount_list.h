@@ -16,6 +16,8 @@ struct mount_list {
 
 /* Ask the nodes that have answered the survey. The caller frees list->at. */
 void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list *list);
+/* Whether a mount that no answering node hears may work with the nodes that this host cannot reach. */
+bool mount_list_may_miss_reports(const struct survey *s);
 /* Reduce the entries of several nodes to the latest one for each mount. `has_roster`: each host is
  * expected to have a mount, so keep an unmounted one if its host has no other. */
 void mount_list_merge(struct mount_list *list, bool has_roster);

@@ -346,7 +346,8 @@ void advise_adding_hosts(struct diagnosis *d)
 	if ((d->facts->n_nodes == 0 || d->facts->host.is_witness) && facts_is_managed(d->facts))
 		report_step(d->report, TOKEN_STEP);
 	else if (d->facts->has_record)
-		advise_host_command(d, "token", "prints the command that adds a host");
+		advise_host_command(d, "token",
+		                    "prints the command that adds a host, which gets all data");
 	else
 		report_step(d->report, "raftctl member --help  # shows how to add new nodes");
 }

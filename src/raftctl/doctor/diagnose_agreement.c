@@ -182,6 +182,10 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 		for (size_t i = 0; i < d->n_sorted; i++)
 			if (!d->sorted[i]->status.is_diverged)
 				advise_opening_port(d, d->sorted[i]);
+		report_only_if(d->report,
+		               "they still elect none, and you continue with the data of node %llu",
+		               id);
+		advise_keeping_diverged(d, node, sides);
 		return;
 	}
 	if (sides->has_majority) {

@@ -24,16 +24,23 @@ static bool may_be_strangers(const struct survey_node *a, const struct survey_no
 	       b->status.leader_id != b->at.id;
 }
 
+static bool hears(const struct survey_node *n, const struct survey_node *sender)
+{
+	return n->status.n_reports > 0 &&
+	       wire_find_contact(&n->status.reports[0], sender->at.id) != NULL;
+}
+
 /* Whether the messages of `from` arrive at node `to`. A connection stays open for a while after its link
  * has broken, so the receiver must confirm it. `if_no_member`: `from` does not know `to`. */
 static bool reaches(const struct survey_node *from, const struct survey_node *to, bool if_no_member)
 {
 	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
 
-	if (m == NULL)
-		return if_no_member;
-	return m->up && (to->status.n_reports == 0 || may_be_strangers(from, to) ||
-	                 wire_find_contact(&to->status.reports[0], from->at.id) != NULL);
+	if (m == NULL) /* a node also answers one that it does not list */
+		return if_no_member &&
+		       (!hears(from, to) || hears(to, from) || to->status.n_reports == 0);
+	return m->up &&
+	       (to->status.n_reports == 0 || may_be_strangers(from, to) || hears(to, from));
 }
 
 static bool is_reached_by_a_node(const struct survey *s, const struct survey_node *to)

@@ -82,7 +82,7 @@ bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *no
 {
 	const raft_id leader = tolerance_of_survey(d->survey).leader;
 
-	return leader != 0 && leader != node->at.id &&
+	return survey_answer_of(d->survey, leader) != NULL && leader != node->at.id &&
 	       refusal_of_rebuild(d->survey, node->at.id, &(struct rfs_err){0}) == 0;
 }
 

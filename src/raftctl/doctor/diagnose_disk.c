@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include "../../base/log.h"
+#include "../../client/health/view.h"
 #include "advice.h"
 
 #define SYNC_WARNING_MS 50.0
@@ -146,15 +147,18 @@ void diagnose_disks(struct diagnosis *d)
 	check_quota(d);
 	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
 		const struct survey_node *n = &f->survey->nodes[i];
+		const enum node_health health = view_health_of(f->survey, n->at.id);
+		const bool hangs = n->status.disk_hangs || health == NODE_DISK_HANGS;
 
 		if (n->hidden || facts_own_node(f, n->at.id) != NULL)
 			continue;
-		if (!n->status.disk_hangs && !ctl_disk_is_full(&n->status)) {
+		if (!hangs &&
+		    (n->reachable ? !ctl_disk_is_full(&n->status) : health != NODE_DISK_FULL)) {
 			(void)report_slow_node(d, n, false);
 			continue;
 		}
 		report_add(d->report, FINDING_PROBLEM, "the disk of node %llu %s", ull(n->at.id),
-		           n->status.disk_hangs ? "hangs" : "is full");
+		           hangs ? "hangs" : "is full");
 		advise_doctor_on(d, n);
 	}
 }

@@ -142,6 +142,10 @@ static void report_paused_node(struct diagnosis *d, const struct node_facts *nod
 	report_add(d->report, FINDING_PROBLEM, "a signal has stopped the process of node %llu",
 	           ull(node->at.id));
 	report_step(d->report, "kill -CONT %ld", node->lock.pid);
+	if (!d->facts->is_supervised)
+		return;
+	report_only_if(d->report, "'raftctl --foreground' was stopped too, for example by Ctrl-Z");
+	report_step(d->report, "kill -CONT -- -$(($(ps -o pgid= -p %ld)))", node->lock.pid);
 }
 
 /* ---- one node ---- */

@@ -137,17 +137,16 @@ static int ask_user(const struct host *h, struct rfs_err *err)
 	        err);
 }
 
-/* Fail like a real run, as far as that is known before the request to the cluster. */
-static int end_dry_run(const struct host *h, struct rfs_err *err)
+/* Refuse before the question, and in a dry run. The check is repeated just before the removal. */
+static int refuse_early(const struct host *h, struct rfs_err *err)
 {
 	struct rfs_err why = {0};
 	struct host_view view;
 
 	if (h->state == HOST_READY && host_has_node(h) && host_option(h, "force") == NULL &&
 	    host_option(h, "clone") == NULL && check_removal(h, &view, &why) != 0 &&
-	    why.code != RFS_EIDENTITY)
+	    why.code != RFS_EIDENTITY && why.code != -ENOTUNIQ)
 		return refuse_to_leave(&why, err);
-	host_print_step("nothing was changed, because of --dry-run");
 	return 0;
 }
 
@@ -174,8 +173,12 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 		return err->code;
 	affects_others = h->state == HOST_READY &&
 	                 (is_clone ? leave_print_local_effects(h) : leave_print_effects(h));
-	if (host_option(h, "dry-run") != NULL)
-		return end_dry_run(h, err);
+	if (refuse_early(h, err) != 0)
+		return err->code;
+	if (host_option(h, "dry-run") != NULL) {
+		host_print_step("nothing was changed, because of --dry-run");
+		return 0;
+	}
 	if (host_check_interrupt(err) != 0 || (affects_others && ask_user(h, err) != 0))
 		return err->code;
 	if (!has_begun && (is_clone ? begin_leaving_as_clone(h, err) : begin_leaving(h, err)) != 0)

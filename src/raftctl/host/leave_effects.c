@@ -1,6 +1,7 @@
 /* Finds and prints what `raftctl leave` will break. */
 #include "leave_effects.h"
 
+#include <errno.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
@@ -72,9 +73,9 @@ static bool print_tolerance(const struct host *h, const struct survey *s)
 
 	if (m == NULL || m->learner)
 		return false;
-	if (after.voters == 0) {
-		host_print_step("- the cluster ends, because node %llu is its last voter",
-		                ull(h->id));
+	if (refusal_of_removal(s, h->id, &(struct rfs_err){0}) == -EBUSY) {
+		host_print_step("- the cluster ends, because node %llu is its last voter%s",
+		                ull(h->id), after.voters > 0 ? " with data" : "");
 		return true;
 	}
 	tolerance_describe(&after, &text);
@@ -296,7 +297,10 @@ bool leave_print_effects(const struct host *h)
 	bool votes = false;
 
 	host_print_step("when %s leaves cluster %s:", h->name, h->cluster);
-	if (host_has_node(h) && s != NULL) {
+	if (host_has_node(h) && host_is_revoked(h)) {
+		host_print_step(
+		        "- the cluster does not change, because this host is no longer a member");
+	} else if (host_has_node(h) && s != NULL) {
 		votes = print_tolerance(h, s);
 		if (!h->is_witness)
 			print_backups(h, s);
