@@ -49,13 +49,14 @@ def find_untruth(host, cuts):
     check("is down" not in warnings and "recover" not in warnings, f"{host.name} with the cuts {cuts}: {warnings}")
     failures = None if is_alone else 0 if cuts else 1
     is_true = (status["takes_writes"], status["survives_failures"], status["partial_view"]) == (not is_alone, failures, is_alone)
-    misses_leader = is_alone or status["nodes"][NAMES.index(host.name)]["health"] == "cut off"
-    is_true &= metrics_of(host) == ([None, None, "1"] if misses_leader else ["1", str(failures), "0"])
+    # A follower hears nothing of a node that the leader still reaches, or nothing of the leader.
+    has_gaps = is_alone or (len(cuts) == 1 and host.name in cuts[0] and status["leader"] != NAMES.index(host.name) + 1)
+    is_true &= metrics_of(host) == ([None, None, "1"] if has_gaps else ["1", str(failures), "0"])
     if is_alone:
         is_true &= [node["health"] for node in status["nodes"]].count("unreachable") == 2 and "may have a quorum" in status["verdict"]
     elif len(cuts) == 1:
         is_true &= "the link is broken between node {} and node {}".format(*(NAMES.index(name) + 1 for name in cuts[0])) in warnings
-    return None if is_true else (host.name, status["verdict"], warnings)
+    return None if is_true else (host.name, status["verdict"], warnings, metrics_of(host))
 
 
 def check_all_patterns(env, has_witness):

@@ -73,12 +73,27 @@ int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 	return refuse(&v, id, "the cluster would stop during the restart", err);
 }
 
+/* Beside a diverged member, a node serves only while a majority agrees with it. A witness never agrees. */
+static bool would_all_diverge(const struct view *v, node_set removed)
+{
+	unsigned voters = 0, agreeing = 0, diverged = 0;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		if ((n->bit & v->new_voters & ~removed) == 0)
+			continue;
+		voters++;
+		diverged += n->health == NODE_DIVERGED;
+		agreeing += n->health != NODE_DIVERGED && !n->member->is_witness;
+	}
+	return diverged > 0 && 2 * agreeing <= voters;
+}
+
 int refusal_of_rebuild(const struct survey *s, raft_id id, struct rfs_err *err)
 {
 	struct view v;
 	const node_set node = init_view_for(&v, s, id);
 
-	if (tolerance_survives(&v, node, find_need(&v)))
+	if (tolerance_survives(&v, node, find_need(&v)) && !would_all_diverge(&v, node))
 		return 0;
 	return refuse(&v, id, "the other nodes have no majority without this one", err);
 }
@@ -98,6 +113,9 @@ int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err)
 	const node_set node = member & (v.old_voters | v.new_voters);
 	const enum tolerance_need need = find_need(&v);
 
+	if (would_all_diverge(&v, node))
+		return refuse(&v, id, "the other voters would have no majority with the same data",
+		              err);
 	/* The leader loses nothing with a node that does not vote, or that it does not reach. */
 	if (v.leader != NULL && (v.leader->links & node) == 0)
 		return 0;

@@ -174,12 +174,12 @@ static bool is_behind(const struct view *v, const struct view_node *n)
 	                                       ahead->commit - has > LAG_ENTRIES_MAX);
 }
 
-/* A damaged store differs too, but is repaired. */
+/* A damaged store differs too, but is repaired. A node with a leader is on the side of the majority. */
 static bool is_diverged(const struct view *v, const struct view_node *n)
 {
 	if (n->report.id != 0)
 		return n->report.is_diverged && !n->report.is_damaged;
-	return n->member->differs && !v->members->is_diverged;
+	return n->member->differs && v->members->leader_id != 0;
 }
 
 static enum node_health judge_silent_node(const struct view *v, const struct view_node *n)
