@@ -407,7 +407,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	        NUMBER(past.cursor.second)))
 	OP(FS_OP_PAST_CHANGES, "history-changes", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
-	   FS_F_EACH,
+	   FS_F_EACH | FS_F_NAMES,
 	   ARGS(past, PATH(PASS, past.path), NUMBER(past.from), NUMBER(past.to),
 	        NUMBER(past.cursor.point), NUMBER(past.cursor.first), NUMBER(past.cursor.second)))
 	OP(FS_OP_PAST_USAGE, "history-usage", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,

@@ -66,8 +66,8 @@ def test_a_deployment_is_one_change_for_the_log_for_watches_and_for_undo(env):
         with open(app / "sub/changed") as reader:
             said = text_of(cluster.ctl("deploy", source, "srv/app"))
             equal(reader.read(), "1\n", "what a reader of a replaced file gets")
-        number = int(said.split()[-1])
-        equal(said.strip(), f"1 changed, 1 created, 1 removed; undo with: raftctl undo {number}", "the output")
+        number = int(said.split()[-2])
+        equal(said.strip(), f"1 changed, 1 created, 1 removed; undo with: raftctl undo {number} --touch", "the output")
         equal(shape(app), shape(source), "the deployed tree")
         equal((app.stat().st_ino, (app / "same").stat()), stats, "the directory and the equal file")
         equal([(e.get("type", "PUT"), int(e["kv"]["mod_revision"]), int(e["kv"].get("version", 0))) for e in watch.events(3)],

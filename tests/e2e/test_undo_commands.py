@@ -334,5 +334,5 @@ def test_a_busy_job_does_not_flood_the_log(env):
     lines = text_of(cluster.ctl("log", "d")).splitlines()
     check("(busy: " in lines[0] and "more of busy programs" in lines[1] and "(busy: " not in "".join(lines[1:]),
           f"the log: {lines[:9]}")
-    check("was not kept" in text_of(cluster.ctl("undo", "d", "--dry-run")), "undo does not say that it goes back further")
+    check("was not kept" in text_of(cluster.ctl("undo", "d", code=1)), "undo does not say that the version is missing")
     cluster.ctl("revert", "d", "--before", newest(cluster, "d"), code=1)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../client/client.h"
 
@@ -368,7 +369,10 @@ void calls_work(struct calls *all)
 
 struct calls *calls_new(struct api *a)
 {
-	return mem_dup(&(struct calls){.api = a}, sizeof(struct calls));
+	/* An image in the history names a command only by its number, so nodes must not count alike. */
+	const struct calls all = {.api = a, .last_command = (uint32_t)clock_random_u64()};
+
+	return mem_dup(&all, sizeof(all));
 }
 
 void calls_free(struct calls *all)

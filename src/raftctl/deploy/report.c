@@ -2,6 +2,9 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
+#include "../../client/uv/local_source.h"
+#include "../keys/own_rights.h"
+#include "../past/gaps.h"
 #include "../past/listing.h"
 #include "../past/patch.h"
 #include "deploy.h"
@@ -50,12 +53,37 @@ static int report_name(struct deploy *d, const struct deploy_name *name, bool is
 	return rc == 0 ? CTL_DONE : rc == -EPIPE ? DEPLOY_DIFFERS : deploy_failed(d, name, rc);
 }
 
-static bool can_undo(const struct deploy *d)
+/* 1: the history has all that an undo needs; 0: it has not. Errors: those of ctl_wait(). */
+static int check_undo(const struct deploy *d)
 {
-	for (size_t i = 0; i < d->x->plan.n; i++)
-		if (d->x->plan.files[i].loss != NULL)
-			return false;
-	return d->history.mode != PAST_OFF;
+	struct change_source own = *local_source_of_raftctl();
+	const struct past_found command = {.span = {d->index, .last = d->index},
+	                                   .choice = {own.job, &own.command, 1}};
+	struct own_rights rights;
+	struct past_gap gap;
+	int rc = own_rights_get(d->ctl, &rights);
+	bool is_kept = rc == 0;
+
+	for (size_t i = 0; is_kept && i < d->x->plan.n; i++)
+		is_kept = d->x->plan.files[i].loss == NULL;
+	for (size_t i = 0; is_kept && i < d->n_steps; i++)
+		is_kept = past_find_off_dir(rights.table, d->steps[i]->key) == NULL;
+	own_rights_free(&rights);
+	if (!is_kept || (rc = past_find_gap(d->ctl, &command, false, "", &gap)) != 0)
+		return rc;
+	return gap.from == 0;
+}
+
+static void print_undo(const struct deploy *d)
+{
+	const int rc = check_undo(d);
+
+	if (rc > 0)
+		(void)printf("; undo with: raftctl undo %" PRIu64 " --touch", d->index);
+	else if (rc == 0)
+		(void)printf("; this cannot be undone: the history lacks the version before");
+	else
+		(void)printf("; whether this can be undone is not known: %s", rfs_strerror(rc));
 }
 
 static void print_result(const struct deploy *d, bool is_dry, json_t *list)
@@ -80,8 +108,8 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 		(void)fprintf(out,
 		              "%s%" PRIu64 " changed, %" PRIu64 " created, %" PRIu64 " removed",
 		              is_dry ? "dry run: " : "", changed, created, removed);
-		if (!is_dry && can_undo(d))
-			(void)fprintf(out, "; undo with: raftctl undo %" PRIu64, d->index);
+		if (!is_dry && d->history.mode != PAST_OFF)
+			print_undo(d);
 		(void)fputc('\n', out);
 	}
 }

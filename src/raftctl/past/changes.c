@@ -27,6 +27,11 @@ int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb 
 	return q->from < q->to ? read_pages(ctl, q, FS_F_EACH, cb, ctx) : 0;
 }
 
+int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
+{
+	return read_pages(ctl, q, FS_F_EACH | FS_F_NAMES, cb, ctx);
+}
+
 /* ---- points ---- */
 
 static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_points *out)

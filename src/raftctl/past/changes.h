@@ -37,6 +37,10 @@ int past_read_changes(struct ctl *ctl, const struct past_query *q, past_change_c
  * q->to, the newest pair first. */
 int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx);
 
+/* The same, with the further items that src/store/past/changes.c describes. Nodes up to release 0.4.0 send
+ * none of these. */
+int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx);
+
 /* Call `cb` for each group of changes after the log index q->from and up to q->to, the newest first.
  * Errors: those of ctl_wait(). */
 int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb *cb, void *ctx);

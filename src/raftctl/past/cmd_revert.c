@@ -25,6 +25,7 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 		return ctl_error(u->ctl, CTL_NO,
 		                 "%s: no such key, neither now nor at point %" PRIu64, key,
 		                 exact_index_of(point));
+	u->reverted_dir = now == NULL || undo_is_dir(now) ? key : NULL;
 	if (now != NULL)
 		undo_list_tree(u, now);
 	if (old != NULL)
@@ -167,8 +168,8 @@ static int revert_run(struct ctl *ctl)
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
 	status = undo_begin(&u, ctl);
-	u.again = mem_printf("raftctl revert %s --to %" PRIu64, words_quote_key(key).text,
-	                     exact_index_of(point));
+	u.again = mem_printf("raftctl revert %s --to %" PRIu64 "%s", words_quote_key(key).text,
+	                     exact_index_of(point), u.touches ? " --touch" : "");
 	if (status == CTL_DONE)
 		status = revert_key(&u, key, point);
 	undo_end(&u);
@@ -190,7 +191,7 @@ static const char details[] =
         "Makes DIR, or a single file, what it was at POINT: names, contents, modes, owners,\n"
         "mtimes, extended attributes and links. Newer files are removed. Without DIR, the whole\n"
         "tree is reverted. Owned files and files with a time to live are neither brought back\n"
-        "nor removed.\n"
+        "nor removed. On a terminal, revert asks before it removes more than half of the files.\n"
         "\n"
         "A revert is a new change, which 'raftctl log' shows and which can be undone. It fails\n"
         "if another client changes one of its files while it runs. It is atomic up to 75,000\n"

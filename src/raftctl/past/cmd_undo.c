@@ -1,5 +1,4 @@
 /* The command 'raftctl undo': takes back one command as 'raftctl log' shows it, or its whole job. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,35 +6,19 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../client/uv/local_source.h"
-#include "../../model/key_table.h"
 #include "../core/confirm.h"
-#include "../core/shell_words.h"
-#include "../keys/pipeline.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
-#include "undo.h"
+#include "undo_request.h"
 
 /* How far `undo KEY` looks for a command that a running program has covered with its own changes. */
 #define COVERED_NS_MAX     (600ll * 1000000000)
 #define COVERED_GROUPS_MAX 10000u
 
-struct request {
-	struct undo u;
-	struct past_spans *spans;
-	const char *key; /* NULL: undo all of `part` */
-	bool is_job;
-	uint64_t cut_index;      /* only the changes after it are taken back; 0: all */
-	struct past_found part;  /* the changes to undo */
-	struct past_found all;   /* with a key: the whole command */
-	struct past_found undos; /* with a job: see past_find_undos_of_job() */
-	bool is_of_job;          /* the command is one of several */
-	const char *left_key;    /* one of `all` that is not taken back, or NULL */
-};
-
 /* ---- finding the command ---- */
 
 /* After an interrupted undo, the same command continues it. Sets r->u.number. */
-static int find_interrupted(struct request *r, const char *key)
+static int find_interrupted(struct undo_request *r, const char *key)
 {
 	bool is_newest;
 
@@ -55,7 +38,7 @@ static int find_interrupted(struct request *r, const char *key)
 	        r->u.number);
 }
 
-static int find_by_key(struct request *r, const char *key)
+static int find_by_key(struct undo_request *r, const char *key)
 {
 	struct ctl *ctl = r->u.ctl;
 	const struct past_query q = {key, .to = r->u.number != 0 ? r->u.number : PAST_NOW};
@@ -77,7 +60,7 @@ static int find_by_key(struct request *r, const char *key)
 }
 
 /* If others have changed the same files while the command ran, only its later part can be taken back. */
-static int cut_at_other_change(struct request *r, const char *key)
+static int cut_at_other_change(struct undo_request *r, const char *key)
 {
 	uint32_t command = r->part.stamp.command;
 	const struct past_choice choice = {r->part.stamp.job, &command, 1};
@@ -97,7 +80,7 @@ static int cut_at_other_change(struct request *r, const char *key)
 	               : status;
 }
 
-static int widen_to_job(struct request *r)
+static int widen_to_job(struct undo_request *r)
 {
 	struct ctl *ctl = r->u.ctl;
 	const uint64_t number = r->part.number;
@@ -129,7 +112,7 @@ static int widen_to_job(struct request *r)
 /* ---- what the user may have meant instead ---- */
 
 /* Whether other commands of the job have made changes that the log shows, without a pause in between. */
-static bool is_part_of_job(const struct request *r)
+static bool is_part_of_job(const struct undo_request *r)
 {
 	const struct past_found *g = &r->part;
 	struct past_found others = {0};
@@ -173,7 +156,7 @@ static int take_covered(const struct past_group *g, void *ctx)
 	       ++s->n_groups == COVERED_GROUPS_MAX;
 }
 
-static void name_covered_command(const struct request *r)
+static void name_covered_command(const struct undo_request *r)
 {
 	const char *key = r->key != NULL ? r->key : "";
 	struct covered_search s = {.newest = &r->part.stamp};
@@ -190,20 +173,12 @@ static void name_covered_command(const struct request *r)
 	past_found_free(&s.found);
 }
 
-static void print_notices(struct request *r, bool is_by_key)
+static void print_notices(struct undo_request *r, bool is_by_key)
 {
 	struct ctl *ctl = r->u.ctl;
 	const struct past_found *g = &r->part;
-	const struct past_line *busy = NULL;
 
 	(void)progress_end(&r->u.progress);
-	for (size_t i = 0; i < g->n && busy == NULL && !r->is_job; i++)
-		busy = g->lines[i].is_sampled ? &g->lines[i] : NULL;
-	if (busy != NULL)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "%s is busy: the version just before this command was not kept, so "
-		                "undo goes back further, to point %" PRIu64,
-		                busy->path, busy->from);
 	if (r->cut_index != 0)
 		(void)ctl_error(
 		        ctl, CTL_DONE,
@@ -227,231 +202,10 @@ static void print_notices(struct request *r, bool is_by_key)
 		name_covered_command(r);
 }
 
-static int check_unshared(const struct request *r)
-{
-	const struct past_found *g = &r->part;
-
-	for (size_t i = 0; i < g->n; i++)
-		if (g->lines[i].other_index != 0)
-			return ctl_error(
-			        r->u.ctl, CTL_NO,
-			        "another command has changed %s in between, and undo does not "
-			        "overwrite that. 'raftctl log %s' shows the changes, and 'raftctl "
-			        "revert' takes back all of them. Nothing was changed",
-			        g->lines[i].path, words_quote_key(g->lines[i].path).text);
-	return CTL_DONE;
-}
-
-/* ---- the two trees ---- */
-
-/* `then` had the name after the change, at `point`; ino 0: nothing. */
-static void note_then(struct undo_name *now, uint64_t point, const struct fs_attr *then)
-{
-	const struct fs_attr *attr = &now->file->attr;
-
-	now->is_changed = then->ino != attr->ino || then->version != attr->version;
-	now->then_point = point;
-	now->then_ino = now->is_changed && point != PAST_NOW ? then->ino : 0;
-	if (point == PAST_NOW && then->ino == attr->ino && S_ISDIR(attr->mode))
-		now->is_changed = then->mode != attr->mode || then->uid != attr->uid ||
-		                  then->gid != attr->gid;
-}
-
-/* `now`: the present attributes; NULL: not known. A line has those of a directory only from a later point. */
-static void add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
-                     bool is_of_undo)
-{
-	struct undo_name *name = undo_add_key(u, line->path, PAST_NOW, now);
-
-	if (name != NULL) {
-		note_then(name, line->to, &line->after);
-		name->is_moved_back |= is_of_undo && line->verb == PAST_RENAMED;
-	}
-	if (line->before.ino != 0 || is_of_undo)
-		(void)undo_add_key(u, line->old_path, line->from,
-		                   is_of_undo || S_ISDIR(line->before.mode) ? NULL : &line->before);
-}
-
-struct present_key {
-	struct fs_attr attr;
-	bool is_known;
-};
-
-static int take_present(void *present_key, struct ctl_call *call)
-{
-	struct present_key *key = present_key;
-	const int rc = call->result.err;
-
-	key->is_known = rc == -ENOENT || (rc == 0 && call->result.has_attr);
-	key->attr = rc == 0 ? call->result.attr : (struct fs_attr){0};
-	return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
-}
-
-/* A large command must not cost a round trip for each name. add_line() repeats a question that has failed. */
-static void add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
-{
-	struct present_key *keys = mem_calloc(g->n + 1, sizeof(*keys));
-	struct pipeline p = {.ctl = u->ctl};
-
-	for (size_t i = 0; u->status == CTL_DONE && i < g->n; i++) {
-		const char *path = g->lines[i].path;
-
-		if (path[0] != '\0' && strcmp(path, KEY_TABLE_NAME) != 0)
-			(void)pipeline_send(&p,
-			                    &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
-			                    take_present, &keys[i]);
-	}
-	if (pipeline_drain(&p) != 0)
-		undo_fail(u, u->now.root, p.rc);
-	for (size_t i = 0; i < g->n; i++)
-		add_line(u, &g->lines[i], keys[i].is_known ? &keys[i].attr : NULL, is_of_undo);
-	free(keys);
-}
-
-static const struct undo_name *find_in(const struct undo_tree *t, const char *key)
-{
-	const struct undo_name *name = t->root;
-	struct fs_str rest = fs_str_of(key), part;
-	char text[FS_NAME_BYTES_MAX + 1];
-
-	while (key_table_path_next(fs_str_of(key), &rest, &part)) {
-		(void)snprintf(text, sizeof(text), "%.*s", (int)part.len, part.p);
-		name = undo_find_name(name, text);
-	}
-	return name;
-}
-
-static int compare_with_line(const void *path, const void *line)
-{
-	return strcmp(path, ((const struct past_line *)line)->path);
-}
-
-/* An undo must not bring back a file that somebody has removed after the change. */
-static void note_lost_files(struct undo *u, const struct past_found *g,
-                            const struct past_found *undos)
-{
-	for (const struct past_line *line = g->lines; line < g->lines + g->n; line++) {
-		struct undo_file *before = undo_find_file(&u->old, line->before.ino),
-		                 *after = undo_find_file(&u->old, line->after.ino);
-
-		if (line->after.ino == 0 || find_in(&u->now, line->path) != NULL ||
-		    (undos->n > 0 && bsearch(line->path, undos->lines, undos->n, sizeof(*line),
-		                             compare_with_line) != NULL))
-			continue;
-		if (before != NULL)
-			before->lost_key = line->path;
-		if (after != NULL)
-			after->lost_key = line->path;
-	}
-	for (size_t i = 0; i < undos->n; i++) {
-		const struct past_line *line = &undos->lines[i];
-		const bool is_last = i + 1 == undos->n || strcmp(line[1].path, line->path) != 0;
-		const struct undo_name *old = find_in(&u->old, line->path);
-
-		if (is_last && old != NULL && line->after.ino != 0 &&
-		    find_in(&u->now, line->path) == NULL)
-			old->file->lost_key = line->path;
-	}
-}
-
-static void compare_with_then(struct undo *u, struct undo_name *dir)
-{
-	const uint64_t point = dir->then_point,
-	               ino = dir->is_changed ? dir->then_ino : dir->file->attr.ino;
-	struct ctl_dir list = {0};
-	int rc = 0;
-
-	UNDO_EACH_CHILD (child, dir)
-		if (child->then_point == 0)
-			child->is_changed = point != PAST_NOW || dir->is_changed;
-	if (point != PAST_NOW && ino != 0 && u->status == CTL_DONE)
-		rc = undo_list_at(u, point, ino, &list);
-	for (size_t i = 0; i < list.n; i++) {
-		struct undo_name *child = undo_find_name(dir, list.at[i].name);
-
-		if (child != NULL && child->then_point == 0)
-			note_then(child, point, &list.at[i].attr);
-	}
-	UNDO_EACH_CHILD (child, dir)
-		child->then_point = child->then_point != 0 ? child->then_point : point;
-	ctl_dir_free(&list);
-	if (rc != 0 && rc != -ENOTDIR)
-		undo_fail(u, dir, rc);
-}
-
-/* For a present name that has a twin. */
-static bool is_moved(const struct undo_name *name)
-{
-	char *path = undo_path(name), *old_path = undo_path(name->file->twin->names);
-	const bool differs = strcmp(path, old_path) != 0;
-
-	free(path);
-	free(old_path);
-	return differs;
-}
-
-/* Add the names in new directories. A directory that is only moved back takes its names along, unless
- * the command may also have changed these. */
-static void list_present(struct undo *u, struct undo_name *name, bool lists_moved)
-{
-	const bool lists = name->file->twin == NULL ||
-	                   (lists_moved && name->parent != NULL &&
-	                    (name->is_moved_back || is_moved(name) || name->parent->is_listed));
-
-	if (undo_is_dir(name) && !name->is_frame && lists) {
-		undo_list_dir(u, name);
-		compare_with_then(u, name);
-	}
-	UNDO_EACH_CHILD (child, name)
-		list_present(u, child, lists_moved);
-}
-
-static bool is_at_or_below(const char *path, const char *dir)
-{
-	return strcmp(path, dir) == 0 || access_path_is_below(fs_str_of(path), fs_str_of(dir));
-}
-
-/* Add the other halves of renames into or out of the key, and set r->left_key. */
-static void add_partners(struct request *r)
-{
-	struct undo *u = &r->u;
-	const char *key = r->key;
-	const struct past_found *all = &r->all;
-	bool *is_added = mem_calloc(all->n + 1, sizeof(bool)), has_grown = true;
-
-	while (has_grown) {
-		has_grown = false;
-		for (size_t i = 0; u->status == CTL_DONE && i < all->n; i++) {
-			const struct past_line *line = &all->lines[i];
-
-			if (is_added[i] || is_at_or_below(line->path, key))
-				continue;
-			if (!is_at_or_below(key, line->path)) {
-				is_added[i] = undo_find_file(&u->now, line->before.ino) != NULL ||
-				              undo_find_file(&u->old, line->after.ino) != NULL;
-				has_grown |= is_added[i];
-				if (is_added[i])
-					add_line(u, line, NULL, false);
-			} else if (line->verb == PAST_RENAMED || line->verb == PAST_MOVED_AWAY) {
-				(void)progress_end(&u->progress);
-				u->status = ctl_error(
-				        u->ctl, CTL_NO,
-				        "the last change of %s is the rename of the directory %s. "
-				        "To undo that: raftctl undo %" PRIu64,
-				        key, line->path, all->number);
-			}
-		}
-	}
-	for (size_t i = all->n; i-- > 0;)
-		if (!is_added[i] && !is_at_or_below(all->lines[i].path, key))
-			r->left_key = all->lines[i].path;
-	free(is_added);
-}
-
 /* ---- the command ---- */
 
 /* Name the author, and let a terminal choose between the command and its job. */
-static int choose_extent(struct request *r)
+static int choose_extent(struct undo_request *r)
 {
 	const struct past_found *g = &r->part;
 	const char *me = local_source_of_raftctl()->user;
@@ -478,44 +232,43 @@ static int choose_extent(struct request *r)
 	return r->is_job ? widen_to_job(r) : CTL_DONE;
 }
 
-static int undo_found(struct request *r, bool is_by_key)
+static int undo_found(struct undo_request *r, bool is_by_key)
 {
 	struct undo *u = &r->u;
 	const struct past_found *g = &r->part;
 	int status;
 
 	u->status = choose_extent(r);
-	add_lines(u, g, false);
-	add_lines(u, &r->undos, true);
-	if (r->key != NULL)
-		add_partners(r);
-	note_lost_files(u, g, &r->undos);
-	list_present(u, u->now.root, g->has_inner_changes);
-	undo_list_tree(u, u->old.root);
-	if (u->status != CTL_DONE)
-		return u->status;
-	print_notices(r, is_by_key);
-	if ((status = check_unshared(r)) != CTL_DONE)
-		return status;
-	u->again = mem_printf("raftctl undo %s%" PRIu64, r->is_job ? "--job " : "", g->number);
+	status = undo_read_request(r);
+	if (status == CTL_DONE || u->needs_revert)
+		print_notices(r, is_by_key);
+	u->again = mem_printf("raftctl undo %s%" PRIu64 "%s", r->is_job ? "--job " : "", g->number,
+	                      u->touches ? " --touch" : "");
 	u->number = u->number != 0 ? u->number : g->number;
-	return undo_run(u, g->from);
+	if (status == CTL_DONE)
+		status = undo_run(u, g->from);
+	if (u->needs_revert)
+		undo_advise_revert(r);
+	return status;
 }
 
-static int undo_number(struct request *r, const char *text, uint64_t number)
+static int undo_number(struct undo_request *r, const char *text, uint64_t number)
 {
 	struct ctl *ctl = r->u.ctl;
 	int status = past_find_number(ctl, r->spans, number, &r->part);
 
-	if (status == CTL_DONE && r->part.n == 0)
-		return ctl_error(ctl, CTL_NO,
-		                 "%s: 'raftctl log' has no change with this number%s%s", text,
-		                 r->is_job ? "" : ". For the key with this name, write /",
-		                 r->is_job ? "" : text);
-	return status == CTL_DONE ? undo_found(r, false) : status;
+	if (status != CTL_DONE)
+		return status;
+	if (r->part.n > 0)
+		return undo_found(r, false);
+	(void)ctl_error(ctl, CTL_NO, "%s: 'raftctl log' has no change with this number%s%s", text,
+	                r->is_job ? "" : ". For the key with this name, write /",
+	                r->is_job ? "" : text);
+	undo_advise_for_lost_number(r, number);
+	return CTL_NO;
 }
 
-static int undo_key(struct request *r, const char *text, const char *key)
+static int undo_key(struct undo_request *r, const char *text, const char *key)
 {
 	int status;
 
@@ -535,7 +288,7 @@ static int undo_command(struct ctl *ctl)
 {
 	const char *job = ctl_args_option(&ctl->args, "job"),
 	           *text = ctl->args.n_operands > 0 ? ctl->args.operands[0] : job;
-	struct request r = {.is_job = job != NULL};
+	struct undo_request r = {.is_job = job != NULL};
 	char key[FS_PATH_BYTES_MAX + 1];
 	uint64_t number = 0;
 	bool is_number;
@@ -558,11 +311,7 @@ static int undo_command(struct ctl *ctl)
 	status = undo_begin(&r.u, ctl);
 	if (status == CTL_DONE)
 		status = is_number ? undo_number(&r, text, number) : undo_key(&r, text, key);
-	undo_end(&r.u);
-	past_found_free(&r.part);
-	past_found_free(&r.all);
-	past_found_free(&r.undos);
-	past_spans_free(r.spans);
+	undo_request_free(&r);
 	return status;
 }
 
@@ -590,6 +339,9 @@ static const char details[] =
         "second 'raftctl undo KEY' takes the first one back. To go further back, give the\n"
         "numbers, the newest first, or use 'raftctl revert'. Owned files and files with a time to\n"
         "live are not brought back.\n"
+        "\n"
+        "It also fails if the history has not kept the version just before the command. In both\n"
+        "cases, it changes nothing, and prints a 'raftctl revert' that you can use instead.\n"
         "\n"
         "An undo is atomic up to 75,000 steps and 64 MiB. A larger one asks first and makes a\n"
         "snapshot; after an interruption, repeat the command.\n"

@@ -21,6 +21,7 @@ void past_found_free(struct past_found *found)
 	}
 	free(found->lines);
 	free(found->who);
+	free(found->choice.commands);
 	*found = (struct past_found){0};
 }
 
@@ -75,6 +76,8 @@ int past_find_choice(struct ctl *ctl, const struct past_choice *choice,
 
 	found->number = span->last;
 	found->span = *span;
+	found->choice = *choice;
+	found->choice.commands = mem_dup(choice->commands, choice->n * sizeof(uint32_t));
 	return status;
 }
 

@@ -15,6 +15,7 @@ struct past_found {
 	bool has_inner_changes;
 	char user[SOURCE_USER_BYTES]; /* "": not known */
 	struct past_span span;        /* only with a job */
+	struct past_choice choice;    /* likewise */
 };
 
 void past_found_set(struct past_found *found, const struct past_group *g);

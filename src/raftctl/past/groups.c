@@ -116,6 +116,7 @@ void past_find_renames(struct past_line *lines, size_t n)
 		(*source)->verb = PAST_MOVED_AWAY;
 		(*source)->other = line->path;
 		line->verb = PAST_RENAMED;
+		line->is_sampled |= (*source)->is_sampled;
 		line->other = (*source)->old_path;
 	}
 	free(removed);
@@ -155,6 +156,7 @@ static size_t fold_directories(struct past_line *lines, size_t n,
 		if (is_inside && folds(dir, &lines[i])) {
 			dir->from = MIN(dir->from, lines[i].from);
 			dir->to = MAX(dir->to, lines[i].to);
+			dir->is_sampled |= lines[i].is_sampled;
 			continue;
 		}
 		lines[kept] = lines[i];

@@ -65,7 +65,7 @@ static bool overwrites(const struct past_edit *e)
 bool past_edit_is_busy(const struct past_edit *e)
 {
 	if (e->c.stamp.job != 0)
-		return e->c.is_sampled && !S_ISDIR(e->c.before.mode) && !S_ISDIR(e->c.after.mode);
+		return e->c.is_sampled;
 	return e->c.is_sampled && overwrites(e);
 }
 

@@ -137,7 +137,10 @@ static void add_names(struct past_listing *l, const struct past_line *dir,
 		                                : strcmp(old->at[i].name, now->at[k].name);
 		char *path = mem_printf("%s/%s", dir->path,
 		                        order < 0 ? old->at[i].name : now->at[k].name);
-		struct past_line line = {.path = path, .from = dir->from, .to = dir->to};
+		struct past_line line = {.path = path,
+		                         .from = dir->from,
+		                         .to = dir->to,
+		                         .is_sampled = dir->is_sampled};
 
 		if (order <= 0)
 			line.before = old->at[i++].attr;

@@ -1,6 +1,8 @@
 /* What `raftctl undo` and `raftctl revert` share. Both describe a part of the tree twice, as it was and
  * as it is (undo_trees.c). Then they pair the files of the two trees (undo_match.c), list the steps that
- * turn the present tree into the old one (undo_plan.c), and send them (undo_run.c).
+ * turn the present tree into the old one (undo_plan.c), check them (undo_check.c), and send them
+ * (undo_run.c). The stages before undo_run.c only read and need no client, so the simulator runs them
+ * through ctl.read_local.
  *
  * A function that fails prints the error, and sets undo.status. Later ones then send no request, so a
  * caller checks the status only before it prints or changes something. */
@@ -10,10 +12,13 @@
 #include "../../base/hash.h"
 #include "../../base/progress.h"
 #include "../../model/restore.h"
+#include "../core/confirm.h"
 #include "../keys/list_dir.h"
 #include "../keys/own_rights.h"
 #include "../plan/plan.h"
 #include "found.h"
+
+#define UNDO_NOTHING_DONE "Nothing was changed"
 
 /* An inode in one of the trees. */
 struct undo_file {
@@ -73,10 +78,14 @@ struct undo_step {
 
 struct undo {
 	struct ctl *ctl;
-	int status;      /* the exit code of the first failure */
-	char *again;     /* the command that continues after an interruption */
-	uint64_t number; /* of the command that an undo takes back; else 0 */
-	char *who;       /* has run that command. undo_end() frees both strings. */
+	int status;               /* the exit code of the first failure */
+	char *again;              /* the command that continues after an interruption */
+	uint64_t number;          /* of the command that an undo takes back; else 0 */
+	char *who;                /* has run that command. undo_end() frees both strings. */
+	const char *reverted_dir; /* NULL: this is an undo, or the revert of a file */
+	uint32_t version;         /* of the protocol */
+	bool touches;             /* --touch */
+	bool needs_revert;        /* the undo has failed because of other commands */
 	struct plan plan;
 	struct own_rights rights;
 	struct past_status history;
@@ -152,17 +161,31 @@ void past_unmark_unfinished(struct ctl *ctl, uint64_t number, bool only_own);
  * *is_newest: no other command has changed them since. */
 uint64_t past_find_unfinished(struct ctl *ctl, const char *key, bool *is_newest);
 
+/* ---- undo_touch.c ---- */
+
+/* Whether the present file `now` is the inode `old_ino` of `point`, but with a later mtime. */
+bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
+                          const struct fs_attr *now);
+/* Give the restored files the present time, and raise *index to the last change. Returns an exit code. */
+int undo_touch_files(struct undo *u, uint64_t *index);
+
 /* ---- the further stages ---- */
 
 void undo_match(struct undo *u);
 void undo_plan(struct undo *u);
-/* Match, plan, ask the user if necessary, send the steps, and print the result. Uses the options
+void undo_put_step(struct buf *b, const struct undo_step *step);
+/* Match, plan and check. Returns an exit code, also that of an earlier failure. */
+int undo_prepare(struct undo *u);
+int undo_fail_changed(struct undo *u, const char *key); /* prints that; returns the exit code */
+/* Prepare, ask the user if necessary, send the steps, and print the result. Uses the options
  * UNDO_OPTIONS. `point`: for --json. Returns an exit code, also that of an earlier failure. */
 int undo_run(struct undo *u, uint64_t point);
 
 /* clang-format off */
 #define UNDO_OPTIONS                                                                               \
 	{"dry-run", NULL, "only show what would change"},                                          \
+	{"touch", NULL, "give the restored files the present time as their mtime"},                \
+	CTL_OPTION_YES,                                                                            \
 	{"force", NULL, "do not ask before a change that is not atomic or loses contents"},        \
 	{"skip-missing", NULL, "leave out files whose old contents are not in the history"}
 /* clang-format on */

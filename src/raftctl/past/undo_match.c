@@ -75,6 +75,13 @@ static void ask_nodes(struct undo *u, struct undo_name *root,
 
 /* ---- a file that has changed, and has changed back, is no obstacle to an undo ---- */
 
+/* With --touch, the mtime that an earlier --touch has set is no difference. */
+static bool is_only_touched(struct undo *u, const struct question *q, const struct undo_file *now)
+{
+	return u->touches && q->verdict.likeness == RESTORE_DIFFERS && q->verdict.err == 0 &&
+	       undo_is_only_touched(u, q->point, q->old_ino, &now->attr);
+}
+
 static void ask_if_changed(struct questions *all, struct undo_name *name)
 {
 	if (name->then_ino != 0)
@@ -86,8 +93,8 @@ static void ask_if_changed(struct questions *all, struct undo_name *name)
 
 static void take_if_changed(struct undo *u, const struct question *q)
 {
-	(void)u;
-	q->name->is_changed = q->verdict.likeness != RESTORE_SAME;
+	q->name->is_changed =
+	        q->verdict.likeness != RESTORE_SAME && !is_only_touched(u, q, q->name->file);
 }
 
 /* ---- a removed hard link becomes a link again if its file still has other names ---- */
@@ -168,6 +175,8 @@ static void take_if_same(struct undo *u, const struct question *q)
 	const int err = q->verdict.likeness != RESTORE_SAME ? q->verdict.err : 0;
 
 	f->verdict = q->verdict;
+	if (f->twin != NULL && f->twin->names->is_changed && is_only_touched(u, q, f->twin))
+		f->verdict.likeness = RESTORE_SAME;
 	if (f->twin != NULL && q->verdict.likeness == RESTORE_UNLIKE && !S_ISDIR(f->attr.mode)) {
 		f->twin->twin = NULL;
 		f->twin = NULL;

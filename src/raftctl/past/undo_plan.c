@@ -135,8 +135,7 @@ static bool must_replace(const struct undo *u, const struct undo_name *old, cons
 	return then->ino != now->ino && S_ISREG(then->mode) && old->file->n_names == 1 &&
 	       now->nlink == 1 && !key_table_has_path(fs_str_of(key), &(struct fs_str){0}) &&
 	       !ctl_is_too_large_to_keep(u->ctl, then->size) &&
-	       old->file->verdict.bytes >= then->size &&
-	       client_protocol_version(u->ctl->client) >= FS_VERSION_0_4;
+	       old->file->verdict.bytes >= then->size && u->version >= FS_VERSION_0_4;
 }
 
 static void place_names(struct undo *u, struct undo_name *dir)
@@ -194,4 +193,25 @@ void undo_plan(struct undo *u)
 	place_names(u, u->old.root);
 	(void)remove_unmatched(u, u->now.root, false, true);
 	set_times(u, u->old.root);
+}
+
+void undo_put_step(struct buf *b, const struct undo_step *step)
+{
+	const struct undo_file *f = step->name->file;
+	struct restore_step t = {step->replaces ? RESTORE_CREATE : step->kind, fs_str_of(step->key),
+	                         fs_str_of(step->from != NULL ? step->from : ""),
+	                         .version = f->version};
+
+	if (f->point == PAST_NOW || (step->kind == RESTORE_LINK && step->from == NULL))
+		t.ino = f->attr.ino;
+	/* Other clients may use a directory meanwhile. */
+	if (S_ISDIR(f->attr.mode) && step->kind != RESTORE_UPDATE)
+		t.version = UINT64_MAX;
+	if (step->kind == RESTORE_MTIME) {
+		t.mtime_ns = step->old->attr.mtime_ns;
+	} else if (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE) {
+		t.point = step->old->point;
+		t.old_ino = step->old->attr.ino;
+	}
+	restore_step_put(b, &t);
 }

@@ -1,4 +1,4 @@
-/* Checks a plan, asks the user, sends the steps, and prints what they have done. */
+/* Asks the user about a plan, sends the steps, and prints what they have done. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -6,13 +6,10 @@
 #include <time.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../core/shell_words.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "../keys/staging.h"
 #include "undo.h"
-
-#define NOTHING_DONE "Nothing was changed"
 
 /* What one operation may have. */
 struct part_limits {
@@ -35,90 +32,7 @@ struct run {
 	char snapshot[PAST_NAME_BYTES_MAX + 1]; /* "": none was made */
 };
 
-static const char *shown_key(const char *key)
-{
-	return key[0] != '\0' ? key : "/";
-}
-
 /* ---- before any change ---- */
-
-static int fail_changed(const struct run *r, const char *key)
-{
-	if (strcmp(r->command, "undo") == 0)
-		return ctl_error(r->u->ctl, CTL_NO,
-		                 "%s has changed since, and undo does not overwrite that. "
-		                 "'raftctl log %s' shows the later changes",
-		                 shown_key(key), words_quote_key(key).text);
-	return ctl_error(r->u->ctl, CTL_NO, "%s has changed while revert was running",
-	                 shown_key(key));
-}
-
-static int check_right(const struct run *r, const char *key)
-{
-	const struct access_view *view = r->u->rights.view;
-
-	return key == NULL || view == NULL ||
-	                       access_level_of_path(view, fs_str_of(key)) >= ACCESS_WRITE
-	               ? CTL_DONE
-	               : ctl_refuse_right(r->u->ctl, r->command, ACCESS_WRITE, key);
-}
-
-static int check_step(const struct run *r, const struct undo_step *step)
-{
-	const struct undo_name *name = step->name;
-	const char *present_key = step->from != NULL ? step->from : step->key;
-	int status = check_right(r, step->key);
-
-	if (status != CTL_DONE || (status = check_right(r, step->from)) != CTL_DONE)
-		return status;
-	if (step->kind == RESTORE_CREATE && step->old->lost_key != NULL)
-		return fail_changed(r, step->old->lost_key);
-	if (name->file->point != PAST_NOW || step->kind == RESTORE_MTIME ||
-	    step->kind == RESTORE_LINK)
-		return CTL_DONE;
-	if (name->is_changed || name->is_frame)
-		return fail_changed(r, present_key);
-	if (step->kind != RESTORE_UPDATE &&
-	    access_find_ino(r->u->rights.table, name->file->attr.ino) != NULL)
-		return ctl_error(
-		        r->u->ctl, CTL_NO,
-		        "%s must be removed or moved, but this directory or one below it has rules "
-		        "or "
-		        "its own mode of the history. 'raftctl access list' and 'raftctl history' "
-		        "show them. An admin can move or remove it with mv or 'raftctl delete'",
-		        present_key);
-	return CTL_DONE;
-}
-
-static const char *reason_of(int why)
-{
-	if (why == 0)
-		return "it is owned by a session or has a time to live";
-	return why == RFS_EDESTROYED ? "its old contents were destroyed"
-	                             : "its old contents were not kept";
-}
-
-static int report_skips(const struct run *r)
-{
-	const struct undo *u = r->u;
-	size_t n_missing = 0, n_shown = 0;
-	bool fails;
-
-	for (size_t i = 0; i < u->n_skips; i++)
-		n_missing += u->skips[i].why != 0;
-	fails = n_missing > 0 && !ctl_has_option(r->u->ctl, "skip-missing");
-	for (const struct undo_skip *s = u->skips; s < u->skips + u->n_skips; s++)
-		if ((!fails || s->why != 0) && (n_shown++ < PLAN_LINES_MAX || r->is_dry))
-			(void)ctl_error(u->ctl, CTL_DONE, "%s %s: %s",
-			                fails ? "cannot restore" : "skips", shown_key(s->key),
-			                reason_of(s->why));
-	if (n_shown > PLAN_LINES_MAX && !r->is_dry)
-		(void)ctl_error(u->ctl, CTL_DONE, "and %zu more; --dry-run lists all",
-		                n_shown - PLAN_LINES_MAX);
-	return fails ? ctl_error(u->ctl, CTL_NO,
-	                         NOTHING_DONE ". To restore the rest, add --skip-missing")
-	             : CTL_DONE;
-}
 
 /* The nodes do not say whether an update changes the contents or only attributes. If they could not read
  * the old contents, these are the present ones. */
@@ -141,6 +55,29 @@ static unsigned find_effects(const struct undo_step *step)
 	               : 0;
 }
 
+static uint64_t count_files(const struct undo_name *name)
+{
+	uint64_t n = !undo_is_dir(name);
+
+	UNDO_EACH_CHILD (child, name)
+		n += count_files(child);
+	return n;
+}
+
+/* As for a deployment: a revert that removes most files probably has the wrong directory or time. */
+static void warn_of_removals(struct undo *u)
+{
+	const uint64_t all = count_files(u->now.root);
+	uint64_t removed = 0;
+
+	for (const struct undo_step *s = u->steps; s < u->steps + u->n_steps; s++)
+		removed += s->kind == RESTORE_REMOVE && !undo_is_dir(s->name) &&
+		           undo_find_name(s->name->parent->match, s->name->text) == NULL;
+	if (removed > all / 2)
+		plan_warn(&u->plan, "this removes %" PRIu64 " of the %" PRIu64 " files in %s/",
+		          removed, all, u->reverted_dir);
+}
+
 /* A script needs --force only for a plan that is not atomic, or that surely loses contents. */
 static int confirm(const struct run *r)
 {
@@ -154,6 +91,8 @@ static int confirm(const struct run *r)
 		          "it is "
 		          "not atomic: other clients will see it half done",
 		          r->command);
+	if (u->reverted_dir != NULL)
+		warn_of_removals(u);
 	plan->has_snapshot =
 	        !r->is_atomic && !ctl_is_limited(u->ctl) && u->history.n_names < PAST_NAMES_MAX;
 	for (const struct undo_step *step = u->steps; step < u->steps + u->n_steps; step++) {
@@ -204,27 +143,6 @@ static int make_snapshot(struct run *r)
 
 /* ---- sending ---- */
 
-static void put_step(struct buf *b, const struct undo_step *step)
-{
-	const struct undo_file *f = step->name->file;
-	struct restore_step t = {step->replaces ? RESTORE_CREATE : step->kind, fs_str_of(step->key),
-	                         fs_str_of(step->from != NULL ? step->from : ""),
-	                         .version = f->version};
-
-	if (f->point == PAST_NOW || (step->kind == RESTORE_LINK && step->from == NULL))
-		t.ino = f->attr.ino;
-	/* Other clients may use a directory meanwhile. */
-	if (S_ISDIR(f->attr.mode) && step->kind != RESTORE_UPDATE)
-		t.version = UINT64_MAX;
-	if (step->kind == RESTORE_MTIME) {
-		t.mtime_ns = step->old->attr.mtime_ns;
-	} else if (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE) {
-		t.point = step->old->point;
-		t.old_ino = step->old->attr.ino;
-	}
-	restore_step_put(b, &t);
-}
-
 /* Encode the next steps, as far as they fit. Returns their number. */
 static size_t put_part(const struct run *r, struct buf *b)
 {
@@ -238,7 +156,7 @@ static size_t put_part(const struct run *r, struct buf *b)
 		if (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE)
 			bytes += step->old->verdict.bytes;
 		links += step->is_link;
-		put_step(b, step);
+		undo_put_step(b, step);
 		if (n > 0 && (bytes > r->limits->old_bytes || links > RESTORE_LINKS_MAX ||
 		              b->len > r->limits->encoded_bytes)) {
 			b->len = len;
@@ -261,7 +179,7 @@ static int fail_not_empty(const struct run *r, const struct undo_step *step)
 		if (undo_find_name(step->name, list.at[i].name) == NULL)
 			found = list.at[i].name;
 	key = mem_printf("%s/%s", step->key, found);
-	status = fail_changed(r, key);
+	status = undo_fail_changed(r->u, key);
 	free(key);
 	ctl_dir_free(&list);
 	return status;
@@ -285,11 +203,11 @@ static int explain_failure(const struct run *r, const struct undo_step *step, in
 		status = ctl_error(ctl, CTL_NO, "%s or %s has changed while %s was running",
 		                   step->from, step->key, r->command);
 	else if (code == RFS_EPRECONDITION)
-		status = fail_changed(r, step->key);
+		status = undo_fail_changed(r->u, step->key);
 	else
 		status = ctl_past_failed(ctl, step->key, code, true);
 	if (r->n_done == 0 && status != CTL_NO_ANSWER)
-		return ctl_error(ctl, (enum ctl_exit)status, NOTHING_DONE);
+		return ctl_error(ctl, (enum ctl_exit)status, UNDO_NOTHING_DONE);
 	if (code == -ESTALE)
 		return ctl_error(ctl, CTL_NO, "%zu of %zu steps are done", r->n_done,
 		                 r->u->n_steps);
@@ -449,29 +367,22 @@ int undo_run(struct undo *u, uint64_t point)
 {
 	struct run r = {u, u->ctl->args.command->name, .limits = &direct};
 	struct buf b = {0};
-	int status = CTL_DONE;
+	int status = undo_prepare(u);
 
-	r.is_dry = ctl_has_option(u->ctl, "dry-run");
-	undo_match(u);
-	if (u->status != CTL_DONE)
-		return u->status;
-	undo_plan(u);
-	for (size_t i = 0; status == CTL_DONE && i < u->n_steps; i++)
-		status = check_step(&r, &u->steps[i]);
 	if (status != CTL_DONE)
-		return ctl_error(u->ctl, (enum ctl_exit)status, NOTHING_DONE);
-	if (put_part(&r, &b) < u->n_steps &&
-	    client_protocol_version(u->ctl->client) >= FS_VERSION_0_4)
+		return status;
+	r.is_dry = ctl_has_option(u->ctl, "dry-run");
+	if (put_part(&r, &b) < u->n_steps && u->version >= FS_VERSION_0_4)
 		r.limits = &staged;
 	r.is_atomic = put_part(&r, &b) == u->n_steps;
 	r.limits = r.is_atomic ? r.limits : &small;
-	status = report_skips(&r);
-	if (status == CTL_DONE)
-		status = confirm(&r);
+	status = confirm(&r);
 	if (status == CTL_DONE && !r.is_dry && !r.is_atomic)
 		status = make_snapshot(&r);
 	if (status == CTL_DONE && !r.is_dry)
 		status = send_steps(&r, &b);
+	if (status == CTL_DONE && !r.is_dry && u->touches)
+		status = undo_touch_files(u, &r.index);
 	if (status == CTL_DONE && u->ctl->args.json)
 		print_json(&r, point);
 	else if (status == CTL_DONE)

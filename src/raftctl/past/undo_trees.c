@@ -318,11 +318,14 @@ int undo_begin(struct undo *u, struct ctl *ctl)
 	const struct fs_attr root = {.ino = FS_ROOT_INO, .mode = S_IFDIR};
 	int rc;
 
-	*u = (struct undo){.ctl = ctl, .plan = {ctl, .needs_no_room = true}};
+	*u = (struct undo){.ctl = ctl,
+	                   .plan = {ctl, .needs_no_room = true},
+	                   .touches = ctl_has_option(ctl, "touch")};
 	if ((rc = ctl_need_history(ctl, &u->history)) != CTL_DONE)
 		return rc;
 	if ((rc = read_borders(u)) != 0)
 		return ctl_past_failed(ctl, "", rc, false);
+	u->version = ctl->client != NULL ? client_protocol_version(ctl->client) : FS_VERSION_MAX;
 	u->old.root = add_name(u, NULL, "", &root, 0, true);
 	u->now.root = add_name(u, NULL, "", &root, PAST_NOW, true);
 	progress_begin(&u->progress, "reading", 0, false);

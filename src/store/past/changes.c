@@ -7,7 +7,10 @@
  * so a client that reads page by page misses none of them.
  *
  * A filter also includes the keys in the table of keys that are at or below it. The table itself is no
- * change: before it existed, it counts as empty. */
+ * change: before it existed, it counts as empty.
+ *
+ * With FS_F_EACH and FS_F_NAMES, an item without files precedes a change for each command that the change
+ * covers (covered.h). Changes that cancel out are then listed too: without files, and with is_sampled. */
 #include "pages.h"
 
 #include <errno.h>
@@ -16,7 +19,7 @@
 #include <sys/stat.h>
 #include "../../model/key_table.h"
 #include "../records/authors.h"
-#include "past_tree.h"
+#include "covered.h"
 
 /* First numbers in a cursor that no record has. Its point is then the older one of a pair. */
 #define AFTER_POINT  PAST_CURSOR_MAX
@@ -27,7 +30,9 @@ struct comparison {
 	struct fs_str filter;
 	uint64_t work_end;
 	struct past_cursor next;
-	bool is_log;       /* each pair of neighbouring points is compared */
+	bool is_log; /* each pair of neighbouring points is compared */
+	bool lists_covered;
+	bool may_cover;    /* the pair has more than one change between its points */
 	bool hides_change; /* of a path that the caller may read */
 	struct past_tree from, to;
 	struct record_stamp last_change; /* before `to` */
@@ -86,15 +91,57 @@ static struct record_stamp find_stamp(const struct comparison *c, const struct r
 		return is_between(c, image->removal.index) ? image->removal : c->last_change;
 	if (!is_between(c, n->attr.version) || n->attr.version == c->last_change.index)
 		return c->last_change;
-	return (struct record_stamp){n->attr.version, (uint64_t)n->attr.ctime_ns,
-	                             .author = n->author, .author_uid = n->author_uid,
-	                             .source = n->source};
+	return store_stamp_of_inode(n);
 }
 
 static bool is_hidden(const struct past_tree *t, const struct past_inode *file, struct fs_str path)
 {
 	return file->n.attr.ino != 0 && (store_past_level(t, file) < ACCESS_STAT ||
 	                                 access_level_of_path(t->s->view, path) < ACCESS_STAT);
+}
+
+/* Set out->is_sampled if the change covers other commands, and list them if the client has asked. */
+static void put_covered(struct comparison *c, const struct record_image *image,
+                        const struct record_stamp *last, struct past_change *out)
+{
+	struct covered_commands covered = {&c->from, &c->to, .last = *last};
+
+	store_covered_add_image(&covered, image);
+	if (out->before.ino != out->after.ino) {
+		store_covered_add_file(&covered, &c->from, out->before.ino);
+		store_covered_add_file(&covered, &c->to, out->after.ino);
+	}
+	out->is_sampled |= covered.n > 0;
+	if (covered.n > 0 && (out->first_index == 0 || covered.first.index < out->first_index)) {
+		out->first_index = covered.first.index;
+		out->first_ns = (int64_t)covered.first.date_ns;
+	}
+	for (size_t i = 0; c->lists_covered && i < covered.n; i++)
+		past_change_put(
+		        &c->s->out,
+		        &(struct past_change){out->from, out->to, out->path, out->old_path,
+		                              .stamp = store_stamp_export(c->s, &covered.at[i])});
+}
+
+/* Several commands have changed a record in the directory of compares_dir(), and it is as before. The
+ * item has the path of that directory, because a name that has come and gone is not known. */
+static void put_cancelled(struct comparison *c, uint64_t dir, const struct record_image *image,
+                          struct record_stamp last)
+{
+	struct past_change out = {c->from.point, c->to.point,
+	                          .stamp = store_stamp_export(c->s, &last)};
+	struct past_inode home;
+
+	if (!c->lists_covered || !c->may_cover || !is_between(c, last.index) || dir == c->table)
+		return;
+	out.path = out.old_path = c->to.dir_path.text;
+	if (store_past_inode(&c->to, dir, &home) != 0 ||
+	    store_past_level(&c->to, &home) < ACCESS_READ ||
+	    access_level_of_path(c->s->view, out.path) < ACCESS_READ)
+		return;
+	put_covered(c, image, &last, &out);
+	if (out.is_sampled)
+		past_change_put(&c->s->out, &out);
 }
 
 static void put_change(struct comparison *c, const struct record_image *image)
@@ -122,6 +169,10 @@ static void put_change(struct comparison *c, const struct record_image *image)
 	        out.first_index != 0 && out.first_index != stamp.index &&
 	        (image->first_command == 0 || image->first_command != stamp.source.command) &&
 	        !(S_ISDIR(out.after.mode) && out.before.ino != out.after.ino);
+	if (c->may_cover)
+		put_covered(c, image, &stamp, &out);
+	else if (c->is_log)
+		out.is_sampled = false; /* a lock may have changed the record first */
 	out.is_written = out.before.ino == out.after.ino && !S_ISDIR(out.after.mode) &&
 	                 (out.before.size != out.after.size ||
 	                  c->before.n.rewritten_at != c->after.n.rewritten_at);
@@ -209,6 +260,8 @@ static void compare_name(struct comparison *c, struct past_subject of,
 	if (!compares_dir(c, of.first) || !copy_dentry(&c->from, of, &old, old_name) ||
 	    !copy_dentry(&c->to, of, &now, name))
 		return;
+	if (old.ino == now.ino)
+		put_cancelled(c, of.first, image, image->removal);
 	if (fs_str_cmp(old.name, now.name) == 0) {
 		put_name_change(c, of.first, now.name, old.ino, now.ino, image);
 		return;
@@ -256,8 +309,13 @@ static void compare_inode(struct comparison *c, uint64_t ino, const struct recor
 		return;
 	has_one_name = S_ISDIR(n->attr.mode) || n->attr.nlink == 1;
 	if ((has_one_name && !compares_dir(c, n->parent)) ||
-	    store_past_inode(&c->from, ino, &c->before) != 0 || !has_changed(c))
+	    store_past_inode(&c->from, ino, &c->before) != 0)
 		return;
+	if (!has_changed(c)) {
+		if (has_one_name && !n->has_new_names)
+			put_cancelled(c, n->parent, image, store_stamp_of_inode(n));
+		return;
+	}
 	put_under_name(c, (struct record_name){n->parent, n->cookie}, image);
 	if (!has_one_name)
 		put_under_further_names(c, image);
@@ -328,6 +386,47 @@ static bool load_filter(struct comparison *c, struct past_tree *t, struct past_i
 	return rc != RFS_ENOTKEPT && rc != STORE_FAILED;
 }
 
+/* Read the image of the first name on the filter's path that differs between the points. */
+static void load_differing_name(struct comparison *c, struct record_image *image)
+{
+	struct fs_str rest = c->filter, name;
+	struct past_inode old, now;
+
+	if (store_past_inode(&c->from, FS_ROOT_INO, &old) != 0 ||
+	    store_past_inode(&c->to, FS_ROOT_INO, &now) != 0)
+		return;
+	while (key_table_path_next(c->filter, &rest, &name)) {
+		struct past_subject of = {RECORD_DENTRY, old.n.attr.ino, 0};
+		uint64_t cookie = 0;
+		const bool was = store_past_lookup(&c->from, &old, name, &old, &of.second) == 0,
+		           is = store_past_lookup(&c->to, &now, name, &now, &cookie) == 0;
+
+		if (was && is && old.n.attr.ino == now.n.attr.ino)
+			continue;
+		of.second = was ? of.second : cookie;
+		(void)store_past_record(&c->from, of, image);
+		return;
+	}
+}
+
+/* Read the image that shows the change of the filter. It may have come or gone with a directory above. */
+static void load_filter_image(struct comparison *c, struct record_image *image)
+{
+	const struct store_inode *a = &c->before.n;
+
+	if (a->attr.ino == c->after.n.attr.ino) {
+		(void)store_past_record(&c->from,
+		                        (struct past_subject){RECORD_INODE, a->attr.ino, 0}, image);
+		return;
+	}
+	if (a->attr.ino != 0)
+		(void)store_past_record(&c->from,
+		                        (struct past_subject){RECORD_DENTRY, a->parent, a->cookie},
+		                        image);
+	if (!is_between(c, image->removal.index))
+		load_differing_name(c, image);
+}
+
 /* Report the change of the filter itself. Returns whether it is the same directory at both points. */
 static bool compare_filter(struct comparison *c, bool reports)
 {
@@ -339,14 +438,7 @@ static bool compare_filter(struct comparison *c, bool reports)
 		return false;
 	if (reports && (a->attr.ino != b->attr.ino || has_changed(c))) {
 		c->old_path.text = c->path.text = c->filter;
-		if (a->attr.ino != 0)
-			(void)store_past_record(
-			        &c->from,
-			        a->attr.ino == b->attr.ino
-			                ? (struct past_subject){RECORD_INODE, a->attr.ino, 0}
-			                : (struct past_subject){RECORD_DENTRY, a->parent,
-			                                        a->cookie},
-			        &image);
+		load_filter_image(c, &image);
 		put_change(c, &image);
 	}
 	return a->attr.ino == b->attr.ino && S_ISDIR(a->attr.mode);
@@ -366,6 +458,8 @@ static int open_trees(struct comparison *c, uint64_t from, uint64_t to)
 		c->last_change = c->to.point == PAST_NOW && c->s->past.pending.index != 0
 		                         ? c->s->past.pending
 		                         : last->stamp;
+	c->may_cover = rc == 0 && c->is_log &&
+	               store_point_at(c->s, from)->until_index != c->last_change.index;
 	return rc;
 }
 
@@ -477,9 +571,12 @@ static int check_changes(const struct fs_op *op)
 
 int store_past_changes(struct store *s, const struct fs_op *op)
 {
-	struct comparison c = {s, etcd_path_of(op->past.path),
-	                       store_past_work(s) + s->limits.read_budget, op->past.cursor,
-	                       .is_log = (op->flags & FS_F_EACH) != 0};
+	struct comparison c = {s,
+	                       etcd_path_of(op->past.path),
+	                       store_past_work(s) + s->limits.read_budget,
+	                       op->past.cursor,
+	                       .is_log = (op->flags & FS_F_EACH) != 0,
+	                       .lists_covered = (op->flags & FS_F_NAMES) != 0};
 	int rc = check_changes(op);
 
 	if (rc != 0)

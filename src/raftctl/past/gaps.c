@@ -1,0 +1,84 @@
+/* The nodes name the commands that a change covers, and then the change with its last command. */
+#include "gaps.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../model/key_table.h"
+#include "links.h"
+
+struct gap_search {
+	const struct past_found *found;
+	bool is_job;
+	const char *key;
+	struct past_gap *gap;
+	bool covers_own, covers_other_job; /* the next change */
+};
+
+static void note_gap(struct past_gap *gap, const char *key, uint64_t from, uint64_t to)
+{
+	if (gap->from != 0 && gap->from <= from)
+		return;
+	(void)snprintf(gap->key, sizeof(gap->key), "%s", key);
+	gap->from = from;
+	gap->to = to;
+}
+
+static bool is_own(const struct past_choice *own, const struct past_stamp *stamp)
+{
+	return (stamp->job == own->job || stamp->job == 0) &&
+	       bsearch(&stamp->command, own->commands, own->n, sizeof(uint32_t),
+	               past_command_cmp) != NULL;
+}
+
+/* A job may replace its own versions: only the one before its first change is needed. */
+static bool is_gap(const struct gap_search *s, const struct past_change *c)
+{
+	if (!is_own(&s->found->choice, &c->stamp))
+		return s->covers_own;
+	return c->is_sampled &&
+	       (!s->is_job || s->covers_other_job || c->first_index < s->found->span.first);
+}
+
+static int take_change(const struct past_change *c, void *search)
+{
+	struct gap_search *s = search;
+	const struct past_choice *own = &s->found->choice;
+	char path[FS_PATH_BYTES_MAX + 1];
+	struct past_change named = *c;
+
+	if (c->before.ino == 0 && c->after.ino == 0 && !c->is_sampled) {
+		s->covers_own |= is_own(own, &c->stamp);
+		s->covers_other_job |= c->stamp.job != 0 && c->stamp.job != own->job;
+		return 0;
+	}
+	(void)snprintf(path, sizeof(path), "%.*s", (int)c->path.len,
+	               c->path.len > 0 ? c->path.p : "");
+	named.path = fs_str_of(path);
+	if (is_gap(s, c) && (!past_change_is_scratch(&named) || strcmp(path, s->key) == 0))
+		note_gap(s->gap, path, c->from, c->to);
+	s->covers_own = s->covers_other_job = false;
+	return 0;
+}
+
+/* A command has no line below a directory that it has moved itself. */
+static bool is_moved_by_other(const struct past_line *line, const char *key)
+{
+	return strcmp(line->path, line->old_path) != 0 &&
+	       key_path_is_within(fs_str_of(line->path), fs_str_of(key));
+}
+
+int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, const char *key,
+                  struct past_gap *gap)
+{
+	const struct past_query steps = {key, found->span.first - 1, .to = found->span.last};
+	struct gap_search s = {found, is_job, key, .gap = gap};
+
+	gap->from = 0;
+	for (size_t i = 0; i < found->n; i++) {
+		const struct past_line *line = &found->lines[i];
+
+		if ((line->is_sampled && !is_job) || is_moved_by_other(line, key))
+			note_gap(gap, line->path, line->from, line->to);
+	}
+	return found->choice.job != 0 ? past_read_covered(ctl, &steps, take_change, &s) : 0;
+}

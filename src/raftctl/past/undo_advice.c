@@ -1,0 +1,121 @@
+/* Prints the `raftctl revert` that works where an undo has failed. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../model/key_table.h"
+#include "../core/shell_words.h"
+#include "../keys/call.h"
+#include "../keys/point.h"
+#include "undo_request.h"
+
+/* Add a key to a list with one place for each name in the root. So the advice is to revert the whole tree
+ * only if the root itself has changed. */
+static void add_place(struct ctl_dir *places, const char *key)
+{
+	const bool stands_alone = key_table_has_path(fs_str_of(key), &(struct fs_str){0});
+
+	for (size_t i = 0; i < places->n; i++) {
+		char *place = places->at[i].name;
+		size_t len = strlen(place);
+
+		if (key_path_is_within(fs_str_of(key), fs_str_of(place)))
+			return;
+		while (len > 0 &&
+		       (place[len] != '/' ||
+		        !key_path_is_within(fs_str_of(key), (struct fs_str){place, (uint32_t)len})))
+			len--;
+		if (len > 0 && !stands_alone) {
+			place[len] = '\0';
+			return;
+		}
+	}
+	if (places->n <= PLAN_LINES_MAX)
+		ctl_dir_add(places, fs_str_of(key), &(struct fs_attr){0});
+}
+
+static bool is_kept_at(struct ctl *ctl, const char *key, uint64_t index)
+{
+	struct exact_search s = exact_search_key(&(struct when){PAST_BY_INDEX, .value = index},
+	                                         fs_str_of(key), false);
+	struct fs_result page;
+	int rc;
+
+	do {
+		(void)ctl_ask(ctl, &s.op, &page);
+		rc = exact_search_take(&s, &page);
+	} while (rc == 1);
+	return rc == 0 && s.at != 0;
+}
+
+static void print_revert(const struct undo *u, const char *key, bool is_before, uint64_t number)
+{
+	(void)ctl_error(u->ctl, CTL_DONE,
+	                "to go back to %s, and lose all later changes there: "
+	                "raftctl revert %s --%s %" PRIu64 "%s",
+	                is_before ? "the state before the command" : "the nearest earlier version",
+	                words_quote_key(key).text, is_before ? "before" : "to", number,
+	                u->touches ? " --touch" : "");
+}
+
+void undo_advise_revert(const struct undo_request *r)
+{
+	const struct past_found *g = &r->part;
+	const uint64_t from =
+	        r->gap.from != 0 && (g->n == 0 || r->gap.from < g->from) ? r->gap.from : g->from;
+	struct ctl_dir places = {0};
+
+	if (r->key != NULL)
+		add_place(&places, r->key);
+	if (r->gap.from != 0 && r->gap.key[0] != '\0')
+		add_place(&places, r->gap.key);
+	for (size_t i = 0; r->key == NULL && i < g->n; i++)
+		add_place(&places, g->lines[i].path);
+	if (places.n > PLAN_LINES_MAX)
+		print_revert(&r->u, "", false, from);
+	for (size_t i = 0; places.n <= PLAN_LINES_MAX && i < places.n; i++) {
+		const bool is_before = !r->is_job && r->gap.from == 0 &&
+		                       is_kept_at(r->u.ctl, places.at[i].name, g->first_index - 1);
+
+		print_revert(&r->u, places.at[i].name, is_before, is_before ? g->number : from);
+	}
+	ctl_dir_free(&places);
+}
+
+struct lost_number {
+	uint64_t number;
+	struct ctl_dir places;
+	uint64_t from;
+};
+
+static int note_covering_change(const struct past_change *c, void *lost_number)
+{
+	struct lost_number *lost = lost_number;
+
+	if (c->is_sampled && c->path.len > 0 && c->first_index <= lost->number &&
+	    lost->number < c->stamp.index) {
+		char *key = mem_strndup(c->path.p, c->path.len);
+
+		add_place(&lost->places, key);
+		lost->from = c->from;
+		free(key);
+	}
+	return 0;
+}
+
+void undo_advise_for_lost_number(struct undo_request *r, uint64_t number)
+{
+	struct lost_number lost = {.number = number};
+
+	(void)past_read_steps(r->u.ctl, &(struct past_query){"", number - 1, .to = number},
+	                      note_covering_change, &lost);
+	if (lost.places.n > 0)
+		(void)ctl_error(
+		        r->u.ctl, CTL_DONE,
+		        "some versions of that time were not kept. The history has those of "
+		        "point %" PRIu64 ". If the command has changed one of these keys:",
+		        lost.from);
+	for (size_t i = 0; i < lost.places.n; i++)
+		print_revert(&r->u, lost.places.at[i].name, false, lost.from);
+	ctl_dir_free(&lost.places);
+}

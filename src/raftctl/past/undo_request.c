@@ -1,0 +1,285 @@
+/* Turns the changes of a command into an old and a present tree, or refuses. */
+#include "undo_request.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../model/key_table.h"
+#include "../core/shell_words.h"
+#include "../keys/pipeline.h"
+#include "../keys/point.h"
+
+/* ---- changes of other commands ---- */
+
+static int check_no_gap(struct undo_request *r)
+{
+	const char *key = r->key != NULL ? r->key : "";
+	const int rc = past_find_gap(r->u.ctl, &r->part, r->is_job, key, &r->gap);
+	char later[48] = "the present one";
+
+	if (rc != 0)
+		return ctl_past_failed(r->u.ctl, key, rc, false);
+	if (r->gap.from == 0)
+		return CTL_DONE;
+	if (r->gap.to != PAST_NOW)
+		(void)snprintf(later, sizeof(later), "that of point %" PRIu64, r->gap.to);
+	return ctl_error(
+	        r->u.ctl, CTL_NO,
+	        "%s: the version between command %" PRIu64 " and another one was not kept. "
+	        "The history has the version of point %" PRIu64 ", and then %s. "
+	        "Nothing was changed",
+	        r->gap.key[0] != '\0' ? r->gap.key : "/", r->part.number, r->gap.from, later);
+}
+
+static int check_unshared(const struct undo_request *r)
+{
+	const struct past_found *g = &r->part;
+
+	for (size_t i = 0; i < g->n; i++)
+		if (g->lines[i].other_index != 0)
+			return ctl_error(
+			        r->u.ctl, CTL_NO,
+			        "another command has changed %s in between, and undo does not "
+			        "overwrite that. 'raftctl log %s' shows the changes. "
+			        "Nothing was changed",
+			        g->lines[i].path, words_quote_key(g->lines[i].path).text);
+	return CTL_DONE;
+}
+
+/* ---- the two trees ---- */
+
+/* `then` had the name after the change, at `point`; ino 0: nothing. */
+static void note_then(struct undo_name *now, uint64_t point, const struct fs_attr *then)
+{
+	const struct fs_attr *attr = &now->file->attr;
+
+	now->is_changed = then->ino != attr->ino || then->version != attr->version;
+	now->then_point = point;
+	now->then_ino = now->is_changed && point != PAST_NOW ? then->ino : 0;
+	if (point == PAST_NOW && then->ino == attr->ino && S_ISDIR(attr->mode))
+		now->is_changed = then->mode != attr->mode || then->uid != attr->uid ||
+		                  then->gid != attr->gid;
+}
+
+/* `now`: the present attributes; NULL: not known. A line has those of a directory only from a later point. */
+static void add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
+                     bool is_of_undo)
+{
+	struct undo_name *name = undo_add_key(u, line->path, PAST_NOW, now);
+
+	if (name != NULL) {
+		note_then(name, line->to, &line->after);
+		name->is_moved_back |= is_of_undo && line->verb == PAST_RENAMED;
+	}
+	if (line->before.ino != 0 || is_of_undo)
+		(void)undo_add_key(u, line->old_path, line->from,
+		                   is_of_undo || S_ISDIR(line->before.mode) ? NULL : &line->before);
+}
+
+struct present_key {
+	struct fs_attr attr;
+	bool is_known;
+};
+
+static int take_present(void *present_key, struct ctl_call *call)
+{
+	struct present_key *key = present_key;
+	const int rc = call->result.err;
+
+	key->is_known = rc == -ENOENT || (rc == 0 && call->result.has_attr);
+	key->attr = rc == 0 ? call->result.attr : (struct fs_attr){0};
+	return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
+}
+
+/* A large command must not cost a round trip for each name. add_line() repeats a question that has failed. */
+static void add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
+{
+	struct present_key *keys = mem_calloc(g->n + 1, sizeof(*keys));
+	struct pipeline p = {.ctl = u->ctl};
+
+	for (size_t i = 0; u->status == CTL_DONE && i < g->n; i++) {
+		const char *path = g->lines[i].path;
+
+		if (path[0] != '\0' && strcmp(path, KEY_TABLE_NAME) != 0)
+			(void)pipeline_send(&p,
+			                    &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
+			                    take_present, &keys[i]);
+	}
+	if (pipeline_drain(&p) != 0)
+		undo_fail(u, u->now.root, p.rc);
+	for (size_t i = 0; i < g->n; i++)
+		add_line(u, &g->lines[i], keys[i].is_known ? &keys[i].attr : NULL, is_of_undo);
+	free(keys);
+}
+
+static const struct undo_name *find_in(const struct undo_tree *t, const char *key)
+{
+	const struct undo_name *name = t->root;
+	struct fs_str rest = fs_str_of(key), part;
+	char text[FS_NAME_BYTES_MAX + 1];
+
+	while (key_table_path_next(fs_str_of(key), &rest, &part)) {
+		(void)snprintf(text, sizeof(text), "%.*s", (int)part.len, part.p);
+		name = undo_find_name(name, text);
+	}
+	return name;
+}
+
+static int compare_with_line(const void *path, const void *line)
+{
+	return strcmp(path, ((const struct past_line *)line)->path);
+}
+
+/* An undo must not bring back a file that somebody has removed after the change. */
+static void note_lost_files(struct undo *u, const struct past_found *g,
+                            const struct past_found *undos)
+{
+	for (const struct past_line *line = g->lines; line < g->lines + g->n; line++) {
+		struct undo_file *before = undo_find_file(&u->old, line->before.ino),
+		                 *after = undo_find_file(&u->old, line->after.ino);
+
+		if (line->after.ino == 0 || find_in(&u->now, line->path) != NULL ||
+		    (undos->n > 0 && bsearch(line->path, undos->lines, undos->n, sizeof(*line),
+		                             compare_with_line) != NULL))
+			continue;
+		if (before != NULL)
+			before->lost_key = line->path;
+		if (after != NULL)
+			after->lost_key = line->path;
+	}
+	for (size_t i = 0; i < undos->n; i++) {
+		const struct past_line *line = &undos->lines[i];
+		const bool is_last = i + 1 == undos->n || strcmp(line[1].path, line->path) != 0;
+		const struct undo_name *old = find_in(&u->old, line->path);
+
+		if (is_last && old != NULL && line->after.ino != 0 &&
+		    find_in(&u->now, line->path) == NULL)
+			old->file->lost_key = line->path;
+	}
+}
+
+static void compare_with_then(struct undo *u, struct undo_name *dir)
+{
+	const uint64_t point = dir->then_point,
+	               ino = dir->is_changed ? dir->then_ino : dir->file->attr.ino;
+	struct ctl_dir list = {0};
+	int rc = 0;
+
+	UNDO_EACH_CHILD (child, dir)
+		if (child->then_point == 0)
+			child->is_changed = point != PAST_NOW || dir->is_changed;
+	if (point != PAST_NOW && ino != 0 && u->status == CTL_DONE)
+		rc = undo_list_at(u, point, ino, &list);
+	for (size_t i = 0; i < list.n; i++) {
+		struct undo_name *child = undo_find_name(dir, list.at[i].name);
+
+		if (child != NULL && child->then_point == 0)
+			note_then(child, point, &list.at[i].attr);
+	}
+	UNDO_EACH_CHILD (child, dir)
+		child->then_point = child->then_point != 0 ? child->then_point : point;
+	ctl_dir_free(&list);
+	if (rc != 0 && rc != -ENOTDIR)
+		undo_fail(u, dir, rc);
+}
+
+/* For a present name that has a twin. */
+static bool is_moved(const struct undo_name *name)
+{
+	char *path = undo_path(name), *old_path = undo_path(name->file->twin->names);
+	const bool differs = strcmp(path, old_path) != 0;
+
+	free(path);
+	free(old_path);
+	return differs;
+}
+
+/* Add the names in new directories. A directory that is only moved back takes its names along, unless
+ * the command may also have changed these. */
+static void list_present(struct undo *u, struct undo_name *name, bool lists_moved)
+{
+	const bool lists = name->file->twin == NULL ||
+	                   (lists_moved && name->parent != NULL &&
+	                    (name->is_moved_back || is_moved(name) || name->parent->is_listed));
+
+	if (undo_is_dir(name) && !name->is_frame && lists) {
+		undo_list_dir(u, name);
+		compare_with_then(u, name);
+	}
+	UNDO_EACH_CHILD (child, name)
+		list_present(u, child, lists_moved);
+}
+
+static bool is_at_or_below(const char *path, const char *dir)
+{
+	return strcmp(path, dir) == 0 || access_path_is_below(fs_str_of(path), fs_str_of(dir));
+}
+
+/* Add the other halves of renames into or out of the key, and set r->left_key. */
+static void add_partners(struct undo_request *r)
+{
+	struct undo *u = &r->u;
+	const char *key = r->key;
+	const struct past_found *all = &r->all;
+	bool *is_added = mem_calloc(all->n + 1, sizeof(bool)), has_grown = true;
+
+	while (has_grown) {
+		has_grown = false;
+		for (size_t i = 0; u->status == CTL_DONE && i < all->n; i++) {
+			const struct past_line *line = &all->lines[i];
+
+			if (is_added[i] || is_at_or_below(line->path, key))
+				continue;
+			if (!is_at_or_below(key, line->path)) {
+				is_added[i] = undo_find_file(&u->now, line->before.ino) != NULL ||
+				              undo_find_file(&u->old, line->after.ino) != NULL;
+				has_grown |= is_added[i];
+				if (is_added[i])
+					add_line(u, line, NULL, false);
+			} else if (line->verb == PAST_RENAMED || line->verb == PAST_MOVED_AWAY) {
+				(void)progress_end(&u->progress);
+				u->status = ctl_error(
+				        u->ctl, CTL_NO,
+				        "the last change of %s is the rename of the directory %s. "
+				        "To undo that: raftctl undo %" PRIu64,
+				        key, line->path, all->number);
+			}
+		}
+	}
+	for (size_t i = all->n; i-- > 0;)
+		if (!is_added[i] && !is_at_or_below(all->lines[i].path, key))
+			r->left_key = all->lines[i].path;
+	free(is_added);
+}
+
+int undo_read_request(struct undo_request *r)
+{
+	struct undo *u = &r->u;
+
+	if (u->status != CTL_DONE)
+		return u->status;
+	if ((u->status = check_no_gap(r)) != CTL_DONE ||
+	    (u->status = check_unshared(r)) != CTL_DONE) {
+		u->needs_revert = u->status == CTL_NO;
+		return u->status;
+	}
+	add_lines(u, &r->part, false);
+	add_lines(u, &r->undos, true);
+	if (r->key != NULL)
+		add_partners(r);
+	note_lost_files(u, &r->part, &r->undos);
+	list_present(u, u->now.root, r->part.has_inner_changes);
+	undo_list_tree(u, u->old.root);
+	return u->status;
+}
+
+void undo_request_free(struct undo_request *r)
+{
+	undo_end(&r->u);
+	past_found_free(&r->part);
+	past_found_free(&r->all);
+	past_found_free(&r->undos);
+	past_spans_free(r->spans);
+}

@@ -1,0 +1,33 @@
+/* What `raftctl undo` is asked to take back. */
+#ifndef RFS_RAFTCTL_PAST_UNDO_REQUEST_H
+#define RFS_RAFTCTL_PAST_UNDO_REQUEST_H
+
+#include "gaps.h"
+#include "undo.h"
+
+struct undo_request {
+	struct undo u;
+	struct past_spans *spans;
+	const char *key; /* NULL: undo all of `part` */
+	bool is_job;
+	uint64_t cut_index;      /* only the changes after it are taken back; 0: all */
+	struct past_found part;  /* the changes to undo */
+	struct past_found all;   /* with a key: the whole command */
+	struct past_found undos; /* with a job: see past_find_undos_of_job() */
+	bool is_of_job;          /* the command is one of several */
+	const char *left_key;    /* one of `all` that is not taken back, or NULL */
+	struct past_gap gap;
+};
+
+/* Check that the history has the versions before r->part, and read the two trees. Returns an exit code. */
+int undo_read_request(struct undo_request *r);
+void undo_request_free(struct undo_request *r);
+
+/* ---- undo_advice.c ---- */
+
+/* After a failure with undo.needs_revert: print the commands that work. */
+void undo_advise_revert(const struct undo_request *r);
+/* The log lacks this number. If later changes may have covered it, print which versions exist. */
+void undo_advise_for_lost_number(struct undo_request *r, uint64_t number);
+
+#endif

@@ -1,0 +1,66 @@
+"""An undo gives back the state before its command, or fails and prints a command that works."""
+
+import json
+import re
+import shlex
+
+from harness import check, equal, text_of
+from test_plan import in_own_job, make_tree
+from test_typed_input import on_terminal
+
+
+def printed(done, verb):
+    found = re.search(rf": raftctl ({verb} .*)", text_of(done))
+    check(found, f"no {verb} is printed: {text_of(done)}")
+    return shlex.split(found[1])
+
+
+def test_undo_fails_without_the_version_before(env):
+    with env.cluster(n=1) as cluster:
+        top = make_tree(cluster.mount() / "app", {"busy": "0"})
+        in_own_job("for i in $(seq 1000); do echo $i > busy; done", top)
+        line = json.loads(cluster.ctl("log", "app", "-n", "1", "--json").stdout)[0]
+        check(line["sampled"], f"the log does not mark the gap: {line}")
+        for what in "app", line["index"] - 20, line["index"]:
+            done = cluster.ctl("undo", what, code=1)
+            check(f"point {line['from']}" in text_of(done), f"undo {what} names no version: {text_of(done)}")
+            equal((top / "busy").read_text(), "1000\n", "the file after a failed undo")
+        cluster.ctl(*printed(done, "revert"))
+        equal((top / "busy").read_bytes().strip(), cluster.ctl("get", "app/busy", "--at", line["from"]).stdout.strip(), "the file")
+
+
+def test_the_printed_commands_take_back_deployments_with_new_mtimes(env):
+    with env.cluster(n=1) as cluster:
+        file = cluster.mount() / "app/main.py"
+        undos = [printed(cluster.ctl("deploy", make_tree(env.dir / "src", {"main.py": text}), "app"), "undo") for text in "123"]
+        for text in "21":
+            mtime = file.stat().st_mtime_ns
+            cluster.ctl(*undos.pop())
+            equal(file.read_text(), text, "the file after an undo")
+            check(file.stat().st_mtime_ns > mtime, "the mtime has not risen")
+
+        in_own_job("mkdir __pycache__; echo 1 > __pycache__/main.pyc", file.parent)
+        undo = printed(cluster.ctl("deploy", env.dir / "src", "app"), "undo")
+        in_own_job("mkdir __pycache__; echo 3 > __pycache__/main.pyc", file.parent)
+        mtime = file.stat().st_mtime_ns
+        revert = printed(cluster.ctl(*undo, code=1), "revert")
+        equal(revert, ["revert", "app", "--before", undo[1], "--touch"], "the advice")
+        cluster.ctl(*revert)
+        check(file.read_text() == "1" and file.stat().st_mtime_ns > mtime, "the revert has not restored and touched the file")
+
+        cluster.ctl("history", "off", "app")
+        said = text_of(cluster.ctl("deploy", env.dir / "src", "app/new"))
+        check("cannot be undone" in said and "undo with" not in said, said)
+
+
+def test_revert_asks_before_it_removes_most_files(env):
+    with env.cluster(n=1) as cluster:
+        cluster.ctl("set", "old", "1")
+        cluster.ctl("snapshot", "create", "start")
+        cluster.ctl("txn", data=b"set app/a 1\nset web/b 2\n")
+        code, said = on_terminal(cluster, b"n", "revert --to start")
+        check(code == 1 and "removes 2 of the 3 files in /" in said, said)
+        cluster.ctl("get", "app/a")
+        for line, code in ("revert --to start --yes", 1), ("undo / --yes", 0):
+            equal(on_terminal(cluster, b"n", line)[0], 0, f"the exit code of {line}")
+            cluster.ctl("get", "app/a", code=code)
