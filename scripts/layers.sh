@@ -82,7 +82,7 @@ may_include() { # FILE
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;
 	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,keys,plan,data,deploy,host,start,delegated} ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
-	src/raftctl/*) echo "$RAFTCTL raftctl/start" ;;
+	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/keys/operands.h" ;;
 	fuse/start/*) echo "base model roster wire tls config client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac

@@ -44,7 +44,7 @@ def format_paragraph(text: str) -> str:
 
 
 def format_option(line: str) -> str:
-    option = re.fullmatch(r"  (\S+(?: [A-Z]\S*)?) +(.+)", line)
+    option = re.fullmatch(r"  (\S+(?: [A-Z]\S*| -[a-z])?) +(.+)", line)
     if option is None:
         sys.exit(f"raftctl_man.py: the help of an option must be one line: {line!r}")
     return f".TP\n{format_usage(option[1])}\n{escape(option[2])}\n"

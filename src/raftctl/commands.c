@@ -19,7 +19,9 @@
  *
  * A folder uses only folders above it in this list; scripts/layers.sh says which ones. */
 #include <string.h>
+#include "core/args.h"
 #include "core/command.h"
+#include "keys/operands.h"
 
 /* keys/ */
 extern const struct ctl_command cmd_set, cmd_setval, cmd_get, cmd_getval, cmd_delete, cmd_show,
@@ -77,6 +79,21 @@ const struct ctl_group ctl_groups[] = {
 
         {"Work interactively",
          COMMANDS(&cmd_shell, &cmd_connect, &cmd_getleader, &cmd_getval, &cmd_setval)},
+        {0},
+};
+
+const struct ctl_form ctl_forms[] = {
+        {"@(backups|cluster|connect|join|move|snapshot|token) *", 0, NULL},
+        {"@(cert list|history set|member list|quota list)", 1, NULL},
+        {"@(access @(list|reset)|cert @(create|init|renew|revoke|show))", 2, NULL},
+        {"member @(promote|remove)", 2, NULL},
+        {"access revoke", 3, NULL},
+        {"@(diff|log|ls|revert|undo) *", 1, operand_find_key},
+        {"export *", 2, operand_find_key},
+        {"import *", 2, operand_find_file},
+        {"txn *", 1, operand_find_file},
+        {"@(set|setval) *", 2, operand_find_value},
+        {"group remove", CTL_OPERANDS_MAX, operand_find_member},
         {0},
 };
 

@@ -95,6 +95,68 @@ START_TEST(test_an_option_of_one_letter_is_the_commands_own)
 }
 END_TEST
 
+/* Whether `word` gives `option` to the command, in front of all its operands and behind them. */
+static bool takes_option(const struct ctl_command *c, const char *word, const char *option)
+{
+	const size_t n = c->operands_max < CTL_OPERANDS_MAX ? c->operands_max : 0;
+	bool takes = true;
+
+	for (size_t at = 0; at <= n; at++) {
+		const char *line[CTL_OPERANDS_MAX + 4] = {"raftctl", c->name};
+		const size_t n_operands = n > 0 ? n : c->operands_min;
+
+		for (size_t i = 0; i <= n_operands; i++)
+			line[2 + i] = i == at ? word : "x";
+		takes &= parse(line) == 0 && ctl_args_option(&args, option) != NULL &&
+		         args.n_operands == n_operands;
+	}
+	return takes;
+}
+
+START_TEST(test_all_commands_have_the_same_short_options)
+{
+	const struct ctl_command *c;
+
+	for (size_t i = 0; (c = ctl_command_at(i)) != NULL; i++) {
+		const bool has_yes = strcmp(c->name, "recover") != 0;
+
+		ck_assert_msg(takes_option(c, "--yes", "yes") == has_yes, "%s", c->name);
+		ck_assert_msg(takes_option(c, "-y", "yes") == has_yes, "%s", c->name);
+		ck_assert_msg(takes_option(c, "-n", "dry-run") == takes_option(c, "--dry-run", "dry-run"), "%s", c->name);
+	}
+}
+END_TEST
+
+START_TEST(test_a_short_option_is_a_name_only_where_a_name_fits)
+{
+	static const struct {
+		const char *line[7];
+		size_t n_operands, n_given;
+	} cases[] = {
+	        {{"", "deploy", "conf", "-n"}, 2, 0},
+	        {{"", "deploy", "-ny", "conf", "--", "-n"}, 2, 2},
+	        {{"", "set", "k", "-y"}, 2, 0},
+	        {{"", "set", "-y", "offset", "-5"}, 2, 1},
+	        {{"", "history", "off", "-y"}, 2, 0},
+	        {{"", "history", "-y", "off"}, 1, 1},
+	        {{"", "history", "set", "-y"}, 1, 1},
+	        {{"", "member", "remove", "3", "-y"}, 2, 1},
+	        {{"", "cert", "revoke", "-y", "web"}, 2, 1},
+	        {{"", "access", "reset", "app", "-y"}, 2, 1},
+	        {{"", "access", "revoke", "web", "app", "-y"}, 3, 1},
+	        {{"", "join", "host", "-y"}, 1, 1},
+	        {{"", "log", "app", "-pn3"}, 1, 2},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+		ck_assert_msg(parse((const char **)cases[i].line) == 0 && args.n_operands == cases[i].n_operands &&
+		              args.n_given == cases[i].n_given, "case %zu", i);
+	ck_assert_str_eq(ctl_args_option(&args, "n"), "3");
+	REFUSED("too few arguments", "deploy", "conf", "-n", "-y");
+	REFUSED("too many arguments", "delete", "k", "-n");
+}
+END_TEST
+
 /* ---- a line of the shell ---- */
 
 static struct words words;
@@ -521,6 +583,8 @@ int main(void)
 	suite_add_tcase(s, t);
 	tcase_add_test(t, test_without_a_command_it_is_the_shell);
 	tcase_add_test(t, test_an_option_of_one_letter_is_the_commands_own);
+	tcase_add_test(t, test_all_commands_have_the_same_short_options);
+	tcase_add_test(t, test_a_short_option_is_a_name_only_where_a_name_fits);
 	tcase_add_test(t, test_a_line_is_split_into_words);
 	tcase_add_test(t, test_double_quotes_keep_backslashes_as_in_the_posix_shell);
 	tcase_add_test(t, test_a_line_that_is_not_closed_is_refused);

@@ -2,11 +2,11 @@
  * "-5". */
 #include "args.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 #include "../../base/text.h"
 #include "../../model/when.h"
+#include "short_options.h"
 #include "suggest.h"
 
 #define TIMEOUT_S_MAX 86400
@@ -163,6 +163,8 @@ static int parse_option(const struct parse *p, int *i)
 		return rc != 0 ? rc : set_common_option(p, o->name, value);
 	}
 	o = find_option(own, arg);
+	if (o == NULL && command != NULL && !p->implied)
+		o = find_option(ctl_option_yes(command), arg);
 	if (o == NULL)
 		return refuse_option(p, arg);
 	if (p->a->n_given == CTL_GIVEN_MAX)
@@ -180,12 +182,7 @@ static bool begins_program(const struct ctl_args *a, const char *arg)
 
 static void add_operand(struct ctl_args *a, const char *arg, bool options_ended)
 {
-	const bool is_value = a->n_operands > 0 && a->command != NULL &&
-	                      strstr(a->command->operands, "VALUE") != NULL;
-
-	if (!options_ended && !is_value && a->like_option == NULL && arg[0] == '-' &&
-	    isalpha((unsigned char)arg[1]))
-		a->like_option = arg;
+	a->n_unescaped += !options_ended;
 	a->operands[a->n_operands++] = arg;
 }
 
@@ -254,6 +251,8 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 	if (a->command == NULL && strcmp(argv[at], "help") != 0)
 		return refuse_command(argv[at], err);
 	rc = parse_arguments(&p, at);
+	if (rc == 0 && a->command != NULL && (a->help || !short_options_fit_as_names(a)))
+		short_options_take(a);
 	if (a->cluster == NULL)
 		a->cluster = a->data_dir; /* config_find() also accepts a directory */
 	if (rc == 0 && a->command == NULL)

@@ -21,8 +21,7 @@ struct ctl_args {
 	const struct ctl_command *command; /* NULL: print the --help text of raftctl */
 	const char *operands[CTL_OPERANDS_MAX];
 	size_t n_operands;
-	const char
-	        *like_option; /* the first operand before "--" such as -y, but no VALUE; or NULL */
+	size_t n_unescaped; /* how many of the operands stand before "--" */
 	char **program;       /* a program and its arguments, up to the NULL of argv; NULL: none */
 	struct ctl_given {
 		const char *name, *value;
@@ -31,7 +30,7 @@ struct ctl_args {
 };
 
 /* Parse the command line. Options may precede or follow the command, and "--" ends them. "-" and
- * "-5" are no options. Borrows from argv. Error: -EINVAL. */
+ * "-5" are no options; for "-y", see short_options.h. Borrows from argv. Error: -EINVAL. */
 int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);
 
 /* Get the last value of a command's option: "" if it has none, NULL if the option was not given. */

@@ -36,6 +36,27 @@ static bool has_option(const struct ctl_option *o, const char *name)
 	return o != NULL && o->name != NULL;
 }
 
+char ctl_option_letter(const struct ctl_option *o)
+{
+	if (strcmp(o->name, "yes") == 0)
+		return 'y';
+	if (strcmp(o->name, "dry-run") == 0)
+		return 'n';
+	if (o->name[1] == '\0')
+		return o->name[0];
+	return '\0';
+}
+
+const struct ctl_option *ctl_option_yes(const struct ctl_command *c)
+{
+	static const struct ctl_option yes[] = {CTL_OPTION_YES, {0}};
+
+	for (const struct ctl_option *o = c->options; o != NULL && o->name != NULL; o++)
+		if (strncmp(o->name, "yes-", strlen("yes-")) == 0)
+			return NULL;
+	return yes;
+}
+
 const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i)
 {
 	const struct ctl_option *own = c != NULL ? c->options : NULL;
@@ -44,6 +65,8 @@ const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i)
 	for (const struct ctl_option *o = own; o != NULL && o->name != NULL; o++)
 		if (i-- == 0)
 			return o;
+	if (c != NULL && c->operands_max > 0 && !has_option(own, "yes") && ctl_option_yes(c) != NULL && i-- == 0)
+		return ctl_option_yes(c);
 	for (size_t k = 0; ctl_common_options[k].name != NULL; k++)
 		if ((common_bits[k] & ignored) == 0 &&
 		    !has_option(own, ctl_common_options[k].name) && i-- == 0)

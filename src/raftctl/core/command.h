@@ -16,6 +16,10 @@ struct ctl_option {
 	const char *help;
 };
 
+/* The row of ctl_command.options for a command that asks. A command with operands has it anyway,
+ * because a doubtful operand causes a question. */
+#define CTL_OPTION_YES {"yes", NULL, "do not ask for confirmation on a terminal"}
+
 /* ctl_common_options, as bits for ctl_command.ignores. */
 enum {
 	CTL_OPTION_CLUSTER = 1 << 0,
@@ -59,6 +63,11 @@ extern const struct ctl_option ctl_common_options[]; /* options of every command
  * only the common ones. Returns NULL after the last one. */
 const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i);
 
+/* The letter of the option's short form, which is the same for all commands; 0: it has none. */
+char ctl_option_letter(const struct ctl_option *o);
+/* A list with only --yes. Every command takes it, except one that demands a longer form: then NULL. */
+const struct ctl_option *ctl_option_yes(const struct ctl_command *c);
+
 #define CTL_SUBCOMMAND_BYTES 32
 /* Get subcommand `i`, from 0: a word in lower case in c->operands. Returns the text behind it, or
  * NULL after the last one. */
@@ -79,6 +88,16 @@ extern const struct ctl_group ctl_groups[];         /* ends with a group without
 const struct ctl_command *ctl_command_at(size_t i); /* counts through all groups; NULL: the end */
 const struct ctl_command *ctl_command_by_name(const char *name); /* NULL: unknown */
 extern const struct ctl_command *const ctl_default_command;      /* runs if no command is named */
+
+/* Says more exactly than operands_max where a word such as -y can be a name: see short_options.h. */
+struct ctl_form {
+	const char *words; /* a pattern of fnmatch(3) for "COMMAND FIRST-OPERAND"; NULL ends the list */
+	size_t operands_max; /* 0: no operand can begin with a dash */
+	/* Look for what operand `i` names. Errors: -ENOENT, or those of ctl_wait(). NULL: any name is valid. */
+	int (*find)(struct ctl *ctl, size_t i);
+};
+
+extern const struct ctl_form ctl_forms[];
 
 /* Words that are no commands, but that users know from other tools. */
 struct ctl_foreign_word {

@@ -1,8 +1,11 @@
 #include "confirm.h"
 
+#include <ctype.h>
 #include <stdarg.h>
+#include <string.h>
 #include <strings.h>
 #include <unistd.h>
+#include "short_options.h"
 
 bool ctl_user_agrees(struct ctl *ctl, const char *question)
 {
@@ -29,15 +32,35 @@ int ctl_confirm(struct ctl *ctl, const char *fmt, ...)
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
 
-int ctl_confirm_and_run(struct ctl *ctl)
+static int confirm_operand(struct ctl *ctl, size_t i)
 {
-	const char *word = ctl->args.like_option;
+	const struct ctl_args *a = &ctl->args;
+	const struct ctl_option *o = short_option_at(a, i);
+	const char *word = a->operands[i];
+	const bool is_value = i > 0 && strstr(a->command->operands, "VALUE") != NULL;
 
-	if (word != NULL &&
-	    ctl_confirm(ctl,
+	if (o != NULL && (!is_value || isatty(STDERR_FILENO)))
+		return ctl_confirm(ctl,
+		                   "%s is not an option here, but a %s. If you mean that, write -- in front of it. For the option, write %s%s%s%s",
+		                   word, is_value ? "value" : "name", o->name[1] != '\0' ? "--" : "-", o->name,
+		                   o->value != NULL ? " " : "", o->value != NULL ? word + 2 : "");
+	if (is_value || word[0] != '-' || !isalpha((unsigned char)word[1]))
+		return CTL_DONE;
+	return ctl_confirm(ctl,
 	                "%s is not an option of %s, so it is taken as a name. If you mean that, "
 	                "write -- in front of it",
-	                word, ctl->args.command->name) != CTL_DONE)
-		return CTL_NO;
-	return ctl_run(ctl);
+	                word, a->command->name);
+}
+
+int ctl_confirm_and_run(struct ctl *ctl)
+{
+	int status = short_options_settle(ctl);
+
+	for (size_t i = 0; status == CTL_DONE && i < ctl->args.n_unescaped; i++)
+		status = confirm_operand(ctl, i);
+	if (status == CTL_DONE)
+		status = ctl_run(ctl);
+	if (ctl->client != NULL && ctl->shell == NULL)
+		ctl_close(ctl);
+	return status;
 }

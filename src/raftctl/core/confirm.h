@@ -4,11 +4,8 @@
 
 #include "ctl.h"
 
-/* The row of ctl_command.options for a command that asks. */
-#define CTL_OPTION_YES                                                                             \
-	{                                                                                          \
-		"yes", NULL, "do not ask for confirmation on a terminal"                           \
-	}
+/* The row of ctl_command.options for a command that asks about the same risks as `undo`. */
+#define CTL_OPTION_FORCE {"force", NULL, "do not ask before a change that removes or loses files"}
 
 /* Print `question` and " [y/N] " on standard error. Returns whether the answer is y or yes. */
 bool ctl_user_agrees(struct ctl *ctl, const char *question);
@@ -18,7 +15,7 @@ bool ctl_user_agrees(struct ctl *ctl, const char *question);
  * Returns CTL_DONE to continue. Otherwise it says that nothing was changed, and returns CTL_NO. */
 int ctl_confirm(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
-/* Call ctl_run(). If an operand looks like a short option that the command lacks, confirm first. */
+/* Call ctl_run(). If an operand looks like a short option, confirm first. */
 int ctl_confirm_and_run(struct ctl *ctl);
 
 #endif

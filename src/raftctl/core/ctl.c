@@ -144,6 +144,17 @@ static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 	return 0;
 }
 
+/* The files of a host are closed to ordinary users, and may even look as if they were missing. */
+static void advise_certificate(const struct ctl *ctl, struct rfs_err *err)
+{
+	char path[CONFIG_PATH_MAX];
+	const int rc = config_find(ctl->args.cluster, path, &(struct rfs_err){0});
+	const struct rfs_err why = *err;
+
+	if (geteuid() != 0 && (why.code == -EACCES || rc == -ENOENT))
+		(void)rfs_err_set(err, why.code, "%s\n" CTL_CERT_ADVICE, why.msg);
+}
+
 /* ---- the loop ---- */
 
 /* Load the TLS files, and get the name of the cluster from the certificate. */
@@ -174,6 +185,8 @@ int ctl_open(struct ctl *ctl, struct rfs_err *err)
 
 	cfg = (struct config){0};
 	rc = find_nodes(ctl, &cfg, err);
+	if (rc != 0)
+		advise_certificate(ctl, err);
 	if (cfg.core_dumps)
 		inherited_allow_core_dumps();
 	if (rc == 0)

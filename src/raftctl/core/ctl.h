@@ -122,6 +122,9 @@ void ctl_note_stdout_error(struct ctl *ctl);
 
 /* ---- identity.c: the certificate, and what it may not do ---- */
 
+/* For a user who may not use the certificate of the host. */
+#define CTL_CERT_ADVICE "For a certificate of your own, ask root on a host with a node to type 'raftctl cert create NAME --owner USER --out DIR'. Then use --cluster DIR"
+
 bool ctl_is_limited(const struct ctl *ctl); /* rules apply to it: it is no admin and no node */
 bool ctl_is_witness(const struct ctl *ctl); /* it has the certificate of a witness */
 /* The functions below need ctl->tls, except ctl_note_result(). */

@@ -29,6 +29,8 @@ static void print_options(const struct ctl_command *c)
 			continue;
 		width = printf("  %s%s%s%s", o->name[1] != '\0' ? "--" : "-", o->name,
 		               o->value != NULL ? " " : "", o->value != NULL ? o->value : "");
+		if (o->name[1] != '\0' && ctl_option_letter(o) != '\0')
+			width += printf(", -%c", ctl_option_letter(o));
 		(void)printf("%*s%s\n", width < HELP_COLUMN ? HELP_COLUMN - width : 2, "", o->help);
 	}
 }

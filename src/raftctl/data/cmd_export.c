@@ -58,7 +58,7 @@ static const struct ctl_option export_options[] = {
         {0},
 };
 
-static const struct ctl_option import_options[] = {CTL_OPTION_YES, {0}};
+static const struct ctl_option import_options[] = {CTL_OPTION_YES, CTL_OPTION_FORCE, {0}};
 
 const struct ctl_command cmd_export = {
         .name = "export",

@@ -68,7 +68,7 @@ static int check_removals(const struct deploy *d, bool is_dry)
 	if (removed <= all / 2)
 		return CTL_DONE;
 	if (!is_dry && d->x->is_tar && d->x->directories + d->n_wanted == 0 &&
-	    !ctl_has_option(d->ctl, "yes"))
+	    !ctl_has_option(d->ctl, "yes") && !ctl_has_option(d->ctl, "force"))
 		return ctl_error(d->ctl, CTL_NO,
 		                 "the tar file is empty, as after an error of tar. To remove all "
 		                 "files in %s/, add --yes",

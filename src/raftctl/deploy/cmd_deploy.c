@@ -10,13 +10,14 @@ static const struct ctl_option options[] = {
         {"names-only", NULL, "with --dry-run: show no contents, which may be secret"},
         {"owner", "USER[:GROUP]", "give all files this user and group"},
         CTL_OPTION_YES,
+        CTL_OPTION_FORCE,
         {0},
 };
 
 static const char details[] =
-        "  raftctl deploy ./conf app --dry-run\n"
+        "  raftctl deploy ./conf app --dry-run --names-only\n"
         "  raftctl deploy ./conf app --exclude '*.pid' --exclude /cache\n"
-        "  git archive HEAD | raftctl deploy - app\n"
+        "  tar -cf conf.tar -C conf . && raftctl deploy conf.tar app --max-remove 20%\n"
         "\n"
         "Makes the directory KEY equal to a directory or a tar file (also compressed, or - for\n"
         "standard input), in one step on all hosts. Names, contents, permissions and symbolic\n"

@@ -11,13 +11,19 @@
 
 /* ---- the record and the cluster file ---- */
 
+static void advise_user(struct diagnosis *d, const char *cluster_file)
+{
+	advise_sudo(d, cluster_file);
+	report_step(d->report, "# " CTL_CERT_ADVICE);
+}
+
 static void report_unreadable_record(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
 
 	report_add(d->report, FINDING_PROBLEM, "%s", f->record_err.msg);
 	if (f->record_err.code == -EACCES && f->user != 0)
-		advise_sudo(d, f->record_dir);
+		advise_user(d, f->record_dir);
 	else
 		report_step(d->report, "ls -l %s/" HOST_RECORD_FILE,
 		            words_quote(f->record_dir).text);
@@ -81,7 +87,7 @@ static void report_bad_cluster_file(struct diagnosis *d)
 
 	report_add(r, FINDING_PROBLEM, "%s", f->config_err.msg);
 	if (f->config_path[0] != '\0' && f->config_err.code == -EACCES)
-		advise_sudo(d, f->config_path);
+		advise_user(d, f->config_path);
 	else if (f->config_path[0] != '\0')
 		report_step(r, "editor %s", words_quote(f->config_path).text);
 	else if (f->has_record)
@@ -90,6 +96,8 @@ static void report_bad_cluster_file(struct diagnosis *d)
 		            "  # copy the file of another host. This "
 		            "host has the node id %llu (0: none), and the address \"%s\"",
 		            words_quote(f->record_dir).text, ull(f->host.id), f->host.address);
+	else if (f->user != 0)
+		report_step(r, "raftctl doctor --cluster FILE  # " CTL_CERT_ADVICE);
 	else
 		report_step(
 		        r, "raftctl doctor --cluster FILE  # or --data-dir DIR. If a file that you "

@@ -84,6 +84,7 @@ static const struct ctl_option options[] = {
         {"cluster-name", "NAME", "the name of the cluster (default: raftfs- and a random number)"},
         {"restore", "BACKUP", "begin with a backup: a file, a directory, NAME:PATH, or latest"},
         BACKUP_INPUT_OPTIONS,
+        CTL_OPTION_YES,
         {0},
 };
 

@@ -54,6 +54,15 @@ static bool is_in_history(struct ctl *ctl, const char *key)
 	return p.rc == 1;
 }
 
+int ctl_find_key_ever(struct ctl *ctl, const char *key)
+{
+	const int rc = find_key(ctl, key);
+
+	if (rc != -ENOENT && rc != -EACCES)
+		return rc;
+	return rc == -ENOENT && is_in_history(ctl, key) ? 0 : -ENOENT;
+}
+
 /* The command will not use the file that the user has probably meant. That is an error, unless the
  * command can find `text` in the history. */
 static enum ctl_exit judge_doubt(struct ctl *ctl, const char *text, enum ctl_key_use use)

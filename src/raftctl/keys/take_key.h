@@ -21,4 +21,8 @@ int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use);
  * at both ends. Without this argument, `key` is "", the top directory. Returns like ctl_take_key(). */
 int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1]);
 
+/* Look for `key` in the tree and in the history. Errors: -ENOENT, also for a key that the certificate may
+ * not read; those of ctl_wait(). */
+int ctl_find_key_ever(struct ctl *ctl, const char *key);
+
 #endif

@@ -235,6 +235,30 @@ static int print_differences(struct diff *d)
 
 /* ---- the command ---- */
 
+static int take_group(const struct past_group *g, void *ctx)
+{
+	struct diff *d = ctx;
+
+	d->from = g->from;
+	d->to = g->to;
+	return 1;
+}
+
+/* Choose the points around the last change up to d->to. Returns an exit code. */
+static int find_last_change(struct diff *d)
+{
+	const int rc = past_read_groups(d->ctl, &(struct past_query){d->key, .to = d->to}, take_group, d);
+	char to[24] = "now";
+
+	if (rc < 0)
+		return ctl_past_failed(d->ctl, d->key, rc, false);
+	if (rc == 0)
+		return ctl_error(d->ctl, CTL_NO, "%s: the history has no change of this key", d->key[0] != '\0' ? d->key : "/");
+	if (d->to != PAST_NOW)
+		(void)snprintf(to, sizeof(to), "%" PRIu64, d->to);
+	return ctl_error(d->ctl, CTL_DONE, "comparing the kept versions around the last change: --from %" PRIu64 " --to %s", d->from, to);
+}
+
 static int take_options(struct diff *d)
 {
 	const struct ctl_args *a = &d->ctl->args;
@@ -246,16 +270,15 @@ static int take_options(struct diff *d)
 	d->counts = ctl_has_option(d->ctl, "stat");
 	if (status != CTL_DONE)
 		return status;
-	if (from == NULL)
-		return ctl_usage_error(d->ctl, "diff needs --from, such as --from 2h-ago", NULL);
 	if (d->names_only && d->counts)
 		return ctl_usage_error(d->ctl, "give only one of --stat and --name-status", NULL);
-	if ((status = ctl_find_point(d->ctl, "from", from, &d->from)) != CTL_DONE ||
+	if ((from != NULL && (status = ctl_find_point(d->ctl, "from", from, &d->from)) != CTL_DONE) ||
 	    (status = ctl_find_point(d->ctl, "to", to != NULL ? to : "now", &d->to)) != CTL_DONE)
 		return status;
 	d->from = (d->from & EXACT_BETWEEN) != 0 ? PAST_NOW : d->from;
 	d->to = (d->to & EXACT_BETWEEN) != 0 ? PAST_NOW : d->to;
-	return ctl_need_history(d->ctl, &st);
+	status = ctl_need_history(d->ctl, &st);
+	return status == CTL_DONE && from == NULL ? find_last_change(d) : status;
 }
 
 static int diff_run(struct ctl *ctl)
@@ -291,6 +314,7 @@ static const struct ctl_option options[] = {
 };
 
 static const char details[] =
+        "  raftctl diff app/db.conf\n"
         "  raftctl diff app/ --from 2h-ago\n"
         "  raftctl diff --from before-upgrade --to 1207 --name-status\n"
         "\n"
@@ -300,6 +324,8 @@ static const char details[] =
         "directories, binary files, and contents that are not kept. Times are not compared.\n"
         "On a terminal, control characters are shown as \\xNN. With --json: an array of\n"
         "objects with action, key, type, added, removed, kept and diff.\n"
+        "\n"
+        "Without --from, it compares the points before and after the last change of KEY.\n"
         "\n"
         "Exit codes: 0 shown, whether or not something differs; 1 no such key, or a point or\n"
         "contents are not kept; 2 wrong usage; 3 no answer from a majority in time; 4\n"

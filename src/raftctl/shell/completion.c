@@ -353,6 +353,8 @@ static void add_options(struct completion *c, const struct ctl_command *command)
 		(void)snprintf(name, sizeof(name), "%s%s", o->name[1] != '\0' ? "--" : "-",
 		               o->name);
 		add_words(c, name);
+		if (ctl_option_letter(o) != '\0')
+			add_words(c, (const char[]){'-', ctl_option_letter(o), '\0'});
 	}
 }
 

@@ -1,0 +1,109 @@
+/* Decides whether words such as -y are options or names. */
+#include "short_options.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <string.h>
+#include "ctl.h"
+
+static const struct ctl_option *find_letter(const struct ctl_command *c, char letter)
+{
+	const struct ctl_option *o;
+
+	for (size_t i = 0; (o = ctl_option_at(c, i)) != NULL; i++)
+		if (ctl_option_letter(o) == letter)
+			return o;
+	return letter == 'y' ? ctl_option_yes(c) : NULL;
+}
+
+const struct ctl_option *short_option_at(const struct ctl_args *a, size_t i)
+{
+	const char *word = a->operands[i];
+
+	if (i >= a->n_unescaped || word[0] != '-' || word[1] == '\0' ||
+	    strlen(word) > CTL_GIVEN_MAX - a->n_given)
+		return NULL;
+	for (const char *at = word + 1; *at != '\0'; at++) {
+		const struct ctl_option *o = find_letter(a->command, *at);
+
+		if (o == NULL || (o->value != NULL && !isdigit((unsigned char)at[1])))
+			return NULL;
+		if (o->value != NULL)
+			break;
+	}
+	return find_letter(a->command, word[1]);
+}
+
+static struct ctl_form find_form(const struct ctl_args *a)
+{
+	char words[2 * CTL_SUBCOMMAND_BYTES];
+
+	(void)snprintf(words, sizeof(words), "%s %s", a->command->name,
+	               a->n_operands > 0 ? a->operands[0] : "");
+	for (const struct ctl_form *form = ctl_forms; form->words != NULL; form++)
+		if (fnmatch(form->words, words, FNM_EXTMATCH) == 0)
+			return *form;
+	return (struct ctl_form){.operands_max = a->command->operands_max};
+}
+
+bool short_options_fit_as_names(const struct ctl_args *a)
+{
+	char name[CTL_SUBCOMMAND_BYTES];
+
+	if (a->n_operands > 0 && short_option_at(a, 0) != NULL &&
+	    ctl_subcommand_at(a->command, 0, name) != NULL)
+		return false;
+	return a->n_operands <= find_form(a).operands_max;
+}
+
+static void add_letters(struct ctl_args *a, const char *letters)
+{
+	for (; *letters != '\0'; letters++) {
+		const struct ctl_option *o = find_letter(a->command, *letters);
+
+		a->given[a->n_given++] = (struct ctl_given){o->name, o->value != NULL ? letters + 1 : ""};
+		if (o->value != NULL)
+			return;
+	}
+}
+
+void short_options_take(struct ctl_args *a)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < a->n_operands; i++) {
+		if (short_option_at(a, i) != NULL)
+			add_letters(a, a->operands[i] + 1);
+		else
+			a->operands[kept++] = a->operands[i];
+	}
+	a->n_unescaped -= a->n_operands - kept;
+	while (a->n_operands > kept)
+		a->operands[--a->n_operands] = NULL;
+}
+
+int short_options_settle(struct ctl *ctl)
+{
+	struct ctl_args *a = &ctl->args;
+	const struct ctl_form form = find_form(a);
+	struct rfs_err err = {0};
+	size_t n_names = 0;
+
+	for (size_t i = 0; i < a->n_operands; i++)
+		n_names += short_option_at(a, i) == NULL;
+	if (form.find == NULL || n_names == a->n_operands || n_names < a->command->operands_min)
+		return CTL_DONE;
+	ctl->timeout_ms = a->timeout_ms != 0 ? a->timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
+	if (ctl->client == NULL && ctl_open(ctl, &err) != 0)
+		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	for (size_t i = 0; i < a->n_operands; i++) {
+		const int rc = short_option_at(a, i) != NULL ? form.find(ctl, i) : 0;
+
+		if (rc == -ENOENT)
+			short_options_take(a);
+		else if (rc != 0)
+			return ctl_error(ctl, ctl_exit_of(rc), "%s: %s", a->command->name, rfs_strerror(rc));
+	}
+	return CTL_DONE;
+}
