@@ -247,16 +247,21 @@ static int take_group(const struct past_group *g, void *ctx)
 /* Choose the points around the last change up to d->to. Returns an exit code. */
 static int find_last_change(struct diff *d)
 {
-	const int rc = past_read_groups(d->ctl, &(struct past_query){d->key, .to = d->to}, take_group, d);
+	const int rc =
+	        past_read_groups(d->ctl, &(struct past_query){d->key, .to = d->to}, take_group, d);
 	char to[24] = "now";
 
 	if (rc < 0)
 		return ctl_past_failed(d->ctl, d->key, rc, false);
 	if (rc == 0)
-		return ctl_error(d->ctl, CTL_NO, "%s: the history has no change of this key", d->key[0] != '\0' ? d->key : "/");
+		return ctl_error(d->ctl, CTL_NO, "%s: the history has no change of this key",
+		                 d->key[0] != '\0' ? d->key : "/");
 	if (d->to != PAST_NOW)
 		(void)snprintf(to, sizeof(to), "%" PRIu64, d->to);
-	return ctl_error(d->ctl, CTL_DONE, "comparing the kept versions around the last change: --from %" PRIu64 " --to %s", d->from, to);
+	return ctl_error(d->ctl, CTL_DONE,
+	                 "comparing the kept versions around the last change: --from %" PRIu64
+	                 " --to %s",
+	                 d->from, to);
 }
 
 static int take_options(struct diff *d)
@@ -270,9 +275,13 @@ static int take_options(struct diff *d)
 	d->counts = ctl_has_option(d->ctl, "stat");
 	if (status != CTL_DONE)
 		return status;
+	if (from == NULL && a->n_operands == 0)
+		return ctl_usage_error(d->ctl, "diff needs --from, such as --from 2h-ago, or a KEY",
+		                       NULL);
 	if (d->names_only && d->counts)
 		return ctl_usage_error(d->ctl, "give only one of --stat and --name-status", NULL);
-	if ((from != NULL && (status = ctl_find_point(d->ctl, "from", from, &d->from)) != CTL_DONE) ||
+	if ((from != NULL &&
+	     (status = ctl_find_point(d->ctl, "from", from, &d->from)) != CTL_DONE) ||
 	    (status = ctl_find_point(d->ctl, "to", to != NULL ? to : "now", &d->to)) != CTL_DONE)
 		return status;
 	d->from = (d->from & EXACT_BETWEEN) != 0 ? PAST_NOW : d->from;
