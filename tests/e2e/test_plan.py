@@ -13,7 +13,8 @@ import tarfile
 from contextlib import ExitStack
 from pathlib import Path
 
-from harness import check, equal, limit, program, slow, text_of, wait_for
+import test_notices
+from harness import check, equal, limit, program, run, slow, text_of, wait_for
 from test_notify import Watch
 from test_typed_input import on_terminal
 
@@ -111,18 +112,32 @@ def test_max_remove_and_names_only(env):
 
 # ---- patterns ----
 
-def test_a_path_in_the_source_is_refused_as_a_pattern_in_each_spelling(env):
+def test_a_path_in_the_source_gets_a_question_as_a_pattern_in_each_spelling(env):
     with env.cluster(n=1) as cluster:
         source = make_tree(env.dir / "srv/conf", {"a": "1", "private/dev.key": "dev"})
         (env.dir / "link").symlink_to(source)
         cluster.ctl("set", "app/private/live.key", "live")
         for given, pattern in ((source, "conf/private"), (source, f"{env.dir}/link/private"), (env.dir / "link", f"{source}/private"),
                                (env.dir / "link", "./conf/private/"), (source, "private\r"), (source, "app/private")):
-            cluster.ctl("deploy", given, "app", "--exclude", pattern, code=2)
+            argv = [program("raftctl"), "--cluster", cluster.toml, "deploy", given, "app", "--exclude", pattern]
+            code, said = test_notices.on_terminal(cluster, argv, b"n")
+            check(code == 1 and "matches nothing, and" in said and "[y/N]" in said, f"{pattern}: {said}")
         done = cluster.ctl("deploy", source, "app", "--exclude", "/private", "--exclude", "*.pdi", "--json")
         check(b"*.pdi matches nothing" in done.stderr, text_of(done))
         equal(json.loads(done.stdout)["unmatched"], ["*.pdi"], "the patterns without a match")
         equal(cluster.ctl("get", "app/private/live.key").stdout, b"live", "the excluded key")
+
+
+def test_a_correct_pattern_is_never_refused(env):
+    with env.cluster(n=1) as cluster:
+        source = make_tree(env.dir / "site", {"site/a": "1", "local.conf": "2", "Icon\r": ""})
+        for key, cwd, given in ("one", source, "."), ("two", env.dir, "site"), ("site", env.dir, source):
+            argv = [program("raftctl"), "--cluster", cluster.toml, "deploy", given, key]
+            for _ in "before the file exists", "afterwards":
+                done = run([*argv, "--exclude", "site/local.conf", "--exclude", "Icon\r"], env.dir, cwd=cwd)
+                equal(done.returncode, 0, text_of(done))
+                created = cluster.ctl("set", "--create", f"{key}/site/local.conf", "secret", code=None)
+            equal(created.returncode, 1, "the exit code of creating the protected file again")
 
 
 def test_a_file_of_patterns_is_read_as_people_save_it(env):

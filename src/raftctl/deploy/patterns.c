@@ -1,4 +1,4 @@
-/* Reads the patterns of --exclude and --exclude-from, and refuses those that would not protect what the
+/* Reads the patterns of --exclude and --exclude-from, and warns of those that may not protect what the
  * user has meant. */
 #include <errno.h>
 #include <fcntl.h>
@@ -47,10 +47,31 @@ static int refuse_pattern(const struct deploy *d, const char *given, const char 
 	return status;
 }
 
-/* `pattern` lacks its last slash. */
+/* What follows `dir` and a slash in `path`; NULL: `path` does not begin like that. */
+static const char *part_behind(const char *path, const char *dir)
+{
+	size_t n = strlen(dir);
+
+	n -= n > 0 && dir[n - 1] == '/';
+	return strncmp(path, dir, n) == 0 && path[n] == '/' && path[n + 1] != '\0' ? path + n + 1
+	                                                                           : NULL;
+}
+
+/* Whether the source contains its own path once more, as site/site does. */
+static bool repeats_own_path(const struct deploy *d)
+{
+	char *inner = mem_printf("%s/%s", d->x->path, d->x->path);
+	const bool exists = access(inner, F_OK) == 0;
+
+	free(inner);
+	return exists;
+}
+
+/* Refuse a path that begins with the source as it was typed, or that leads through a mount into the
+ * deployed directory. `pattern` lacks its last slash. */
 static int refuse_local_path(const struct deploy *d, const char *given, struct fs_str pattern)
 {
-	const char *meant = part_below_source(d, given);
+	const char *meant = repeats_own_path(d) ? NULL : part_behind(given, d->x->path);
 	const size_t top = d->x->root_len;
 	int status = CTL_DONE;
 	struct mount_path p;
@@ -70,8 +91,6 @@ static int refuse_local_path(const struct deploy *d, const char *given, struct f
 /* Why a pattern could never match, or not as it does for other programs; NULL: it is fine. */
 static const char *find_fault(const char *pattern, struct fs_str path)
 {
-	if (!text_is_printable(pattern))
-		return "cannot have control characters or invalid UTF-8; use ? for such a byte";
 	if (fs_path_check(path) != 0 || strstr(pattern, "**") != NULL ||
 	    strstr(pattern, "[:") != NULL || strpbrk(pattern, "\\{") != NULL)
 		return "needs a name or a path, whose only special parts are *, ? and [a-z]";
@@ -107,6 +126,11 @@ static int add_line(struct deploy *d, char *line, const char *place)
 		line[len - 1] = '\0';
 	if (len == 0 || line[0] == '#' || line[0] == ';')
 		return CTL_DONE;
+	if (!text_is_printable(line))
+		return ctl_error(d->ctl, CTL_USAGE,
+		                 "%s cannot have control characters or invalid UTF-8; use ? for "
+		                 "such a byte: '%s'",
+		                 place, line);
 	if (strchr("!\"'", line[0]) != NULL || (strchr("+-", line[0]) != NULL && line[1] == ' ') ||
 	    strstr(line, " #") != NULL || strstr(line, "\xc2\xa0") != NULL)
 		return ctl_error(
@@ -189,50 +213,86 @@ bool deploy_is_excluded(struct deploy *d, struct fs_str key, bool is_dir)
 	return is_excluded;
 }
 
-/* `--exclude app/cache` is a natural way to mean the key app/cache. */
-static int refuse_key_as_pattern(const struct deploy *d, const char *pattern, bool has_matched)
+/* Find a name that the deployment changes, and whose key matches without its first `skipped` bytes. */
+static const struct deploy_name *find_step(const struct deploy *d, const char *pattern,
+                                           size_t skipped, bool only_removed)
 {
-	const bool is_suspect = !has_matched && strchr("*?[", pattern[0]) == NULL;
-
 	for (size_t i = 0; i < d->n_steps; i++) {
 		const struct deploy_name *name = d->steps[i];
 
-		if (name->depth > d->top->depth && (is_suspect || name->action == DEPLOY_REMOVE) &&
-		    matches(pattern, fs_str_of(name->key), S_ISDIR(name->old.mode)))
-			return ctl_error(
-			        d->ctl, CTL_USAGE,
-			        "--exclude would not protect %s, because patterns are relative "
-			        "to the deployed directory. Leave out %s/",
-			        name->key, d->top->key);
+		if (name->depth > d->top->depth &&
+		    (!only_removed || name->action == DEPLOY_REMOVE) &&
+		    matches(pattern, fs_str_of(name->key + skipped),
+		            S_ISDIR(name->old.mode) ||
+		                    (!only_removed && S_ISDIR(name->wanted.mode))))
+			return name;
 	}
-	return CTL_DONE;
+	return NULL;
 }
 
-/* So is `--exclude conf/cache` for the source /srv/conf. */
-static int check_unmatched(const struct deploy *d, const char *pattern, const char *source)
+/* Find a changed name that the pattern would match as a key, or as a path of this host. For the source
+ * /srv/conf, conf/cache counts as such a path. */
+static const struct deploy_name *find_meant(const struct deploy *d, const char *pattern,
+                                            size_t skipped)
 {
-	const char *first = pattern + (pattern[0] == '/');
-	const size_t len = strlen(source);
+	const char *relative = pattern + (pattern[0] == '/');
+	const char *rests[] = {part_below_source(d, pattern), part_below_source(d, relative),
+	                       d->source != NULL ? part_behind(relative, basename(d->source))
+	                                         : NULL};
+	const struct deploy_name *name =
+	        strchr("*?[", pattern[0]) == NULL ? find_step(d, pattern, 0, false) : NULL;
 
-	if (strncmp(first, source, len) == 0 && first[len] == '/' && first[len + 1] != '\0')
-		return refuse_pattern(d, pattern, first + len + 1);
-	return ctl_error(d->ctl, CTL_DONE, "--exclude %s matches nothing", pattern);
+	for (size_t i = 0; name == NULL && i < sizeof(rests) / sizeof(rests[0]); i++) {
+		char *anchored = rests[i] != NULL ? mem_printf("/%s", rests[i]) : NULL;
+
+		name = anchored != NULL ? find_step(d, anchored, skipped, false) : NULL;
+		free(anchored);
+	}
+	return name;
+}
+
+/* A pattern without a match may be meant for a file that does not exist yet, so it is no error. */
+static void report_unmatched(struct deploy *d, const char *pattern)
+{
+	const size_t skipped = d->x->root_len + (d->x->root_len > 0);
+	const struct deploy_name *meant = find_meant(d, pattern, skipped);
+	struct buf shown = {0};
+
+	text_put_escaped(&shown, pattern, strlen(pattern));
+	buf_put_u8(&shown, '\0');
+	(void)json_array_append_new(d->unmatched, json_string((const char *)shown.data));
+	buf_free(&shown);
+	if (meant != NULL)
+		plan_warn(&d->x->plan,
+		          "--exclude %s matches nothing, and does not protect %s. Patterns are "
+		          "relative to the deployed directory, where that name is /%s",
+		          pattern, meant->key, meant->key + skipped);
+	else if (!text_is_printable(pattern))
+		plan_warn(
+		        &d->x->plan,
+		        "--exclude %s matches nothing, and has control characters or invalid UTF-8",
+		        pattern);
+	else
+		(void)ctl_error(d->ctl, CTL_DONE, "--exclude %s matches nothing", pattern);
 }
 
 int deploy_check_patterns(struct deploy *d)
 {
 	const char *all = (const char *)d->excluded.data;
-	int status = CTL_DONE;
 
 	d->unmatched = json_array();
-	for (size_t at = sizeof(".git"); status == CTL_DONE && at < d->excluded.len;
-	     at += strlen(all + at) + 1) {
-		status = refuse_key_as_pattern(d, all + at, d->has_matched[at]);
-		if (status == CTL_DONE && !d->has_matched[at]) {
-			status = check_unmatched(d, all + at,
-			                         d->source != NULL ? basename(d->source) : "/");
-			(void)json_array_append_new(d->unmatched, json_string(all + at));
-		}
+	for (size_t at = sizeof(".git"); at < d->excluded.len; at += strlen(all + at) + 1) {
+		/* `--exclude app/cache` is a natural way to mean the key app/cache. */
+		const struct deploy_name *removed = find_step(d, all + at, 0, true);
+
+		if (removed != NULL)
+			return ctl_error(
+			        d->ctl, CTL_USAGE,
+			        "--exclude would not protect %s, because patterns are relative "
+			        "to the deployed directory. Leave out %s/",
+			        removed->key, d->top->key);
+		if (!d->has_matched[at])
+			report_unmatched(d, all + at);
 	}
-	return status;
+	return CTL_DONE;
 }
