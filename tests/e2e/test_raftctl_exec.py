@@ -121,3 +121,21 @@ def test_unknown_changes_run_the_command(env):
         r.stop()
         done = c.ctl("watch", "--from", 1, "--count", 1, "--exec", "cat")
         equal(done.stdout, b"/\nnew\n", "input after changes that the node no longer has")
+
+
+def test_state_files_in_the_watched_directory_trigger_nothing(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "app/first", "x")
+        top, watches = cluster.mount() / "app", []
+        for name, more in ("runs", ["--exec", "cat"]), ("prints", []):
+            argv = [program("raftctl"), "--cluster", cluster.toml, "watch", "app/", "--count", "3", "--state", top / name, *more]
+            watches.append(Proc(name, argv, env.dir / f"{name}.log"))
+            wait_for((top / name).exists, 10, "the state file")
+        keys = ["app/one", "app/runs.backup", "app/three"]
+        for key in keys:
+            index = set_together(cluster, key)
+            wait_for(lambda: all(json.loads(cluster.ctl("get", f"app/{name}").stdout)["index"] >= index + (key != keys[-1])
+                                 for name in ("runs", "prints")), 10, "the positions to be saved")
+        for name, watch in zip(("runs", "prints"), watches):
+            equal(watch.wait(10), 0, "the exit code")
+            equal([word for word in (env.dir / f"{name}.log").read_text().split() if word.startswith("app")], keys, f"what {name}")

@@ -13,8 +13,6 @@
 #include "watch_state.h"
 #include "who.h"
 
-#define IDLE_SAVE_MS 5000u /* how often to save the position while only other keys change */
-
 struct watching {
 	struct ctl *ctl;
 	struct fs_str prefix;
@@ -135,7 +133,8 @@ static void on_events(void *ctx, const struct wire_events *ev)
 	if (ev->lost_to != 0)
 		report_lost_changes(w, ev);
 	for (size_t i = 0; i < ev->n && !w->ended && ferror(stdout) == 0; i++)
-		handle_change(w, &ev->events[i]);
+		if (w->state.path == NULL || !watch_state_is_save(ev, i))
+			handle_change(w, &ev->events[i]);
 	if (ferror(stdout) != 0 ||
 	    fflush(stdout) != 0) { /* such as EPIPE in `raftctl watch | head` */
 		ctl_note_stdout_error(w->ctl);
@@ -157,7 +156,7 @@ static void finish_changes(struct watching *w)
 	struct watch_pos next = w->next; /* w->next advances while the command runs */
 
 	if (w->exec.keys == NULL) {
-		if (w->has_printed || clock_mono_ms() >= w->state.saved_ms + IDLE_SAVE_MS)
+		if (w->has_printed || watch_state_is_outdated(&w->state, next))
 			save_position(w, next);
 	} else if (watch_exec_is_due(&w->exec) && !ctl_interrupted()) {
 		if (watch_exec_run(&w->exec, w->ctl))

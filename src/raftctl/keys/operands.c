@@ -8,7 +8,9 @@
 
 int operand_find_key(struct ctl *ctl, size_t i)
 {
-	return i + 1 < ctl->args.command->operands_max ? 0 : ctl_find_key_ever(ctl, ctl->args.operands[i]);
+	return i + 1 < ctl->args.command->operands_max
+	               ? 0
+	               : ctl_find_key_ever(ctl, ctl->args.operands[i]);
 }
 
 int operand_find_file(struct ctl *ctl, size_t i)

@@ -6,8 +6,9 @@
 
 struct ctl;
 
-int operand_find_key(struct ctl *ctl, size_t i); /* the last possible operand is a present or former key */
-int operand_find_file(struct ctl *ctl, size_t i); /* the first operand is a local file */
+int operand_find_key(struct ctl *ctl,
+                     size_t i); /* the last possible operand is a present or former key */
+int operand_find_file(struct ctl *ctl, size_t i);  /* the first operand is a local file */
 int operand_find_value(struct ctl *ctl, size_t i); /* there is a VALUE, unless --file replaces it */
 int operand_find_member(struct ctl *ctl, size_t i); /* each operand is a group or a member of one */
 

@@ -3,14 +3,23 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
+#include "../../base/mem.h"
 #include "../core/survey.h"
 #include "call.h"
 #include "failure.h"
+#include "mount_path.h"
 
 #define GRACE_MS 500u /* how long to wait for the other nodes when one has answered */
+#define IDLE_SAVE_MS 5000u /* how often to save the position while only other keys change */
+/* In a mount, saving advances the log index itself. So a few new entries are no reason to save again. */
+#define IDLE_SAVE_ENTRIES 1000u
+/* In a mount, the name of the temporary file begins like this. */
+#define TEMPORARY_NAME ".raftctl-watch-state"
 
 /* `json` stays NULL if the file is missing or empty. Returns an exit code. */
 static int read_state(const struct ctl *ctl, const char *path, json_t **json, struct watch_pos *pos)
@@ -93,8 +102,11 @@ int watch_state_open(struct watch_state *s, struct ctl *ctl, struct fs_str prefi
 {
 	struct watch_pos end;
 	json_t *old = NULL;
+	struct mount_path where;
 	int status = read_state(ctl, s->path, &old, next);
 
+	s->is_in_mount = mount_path_begin(&where, ctl, s->path);
+	mount_path_end(&where);
 	if (status == CTL_DONE)
 		status = find_end(ctl, &end);
 	if (status != CTL_DONE) {
@@ -112,6 +124,38 @@ int watch_state_open(struct watch_state *s, struct ctl *ctl, struct fs_str prefi
 	return status;
 }
 
+static bool is_temporary(struct fs_str key)
+{
+	const size_t n = strlen(TEMPORARY_NAME ".XXXXXX");
+
+	return key.len >= n && memcmp(key.p + key.len - n, TEMPORARY_NAME, strlen(TEMPORARY_NAME)) == 0;
+}
+
+bool watch_state_is_save(const struct wire_events *ev, size_t i)
+{
+	const struct wire_event *e = &ev->events[i];
+
+	/* The rename of the temporary file first removes the old state. */
+	if (e->kind == STORE_CHANGE_REMOVE && i + 1 < ev->n && e[1].index == e->index && fs_str_cmp(e[1].path, e->path) == 0)
+		e++;
+	return is_temporary(e->path) || is_temporary(e->old_path);
+}
+
+bool watch_state_is_outdated(const struct watch_state *s, struct watch_pos next)
+{
+	return clock_mono_ms() >= s->saved_ms + IDLE_SAVE_MS &&
+	       (!s->is_in_mount || s->saved.index == 0 || next.index < s->saved.index || next.index >= s->saved.index + IDLE_SAVE_ENTRIES);
+}
+
+static FILE *create_temporary(const struct watch_state *s, char temporary[PATH_MAX], struct rfs_err *err)
+{
+	char *marked = mem_printf("%.*s" TEMPORARY_NAME, (int)(basename(s->path) - s->path), s->path);
+	FILE *f = fsdir_new_file(s->is_in_mount ? marked : s->path, temporary, err);
+
+	free(marked);
+	return f;
+}
+
 int watch_state_save(struct watch_state *s, const struct ctl *ctl, struct watch_pos next)
 {
 	char temporary[PATH_MAX];
@@ -123,7 +167,7 @@ int watch_state_save(struct watch_state *s, const struct ctl *ctl, struct watch_
 	(void)json_object_update_new(s->json,
 	                             json_pack("{s:I, s:I}", "index", (json_int_t)next.index, "sub",
 	                                       (json_int_t)next.sub));
-	f = fsdir_new_file(s->path, temporary, &err);
+	f = create_temporary(s, temporary, &err);
 	if (f != NULL && (json_dumpf(s->json, f, 0) != 0 || fputc('\n', f) == EOF))
 		(void)rfs_err_set(&err, -errno, "%s: %s", s->path, rfs_strerror(-errno));
 	if (f == NULL || fsdir_finish_file(f, temporary, s->path, err.code, &err) != 0)

@@ -21,6 +21,7 @@ struct watch_state {
 	json_t *json;           /* the next content of the file, or NULL; the caller frees it */
 	struct watch_pos saved; /* index 0: the file's position is not valid for this watch */
 	uint64_t saved_ms;
+	bool is_in_mount;
 };
 
 /* Set `next` to the position in the file s->path. If the file is missing or empty, save `next` in
@@ -31,5 +32,10 @@ int watch_state_open(struct watch_state *s, struct ctl *ctl, struct fs_str prefi
                      struct watch_pos *next);
 /* Replace the file atomically, and sync it. Prints errors, and returns an exit code. */
 int watch_state_save(struct watch_state *s, const struct ctl *ctl, struct watch_pos next);
+/* Whether to save `next`, although the watch has had no change since the last save. */
+bool watch_state_is_outdated(const struct watch_state *s, struct watch_pos next);
+/* Whether any watch has made change `i` by saving its state. A watch with a state must skip such changes.
+ * Otherwise it would trigger itself for ever, or two watches would trigger each other. */
+bool watch_state_is_save(const struct wire_events *ev, size_t i);
 
 #endif
