@@ -69,7 +69,7 @@ may_include() { # FILE
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/keys" ;;
 	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
-	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past" ;;
+	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/kept_backups.h" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/admin" ;;
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
 	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data raftctl/host/host_layout.h" ;;

@@ -1,5 +1,7 @@
 """What a user has learnt from one command of raftctl also works with the others."""
 
+import json
+
 from completion import complete
 from harness import check, equal, program, run, text_of
 from managed import ManagedCluster
@@ -52,3 +54,20 @@ def test_a_user_without_a_certificate_learns_how_to_get_one(env):
             for more in [], ["--data-dir", "/var/lib/raftfs"]:
                 said = text_of(run(["unshare", "--mount", "sh", "-c", script, host.data, command, *more], env.dir, cwd=env.dir))
                 check("cert create NAME --owner" in said and "raftctl init" not in said, f"{command} {more}: {said}")
+
+
+def test_backup_asks_before_it_overwrites(env):
+    with env.cluster(1) as cluster:
+        file = env.dir / "file"
+        file.write_text("precious")
+        asks(cluster, f"backup {file}", "will replace it")
+        equal(file.read_text(), "precious", "the file")
+        equal(on_terminal(cluster, b"n", f"backup {file} -y")[0], 0, "the exit code with -y")
+        equal(cluster.ctl("backup", file).stderr, b"", "the notice in a script")
+
+
+def test_destroy_says_that_it_has_found_nothing(env):
+    with env.cluster(1) as cluster:
+        asks(cluster, "destroy typo", "Found nothing")
+        check(b"found nothing named typo" in cluster.ctl("destroy", "typo").stderr, "there is no warning")
+        equal(json.loads(cluster.ctl("destroy", "typo", "--json").stdout)["found"], False, "the field found")

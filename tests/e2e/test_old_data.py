@@ -61,3 +61,18 @@ def test_latest_finds_the_backups_of_a_host_that_has_left(env):
         done = run(["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /var && exec "$1" check latest', env.dir / "var",
                     program("raftctl")], env.dir, cwd=env.dir)
         says(text_of(done), "reading /var/lib/raftfs/backups/")
+
+
+def test_former_backup_directories_are_named_until_they_are_empty(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        first, second, third = (env.dir / name for name in ("first", "second", "third"))
+        a = cluster.host("a").init("--backup-dir", first)
+        a.ctl("set", "secret", MARKER)
+        for old, new in (first, second), (second, third), (third, first):
+            a.ctl("backups", "now")
+            says(a.ctl("backups", "on", "--backup-dir", new), f"{old} still has")
+        for former in second, third:
+            says(a.ctl("destroy", "secret"), f"backups in {former}")
+        run(["sh", "-c", "\n".join(re.findall("type: (rm .*)", a.ctl("backups")))], env.dir)
+        equal([any(d.glob("*.backup")) for d in (first, second, third)], [True, False, False], "where backups are left")
+        check(str(second) not in a.ctl("backups") + a.ctl("destroy", "secret"), "an empty directory is named")

@@ -22,7 +22,7 @@ struct ctl_args {
 	const char *operands[CTL_OPERANDS_MAX];
 	size_t n_operands;
 	size_t n_unescaped; /* how many of the operands stand before "--" */
-	char **program;       /* a program and its arguments, up to the NULL of argv; NULL: none */
+	char **program;     /* a program and its arguments, up to the NULL of argv; NULL: none */
 	struct ctl_given {
 		const char *name, *value;
 	} given[CTL_GIVEN_MAX]; /* each use of one of command->options, in order */

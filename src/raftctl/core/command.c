@@ -65,7 +65,8 @@ const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i)
 	for (const struct ctl_option *o = own; o != NULL && o->name != NULL; o++)
 		if (i-- == 0)
 			return o;
-	if (c != NULL && c->operands_max > 0 && !has_option(own, "yes") && ctl_option_yes(c) != NULL && i-- == 0)
+	if (c != NULL && c->operands_max > 0 && !has_option(own, "yes") &&
+	    ctl_option_yes(c) != NULL && i-- == 0)
 		return ctl_option_yes(c);
 	for (size_t k = 0; ctl_common_options[k].name != NULL; k++)
 		if ((common_bits[k] & ignored) == 0 &&

@@ -18,7 +18,10 @@ struct ctl_option {
 
 /* The row of ctl_command.options for a command that asks. A command with operands has it anyway,
  * because a doubtful operand causes a question. */
-#define CTL_OPTION_YES {"yes", NULL, "do not ask for confirmation on a terminal"}
+#define CTL_OPTION_YES                                                                             \
+	{                                                                                          \
+		"yes", NULL, "do not ask for confirmation on a terminal"                           \
+	}
 
 /* ctl_common_options, as bits for ctl_command.ignores. */
 enum {
@@ -91,7 +94,8 @@ extern const struct ctl_command *const ctl_default_command;      /* runs if no c
 
 /* Says more exactly than operands_max where a word such as -y can be a name: see short_options.h. */
 struct ctl_form {
-	const char *words; /* a pattern of fnmatch(3) for "COMMAND FIRST-OPERAND"; NULL ends the list */
+	const char *
+	        words; /* a pattern of fnmatch(3) for "COMMAND FIRST-OPERAND"; NULL ends the list */
 	size_t operands_max; /* 0: no operand can begin with a dash */
 	/* Look for what operand `i` names. Errors: -ENOENT, or those of ctl_wait(). NULL: any name is valid. */
 	int (*find)(struct ctl *ctl, size_t i);

@@ -41,15 +41,17 @@ static int confirm_operand(struct ctl *ctl, size_t i)
 
 	if (o != NULL && (!is_value || isatty(STDERR_FILENO)))
 		return ctl_confirm(ctl,
-		                   "%s is not an option here, but a %s. If you mean that, write -- in front of it. For the option, write %s%s%s%s",
-		                   word, is_value ? "value" : "name", o->name[1] != '\0' ? "--" : "-", o->name,
+		                   "%s is not an option here, but a %s. If you mean that, write -- "
+		                   "in front of it. For the option, write %s%s%s%s",
+		                   word, is_value ? "value" : "name",
+		                   o->name[1] != '\0' ? "--" : "-", o->name,
 		                   o->value != NULL ? " " : "", o->value != NULL ? word + 2 : "");
 	if (is_value || word[0] != '-' || !isalpha((unsigned char)word[1]))
 		return CTL_DONE;
 	return ctl_confirm(ctl,
-	                "%s is not an option of %s, so it is taken as a name. If you mean that, "
-	                "write -- in front of it",
-	                word, a->command->name);
+	                   "%s is not an option of %s, so it is taken as a name. If you mean that, "
+	                   "write -- in front of it",
+	                   word, a->command->name);
 }
 
 int ctl_confirm_and_run(struct ctl *ctl)

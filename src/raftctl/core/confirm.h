@@ -5,7 +5,10 @@
 #include "ctl.h"
 
 /* The row of ctl_command.options for a command that asks about the same risks as `undo`. */
-#define CTL_OPTION_FORCE {"force", NULL, "do not ask before a change that removes or loses files"}
+#define CTL_OPTION_FORCE                                                                           \
+	{                                                                                          \
+		"force", NULL, "do not ask before a change that removes or loses files"            \
+	}
 
 /* Print `question` and " [y/N] " on standard error. Returns whether the answer is y or yes. */
 bool ctl_user_agrees(struct ctl *ctl, const char *question);

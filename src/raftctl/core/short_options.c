@@ -62,7 +62,8 @@ static void add_letters(struct ctl_args *a, const char *letters)
 	for (; *letters != '\0'; letters++) {
 		const struct ctl_option *o = find_letter(a->command, *letters);
 
-		a->given[a->n_given++] = (struct ctl_given){o->name, o->value != NULL ? letters + 1 : ""};
+		a->given[a->n_given++] =
+		        (struct ctl_given){o->name, o->value != NULL ? letters + 1 : ""};
 		if (o->value != NULL)
 			return;
 	}
@@ -103,7 +104,8 @@ int short_options_settle(struct ctl *ctl)
 		if (rc == -ENOENT)
 			short_options_take(a);
 		else if (rc != 0)
-			return ctl_error(ctl, ctl_exit_of(rc), "%s: %s", a->command->name, rfs_strerror(rc));
+			return ctl_error(ctl, ctl_exit_of(rc), "%s: %s", a->command->name,
+			                 rfs_strerror(rc));
 	}
 	return CTL_DONE;
 }

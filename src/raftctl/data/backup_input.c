@@ -142,7 +142,8 @@ static int choose_cluster(struct ctl *ctl, const char *dir, struct backup_list *
 {
 	const char *command = ctl->args.command->name;
 	const bool restores = strcmp(command, "init") == 0 || strcmp(command, "restore") == 0;
-	const bool can_ask = !ctl_has_option(ctl, "yes") && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	const bool can_ask =
+	        !ctl_has_option(ctl, "yes") && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
 	struct backup_list latest = {0};
 	size_t chosen = 0;
 

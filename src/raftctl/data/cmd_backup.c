@@ -26,6 +26,7 @@ static const char details[] =
         "\n"
         "FILE appears only when it is complete and checked. If a node fails during the backup,\n"
         "the command starts again with another node. It cannot do that with standard output.\n"
+        "On a terminal, the command asks before it replaces FILE.\n"
         "\n"
         "--encrypt-to may be repeated. It needs the program age; 'age -d' decrypts the file.\n"
         "\n"

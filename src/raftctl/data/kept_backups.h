@@ -1,14 +1,15 @@
-/* The directories in which `raftctl leave` has left backups behind. The command deletes the settings of
- * the host, so it writes the directories to a file in their place: one on each line, the latest first. */
+/* The directories in which a host has left backups behind, after `raftctl leave` or a new --backup-dir.
+ * A file beside the host's settings has one on each line, the latest first. */
 #ifndef RFS_RAFTCTL_DATA_KEPT_BACKUPS_H
 #define RFS_RAFTCTL_DATA_KEPT_BACKUPS_H
 
 #include <limits.h>
 #include <stddef.h>
+#include <stdint.h>
 #include "../../base/err.h"
 
 #define KEPT_BACKUPS_FILE "kept-backups"
-#define KEPT_BACKUPS_MAX  8u
+#define KEPT_BACKUPS_MAX  32u
 
 struct kept_backups {
 	char dirs[KEPT_BACKUPS_MAX][PATH_MAX];
@@ -17,6 +18,9 @@ struct kept_backups {
 
 /* Read the file in `settings_dir`. If that fails, the list is empty. */
 void kept_backups_read(struct kept_backups *kept, const char *settings_dir);
+/* The same for the file beside `cluster_file`, but leave out the directories that have no backups any more.
+ * A directory that cannot be read within `timeout_ms` stays in the list. */
+void kept_backups_find(struct kept_backups *kept, const char *cluster_file, uint64_t timeout_ms);
 /* Make the absolute path `dir` the first line of that file. An error leaves the file as it was. */
 int kept_backups_add(const char *settings_dir, const char *dir, struct rfs_err *err);
 

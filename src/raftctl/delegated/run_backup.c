@@ -1,6 +1,9 @@
 /* Runs 'raftctl backup'. */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../core/confirm.h"
 #include "../core/output.h"
 #include "../keys/failure.h"
 #include "../data/age.h"
@@ -48,15 +51,26 @@ static int choose_source(struct ctl *ctl, struct backup_source *from)
 	return status;
 }
 
+/* Scripts replace their backups on purpose, and cron would mail each notice. */
+static int confirm_overwriting(struct ctl *ctl, const char *path)
+{
+	struct stat st;
+
+	if (!isatty(STDERR_FILENO) || strcmp(path, "-") == 0 || lstat(path, &st) != 0 ||
+	    S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size == 0))
+		return CTL_DONE;
+	return ctl_confirm(ctl, "%s exists, and the new backup will replace it", path);
+}
+
 static int make_backup(struct ctl *ctl, const struct buf *recipients)
 {
 	struct backup_output to = {.path = ctl->args.operands[0], .recipients = recipients};
 	struct backup_source from = {.stopped_dir = ctl_args_option(&ctl->args, "from-data"),
 	                             .with_history = ctl_has_option(ctl, "with-history")};
 	struct rfs_err err = {0};
-	int status = choose_source(ctl, &from);
+	int status = confirm_overwriting(ctl, to.path);
 
-	if (status != CTL_DONE)
+	if (status != CTL_DONE || (status = choose_source(ctl, &from)) != CTL_DONE)
 		return status;
 	if (strcmp(to.path, "-") != 0) /* so that the unfinished file is removed */
 		ctl_catch_stop_signals(ctl);

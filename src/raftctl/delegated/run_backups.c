@@ -8,6 +8,7 @@
 #include "../host/host_backup_files.h"
 #include "../host/host_backups.h"
 #include "../host/host_command.h"
+#include "../host/old_data.h"
 #include "run.h"
 
 static void print_settings(const struct host *h, const struct backup_plan *plan)
@@ -98,6 +99,8 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 		print_files(&plan, &list);
 	}
 	warn_of_plain_files(&plan, &list);
+	if (rc == 0 || rc == -ENOENT)
+		old_data_print_backups(h, plan.dir);
 	free(list.at);
 	buf_free(&plan.recipients);
 	return rc == -ENOENT ? 0 : rc;

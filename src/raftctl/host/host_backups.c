@@ -181,6 +181,25 @@ static int switch_timer(const struct host *h, bool on, struct rfs_err *err)
 	               : 0;
 }
 
+/* No job deletes the backups in a place that `plan` no longer has. So note the directory before the
+ * settings lose it. It may look empty only because its disk is not mounted. */
+static int note_former_places(const struct host *h, const struct backup_plan *plan,
+                              bool has_made_backup, struct rfs_err *err)
+{
+	struct backup_plan old;
+	int rc = host_backups_load(h, &old, err);
+
+	buf_free(&old.recipients);
+	if (rc == 0 && strcmp(old.dir, plan->dir) != 0 &&
+	    (has_made_backup || !host_dir_is_empty(old.dir)))
+		rc = kept_backups_add(h->foreground ? h->data_dir : HOST_ETC_DIR, old.dir, err);
+	if (rc == 0 && old.target.remote[0] != '\0' &&
+	    strcmp(old.target.remote, plan->target.remote) != 0)
+		host_print_step("earlier copies stay in %s until you delete them",
+		                old.target.remote);
+	return rc;
+}
+
 /* The timer comes last: it must not run with the old settings, and if it cannot be enabled, the
  * report lets `raftctl status` show that the backups do not run. */
 static int apply_plan(const struct host *h, const struct backup_plan *plan, struct rfs_err *err)
@@ -192,6 +211,7 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 	host_target_update_report(&report.copy, plan);
 	if ((host_option(h, "backup-dir") != NULL &&
 	     host_backups_prepare_dir(h, plan->dir, err) != 0) ||
+	    note_former_places(h, plan, report.good_s != 0, err) != 0 ||
 	    host_backups_save(h, plan, err) != 0 ||
 	    host_backups_write_report(h, &report, NULL, err) != 0 ||
 	    switch_timer(h, plan->enabled_s != 0, err) != 0)

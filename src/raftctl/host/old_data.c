@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include "../../base/mem.h"
 #include "../../datadir/paths.h"
 #include "../../tls/host_files.h"
@@ -16,6 +17,7 @@
 
 struct search {
 	const struct host *host;
+	const char *used_dir; /* if not NULL, search only for backups outside of this directory */
 	struct roster roster; /* empty after `leave` */
 	struct old_data *found;
 };
@@ -110,8 +112,17 @@ static void note_backup(struct search *s, const char *dir, const char *name)
 	item->n_without_majority += backup.without_majority;
 }
 
+static bool is_same_dir(const char *a, const char *b)
+{
+	struct stat x, y;
+
+	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
 static void scan_backups_once(struct search *s, const char *dir)
 {
+	if (s->used_dir != NULL && is_same_dir(dir, s->used_dir))
+		return;
 	for (size_t i = 0; i < s->found->n; i++)
 		if (strcmp(s->found->items[i].dir, dir) == 0)
 			return;
@@ -130,15 +141,17 @@ static void find_backups(struct search *s, const char *settings_dir, const char 
 
 /* ---- the whole host ---- */
 
-static int probe_host(const void *host, void *found)
+static int probe_host(const void *search, void *found)
 {
-	const struct host *h = host;
-	struct search s = {.host = h, .found = found};
+	struct search s = *(const struct search *)search;
+	const struct host *h = s.host;
 	struct rfs_err ignored = {0};
 	char path[PATH_MAX];
 
+	s.found = found;
 	(void)host_files_read_roster(host_data_path(h, HOST_TLS_DIR, path), &s.roster, &ignored);
-	scan_dir(&s, h->data_dir, note_renamed);
+	if (s.used_dir == NULL)
+		scan_dir(&s, h->data_dir, note_renamed);
 	find_backups(&s, h->data_dir, host_data_path(h, BACKUP_FOREGROUND_DIR, path));
 	/* Beside a host with --foreground, the services of another host may run. */
 	if (!h->foreground || !datadir_has(HOST_ETC_DIR, HOST_RECORD_FILE))
@@ -150,7 +163,8 @@ static int probe_host(const void *host, void *found)
 void old_data_find(struct old_data *old, const struct host *h, uint64_t timeout_ms)
 {
 	old->n = 0;
-	old->code = probe_run(h, old, sizeof(*old), timeout_ms, probe_host);
+	old->code =
+	        probe_run(&(struct search){.host = h}, old, sizeof(*old), timeout_ms, probe_host);
 }
 
 static void put_backup_pattern(const struct old_item *item, bool without_majority, struct buf *out)
@@ -182,11 +196,11 @@ void old_data_describe(const struct old_item *item, struct buf *text, struct buf
 		put_backup_pattern(item, true, command);
 }
 
-void old_data_print(const struct host *h)
+static void print_found(const struct search *s)
 {
 	struct old_data *old = mem_zalloc(sizeof(*old));
 
-	old_data_find(old, h, h->ctl->timeout_ms);
+	old->code = probe_run(s, old, sizeof(*old), s->host->ctl->timeout_ms, probe_host);
 	for (size_t i = 0; i < old->n; i++) {
 		struct buf text = {0}, command = {0};
 
@@ -200,4 +214,14 @@ void old_data_print(const struct host *h)
 		host_print_step("warning: cannot search this host for old backups: %s",
 		                rfs_strerror(old->code));
 	free(old);
+}
+
+void old_data_print(const struct host *h)
+{
+	print_found(&(struct search){.host = h});
+}
+
+void old_data_print_backups(const struct host *h, const char *used_dir)
+{
+	print_found(&(struct search){.host = h, .used_dir = used_dir});
 }

@@ -30,5 +30,7 @@ void old_data_find(struct old_data *old, const struct host *h, uint64_t timeout_
 void old_data_describe(const struct old_item *item, struct buf *text, struct buf *command);
 /* Search, and print each item with its command. */
 void old_data_print(const struct host *h);
+/* The same, but only for the backups outside of the directory that the host uses now. */
+void old_data_print_backups(const struct host *h, const char *used_dir);
 
 #endif

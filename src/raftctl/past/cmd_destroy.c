@@ -10,6 +10,7 @@
 #include "../core/confirm.h"
 #include "../core/survey.h"
 #include "../core/shell_words.h"
+#include "../data/kept_backups.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
@@ -40,6 +41,7 @@ struct destruction {
 	uint64_t wait_ms, removed_end_ms;
 	struct scrubbing_node nodes[WIRE_MEMBERS_MAX]; /* the members */
 	size_t n_nodes;
+	struct kept_backups kept; /* of this host */
 };
 
 static const char *const beyond_reach[] = {
@@ -183,15 +185,36 @@ static void print_other_names(FILE *to, const struct forget *f)
 	            "These files may be copies, and stay. To destroy them too:");
 }
 
+static bool has_found_nothing(const struct forget *f)
+{
+	return f->inodes.n == 0 && f->copies.n == 0;
+}
+
+static void print_backups(const struct destruction *d)
+{
+	for (const struct scrubbing_node *n = d->nodes; n < d->nodes + d->n_nodes; n++) {
+		if (n->backup.good_s != 0)
+			text_print(
+			        stdout,
+			        "  the daily backups on node %llu, such as %s:\n    type 'raftctl "
+			        "backups now' there, and delete the older ones;\n"
+			        "    'raftctl backups' there also names former directories\n",
+			        ull(n->id), n->backup.file);
+		if (n->backup.copy.good_s != 0)
+			text_print(stdout, "  their copies in %s\n", n->backup.copy.target);
+	}
+	for (size_t i = 0; i < d->kept.n; i++)
+		text_print(stdout, "  the earlier backups in %s on this host\n", d->kept.dirs[i]);
+}
+
 static void print_report(const struct destruction *d)
 {
 	const struct forget *f = &d->f;
 
-	if (f->inodes.n == 0 && f->copies.n == 0)
+	if (has_found_nothing(f))
 		text_print(stdout,
 		           "%s: neither the tree nor the history has this key, so there was "
-		           "nothing to "
-		           "destroy.\nIf the secret has another key, it is still there.\n",
+		           "nothing to destroy.\n",
 		           d->shown);
 	else
 		text_print(stdout, "%s: destroyed %s of %zu file%s that had this name%s\n",
@@ -214,13 +237,7 @@ static void print_report(const struct destruction *d)
 			           "  %s on node %llu, and other directories that were set aside "
 			           "there: delete them\n",
 			           d->nodes[i].set_aside, ull(d->nodes[i].id));
-	for (size_t i = 0; i < d->n_nodes; i++)
-		if (d->nodes[i].backup.good_s != 0)
-			text_print(
-			        stdout,
-			        "  the daily backups on node %llu, such as %s:\n    type 'raftctl "
-			        "backups now' there, and delete the older ones\n",
-			        ull(d->nodes[i].id), d->nodes[i].backup.file);
+	print_backups(d);
 	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
 		(void)printf("  %s\n", beyond_reach[i]);
 }
@@ -254,8 +271,10 @@ static json_t *node_json(const struct scrubbing_node *n)
 static void print_report_json(const struct destruction *d)
 {
 	const struct forget *f = &d->f;
-	json_t *nodes = json_array(), *unreached = json_array(), *o;
+	json_t *nodes = json_array(), *unreached = json_array(), *dirs = json_array(), *o;
 
+	for (size_t i = 0; i < d->kept.n; i++)
+		(void)json_array_append_new(dirs, json_string(d->kept.dirs[i]));
 	for (size_t i = 0; i < d->n_nodes; i++)
 		(void)json_array_append_new(nodes, node_json(&d->nodes[i]));
 	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
@@ -267,6 +286,8 @@ static void print_report_json(const struct destruction *d)
 	              unreached);
 	(void)json_object_set_new(o, "destroyed_copies", paths_json(&f->copy_names));
 	(void)json_object_set_new(o, "possible_copies", paths_json(&f->suspects));
+	(void)json_object_set_new(o, "former_backup_dirs", dirs);
+	(void)json_object_set_new(o, "found", json_boolean(!has_found_nothing(f)));
 	ctl_json_set_bytes(o, "key", d->shown, strlen(d->shown));
 	ctl_json_print(o);
 }
@@ -384,6 +405,12 @@ static bool is_confirmed(const struct destruction *d)
 	if (ctl_has_option(d->ctl, "yes") || !isatty(STDIN_FILENO))
 		return true;
 	print_other_names(stderr, &d->f);
+	if (has_found_nothing(&d->f)) {
+		text_print(stderr, "Found nothing: neither the tree nor the history has %s.\n",
+		           d->shown);
+		return ctl_user_agrees(d->ctl,
+		                       "Erase already deleted values from the disks anyway?");
+	}
 	text_print(stderr, "Destroy %s of %s (files: %zu)? ",
 	           d->f.deletes_key ? "the present and all old values" : "all old values", d->shown,
 	           d->f.inodes.n);
@@ -393,6 +420,7 @@ static bool is_confirmed(const struct destruction *d)
 static int destroy_values(struct destruction *d)
 {
 	struct ctl *ctl = d->ctl;
+	char cluster_file[CONFIG_PATH_MAX];
 	int rc = forget_find(&d->f);
 
 	if (rc != 0)
@@ -412,10 +440,17 @@ static int destroy_values(struct destruction *d)
 		        "%s: the values are not destroyed yet. The command can be repeated",
 		        d->shown);
 	wait_for_nodes(d);
+	if (config_find(ctl->args.cluster, cluster_file, &(struct rfs_err){0}) == 0)
+		kept_backups_find(&d->kept, cluster_file, ctl->timeout_ms);
 	if (ctl->args.json)
 		print_report_json(d);
 	else
 		print_report(d);
+	if (has_found_nothing(&d->f) && !ctl->args.json)
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "found nothing named %s. If the secret has another key, it is still there",
+		        d->shown);
 	return is_complete(d) ? CTL_DONE : report_missing_nodes(d);
 }
 
@@ -466,7 +501,8 @@ static const char details[] =
         "\n"
         "A node that does not answer within --timeout scrubs its disk when it returns. Run the\n"
         "command again to confirm that. With --json: key, complete, index, files, open_files,\n"
-        "kept_names, former_names, destroyed_copies, possible_copies, nodes and beyond_reach.\n"
+        "kept_names, former_names, destroyed_copies, possible_copies, nodes, beyond_reach,\n"
+        "found and former_backup_dirs.\n"
         "\n"
         "Exit codes: 0 all nodes have scrubbed their disks; 1 a node has not, or KEY is a\n"
         "directory; 2 wrong usage; 3 no answer from a majority in time; 4 permission denied.\n";
