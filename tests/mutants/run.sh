@@ -9,7 +9,8 @@
 # For tentative_*, it turns tentative entries on. For past_job_*, it gives three editors a long job each.
 # For rollback_*, fork_*, forge_* and clone_*, it runs the seeds with that fault. For deploy_*, it turns deployments on.
 # For fleet_*, it turns fleet tokens on. For absence_*, it keeps a voter off. For recover_*, it recovers a node.
-# For hog_*, it lets one program fill the history. For witness_*, it adds a witness: with a full disk for witness_disk_*,
+# For hog_*, it lets one program fill the history: with one file for hog_busy_*, and with short jobs for hog_jobs_*.
+# For witness_*, it adds a witness: with a full disk for witness_disk_*,
 # with forged states for witness_fork_*, and with managed certificates for witness_roster_*.
 # For admin_*, it adds the administrator.
 #
@@ -55,6 +56,8 @@ list_attempts() { # NAME
 	[[ $name != past_* ]] || search+=' --only editors'
 	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only editors --set editors=3,jobs=1,burst=5,upgrade_us=0"
 	[[ $name != hog_* ]] || search+=' --only editors --set hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0,upgrade_us=0'
+	[[ $name != hog_busy_* ]] || search+=,hog=2,burst=22,name_hashes=0
+	[[ $name != hog_jobs_* ]] || search+=,hog=5,burst=22,name_hashes=0
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
 	[[ $name != deploy_* ]] || search+=' --set deploys=1'

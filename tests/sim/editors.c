@@ -9,6 +9,7 @@
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define TIMEOUT_MS     3000u
 #define US_PER_S       1000000ull
+#define HOG_PAUSE_S    25u /* a busy file stays busy */
 #define DAY_S          86400ull
 
 /* ---- requests ---- */
@@ -25,10 +26,17 @@ static void on_result(void *ctx, const struct fs_result *res)
 
 static void submit_op(struct sim_editor *e, struct fs_op op)
 {
+	const uint64_t hog = e->host->sim->plan.hog;
+	struct client_req *r;
+
 	if (op.kind == FS_OP_NONE)
 		return;
 	e->n_unanswered++;
-	jobs_label(e->host, client_submit(e->host->client, &op, TIMEOUT_MS, on_result, e));
+	r = client_submit(e->host->client, &op, TIMEOUT_MS, on_result, e);
+	if (hog == HOG_SHORT_JOBS || hog == HOG_BUSY_FILE)
+		jobs_label_new_command(e->host, r, hog == HOG_SHORT_JOBS);
+	else
+		jobs_label(e->host, r);
 }
 
 static void edit(void *ctx)
@@ -38,7 +46,8 @@ static void edit(void *ctx)
 
 	host_after(e->host, rng_between(&s->rng, 100, s->plan.client_think_us), edit, e);
 	for (uint64_t i = e->n_unanswered; i <= s->plan.burst; i++)
-		submit_op(e, editor_choose_change(s));
+		submit_op(e, s->plan.hog > HOG_ANYTHING ? hog_choose_change(s)
+		                                        : editor_choose_change(s));
 	if (sim_chance(s, s->plan.host_fault / 10))
 		host_cause_fault(e->host, 300000);
 }
@@ -60,8 +69,9 @@ static void pause_all(struct sim *s)
 {
 	static const uint64_t short_s[] = {3, 3, 70, 70, 70, 1500, 5000},
 	                      long_s[] = {DAY_S / 2, DAY_S + 4000, 2 * DAY_S, 31 * DAY_S};
-	const uint64_t us =
-	        US_PER_S * (rng_permille(&s->rng, 200) ? PICK(s, long_s) : PICK(s, short_s));
+	const uint64_t us = US_PER_S * (s->plan.hog != 0             ? HOG_PAUSE_S
+	                                : rng_permille(&s->rng, 200) ? PICK(s, long_s)
+	                                                             : PICK(s, short_s));
 
 	sim_trace(s, "%llu s pass", ull(us / US_PER_S));
 	s->skipped_us += us;
@@ -136,8 +146,12 @@ void editors_start(struct sim *s)
 		boot_editor(s, &s->editors->all[i], "editor", i, edit);
 	if (s->plan.secret_bytes != 0)
 		boot_editor(s, &s->editors->owner, "admin", 1, keep_secret);
-	if (s->plan.hog != 0)
+	if (s->plan.hog == HOG_ANYTHING) {
 		boot_editor(s, &s->editors->person, "admin", 2, person_edit);
+	} else if (s->plan.hog != 0 && s->plan.editors > 0) {
+		s->editors->person.host = s->editors->all[0].host;
+		host_after(s->editors->person.host, 1, person_edit, &s->editors->person);
+	}
 }
 
 void editors_end(struct sim *s)
@@ -149,7 +163,7 @@ void editors_end(struct sim *s)
 		host_kill(s->editors->all[i].host);
 	if (s->plan.secret_bytes != 0)
 		host_kill(s->editors->owner.host);
-	if (s->plan.hog != 0)
+	if (s->plan.hog == HOG_ANYTHING)
 		host_kill(s->editors->person.host);
 }
 

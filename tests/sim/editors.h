@@ -4,6 +4,7 @@
  *
  *   editors.c     their lives, the pauses, and the upgrade of the nodes
  *   editor_ops.c  chooses operations
+ *   hogs.c        chooses those that flood one directory
  *   person.c      a few changes that the editors must not displace from the history
  *   secrets.c     the admin writes a secret and destroys it; checks that no disk has it then */
 #ifndef RFS_SIM_EDITORS_H
@@ -15,6 +16,17 @@
 #define SECRET_NAME      "secret" /* in the root; editors leave this file alone */
 #define PERSON_FILE      "mine"   /* the same */
 #define PERSON_EDITS_MAX 6u
+#define HOG_DIR          "srv"
+
+/* The values of plan.hog. */
+enum hog_kind {
+	HOG_ANYTHING = 1,
+	HOG_BUSY_FILE,
+	HOG_NEW_FILES,
+	HOG_NEW_DIRS,
+	HOG_SHORT_JOBS,
+	HOG_KINDS = HOG_SHORT_JOBS
+};
 
 struct sim_editor {
 	struct sim_host *host;
@@ -71,6 +83,9 @@ void editors_free(struct sim *s);
 struct fs_op editor_choose_change(struct sim *s);
 /* A change of the settings of the history, or of the names of points. Also for runs with users. */
 struct fs_op editor_choose_setting(struct sim *s);
+
+/* hogs.c: like editor_choose_change() */
+struct fs_op hog_choose_change(struct sim *s);
 
 /* person.c */
 void person_edit(void *editor);

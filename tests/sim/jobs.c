@@ -27,3 +27,16 @@ void jobs_label(struct sim_host *h, struct client_req *r)
 	client_set_source(r, &source);
 	client_set_uid(r, SIM_JOB_UID + source.command);
 }
+
+void jobs_label_new_command(struct sim_host *h, struct client_req *r, bool has_new_job)
+{
+	struct sim *s = h->sim;
+	const uint64_t new_job = rng_next(&s->jobs.rng) | 1;
+	const uint32_t command = ++s->jobs.n_commands;
+
+	if (h->jobs[0].job == 0)
+		h->jobs[0].job = new_job;
+	client_set_source(r, &(struct change_source){has_new_job ? new_job : h->jobs[0].job,
+	                                             command, "hog", "hog"});
+	client_set_uid(r, SIM_JOB_UID + command);
+}

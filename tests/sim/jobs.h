@@ -10,5 +10,7 @@
 
 /* Call this for a request that was just submitted. It takes no numbers from sim.rng. */
 void jobs_label(struct sim_host *h, struct client_req *r);
+/* The same for a command of one change, in a new job or in the host's longest one. */
+void jobs_label_new_command(struct sim_host *h, struct client_req *r, bool has_new_job);
 
 #endif

@@ -18,6 +18,7 @@
 #include <string.h>
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
+#include "editors.h"
 #include "sim.h"
 
 #define FRESH_MAX   500000
@@ -121,8 +122,12 @@ static bool add_witness_to_roster(struct sim_plan *plan, uint64_t seed)
 static bool add_hog(struct sim_plan *plan, uint64_t seed)
 {
 	plan->burst = seed % 3 * 11;
-	return plan->editors != 0 && plan->upgrade_us == 0 &&
-	       plan_set(plan, HOG_SETTINGS);
+	if (plan->editors == 0 || plan->upgrade_us != 0 || !plan_set(plan, HOG_SETTINGS))
+		return false;
+	plan->hog = HOG_ANYTHING + seed % HOG_KINDS;
+	plan->long_pause = seed % 2 == 0 ? 0 : 400; /* for samples */
+	plan->name_hashes = 0; /* a name with the cookie of a removed one would inherit its share */
+	return true;
 }
 
 /* Runs of one kind. It has the seeds from `first` to before `end`, and the suites use `count` of them. */
@@ -256,6 +261,7 @@ static const char *const total_names[] = {"steps",
                                           "scrubbed disks searched",
                                           "versions kept",
                                           "versions left out",
+                                          "versions found beside a hog",
                                           "moves of nodes",
                                           "decisions applied",
                                           "void entries applied",
@@ -429,6 +435,7 @@ static void run_kept_seeds(void)
 	run_with(547472, "deploys=1"); /* damage that recovery cannot tell from a torn write */
 	run_with(548349, "deploys=1");
 	run(3617223, NULL); /* a simulated kernel handled a rename only after a suspend */
+	run_with(833681, HOG_SETTINGS ",hog=2,burst=22"); /* two names with one hash were one place */
 	run_with(307870, HOG_SETTINGS ",burst=11"); /* a change paid for each refusal by a full log */
 	run_with(216808, HOG_SETTINGS ",burst=11"); /* a removed tree gave an earlier time its names */
 	run_with(56039, "spoil=300"); /* full disks refused the removal of an owned file for good */

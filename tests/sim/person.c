@@ -1,13 +1,24 @@
-/* With plan.hog, the editors are one program, in any mix of jobs and sessions, and fill the history. A person
- * makes a few small changes meanwhile. The history must keep each of them. */
+/* Checks from outside that what is written in one place costs no other place a version.
+ *
+ * With plan.hog, the editors fill the history. A person makes a few small changes meanwhile, far below the share of
+ * their file. The person has the user and program of the editors, and beside the loads of hogs.c also their host and sometimes their job. The file is in
+ * the root, or in the directory that the editors flood. Only reads that any client has are used. */
 #include <string.h>
 #include "../../src/store/past.h"
 #include "editors.h"
+#include "jobs.h"
 #include "watch_past.h"
 
 #define TIMEOUT_MS       3000u
 #define DISK_SHARE_BYTES (4u << 20) /* a sixteenth of a simulated disk */
-#define TEXT_BYTES       700u       /* enough to be worth removing */
+#define TEXT_BYTES       520u       /* enough to be worth removing */
+
+static struct fs_str path_of_file(const struct sim *s)
+{
+	return fs_str_of(s->plan.hog != HOG_ANYTHING && s->seed / HOG_KINDS % 2 == 0 ? HOG_DIR
+	                         "/" PERSON_FILE
+	                                                                             : PERSON_FILE);
+}
 
 static void on_result(void *sim, const struct fs_result *res)
 {
@@ -30,15 +41,33 @@ void person_edit(void *editor)
 		return;
 	memset(text, (int)++all->n_tries, sizeof(text));
 	e->n_unanswered++;
-	client_set_source(client_submit(e->host->client,
-	                                &(struct fs_op){FS_OP_PUT, .put = {FS_STR(PERSON_FILE),
-	                                                                   text, TEXT_BYTES}},
-	                                TIMEOUT_MS, on_result, s),
-	                  &(struct change_source){1, all->n_tries, "vim", "person"});
+	jobs_label_new_command(e->host,
+	                       client_submit(e->host->client,
+	                                     &(struct fs_op){FS_OP_PUT, .put = {path_of_file(s),
+	                                                                        text, TEXT_BYTES}},
+	                                     TIMEOUT_MS, on_result, s),
+	                       s->plan.hog == HOG_ANYTHING || rng_permille(&s->rng, 500));
+}
+
+/* The first point from an edit on must have its version. */
+static void check_edit(struct sim *s, const struct person_edit *edit)
+{
+	const struct past_watch *w = s->past;
+	struct fs_op get = {FS_OP_GET, .path = path_of_file(s)};
+	struct fs_result res;
+
+	for (size_t i = w->n_points; i-- > 0 && w->points[i].p.index >= edit->index;)
+		get.at = w->points[i].p.index;
+	res = tree_read(s, s->newest, &get);
+	if (res.err != 0 || res.data_len != TEXT_BYTES ||
+	    *(const uint8_t *)res.data != edit->letter)
+		sim_fail(s, "changes in other places have cost '%s' its version of entry %llu: %d",
+		         get.path.p, ull(edit->index), res.err);
+	s->totals.versions_defended++;
 }
 
 /* Full disks drop the oldest points, and keep no contents. So does a history in which snapshots hold the
- * whole share of the disk, as with seed 61705 of this family, which takes a minute. */
+ * whole share of the disk. */
 void person_check(struct sim *s)
 {
 	const struct past_status status = store_past_status(s->newest);
@@ -47,15 +76,6 @@ void person_check(struct sim *s)
 	if (status.n_names > 0 && status.bytes > DISK_SHARE_BYTES)
 		all->n_edits = 0;
 	for (unsigned i = 0; s->totals.full == 0 && s->past->omitted_at == 0 && i < all->n_edits;
-	     i++) {
-		const struct person_edit *edit = &all->edits[i];
-		const struct fs_result res = tree_read(
-		        s, s->newest,
-		        &(struct fs_op){FS_OP_GET, .at = edit->index, .path = FS_STR(PERSON_FILE)});
-
-		if (res.err != 0 || res.data_len != TEXT_BYTES ||
-		    *(const uint8_t *)res.data != edit->letter)
-			sim_fail(s, "a busy program has displaced the change %llu of a person: %d",
-			         ull(edit->index), res.err);
-	}
+	     i++)
+		check_edit(s, &all->edits[i]);
 }

@@ -107,7 +107,7 @@ struct sim_plan {
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
 	uint64_t maps;    /* 1: the same for mappers.h */
 	uint64_t absence; /* 1: see certs_absence.c; no seed chooses this */
-	uint64_t hog;     /* 1: see person.c; no seed chooses this */
+	uint64_t hog;     /* an enum hog_kind, or 0; no seed chooses this */
 	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
 	uint64_t witness; /* 1: see witness.h; no seed chooses this */
 	uint64_t full_witness; /* 1: see witness_measure_disk(); no seed chooses this */
@@ -296,7 +296,7 @@ struct sim_totals {
 	uint64_t joined, turned_away, revoked, renewed, authorities;
 	uint64_t rules, allowed, forbidden, events;
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
-	uint64_t versions_kept, versions_left_out;
+	uint64_t versions_kept, versions_left_out, versions_defended;
 	uint64_t moves;
 	uint64_t decisions, voided, spoiled, repairs;
 	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;

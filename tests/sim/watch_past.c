@@ -162,7 +162,8 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	watch_points_applied(s->past, cmd, res);
 	watch_jobs_applied(s->past, cmd, &before);
 	watch_loads_applied(s->past, cmd);
-	if (s->plan.hog != 0 && cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP)
+	if (s->plan.hog != 0 && cmd != NULL &&
+	    (cmd->op->kind == FS_OP_PAST_DROP || cmd->op->kind == FS_OP_PAST_SET))
 		person_check(s);
 }
 

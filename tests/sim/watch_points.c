@@ -17,9 +17,9 @@
 /* With more pauses a file may be hot, and with more bytes the credit may be used up. */
 #define PAUSES_MAX      90u
 #define SAVED_BYTES_MAX (900u << 10)
-/* From FS_VERSION_0_4 on: the most seconds of debt that a change causes, and those that an author may have. */
+/* From FS_VERSION_0_4 on: the most seconds of debt that a change causes, and those that a place may have. */
 #define CHANGE_DEBT_S 160u
-#define AUTHOR_DEBT_S 8192u
+#define PLACE_DEBT_S  8192u
 
 uint64_t watch_points_hash(const struct store *store)
 {
@@ -90,7 +90,7 @@ static bool is_at_human_pace(const struct past_watch *w, const struct store_cmd 
 	       cmd->time_ns > w->last_change.date_ns + 2 * NS_PER_S &&
 	       cmd->steady_ns > w->last_change.steady_ns + 2 * NS_PER_S &&
 	       (watch_past_has_wishes(w)
-	                ? w->paid_ns < cmd->steady_ns + AUTHOR_DEBT_S / 2 * NS_PER_S
+	                ? w->paid_ns < cmd->steady_ns + PLACE_DEBT_S / 2 * NS_PER_S
 	                : w->n_pauses < PAUSES_MAX && w->saved_bytes < SAVED_BYTES_MAX);
 }
 
@@ -259,10 +259,7 @@ static bool add_contents(void *watch, const struct store_listed *image)
 {
 	struct past_watch *w = watch;
 
-	for (size_t i = 0; i < w->n_points; i++)
-		if (w->points[i].p.index == image->at.point && !w->points[i].p.has_name)
-			w->removable_bytes +=
-			        image->has_contents && image->bytes >= 512 ? image->bytes : 0;
+	w->removable_bytes += image->has_contents && image->bytes >= 512 ? image->bytes : 0;
 	return true;
 }
 
@@ -273,10 +270,13 @@ static bool mark_any_point(struct past_watch *w)
 	w->removable_bytes = 0;
 	if (w->status.bytes <= w->bytes_max)
 		return false;
-	for (size_t i = 0; i < w->n_points; i++)
-		w->points[i].is_excess = true;
-	(void)store_list_images(w->sim->newest, &(struct past_cursor){0}, UINT64_MAX, add_contents,
-	                        w);
+	for (struct watched_point *p = w->points; p < w->points + w->n_points; p++) {
+		p->is_excess = true;
+		if (!p->p.has_name)
+			(void)store_list_point(w->sim->newest,
+			                       &(struct past_cursor){.point = p->p.index},
+			                       add_contents, w);
+	}
 	return w->removable_bytes > w->bytes_max + w->status.bytes / 4;
 }
 
@@ -333,7 +333,7 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 	if (status.is_dropping)
 		w->has_excess = false;
 	else if (watch_past_has_wishes(w))
-		w->has_excess = mark_excess(w, true) || mark_any_point(w);
+		w->has_excess = mark_any_point(w);
 	else
 		w->has_excess = (mark_excess(w, true) || mark_excess(w, false)) &&
 		                watch_loads_is_too_large(w);

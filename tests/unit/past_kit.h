@@ -65,8 +65,10 @@ static inline void drop(uint64_t point)
 /* Drop points and contents as the leader does, until it finds none. */
 static inline void trim_to(uint64_t keep_s, uint64_t bytes_max)
 {
-	struct shares *shares = shares_new();
+	static struct thinning *thinning;
 
+	if (thinning == NULL)
+		thinning = thinning_new();
 	drop(0);
 	for (unsigned rounds = 0;; rounds++) {
 		const struct retention limits = {store_steady_ns(k.s), keep_s, bytes_max,
@@ -75,7 +77,7 @@ static inline void trim_to(uint64_t keep_s, uint64_t bytes_max)
 		struct fs_op op;
 
 		ck_assert_uint_lt(rounds, 100000);
-		if (!retention_choose(k.s, shares, &limits, &order))
+		if (!retention_choose(k.s, thinning, &limits, &order))
 			continue;
 		if (order.points.len + order.images.len == 0)
 			break;
@@ -84,7 +86,6 @@ static inline void trim_to(uint64_t keep_s, uint64_t bytes_max)
 		drop(0);
 		drop_order_free(&order);
 	}
-	shares_free(shares);
 }
 
 static inline int set_history(const char *dir, enum past_mode mode)

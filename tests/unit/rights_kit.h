@@ -22,20 +22,14 @@ static inline uint64_t id_of(const char *name)
 /* Choose the points as the leader does. */
 static inline int apply_as_leader(struct store_cmd *cmd)
 {
-	const uint64_t points_made = store_points_made(k.s);
-	int rc;
-
 	if (store_version(k.s) < FS_VERSION_0_4)
 		return kit_apply(&k, cmd);
 	if (budget == NULL)
 		budget = budget_new();
 	cmd->origin.wish =
-	        budget_choose(budget, &cmd->origin, cmd->session, cmd->op, cmd->steady_ns);
+	        budget_choose(budget, k.s, &cmd->origin, cmd->session, cmd->op, cmd->steady_ns);
 	budget_settle(budget, true);
-	rc = kit_apply(&k, cmd);
-	if (store_points_made(k.s) != points_made)
-		budget_note_point(budget, &cmd->origin, cmd->session, cmd->steady_ns);
-	return rc;
+	return kit_apply(&k, cmd);
 }
 
 static inline int run(const struct fs_op *op)

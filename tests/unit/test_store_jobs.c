@@ -3,15 +3,13 @@
 #include "../../src/store/snapshot.h"
 #include "past_kit.h"
 
-#define MS_NS 1000000ull
-#define DAY_S 86400ull
-#define FILES 500u
-/* The points that a job and a host may make at once for busy files, and that a program may add. */
-#define JOB_POINTS     512u
-#define HOST_POINTS    2048u
-#define PROGRAM_POINTS 32u
-#define FILE_POINTS    128u /* before a file is busy */
-#define BUSY_POINTS    64u  /* that an author then gets for it */
+#define MS_NS        1000000ull
+#define DAY_S        86400ull
+#define FILES        500u
+#define FILE_POINTS  128u  /* before a file is busy */
+#define DIR_POINTS   1820u /* before a directory is busy */
+#define GUEST_POINTS 32u   /* that a job then gets there */
+#define STORM_POINTS 72u   /* that many quick jobs of one program get together */
 
 enum { PERSON = 1, SCRIPT, BUSY, RIVAL, FIRST_NEW_JOB };
 
@@ -115,16 +113,6 @@ static void (*const loads[])(void) = {write_status_in_script, write_status_in_ne
 static uint64_t n_points(void)
 {
 	return store_past_status(k.s).n_points;
-}
-
-static uint64_t n_precious_points(void)
-{
-	struct store_point p;
-	uint64_t n = 0;
-
-	for (size_t i = 0; store_get_point(k.s, i, &p); i++)
-		n += p.kind != PAST_SAMPLE;
-	return n;
 }
 
 static void check_app_has_been(const char *text)
@@ -248,11 +236,20 @@ START_TEST(test_a_storm_of_jobs_on_new_files_takes_no_version_of_another_program
 		k.session = k.res.value;
 		(void)write_as("web1", next_job++, "storm", app_file(i), "x");
 	}
-	ck_assert_uint_le(n_points(), 2 * HOST_POINTS + 2 * PROGRAM_POINTS);
+	ck_assert_uint_le(n_points(), DIR_POINTS + 2 * STORM_POINTS);
 	(void)write_as("web1", PERSON, "sh", "conf", "good");
 	(void)write_as("web1", SCRIPT, "sh", "conf", "bad");
 	(void)write_as("web1", SCRIPT, "sh", "conf", "worse");
 	check_log("conf", "sh ~conf, sh ~conf, sh +conf, ");
+}
+END_TEST
+
+START_TEST(test_a_job_that_floods_a_directory_keeps_its_versions_of_another_file_there)
+{
+	make_dir("app");
+	for (unsigned i = 0; i < 3 * DIR_POINTS; i++)
+		(void)write_as("web1", SCRIPT, "sh", i % 1500 == 0 ? "app/conf" : app_file(i), "x");
+	check_log("app/conf", "sh ~app/conf, sh ~app/conf, sh ~app/conf, sh +app/conf, ");
 }
 END_TEST
 
@@ -416,8 +413,7 @@ START_TEST(test_a_fight_of_five_minutes_is_bounded)
 {
 	for (unsigned i = 0; i < 30000; i++)
 		fight_once();
-	ck_assert_uint_le(n_points(), 2 * (JOB_POINTS + PROGRAM_POINTS) + 50);
-	ck_assert_uint_le(n_precious_points(), 4 * PROGRAM_POINTS + 50);
+	ck_assert_uint_le(n_points(), FILE_POINTS + 2 * GUEST_POINTS + 20);
 	ck_assert_uint_lt(store_past_status(k.s).bytes, 1 << 20);
 }
 END_TEST
@@ -431,7 +427,7 @@ START_TEST(test_a_producer_and_a_consumer_are_bounded)
 		(void)start("web2", RIVAL, "consumer");
 		delete_path(app_file(i), 0);
 	}
-	ck_assert_uint_le(n_points(), 2 * (JOB_POINTS + PROGRAM_POINTS) + 50);
+	ck_assert_uint_le(n_points(), DIR_POINTS);
 	ck_assert_uint_lt(store_past_status(k.s).bytes, 1 << 20);
 }
 END_TEST
@@ -443,24 +439,28 @@ START_TEST(test_storms_of_new_jobs_are_bounded)
 		wait_ms(10);
 		(void)write_as(i < 5000 ? "web1" : "web2", next_job++, "sh", "status", "x");
 	}
-	ck_assert_uint_le(n_points(), FILE_POINTS + 2 * BUSY_POINTS + 10);
+	ck_assert_uint_le(n_points(), FILE_POINTS + 2 * STORM_POINTS);
 	ck_assert_uint_lt(store_past_status(k.s).bytes, 2 << 20);
 }
 END_TEST
 
-START_TEST(test_a_job_that_rewrites_many_files_pays_for_their_bytes)
+START_TEST(test_a_directory_that_is_rewritten_pays_for_its_bytes)
 {
 	static char text[16000];
 
 	memset(text, 'x', sizeof(text) - 1);
+	(void)write_as("web1", BUSY, "rsync", "conf", text);
+	(void)write_as("web1", BUSY, "rsync", "conf", "bad");
 	make_dir("app");
 	for (unsigned round = 0; round < 40; round++) {
 		wait_ms(1100);
 		(void)start("web1", BUSY, "rsync");
 		for (unsigned i = 0; i < 200; i++)
 			OK(put(app_file(i), text));
+		trim(16 << 20);
 	}
-	ck_assert_uint_lt(store_past_status(k.s).bytes, 80 << 20);
+	ck_assert_uint_le(store_past_status(k.s).bytes, 16 << 20);
+	ck_assert(has_been("conf", text));
 }
 END_TEST
 
@@ -478,11 +478,12 @@ START_TEST(test_a_cron_job_does_not_displace_the_versions_of_people)
 		(void)write_as("web1", PERSON, "vim", "stamp", text);
 		trim(PAST_BYTES_DEFAULT);
 	}
-	ck_assert_uint_le(n_precious_points(), HOST_POINTS);
+	ck_assert(has_been("stamp", "day 0"));
 	trim(store_past_status(k.s).bytes / 2);
 	for (unsigned day = 0; day < 14; day++) {
 		(void)snprintf(text, sizeof(text), "day %u", day);
-		ck_assert_msg(has_been("conf", text) && has_been("stamp", text), "%s", text);
+		ck_assert_msg(has_been("conf", text) && (day < 8 || has_been("stamp", text)), "%s",
+		              text);
 	}
 }
 END_TEST
@@ -646,10 +647,12 @@ int main(void)
 	tcase_add_test(tc, test_a_fight_of_five_minutes_is_bounded);
 	tcase_add_test(tc, test_a_producer_and_a_consumer_are_bounded);
 	tcase_add_test(tc, test_storms_of_new_jobs_are_bounded);
-	tcase_add_test(tc, test_a_job_that_rewrites_many_files_pays_for_their_bytes);
+	tcase_add_test(tc, test_a_directory_that_is_rewritten_pays_for_its_bytes);
 	tcase_add_test(tc, test_a_cron_job_does_not_displace_the_versions_of_people);
 	tcase_add_test(tc, test_stamps_survive_a_restart_and_a_snapshot);
 	tcase_add_test(tc, test_protocol_3_writes_the_records_that_it_always_has);
+	tcase_add_test(tc,
+	               test_a_job_that_floods_a_directory_keeps_its_versions_of_another_file_there);
 	tcase_add_test(tc, test_two_long_commands_keep_each_others_versions);
 	tcase_add_test(tc, test_slow_edits_are_kept_after_a_storm_of_the_same_program);
 	tcase_add_test(tc, test_small_versions_of_protocol_4_outlast_large_ones);

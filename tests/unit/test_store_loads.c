@@ -1,4 +1,4 @@
-/* When the history is too large, the heaviest authors lose versions, and others lose nothing. */
+/* When the history is too large, the places above their shares lose versions, and others lose nothing. */
 #include "past_kit.h"
 
 #define LIMIT (256u << 10)
@@ -34,11 +34,16 @@ static void trim(void)
 	trim_to(PAST_KEEP_S_DEFAULT, LIMIT);
 }
 
+static size_t count_freed_at_once(void)
+{
+	return 3 + store_lingering(k.s) / 4 % 64;
+}
+
 static void note_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
 {
 	(void)index;
 	(void)bytes;
-	if (((struct buf *)inos)->len < 8 * 3)
+	if (((struct buf *)inos)->len < 8 * count_freed_at_once())
 		buf_put_u64(inos, ino);
 }
 
@@ -54,7 +59,7 @@ static void finish_removals(void)
 	wait_s(31); /* a mount can keep a removed file for longer than 30 s */
 	trim();
 	for (; store_lingering(k.s) > 0; buf_clear(&inos)) {
-		(void)store_each_lingering(k.s, 0, 3, note_lingering, &inos);
+		(void)store_each_lingering(k.s, 0, count_freed_at_once(), note_lingering, &inos);
 		OK(administer(
 		        &(struct fs_op){FS_OP_FREE, .linger = {.inos = inos.data,
 		                                               .inos_len = (uint32_t)inos.len}}));
@@ -153,7 +158,7 @@ START_TEST(test_a_large_job_does_not_lose_the_tree_of_another)
 }
 END_TEST
 
-/* Returns a point in the middle. */
+/* Returns a point from which on the versions need a little less than half of the history. */
 static uint64_t fill_history(void)
 {
 	uint64_t middle = 0;
@@ -161,7 +166,7 @@ static uint64_t fill_history(void)
 	for (unsigned i = 0; i < 100; i++) {
 		begin_job();
 		(void)edit("notes", text_of_size(3000, 'n'));
-		middle = i == 50 ? k.pos.index : middle;
+		middle = i == 68 ? k.pos.index : middle;
 		trim();
 	}
 	ck_assert_uint_gt(store_past_status(k.s).bytes, LIMIT - 10000);
@@ -204,7 +209,7 @@ START_TEST(test_a_busy_program_displaces_no_small_change)
 	for (unsigned i = 0; i < 30; i++) {
 		overwrite_busily((enum mix)(_i % MIXES), 200, _i < MIXES ? 9000 : 20);
 		begin_job();
-		run_program("vim");
+		run_program("busy");
 		edits[i] = edit("notes", text_of_size(1000, (char)('A' + i)));
 		finish_removals();
 	}
@@ -216,8 +221,7 @@ START_TEST(test_a_busy_program_displaces_no_small_change)
 }
 END_TEST
 
-/* Without TLS, all clients of etcd's API are one author. */
-START_TEST(test_busy_connections_displace_no_earlier_change_of_their_author)
+START_TEST(test_busy_connections_displace_no_earlier_change_of_their_program)
 {
 	uint64_t good;
 
@@ -249,15 +253,39 @@ START_TEST(test_many_slow_programs_lose_their_points_first)
 }
 END_TEST
 
+/* The same program writes all of it, and the person's file lies beside the flood. */
+START_TEST(test_a_flood_costs_its_neighbour_no_version)
+{
+	uint64_t edits[5];
+	char path[64];
+
+	for (unsigned i = 0; i < 500; i++) {
+		begin_job();
+		if (i % 100 == 0)
+			edits[i / 100] =
+			        edit("srv/mine", text_of_size(1000, (char)('A' + i / 100)));
+		(void)snprintf(path, sizeof(path), "srv/%s%u%s", _i == 0 ? "" : "queue/",
+		               _i == 0 ? i % 5 : i, _i == 2 ? "/file" : "");
+		begin_job();
+		OK(put(path, text_of_size(3000, 'x')));
+		begin_job();
+		OK(put(path, "done"));
+		trim();
+	}
+	ck_assert(was(old_conf, "app/conf", "old"));
+	for (unsigned i = 0; i < 5; i++)
+		ck_assert(was(edits[i], "srv/mine", text_of_size(1000, (char)('A' + i))));
+	ck_assert_uint_le(store_past_status(k.s).bytes, _i == 0 ? LIMIT : 4 * LIMIT);
+}
+END_TEST
+
 /* ---- a large job in a full history ---- */
 
-START_TEST(test_a_job_that_fits_is_kept_if_another_program_uses_more)
+START_TEST(test_a_job_that_fits_is_kept_if_another_place_uses_more)
 {
 	uint64_t before;
 
-	run_program("vim");
 	(void)fill_history();
-	run_program("rm");
 	before = fill("data", 10, 10000);
 	replace_all("data", 10, (enum way)_i);
 	finish_removals();
@@ -268,7 +296,7 @@ START_TEST(test_a_job_that_fits_is_kept_if_another_program_uses_more)
 }
 END_TEST
 
-START_TEST(test_a_job_displaces_no_points_before_it_turns_out_too_large)
+START_TEST(test_a_job_that_is_too_large_leaves_another_place_its_share)
 {
 	const uint64_t middle = fill_history();
 
@@ -302,10 +330,11 @@ int main(void)
 	tcase_add_loop_test(tc, test_a_large_job_loses_only_its_own_contents, 0,
 	                    WAYS * sizeof(trees) / sizeof(trees[0]));
 	tcase_add_loop_test(tc, test_a_busy_program_displaces_no_small_change, 0, 2 * MIXES);
-	tcase_add_test(tc, test_busy_connections_displace_no_earlier_change_of_their_author);
+	tcase_add_test(tc, test_busy_connections_displace_no_earlier_change_of_their_program);
+	tcase_add_loop_test(tc, test_a_flood_costs_its_neighbour_no_version, 0, 3);
 	tcase_add_test(tc, test_many_slow_programs_lose_their_points_first);
-	tcase_add_loop_test(tc, test_a_job_that_fits_is_kept_if_another_program_uses_more, 0, WAYS);
-	tcase_add_loop_test(tc, test_a_job_displaces_no_points_before_it_turns_out_too_large, 0,
+	tcase_add_loop_test(tc, test_a_job_that_fits_is_kept_if_another_place_uses_more, 0, WAYS);
+	tcase_add_loop_test(tc, test_a_job_that_is_too_large_leaves_another_place_its_share, 0,
 	                    WAYS);
 	tcase_add_loop_test(tc, test_a_snapshot_keeps_the_contents_of_a_large_job, 0, WAYS);
 	tcase_add_loop_test(tc, test_a_large_job_does_not_lose_the_tree_of_another, 0, 2);

@@ -78,7 +78,8 @@ START_TEST(test_a_busy_file_is_sampled_and_hides_no_other_change)
 		edited = k.pos.index;
 	}
 	ck_assert(was(edited, "conf", "mine"));
-	ck_assert_uint_lt(n_points(), 128 + 20); /* the first changes, and then samples */
+	ck_assert_uint_lt(n_points(),
+	                  128 + 32 + 20); /* the first changes, those as a guest, and samples */
 	ck_assert_uint_gt(log_of("heartbeat").n, 128 + 8);
 	ck_assert_uint_eq(log_of("conf").n, 1);
 	ck_assert_uint_eq(log_of("conf").last.stamp.index, edited);
@@ -248,7 +249,7 @@ START_TEST(test_the_clock_is_stored_at_least_each_hour)
 }
 END_TEST
 
-START_TEST(test_samples_go_first_and_names_stay)
+START_TEST(test_a_busy_file_loses_first_and_names_stay)
 {
 	static char large[8000];
 	const uint64_t named = edit("conf", "named"), edited = edit("other", "mine");
@@ -265,6 +266,7 @@ START_TEST(test_samples_go_first_and_names_stay)
 	trim_to(30 * DAY_S, 40000);
 	ck_assert_uint_le(store_past_status(k.s).bytes, 40000);
 	ck_assert(was(named, "conf", "named"));
+	wait_s(2 * DAY_S); /* the last version of a file keeps its point for a day */
 	trim_to(30 * DAY_S, 0);
 	ck_assert_int_eq(get_at(named, "conf"), -ESTALE);
 	ck_assert(was(edited, "conf", "named") && was(edited, "other", "mine"));
@@ -289,7 +291,7 @@ int main(void)
 	tcase_add_test(tc,
 	               test_a_chunk_that_is_freed_after_the_history_went_off_stays_in_older_points);
 	tcase_add_test(tc, test_the_clock_is_stored_at_least_each_hour);
-	tcase_add_test(tc, test_samples_go_first_and_names_stay);
+	tcase_add_test(tc, test_a_busy_file_loses_first_and_names_stay);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);
 }

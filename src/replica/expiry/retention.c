@@ -1,9 +1,9 @@
 /* The rules, of which the first one that finds a point counts:
  *
  *   1. Drop the points whose tree has ended before the time to keep.
- *   2. If the history is too large, drop samples, the oldest first. They hold only busy changes.
- *   3. If it is still too large, take from the authors with the largest shares (shares.h).
- *   4. If they have nothing to give, drop the oldest points.
+ *   2. If the history is too large, take from the places that exceed their shares (thinning.h).
+ *   3. If that is not enough, drop samples, the oldest first. They hold only busy changes.
+ *   4. If there are none, drop the oldest points.
  *
  * Points with names are never dropped. */
 #include "retention.h"
@@ -58,24 +58,24 @@ static void choose_oldest(const struct store *s, bool only_samples, uint64_t byt
 	}
 }
 
-bool retention_choose(struct store *s, struct shares *shares, const struct retention *limits,
+bool retention_choose(struct store *s, struct thinning *thinning, const struct retention *limits,
                       struct drop_order *order)
 {
 	const struct past_status st = store_past_status(s);
-	const uint64_t count = st.n_points - min_u64(st.n_points, PAST_POINTS_MAX);
-	uint64_t bytes = st.bytes - min_u64(st.bytes, limits->bytes_max);
-	enum shares_outcome outcome;
+	struct thinning_rest rest = {0};
+	bool goes_on = false;
 
 	choose_old(s, limits, &order->points);
-	if (order->points.len == 0)
-		choose_oldest(s, true, bytes, count, &order->points);
-	if (order->points.len > 0 || bytes + count == 0)
+	if (order->points.len > 0)
 		return true;
-	outcome = shares != NULL ? shares_choose(shares, s, limits->bytes_max, order)
-	                         : SHARES_UNOWNED;
-	if (outcome == SHARES_EXCUSED)
-		bytes -= min_u64(bytes, limits->excused_max);
-	if (outcome == SHARES_EXCUSED || outcome == SHARES_UNOWNED)
-		choose_oldest(s, false, bytes, count, &order->points);
-	return outcome != SHARES_SEARCHING;
+	if (thinning != NULL)
+		goes_on = thinning_step(thinning, s, limits, order, &rest);
+	else
+		rest = (struct thinning_rest){st.bytes - min_u64(st.bytes, limits->bytes_max),
+		                              st.n_points - min_u64(st.n_points, PAST_POINTS_MAX)};
+	if (drop_order_is_empty(order))
+		choose_oldest(s, true, rest.bytes, rest.points, &order->points);
+	if (drop_order_is_empty(order))
+		choose_oldest(s, false, rest.bytes, rest.points, &order->points);
+	return !goes_on || !drop_order_is_empty(order);
 }

@@ -1,35 +1,35 @@
-/* When the history is too large, the heaviest authors lose their versions first (docs/internals/past.md,
- * "Dropping").
+/* Divides the space of the history among the places of the tree (docs/internals/past.md, "Dropping").
  *
- * The leader adds up the images and points of each author and job, in small steps. It then takes from one
- * *group* after the other: the large jobs of the heaviest author, the rest of that author, and so on. */
+ * A *place* is a file or a directory. The root has the whole limit as its share. A directory divides its
+ * share equally among the places in it, and what one of them does not use goes to the others. */
 #ifndef RFS_REPLICA_SHARES_H
 #define RFS_REPLICA_SHARES_H
 
-#include "../../store/past.h"
+#include "../../store/places.h"
 
-/* The arguments of a PAST_DROP. */
-struct drop_order {
-	struct buf points, images;
-	uint64_t lost_ns, lost_bytes;
-};
-
-struct fs_op drop_order_to_op(const struct drop_order *order); /* borrows from `order` */
-void drop_order_free(struct drop_order *order);
-
-enum shares_outcome {
-	SHARES_CHOSEN,    /* the order has something to do */
-	SHARES_SEARCHING, /* call again soon */
-	SHARES_EXCUSED,   /* the excess is what the heaviest cannot give up: names and attributes */
-	SHARES_UNOWNED,   /* only the oldest points can go */
-};
+/* A place above its share gives up this part of the share too, so that the next count can wait. */
+#define SHARES_SLACK_PART 32u
 
 struct shares;
+struct share; /* of one place, without the places below it; it belongs to its struct shares */
 
 struct shares *shares_new(void);
-void shares_free(struct shares *sh);
-/* Call this while the history has more than `bytes_max` or PAST_POINTS_MAX, and no point is being dropped. */
-enum shares_outcome shares_choose(struct shares *sh, struct store *s, uint64_t bytes_max,
-                                  struct drop_order *order);
+void shares_free(struct shares *all); /* may be NULL */
+
+/* First add all weights, and then divide the limit once. `version`: the point of the image, or 0. */
+void shares_add(struct shares *all, const struct store_place *place, uint64_t weight,
+                uint64_t version);
+void shares_divide(struct shares *all, uint64_t limit);
+
+uint64_t shares_weight(const struct shares *all); /* of all places */
+unsigned shares_depth(const struct shares *all); /* at which the deepest places can be told apart */
+
+struct share *shares_find(struct shares *all,
+                          const struct store_place *place); /* NULL: not added */
+/* Whether the place and each directory above it use more than their shares. What lies deeper than
+ * `depth` is not asked. */
+bool share_is_exceeded(const struct share *sh, unsigned depth);
+uint64_t share_last_version(const struct share *sh);
+void share_subtract(struct share *sh, uint64_t weight);
 
 #endif

@@ -27,7 +27,7 @@ struct trimming {
 	struct core *core;
 	struct changes *changes;
 	struct space *space;
-	struct shares *shares;
+	struct thinning *thinning;
 	uint64_t due_ms, explain_at_ms;
 	bool is_searching;
 
@@ -43,13 +43,13 @@ struct trimming *trimming_new(struct core *core, struct changes *changes, struct
 	t->core = core;
 	t->changes = changes;
 	t->space = space;
-	t->shares = shares_new();
+	t->thinning = thinning_new();
 	return t;
 }
 
 void trimming_free(struct trimming *t)
 {
-	shares_free(t->shares);
+	thinning_free(t->thinning);
 	free(t);
 }
 
@@ -57,6 +57,8 @@ void trimming_note_applied(struct trimming *t, const struct fs_op *op)
 {
 	if (op->kind == FS_OP_PAST_DROP || op->kind == FS_OP_PAST_SET)
 		t->due_ms = 0;
+	if (op->kind == FS_OP_PAST_SET || op->kind == FS_OP_PAST_UNNAME)
+		thinning_restart(t->thinning);
 }
 
 static bool may_propose(const struct trimming *t)
@@ -171,21 +173,22 @@ static struct retention choose_limits(const struct trimming *t, const struct pas
 	                                  bytes_max};
 }
 
-/* A PAST_DROP without arguments continues to drop. Full disks leave no time to find the heaviest. */
+/* A PAST_DROP without arguments continues to drop. Full disks leave no time to count the places. */
 static bool propose_drop(struct trimming *t)
 {
 	struct store *s = core_store(t->core);
 	const struct past_status st = store_past_status(s);
 	const struct retention limits = choose_limits(t, &st);
 	const bool has_work = st.is_dropping || store_past_must_shed(s, limits.now_ns),
-	           knows_owners = store_version(s) >= FS_VERSION_0_4;
+	           can_thin = store_version(s) >= FS_VERSION_0_4 && !t->is_full && st.n_points > 0;
 	struct drop_order order = {0};
 	struct fs_op op;
 
+	if (!can_thin)
+		thinning_restart(t->thinning);
 	t->is_searching = !has_work && st.n_points > 0 &&
-	                  !retention_choose(s, knows_owners && !t->is_full ? t->shares : NULL,
-	                                    &limits, &order);
-	if (!has_work && order.points.len + order.images.len == 0)
+	                  !retention_choose(s, can_thin ? t->thinning : NULL, &limits, &order);
+	if (!has_work && drop_order_is_empty(&order))
 		return false;
 	op = drop_order_to_op(&order);
 	changes_add_own(t->changes, &op);
@@ -197,6 +200,8 @@ void trimming_work(struct trimming *t)
 {
 	const uint64_t now = core_now_ms(t->core);
 
+	if (!core_leads(t->core))
+		thinning_restart(t->thinning);
 	if (now < t->due_ms)
 		return;
 	follow_disks(t);

@@ -1,8 +1,9 @@
 /* An account says when its debt will be paid, so it needs no timer. A change that is refused keeps the
- * debt at the limit. So a busy program gets no points until it slows down. */
+ * debt at the limit. So a busy place gets no points until it slows down. */
 #include "budget.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <xxhash.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
@@ -10,41 +11,47 @@
 #include "../../model/etcd.h"
 #include "../../model/op_table.h"
 #include "../../model/txn.h"
+#include "../../store/places.h"
 
 #define SAMPLE_S      60u
 #define EARLY_CHANGES 15u /* of a command; each gets a point after it */
 
 /* Costs in units. A change costs one, up to of_command.units changes. */
-#define COMMAND_COST   4u
-#define POINT_COST     4u
-#define BUSY_FILE_COST 128u
+#define COMMAND_COST   8u
 #define UNIT_BYTES     1024u /* in the first change of a command */
 #define BYTES_COST_MAX 256u
 
-/* An author that has paused can pay for a small command again, whatever it has done before. */
-#define PAUSE_NS    NS_PER_S
-#define PAUSE_UNITS 512u
-
-#define PLACES       4u /* an account can be in so many neighbouring places of its table */
-#define FILE_PLACES  16384u
-#define OTHER_PLACES 1024u
+#define NEIGHBOURS  4u /* an account can be in so many neighbouring slots of its table */
+#define FILE_SLOTS  16384u
+#define OTHER_SLOTS 1024u
 
 struct tariff {
 	uint64_t units;   /* the limit of the debt */
 	uint64_t unit_ns; /* the time in which one unit is paid */
 	bool ends_at_pause;
-	size_t n_places;
+	size_t n_slots;
 };
 
-static const struct tariff of_file = {128, 600 * NS_PER_S, false, FILE_PLACES},
-                           of_command = {1024, NS_PER_S, true, OTHER_PLACES},
-                           of_job = {4096, NS_PER_S / 4, true, OTHER_PLACES},
-                           of_author = {16384, NS_PER_S, false, OTHER_PLACES};
+static const struct tariff of_file = {128, 600 * NS_PER_S, false, FILE_SLOTS},
+                           of_dir = {16384, NS_PER_S / 16, false, OTHER_SLOTS},
+                           of_command = {1024, NS_PER_S, true, OTHER_SLOTS},
+                           of_job = {4096, NS_PER_S / 4, true, OTHER_SLOTS};
+
+/* A *guest* is a job that changes a busy file or directory, and has made few commands there. All guests
+ * of one place and program pay for their points together. */
+static const struct tariff of_dir_guest = {32, NS_PER_S, false, OTHER_SLOTS},
+                           of_file_guest = {32, 60 * NS_PER_S, false, OTHER_SLOTS},
+                           of_all_guests = {64, NS_PER_S / 8, false, OTHER_SLOTS};
 
 struct account {
 	uint64_t key;
 	uint64_t paid_ns, used_ns;
-	uint64_t note; /* of a file: its last command. Otherwise: when the account was opened. */
+	uint64_t
+	        note; /* of a file or a guest: its last command. Otherwise: when the account was opened. */
+	union {
+		uint64_t dir; /* of a file that is named by its inode; 0: not looked up yet */
+		enum past_keep most; /* that the last command of a guest gets */
+	};
 };
 
 struct saved_account {
@@ -52,8 +59,9 @@ struct saved_account {
 };
 
 struct budget {
-	struct account files[FILE_PLACES];
-	struct account commands[OTHER_PLACES], jobs[OTHER_PLACES], authors[OTHER_PLACES];
+	struct account files[FILE_SLOTS], dirs[OTHER_SLOTS], commands[OTHER_SLOTS],
+	        jobs[OTHER_SLOTS];
+	struct account dir_guests[OTHER_SLOTS], file_guests[OTHER_SLOTS], all_guests[OTHER_SLOTS];
 	struct saved_account *saved; /* those opened since budget_settle() */
 	size_t n_saved, cap_saved;
 };
@@ -105,35 +113,47 @@ static uint64_t key_of_command(const struct store_origin *origin, const struct f
 	                                                : fs_op_has(op->kind, FS_REMOVES_NAME));
 }
 
-static struct fs_str find_first_key(const struct fs_op *op)
+/* The keys of what an operation changes. Several files count as one, which no other set of files shares. */
+struct target {
+	uint64_t file, dir; /* dir 0: the operation names only an inode */
+};
+
+static void add_path(struct target *t, struct fs_str key)
+{
+	const struct fs_str path = etcd_path_of(key);
+	const char *slash = path.len > 0 ? memrchr(path.p, '/', path.len) : NULL;
+
+	t->file = hash_text(t->file, path);
+	t->dir = hash_text(t->dir,
+	                   (struct fs_str){path.p, slash != NULL ? (uint32_t)(slash - path.p) : 0});
+}
+
+static struct target find_target(const struct fs_op *op, uint64_t command)
 {
 	struct reader etcd = reader_of(op->etcd.steps, op->etcd.steps_len),
 	              txn = reader_of(op->txn.steps, op->txn.steps_len);
+	struct fs_place names[FS_OP_PLACES_MAX];
 	struct fs_txn_step txn_step;
 	struct etcd_step step;
+	struct target t = {0};
+	size_t n;
 
 	while (op->kind == FS_OP_ETCD_CHANGE && etcd_step_next(&etcd, &step))
 		if (step.kind == ETCD_PUT || step.kind == ETCD_DELETE)
-			return step.range.key;
+			add_path(&t, step.range.key);
 	while (op->kind == FS_OP_TXN && fs_txn_next(&txn, &txn_step))
 		if (txn_step.kind == FS_TXN_SET || txn_step.kind == FS_TXN_DELETE)
-			return txn_step.key;
-	return fs_op_path(op);
-}
-
-/* The file as the operation names it. An operation on many files has only its own command. */
-static uint64_t key_of_file(const struct fs_op *op, uint64_t command)
-{
-	const struct fs_str key = find_first_key(op);
-	struct fs_place places[FS_OP_PLACES_MAX];
-	size_t n;
-
-	if (key.len > 0)
-		return hash_text(0, etcd_path_of(key));
-	n = fs_op_places(op, places);
+			add_path(&t, txn_step.key);
+	if (t.file == 0 && fs_op_path(op).len > 0)
+		add_path(&t, fs_op_path(op));
+	if (t.file != 0)
+		return t;
+	n = fs_op_places(op, names);
 	if (n > 0)
-		return hash_text(places[n - 1].dir, places[n - 1].name);
-	return op->ino != 0 ? hash_number(0, op->ino) : command;
+		return (struct target){hash_text(names[n - 1].dir, names[n - 1].name),
+		                       hash_number(0, names[n - 1].dir)};
+	return op->ino != 0 ? (struct target){hash_number(0, op->ino), 0}
+	                    : (struct target){command, command};
 }
 
 /* ---- accounts ---- */
@@ -142,17 +162,15 @@ static uint64_t key_of_file(const struct fs_op *op, uint64_t command)
 static struct account *open_account(struct budget *b, struct account *table, const struct tariff *t,
                                     uint64_t key, uint64_t now_ns)
 {
-	struct account *const first = &table[key >> 40 & (t->n_places - PLACES)], *a = first;
+	struct account *const first = &table[key >> 40 & (t->n_slots - NEIGHBOURS)], *a = first;
 
-	for (struct account *at = first; at < first + PLACES && a->key != key; at++)
+	for (struct account *at = first; at < first + NEIGHBOURS && a->key != key; at++)
 		if (at->key == key || at->paid_ns < a->paid_ns)
 			a = at;
 	b->saved = mem_grow(b->saved, &b->cap_saved, b->n_saved + 1, sizeof(*b->saved));
 	b->saved[b->n_saved++] = (struct saved_account){a, *a};
 	if (a->key != key || (t->ends_at_pause && now_ns - a->used_ns > SOURCE_PAUSE_NS))
 		*a = (struct account){key, .note = now_ns};
-	else if (t == &of_author && now_ns - a->used_ns >= PAUSE_NS)
-		a->paid_ns = min_u64(a->paid_ns, now_ns + (t->units - PAUSE_UNITS) * t->unit_ns);
 	a->used_ns = now_ns;
 	return a;
 }
@@ -199,53 +217,90 @@ static struct account *open_command(struct budget *b, const struct store_origin 
 	return command;
 }
 
-/* Returns whether few commands have changed the file lately. */
-static bool count_for_file(struct account *file, const struct account *command)
-{
-	const bool is_same = file->note == id_of(command);
+/* One change, and what its accounts have shown so far. */
+struct charge {
+	struct account *job;
+	uint64_t author, command;
+	struct target target;
+	bool follows_other; /* another command has made the previous change of the file */
+	bool is_rewrite;    /* several commands have changed the file of late */
+	bool is_file_busy;
+};
 
-	file->note = id_of(command);
-	return spend(file, &of_file, !is_same, of_file.units);
+/* A guest's command in a busy directory always keeps the versions that it replaces. Otherwise many short
+ * jobs would cost their neighbours versions. New files and rewrites have separate accounts for the same reason. */
+static enum past_keep admit_guest(struct budget *b, const struct charge *c)
+{
+	const struct tariff *t = c->is_file_busy ? &of_file_guest : &of_dir_guest;
+	const uint64_t now_ns = c->job->used_ns,
+	               place = c->is_file_busy ? c->target.file : c->target.dir;
+	struct account *all,
+	        *guest = open_account(b, c->is_file_busy ? b->file_guests : b->dir_guests, t,
+	                              hash_number(c->job->key, c->target.dir + c->is_rewrite),
+	                              now_ns);
+
+	if (guest->note == c->command && !(c->is_file_busy && c->follows_other))
+		return guest->most;
+	guest->note = c->command;
+	guest->most = PAST_KEEP_NOTHING;
+	if (!spend(guest, t, 1, t->units))
+		return guest->most;
+	all = open_account(b, b->all_guests, &of_all_guests, hash_number(c->author, place), now_ns);
+	if (spend(all, &of_all_guests, 1, of_all_guests.units))
+		guest->most = PAST_KEEP_CHANGE;
+	else if (!c->is_file_busy)
+		guest->most = PAST_KEEP_VERSIONS;
+	return guest->most;
 }
 
-static enum past_keep choose_keep(struct budget *b, const struct store_origin *origin,
-                                  const struct fs_op *op, struct account *job,
-                                  struct account *author)
+/* A job that has used up its budget loses no version by that. It only gets no points that none needs. */
+static enum past_keep pay(struct budget *b, const struct charge *c, uint64_t cost)
 {
-	const uint64_t key = key_of_command(origin, op, job->key);
-	struct account *file =
-	        open_account(b, b->files, &of_file, key_of_file(op, key), job->used_ns);
+	if (c->is_file_busy ||
+	    !spend(open_account(b, b->dirs, &of_dir, c->target.dir, c->job->used_ns), &of_dir, cost,
+	           of_dir.units))
+		return admit_guest(b, c);
+	return spend(c->job, &of_job, cost, of_job.units) ? PAST_KEEP_CHANGE : PAST_KEEP_VERSIONS;
+}
+
+static enum past_keep choose_keep(struct budget *b, struct store *s,
+                                  const struct store_origin *origin, const struct fs_op *op,
+                                  struct charge *c)
+{
+	const uint64_t key = key_of_command(origin, op, c->job->key);
+	const struct target target = find_target(op, key);
+	struct account *file = open_account(b, b->files, &of_file, target.file, c->job->used_ns);
 	struct account *command = open_command(b, origin, key, file);
 	const bool is_first = command->paid_ns == 0;
 	const bool is_early = has_credit(command, &of_command, EARLY_CHANGES);
-	const bool is_counted = spend(command, &of_command, 1, of_command.units);
-	const bool is_calm = count_for_file(file, command);
-	const bool has_plenty = has_credit(job, &of_job, of_job.units * 3 / 4) &&
-	                        has_credit(author, &of_author, of_author.units * 3 / 4);
-	const uint64_t part = is_calm ? 1 : 2;
-	uint64_t cost = is_calm ? is_counted : BUSY_FILE_COST;
+	uint64_t cost = spend(command, &of_command, 1, of_command.units);
+	enum past_keep most;
 
 	if (is_first)
 		cost += COMMAND_COST + min_u64(fs_op_size(op) / UNIT_BYTES, BYTES_COST_MAX);
-	if (!spend(job, &of_job, cost, of_job.units / part) ||
-	    !spend(author, &of_author, cost, of_author.units / part))
-		return PAST_KEEP_NOTHING;
-	if (is_early && has_plenty)
-		return PAST_KEEP_CHANGE;
-	return is_first ? PAST_KEEP_TREE : PAST_KEEP_VERSIONS;
+	c->command = id_of(command);
+	c->follows_other = file->note != c->command;
+	c->is_file_busy = !spend(file, &of_file, c->follows_other, of_file.units);
+	c->is_rewrite = file->paid_ns > file->used_ns + of_file.unit_ns;
+	file->note = c->command;
+	if (target.dir == 0 && (file->dir == 0 || (c->follows_other && !c->is_file_busy)))
+		file->dir = hash_number(0, store_find_parent(s, op->ino));
+	c->target = (struct target){target.file, target.dir != 0 ? target.dir : file->dir};
+	most = pay(b, c, cost);
+	return most == PAST_KEEP_CHANGE && !is_early ? PAST_KEEP_VERSIONS : most;
 }
 
-struct past_wish budget_choose(struct budget *b, const struct store_origin *origin,
+struct past_wish budget_choose(struct budget *b, struct store *s, const struct store_origin *origin,
                                uint64_t session, const struct fs_op *op, uint64_t now_ns)
 {
-	const uint64_t key = key_of_author(origin);
-	struct account *author = open_account(b, b->authors, &of_author, key, now_ns),
-	               *job = open_account(b, b->jobs, &of_job, key_of_job(origin, session, key),
-	                                   now_ns);
+	const uint64_t author = key_of_author(origin);
+	struct charge c = {
+	        open_account(b, b->jobs, &of_job, key_of_job(origin, session, author), now_ns),
+	        .author = author};
 
-	return (struct past_wish){edits_files(op) ? choose_keep(b, origin, op, job, author)
-	                                          : PAST_KEEP_NOTHING,
-	                          SAMPLE_S, past_owner_of(key, hash_number(job->key, job->note))};
+	return (struct past_wish){
+	        edits_files(op) ? choose_keep(b, s, origin, op, &c) : PAST_KEEP_NOTHING, SAMPLE_S,
+	        past_owner_of(author, hash_number(c.job->key, c.job->note))};
 }
 
 void budget_settle(struct budget *b, bool is_in_log)
@@ -253,15 +308,4 @@ void budget_settle(struct budget *b, bool is_in_log)
 	for (size_t i = b->n_saved; !is_in_log && i-- > 0;)
 		*b->saved[i].at = b->saved[i].was;
 	b->n_saved = 0;
-}
-
-void budget_note_point(struct budget *b, const struct store_origin *origin, uint64_t session,
-                       uint64_t now_ns)
-{
-	const uint64_t key = key_of_author(origin);
-
-	(void)spend(open_account(b, b->authors, &of_author, key, now_ns), &of_author, POINT_COST,
-	            of_author.units);
-	(void)spend(open_account(b, b->jobs, &of_job, key_of_job(origin, session, key), now_ns),
-	            &of_job, POINT_COST, of_job.units);
 }

@@ -45,7 +45,6 @@ struct changes {
 	struct grants *grants;
 	struct tentative *tentative;
 	struct budget *budget;
-	uint64_t points_made; /* see store_points_made() */
 
 	struct change *waiting; /* changes that may not be proposed yet, oldest first */
 	uint64_t waiting_bytes;
@@ -146,7 +145,7 @@ static struct past_wish choose_wish(struct changes *ch, const struct change *c,
                                     const struct fs_op *op)
 {
 	const struct past_wish wish =
-	        budget_choose(ch->budget, &c->origin, c->ticket.session, op, core_now_ns(ch->core));
+	        budget_choose(ch->budget, core_store(ch->core), &c->origin, c->ticket.session, op, core_now_ns(ch->core));
 
 	return store_has_too_many_points(core_store(ch->core))
 	               ? (struct past_wish){PAST_KEEP_NOTHING, .owner = wish.owner}
@@ -507,15 +506,6 @@ static void explain_refusal(struct changes *ch, const struct change *c, const st
 		client_note_refused(c->client, op->kind);
 }
 
-static void charge_points(struct changes *ch, const struct change *c)
-{
-	const uint64_t made = store_points_made(core_store(ch->core));
-
-	if (made != ch->points_made)
-		budget_note_point(ch->budget, &c->origin, c->ticket.session, core_now_ns(ch->core));
-	ch->points_made = made;
-}
-
 bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct fs_op *op,
                           struct replica_client **c, struct wire_reply *reply)
 {
@@ -529,7 +519,6 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct 
 	DL_DELETE(ch->proposed, first);
 	ch->n_proposed--;
 	ch->applied_ns = core_now_ns(ch->core);
-	charge_points(ch, first);
 	*c = first->client;
 	reply->id = first->request;
 	if (reply->result.err == -EACCES && first->client != NULL)

@@ -10,7 +10,6 @@ static const char journal_kinds[] = "CDINX";
 #define KIND_BITS 3u
 
 #define JOURNAL_VALUE_BYTES 10u /* about */
-#define SEEK_STEPS          8u  /* finding the list of a point costs as much as so many images */
 
 static struct record_key key_of_image(struct past_subject of, uint64_t point)
 {
@@ -95,54 +94,40 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 static struct store_listed describe_image(const struct store *s, const struct record_point *p,
                                           struct past_cursor at, const struct record_journal *j)
 {
-	struct store_listed image = {at, j->load & ~1ull, j->bytes,
+	struct store_listed image = {at,
+	                             j->load & ~1ull,
+	                             j->bytes,
 	                             MAX(p->stamp.date_ns, p->until_date_ns),
-	                             j->load == 0 || (j->load & 1) != 0};
+	                             j->load == 0 || (j->load & 1) != 0,
+	                             at.first % (1u << KIND_BITS) == 0};
 
 	if (past_author_of(image.owner) == 0 && p + 1 < s->points->at + s->points->n)
 		image.owner = store_point_owner(p + 1);
 	return image;
 }
 
-/* Continue with the list of one point. Returns true at its end. */
-static bool list_point(struct store *s, const struct record_point *p, struct past_cursor *next,
-                       uint64_t *left, store_listed_fn *each, void *ctx)
+bool store_list_point(struct store *s, struct past_cursor *next, store_listed_fn *each, void *ctx)
 {
+	const struct record_point *p = store_point_at(s, next->point);
 	struct store_listed image;
 	struct record_journal j;
 	struct store_walk w;
+	bool goes_on = true;
 
+	if (p == NULL || p->stamp.index != next->point || p->bytes == 0)
+		return true;
 	store_journal_open(s, &w, *next);
-	while (*left > 0 && store_walk_next(s, &w) == 1) {
+	while (goes_on && store_walk_next(s, &w) == 1) {
 		const struct past_cursor at = {next->point, w.key.second, w.key.third};
 
 		*next = (struct past_cursor){at.point, at.first, at.second + 1};
-		--*left;
-		if (record_get_journal(w.value, &j) != NULL)
+		if (record_get_journal(w.value, &j) != NULL || j.bytes == 0)
 			continue;
 		image = describe_image(s, p, at, &j);
-		if (!each(ctx, &image))
-			*left = 0;
+		goes_on = each(ctx, &image);
 	}
 	store_walk_close(&w);
-	return *left > 0;
-}
-
-bool store_list_images(struct store *s, struct past_cursor *next, uint64_t most,
-                       store_listed_fn *each, void *ctx)
-{
-	for (size_t i = store_points_before(s, next->point); i < s->points->n; i++) {
-		const struct record_point *p = &s->points->at[i];
-
-		if (p->bytes == 0)
-			continue;
-		if (p->stamp.index != next->point)
-			*next = (struct past_cursor){.point = p->stamp.index};
-		most -= MIN(most - 1, SEEK_STEPS);
-		if (!list_point(s, p, next, &most, each, ctx))
-			return false;
-	}
-	return true;
+	return goes_on;
 }
 
 /* ---- writing ---- */

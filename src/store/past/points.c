@@ -106,7 +106,6 @@ void store_point_add(struct store *s, enum past_point_kind kind, struct record_s
 	record_put_point(&s->rec, append_point(s->points, &p));
 	(void)store_past_add(s, &k, &s->rec);
 	s->past.bytes += STORE_POINT_BYTES;
-	s->points->n_made++;
 	s->points->lacks_removal = true;
 	s->past.pending = (struct record_stamp){0};
 	s->past.has_precious = s->past.has_removal = 0;
@@ -175,11 +174,6 @@ static void report_loss(const struct store *s, struct past_status *st)
 	}
 }
 
-uint64_t store_points_made(const struct store *s)
-{
-	return s->points->n_made;
-}
-
 struct past_status store_past_status(const struct store *s)
 {
 	const struct record_point *oldest = store_point_after(s, 0);
@@ -231,10 +225,14 @@ bool store_get_point(const struct store *s, size_t i, struct store_point *out)
 	                            .steady_ns = p->stamp.steady_ns,
 	                            .until_steady_ns = p->until_steady_ns,
 	                            .bytes = p->bytes + STORE_POINT_BYTES,
-	                            .owner = store_point_owner(p),
 	                            .has_name = store_point_has_name(s, p->stamp.index),
 	                            .is_dropped = p->is_dropped != 0};
 	return true;
+}
+
+bool store_get_point_after(const struct store *s, uint64_t index, struct store_point *out)
+{
+	return store_get_point(s, count_up_to(s, index), out);
 }
 
 /* ---- the settings ---- */

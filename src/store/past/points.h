@@ -11,7 +11,6 @@ struct store_points {
 	size_t n, cap;
 	size_t n_dropped;
 	bool lacks_removal; /* no name is gone that the newest point may have an image of; false: not known */
-	uint64_t n_made;                                /* since the store was opened */
 	struct record_point_name names[PAST_NAMES_MAX]; /* by the number in their keys */
 };
 

@@ -1,0 +1,39 @@
+/* Collects the arguments of a PAST_DROP. They include the report about a job that has replaced more than
+ * the history can hold, which `raftctl status` shows. */
+#ifndef RFS_REPLICA_DROP_ORDER_H
+#define RFS_REPLICA_DROP_ORDER_H
+
+#include "../../store/past.h"
+
+#define LARGE_JOBS 8u
+
+/* All zeros is an empty order. */
+struct drop_order {
+	struct buf points, images;
+	uint64_t emptied_bytes;
+	uint64_t lost_ns, lost_bytes;
+};
+
+/* The jobs with the most bytes in the history. Jobs matter only for the report. */
+struct large_jobs {
+	struct large_job {
+		uint64_t owner, bytes, contents, since_ns;
+	} at[LARGE_JOBS];
+	uint64_t lost_owner,
+	        lost_bytes; /* the job of the last report, and what it has lost so far */
+};
+
+bool drop_order_is_empty(const struct drop_order *order);
+bool drop_order_is_full(const struct drop_order *order);
+/* Whether removing the contents of the image is worth an order. */
+bool drop_order_can_empty(const struct store_listed *image);
+/* Remove the contents of an image, and report that if its job has needed half of `bytes_max`. */
+void drop_order_add_image(struct drop_order *order, const struct store_listed *image,
+                          struct large_jobs *jobs, uint64_t bytes_max);
+struct fs_op drop_order_to_op(const struct drop_order *order); /* borrows from `order` */
+void drop_order_free(struct drop_order *order);
+
+void large_jobs_begin_count(struct large_jobs *jobs);
+void large_jobs_count(struct large_jobs *jobs, const struct store_listed *image);
+
+#endif

@@ -1,0 +1,279 @@
+/* Counts the history by place, and chooses what the places above their shares lose.
+ *
+ * Weights are bytes. If there are too many points, each point weighs the same instead. */
+#include "thinning.h"
+
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "../../base/units.h"
+#include "shares.h"
+
+#define IMAGES_PER_STEP 512u
+#define POINT_STEPS     4u /* beginning the list of a point costs as much as so many images */
+#define POINT_WEIGHT    (1u << 20)
+/* For this time, a point with the newest old version of a file only loses contents. So the log still shows
+ * who has removed a tree that was too large. */
+#define RECENT_NS (86400 * NS_PER_S)
+#define REST_NS   (3600 * NS_PER_S) /* the longest wait after rounds that have found too little */
+
+enum phase {
+	PHASE_IDLE,
+	PHASE_COUNTING,
+	PHASE_JUDGING,  /* whether the point may be dropped */
+	PHASE_DROPPING, /* subtracts the point's images from their places */
+	PHASE_EMPTYING, /* removes contents from a point that stays */
+};
+
+struct round {
+	enum phase phase;
+	struct shares *shares;
+	struct store_locator *locator;
+	bool by_points;
+	uint64_t limit, hard_limit; /* as weights */
+	uint64_t newest;            /* later points are left to the next round */
+	uint64_t counted;
+	/* If a visit of all points leaves more than the hard limit, another one follows. Each such visit
+	 * asks for the shares of one level less, so the neighbours of a place pay before all others. */
+	bool is_urgent;
+	unsigned depth;
+	bool has_visited_all;
+
+	struct store_point point;
+	struct past_cursor next; /* in its list */
+	bool has_modest,
+	        follows_modest; /* an image of a place within its share; in the previous point */
+	bool has_last_version;
+};
+
+struct thinning {
+	struct round round;
+	struct large_jobs jobs;
+	uint64_t bytes_max;
+	unsigned poor_rounds;           /* the last rounds, which have each freed little */
+	uint64_t ended_ns, bytes_least; /* of the last round, and the smallest history since */
+
+	/* During a step: */
+	struct store *store;
+	struct drop_order *order;
+	uint64_t steps_left;
+};
+
+struct thinning *thinning_new(void)
+{
+	return mem_zalloc(sizeof(struct thinning));
+}
+
+static void clear_round(struct round *r)
+{
+	shares_free(r->shares);
+	store_locator_free(r->locator);
+	*r = (struct round){0};
+}
+
+void thinning_restart(struct thinning *t)
+{
+	if (t->round.shares != NULL)
+		clear_round(&t->round);
+	t->poor_rounds = 0;
+}
+
+void thinning_free(struct thinning *t)
+{
+	clear_round(&t->round);
+	free(t);
+}
+
+/* ---- one image ---- */
+
+/* The images of a point also carry the weight of the point itself. */
+static uint64_t weigh_image(const struct round *r, const struct store_listed *image)
+{
+	const uint64_t of_images = max_u64(r->point.bytes - STORE_POINT_BYTES, image->bytes);
+	const uint64_t of_point = r->by_points ? POINT_WEIGHT : STORE_POINT_BYTES;
+
+	return (r->by_points ? 0 : image->bytes) +
+	       (of_point * image->bytes + of_images - 1) / of_images;
+}
+
+static bool is_done(const struct round *r)
+{
+	const uint64_t goal = r->is_urgent ? r->hard_limit : r->limit;
+
+	return shares_weight(r->shares) <= goal - goal / SHARES_SLACK_PART;
+}
+
+static void take_image(struct thinning *t, const struct store_listed *image,
+                       const struct store_place *place)
+{
+	struct round *r = &t->round;
+	struct share *sh = shares_find(r->shares, place);
+	const bool is_exceeded = sh != NULL && share_is_exceeded(sh, r->depth);
+
+	if (r->phase == PHASE_JUDGING && !place->is_unnamed) {
+		r->has_modest |= !is_exceeded;
+		r->has_last_version |= is_exceeded && share_last_version(sh) <= image->at.point;
+	} else if (r->phase == PHASE_DROPPING && sh != NULL) {
+		share_subtract(sh, weigh_image(r, image));
+	} else if (r->phase == PHASE_EMPTYING && is_exceeded && drop_order_can_empty(image)) {
+		drop_order_add_image(t->order, image, &t->jobs, t->bytes_max);
+		share_subtract(sh, image->bytes);
+	}
+}
+
+static bool visit_image(void *thinning, const struct store_listed *image)
+{
+	struct thinning *t = thinning;
+	struct round *r = &t->round;
+	const struct store_place *place = store_locator_find(r->locator, t->store, image->at);
+
+	if (r->phase == PHASE_COUNTING) {
+		shares_add(r->shares, place, weigh_image(r, image),
+		           image->is_chunk ? 0 : image->at.point);
+		large_jobs_count(&t->jobs, image);
+	} else {
+		take_image(t, image, place);
+	}
+	return --t->steps_left > 0 && !drop_order_is_full(t->order);
+}
+
+/* ---- one point ---- */
+
+static bool may_drop_point(const struct round *r, uint64_t now_ns)
+{
+	if (r->point.has_name || r->point.index == r->newest || r->has_modest || r->follows_modest)
+		return false;
+	return !r->has_last_version || r->is_urgent ||
+	       r->point.until_steady_ns + RECENT_NS < now_ns;
+}
+
+/* Returns false if the round has no later point. */
+static bool begin_point_after(struct round *r, const struct store *s, uint64_t index)
+{
+	if (!store_get_point_after(s, index, &r->point) || r->point.index > r->newest)
+		return false;
+	r->next = (struct past_cursor){.point = r->point.index};
+	r->follows_modest = r->has_modest;
+	r->has_modest = r->has_last_version = false;
+	return true;
+}
+
+/* The list of the point has ended. Returns false if the visit of the points has ended too. */
+static bool end_list(struct thinning *t, uint64_t now_ns)
+{
+	struct round *r = &t->round;
+
+	if (r->phase == PHASE_COUNTING) {
+		if (r->point.bytes == STORE_POINT_BYTES)
+			shares_add(r->shares, &(struct store_place){.is_unnamed = true},
+			           r->by_points ? POINT_WEIGHT : STORE_POINT_BYTES, 0);
+		return begin_point_after(r, t->store, r->point.index);
+	}
+	if (r->phase == PHASE_JUDGING && (may_drop_point(r, now_ns) || !r->by_points)) {
+		r->phase = may_drop_point(r, now_ns) ? PHASE_DROPPING : PHASE_EMPTYING;
+		r->next = (struct past_cursor){.point = r->point.index};
+		return true;
+	}
+	if (r->phase == PHASE_DROPPING)
+		buf_put_u64(&t->order->points, r->point.index);
+	r->phase = PHASE_JUDGING;
+	return !is_done(r) && begin_point_after(r, t->store, r->point.index);
+}
+
+/* ---- one round ---- */
+
+static bool begin_visit(struct round *r, const struct store *s, enum phase phase)
+{
+	store_locator_free(r->locator);
+	r->locator = store_locator_new();
+	r->phase = phase;
+	r->has_modest = false;
+	return begin_point_after(r, s, 0);
+}
+
+/* What cannot be freed must not cause a count every second. */
+static bool is_round_due(struct thinning *t, const struct past_status *st,
+                         const struct retention *limits)
+{
+	t->bytes_least = min_u64(t->bytes_least, st->bytes);
+	if (st->n_points > PAST_POINTS_MAX || st->bytes > limits->bytes_max + limits->excused_max)
+		return true;
+	return st->bytes > limits->bytes_max &&
+	       (t->poor_rounds < 2 || limits->now_ns > t->ended_ns + REST_NS ||
+	        st->bytes > t->bytes_least + limits->bytes_max / SHARES_SLACK_PART);
+}
+
+static bool begin_round(struct thinning *t, const struct retention *limits)
+{
+	const struct past_status st = store_past_status(t->store);
+	struct round *r = &t->round;
+
+	if (!is_round_due(t, &st, limits) || !store_get_point(t->store, st.n_points - 1, &r->point))
+		return false;
+	r->shares = shares_new();
+	r->newest = r->point.index;
+	r->by_points = st.n_points > PAST_POINTS_MAX;
+	r->limit = r->by_points ? (uint64_t)PAST_POINTS_MAX * POINT_WEIGHT : limits->bytes_max;
+	r->hard_limit = r->limit + (r->by_points ? 0 : limits->excused_max);
+	large_jobs_begin_count(&t->jobs);
+	return begin_visit(r, t->store, PHASE_COUNTING);
+}
+
+/* Returns false if the round has ended. */
+static bool begin_next_visit(struct round *r, const struct store *s)
+{
+	if (r->phase == PHASE_COUNTING) {
+		shares_divide(r->shares, r->limit);
+		r->counted = shares_weight(r->shares);
+		r->depth = shares_depth(r->shares);
+		return r->counted > r->limit && begin_visit(r, s, PHASE_JUDGING);
+	}
+	if (shares_weight(r->shares) <= r->hard_limit || (r->is_urgent && --r->depth == 0))
+		return false;
+	r->is_urgent = true;
+	return begin_visit(r, s, PHASE_JUDGING);
+}
+
+/* Returns whether the round has freed anything. */
+static bool end_round(struct thinning *t, uint64_t now_ns, struct thinning_rest *rest)
+{
+	struct round *r = &t->round;
+	const uint64_t left = shares_weight(r->shares), freed = r->counted - left;
+	const uint64_t excess =
+	        left > r->hard_limit ? left - r->hard_limit + r->limit / SHARES_SLACK_PART : 0;
+
+	rest->bytes = r->by_points ? 0 : excess;
+	rest->points = r->by_points ? excess / POINT_WEIGHT : 0;
+	t->poor_rounds =
+	        left > r->limit && freed < r->limit / SHARES_SLACK_PART ? t->poor_rounds + 1 : 0;
+	t->ended_ns = now_ns;
+	t->bytes_least = r->by_points ? 0 : left;
+	clear_round(r);
+	return freed > 0;
+}
+
+bool thinning_step(struct thinning *t, struct store *s, const struct retention *limits,
+                   struct drop_order *order, struct thinning_rest *rest)
+{
+	struct round *r = &t->round;
+
+	if (limits->bytes_max != t->bytes_max)
+		thinning_restart(t);
+	t->bytes_max = limits->bytes_max;
+	t->store = s;
+	t->order = order;
+	if (r->phase == PHASE_IDLE && !begin_round(t, limits))
+		return false;
+	if (r->has_visited_all) { /* the next visit must see the effect of this one's last order */
+		r->has_visited_all = false;
+		if (!begin_next_visit(r, s))
+			return end_round(t, limits->now_ns, rest);
+	}
+	t->steps_left = IMAGES_PER_STEP;
+	while (!r->has_visited_all && t->steps_left > POINT_STEPS && !drop_order_is_full(order)) {
+		t->steps_left -= POINT_STEPS;
+		if (store_list_point(s, &r->next, visit_image, t))
+			r->has_visited_all = !end_list(t, limits->now_ns);
+	}
+	return true;
+}

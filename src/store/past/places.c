@@ -1,0 +1,164 @@
+/* Follows the parents of an image's inode up to the root, as they were at the image's point. */
+#include "../places.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+#include "../inodes/inode.h"
+#include "past_tree.h"
+
+/* Names from different points could form a circle. */
+#define PARENTS_MAX (FS_PATH_BYTES_MAX / 2)
+
+struct name {
+	uint64_t dir, cookie; /* dir 0: not known */
+};
+
+struct known_number {
+	uint64_t number;      /* of an inode or a content */
+	struct name name;     /* the last one that it had */
+	uint64_t valid_until; /* at later points, the inode must be read again */
+	UT_hash_handle hh;
+};
+
+struct store_locator {
+	struct known_number *known;
+	struct buf copy;
+	struct past_cursor last; /* the previous image; `first` has only the number */
+	struct store_place place;
+};
+
+struct store_locator *store_locator_new(void)
+{
+	return mem_zalloc(sizeof(struct store_locator));
+}
+
+void store_locator_free(struct store_locator *l)
+{
+	struct known_number *k, *next;
+
+	if (l == NULL)
+		return;
+	k = l->known;
+	HASH_CLEAR(hh, l->known);
+	for (; k != NULL; k = next) {
+		next = k->hh.next;
+		free(k);
+	}
+	buf_free(&l->copy);
+	free(l);
+}
+
+static struct known_number *find_known(const struct store_locator *l, uint64_t number)
+{
+	struct known_number *k;
+
+	HASH_FIND(hh, l->known, &number, sizeof(number), k);
+	return k;
+}
+
+static void remember(struct store_locator *l, uint64_t number, struct name name,
+                     uint64_t valid_until)
+{
+	struct known_number *k = find_known(l, number);
+
+	if (k == NULL) {
+		k = mem_zalloc(sizeof(*k));
+		k->number = number;
+		HASH_ADD(hh, l->known, number, sizeof(number), k);
+	}
+	k->name = name;
+	k->valid_until = valid_until;
+}
+
+/* Read the numbers of an inode at *point, which becomes the last point that has the same record. */
+static bool read_inode(struct store_locator *l, struct store *s, uint64_t ino, uint64_t *point,
+                       struct store_inode *n)
+{
+	const struct past_subject of = {RECORD_INODE, ino, 0};
+	const struct record_key key = record_key(RECORD_INODE, ino, 0);
+	struct record_image image = {0};
+	int rc = store_image_get(s, of, *point, &image);
+	size_t head;
+
+	if (rc == 0)
+		rc = store_image_seek(s, of, *point, &image, point, &l->copy);
+	if (rc == 0) {
+		*point = s->points->at[s->points->n - 1].stamp.index;
+		rc = store_state_peek(s, &key, &image.value);
+	}
+	return rc > 0 && image.state != IMAGE_ABSENT &&
+	       record_get_inode_head(image.value, ino, n, &head) == NULL;
+}
+
+static struct name find_name(struct store_locator *l, struct store *s, uint64_t number,
+                             uint64_t point)
+{
+	const struct known_number *k = find_known(l, number);
+	struct name name = k != NULL ? k->name : (struct name){0};
+	struct store_inode n;
+
+	if (k != NULL && point <= k->valid_until)
+		return name;
+	if (!read_inode(l, s, number, &point, &n)) {
+		if (k != NULL)
+			remember(l, number, name, point);
+		return name;
+	}
+	if (n.parent != 0)
+		name = (struct name){n.parent, n.cookie};
+	if (k != NULL || S_ISDIR(n.attr.mode) || n.attr.size > STORE_INLINE_BYTES || n.xattrs > 0)
+		remember(l, number, name, point);
+	if (n.content != number && n.content != 0)
+		remember(l, n.content, name, UINT64_MAX);
+	return name;
+}
+
+static void find_place(struct store_locator *l, struct store *s, struct name name, uint64_t point)
+{
+	struct store_place *p = &l->place;
+
+	*p = (struct store_place){0};
+	for (unsigned i = 0; name.dir != 0 && i < PARENTS_MAX; i++) {
+		p->depth += p->depth < STORE_PLACE_DEPTH_MAX;
+		memmove(p->names + 1, p->names, (p->depth - 1) * sizeof(p->names[0]));
+		p->names[0] = name.cookie;
+		if (name.dir == FS_ROOT_INO)
+			return;
+		name = find_name(l, s, name.dir, point);
+	}
+	*p = (struct store_place){.is_unnamed = true};
+}
+
+/* All images of one file have the same place. A directory's inode changes with each of its names, and is
+ * listed after them, so it counts for the last of these names. */
+const struct store_place *store_locator_find(struct store_locator *l, struct store *s,
+                                             struct past_cursor image)
+{
+	const struct record_key_parts key = {RECORD_JOURNAL, image.point, image.first,
+	                                     image.second};
+	struct past_subject of = {0};
+
+	(void)store_journal_subject(&key, &of);
+	if (of.kind == RECORD_DENTRY)
+		find_place(l, s, (struct name){of.first, of.second}, image.point);
+	else if (l->last.point == image.point && l->last.first == of.first &&
+	         of.kind != RECORD_XATTRS)
+		return &l->place;
+	else if (of.first == FS_ROOT_INO)
+		l->place = (struct store_place){0};
+	else
+		find_place(l, s, find_name(l, s, of.first, image.point), image.point);
+	l->last = (struct past_cursor){image.point, of.first, 0};
+	return &l->place;
+}
+
+uint64_t store_find_parent(struct store *s, uint64_t ino)
+{
+	struct store_inode n;
+
+	return store_inode_read(s, ino, -ENOENT, &n) == 0 ? n.parent : 0;
+}

@@ -1,0 +1,39 @@
+/* The loads that fill the history from one directory (person.c). They remove what they have made, because the
+ * tree is copied after each entry. */
+#include <stdio.h>
+#include <string.h>
+#include "editors.h"
+#include "watch_past.h"
+
+#define FILES_MAX      16u
+#define DATA_BYTES_MAX 6000u
+#define QUEUE          HOG_DIR "/queue/"
+
+static struct fs_op remove_one(struct sim *s, const struct tree_copy *t)
+{
+	const char *path = t->files[rng_below(&s->rng, t->n)].path;
+
+	if (strncmp(path, QUEUE, strlen(QUEUE)) != 0)
+		return (struct fs_op){.kind = FS_OP_NONE};
+	return (struct fs_op){FS_OP_DELETE, FS_F_RECURSIVE, .path = fs_str_of(path)};
+}
+
+struct fs_op hog_choose_change(struct sim *s)
+{
+	static char path[64], data[DATA_BYTES_MAX];
+	const struct tree_copy *present = watch_past_present(s);
+	const unsigned number = (unsigned)rng_below(&s->rng, 1000000);
+	const uint32_t len = (uint32_t)rng_below(&s->rng, number % 4 == 0 ? 50 : DATA_BYTES_MAX);
+
+	if (present->n > FILES_MAX)
+		return remove_one(s, present);
+	if (s->plan.hog == HOG_NEW_FILES)
+		(void)snprintf(path, sizeof(path), QUEUE "%u", number);
+	else if (s->plan.hog == HOG_NEW_DIRS)
+		(void)snprintf(path, sizeof(path), QUEUE "%u/file", number);
+	else
+		(void)snprintf(path, sizeof(path), HOG_DIR "/%u",
+		               number % (s->plan.hog == HOG_BUSY_FILE ? 1 : 3));
+	memset(data, (int)(number % 256), len);
+	return (struct fs_op){FS_OP_PUT, .put = {fs_str_of(path), data, len}};
+}
