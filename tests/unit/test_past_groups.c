@@ -85,6 +85,15 @@ START_TEST(test_a_pause_or_another_session_ends_a_group)
 }
 END_TEST
 
+START_TEST(test_one_entry_can_remove_a_name_and_create_it_again)
+{
+	CHECK_GROUPS("2 changed d/f@1;", {1, 2, 101, 0, 10, "d/f", 1, -1, false},
+	             {1, 2, 101, 0, 10, "d/f", -1, 2, false});
+	CHECK_GROUPS("2 changed d/f@1;", {1, 2, 101, 0, 10, "d/f", -1, 2, false},
+	             {1, 2, 101, 0, 10, "d/f", 1, -1, false});
+}
+END_TEST
+
 START_TEST(test_a_long_removal_is_one_group_without_the_changes_of_others)
 {
 	CHECK_GROUPS("900 removed d@1;800 changed e/b@3;700 created e/c@3;3 changed e/o@2;",
@@ -134,6 +143,7 @@ int main(void)
 	int failed;
 
 	tcase_add_test(tc, test_a_pause_or_another_session_ends_a_group);
+	tcase_add_test(tc, test_one_entry_can_remove_a_name_and_create_it_again);
 	tcase_add_test(tc, test_a_long_removal_is_one_group_without_the_changes_of_others);
 	tcase_add_test(tc, test_an_overwrite_ends_the_group_of_a_new_directory);
 	tcase_add_test(tc, test_a_removal_does_not_join_a_later_directory_of_the_same_name);

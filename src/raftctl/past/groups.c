@@ -252,8 +252,11 @@ static int by_time(const void *a, const void *b)
 
 	if (x->from != y->from)
 		return ORDER(x->from, y->from);
-	return x->stamp.index != y->stamp.index ? ORDER(x->stamp.index, y->stamp.index)
-	                                        : strcmp(x->path.p, y->path.p);
+	if (x->stamp.index != y->stamp.index)
+		return ORDER(x->stamp.index, y->stamp.index);
+	/* One entry can remove a name, and create it again under another cookie. */
+	return fs_str_cmp(x->path, y->path) == 0 ? ORDER(x->after.ino != 0, y->after.ino != 0)
+	                                         : strcmp(x->path.p, y->path.p);
 }
 
 static int by_group(const void *a, const void *b)
