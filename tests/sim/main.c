@@ -282,6 +282,9 @@ static const char *const total_names[] = {"steps",
                                           "advised rebuilds",
                                           "advised recoveries",
                                           "deployments",
+                                          "undos done",
+                                          "undos refused",
+                                          "of these for a missing version",
                                           "returns of absent voters"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))

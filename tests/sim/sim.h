@@ -303,6 +303,7 @@ struct sim_totals {
 	uint64_t clones, clones_accepted;
 	uint64_t verdicts, tried_failures, advised, rebuilds, recoveries;
 	uint64_t deployments;
+	uint64_t undone, undos_refused, undo_gaps;
 	uint64_t returns; /* of voters that a majority needs */
 };
 

@@ -161,6 +161,7 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	before = s->past->status;
 	watch_points_applied(s->past, cmd, res);
 	watch_jobs_applied(s->past, cmd, &before);
+	watch_undo_applied(s->past, cmd);
 	watch_loads_applied(s->past, cmd);
 	if (s->plan.hog != 0 && cmd != NULL &&
 	    (cmd->op->kind == FS_OP_PAST_DROP || cmd->op->kind == FS_OP_PAST_SET))

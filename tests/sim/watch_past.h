@@ -6,6 +6,7 @@
  *   watch_points.c      which points must be made, and which may or must be dropped
  *   watch_jobs.c        which versions may be left out
  *   watch_loads.c       which bytes of large jobs do not count, and which contents they may lose
+ *   watch_undo.c        what an undo gives back
  *   watch_past_reads.c  compares the trees and changes that a node reads with the copies
  *
  * All functions do nothing in a run without history. They take no numbers from sim.rng. */
@@ -29,6 +30,8 @@ struct watched_entry {
 	uint64_t ino;         /* watch_loads.c: of its change; the file may have no name */
 	bool is_in_history;   /* it has become a point, or the pending one */
 	bool may_be_shed;     /* watch_loads.c: its job has lost contents that it has replaced */
+	uint32_t command;     /* watch_undo.c: of its change */
+	int64_t date_ns;      /* likewise */
 	uint64_t accepted_ns; /* of its command, on the steady clock; 0: not known */
 };
 
@@ -135,6 +138,11 @@ void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd);
 /* Whether a large job may have lost the contents that an inode had at a point. */
 bool watch_loads_may_lack(const struct past_watch *w, const struct store *store, uint64_t point,
                           uint64_t ino);
+
+/* ---- watch_undo.c ---- */
+
+/* Call this after watch_jobs_applied(). */
+void watch_undo_applied(struct past_watch *w, const struct store_cmd *cmd);
 
 /* ---- watch_past_reads.c ---- */
 

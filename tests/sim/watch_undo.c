@@ -1,0 +1,372 @@
+/* With plan.hog: lets the code of `raftctl undo` plan to take back a command, and applies the plan to a copy
+ * of the store. An undo must give exactly the files before that command, or fail and change nothing. The
+ * expected files come from the copies of the tree, and not from the history. */
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/check.h"
+#include "../../src/raftctl/past/undo_request.h"
+#include "../../src/store/records/state.h"
+#include "../support/engine_mem.h"
+#include "watch_past.h"
+
+#define EVERY_ENTRIES 12u
+#define BACK_MAX      60u /* entries */
+
+struct trial {
+	struct past_watch *w;
+	raft_index first, last; /* the command's changes */
+	struct buf steps;
+	raft_index from, to; /* the points around them, or the present */
+	bool lacks_version;  /* undo says so */
+	char said[400];
+};
+
+/* ---- files ---- */
+
+static const struct copied_file *find_at(const struct past_watch *w, raft_index index,
+                                         const char *path)
+{
+	return tree_find_path(&w->entries[index].tree, fs_str_of(path));
+}
+
+/* NULL: there is no such file. One that comes back has a new inode number. */
+static bool is_alike(const struct copied_file *a, const struct copied_file *b)
+{
+	struct copied_file renumbered;
+
+	if (a == NULL || b == NULL)
+		return a == b;
+	renumbered = *a;
+	renumbered.attr.ino = b->attr.ino;
+	return copied_is_same(&renumbered, b) &&
+	       (S_ISDIR(a->attr.mode) || a->attr.mtime_ns == b->attr.mtime_ns);
+}
+
+static bool is_changed_by(const struct past_watch *w, raft_index index, const char *path)
+{
+	const struct copied_file *a = find_at(w, index - 1, path), *b = find_at(w, index, path);
+
+	return !is_alike(a, b) || (a != NULL && a->attr.ino != b->attr.ino);
+}
+
+static bool is_changed_in(const struct past_watch *w, raft_index first, raft_index last,
+                          const char *path)
+{
+	while (first <= last && !is_changed_by(w, first, path))
+		first++;
+	return first <= last;
+}
+
+static bool is_same_version(const struct copied_file *a, const struct copied_file *b)
+{
+	return b != NULL && a->attr.ino == b->attr.ino && a->attr.version == b->attr.version;
+}
+
+static bool vanishes(const struct copied_file *f)
+{
+	return f != NULL && f->attr.owner != 0;
+}
+
+/* ---- the command ---- */
+
+/* Set t->first and t->last. If others have changed files in between, there is no tree before the command.
+ * A jump of the clock splits a command in two. */
+static bool find_command(struct trial *t, raft_index index)
+{
+	const struct watched_entry *all = t->w->entries, *own = &all[index];
+	bool has_ended = false;
+
+	if (own->job == 0 || !own->is_in_history)
+		return false;
+	for (raft_index i = 1; i < t->w->n_entries; i++) {
+		if (!all[i].is_in_history && !all[i].owns_tree)
+			continue;
+		if (all[i].job != own->job || all[i].command != own->command) {
+			has_ended = t->first != 0;
+		} else if (has_ended || !all[i].is_in_history ||
+		           llabs(all[i].date_ns - own->date_ns) >= PAST_COMMAND_GAP_NS) {
+			return false;
+		} else {
+			t->first = t->first != 0 ? t->first : i;
+			t->last = i;
+		}
+	}
+	t->to = t->w->n_entries - 1;
+	for (const struct watched_point *p = t->w->points; p < t->w->points + t->w->n_points; p++) {
+		if (p->p.index < t->first)
+			t->from = p->p.index;
+		if (p->p.index >= t->last && p->p.index < t->to)
+			t->to = p->p.index;
+	}
+	return t->from != 0;
+}
+
+/* ---- the undo ---- */
+
+static void read_newest(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
+{
+	struct sim *s = ctl->local_data;
+
+	*res = tree_read(s, s->newest, op);
+}
+
+/* Returns false if the undo is refused. */
+static bool plan_undo(struct trial *t)
+{
+	static const struct ctl_command command = {.name = "undo"};
+	struct ctl ctl = {
+	        .args.command = &command, .read_local = read_newest, .local_data = t->w->sim};
+	struct undo_request r = {.spans = past_spans_new(&ctl)};
+	FILE *const terminal = stderr;
+	bool is_planned;
+
+	stderr = fmemopen(t->said, sizeof(t->said) - 1, "w");
+	rfs_check(stderr != NULL);
+	is_planned = undo_begin(&r.u, &ctl) == CTL_DONE &&
+	             past_find_number(&ctl, r.spans, t->last, &r.part) == CTL_DONE &&
+	             r.part.n > 0 && undo_read_request(&r) == CTL_DONE &&
+	             undo_prepare(&r.u) == CTL_DONE;
+	(void)fclose(stderr);
+	stderr = terminal;
+	for (size_t i = 0; i < r.part.n; i++) {
+		const struct past_line *line = &r.part.lines[i];
+
+		sim_trace(t->w->sim, "undo %llu: '/%s' had inode %llu at %llu, then %llu",
+		          ull(t->last), line->path, ull(line->before.ino), ull(line->from),
+		          ull(line->after.ino));
+	}
+	for (size_t i = 0; is_planned && i < r.u.n_steps; i++) {
+		sim_trace(t->w->sim, "undo %llu: step %d of '/%s'", ull(t->last), r.u.steps[i].kind,
+		          r.u.steps[i].key);
+		undo_put_step(&t->steps, &r.u.steps[i]);
+	}
+	t->lacks_version = r.gap.from != 0;
+	undo_request_free(&r);
+	return is_planned;
+}
+
+static struct store_engine *copy_records(struct store *from)
+{
+	struct store_engine *copy = engine_mem_open();
+	struct engine_bytes key, value;
+	struct engine_iter it;
+
+	rfs_check(store_commit(from, NULL) == 0);
+	for (uint8_t kind = 1; kind < 128; kind++) {
+		const struct engine_bytes prefix = {&kind, 1};
+
+		engine_iter_open(from->e, &it, prefix, prefix);
+		while (engine_iter_next(&it, &key, &value, NULL) == 1)
+			engine_put(copy, key, value);
+		engine_iter_close(&it);
+	}
+	engine_commit(copy);
+	return copy;
+}
+
+/* Returns whether the store has accepted the steps. */
+static bool apply_to_copy(struct trial *t, struct tree_copy *result)
+{
+	struct sim *s = t->w->sim;
+	const struct fs_op op = {FS_OP_RESTORE, .txn = {t->steps.data, (uint32_t)t->steps.len}};
+	const struct store_opts opts = {.engine = copy_records(s->newest),
+	                                .version_max = s->newest->opts.version_max};
+	struct raft_pos pos = store_applied(s->newest);
+	struct fs_result res = {0};
+	struct rfs_err err = {0};
+	struct store *copy;
+
+	if (store_open(&copy, "", &opts, &err) != 0)
+		sim_fail(s, "a copy of the store does not open: %s", err.msg);
+	copy->limits = s->newest->limits;
+	pos.index++;
+	if (t->steps.len > 0)
+		rfs_check(store_apply(copy, pos,
+		                      &(struct store_cmd){.time_ns = t->w->last_change.date_ns,
+		                                          .op = &op},
+		                      &res, NULL) == 0);
+	*result = tree_copy(&t->w->copier, copy, 0, watch_past_present(s));
+	store_abandon(copy);
+	engine_close(opts.engine);
+	return res.err == 0;
+}
+
+/* ---- checks ---- */
+
+/* Whether the path is in a directory that the command has moved, and others have changed it there since. */
+static bool is_changed_after_move(const struct trial *t, const char *path)
+{
+	const struct tree_copy *before = &t->w->entries[t->first - 1].tree;
+	char moved[FS_PATH_BYTES_MAX + 1];
+
+	for (const struct copied_file *dir = before->files; dir < before->files + before->n;
+	     dir++) {
+		const struct copied_file *after =
+		        tree_find_inode(&t->w->entries[t->last].tree, dir->attr.ino);
+
+		if (after == NULL || after->path == dir->path)
+			continue;
+		if (access_path_is_below(fs_str_of(path), fs_str_of(after->path)) &&
+		    is_changed_in(t->w, t->last + 1, t->w->n_entries - 1, path))
+			return true;
+		if (!access_path_is_below(fs_str_of(path), fs_str_of(dir->path)))
+			continue;
+		(void)snprintf(moved, sizeof(moved), "%s%s", after->path, path + strlen(dir->path));
+		if (is_changed_in(t->w, t->last + 1, t->w->n_entries - 1, moved))
+			return true;
+	}
+	return false;
+}
+
+static bool holds_vanishing_file(const struct tree_copy *tree, const char *dir)
+{
+	for (const struct copied_file *f = tree->files; f < tree->files + tree->n; f++)
+		if (vanishes(f) && access_path_is_below(fs_str_of(f->path), fs_str_of(dir)))
+			return true;
+	return false;
+}
+
+/* The exceptions that docs/use/undo.md names. */
+static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
+{
+	const struct past_watch *w = t->w;
+	const raft_index newest = w->n_entries - 1;
+	const struct copied_file *now = find_at(w, newest, path);
+	const bool is_changed_later = is_changed_in(w, t->last + 1, newest, path);
+
+	if (is_changed_after_move(t, path) ||
+	    (is_alike(got, now) && holds_vanishing_file(watch_past_present(w->sim), path)))
+		return true;
+	/* A later hard link shows the restored file, and a restored file needs its directory. */
+	if (is_changed_later && got != NULL &&
+	    (now != NULL ? !S_ISDIR(now->attr.mode) && now->attr.nlink > 1
+	                 : S_ISDIR(got->attr.mode)))
+		return true;
+	/* No record shows the command: others have overwritten its change, or it has cancelled theirs. */
+	return is_alike(got, now) &&
+	       (is_changed_in(w, t->last + 1, t->to, path) ||
+	        (is_changed_in(w, t->from + 1, t->first - 1, path) &&
+	         is_alike(find_at(w, t->from, path), find_at(w, t->to, path))));
+}
+
+/* Whether no other entry between the points has changed the inodes that the command has changed. */
+static bool is_alone(const struct trial *t)
+{
+	const struct watched_entry *all = t->w->entries;
+	const raft_index ends[2][2] = {{t->first - 1, t->from}, {t->last, t->to}};
+
+	for (size_t side = 0; side < 2; side++) {
+		const struct tree_copy *own = &all[ends[side][0]].tree;
+
+		for (const struct copied_file *f = own->files; f < own->files + own->n; f++) {
+			const struct copied_file *across = find_at(t->w, ends[!side][0], f->path),
+			                         *kept = find_at(t->w, ends[side][1], f->path);
+
+			if (!is_same_version(f, across) && !is_same_version(f, kept))
+				return false;
+		}
+	}
+	return true;
+}
+
+static void trace_file(const struct trial *t, raft_index index, const struct copied_file *f)
+{
+	const struct fs_attr attr = f != NULL ? f->attr : (struct fs_attr){0};
+
+	sim_trace(t->w->sim, "undo %llu: at %llu inode %llu, version %llu, mode %o, %u links",
+	          ull(t->last), ull(index), ull(attr.ino), ull(attr.version), attr.mode,
+	          attr.nlink);
+}
+
+static void trace_path(const struct trial *t, const char *path, const struct copied_file *got)
+{
+	sim_trace(t->w->sim, "undo %llu: between the points %llu and %llu %s", ull(t->last),
+	          ull(t->from), ull(t->to), t->said);
+	for (raft_index i = t->from; i < t->w->n_entries; i++)
+		if (i == t->from || is_changed_by(t->w, i, path))
+			trace_file(t, i, find_at(t->w, i, path));
+	trace_file(t, t->w->n_entries, got);
+}
+
+static void check_path(const struct trial *t, const struct tree_copy *result, const char *path,
+                       bool is_done)
+{
+	const struct past_watch *w = t->w;
+	const raft_index newest = w->n_entries - 1;
+	const struct copied_file *before = find_at(w, t->first - 1, path),
+	                         *now = find_at(w, newest, path),
+	                         *got = tree_find_path(result, fs_str_of(path));
+	const bool is_own = is_done && is_changed_in(w, t->first, t->last, path);
+
+	if (vanishes(before) || vanishes(now) || is_alike(got, is_own ? before : now))
+		return;
+	if (is_done && is_excused(t, path, got))
+		return;
+	trace_path(t, path, got);
+	sim_fail(w->sim,
+	         "the undo of the entries %llu to %llu gives a wrong '/%s', which they have %s",
+	         ull(t->first), ull(t->last), path, is_own ? "changed" : "not changed");
+}
+
+static void try_undo(struct past_watch *w, raft_index index)
+{
+	struct trial t = {.w = w};
+	struct tree_copy result;
+	bool is_done = false;
+
+	if (!find_command(&t, index))
+		return;
+	if (plan_undo(&t)) {
+		const struct tree_copy *trees[] = {&result, &w->entries[t.first - 1].tree,
+		                                   watch_past_present(w->sim)};
+
+		is_done = apply_to_copy(&t, &result);
+		for (size_t i = 0; i < sizeof(trees) / sizeof(trees[0]); i++)
+			for (size_t k = 0; k < trees[i]->n; k++)
+				check_path(&t, &result, trees[i]->files[k].path, is_done);
+		free(result.files);
+	}
+	if (t.lacks_version && is_alone(&t))
+		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
+		         t.said);
+	w->sim->totals.undone += is_done;
+	w->sim->totals.undos_refused += !is_done;
+	w->sim->totals.undo_gaps += t.lacks_version;
+	buf_free(&t.steps);
+}
+
+/* Missing versions are rare. Draw a change that follows another command without a point; 0: there is none. */
+static raft_index draw_merged_change(const struct past_watch *w, struct rng *rng)
+{
+	raft_index drawn = 0, previous = 0;
+	size_t next_point = 0, n = 0;
+
+	for (raft_index i = 1; i < w->n_entries; i++) {
+		if (!w->entries[i].is_in_history)
+			continue;
+		while (next_point < w->n_points && w->points[next_point].p.index < i)
+			next_point++;
+		if (next_point > 0 && w->points[next_point - 1].p.index < previous &&
+		    w->entries[i].command != w->entries[previous].command &&
+		    rng_below(rng, ++n) == 0)
+			drawn = i;
+		previous = i;
+	}
+	return drawn;
+}
+
+void watch_undo_applied(struct past_watch *w, const struct store_cmd *cmd)
+{
+	const raft_index newest = w->n_entries - 1;
+	struct rng rng = {w->sim->seed << 24 ^ newest};
+
+	w->entries[newest].command = cmd != NULL ? cmd->origin.source.command : 0;
+	w->entries[newest].date_ns = (int64_t)w->last_change.date_ns;
+	if (w->sim->plan.hog == 0 || !watch_past_has_wishes(w) ||
+	    rng_below(&rng, EVERY_ENTRIES) != 0)
+		return;
+	try_undo(w, newest);
+	try_undo(w, draw_merged_change(w, &rng));
+	try_undo(w, newest - rng_below(&rng, newest < BACK_MAX ? newest : BACK_MAX));
+	try_undo(w, newest - rng_below(&rng, newest));
+}
