@@ -8,6 +8,7 @@
 #include "../../src/client/survey.h"
 #include "../../src/raftctl/core/ctl.h"
 #include "../../src/raftctl/core/output.h"
+#include "../../src/raftctl/core/parser.h"
 #include "../../src/raftctl/core/shell_words.h"
 #include "../../src/raftctl/core/suggest.h"
 

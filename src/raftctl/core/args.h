@@ -29,10 +29,6 @@ struct ctl_args {
 	size_t n_given;
 };
 
-/* Parse the command line. Options may precede or follow the command, and "--" ends them. "-" and
- * "-5" are no options; for "-y", see short_options.h. Borrows from argv. Error: -EINVAL. */
-int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);
-
 /* Get the last value of a command's option: "" if it has none, NULL if the option was not given. */
 const char *ctl_args_option(const struct ctl_args *a, const char *name);
 /* Get the value of use number `i`, from 0, of an option that may be repeated; NULL: there is none. */

@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../core/command.h"
 #include "../core/confirm.h"
+#include "../core/parser.h"
 #include "../core/shell_words.h"
 #include "../core/survey.h"
 #include "shell.h"

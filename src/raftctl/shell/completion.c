@@ -10,6 +10,7 @@
 #include "../../base/mem.h"
 #include "../../tls/managed.h"
 #include "../admin/admin.h"
+#include "../core/parser.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"

@@ -14,6 +14,7 @@
 #include "../core/command.h"
 #include "../core/confirm.h"
 #include "../core/ctl.h"
+#include "../core/parser.h"
 #include "../process/process.h"
 
 /* Flush standard output. Returns `status`, or an error if the output is incomplete. */

@@ -1,0 +1,262 @@
+/* Parse the command line. getopt cannot be used, because `raftctl set temperature -5` must store
+ * "-5". */
+#include "parser.h"
+
+#include <errno.h>
+#include <string.h>
+#include "../../model/when.h"
+#include "short_options.h"
+#include "suggest.h"
+
+#define TIMEOUT_S_MAX 86400
+
+struct parse {
+	struct ctl_args *a;
+	int argc;
+	char **argv;
+	struct rfs_err *err;
+	bool implied; /* there is no command, so run the shell */
+};
+
+/* Find the option that `arg` names, as "--name" or "--name=value", or as "-l" if its name has one
+ * letter. Returns NULL if `list`, which may be NULL, does not contain it. */
+static const struct ctl_option *find_option(const struct ctl_option *list, const char *arg)
+{
+	for (; list != NULL && list->name != NULL; list++) {
+		size_t n = strlen(list->name), dashes = n > 1 ? 2 : 1;
+
+		if (strncmp(arg, "--", dashes) == 0 && strncmp(arg + dashes, list->name, n) == 0 &&
+		    (arg[dashes + n] == '\0' || (n > 1 && arg[dashes + n] == '=')))
+			return list;
+	}
+	return NULL;
+}
+
+/* Whether `arg` is an option, and not a value such as "-" or "-5". */
+static bool is_option(const struct parse *p, const char *arg)
+{
+	const struct ctl_command *command = p->a->command;
+
+	return strncmp(arg, "--", 2) == 0 || (p->implied && arg[0] == '-' && arg[1] != '\0') ||
+	       (command != NULL && find_option(command->options, arg) != NULL);
+}
+
+/* Find the command, which is the first argument that is neither an option nor the value of one.
+ * Returns its index in argv, or 0 if there is no command. */
+static int find_command(const struct parse *p)
+{
+	for (int i = 1; i < p->argc; i++) {
+		const char *arg = p->argv[i];
+		const struct ctl_option *o = find_option(ctl_common_options, arg);
+
+		if (strcmp(arg, "--") == 0)
+			return i + 1 < p->argc ? i + 1 : 0;
+		if (o != NULL && o->value != NULL && strchr(arg, '=') == NULL)
+			i++;
+		if (o == NULL && arg[0] != '-')
+			return i;
+	}
+	return 0;
+}
+
+/* Get the value of the option argv[*i]: the text after its '=', or the next argument. */
+static int get_option_value(const struct parse *p, int *i, const struct ctl_option *o,
+                            const char **value)
+{
+	const char *arg = p->argv[*i], *equals = strchr(arg, '=');
+
+	*value = "";
+	if (o->value == NULL && equals != NULL)
+		return rfs_err_set(p->err, -EINVAL, "--%s takes no value", o->name);
+	if (o->value == NULL)
+		return 0;
+	if (equals == NULL && *i + 1 == p->argc)
+		return rfs_err_set(p->err, -EINVAL, "%s needs a value", arg);
+	*value = equals != NULL ? equals + 1 : p->argv[++*i];
+	return 0;
+}
+
+static int parse_timeout(const struct parse *p, const char *text)
+{
+	if (!when_parse_ms(text, 1, TIMEOUT_S_MAX * 1000ull, &p->a->timeout_ms))
+		return rfs_err_set(p->err, -EINVAL,
+		                   "--timeout %s: must be a number of seconds from 0.001 to %d, or "
+		                   "a duration such as 500ms or 5m",
+		                   text, TIMEOUT_S_MAX);
+	return 0;
+}
+
+static int add_endpoint(const struct parse *p, const char *text)
+{
+	struct ctl_args *a = p->a;
+	struct config_node node = {0};
+
+	if (config_parse_endpoint(text, node.host, &node.port) != 0)
+		return rfs_err_set(p->err, -EINVAL,
+		                   "--endpoint %s: must be HOST:PORT, such as 127.0.0.1:7001",
+		                   text);
+	if (a->n_endpoints == CONFIG_NODES_MAX)
+		return rfs_err_set(p->err, -EINVAL, "more than %d --endpoint options",
+		                   CONFIG_NODES_MAX);
+	a->endpoints[a->n_endpoints++] = node;
+	return 0;
+}
+
+static int set_common_option(const struct parse *p, const char *name, const char *value)
+{
+	struct ctl_args *a = p->a;
+
+	if (strcmp(name, "endpoint") == 0)
+		return add_endpoint(p, value);
+	if (strcmp(name, "timeout") == 0)
+		return parse_timeout(p, value);
+	if (strcmp(name, "cluster") == 0)
+		a->cluster = value;
+	else if (strcmp(name, "data-dir") == 0)
+		a->data_dir = value;
+	else if (strcmp(name, "cert") == 0)
+		a->tls.cert = value;
+	else if (strcmp(name, "key") == 0)
+		a->tls.key = value;
+	else if (strcmp(name, "ca") == 0)
+		a->tls.ca = value;
+	a->json = a->json || strcmp(name, "json") == 0;
+	a->help = a->help || strcmp(name, "help") == 0;
+	a->version = a->version || strcmp(name, "version") == 0;
+	return 0;
+}
+
+static int refuse_option(const struct parse *p, const char *arg)
+{
+	const struct ctl_command *c = p->implied ? NULL : p->a->command;
+	char hint[SUGGESTION_BYTES];
+	bool has_hint = suggest_option(c, arg, hint)[0] != '\0';
+
+	return rfs_err_set(p->err, -EINVAL, "%s%sunknown option %s%s%s", c != NULL ? c->name : "",
+	                   c != NULL ? ": " : "", arg,
+	                   has_hint    ? ". "
+	                   : c != NULL ? " (to use it as a value, write -- before it)"
+	                               : "",
+	                   hint);
+}
+
+static int refuse_command(const char *word, struct rfs_err *err)
+{
+	char hint[SUGGESTION_BYTES];
+	bool has_hint = suggest_command(word, hint)[0] != '\0';
+
+	return rfs_err_set(err, -EINVAL, "unknown command %s%s%s", word, has_hint ? ". " : "",
+	                   hint);
+}
+
+static int parse_option(const struct parse *p, int *i)
+{
+	const struct ctl_command *command = p->a->command;
+	const struct ctl_option *own = command != NULL ? command->options : NULL;
+	const char *arg = p->argv[*i], *value;
+	const struct ctl_option *o = find_option(ctl_common_options, arg);
+	int rc;
+
+	if (o != NULL && find_option(own, arg) == NULL) { /* restore has its own --data-dir */
+		rc = get_option_value(p, i, o, &value);
+		return rc != 0 ? rc : set_common_option(p, o->name, value);
+	}
+	o = find_option(own, arg);
+	if (o == NULL && command != NULL && !p->implied)
+		o = find_option(ctl_option_yes(command), arg);
+	if (o == NULL)
+		return refuse_option(p, arg);
+	if (p->a->n_given == CTL_GIVEN_MAX)
+		return rfs_err_set(p->err, -EINVAL, "too many options");
+	rc = get_option_value(p, i, o, &value);
+	p->a->given[p->a->n_given++] = (struct ctl_given){o->name, value};
+	return rc;
+}
+
+static bool begins_program(const struct ctl_args *a, const char *arg)
+{
+	return a->command != NULL && a->command->takes_program && a->n_operands > 0 &&
+	       strcmp(arg, "--") == 0;
+}
+
+static void add_operand(struct ctl_args *a, const char *arg, bool options_ended)
+{
+	a->n_unescaped += !options_ended;
+	a->operands[a->n_operands++] = arg;
+}
+
+static int parse_arguments(const struct parse *p, int command_at)
+{
+	struct ctl_args *a = p->a;
+	bool options_ended = false;
+	int rc = 0;
+
+	for (int i = 1; i < p->argc && rc == 0 && a->program == NULL; i++) {
+		const char *arg = p->argv[i];
+
+		if (i == command_at)
+			continue;
+		if (begins_program(a, arg))
+			a->program = &p->argv[i + 1];
+		else if (!options_ended && strcmp(arg, "--") == 0)
+			options_ended = true;
+		else if (!options_ended && strcmp(arg, "-h") == 0 && a->n_operands == 0)
+			a->help = true;
+		else if (!options_ended && is_option(p, arg))
+			rc = parse_option(p, &i);
+		else if (a->n_operands == CTL_OPERANDS_MAX)
+			rc = rfs_err_set(p->err, -EINVAL, "too many arguments");
+		else
+			add_operand(a, arg, options_ended);
+	}
+	return rc;
+}
+
+static int check_count(const struct parse *p)
+{
+	const struct ctl_command *c = p->a->command;
+
+	if (p->a->n_operands >= c->operands_min && p->a->n_operands <= c->operands_max)
+		return 0;
+	return rfs_err_set(p->err, -EINVAL, "too %s arguments; usage: raftctl %s%s%s",
+	                   p->a->n_operands < c->operands_min ? "few" : "many", c->name,
+	                   c->operands[0] != '\0' ? " " : "", c->operands);
+}
+
+/* `raftctl help COMMAND` means `raftctl COMMAND --help`. */
+static int find_topic(struct ctl_args *a, struct rfs_err *err)
+{
+	const char *topic = a->n_operands > 0 ? a->operands[0] : "help";
+
+	a->help = true;
+	a->command = ctl_command_by_name(topic);
+	if (a->command == NULL && strcmp(topic, "help") != 0)
+		return refuse_command(topic, err);
+	if (a->n_operands > 1)
+		return rfs_err_set(err, -EINVAL,
+		                   "too many arguments; usage: raftctl help [COMMAND]");
+	return 0;
+}
+
+int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err)
+{
+	struct parse p = {.a = a, .argc = argc, .argv = argv, .err = err};
+	int at, rc;
+
+	*a = (struct ctl_args){0};
+	at = find_command(&p);
+	p.implied = at == 0;
+	a->command = p.implied ? ctl_default_command : ctl_command_by_name(argv[at]);
+	if (a->command == NULL && strcmp(argv[at], "help") != 0)
+		return refuse_command(argv[at], err);
+	rc = parse_arguments(&p, at);
+	if (rc == 0 && a->command != NULL && (a->help || !short_options_fit_as_names(a)))
+		short_options_take(a);
+	if (a->cluster == NULL)
+		a->cluster = a->data_dir; /* config_find() also accepts a directory */
+	if (rc == 0 && a->command == NULL)
+		rc = find_topic(a, err);
+	else if (p.implied && (rc != 0 || a->help))
+		a->command = NULL;
+	return rc != 0 || a->help || a->version ? rc : check_count(&p);
+}
