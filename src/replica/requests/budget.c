@@ -17,9 +17,10 @@
 #define EARLY_CHANGES 15u /* of a command; each gets a point after it */
 
 /* Costs in units. A change costs one, up to of_command.units changes. */
-#define COMMAND_COST   8u
-#define UNIT_BYTES     1024u /* in the first change of a command */
-#define BYTES_COST_MAX 256u
+#define COMMAND_COST    8u
+#define UNIT_BYTES      1024u /* in the first change of a command */
+#define BYTES_COST_MAX  256u
+#define GUEST_COST_PART 4u /* of all that, for a guest of a directory */
 
 #define NEIGHBOURS  4u /* an account can be in so many neighbouring slots of its table */
 #define FILE_SLOTS  16384u
@@ -39,7 +40,7 @@ static const struct tariff of_file = {128, 600 * NS_PER_S, false, FILE_SLOTS},
 
 /* A *guest* is a job that changes a busy file or directory, and has made few commands there. All guests
  * of one place and program pay for their points together. */
-static const struct tariff of_dir_guest = {32, NS_PER_S, false, OTHER_SLOTS},
+static const struct tariff of_dir_guest = {32, NS_PER_S, true, OTHER_SLOTS},
                            of_file_guest = {32, 60 * NS_PER_S, false, OTHER_SLOTS},
                            of_all_guests = {64, NS_PER_S / 8, false, OTHER_SLOTS};
 
@@ -229,7 +230,7 @@ struct charge {
 
 /* A guest's command in a busy directory always keeps the versions that it replaces. Otherwise many short
  * jobs would cost their neighbours versions. New files and rewrites have separate accounts for the same reason. */
-static enum past_keep admit_guest(struct budget *b, const struct charge *c)
+static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint64_t cost)
 {
 	const struct tariff *t = c->is_file_busy ? &of_file_guest : &of_dir_guest;
 	const uint64_t now_ns = c->job->used_ns,
@@ -243,7 +244,7 @@ static enum past_keep admit_guest(struct budget *b, const struct charge *c)
 		return guest->most;
 	guest->note = c->command;
 	guest->most = PAST_KEEP_NOTHING;
-	if (!spend(guest, t, 1, t->units))
+	if (!spend(guest, t, c->is_file_busy ? 1 : max_u64(1, cost / GUEST_COST_PART), t->units))
 		return guest->most;
 	all = open_account(b, b->all_guests, &of_all_guests, hash_number(c->author, place), now_ns);
 	if (spend(all, &of_all_guests, 1, of_all_guests.units))
@@ -259,7 +260,7 @@ static enum past_keep pay(struct budget *b, const struct charge *c, uint64_t cos
 	if (c->is_file_busy ||
 	    !spend(open_account(b, b->dirs, &of_dir, c->target.dir, c->job->used_ns), &of_dir, cost,
 	           of_dir.units))
-		return admit_guest(b, c);
+		return admit_guest(b, c, cost);
 	return spend(c->job, &of_job, cost, of_job.units) ? PAST_KEEP_CHANGE : PAST_KEEP_VERSIONS;
 }
 
