@@ -125,6 +125,8 @@ static bool add_hog(struct sim_plan *plan, uint64_t seed)
 	if (plan->editors == 0 || plan->upgrade_us != 0 || !plan_set(plan, HOG_SETTINGS))
 		return false;
 	plan->hog = HOG_ANYTHING + seed % HOG_KINDS;
+	plan->client_think_us = plan->burst > 0 ? 70000 : plan->client_think_us;
+	plan->chunk_bytes += 8192; /* some MB of history must reach a new node in the calm time */
 	plan->long_pause = seed % 2 == 0 ? 0 : 400; /* for samples */
 	plan->name_hashes = 0; /* a name with the cookie of a removed one would inherit its share */
 	return true;

@@ -7,7 +7,7 @@
 #define DAY_S        86400ull
 #define FILES        500u
 #define FILE_POINTS  128u  /* before a file is busy */
-#define DIR_POINTS   1820u /* before a directory is busy */
+#define DIR_POINTS   1366u /* before a directory is busy */
 #define GUEST_POINTS 32u   /* that a job then gets there */
 #define STORM_POINTS 72u   /* that many quick jobs of one program get together */
 
@@ -247,7 +247,7 @@ END_TEST
 START_TEST(test_a_job_that_floods_a_directory_keeps_its_versions_of_another_file_there)
 {
 	make_dir("app");
-	for (unsigned i = 0; i < 3 * DIR_POINTS; i++)
+	for (unsigned i = 0; i < 4 * DIR_POINTS; i++)
 		(void)write_as("web1", SCRIPT, "sh", i % 1500 == 0 ? "app/conf" : app_file(i), "x");
 	check_log("app/conf", "sh ~app/conf, sh ~app/conf, sh ~app/conf, sh +app/conf, ");
 }

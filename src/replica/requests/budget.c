@@ -17,10 +17,9 @@
 #define EARLY_CHANGES 15u /* of a command; each gets a point after it */
 
 /* Costs in units. A change costs one, up to of_command.units changes. */
-#define COMMAND_COST    8u
-#define UNIT_BYTES      1024u /* in the first change of a command */
-#define BYTES_COST_MAX  256u
-#define GUEST_COST_PART 4u /* of all that, for a guest of a directory */
+#define COMMAND_COST   8u
+#define UNIT_BYTES     1024u /* in the first change of a command */
+#define BYTES_COST_MAX 256u
 
 #define NEIGHBOURS  4u /* an account can be in so many neighbouring slots of its table */
 #define FILE_SLOTS  16384u
@@ -34,13 +33,13 @@ struct tariff {
 };
 
 static const struct tariff of_file = {128, 600 * NS_PER_S, false, FILE_SLOTS},
-                           of_dir = {16384, NS_PER_S / 16, false, OTHER_SLOTS},
+                           of_dir = {12288, NS_PER_S / 16, false, OTHER_SLOTS},
                            of_command = {1024, NS_PER_S, true, OTHER_SLOTS},
                            of_job = {4096, NS_PER_S / 4, true, OTHER_SLOTS};
 
 /* A *guest* is a job that changes a busy file or directory, and has made few commands there. All guests
  * of one place and program pay for their points together. */
-static const struct tariff of_dir_guest = {32, NS_PER_S, true, OTHER_SLOTS},
+static const struct tariff of_dir_guest = {128, NS_PER_S / 4, true, OTHER_SLOTS},
                            of_file_guest = {32, 60 * NS_PER_S, false, OTHER_SLOTS},
                            of_all_guests = {64, NS_PER_S / 8, false, OTHER_SLOTS};
 
@@ -62,7 +61,8 @@ struct saved_account {
 struct budget {
 	struct account files[FILE_SLOTS], dirs[OTHER_SLOTS], commands[OTHER_SLOTS],
 	        jobs[OTHER_SLOTS];
-	struct account dir_guests[OTHER_SLOTS], file_guests[OTHER_SLOTS], all_guests[OTHER_SLOTS];
+	struct account dir_guests[OTHER_SLOTS], rewriting_guests[OTHER_SLOTS];
+	struct account file_guests[OTHER_SLOTS], all_guests[OTHER_SLOTS];
 	struct saved_account *saved; /* those opened since budget_settle() */
 	size_t n_saved, cap_saved;
 };
@@ -228,8 +228,25 @@ struct charge {
 	bool is_file_busy;
 };
 
+/* The rewrites in a directory have a second account, which a flood of new files does not use up. */
+static bool charge_guest(struct budget *b, const struct charge *c, struct account *guest,
+                         uint64_t cost)
+{
+	const struct tariff *t = &of_dir_guest;
+	bool is_paid;
+
+	if (c->is_file_busy)
+		return spend(guest, &of_file_guest, 1, of_file_guest.units);
+	is_paid = spend(guest, t, cost, t->units);
+	if (c->is_rewrite)
+		is_paid |=
+		        spend(open_account(b, b->rewriting_guests, t, guest->key, guest->used_ns),
+		              t, cost, t->units);
+	return is_paid;
+}
+
 /* A guest's command in a busy directory always keeps the versions that it replaces. Otherwise many short
- * jobs would cost their neighbours versions. New files and rewrites have separate accounts for the same reason. */
+ * jobs would cost their neighbours versions. */
 static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint64_t cost)
 {
 	const struct tariff *t = c->is_file_busy ? &of_file_guest : &of_dir_guest;
@@ -237,14 +254,16 @@ static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint
 	               place = c->is_file_busy ? c->target.file : c->target.dir;
 	struct account *all,
 	        *guest = open_account(b, c->is_file_busy ? b->file_guests : b->dir_guests, t,
-	                              hash_number(c->job->key, c->target.dir + c->is_rewrite),
-	                              now_ns);
+	                              hash_number(c->job->key, c->target.dir), now_ns);
+	const bool asks_again =
+	        c->follows_other &&
+	        (c->is_file_busy || (c->is_rewrite && guest->most == PAST_KEEP_NOTHING));
 
-	if (guest->note == c->command && !(c->is_file_busy && c->follows_other))
+	if (guest->note == c->command && !asks_again)
 		return guest->most;
 	guest->note = c->command;
 	guest->most = PAST_KEEP_NOTHING;
-	if (!spend(guest, t, c->is_file_busy ? 1 : max_u64(1, cost / GUEST_COST_PART), t->units))
+	if (!charge_guest(b, c, guest, cost))
 		return guest->most;
 	all = open_account(b, b->all_guests, &of_all_guests, hash_number(c->author, place), now_ns);
 	if (spend(all, &of_all_guests, 1, of_all_guests.units))
