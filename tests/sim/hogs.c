@@ -5,6 +5,8 @@
 #include "editors.h"
 #include "watch_past.h"
 
+#define ENTRIES_MAX                                                                                \
+	500u /* the simulator cleans up in tiny steps, and must finish in its calm time */
 #define FILES_MAX      16u
 #define DATA_BYTES_MAX 6000u
 #define QUEUE          HOG_DIR "/queue/"
@@ -25,6 +27,8 @@ struct fs_op hog_choose_change(struct sim *s)
 	const unsigned number = (unsigned)rng_below(&s->rng, 1000000);
 	const uint32_t len = (uint32_t)rng_below(&s->rng, number % 4 == 0 ? 50 : DATA_BYTES_MAX);
 
+	if (s->past->n_entries > ENTRIES_MAX)
+		return (struct fs_op){.kind = FS_OP_NONE};
 	if (present->n > FILES_MAX)
 		return remove_one(s, present);
 	if (s->plan.hog == HOG_NEW_FILES)

@@ -441,6 +441,8 @@ static void run_kept_seeds(void)
 	run_with(548349, "deploys=1");
 	run(3617223, NULL); /* a simulated kernel handled a rename only after a suspend */
 	run_with(833681, HOG_SETTINGS ",hog=2,burst=22"); /* two names with one hash were one place */
+	run_with(374687, HOG_SETTINGS ",upgrade_us=0,burst=22"); /* a mode came back before a removal */
+	run_with(522284, HOG_SETTINGS ",hog=5,client_think_us=70000,chunk_bytes=8432,burst=22,name_hashes=0"); /* too much to clean up */
 	run_with(307870, HOG_SETTINGS ",burst=11"); /* a change paid for each refusal by a full log */
 	run_with(216808, HOG_SETTINGS ",burst=11"); /* a removed tree gave an earlier time its names */
 	run_with(56039, "spoil=300"); /* full disks refused the removal of an owned file for good */

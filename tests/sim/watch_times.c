@@ -145,8 +145,11 @@ static void check_key(const struct moment *m, const char *path)
 static bool is_mode_of_both_points(const struct moment *m, const struct fs_attr *attr)
 {
 	const struct copied_file *before = tree_find_inode(copy_at(m, m->before), attr->ino),
-	                         *after = tree_find_inode(copy_at(m, m->after), attr->ino);
+	                         *after = NULL;
 
+	/* A removed directory keeps its last mode until it is freed. */
+	for (uint64_t i = m->after; after == NULL && i > m->index; i--)
+		after = tree_find_inode(copy_at(m, i), attr->ino);
 	return S_ISDIR(attr->mode) && before != NULL && after != NULL &&
 	       before->attr.mode == attr->mode && after->attr.mode == attr->mode;
 }
