@@ -253,6 +253,19 @@ START_TEST(test_a_job_that_floods_a_directory_keeps_its_versions_of_another_file
 }
 END_TEST
 
+START_TEST(test_a_job_that_rewrites_large_files_keeps_its_versions_of_a_small_one)
+{
+	static char large[30000];
+
+	memset(large, 'x', sizeof(large) - 1);
+	make_dir("app");
+	for (unsigned i = 0; i < 1000; i++)
+		(void)write_as("web1", SCRIPT, "sh", i % 250 == 0 ? "app/conf" : app_file(i % 30),
+		               i % 250 == 0 ? "x" : large);
+	check_log("app/conf", "sh ~app/conf, sh ~app/conf, sh ~app/conf, sh +app/conf, ");
+}
+END_TEST
+
 START_TEST(test_two_long_commands_keep_each_others_versions)
 {
 	struct store_origin first;
@@ -653,6 +666,7 @@ int main(void)
 	tcase_add_test(tc, test_protocol_3_writes_the_records_that_it_always_has);
 	tcase_add_test(tc,
 	               test_a_job_that_floods_a_directory_keeps_its_versions_of_another_file_there);
+	tcase_add_test(tc, test_a_job_that_rewrites_large_files_keeps_its_versions_of_a_small_one);
 	tcase_add_test(tc, test_two_long_commands_keep_each_others_versions);
 	tcase_add_test(tc, test_slow_edits_are_kept_after_a_storm_of_the_same_program);
 	tcase_add_test(tc, test_small_versions_of_protocol_4_outlast_large_ones);

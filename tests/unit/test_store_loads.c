@@ -307,6 +307,19 @@ START_TEST(test_a_job_that_is_too_large_leaves_another_place_its_share)
 }
 END_TEST
 
+START_TEST(test_a_directory_above_its_share_loses_whole_files)
+{
+	const uint64_t before = fill("data", 6, 60000);
+	unsigned kept = 0;
+
+	replace_all("data", 6, BY_DELETE_RECURSIVE);
+	finish_removals();
+	for (unsigned i = 0; i < 6; i++)
+		kept += was(before, path_of("data", i), text_of_size(60000, 'a'));
+	ck_assert_uint_eq(kept, LIMIT / 60000);
+}
+END_TEST
+
 START_TEST(test_a_snapshot_keeps_the_contents_of_a_large_job)
 {
 	const uint64_t before = fill("data", 30, 30000);
@@ -332,6 +345,7 @@ int main(void)
 	tcase_add_loop_test(tc, test_a_busy_program_displaces_no_small_change, 0, 2 * MIXES);
 	tcase_add_test(tc, test_busy_connections_displace_no_earlier_change_of_their_program);
 	tcase_add_loop_test(tc, test_a_flood_costs_its_neighbour_no_version, 0, 3);
+	tcase_add_test(tc, test_a_directory_above_its_share_loses_whole_files);
 	tcase_add_test(tc, test_many_slow_programs_lose_their_points_first);
 	tcase_add_loop_test(tc, test_a_job_that_fits_is_kept_if_another_place_uses_more, 0, WAYS);
 	tcase_add_loop_test(tc, test_a_job_that_is_too_large_leaves_another_place_its_share, 0,

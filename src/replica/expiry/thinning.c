@@ -44,6 +44,7 @@ struct round {
 	bool has_modest,
 	        follows_modest; /* an image of a place within its share; in the previous point */
 	bool has_last_version;
+	uint64_t emptied; /* `first` of the last image that has lost its contents */
 };
 
 struct thinning {
@@ -109,13 +110,17 @@ static void take_image(struct thinning *t, const struct store_listed *image,
 	struct round *r = &t->round;
 	struct share *sh = shares_find(r->shares, place);
 	const bool is_exceeded = sh != NULL && share_is_exceeded(sh, r->depth);
+	/* A version that has lost one chunk has no use for the others. */
+	const bool is_rest = sh != NULL && image->is_chunk && image->at.first == r->emptied;
 
 	if (r->phase == PHASE_JUDGING && !place->is_unnamed) {
 		r->has_modest |= !is_exceeded;
 		r->has_last_version |= is_exceeded && share_last_version(sh) <= image->at.point;
 	} else if (r->phase == PHASE_DROPPING && sh != NULL) {
 		share_subtract(sh, weigh_image(r, image));
-	} else if (r->phase == PHASE_EMPTYING && is_exceeded && drop_order_can_empty(image)) {
+	} else if (r->phase == PHASE_EMPTYING && (is_exceeded || is_rest) &&
+	           drop_order_can_empty(image)) {
+		r->emptied = image->at.first;
 		drop_order_add_image(t->order, image, &t->jobs, t->bytes_max);
 		share_subtract(sh, image->bytes);
 	}
@@ -155,6 +160,7 @@ static bool begin_point_after(struct round *r, const struct store *s, uint64_t i
 	r->next = (struct past_cursor){.point = r->point.index};
 	r->follows_modest = r->has_modest;
 	r->has_modest = r->has_last_version = false;
+	r->emptied = 0;
 	return true;
 }
 

@@ -20,6 +20,7 @@
 #define COMMAND_COST   8u
 #define UNIT_BYTES     1024u /* in the first change of a command */
 #define BYTES_COST_MAX 256u
+#define SMALL_BYTES    8192u
 
 #define NEIGHBOURS  4u /* an account can be in so many neighbouring slots of its table */
 #define FILE_SLOTS  16384u
@@ -223,12 +224,12 @@ struct charge {
 	struct account *job;
 	uint64_t author, command;
 	struct target target;
-	bool follows_other; /* another command has made the previous change of the file */
-	bool is_rewrite;    /* several commands have changed the file of late */
+	bool follows_other;    /* another command has made the previous change of the file */
+	bool is_small_rewrite; /* several commands have changed its file of late */
 	bool is_file_busy;
 };
 
-/* The rewrites in a directory have a second account, which a flood of new files does not use up. */
+/* Small rewrites in a directory have a second account, which a flood of new or large files does not use up. */
 static bool charge_guest(struct budget *b, const struct charge *c, struct account *guest,
                          uint64_t cost)
 {
@@ -238,7 +239,7 @@ static bool charge_guest(struct budget *b, const struct charge *c, struct accoun
 	if (c->is_file_busy)
 		return spend(guest, &of_file_guest, 1, of_file_guest.units);
 	is_paid = spend(guest, t, cost, t->units);
-	if (c->is_rewrite)
+	if (c->is_small_rewrite)
 		is_paid |=
 		        spend(open_account(b, b->rewriting_guests, t, guest->key, guest->used_ns),
 		              t, cost, t->units);
@@ -257,7 +258,7 @@ static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint
 	                              hash_number(c->job->key, c->target.dir), now_ns);
 	const bool asks_again =
 	        c->follows_other &&
-	        (c->is_file_busy || (c->is_rewrite && guest->most == PAST_KEEP_NOTHING));
+	        (c->is_file_busy || (c->is_small_rewrite && guest->most == PAST_KEEP_NOTHING));
 
 	if (guest->note == c->command && !asks_again)
 		return guest->most;
@@ -301,7 +302,8 @@ static enum past_keep choose_keep(struct budget *b, struct store *s,
 	c->command = id_of(command);
 	c->follows_other = file->note != c->command;
 	c->is_file_busy = !spend(file, &of_file, c->follows_other, of_file.units);
-	c->is_rewrite = file->paid_ns > file->used_ns + of_file.unit_ns;
+	c->is_small_rewrite =
+	        fs_op_size(op) < SMALL_BYTES && file->paid_ns > file->used_ns + of_file.unit_ns;
 	file->note = c->command;
 	if (target.dir == 0 && (file->dir == 0 || (c->follows_other && !c->is_file_busy)))
 		file->dir = hash_number(0, store_find_parent(s, op->ino));
