@@ -50,3 +50,26 @@ def test_undo_beside_jobs_of_cp(env):
 @limit(180)
 def test_undo_beside_jobs_of_echo(env):
     check_undo_beside_jobs(env, "echo")
+
+
+def test_nothing_is_promised_beyond_a_share(env):
+    with env.cluster(1) as cluster:
+        source = env.dir / "source"
+        source.mkdir()
+        cluster.ctl("history", "set", "--bytes", "1M")
+        for i in range(12):
+            cluster.ctl("set", f"jobs{i % 2}/report", "-", data=os.urandom(REPORT_BYTES))
+            cluster.ctl("set", "calm", i)  # keeps the points
+
+        def deploy(size):
+            (source / "file").write_bytes(os.urandom(size))
+            return text_of(cluster.ctl("deploy", source, "app"))
+
+        deploy(200_000)
+        check("undo with" in deploy(900_000), "a file within the share must come back")
+        said = deploy(1)
+        check("their share of the history" in said and "undo with" not in said, said)
+        number = json.loads(cluster.ctl("log", "jobs0/report", "--json").stdout)[-2]["index"]
+        wait_for(lambda: cluster.ctl("get", "jobs0/report", "--at", number, code=None).returncode != 0, 30, "the loss of old reports")
+        said = text_of(cluster.ctl("undo", number, code=1))
+        check("not kept" in said and "raftctl revert" not in said, said)

@@ -48,14 +48,56 @@ static bool is_kept_at(struct ctl *ctl, const char *key, uint64_t index)
 	return rc == 0 && s.at != 0;
 }
 
-static void print_revert(const struct undo *u, const char *key, bool is_before, uint64_t number)
+enum outlook { REVERT_WORKS, REVERT_REMOVES, REVERT_SKIPS_SOME, REVERT_FAILS };
+
+/* Plan the revert, because a point can have a file without its contents. */
+static enum outlook rehearse_revert(struct ctl *ctl, const char *key, uint64_t point)
 {
+	enum outlook outlook = REVERT_WORKS;
+	struct undo u;
+
+	if (undo_begin(&u, ctl) == CTL_DONE && strcmp(key, KEY_TABLE_NAME) != 0) {
+		struct undo_name *now = undo_add_key(&u, key, PAST_NOW, NULL),
+		                 *old = undo_add_key(&u, key, point, NULL);
+
+		if (now != NULL && old == NULL)
+			outlook = REVERT_REMOVES;
+		if (now != NULL)
+			undo_list_tree(&u, now);
+		if (old != NULL)
+			undo_list_tree(&u, old);
+		undo_match(&u);
+		for (size_t i = 0; i < u.n_skips; i++)
+			if (u.skips[i].why != 0)
+				outlook = strcmp(u.skips[i].key, key) == 0 ? REVERT_FAILS
+				                                           : REVERT_SKIPS_SOME;
+	}
+	undo_end(&u);
+	return outlook;
+}
+
+/* `command`: the number for --before, if `point` has the state before it; or 0. */
+static void print_revert(const struct undo *u, const char *key, uint64_t point, uint64_t command)
+{
+	const enum outlook outlook = rehearse_revert(u->ctl, key, point);
+
+	if (outlook == REVERT_FAILS) {
+		(void)ctl_error(u->ctl, CTL_DONE,
+		                "the contents of %s at point %" PRIu64
+		                " were not kept either. 'raftctl log -p %s' shows the versions "
+		                "that are left",
+		                key, point, words_quote_key(key).text);
+		return;
+	}
 	(void)ctl_error(u->ctl, CTL_DONE,
-	                "to go back to %s, and lose all later changes there: "
-	                "raftctl revert %s --%s %" PRIu64 "%s",
-	                is_before ? "the state before the command" : "the nearest earlier version",
-	                words_quote_key(key).text, is_before ? "before" : "to", number,
-	                u->touches ? " --touch" : "");
+	                "to go back to %s%s, and lose all later changes there: "
+	                "raftctl revert %s --%s %" PRIu64 "%s%s",
+	                command != 0 ? "the state before the command"
+	                             : "the nearest earlier version",
+	                outlook == REVERT_REMOVES ? ", in which this key does not exist" : "",
+	                words_quote_key(key).text, command != 0 ? "before" : "to",
+	                command != 0 ? command : point, u->touches ? " --touch" : "",
+	                outlook == REVERT_SKIPS_SOME ? " --skip-missing" : "");
 }
 
 void undo_advise_revert(const struct undo_request *r)
@@ -72,12 +114,12 @@ void undo_advise_revert(const struct undo_request *r)
 	for (size_t i = 0; r->key == NULL && i < g->n; i++)
 		add_place(&places, g->lines[i].path);
 	if (places.n > PLAN_LINES_MAX)
-		print_revert(&r->u, "", false, from);
+		print_revert(&r->u, "", from, 0);
 	for (size_t i = 0; places.n <= PLAN_LINES_MAX && i < places.n; i++) {
 		const bool is_before = !r->is_job && r->gap.from == 0 &&
 		                       is_kept_at(r->u.ctl, places.at[i].name, g->first_index - 1);
 
-		print_revert(&r->u, places.at[i].name, is_before, is_before ? g->number : from);
+		print_revert(&r->u, places.at[i].name, from, is_before ? g->number : 0);
 	}
 	ctl_dir_free(&places);
 }
@@ -116,6 +158,6 @@ void undo_advise_for_lost_number(struct undo_request *r, uint64_t number)
 		        "point %" PRIu64 ". If the command has changed one of these keys:",
 		        lost.from);
 	for (size_t i = 0; i < lost.places.n; i++)
-		print_revert(&r->u, lost.places.at[i].name, false, lost.from);
+		print_revert(&r->u, lost.places.at[i].name, lost.from, 0);
 	ctl_dir_free(&lost.places);
 }

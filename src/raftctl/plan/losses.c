@@ -6,6 +6,7 @@
 #include "plan.h"
 
 #define SURVEY_MS    2000u
+#define SMALL_PART   256u /* of the limit; less is not worth a count of the whole history */
 #define GRACE_MS     200u
 #define SURVEY_BYTES (1u << 20) /* less always fits the share of a disk that the history may use */
 
@@ -43,9 +44,9 @@ static const char *find_sure_loss(const struct ctl *ctl, const struct access_tab
 	               : NULL;
 }
 
-/* Why the history keeps no file at all, if the plan ends so many bytes. */
+/* Why the history cannot keep all files, if the plan ends so many bytes. */
 static const char *find_shortage(const struct plan *plan, const struct past_status *history,
-                                 uint64_t bytes)
+                                 uint64_t bytes, bool *keeps_some)
 {
 	const bool surveys = plan->needs_no_room || bytes > SURVEY_BYTES;
 	const struct survey *s = surveys ? ctl_survey(plan->ctl, SURVEY_MS, GRACE_MS) : NULL;
@@ -63,8 +64,14 @@ static const char *find_shortage(const struct plan *plan, const struct past_stat
 			bytes_max = st->history.bytes_max;
 	}
 	ctl_surveys_end(plan->ctl);
-	return why == NULL && bytes > bytes_max ? "these files are more than the history can hold"
-	                                        : why;
+	if (why != NULL || history->bytes + bytes <= bytes_max || bytes < bytes_max / SMALL_PART)
+		return why;
+	*keeps_some = true;
+	if (bytes > bytes_max)
+		return "these files are more than the history can hold";
+	return bytes > plan_estimate_share(plan, bytes_max)
+	               ? "these files are more than their share of the history"
+	               : NULL;
 }
 
 /* If the whole history is off, users expect no way back, so there is no warning. */
@@ -74,6 +81,7 @@ int plan_find_losses(struct plan *plan)
 	struct past_status history = {.mode = PAST_OFF};
 	struct own_rights rights;
 	const char *shortage;
+	bool keeps_some = false;
 	uint64_t bytes = 0;
 	int rc = own_rights_get(plan->ctl, &rights);
 
@@ -91,10 +99,15 @@ int plan_find_losses(struct plan *plan)
 			        "files that are owned or have a time to live are not brought back";
 		bytes += f->loss == NULL ? f->size : 0;
 	}
-	shortage = bytes > 0 && !plan->has_snapshot ? find_shortage(plan, &history, bytes) : NULL;
-	for (struct plan_file *f = plan->files; f < end; f++)
-		if (f->loss == NULL && (f->effects & PLAN_ENDS_CONTENTS) != 0 && f->size > 0)
-			f->loss = shortage;
+	shortage = bytes > 0 && !plan->has_snapshot
+	                   ? find_shortage(plan, &history, bytes, &keeps_some)
+	                   : NULL;
+	for (struct plan_file *f = plan->files; f < end; f++) {
+		if (f->loss != NULL || (f->effects & PLAN_ENDS_CONTENTS) == 0 || f->size == 0)
+			continue;
+		f->loss = shortage;
+		f->may_stay = keeps_some;
+	}
 	own_rights_free(&rights);
 	return rc;
 }

@@ -68,8 +68,8 @@ static void show_losses(struct plan *plan)
 	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++)
 		if (f->loss != NULL && shows_line(plan, &n))
 			(void)ctl_error(plan->ctl, CTL_DONE,
-			                "%s, so the present contents of %s will be lost for good",
-			                f->loss, f->key);
+			                "%s, so the present contents of %s %s be lost for good",
+			                f->loss, f->key, f->may_stay ? "may" : "will");
 	end_lines(plan, n);
 }
 

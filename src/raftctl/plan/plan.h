@@ -21,6 +21,7 @@ struct plan_file {
 	unsigned effects;
 	bool vanishes;
 	const char *loss; /* why its contents cannot come back; or NULL */
+	bool may_stay;    /* the history keeps some of the files with this loss */
 };
 
 /* Set `ctl`, and leave the rest zero. */
@@ -57,5 +58,10 @@ enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mo
                                  struct fs_str path);
 /* Set `loss` in the files, and has_sure_loss. Errors: those of ctl_wait(). */
 int plan_find_losses(struct plan *plan);
+
+/* ---- share.c ---- */
+
+/* How much of the history's `limit` other directories leave to the plan, which has files. */
+uint64_t plan_estimate_share(const struct plan *plan, uint64_t limit);
 
 #endif
