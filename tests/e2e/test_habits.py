@@ -69,5 +69,5 @@ def test_backup_asks_before_it_overwrites(env):
 def test_destroy_says_that_it_has_found_nothing(env):
     with env.cluster(1) as cluster:
         asks(cluster, "destroy typo", "Found nothing")
-        check(b"found nothing named typo" in cluster.ctl("destroy", "typo").stderr, "there is no warning")
+        check(b"found nothing named typo" in cluster.ctl("destroy", "typo").stdout.splitlines()[-1], "there is no warning")
         equal(json.loads(cluster.ctl("destroy", "typo", "--json").stdout)["found"], False, "the field found")

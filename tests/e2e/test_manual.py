@@ -136,9 +136,9 @@ def token_in(said):
 
 def start_three_hosts(manual, nodes):
     init, join = manual.block(README, "raftctl init")
-    said = nodes[0].set_up(init, r"raftctl join .*\n")
+    said = nodes[0].set_up(init, r"\nraftctl join .*\n")
     for host in nodes[1:]:
-        said = host.set_up(join.replace("TOKEN", token_in(said)), r"raftctl join .*\n")
+        said = host.set_up(join.replace("TOKEN", token_in(said)), r"\nraftctl join .*\n")
     nodes[2].type("cd /mnt/raft && mkdir -p web service/pg && echo hello > web/index && echo secret > service/pg/password")
     for host in nodes:
         host.type("cat /mnt/raft/service/pg/password", "secret")

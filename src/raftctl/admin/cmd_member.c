@@ -78,7 +78,7 @@ static int wait_for_other_voters(struct ctl *ctl, raft_id id)
 	if (rc != RFS_ENOQUORUM && rc != -EINTR)
 		return CTL_DONE; /* the leader gives the other refusals itself */
 	return ctl_error(ctl, CTL_NO_ANSWER,
-	                 "node %" PRIu64 " was not removed: %s. Type 'raftctl doctor'", id, why.msg);
+	                 "node %" PRIu64 " was not removed: %s. See 'raftctl status' and 'raftctl doctor'", id, why.msg);
 }
 
 static int remove_member(struct ctl *ctl, const struct wire_admin *what)

@@ -447,10 +447,10 @@ static int destroy_values(struct destruction *d)
 	else
 		print_report(d);
 	if (has_found_nothing(&d->f) && !ctl->args.json)
-		(void)ctl_error(
-		        ctl, CTL_DONE,
-		        "found nothing named %s. If the secret has another key, it is still there",
-		        d->shown);
+		text_print(stdout,
+		           "warning: found nothing named %s. If the secret has another key, it is "
+		           "still there.\n",
+		           d->shown);
 	return is_complete(d) ? CTL_DONE : report_missing_nodes(d);
 }
 
