@@ -70,7 +70,8 @@ static struct wire_contact describe_contact(struct replica *r, raft_id id)
 	struct wire_contact c = {.id = id};
 	struct raft_peer_status ps;
 
-	c.is_linked = core_version_of(r->core, id) != 0 && comparison_admits(r->comparison, id) &&
+	c.is_linked = core_version_of(r->core, id) != 0 &&
+	              comparison_is_linked(r->comparison, id) &&
 	              (theirs == NULL || wire_find_contact(theirs, core_id(r->core)) != NULL);
 	if (!raft_get_peer(core_raft(r->core), id, &ps))
 		return c;

@@ -245,6 +245,16 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 	        store_version(core_store(cm->core)) < FS_VERSION_0_3);
 }
 
+/* A doubt normally ends with the peer's next message, and at the latest after DOUBT_MS. */
+bool comparison_is_linked(struct comparison *cm, raft_id id)
+{
+	const struct peer_record *peer = find_peer(cm, id);
+
+	if (peer != NULL && is_in_doubt(cm) && !core_is_diverged(cm->core) && !cm->is_left_out)
+		return peer->differs_at == 0 && link_of(cm, peer)->is_admitted;
+	return comparison_admits(cm, id);
+}
+
 /* ---- sending ---- */
 
 static bool is_replaying(const struct comparison *cm)

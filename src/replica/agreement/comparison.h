@@ -42,6 +42,8 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 void comparison_note_stranger(struct comparison *cm, raft_id id);
 /* Whether to handle the Raft messages and Raft snapshots of node `id`. */
 bool comparison_admits(struct comparison *cm, raft_id id);
+/* The same for reports, in which the moment of doubt after a difference must not look like a broken link. */
+bool comparison_is_linked(struct comparison *cm, raft_id id);
 
 /* Call this in each turn. It sets core_is_diverged().
  * `is_left_out`: a node has proved that the cluster goes on without this one (replica_set_revoked()). Nodes that
