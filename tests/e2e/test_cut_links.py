@@ -28,9 +28,9 @@ def cut_only(cluster, links):
     """Heals the network, lets host a lead, and cuts the links."""
     a = cluster.host("a")
     cluster.network.heal()
-    wait_for(lambda: status_of(a)["survives_failures"] == 1, 60, "a healthy cluster", every=0.2)
+    wait_for(lambda: status_of(a)["survives_failures"] == 1, 60, "a healthy cluster", every=0.5)
     a.ctl("transfer", a.id)
-    wait_for(lambda: status_of(a)["survives_failures"] == 1, 30, "a healthy cluster", every=0.2)
+    wait_for(lambda: status_of(a)["survives_failures"] == 1, 30, "a healthy cluster", every=0.5)
     for one, other in links:
         cluster.network.cut(one, other)
 
@@ -71,7 +71,7 @@ def check_all_patterns(env, has_witness):
 
             cut_only(cluster, cuts)
             try:
-                wait_for(are_all_true, 30, f"a true status with the cuts {cuts}", every=0.2)
+                wait_for(are_all_true, 30, f"a true status with the cuts {cuts}", every=0.5)
             finally:
                 equal(untruths, [], f"the statuses that do not fit the cuts {cuts}")
             servers = hosts[:2] if has_witness else hosts
@@ -92,7 +92,7 @@ def test_each_pattern_of_cuts_with_a_witness_gets_a_true_status(env):
 
 
 def wait_for_broken_link(host):
-    wait_for(lambda: "the link is broken" in str(status_of(host)["warnings"]), 30, "the warning about the link", every=0.2)
+    wait_for(lambda: "the link is broken" in str(status_of(host)["warnings"]), 30, "the warning about the link", every=0.5)
 
 
 @limit(180)

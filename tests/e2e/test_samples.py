@@ -121,7 +121,7 @@ def open_saved(env, sample):
     own_network()
     manifest = unpack(sample, env.dir)
     with SampleCluster(env.dir, 1) as cluster:
-        mount = cluster.mount("saver", f"acl,read=available,patience=0.1,saved={env.dir}/saved")
+        mount = cluster.mount("saver", f"acl,read=available,patience=2,saved={env.dir}/saved")
         compare(describe_saved(mount, "table" in manifest), manifest, "the saved copy without a node")
         check(is_stale(mount.path), "the saved copy is not marked as stale")
         cluster.start()

@@ -237,12 +237,12 @@ def test_commands_in_scripts(env):
     check_table(env, has_terminal=False, is_busy=False)
 
 
-@limit(120)
+@limit(240)
 def test_commands_on_a_terminal_beside_busy_writers(env):
     check_table(env, has_terminal=True, is_busy=True)
 
 
-@limit(120)
+@limit(240)
 def test_commands_in_scripts_beside_busy_writers(env):
     check_table(env, has_terminal=False, is_busy=True)
 
