@@ -28,8 +28,10 @@
 #define ADMIN_FIRST_FAULT_US 1000000u
 #define ADMIN_SETTLE_US      3000000u /* after this time, the nodes have noticed any fault */
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the variable is declared here */
 #define FOR_EACH_NODE(s, v)                                                                        \
 	for (struct sim_node *v = (s)->nodes; (v) < (s)->nodes + (s)->plan.nodes; (v)++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 struct report;
 
