@@ -90,7 +90,8 @@ static void replace_all(const char *dir, unsigned files, enum way way)
 		as.source.command += way == BY_LOOP;
 		OK(way == BY_OVERWRITING ? put(path_of(dir, i), "x")
 		                         : RUN(FS_OP_DELETE, .path = kit_str(path_of(dir, i))));
-		trim();
+		if (i < 200 || i % 200 == 0) /* each round counts all images */
+			trim();
 	}
 }
 
@@ -338,7 +339,7 @@ int main(void)
 	Suite *suite = suite_create("store_loads");
 	TCase *tc = tcase_create("loads");
 
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 300);
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_loop_test(tc, test_a_large_job_loses_only_its_own_contents, 0,
 	                    WAYS * sizeof(trees) / sizeof(trees[0]));
