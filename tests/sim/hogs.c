@@ -1,4 +1,4 @@
-/* The loads that fill the history from one directory (person.c). They remove what they have made, because the
+/* The loads that fill the history from one directory (person.c). They remove their own files, because the
  * tree is copied after each entry. */
 #include <stdio.h>
 #include <string.h>

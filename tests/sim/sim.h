@@ -6,7 +6,7 @@
  *   net.c       messages between nodes
  *   faults.c    faults of nodes, disks and network
  *   operator.c  changes the members, and replaces nodes that have lost their disks
- *   admin.h     an administrator who tries whether status and doctor tell the truth
+ *   admin.h     an administrator who tests whether status and doctor tell the truth
  *   moves.h     gives nodes new addresses
  *   rollbacks.h  puts nodes back into earlier states
  *   clones.h    starts a copy of a node

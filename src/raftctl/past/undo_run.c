@@ -1,4 +1,4 @@
-/* Asks the user about a plan, sends the steps, and prints what they have done. */
+/* Asks the user about a plan, sends the steps, and prints the result. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -20,7 +20,7 @@ struct large_jobs {
 		uint64_t owner, bytes, contents, since_ns;
 	} at[LARGE_JOBS];
 	uint64_t lost_owner,
-	        lost_bytes; /* the job of the last report, and what it has lost so far */
+	        lost_bytes; /* the job of the last report, and its lost bytes until now */
 };
 
 bool drop_order_is_empty(const struct drop_order *order);

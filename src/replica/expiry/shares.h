@@ -26,8 +26,8 @@ unsigned shares_depth(const struct shares *all); /* at which the deepest places 
 
 struct share *shares_find(struct shares *all,
                           const struct store_place *place); /* NULL: not added */
-/* Whether the place and each directory above it use more than their shares. What lies deeper than
- * `depth` is not asked. */
+/* Whether the place and each directory above it use more than their shares. Levels deeper than
+ * `depth` are ignored. */
 bool share_is_exceeded(const struct share *sh, unsigned depth);
 uint64_t share_last_version(const struct share *sh);
 void share_subtract(struct share *sh, uint64_t weight);
