@@ -182,6 +182,12 @@ void session_take_keep_alive(struct session *s, const struct wire_keep_alive_rep
 		link_ask(s->leader->target); /* learn of new members regularly */
 }
 
+void session_keep_alive_now(struct session *s)
+{
+	s->keep_alive_at_ms = client_now(s->core);
+	client_schedule(s->core);
+}
+
 /* If the old leader has not answered a keep-alive, send one to the new leader at once. */
 static void follow_target(struct session *s)
 {

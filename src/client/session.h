@@ -34,6 +34,7 @@ void session_refused(struct session *s, struct client_req *r);
 void session_give_up(struct session *s);
 void session_take_status(struct session *s, const struct wire_seen_answer *a);
 void session_take_keep_alive(struct session *s, const struct wire_keep_alive_reply *reply);
+void session_keep_alive_now(struct session *s); /* before the requests of the next turn */
 bool session_in_doubt(const struct session *s); /* the leader is late to answer a keep-alive */
 void session_work(struct session *s);
 uint64_t session_due(const struct session *s);

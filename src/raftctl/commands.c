@@ -114,6 +114,7 @@ const struct ctl_foreign_word ctl_foreign_words[] = {
         {"top metrics stats", .command = "monitor"},
         {"move-leader switchover failover stepdown", .command = "transfer"},
         {"lease elect", .command = "hold"},
+        {"flock", .command = "lock run"},
         {"locks", .command = "lock list"},
         {"unlock", .command = "lock break"},
         {"auth role acl grant", .command = "access"},

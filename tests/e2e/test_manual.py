@@ -146,13 +146,13 @@ def start_three_hosts(manual, nodes):
 
 
 def check_uses(manual, a, b):
-    backup = manual.take(README, "flock /mnt/raft/nightly.lock backup.sh")
+    backup = manual.take(README, "raftctl lock run nightly.lock -- backup.sh")
     a.add_program("backup.sh", "echo began; until [ -e /run/end ]; do sleep 0.02; done")
     first = a.start(backup)
     wait_for(lambda: "began" in first.said(), 10, "the backup to begin")
     b.type("flock --nonblock /mnt/raft/nightly.lock true", code=1)
     a.type("touch /run/end")
-    equal(first.wait(10), 0, "exit code of flock")
+    equal(first.wait(10), 0, "exit code of lock run")
 
     b.add_program("nginx", "echo began; until [ -e /run/end ]; do sleep 0.02; done")
     service = b.start(manual.take(README, "raftctl hold svc/web/host1 10.0.0.5:80 -- nginx -g 'daemon off;'"))

@@ -35,6 +35,7 @@ WORKS = [
     ("snapshot list", "", "snapshots"),
     ("history", r"mode +on\noldest .*\nsize .*\nlimits +30d, 256.* MiB\n(.*\n)+", "mode oldest bytes bytes_max keep_seconds points directories usage"),
     ("history set --keep 30d", "", "key index"),
+    ("lock run number -- true", "", None),
     ("lock list", "", []),
     ("quota set deep --bytes 1M", "", "key index"),
     ("quota get deep", r"/deep  bytes \d+ of 1048576  inodes \d+\n", "key bytes bytes_max inodes"),
@@ -141,6 +142,12 @@ history on --keep 1d | only work with 'history set'
 history inherit | DIR
 history off .raft/a | reserved
 lock | too few
+lock run a | COMMAND
+lock run a true | too many
+lock run a --wait x -- true | --wait x
+lock run a --wait 1 --no-wait -- true | either
+lock run .raft/a -- true | reserved
+lock list --shared | only for
 lock frob | lock list
 lock break | missing KEY
 quota | too few

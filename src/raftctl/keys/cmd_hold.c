@@ -3,17 +3,16 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../../model/when.h"
 #include "call.h"
 #include "condition.h"
 #include "failure.h"
 #include "list_dir.h"
 #include "program.h"
+#include "session_timeout.h"
 #include "take_key.h"
 #include "value.h"
 
-#define SESSION_TIMEOUT_S_MAX 3600u
-#define RETRY_MS              1000u
+#define RETRY_MS 1000u
 
 struct holding {
 	struct ctl *ctl;
@@ -119,25 +118,6 @@ static int hold_key(struct holding *h, char *const argv[])
 	return status;
 }
 
-static int set_session_timeout(struct ctl *ctl)
-{
-	const char *text = ctl_args_option(&ctl->args, "session-timeout");
-	uint64_t ms;
-
-	if (text == NULL)
-		return CTL_DONE;
-	if (!when_parse_ms(text, 1000, SESSION_TIMEOUT_S_MAX * 1000ull, &ms))
-		return ctl_error(ctl, CTL_USAGE,
-		                 "hold: --session-timeout %s: must be a number of seconds from 1 "
-		                 "to %u, or a duration such as 30s or 5m",
-		                 text, SESSION_TIMEOUT_S_MAX);
-	if (!client_set_session_timeout(ctl->client, (uint32_t)ms))
-		return ctl_error(ctl, CTL_USAGE,
-		                 "hold: --session-timeout cannot be used, because this shell "
-		                 "already has a session");
-	return CTL_DONE;
-}
-
 static int hold_run(struct ctl *ctl)
 {
 	struct holding h = {
@@ -148,7 +128,7 @@ static int hold_run(struct ctl *ctl)
 		return ctl_usage_error(ctl, "hold: missing COMMAND after --", NULL);
 	if ((status = ctl_take_key(ctl, &h.key, CTL_KEY_NEW)) != CTL_DONE)
 		return status;
-	if (ctl_check_new_key(ctl, h.key) != CTL_DONE || set_session_timeout(ctl) != CTL_DONE ||
+	if (ctl_check_new_key(ctl, h.key) != CTL_DONE || session_timeout_take(ctl) != CTL_DONE ||
 	    ctl_modes_take(ctl, &h.modes) != CTL_DONE)
 		return CTL_USAGE;
 	program_catch_signals();

@@ -1,4 +1,4 @@
-/* The command 'raftctl lock': lists the file locks of programs, or removes those of one file. */
+/* The command 'raftctl lock': lists file locks, removes those of one file, or calls lock_run.h. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -6,6 +6,7 @@
 #include "call.h"
 #include "failure.h"
 #include "lock_list.h"
+#include "lock_run.h"
 #include "own_rights.h"
 #include "take_key.h"
 #include "who.h"
@@ -140,21 +141,46 @@ static int break_locks(struct ctl *ctl)
 	return CTL_DONE;
 }
 
+static const struct ctl_option options[] = {
+        {"shared", NULL, "run: take a shared lock, not an exclusive one"},
+        {"no-wait", NULL, "run: give up at once if the lock is not free"},
+        {"wait", "SECONDS", "run: give up after this time: 30, 5m (default: never)"},
+        {"session-timeout", "SECONDS", "run: how long the lock stays if this host dies: 30, 5m"},
+        {0},
+};
+
 static int lock_run(struct ctl *ctl)
 {
 	const char *what = ctl->args.operands[0];
 
+	if (strcmp(what, "run") == 0)
+		return lock_run_program(ctl);
+	for (const struct ctl_option *o = options; o->name != NULL; o++)
+		if (ctl_has_option(ctl, o->name))
+			return ctl_error(ctl, CTL_USAGE, "lock: --%s is only for 'lock run'", o->name);
 	if (strcmp(what, "list") == 0)
 		return list_locks(ctl);
 	if (strcmp(what, "break") != 0)
-		return ctl_usage_error(ctl, "the subcommand of lock must be list or break", what);
+		return ctl_usage_error(ctl, "the subcommand of lock must be list, break or run",
+		                       what);
 	return ctl->args.n_operands == 2 ? break_locks(ctl)
 	                                 : ctl_usage_error(ctl, "lock break: missing KEY", NULL);
 }
 
 static const char details[] =
+        "  raftctl lock run nightly.lock -- backup.sh\n"
         "  raftctl lock list app\n"
         "  raftctl lock break app/db/lock\n"
+        "\n"
+        "run takes the same lock as flock(2) in a mount, runs COMMAND, and releases the lock\n"
+        "when COMMAND and all its children have ended. Children that outlive COMMAND are\n"
+        "stopped. KEY is created if necessary. Signals are forwarded to COMMAND, and\n"
+        "$RAFTFS_LOCK_TOKEN is the token of the lock.\n"
+        "\n"
+        "If this host is cut off, COMMAND and its children get SIGTERM and then SIGKILL before\n"
+        "another host can get the lock: after 60% and 80% of the session's timeout, which is\n"
+        "10 seconds by default. After break, or if KEY is removed or replaced, they get\n"
+        "SIGKILL as soon as raftctl notices it.\n"
         "\n"
         "list shows every flock(2) and fcntl(2) lock that a program on any mount holds or\n"
         "waits for. PREFIX limits the list to that key and the keys below it. The token of a\n"
@@ -165,18 +191,22 @@ static const char details[] =
         "program.\n"
         "\n"
         "break removes all locks of KEY. The next waiting program gets the lock. A program\n"
-        "that lost its lock, and its children, can no longer change the locked file: they get\n"
-        "the error ESTALE.\n"
+        "that had locked it in a mount, and its children, can no longer change the file: they\n"
+        "get the error ESTALE.\n"
         "\n"
         "Exit codes: 0 done; 1 no such key, or not locked; 2 wrong usage; 3 no answer from a\n"
-        "majority in time; 4 permission denied.\n";
+        "majority in time; 4 permission denied. run returns the code of COMMAND, or 128 plus\n"
+        "the signal that ended it; 75 the lock was not free; 76 the lock was lost; 126 COMMAND\n"
+        "cannot be executed; 127 it does not exist.\n";
 
 const struct ctl_command cmd_lock = {
         .name = "lock",
-        .operands = "list [PREFIX] | break KEY",
-        .summary = "list or remove file locks",
+        .operands = "list [PREFIX] | break KEY | run KEY -- COMMAND...",
+        .summary = "list or remove file locks, or run a command under a lock",
         .details = details,
         .operands_min = 1,
         .operands_max = 2,
+        .options = options,
+        .takes_program = true,
         .run = lock_run,
 };

@@ -69,15 +69,19 @@ static void prepare_child(enum program_kind kind, int input)
 	inherited_restore();
 }
 
-static _Noreturn void execute_program(char *const argv[])
+_Noreturn void program_execute(char *const argv[])
 {
-	int rc = subprocess_exec(argv[0], argv, environ);
+	sigset_t none;
+	int rc;
 
+	(void)sigemptyset(&none);
+	(void)pthread_sigmask(SIG_SETMASK, &none, NULL);
+	rc = subprocess_exec(argv[0], argv, environ);
 	text_print(stderr, "raftctl: cannot run %s: %s\n", argv[0], rfs_strerror(rc));
 	_exit(rc == -ENOENT ? 127 : 126);
 }
 
-int program_start(enum program_kind kind, char *const argv[], int input)
+pid_t program_fork(enum program_kind kind, int input, int death_signal)
 {
 	sigset_t all, old;
 	pid_t pid;
@@ -85,14 +89,23 @@ int program_start(enum program_kind kind, char *const argv[], int input)
 	(void)fflush(stdout);
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_BLOCK, &all, &old); /* until on_signal() knows the process */
-	pid = subprocess_fork(SIGTERM);
-	if (pid == 0)
+	pid = subprocess_fork(death_signal);
+	if (pid == 0) {
 		prepare_child(kind, input);
+		return 0;
+	}
 	running_kind = (sig_atomic_t)kind;
 	running_pid = pid > 0 ? pid : 0;
 	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	return pid;
+}
+
+int program_start(enum program_kind kind, char *const argv[], int input)
+{
+	const pid_t pid = program_fork(kind, input, SIGTERM);
+
 	if (pid == 0)
-		execute_program(argv);
+		program_execute(argv);
 	return pid < 0 ? pid : 0;
 }
 

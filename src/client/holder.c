@@ -1,0 +1,221 @@
+/* Takes a lock, renews its session, and checks that the lock still counts. */
+#include "holder.h"
+
+#include <errno.h>
+#include "../model/etcd.h"
+#include "client_priv.h"
+
+/* Parts of the session's remaining time. The rest after KILL_PERCENT is for clocks that run at different
+ * rates, and for the time that killing takes. */
+#define STOP_PERCENT 60u
+#define KILL_PERCENT 80u
+
+#define RENEWALS 20u /* within the timeout of the session */
+#define CHECK_MS 200u
+
+static uint64_t now_ms(const struct holder *h)
+{
+	return client_exact_us(&h->client->core) / 1000;
+}
+
+static uint64_t next_renewal_ms(const struct holder *h)
+{
+	return h->renewal_sent_ms + client_get_opts(h->client)->session_timeout_ms / RENEWALS;
+}
+
+static struct client_req *submit_op(struct holder *h, struct fs_op op, client_cb cb)
+{
+	return client_submit(h->client, &op,
+	                     h->state < HOLDER_HOLDING ? h->timeout_ms : CLIENT_TIMEOUT_MS_MAX, cb,
+	                     h);
+}
+
+static void cancel_requests(struct holder *h)
+{
+	if (h->request != NULL && h->state == HOLDER_ASKING)
+		client_abandon_lock(h->request);
+	else if (h->request != NULL)
+		client_cancel(h->request);
+	if (h->check != NULL)
+		client_cancel(h->check);
+	h->request = h->check = NULL;
+}
+
+static void end_with(struct holder *h, int err)
+{
+	cancel_requests(h);
+	h->state = HOLDER_ENDED;
+	h->err = err;
+	h->deadlines = (struct holder_deadlines){0};
+}
+
+/* ---- releasing ---- */
+
+static struct fs_op unlock_op(const struct holder *h)
+{
+	return (struct fs_op){FS_OP_UNLOCK, .ino = h->ino, .lock_owner = h->owner};
+}
+
+static void on_unlocked(void *holder, const struct fs_result *res)
+{
+	struct holder *h = holder;
+
+	h->request = NULL;
+	end_with(h, res->err);
+}
+
+static void ignore_result(void *ctx, const struct fs_result *res)
+{
+	(void)ctx;
+	(void)res;
+}
+
+/* ---- checking ---- */
+
+/* Other errors say nothing about a held lock. For example, a client keeps its locks if it loses a right. */
+static void finish_check(struct holder *h, int err)
+{
+	const bool is_lost = err == -ECANCELED || err == -ESTALE || err == RFS_ESESSION;
+
+	h->check = NULL;
+	if (h->state == HOLDER_CONFIRMING && err == 0 && now_ms(h) >= h->deadlines.stop_ms)
+		err = RFS_ENOQUORUM;
+	if (is_lost || (h->state == HOLDER_CONFIRMING && err != 0))
+		end_with(h, err);
+	else if (h->state == HOLDER_RELEASING)
+		h->request = submit_op(h, unlock_op(h), on_unlocked);
+	else
+		h->state = HOLDER_HOLDING;
+}
+
+static void on_path_checked(void *holder, const struct fs_result *res)
+{
+	struct holder *h = holder;
+	const bool is_gone = res->err == -ENOENT || res->err == -ENOTDIR || res->err == -ELOOP;
+
+	finish_check(h, is_gone || (res->err == 0 && res->attr.ino != h->ino) ? -ESTALE : res->err);
+}
+
+static void on_lock_checked(void *holder, const struct fs_result *res)
+{
+	struct holder *h = holder;
+
+	if (res->err != 0)
+		finish_check(h, res->err == -ENOENT ? -ECANCELED : res->err);
+	else
+		h->check = submit_op(h, (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(h->path)},
+		                     on_path_checked);
+}
+
+static void begin_check(struct holder *h)
+{
+	const struct fs_op op = {FS_OP_LOCK_AWAIT, .ino = h->ino, .lock_owner = h->owner,
+	                         .lock_token = h->token, .lock_session = h->session};
+
+	h->check_sent_ms = now_ms(h);
+	h->check = submit_op(h, op, on_lock_checked);
+}
+
+/* ---- renewing ---- */
+
+static void extend_deadlines(struct holder *h, uint64_t left_ms)
+{
+	struct holder_deadlines *d = &h->deadlines;
+
+	d->stop_ms = max_u64(d->stop_ms, h->renewal_sent_ms + left_ms * STOP_PERCENT / 100);
+	d->kill_ms = max_u64(d->kill_ms, h->renewal_sent_ms + left_ms * KILL_PERCENT / 100);
+}
+
+static void on_renewed(void *holder, const struct fs_result *res)
+{
+	struct holder *h = holder;
+
+	h->request = NULL;
+	if (res->err == -ESRCH || (res->err == 0 && res->value == 0)) {
+		end_with(h, RFS_ESESSION);
+	} else if (res->err == 0) {
+		extend_deadlines(h, res->value);
+		if (h->state == HOLDER_CONFIRMING)
+			begin_check(h);
+	} else if (h->state == HOLDER_CONFIRMING) {
+		end_with(h, res->err);
+	}
+}
+
+static void begin_renewal(struct holder *h)
+{
+	const struct fs_op op = {FS_OP_ETCD_LEASE, .lease.id = ETCD_SESSION_LEASES + h->session};
+
+	h->renewal_sent_ms = now_ms(h);
+	session_keep_alive_now(&h->client->session);
+	h->request = submit_op(h, op, on_renewed);
+}
+
+/* The grant gives no deadline, because it may have been on its way for any time. */
+static void on_granted(void *holder, const struct fs_result *res)
+{
+	struct holder *h = holder;
+
+	h->request = NULL;
+	if (res->err != 0) {
+		end_with(h, res->err);
+		return;
+	}
+	h->state = HOLDER_CONFIRMING;
+	h->token = res->value;
+	h->session = client_session(h->client);
+	begin_renewal(h);
+}
+
+/* ---- the interface ---- */
+
+struct client_req *holder_begin(struct holder *h)
+{
+	const struct client_shell *shell = &h->client->core.shell;
+	struct fs_op op = {FS_OP_LOCK, h->flags, .ino = h->ino, .lock.pid = h->pid};
+
+	/* The late UNLOCK of an earlier holder in this session must not release this lock. */
+	op.lock_owner = h->owner = shell->random(shell->ctx);
+	h->request = submit_op(h, op, on_granted);
+	return h->request;
+}
+
+bool holder_is_queued(const struct holder *h)
+{
+	return h->state == HOLDER_ASKING && h->request->waits_for != 0;
+}
+
+void holder_work(struct holder *h)
+{
+	if (h->state != HOLDER_HOLDING)
+		return;
+	if (client_session(h->client) != h->session) {
+		end_with(h, RFS_ESESSION);
+		return;
+	}
+	if (h->request == NULL && now_ms(h) >= next_renewal_ms(h))
+		begin_renewal(h);
+	if (h->check == NULL && now_ms(h) >= h->check_sent_ms + CHECK_MS)
+		begin_check(h);
+}
+
+void holder_release(struct holder *h)
+{
+	if (h->state != HOLDER_HOLDING)
+		return;
+	cancel_requests(h);
+	h->state = HOLDER_RELEASING;
+	begin_check(h);
+}
+
+void holder_end(struct holder *h)
+{
+	const struct fs_op op = unlock_op(h);
+	const bool has_no_lock = h->state == HOLDER_ENDED && (h->err == 0 || h->err == -EAGAIN);
+
+	cancel_requests(h);
+	if (h->err == RFS_ESESSION && client_session(h->client) == h->session)
+		session_give_up(&h->client->session); /* it would never get a deadline again */
+	if (!has_no_lock && client_session(h->client) != 0)
+		(void)client_submit(h->client, &op, CLIENT_TIMEOUT_MS_MAX, ignore_result, NULL);
+}

@@ -1,0 +1,65 @@
+/* Takes the flock(2) lock of a file, and knows until when no other client can get it.
+ *
+ * The nodes release the lock when the leader has heard nothing of the session for its timeout. The
+ * answer to a keep-alive does not show when that is: a deposed leader also answers, and so does a
+ * leader that has already proposed the session's end. So after each keep-alive, the holder asks how
+ * much time the session has left (FS_OP_ETCD_LEASE). The leader answers after a majority has confirmed
+ * that it still leads. So any later leader begins to count a whole timeout after the question was sent.
+ * The deadlines count from sending the question, because the answer can be delayed.
+ *
+ * LOCK_BREAK, and a new file at the path, take effect without warning. The holder polls for both. */
+#ifndef RFS_CLIENT_HOLDER_H
+#define RFS_CLIENT_HOLDER_H
+
+#include "client.h"
+
+#define HOLDER_WORK_MS 50u /* the longest time between two calls of holder_work() */
+
+/* On the clock of client_shell.exact_us. Both are 0 unless the lock is held. */
+struct holder_deadlines {
+	uint64_t stop_ms; /* the work under the lock must begin to stop */
+	uint64_t kill_ms; /* it must end at once */
+};
+
+enum holder_state {
+	HOLDER_ASKING,
+	HOLDER_CONFIRMING,
+	HOLDER_HOLDING,
+	HOLDER_RELEASING,
+	HOLDER_ENDED
+};
+
+/* Set the members up to `timeout_ms`, and leave the rest zero. */
+struct holder {
+	struct client *client;
+	const char *path; /* borrowed until holder_end() */
+	uint64_t ino;     /* the file at `path` */
+	uint32_t flags;   /* FS_F_LOCK_SHARED, FS_F_LOCK_WAIT */
+	uint32_t pid;
+	uint64_t
+	        timeout_ms; /* of each request until the lock is held; time in the queue does not count */
+
+	enum holder_state state;
+	/* Why it has ended. 0: released; -EAGAIN: the lock is not free; -ECANCELED: the lock was broken;
+	 * -ESTALE: `path` no longer names the file; RFS_ESESSION. Before HOLDER_HOLDING also other errors
+	 * of client_cb. */
+	int err;
+	uint64_t token;
+	struct holder_deadlines deadlines;
+
+	uint64_t session, owner;
+	struct client_req *request; /* the unanswered LOCK, renewal or UNLOCK, or NULL */
+	struct client_req *check;   /* the unanswered poll, or NULL */
+	uint64_t renewal_sent_ms, check_sent_ms;
+};
+
+/* Ask for the lock. Returns the request, for client_set_uid() and the like. */
+struct client_req *holder_begin(struct holder *h);
+bool holder_is_queued(const struct holder *h); /* the leader has answered that it must wait */
+void holder_work(struct holder *h);
+/* Check a held lock for the last time, and release it. HOLDER_ENDED follows if the nodes answer. */
+void holder_release(struct holder *h);
+/* Stop using `h`, in any state. The client releases what is left as soon as it can. */
+void holder_end(struct holder *h);
+
+#endif

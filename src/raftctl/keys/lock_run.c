@@ -1,0 +1,258 @@
+/* Runs a program under a lock. client/holder.h decides how long it may run, and guard.h enforces that. */
+#include "lock_run.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/minmax.h"
+#include "../../client/uv/local_source.h"
+#include "../../model/when.h"
+#include "../../tls/managed.h"
+#include "call.h"
+#include "condition.h"
+#include "failure.h"
+#include "guard.h"
+#include "list_dir.h"
+#include "program.h"
+#include "session_timeout.h"
+#include "take_key.h"
+#include "value.h"
+
+enum { EXIT_NOT_GOT = 75, EXIT_LOST = 76 };
+
+#define WAIT_DAYS_MAX 365u
+#define ANSWER_MS_MIN 2000u /* --wait shortens the default of --timeout, but not below this */
+/* With a shorter timeout from the cluster file, an election could stop the program. */
+#define SESSION_MS_MIN 5000u
+
+struct locked_run {
+	struct ctl *ctl;
+	const char *key;
+	uint32_t flags;
+	uint64_t give_up_ms; /* the end of --wait */
+	bool was_queued;
+	struct ctl_modes modes;
+	struct holder holder;
+};
+
+/* ---- getting the lock ---- */
+
+static int find_or_create_file(struct locked_run *r, struct fs_attr *attr)
+{
+	const struct ctl_condition if_missing = {.is_set = true};
+	struct fs_result result;
+	int rc = ctl_resolve(r->ctl, r->key, strlen(r->key), attr);
+
+	if (rc != -ENOENT)
+		return rc;
+	rc = ctl_change(r->ctl, ctl_put_op(r->key, &r->modes, "", 0), &if_missing, &result);
+	*attr = result.attr;
+	return rc == RFS_EPRECONDITION ? 0 : rc;
+}
+
+static int await_lock(struct locked_run *r)
+{
+	const struct holder *h = &r->holder;
+
+	while (h->state < HOLDER_HOLDING) {
+		r->was_queued |= holder_is_queued(h);
+		if (holder_is_queued(h) && clock_mono_ms() >= r->give_up_ms)
+			return -EAGAIN;
+		ctl_turn(r->ctl, HOLDER_WORK_MS);
+		if (ctl_interrupted())
+			return -EINTR;
+	}
+	return h->err;
+}
+
+/* Errors: -EBADF: no regular file; those of holder.err and of ctl_wait(). */
+static int try_to_lock(struct locked_run *r)
+{
+	struct client_req *request;
+	struct fs_attr attr;
+	int rc = find_or_create_file(r, &attr);
+
+	if (rc != 0)
+		return rc;
+	/* flock(2) in a mount follows a link, and locks the other types only on its own host. */
+	if (!S_ISREG(attr.mode))
+		return S_ISLNK(attr.mode) ? -ELOOP : -EBADF;
+	r->holder = (struct holder){.client = r->ctl->client,
+	                            .path = r->key,
+	                            .ino = attr.ino,
+	                            .flags = r->flags,
+	                            .pid = (uint32_t)getpid(),
+	                            .timeout_ms = r->ctl->timeout_ms};
+	request = holder_begin(&r->holder);
+	client_set_uid(request, getuid());
+	client_set_source(request, local_source_of_raftctl());
+	if ((rc = await_lock(r)) != 0)
+		holder_end(&r->holder);
+	return rc;
+}
+
+/* An outage does not end a wait that has begun. */
+static bool should_try_again(const struct locked_run *r, int rc)
+{
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
+		return r->was_queued && clock_mono_ms() < r->give_up_ms;
+	return rc == -ESTALE || rc == -ECANCELED;
+}
+
+static int get_lock(struct locked_run *r)
+{
+	int rc;
+
+	do
+		rc = try_to_lock(r);
+	while (should_try_again(r, rc));
+	if (rc == -EAGAIN) {
+		(void)ctl_error(r->ctl, CTL_NO,
+		                "%s: the lock is not free, so the command was not started. "
+		                "'raftctl lock list' shows who has it",
+		                r->key);
+		return EXIT_NOT_GOT;
+	}
+	if (rc == -EBADF)
+		return ctl_error(r->ctl, CTL_NO, "%s: only a regular file can be locked", r->key);
+	if (rc == -EACCES && r->ctl->tls != NULL)
+		return tls_context_name(r->ctl->tls)->role == CERT_READER || ctl_is_witness(r->ctl)
+		               ? ctl_refuse_role(r->ctl, "lock run", CERT_CLIENT)
+		               : ctl_refuse_right(r->ctl, "lock run", ACCESS_WRITE, r->key);
+	return rc == 0 ? CTL_DONE : ctl_failed(r->ctl, r->key, rc, false);
+}
+
+/* ---- holding it ---- */
+
+/* Prints nothing, because a full pipe would block the renewals. Errors: -errno. */
+static int run_guarded(struct locked_run *r, struct guard *g)
+{
+	char variable[48];
+	int rc;
+
+	(void)snprintf(variable, sizeof(variable), "RAFTFS_LOCK_TOKEN=%" PRIu64, r->holder.token);
+	if ((rc = guard_start(g, r->ctl->args.program, variable, r->holder.deadlines)) != 0)
+		return rc;
+	while (!guard_has_ended(g)) {
+		ctl_turn(r->ctl, HOLDER_WORK_MS);
+		holder_work(&r->holder);
+		guard_set_deadlines(g, r->holder.deadlines);
+	}
+	return g->outcome == GUARD_FAILED ? -g->status : 0;
+}
+
+/* If the nodes do not answer, the lock ends with the session. */
+static void release_lock(struct locked_run *r)
+{
+	const uint64_t until_ms =
+	        min_u64(r->holder.deadlines.stop_ms, clock_mono_ms() + r->ctl->timeout_ms);
+
+	holder_release(&r->holder);
+	while (r->holder.state != HOLDER_ENDED && clock_mono_ms() < until_ms && !ctl_interrupted())
+		ctl_turn(r->ctl, HOLDER_WORK_MS);
+	holder_end(&r->holder);
+}
+
+/* NULL: the program had the lock until its own end. */
+static const char *explain_loss(const struct holder *h, const struct guard *g)
+{
+	if (h->err == -ECANCELED)
+		return "it was removed with 'raftctl lock break'";
+	if (h->err == -ESTALE)
+		return "its file was removed, renamed or replaced";
+	if (g->outcome == GUARD_KILLED && !ctl_interrupted()) /* a signal can prevent its start */
+		return "the process lock-guard was killed";
+	if (g->outcome != GUARD_EXPIRED)
+		return NULL;
+	return h->err == RFS_ESESSION ? "the nodes have ended the session"
+	                              : "it was not renewed in time: no majority of the nodes has "
+	                                "answered, or raftctl was paused";
+}
+
+static int run_and_release(struct locked_run *r)
+{
+	struct guard g;
+	const int rc = run_guarded(r, &g);
+	const char *loss;
+
+	release_lock(r);
+	if (rc != 0)
+		return ctl_error(r->ctl, CTL_NO, "cannot run %s: %s", r->ctl->args.program[0],
+		                 rfs_strerror(rc));
+	if ((loss = explain_loss(&r->holder, &g)) == NULL)
+		return g.status;
+	(void)ctl_error(r->ctl, CTL_NO,
+	                "%s: the lock is lost, because %s. The command has ended, and its work may "
+	                "be incomplete",
+	                r->key, loss);
+	return EXIT_LOST;
+}
+
+/* ---- the command line ---- */
+
+static int take_wait_limit(struct locked_run *r)
+{
+	struct ctl *ctl = r->ctl;
+	const char *text = ctl_args_option(&ctl->args, "wait");
+	uint64_t ms;
+
+	if (text == NULL)
+		return CTL_DONE;
+	if (ctl_has_option(ctl, "no-wait"))
+		return ctl_usage_error(ctl, "lock run: use either --wait or --no-wait", NULL);
+	if (!when_parse_ms(text, 0, WAIT_DAYS_MAX * 86400000ull, &ms))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "lock run: --wait %s: must be a number of seconds, or a duration "
+		                 "such as 30s or 5m, of at most %u days",
+		                 text, WAIT_DAYS_MAX);
+	r->give_up_ms = clock_mono_ms() + ms;
+	if (ctl->args.timeout_ms == 0)
+		ctl->timeout_ms = min_u64(ctl->timeout_ms, max_u64(ms, ANSWER_MS_MIN));
+	return CTL_DONE;
+}
+
+static int take_arguments(struct locked_run *r)
+{
+	struct ctl *ctl = r->ctl;
+	int status;
+
+	if (ctl->args.program == NULL || ctl->args.program[0] == NULL)
+		return ctl_usage_error(ctl, "lock run needs KEY, then --, and then COMMAND", NULL);
+	r->key = ctl->args.operands[1];
+	r->flags = (ctl_has_option(ctl, "shared") ? FS_F_LOCK_SHARED : 0) |
+	           (ctl_has_option(ctl, "no-wait") ? 0 : FS_F_LOCK_WAIT);
+	if (client_get_opts(ctl->client)->session_timeout_ms < SESSION_MS_MIN)
+		(void)client_set_session_timeout(ctl->client, SESSION_MS_MIN);
+	if (take_wait_limit(r) != CTL_DONE || session_timeout_take(ctl) != CTL_DONE ||
+	    ctl_modes_take(ctl, &r->modes) != CTL_DONE)
+		return CTL_USAGE;
+	if ((status = ctl_take_key(ctl, &r->key, CTL_KEY_NEW)) != CTL_DONE ||
+	    (status = ctl_check_new_key(ctl, r->key)) != CTL_DONE)
+		return status;
+	return ctl_modes_fit_version(ctl, r->key, &r->modes);
+}
+
+int lock_run_program(struct ctl *ctl)
+{
+	struct locked_run r = {.ctl = ctl, .give_up_ms = UINT64_MAX};
+	int status = take_arguments(&r);
+
+	if (status != CTL_DONE)
+		return status;
+	if (!descendants_are_visible())
+		return ctl_error(ctl, CTL_NO,
+		                 "lock run needs /proc of its own PID namespace, to find the "
+		                 "children of the command");
+	program_catch_signals();
+	if ((status = get_lock(&r)) != CTL_DONE) {
+		const int signum = program_release_signals();
+
+		return signum != 0 ? 128 + signum : status;
+	}
+	status = run_and_release(&r);
+	(void)program_release_signals();
+	return status;
+}
