@@ -27,6 +27,13 @@ def waits(locker, what, seconds=0.3):
     check(not locker.has_answer(seconds), f"{what} did not wait")
 
 
+def wait_until_queued(shared, locker):
+    def is_queued():
+        locks = json.loads(shared.cluster.ctl("lock", "list", "--json").stdout)
+        return any(lock["state"] == "waiting" and lock["pid"] == locker.pid for lock in locks)
+    wait_for(is_queued, 10, "the request to wait")
+
+
 def pair(shared, n=2):
     """`n` processes that have the same file open, alternately on the first and on the second mount."""
     lockers = [Locker() for _ in range(n)]
@@ -70,19 +77,18 @@ def test_waiting_processes_get_a_lock_in_the_order_of_their_requests(shared):
         one.end()
 
 
-def test_later_readers_do_not_get_a_lock_before_a_waiting_writer(shared):
-    reader, writer, late = pair(shared, 3)
-    with reader, writer, late:
+def test_a_later_reader_passes_a_waiting_writer(shared):
+    """The first reader may be a job that waits for the later one."""
+    reader, late, writer = pair(shared, 3)
+    with reader, late, writer:
         equal(reader("flock", "SH"), None, "a reader")
         writer.begin("flock", "EX")
-        waits(writer, "the writer")
-        late.begin("flock", "SH")
-        waits(late, "a reader behind a writer")
+        wait_until_queued(shared, writer)
+        equal(late("flock", "SH"), None, "a reader on another mount")
         equal(reader("flock", "UN"), None, "unlock")
+        waits(writer, "the writer")
+        equal(late("flock", "UN"), None, "unlock")
         equal(writer.answer(), None, "the writer's turn")
-        waits(late, "a reader behind a writer")
-        equal(writer("flock", "UN"), None, "unlock")
-        equal(late.answer(), None, "the late reader's turn")
 
 
 def test_converting_an_exclusive_lock_to_a_shared_one_admits_readers(shared):
@@ -249,6 +255,24 @@ def test_open_file_description_locks_end_only_with_the_last_descriptor(shared):
         equal(two("test", "W", 0, 0, "g")[:3], ["W", 0, 10], "the conflicting lock")
         equal(one("close", "g"), None, "close")
         wait_for(lambda: two("ofd", "W", 0, 0, "g") is None, 5, "the lock to go with its open file")
+
+
+def test_a_range_waits_only_for_held_locks(shared):
+    for kind in "range", "ofd":
+        holder, narrow, wide = pair(shared, 3)
+        with holder, narrow, wide:
+            equal(holder(kind, "W", 0, 10), None, "the lock")
+            wide.begin(kind, "WW", 0, 100)
+            wait_until_queued(shared, wide)
+            equal(narrow(kind, "WW", 50, 1), None, "a free byte of the awaited range")
+            equal(narrow(kind, "U", 0, 0), None, "unlock")
+            narrow.begin(kind, "WW", 5, 1)
+            wait_until_queued(shared, narrow)
+            equal(holder(kind, "U", 5, 5), None, "half of the lock")
+            equal(narrow.answer(), None, "a byte that has become free")
+            for one in holder, narrow:
+                equal(one(kind, "U", 0, 0), None, "unlock")
+            equal(wide.answer(), None, "the wide range")
 
 
 def test_waiting_for_a_range_can_be_interrupted(shared):

@@ -1,5 +1,5 @@
 """A running cluster switches to a newer protocol version. With RAFTFS_TEST_NEXT_VERSION in their environment, nodes also support a
-version 6, which adds only a flag that does nothing. protocol_version_max = 1 in a node's cluster file makes that node behave like an
+version 7, which adds only a flag that does nothing. protocol_version_max = 1 in a node's cluster file makes that node behave like an
 older program."""
 
 import errno
@@ -13,7 +13,7 @@ FLAG_OF_VERSION_4 = 1 << 30
 
 
 def two_versions(env, **options):
-    """A cluster whose programs support versions 1 to 6. The environment variable affects only this test's process."""
+    """A cluster whose programs support versions 1 to 7. The environment variable affects only this test's process."""
     os.environ["RAFTFS_TEST_NEXT_VERSION"] = "1"
     return env.cluster(**options)
 
@@ -104,21 +104,21 @@ def test_a_mixed_cluster_works_and_switches_when_its_last_node_is_newer(env):
     cluster, held = mixed(env)
     with cluster:
         m = cluster.mount()
-        wait_protocols(cluster, {1: (1, 6), 2: (1, 6), 3: (1, 1)})
-        check("1 of 6" in cluster.ctl("status").stdout.decode(), "raftctl status does not show that two nodes are held back")
+        wait_protocols(cluster, {1: (1, 7), 2: (1, 7), 3: (1, 1)})
+        check("1 of 7" in cluster.ctl("status").stdout.decode(), "raftctl status does not show that two nodes are held back")
         lead(cluster, 3)
         use(m, "old")
         lead(cluster, 1)
         use(m, "new")
         equal(put_with_flag(cluster, FLAG_OF_VERSION_4), -errno.EOPNOTSUPP, "a change that one member does not know")
         cluster.wait_agreed()
-        equal(protocols(cluster), {1: (1, 6), 2: (1, 6), 3: (1, 1)}, "protocol versions")
+        equal(protocols(cluster), {1: (1, 7), 2: (1, 7), 3: (1, 1)}, "protocol versions")
 
         cluster.kill(3) # the cluster must not switch while a member is down
         (m / "alone").write_text("two of three")
-        equal(protocols(cluster), {1: (1, 6), 2: (1, 6)}, "protocol versions while a member is down")
+        equal(protocols(cluster), {1: (1, 7), 2: (1, 7)}, "protocol versions while a member is down")
         cluster.start(3)
-        wait_protocols(cluster, {1: (6, 6), 2: (6, 6), 3: (6, 6)})
+        wait_protocols(cluster, {1: (7, 7), 2: (7, 7), 3: (7, 7)})
         use(m, "all")
         equal(put_with_flag(cluster, 1 << 31), -errno.EOPNOTSUPP, "a change that these programs do not know")
         check(not (m / "new").exists(), "a refused change was made")
@@ -131,7 +131,7 @@ def test_a_mixed_cluster_works_and_switches_when_its_last_node_is_newer(env):
 def test_an_older_node_is_refused_after_the_switch_with_both_versions_named(env):
     with two_versions(env) as cluster:
         m = cluster.mount()
-        wait_protocols(cluster, {1: (6, 6), 2: (6, 6), 3: (6, 6)})
+        wait_protocols(cluster, {1: (7, 7), 2: (7, 7), 3: (7, 7)})
         m3 = (m / "before")
         m3.write_text("all")
         cluster.wait_agreed()
@@ -140,7 +140,7 @@ def test_an_older_node_is_refused_after_the_switch_with_both_versions_named(env)
         code = cluster.nodes[3].wait(10, "its refusal to start")
         said = cluster.nodes[3].said()
         check(0 < code < 99, f"exit code {code}")
-        check("protocol version 6, but this node supports at most 1" in said, f"versions are not named: {said[-1500:]}")
+        check("protocol version 7, but this node supports at most 1" in said, f"versions are not named: {said[-1500:]}")
         (m / "after").write_text("works")
         cluster.start(3)
         cluster.wait_agreed()
@@ -152,11 +152,11 @@ def test_a_member_that_never_started_neither_delays_the_switch_nor_joins_with_an
     with cluster:
         cluster.start(1, 2)
         cluster.wait_ready()
-        wait_protocols(cluster, {1: (6, 6), 2: (6, 6)})
+        wait_protocols(cluster, {1: (7, 7), 2: (7, 7)})
         start_held(cluster, 3, hold(cluster))
-        wait_for(lambda: "the connecting program 6 to 6" in cluster.nodes[3].said(), 10, "node 3 to log why it cannot connect")
-        wait_for(lambda: "the cluster uses protocol version 6, the connecting program supports 1 to 1" in cluster.nodes[1].said()
-                 or "the cluster uses protocol version 6, the connecting program supports 1 to 1" in cluster.nodes[2].said(), 10,
+        wait_for(lambda: "the connecting program 7 to 7" in cluster.nodes[3].said(), 10, "node 3 to log why it cannot connect")
+        wait_for(lambda: "the cluster uses protocol version 7, the connecting program supports 1 to 1" in cluster.nodes[1].said()
+                 or "the cluster uses protocol version 7, the connecting program supports 1 to 1" in cluster.nodes[2].said(), 10,
                  "another node to log why it is refused")
         m = cluster.mount()
         (m / "a").write_text("two of three")

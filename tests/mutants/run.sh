@@ -12,7 +12,7 @@
 # For hog_*, it lets one program fill the history: with one file for hog_busy_*, and with short jobs for hog_jobs_*.
 # For witness_*, it adds a witness: with a full disk for witness_disk_*,
 # with forged states for witness_fork_*, and with managed certificates for witness_roster_*.
-# For admin_*, it adds the administrator.
+# For admin_*, it adds the administrator. For queue_*, it compares locks with the model of Linux.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -62,6 +62,7 @@ list_attempts() { # NAME
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
 	[[ $name != deploy_* ]] || search+=' --set deploys=1'
 	[[ $name != maps_* ]] || search+=' --set maps=1'
+	[[ $name != queue_* ]] || search+=' --set locks=1'
 	[[ $name != witness_* ]] || search+=' --set witness=1'
 	[[ $name != witness_disk_* ]] || search="--seeds 1..$cap --only editors --set full_witness=1"
 	[[ $name != witness_fork_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only forge --set witness=1"

@@ -69,6 +69,12 @@ static bool add_mappings(struct sim_plan *plan, uint64_t seed)
 	return plan_set(plan, "maps=1");
 }
 
+static bool add_lockers(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	return plan_set(plan, "locks=1");
+}
+
 static bool add_fleets(struct sim_plan *plan, uint64_t seed)
 {
 	(void)seed;
@@ -150,6 +156,7 @@ static const struct family {
         {"damage", 1, SIM_MOVES_SEED, 150, add_damage},
         {"deployments", 1, SIM_MOVES_SEED, 150, add_deployments},
         {"mappings", 1, SIM_MOVES_SEED, 40, add_mappings},
+        {"locks", 1, SIM_MOVES_SEED, 60, add_lockers},
         {"fleets", 1, SIM_MOVES_SEED, 300, add_fleets},
         {"absences", 1, SIM_MOVES_SEED, 600, add_absence},
         {"hogs", 1, SIM_MOVES_SEED, 400, add_hog},

@@ -6,6 +6,7 @@
 #include "../../src/model/object.h"
 #include "../../src/store/store.h"
 #include "deployer.h"
+#include "lockers.h"
 #include "editors.h"
 #include "mount.h"
 #include "users.h"
@@ -87,6 +88,8 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 	watch_rights_applied(s, cmd, &res);
 	walkers_check(s);
 	deployer_check(s);
+	if (cmd != NULL && res.index == e->pos.index)
+		lockers_check(s, cmd, &res);
 	if (cmd != NULL && res.index == e->pos.index && s->users == NULL && s->plan.editors == 0 &&
 	    (!s->calm || s->plan.workstations > 0))
 		watch_files_applied(s, cmd, &res);

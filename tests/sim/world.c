@@ -10,6 +10,7 @@
 #include "certs.h"
 #include "clones.h"
 #include "deployer.h"
+#include "lockers.h"
 #include "mappers.h"
 #include "editors.h"
 #include "mount.h"
@@ -134,6 +135,7 @@ void sim_free(struct sim *s)
 	users_free(s);
 	editors_free(s);
 	deployer_free(s);
+	lockers_free(s);
 	mappers_free(s);
 	watch_past_free(s);
 	mounts_free(s);
@@ -267,6 +269,7 @@ static void begin(struct sim *s)
 	users_start(s);
 	editors_start(s);
 	deployer_start(s);
+	lockers_start(s);
 	mappers_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
@@ -294,6 +297,7 @@ static void run(struct sim *s)
 			users_end(s);
 			editors_end(s);
 			deployer_end(s);
+			lockers_end(s);
 			mappers_end(s);
 			faults_end(s);
 			continue;

@@ -136,7 +136,7 @@ START_TEST(test_waiting_lock_is_granted_by_the_entry_that_ends_the_conflict)
 }
 END_TEST
 
-START_TEST(test_queue_is_first_come_first_served)
+START_TEST(test_before_version_6_a_request_waits_for_earlier_ones)
 {
 	ck_assert_int_eq(flock_as(0, ALICE, FS_F_LOCK_SHARED), 0);
 	ck_assert_int_eq(flock_as(1, BOB, FS_F_LOCK_WAIT), RFS_EWAITING);
@@ -149,6 +149,26 @@ START_TEST(test_queue_is_first_come_first_served)
 	ck_assert_str_eq(locks_text(), "102x 103?s");
 	ck_assert_int_eq(unflock_as(1, BOB), 0);
 	ck_assert_str_eq(locks_text(), "103s");
+}
+END_TEST
+
+static void raise_version(uint32_t version)
+{
+	k.pos.index++;
+	ck_assert_int_eq(store_set_version(k.s, k.pos, version, &k.err), 0);
+}
+
+START_TEST(test_a_request_keeps_the_rule_of_the_version_at_its_arrival)
+{
+	const uint32_t reads = FS_F_LOCK_WAIT | FS_F_LOCK_SHARED;
+
+	raise_version(FS_VERSION_0_4);
+	ck_assert_int_eq(flock_as(0, ALICE, reads), 0);
+	ck_assert_int_eq(flock_as(1, BOB, FS_F_LOCK_WAIT), RFS_EWAITING);
+	ck_assert_int_eq(flock_as(0, CAROL, reads), RFS_EWAITING);
+	raise_version(FS_VERSION_1_0);
+	ck_assert_int_eq(flock_as(1, CAROL + 1, reads), 0);
+	ck_assert_str_eq(locks_text(), "101s 102?x 103?s 104s");
 }
 END_TEST
 
@@ -655,7 +675,8 @@ int main(void)
 	tcase_add_test(tc, test_exclusive_lock_has_one_owner_across_sessions);
 	tcase_add_test(tc, test_shared_locks_do_not_conflict);
 	tcase_add_test(tc, test_waiting_lock_is_granted_by_the_entry_that_ends_the_conflict);
-	tcase_add_test(tc, test_queue_is_first_come_first_served);
+	tcase_add_test(tc, test_before_version_6_a_request_waits_for_earlier_ones);
+	tcase_add_test(tc, test_a_request_keeps_the_rule_of_the_version_at_its_arrival);
 	tcase_add_test(tc, test_an_owner_of_another_lock_does_not_wait_for_waiting_requests);
 	tcase_add_test(tc, test_flock_converts_at_once_if_there_is_no_conflict);
 	tcase_add_test(tc, test_two_readers_that_both_want_to_write_do_not_wait_for_each_other);

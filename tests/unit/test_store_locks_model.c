@@ -127,7 +127,7 @@ static int m_lock(struct m_ask *a, bool wait)
 		have = have && model.at[a->file][a->owner][i] == a->mode;
 	if (have)
 		return 0;
-	a->jumps = m_holds(a->owner);
+	a->jumps = store_version(k.s) >= FS_VERSION_1_0 || m_holds(a->owner);
 	if (!m_blocked(a) && (!wait || a->jumps || !m_queued(a, model.n))) {
 		m_set(a, a->mode);
 		return 0;
@@ -272,6 +272,11 @@ START_TEST(test_byte_ranges_equal_those_of_the_model)
 	m_inos[0] = kit_file(&k, FS_ROOT_INO, "f");
 	m_inos[1] = kit_file(&k, FS_ROOT_INO, "g");
 	for (unsigned i = 0; i < M_STEPS; i++) {
+		/* the later runs switch to Linux's rule while requests wait */
+		if (_i >= 3 && i == M_STEPS / 10) {
+			k.pos.index++;
+			ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_1_0, &k.err), 0);
+		}
 		m_step(&rng);
 		counts[k.res.err == 0              ? 0
 		       : k.res.err == -EAGAIN      ? 1
@@ -298,7 +303,7 @@ int main(void)
 	TCase *tc = tcase_create("model");
 
 	tcase_set_timeout(tc, 120);
-	tcase_add_loop_test(tc, test_byte_ranges_equal_those_of_the_model, 0, 3);
+	tcase_add_loop_test(tc, test_byte_ranges_equal_those_of_the_model, 0, 6);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
 }

@@ -52,6 +52,9 @@ enum store_feature {
 	FEATURE_PLAN_SPELLING = FS_VERSION_0_4,
 	/* a request for a lock was not checked again after its wait */
 	FEATURE_WAITING_MAPS = FS_VERSION_0_4,
+
+	/* a request for a lock also waited for earlier requests, unless its owner held a lock */
+	FEATURE_LOCKS_PASS = FS_VERSION_1_0,
 };
 
 #endif

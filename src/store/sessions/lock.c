@@ -2,14 +2,13 @@
  *
  * flock(2) and fcntl(2) locks on an inode do not affect each other, as in Linux.
  *
- * A request that does not wait is granted if no held lock conflicts with it. A request that waits
- * is granted when neither a held lock nor an earlier waiting request conflicts with it. So a writer
- * gets its turn even if new readers keep arriving.
+ * A request is granted as soon as no held lock conflicts with it, as in Linux. The queue decides only
+ * between requests that become possible together: the earliest one goes first. So readers that keep
+ * overlapping can delay a writer for ever. But a request must not wait for another request: the holder
+ * may wait for the new requester through a pipe or wait(2), which the store cannot see.
  *
- * There is one exception: an owner that already holds a lock, on any inode, does not wait for
- * earlier requests, only for held locks. Otherwise an earlier request could wait for a lock of this
- * owner while the owner waits for that request. Because of this exception, the search for deadlocks
- * needs to follow held locks only.
+ * A request from before FEATURE_LOCKS_PASS also waits for earlier requests that conflict with it,
+ * unless its owner held a lock: see passes_queue().
  *
  * Byte ranges of one owner never overlap, as in Linux (posix_lock_inode()). A new lock is merged
  * with the owner's locks of the same mode that it overlaps or adjoins, and replaces the overlapping
@@ -19,8 +18,8 @@
  * A request that no lock blocks can still be refused: see find_refusal(). That is decided at the grant.
  *
  * All nodes must grant the same locks. A decision depends only on the records of one inode, except
- * for -EDEADLK and the exception above. Those two are decided when the request arrives; its record
- * keeps the exception. So when a session ends, its inodes can be processed in any order. */
+ * for -EDEADLK and passes_queue(). Those two are decided when the request arrives; its record keeps
+ * the latter. So when a session ends, its inodes can be processed in any order. */
 #include "lock.h"
 
 #include <errno.h>
@@ -124,6 +123,12 @@ static bool owner_holds_locks(const struct store *s, const struct record_lock *a
 			return true;
 	}
 	return false;
+}
+
+/* Whether the new request `ask` waits only for held locks. */
+static bool passes_queue(const struct store *s, const struct record_lock *ask)
+{
+	return store_has(s, FEATURE_LOCKS_PASS) || owner_holds_locks(s, ask);
 }
 
 /* ---- locks that protect a shared mapping: see FS_F_MAPPED ---- */
@@ -344,9 +349,13 @@ static void report_end_of_wait(struct store *s, const struct lock_file *f,
 
 static bool can_be_granted(const struct lock_file *f, const struct lock *l)
 {
-	if ((l->r.flags & RECORD_LOCK_JUMPS) == 0 && is_queued_behind(f, &l->r, l))
-		return false;
-	return lock_blocker(f, &l->r) == NULL;
+	const struct lock *held;
+
+	DL_FOREACH (f->held, held) {
+		if (locks_conflict(&held->r, &l->r))
+			return false;
+	}
+	return (l->r.flags & RECORD_LOCK_JUMPS) != 0 || !is_queued_behind(f, &l->r, l);
 }
 
 /* The rules besides conflicts. A process already holds a claimed lock, so the limits do not apply to it. */
@@ -422,7 +431,7 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
 		return 0;
 	}
 	if (lock_blocker(f, ask) == NULL &&
-	    (!wait || !is_queued_behind(f, ask, NULL) || owner_holds_locks(s, ask))) {
+	    (!wait || !is_queued_behind(f, ask, NULL) || passes_queue(s, ask))) {
 		note_mapping(s, f, ask);
 		grant_lock(s, f, ask);
 		grant_waiting(s, f, ask->first, ask->last);
@@ -443,7 +452,7 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
 	ask->flags |= RECORD_LOCK_WAITS;
 	if (!store_has(s, FEATURE_WAITING_MAPS))
 		ask->flags &= ~(uint64_t)RECORD_LOCK_MAPS;
-	if (owner_holds_locks(s, ask))
+	if (passes_queue(s, ask))
 		ask->flags |= RECORD_LOCK_JUMPS;
 	lock_add(s, f, ask->asked, ask);
 	res->value = ask->asked;

@@ -1,0 +1,128 @@
+/* Each round: ask for a lock, and perhaps for more; work; unlock everything. */
+#include "lockers.h"
+
+#include <stdlib.h>
+#include "../../src/base/mem.h"
+#include "lock_model.h"
+
+#define N_HOSTS      3u
+#define N_PROCESSES  9u
+#define TIMEOUT_MS   500u
+#define PAUSE_US_MAX 30000u
+
+struct locker {
+	struct sim_host *host;
+	uint64_t ino, owner;
+	uint32_t space; /* FS_F_LOCK_BYTES or 0 */
+};
+
+struct sim_lockers {
+	struct sim_host *hosts[N_HOSTS];
+	struct locker processes[N_PROCESSES];
+	struct lock_model model;
+};
+
+static void ask_for_lock(void *locker);
+static void unlock_all(void *locker);
+static void create_file(void *locker);
+
+static void pause_before(struct locker *l, void (*step)(void *locker))
+{
+	host_after(l->host, rng_below(&l->host->sim->rng, PAUSE_US_MAX), step, l);
+}
+
+static void on_unlocked(void *locker, const struct fs_result *res)
+{
+	pause_before(locker, res->err == 0 ? ask_for_lock : unlock_all);
+}
+
+static void unlock_all(void *locker)
+{
+	struct locker *l = locker;
+	const struct fs_op op = {FS_OP_UNLOCK, l->space, .ino = l->ino, .lock_owner = l->owner};
+
+	(void)client_submit(l->host->client, &op, TIMEOUT_MS, on_unlocked, l);
+}
+
+static void on_locked(void *locker, const struct fs_result *res)
+{
+	struct locker *l = locker;
+	const bool wants_more = res->err == 0 && rng_permille(&l->host->sim->rng, 300);
+
+	pause_before(l, wants_more ? ask_for_lock : unlock_all);
+}
+
+static void ask_for_lock(void *locker)
+{
+	struct locker *l = locker;
+	struct rng *rng = &l->host->sim->rng;
+	struct fs_op op = {FS_OP_LOCK, l->space, .ino = l->ino, .lock_owner = l->owner};
+
+	if (rng_permille(rng, 500))
+		op.flags |= FS_F_LOCK_SHARED;
+	if (rng_permille(rng, 850))
+		op.flags |= FS_F_LOCK_WAIT;
+	if (l->space != 0) {
+		op.lock.offset = rng_below(rng, LOCK_MODEL_BYTES);
+		op.lock.size = 1 + rng_below(rng, LOCK_MODEL_BYTES - op.lock.offset);
+	}
+	(void)client_submit(l->host->client, &op, TIMEOUT_MS, on_locked, l);
+}
+
+/* Older protocol versions differ from Linux, so the rounds begin after an upgrade. */
+static void on_created(void *locker, const struct fs_result *res)
+{
+	struct locker *l = locker;
+
+	if (res->err == 0 && client_protocol_version(l->host->client) >= FS_VERSION_1_0)
+		l->ino = res->attr.ino;
+	pause_before(l, l->ino != 0 ? ask_for_lock : create_file);
+}
+
+static void create_file(void *locker)
+{
+	struct locker *l = locker;
+	const struct fs_op op = {FS_OP_PUT, .put.path = FS_STR("job.lock")};
+
+	(void)client_submit(l->host->client, &op, TIMEOUT_MS, on_created, l);
+}
+
+void lockers_start(struct sim *s)
+{
+	if (s->plan.locks == 0)
+		return;
+	s->lockers = mem_zalloc(sizeof(*s->lockers));
+	for (unsigned i = 0; i < N_HOSTS; i++) {
+		struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms};
+
+		s->lockers->hosts[i] = host_new(s, "locker", i, 1000);
+		host_boot(s->lockers->hosts[i], &opts);
+	}
+	for (unsigned i = 0; i < N_PROCESSES; i++) {
+		struct locker *l = &s->lockers->processes[i];
+
+		*l = (struct locker){.host = s->lockers->hosts[i % N_HOSTS],
+		                     .owner = i + 1,
+		                     .space = i % 2 == 0 ? FS_F_LOCK_BYTES : 0};
+		pause_before(l, create_file);
+	}
+}
+
+void lockers_check(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+{
+	if (s->lockers != NULL)
+		lock_model_follow(s, &s->lockers->model, cmd, res);
+}
+
+void lockers_end(struct sim *s)
+{
+	for (unsigned i = 0; s->lockers != NULL && i < N_HOSTS; i++)
+		host_kill(s->lockers->hosts[i]);
+}
+
+void lockers_free(struct sim *s)
+{
+	if (s->lockers != NULL)
+		lock_model_free(&s->lockers->model);
+	free(s->lockers);
+}
