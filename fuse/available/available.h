@@ -6,6 +6,7 @@
  *   quorum.c      finds out whether a quorum answers
  *   saver.c       keeps the saved copy current; fetch.c reads one inode from the cluster
  *   copy_rights.c removes from the saved copy what the host may not read
+ *   copy_locks.c  marks the files in the saved copy that a writer had locked
  *   copy.c        the saved copy in memory; copy_file.c stores it on disk
  *
  * Thread: the event loop's. */

@@ -427,6 +427,17 @@ static int refuse_read(struct copy *c, struct access_refusal why)
 	return -EACCES;
 }
 
+/* The copy only knows whether its own version of the file was finished. */
+static int test_lock(struct copy *c, const struct copy_inode *n, const struct fs_op *op,
+                     struct fs_result *res)
+{
+	res->index = n->attr.version;
+	if ((n->flags & COPY_LOCKED) != 0)
+		fs_lock_put(&c->out, &(struct fs_lock){.ino = n->attr.ino,
+		                                       .flags = op->flags & FS_F_LOCK_BYTES});
+	return 0;
+}
+
 /* The switch names every operation, so that the compiler reports a new one. */
 static int answer_op(struct copy *c, struct copy_inode *n, const struct fs_op *op,
                      struct fs_result *res)
@@ -435,6 +446,7 @@ static int answer_op(struct copy *c, struct copy_inode *n, const struct fs_op *o
 
 	switch (op->kind) {
 	case FS_OP_GETATTR: return 0;
+	case FS_OP_LOCK_TEST: return test_lock(c, n, op, res);
 	case FS_OP_GETXATTR:
 	case FS_OP_LISTXATTR: return read_xattrs(c, n, op);
 	case FS_OP_LOOKUP:
@@ -449,7 +461,7 @@ static int answer_op(struct copy *c, struct copy_inode *n, const struct fs_op *o
 	/* clang-format off */
 	case FS_OP_STATFS: /* needs no inode; see copy_read() */
 	/* Reads that need a node: */
-	case FS_OP_GET: case FS_OP_RESOLVE: case FS_OP_LOCK_TEST: case FS_OP_LOCK_AWAIT:
+	case FS_OP_GET: case FS_OP_RESOLVE: case FS_OP_LOCK_AWAIT:
 	case FS_OP_LOCK_LIST: case FS_OP_QUOTA_LIST: case FS_OP_RENEW: case FS_OP_ETCD_READ:
 	case FS_OP_ETCD_LEASE: case FS_OP_ETCD_KEEP_ALIVE: case FS_OP_ETCD_LEASES:
 	case FS_OP_IN_USE: case FS_OP_ACCESS_GET: case FS_OP_PAST_LIST: case FS_OP_PAST_FIND:

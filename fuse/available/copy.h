@@ -22,6 +22,7 @@ enum copy_flag {
 	 * names that lead to readable directories. A closed directory has no listing. */
 	COPY_ONLY_WAY = 1u << 2,
 	COPY_CLOSED = 1u << 3,
+	COPY_LOCKED = 1u << 4, /* see copy_locks.h */
 };
 
 struct copy_inode {

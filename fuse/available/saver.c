@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../own_rights.h"
+#include "copy_locks.h"
 #include "copy_rights.h"
 #include "fetch.h"
 #include "inode_set.h"
@@ -56,6 +57,7 @@ struct saver {
 	struct copy_update update;
 	bool is_full, scrubs;
 	uint64_t began_ms;
+	struct copy_locks locks;
 	struct client_req *root_check;
 	struct inode_item *wanted;
 	struct inode_item *last_started; /* in `wanted`; NULL: none */
@@ -183,6 +185,7 @@ static void free_saver(uv_handle_t *timer)
 	struct saver *s = timer->data;
 
 	copy_file_close(s->file);
+	copy_locks_free(&s->locks);
 	copy_rights_clear(&s->rights);
 	copy_clear(&s->copy);
 	copy_update_clear(&s->update);
@@ -283,6 +286,7 @@ static void commit_update(struct saver *s)
 /* Discard the update that is being fetched, if there is one. */
 static void abandon_update(struct saver *s)
 {
+	copy_locks_cancel(&s->locks);
 	if (s->root_check != NULL)
 		client_cancel(s->root_check);
 	s->root_check = NULL;
@@ -394,6 +398,7 @@ static void add_to_update(struct saver *s, struct copy_inode *n, bool is_new)
 		n->flags |= COPY_NO_CONTENT;
 		fetch_again_later(s, n->attr.ino);
 	}
+	copy_locks_flag(&s->locks, n);
 	copy_update_add(&s->update, n);
 }
 
@@ -484,10 +489,18 @@ static void on_root_checked(void *ctx, const struct fs_result *res)
 	continue_update(s);
 }
 
+static void on_locks_listed(void *ctx)
+{
+	struct saver *s = ctx;
+	const struct fs_op op = {.kind = FS_OP_GETATTR, .ino = s->update.root};
+
+	copy_locks_want_released(&s->locks, &s->copy, &s->wanted);
+	s->root_check = client_submit(s->client, &op, UINT64_MAX, on_root_checked, s);
+}
+
 static void begin_update(uv_timer_t *timer)
 {
 	struct saver *s = timer->data;
-	const struct fs_op op = {.kind = FS_OP_GETATTR, .ino = s->root};
 	struct inode_item *item, *next;
 
 	s->state = SAVER_FETCHING;
@@ -507,7 +520,7 @@ static void begin_update(uv_timer_t *timer)
 	s->wanted = s->changed;
 	s->changed = NULL;
 	s->n_changed_names = 0;
-	s->root_check = client_submit(s->client, &op, UINT64_MAX, on_root_checked, s);
+	copy_locks_list(&s->locks);
 }
 
 /* ---- opening and closing ---- */
@@ -529,6 +542,7 @@ int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char
 	s->file = file;
 	s->budget.bytes_max = bytes_max;
 	s->rights_query = (struct rights_query){c, UINT64_MAX, on_rights_known, .ctx = s};
+	s->locks = (struct copy_locks){c, on_locks_listed, .ctx = s};
 	if (copy_file_load(file, &s->copy, bytes_max, &load_err) != 0)
 		log_warn("%s; the mount saves a new copy when a quorum answers", load_err.msg);
 	s->stored_index = s->copy.index;

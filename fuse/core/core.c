@@ -131,6 +131,7 @@ void mount_free(struct mount *m)
 	kernel_cache_free(m);
 	removed_files_free(&m->in_use.files);
 	messages_free(m);
+	buf_free(&m->lost_lock_lines);
 	buf_free(&m->last_error);
 	buf_free(&m->last_error_nameless);
 	m->magic = 0;

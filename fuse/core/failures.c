@@ -2,7 +2,6 @@
 #include "failures.h"
 
 #include <errno.h>
-#include <string.h>
 #include "last_error.h"
 #include "owned.h"
 #include "lost_inodes.h"
@@ -11,7 +10,6 @@
 #include "../../src/base/log.h"
 
 #define LOG_EVERY_MS 1000u /* log failed requests at most once in this time */
-#define DEPTH_MAX    32u   /* of a reported path; the known names can be old, and form a circle */
 
 /* Returns the file name in the request, or else a known name of its inode, or NULL. */
 static const char *find_request_name(const struct request *r)
@@ -22,23 +20,6 @@ static const char *find_request_name(const struct request *r)
 		return r->name;
 	n = inode_latest_name(&r->mount->inodes, r->inode != NULL ? r->inode->ino : r->args.op.ino);
 	return n != NULL ? n->name : NULL;
-}
-
-/* Append the cluster's path of the kernel's inode `ino`, as far as the latest lookups show it. */
-static void put_known_path(const struct mount *m, uint64_t ino, unsigned depth, struct buf *b)
-{
-	const char *subdir = m->options->subdir != NULL ? m->options->subdir : "";
-	const struct known_name *n;
-
-	subdir += strspn(subdir, "/");
-	if (ino == FS_ROOT_INO) {
-		buf_printf(b, "%s%s", subdir[0] != '\0' ? "/" : "", subdir);
-	} else if (depth < DEPTH_MAX && (n = inode_latest_name(&m->inodes, ino)) != NULL) {
-		put_known_path(m, n->parent, depth + 1, b);
-		buf_printf(b, "/%s", n->name);
-	} else {
-		buf_printf(b, "(inode %llu)", ull(ino));
-	}
 }
 
 /* `why`: NULL unless a right is missing. `reason`: see struct failed_request. A stale mount has already logged why its requests fail. */
@@ -63,7 +44,8 @@ static void report_failure(const struct request *r, const char *op, int code,
 	struct buf where = {0};
 
 	if (why != NULL) {
-		put_known_path(m, lost_inodes_kernel_ino(m, why->ino), 0, &where);
+		inode_put_path(&m->inodes, m->options->subdir, lost_inodes_kernel_ino(m, why->ino),
+		               &where);
 		if (why->path.len > 0 || where.len == 0)
 			buf_put_u8(&where, '/');
 		buf_put(&where, why->path.p, why->path.len);

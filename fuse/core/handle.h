@@ -47,6 +47,7 @@ struct file {
 	int flags;           /* of open(2) */
 	pid_t pid;           /* the thread that opened it */
 	uid_t uid;           /* the opening user; may be REQUESTER_UNKNOWN if read-only */
+	bool lacks_write;    /* at the latest check, the mount had no right to lock the file */
 	struct truncation truncation;
 	struct reading reading;
 	struct copying copying;

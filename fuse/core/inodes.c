@@ -97,6 +97,28 @@ struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_
 	return i != NULL && i->files != NULL ? i : NULL;
 }
 
+#define DEPTH_MAX 32u /* of a path; the known names can be old, and form a circle */
+
+static void put_path(const struct inode_table *t, const char *subdir, uint64_t ino, unsigned depth,
+                     struct buf *b)
+{
+	const struct known_name *n;
+
+	if (ino == FS_ROOT_INO) {
+		buf_printf(b, "%s%s", subdir[0] != '\0' ? "/" : "", subdir);
+	} else if (depth < DEPTH_MAX && (n = inode_latest_name(t, ino)) != NULL) {
+		put_path(t, subdir, n->parent, depth + 1, b);
+		buf_printf(b, "/%s", n->name);
+	} else {
+		buf_printf(b, "(inode %llu)", (unsigned long long)ino);
+	}
+}
+
+void inode_put_path(const struct inode_table *t, const char *subdir, uint64_t ino, struct buf *b)
+{
+	put_path(t, subdir != NULL ? subdir + strspn(subdir, "/") : "", ino, 0, b);
+}
+
 void inode_free_if_unused(struct inode_table *t, struct inode *i)
 {
 	if (i->n_users > 0 || i->files != NULL || i->truncation != NULL ||

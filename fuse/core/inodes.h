@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
+#include "../../src/base/buf.h"
 #include "../../src/base/hash.h"
 #include "../../src/model/op.h"
 
@@ -50,6 +51,7 @@ struct inode {
 	uint64_t closed_index;   /* while it is open for writing: see WRITERS_REPORT */
 	struct request *truncation; /* the unanswered request that truncates the inode */
 	struct last_setattr last_setattr;
+	struct optimistic_lock *optimistic_locks;
 	/* Requests, in order of arrival: */
 	struct request *truncation_waiters; /* wait until `truncation` has ended */
 	struct request *lock_requests;      /* LOCK and UNLOCK that have not ended */
@@ -80,6 +82,8 @@ struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_
 /* Returns the name by which the inode was looked up last, until the next change of the table. NULL: no
  * name is known. */
 const struct known_name *inode_latest_name(const struct inode_table *t, uint64_t ino);
+/* Append the cluster's path of the inode, as far as the latest lookups show it. `subdir` may be NULL. */
+void inode_put_path(const struct inode_table *t, const char *subdir, uint64_t ino, struct buf *b);
 
 void inode_free_if_unused(struct inode_table *t, struct inode *i);
 void inode_table_free(struct inode_table *t);

@@ -235,14 +235,16 @@ static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
 	       !r->mount->options->notify && !ops_lacks_level(attr, ACCESS_PASS);
 }
 
-/* The size of such a file depends on the calling thread (truncation.h), or on its pages (pages.h). */
-static bool is_written_or_mapped(struct mount *m, uint64_t ino)
+/* The size of such a file depends on the calling thread (truncation.h, optimistic_locks.h), or on its
+ * pages (pages.h). */
+static bool has_varying_size(struct mount *m, uint64_t ino)
 {
 	const struct inode *i = inode_find(&m->inodes, ino);
 	const struct file *f;
 
 	DL_FOREACH (i != NULL ? i->files : NULL, f)
-		if (i->pages != NULL || (f->flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY)
+		if (i->pages != NULL || i->optimistic_locks != NULL ||
+		    (f->flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY)
 			return true;
 	return false;
 }
@@ -256,7 +258,7 @@ static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 	if (o->acl || (S_ISREG(attr->mode) && ops_lacks_level(attr, ACCESS_WRITE) &&
 	               o->check_permission && !o->ro))
 		return false;
-	return !is_written_or_mapped(m, attr->ino);
+	return !has_varying_size(m, attr->ino);
 }
 
 /* A SETATTR may be answered like a GETATTR, but the kernel never ignores the reply to it. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "handle.h"
+#include "lost_locks.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 
@@ -31,6 +32,7 @@ struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool byt
 		l = mem_zalloc(sizeof(*l));
 		l->owner = owner;
 		l->bytes = bytes;
+		l->is_shared = true;
 		DL_APPEND(f->inode->locks, l);
 	}
 	l->file = f;
@@ -79,6 +81,45 @@ static bool is_being_unlocked(const struct inode *i, const struct held_lock *l)
 	return false;
 }
 
+bool locks_has_any(const struct inode *i)
+{
+	const struct held_lock *l = i->locks;
+
+	while (l != NULL && is_being_unlocked(i, l))
+		l = l->next;
+	return l != NULL;
+}
+
+static bool is_exclusive(const struct inode *i, const struct held_lock *l)
+{
+	return !l->is_shared && !l->lost && !is_being_unlocked(i, l);
+}
+
+bool locks_has_exclusive_flock(const struct inode *i)
+{
+	const struct held_lock *l = i->locks;
+
+	while (l != NULL && (l->bytes || !is_exclusive(i, l)))
+		l = l->next;
+	return l != NULL;
+}
+
+bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op)
+{
+	const struct held_lock *l = held_lock_find(i, op->lock_owner, lock_op_is_of_bytes(op));
+
+	return l != NULL && is_exclusive(i, l);
+}
+
+void locks_note_refused_token(const struct request *r)
+{
+	struct held_lock *l =
+	        r->has_token ? held_lock_find(r->inode, r->token_owner, r->token_of_bytes) : NULL;
+
+	if (l != NULL)
+		lost_locks_report(r->mount, l);
+}
+
 void locks_lose_all(struct mount *m)
 {
 	struct held_lock *l, *next_lock;
@@ -91,6 +132,8 @@ void locks_lose_all(struct mount *m)
 				held_lock_remove(i, l);
 				continue;
 			}
+			if (!l->lost)
+				lost_locks_report(m, l);
 			l->lost = true;
 			n++;
 		}
@@ -309,6 +352,20 @@ bool locks_is_own_unlock(const struct request *r)
 	return r->own && r->args.op.kind == FS_OP_UNLOCK;
 }
 
+bool locks_has_own_unlock(const struct inode *i, const struct fs_op *op)
+{
+	const struct request *r;
+
+	DL_FOREACH2(i->lock_requests, r, list_next)
+	{
+		if (locks_is_own_unlock(r) &&
+		    op_has_owner(&r->args.op, op->lock_owner, lock_op_is_of_bytes(op)) &&
+		    r->args.op.lock.offset == op->lock.offset && r->args.op.lock.size == op->lock.size)
+			return true;
+	}
+	return false;
+}
+
 static bool has_own_unlock_before(const struct request *r)
 {
 	const struct request *other;
@@ -342,7 +399,7 @@ bool locks_must_wait(const struct request *r)
 	bool ends_token =
 	        op->kind == FS_OP_UNLOCK || (op->kind == FS_OP_LOCK && !lock_op_is_of_bytes(op));
 
-	if (r->inode == NULL)
+	if (r->inode == NULL || (r->args.kind == REQUEST_OPTIMISTIC && r->mount->stale))
 		return false;
 	return (asks && has_own_unlock_before(r)) ||
 	       (ends_token && is_token_in_use(r->inode, op->lock_owner, lock_op_is_of_bytes(op)));

@@ -19,7 +19,8 @@
  * end when it closes any descriptor of the inode; the kernel reports that with FLUSH. F_OFD_SETLK
  * locks look like locks of a process, but end only with their open file.
  *
- * These functions only decide and remember. ops_lock.c sends LOCK and UNLOCK. */
+ * These functions only decide and remember. ops_lock.c sends LOCK and UNLOCK. For shared locks
+ * that the nodes cannot grant, see optimistic_locks.h. */
 #ifndef RFS_FUSE_LOCKS_H
 #define RFS_FUSE_LOCKS_H
 
@@ -34,6 +35,8 @@ struct held_lock {
 	struct file *file; /* the open file through which the lock was last taken */
 	uint64_t token;    /* token of the lock; 0: unknown, because the reply was lost */
 	bool was_awaited;  /* its request has had FS_F_LOCK_WAIT */
+	bool is_shared;    /* the owner has asked for no exclusive lock */
+	bool loss_is_reported;
 	struct held_lock *prev, *next; /* in inode->locks */
 };
 
@@ -42,12 +45,26 @@ static inline bool lock_op_is_of_bytes(const struct fs_op *op)
 	return (op->flags & FS_F_LOCK_BYTES) != 0;
 }
 
+/* The offset after a locked range. The size 0 means that the range has no end. */
+static inline uint64_t lock_range_end(uint64_t offset, uint64_t size)
+{
+	return size != 0 ? offset + size : (uint64_t)INT64_MAX + 1;
+}
+
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes); /* or NULL */
 struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool bytes);
 void held_lock_remove(struct inode *i, struct held_lock *l);
 
 /* Record that UNLOCK `op` was applied at log index `index`, and that its owner has no lock left. */
 void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t index);
+
+/* These three ignore a lock that only waits for the reply to its UNLOCK. */
+bool locks_has_any(const struct inode *i);
+bool locks_has_exclusive_flock(const struct inode *i);
+bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op);
+
+/* The change `r` has failed with ESTALE. If it had the token of a lock, report that lock as lost. */
+void locks_note_refused_token(const struct request *r);
 
 /* Mark all locks of the mount as lost, because the cluster has ended the client's session. */
 void locks_lose_all(struct mount *m);
@@ -71,5 +88,7 @@ bool locks_can_retry(const struct request *r);
 
 /* Whether `r` is an UNLOCK of the mount itself: after close(2), or to repeat a failed UNLOCK. */
 bool locks_is_own_unlock(const struct request *r);
+/* Whether such a request for the UNLOCK `op` has not ended. */
+bool locks_has_own_unlock(const struct inode *i, const struct fs_op *op);
 
 #endif

@@ -41,6 +41,19 @@ enum request_kind {
 	REQUEST_TRUNCATION,
 	/* Like an ordinary request, but .raft/last_error does not report its failure. */
 	REQUEST_QUIET,
+	/* A read for an optimistic lock. Only such a LOCK_TEST accepts a stale answer. */
+	REQUEST_OPTIMISTIC,
+};
+
+/* Begins to answer `req`, which asks for the LOCK or UNLOCK `op` through `f`. */
+typedef void (*lock_starter)(fuse_req_t req, struct file *f, const struct fs_op *op);
+
+/* What the requests of optimistic_grant() pass on to each other. */
+struct lock_attempt {
+	uint32_t flags, pid;  /* of the LOCK */
+	uint64_t first_index; /* of the first LOCK_TEST */
+	uint64_t free_index;  /* the latest log index without a conflicting lock */
+	lock_starter ask_cluster;
 };
 
 /* Called once when request `r` has succeeded. The function must reply to request_take(r). `res` is
@@ -64,8 +77,10 @@ struct request_args {
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
 	uid_t uid;           /* the user behind a request of the mount itself that has no `file` */
 	uint64_t timeout_ms; /* 0: that of -o timeout= */
+	uint64_t pause_ms;   /* not 0: the request only lets this time pass */
 	uint64_t past_base;  /* with op.at: see past_inodes.h */
 	struct fs_str name;  /* for request.name, if `op` has none; borrowed like those in `op` */
+	struct lock_attempt lock;
 	/* Only for `done`: */
 	void *ctx;
 	unsigned tries;
@@ -312,6 +327,9 @@ struct mount {
 	uid_t last_error_uid;  /* other users than this one get last_error_nameless */
 	struct buf last_error_nameless;
 	uint64_t last_error_ns, last_error_logged_ms;
+
+	uint64_t n_lost_locks; /* see lost_locks.h */
+	struct buf lost_lock_lines;
 
 	/* -o read=available; see available/available.h. */
 	bool stale;

@@ -11,6 +11,7 @@
 #include "handle.h"
 #include "in_use.h"
 #include "locks.h"
+#include "optimistic_locks.h"
 #include "owned.h"
 #include "pages.h"
 #include "past_inodes.h"
@@ -42,6 +43,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	}
 	if (attr->size == 0 && (flags & O_ACCMODE) != O_WRONLY)
 		pages_note_empty(m, f->inode);
+	f->lacks_write = ops_lacks_level(attr, ACCESS_WRITE);
 	f->uid = opens_for_change(flags) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
 	if (opens_for_change(flags))
 		commands_note_open(m, f);
@@ -260,6 +262,7 @@ void files_drop_all(struct mount *m)
 
 	HASH_ITER (hh, m->inodes.by_ino, i, next) {
 		while ((f = i->files) != NULL) {
+			optimistic_end_file(m, f);
 			DL_DELETE(i->files, f);
 			file_free(m, f);
 		}

@@ -8,7 +8,10 @@
 #include <utlist.h>
 #include "handle.h"
 #include "locks.h"
+#include "optimistic_grant.h"
+#include "optimistic_locks.h"
 #include "pages.h"
+#include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
 #include "requester.h"
@@ -46,6 +49,33 @@ static bool is_outcome_known(int code)
 	       code == RFS_ESESSION || code == -EACCES;
 }
 
+static void ask_cluster(fuse_req_t req, struct file *f, const struct fs_op *op);
+
+/* Only the cluster can turn an exclusive lock into a shared one. */
+static bool may_be_optimistic(const struct inode *i, const struct fs_op *op)
+{
+	return (op->flags & FS_F_LOCK_SHARED) != 0 && !locks_owner_has_exclusive(i, op);
+}
+
+static bool is_outage(const struct mount *m, int code)
+{
+	return m->stale && (code == RFS_ENOQUORUM || code == RFS_EUNKNOWN);
+}
+
+/* The cluster has not granted the shared lock of `r`. If it still does so later, release that lock. */
+static void fall_back_to_optimistic(struct request *r, int code)
+{
+	const struct fs_op *op = &r->args.op;
+	const struct held_lock asked = {.owner = op->lock_owner, .bytes = lock_op_is_of_bytes(op)};
+	const struct fs_op unlock = unlock_all_op(r->inode, &asked);
+
+	if (code == -EACCES)
+		r->args.file->lacks_write = true;
+	if (!is_outcome_known(code) && held_lock_find(r->inode, asked.owner, asked.bytes) == NULL)
+		lock_start_own_unlock(r->mount, &unlock, r->uid);
+	optimistic_grant(request_take(r), r->args.file, op, ask_cluster);
+}
+
 static void lock_done(struct request *r, const struct fs_result *res)
 {
 	const struct fs_op *op = &r->args.op;
@@ -62,12 +92,21 @@ static void lock_done(struct request *r, const struct fs_result *res)
 		request_reply_code(r, ESTALE);
 		return;
 	}
+	if ((res->err == -EACCES || is_outage(r->mount, res->err)) && may_be_optimistic(i, op)) {
+		fall_back_to_optimistic(r, res->err);
+		return;
+	}
+	if (!bytes && (res->err == 0 || res->err == -EAGAIN)) /* a conversion */
+		optimistic_unlock(r->mount, i, op);
 	if (res->err == 0 && res->value < r->unlocked_at) {
 		/* A later UNLOCK was answered first, so the lock does not exist any more. */
 	} else if (res->err == 0 || !is_outcome_known(res->err)) {
 		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
 		l->token = res->err == 0 ? res->value : bytes ? l->token : 0;
 		l->pid = r->caller;
+		l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 &&
+		               (l->is_shared || (!bytes && res->err == 0));
+		l->loss_is_reported = false;
 		l->was_awaited = (op->flags & FS_F_LOCK_WAIT) != 0;
 		reading_end(r->mount, &r->args.file->reading);
 		reading_note_lock(r->mount, r->caller);
@@ -83,11 +122,17 @@ static void lock_done(struct request *r, const struct fs_result *res)
 static void unlock_done(struct request *r, const struct fs_result *res)
 {
 	int code = res->err == RFS_ESESSION ? 0 : res->err; /* The lock ended with the session. */
+	/* A reader may go on: its lock is released when the outage ends. */
+	const bool is_postponed =
+	        is_outage(r->mount, code) && !locks_owner_has_exclusive(r->inode, &r->args.op);
 
 	if (res->err == 0 && res->value == 0)
 		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
-	if (code != 0 && code != RFS_ESHUTDOWN)
+	if (code != 0 && code != RFS_ESHUTDOWN &&
+	    !(is_postponed && locks_has_own_unlock(r->inode, &r->args.op)))
 		lock_start_own_unlock(r->mount, &r->args.op, r->uid);
+	if (is_postponed)
+		code = 0;
 	request_reply_code(r, r->args.kind == REQUEST_CLOSE ? r->args.close_errno
 	                                                    : reply_errno_ino(code, true));
 }
@@ -101,6 +146,8 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	                         .file = f,
 	                         .close_errno = errnum};
 
+	optimistic_unlock(m, f->inode,
+	                  &(struct fs_op){FS_OP_UNLOCK, FS_F_LOCK_BYTES, .lock_owner = owner});
 	if (l == NULL || l->lost) {
 		if (l != NULL) {
 			held_lock_give_up(m, l);
@@ -122,6 +169,7 @@ void lock_end_file(struct mount *m, struct file *f)
 {
 	struct held_lock *l, *next;
 
+	optimistic_end_file(m, f);
 	DL_FOREACH_SAFE (f->inode->locks, l, next) {
 		const struct fs_op op = unlock_all_op(f->inode, l);
 		bool lost = l->lost;
@@ -138,25 +186,74 @@ void lock_end_file(struct mount *m, struct file *f)
 
 /* ---- the operations ---- */
 
-/* Start a LOCK or UNLOCK. If the owner's lock was lost with its session, a LOCK fails, and an
- * UNLOCK succeeds at once. */
-static void start_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op)
+static void ask_cluster(fuse_req_t req, struct file *f, const struct fs_op *op)
 {
-	bool unlocks = op->kind == FS_OP_UNLOCK;
 	const struct request_args a = {.op = *op,
-	                               .done = unlocks ? unlock_done : lock_done,
+	                               .done = op->kind == FS_OP_UNLOCK ? unlock_done : lock_done,
 	                               .handles_errors = true,
 	                               .file = f};
+
+	request_start(mount_of(req), req, &a);
+}
+
+/* Whether the cluster may be about to grant a lock to the owner of `op`. */
+static bool has_request_of_owner(const struct inode *i, const struct fs_op *op)
+{
+	const struct request *r = i->lock_requests;
+
+	while (r != NULL && r->args.op.lock_owner != op->lock_owner)
+		r = r->list_next;
+	return r != NULL;
+}
+
+/* If the owner's lock was lost with its session, the UNLOCK succeeds at once. */
+static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
+{
 	struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
 
-	if (unlocks && l != NULL && l->lost && op->lock.offset == 0 && op->lock.size == 0)
+	optimistic_unlock(mount_of(req), f->inode, op);
+	if (l != NULL && l->lost && op->lock.offset == 0 && op->lock.size == 0)
 		held_lock_give_up(mount_of(req), l);
-	if (!unlocks && l != NULL && l->lost)
-		(void)fuse_reply_err(req, ESTALE);
-	else if (unlocks && (l == NULL || l->lost) && f->inode->lock_requests == NULL)
+	if ((l == NULL || l->lost) && !has_request_of_owner(f->inode, op))
 		(void)fuse_reply_err(req, 0);
 	else
-		request_start(mount_of(req), req, &a);
+		ask_cluster(req, f, op);
+}
+
+/* fcntl(2) promises that no writer comes between a shared lock and its conversion, and an optimistic
+ * lock has kept no writer away. So the program must unlock and begin again. */
+static bool is_unsafe_conversion(const struct mount *m, const struct file *f,
+                                 const struct fs_op *op)
+{
+	return (op->flags & (FS_F_LOCK_BYTES | FS_F_LOCK_SHARED)) == FS_F_LOCK_BYTES &&
+	       optimistic_find(f->inode, op) != NULL &&
+	       (!m->stale || (op->flags & FS_F_LOCK_WAIT) != 0);
+}
+
+static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
+{
+	const struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
+	const struct mount *m = mount_of(req);
+	const bool was_sent = m->resumed != NULL && m->resumed->change != 0;
+
+	if (l != NULL && l->lost)
+		(void)fuse_reply_err(req, ESTALE);
+	else if (past_has(m, op->ino) && (op->flags & FS_F_LOCK_SHARED) != 0)
+		(void)fuse_reply_err(req, 0); /* the past has no writers */
+	else if (!was_sent && is_unsafe_conversion(m, f, op))
+		(void)fuse_reply_err(req, (op->flags & FS_F_LOCK_WAIT) != 0 ? EDEADLK : EAGAIN);
+	else if (!was_sent && may_be_optimistic(f->inode, op) && optimistic_is_needed(m, f, op))
+		optimistic_grant(req, f, op, ask_cluster);
+	else
+		ask_cluster(req, f, op);
+}
+
+static void start_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op)
+{
+	if (op->kind == FS_OP_UNLOCK)
+		start_unlock(req, f, op);
+	else
+		start_lock(req, f, op);
 }
 
 void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int how)
@@ -233,11 +330,17 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	struct request_args a = {
 	        .op = {.kind = FS_OP_LOCK_TEST, .ino = ino, .lock_owner = fi->lock_owner},
 	        .done = getlk_done,
+	        .needs_leader = true,
 	        .file = file_with_inode(req, fi, EOPNOTSUPP),
 	};
 
 	if (a.file == NULL)
 		return;
 	set_range(&a.op, lock);
-	request_start(mount_of(req), req, &a);
+	if (optimistic_find(a.file->inode, &a.op) != NULL)
+		a.kind = REQUEST_OPTIMISTIC;
+	if (past_has(mount_of(req), ino))
+		(void)fuse_reply_lock(req, &(struct flock){.l_type = F_UNLCK});
+	else
+		request_start(mount_of(req), req, &a);
 }

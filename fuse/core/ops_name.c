@@ -203,7 +203,7 @@ static void depend_on_locks(struct mount *m, struct request_args *a, fuse_ino_t 
 {
 	const struct inode *i = inode_find_open(&m->inodes, parent, fs_str_of(name));
 
-	if (i != NULL && i->locks != NULL)
+	if (i != NULL && (i->locks != NULL || i->optimistic_locks != NULL))
 		a->ino = a->op.ino = i->ino;
 }
 

@@ -231,7 +231,8 @@ void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
 	if (flags != 0)
 		(void)fuse_reply_err(req, EINVAL);
 	else if (virtual_is(from) || virtual_is(to) || past_has(mount_of(req), from) ||
-	         source->truncation.state == TRUNCATION_PENDING)
+	         source->truncation.state == TRUNCATION_PENDING ||
+	         source->inode->optimistic_locks != NULL)
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 	else
 		start_copy(req, a, source);

@@ -38,6 +38,7 @@ static const struct field mount_list[] = {
         [22] = FIELD_STR(notify_closes),
         [23] = FIELD(kernel_inodes.n_losses),
         [24] = FIELD(lost.has_root),
+        [25] = FIELD(n_lost_locks),
         ATTR_FIELDS(root),
 };
 #undef STRUCT
@@ -48,6 +49,7 @@ static const struct field bytes_list[] = {
         [2] = FIELD(number),
         [3] = FIELD(parent),
         [4] = FIELD_STR(commands),
+        [5] = FIELD_STR(lost_lock_lines),
 };
 #undef STRUCT
 
@@ -138,6 +140,7 @@ static const struct field file_list[] = {
         [21] = FIELD(truncation.lock.bytes),
         [22] = FIELD(truncation.lock.owner),
         [23] = FIELD(truncation.lock.token),
+        [29] = FIELD(lacks_write),
         [30] = FIELD(truncation.shown_ns),
         [31] = FIELD(copying.target),
         [32] = FIELD(copying.start),
@@ -155,7 +158,16 @@ static const struct field file_list[] = {
 static const struct field lock_list[] = {
         [1] = FIELD(handle),     [2] = FIELD(lock.owner),       [3] = FIELD(lock.bytes),
         [4] = FIELD(lock.lost),  [5] = FIELD(lock.is_given_up), [6] = FIELD_INT(lock.pid),
-        [7] = FIELD(lock.token),
+        [7] = FIELD(lock.token), [8] = FIELD(lock.is_shared),
+};
+#undef STRUCT
+
+#define STRUCT saved_optimistic_lock
+static const struct field optimistic_lock_list[] = {
+        [1] = FIELD(handle),       [2] = FIELD(lock.owner), [3] = FIELD(lock.bytes),
+        [4] = FIELD_INT(lock.pid), [5] = FIELD(lock.start), [6] = FIELD(lock.end),
+        [7] = FIELD(lock.version), [8] = FIELD(lock.size),  [9] = FIELD(lock.mtime_ns),
+        [10] = FIELD_STR(copy),
 };
 #undef STRUCT
 
@@ -191,6 +203,7 @@ static const struct fields by_kind[] = {
         [RECORD_CLIENT] = BYTES_FIELDS,
         [RECORD_HELD_REPLIES] = BYTES_FIELDS,
         [RECORD_TIMED_REPLY] = FIELDS(timed_reply_list, struct timed_reply),
+        [RECORD_OPTIMISTIC_LOCK] = FIELDS(optimistic_lock_list, struct saved_optimistic_lock),
 };
 
 const struct fields *record_fields(unsigned kind)

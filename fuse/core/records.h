@@ -8,6 +8,7 @@
 
 #include "handle.h"
 #include "locks.h"
+#include "optimistic_locks.h"
 #include "pages.h"
 #include "../../src/base/fields.h"
 
@@ -35,14 +36,16 @@ enum record_kind {
 	RECORD_CLIENT = 20,             /* bytes; see client/handover.h. This is the last record. */
 	RECORD_TIMED_REPLY = 21,        /* struct timed_reply */
 	RECORD_HELD_REPLIES = 22,       /* bytes; only from 0.2.0: fuse/older/inherited_names.h */
+	RECORD_OPTIMISTIC_LOCK = 23,    /* struct saved_optimistic_lock */
 };
 
 struct saved_bytes {
 	const uint8_t *p;
 	uint32_t len;
 	uint64_t number, parent;
-	/* Only in RECORD_CLIENT: see commands_save(). An older release would refuse a record for them. */
-	struct fs_str commands;
+	/* Only in RECORD_CLIENT: see commands_save() and lost_locks.h. An older release would refuse
+	 * a record for them. */
+	struct fs_str commands, lost_lock_lines;
 };
 
 struct saved_kernel_inode {
@@ -53,6 +56,12 @@ struct saved_kernel_inode {
 struct saved_lock {
 	struct held_lock lock;
 	uint64_t handle; /* of lock.file */
+};
+
+struct saved_optimistic_lock {
+	struct optimistic_lock lock;
+	uint64_t handle; /* of lock.file */
+	struct fs_str copy;
 };
 
 /* The fields of the struct of a record. NULL: the kind is unknown. */

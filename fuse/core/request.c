@@ -11,6 +11,7 @@
 #include "handle.h"
 #include "locks.h"
 #include "lost_inodes.h"
+#include "optimistic_locks.h"
 #include "owned.h"
 #include "past_inodes.h"
 #include "reply.h"
@@ -179,6 +180,12 @@ static void request_end(struct request *r, const struct fs_result *res)
 	if (res->err == -ESTALE && r->args.kind != REQUEST_QUIET && !r->is_stale)
 		kernel_inodes_answer_removed(&m->kernel_inodes, &r->args.op,
 		                             (int64_t)m->shell->date_ns(m), &shown);
+	if (!optimistic_show_version(r, &shown)) {
+		shown = (struct fs_result){.err = -ESTALE};
+		failures_note_reason(r, fs_op_name(r->args.op.kind),
+		                     "the file has changed under an optimistic shared lock, which "
+		                     "keeps no writer away; unlock it and lock it again");
+	}
 	code = shown.err;
 	if (code == 0 && fs_op_has(r->args.op.kind, FS_RETURNS_ATTR) && !shown.has_attr)
 		code = shown.err = RFS_EPROTO;
@@ -188,6 +195,8 @@ static void request_end(struct request *r, const struct fs_result *res)
 	failures_note_end(r, &shown);
 	timeouts_note_end(r, code);
 	commands_note_end(r);
+	if (i != NULL && code == -ESTALE)
+		locks_note_refused_token(r);
 	if (i != NULL)
 		truncation_note_end(r, &shown);
 	if (f != NULL &&
@@ -284,7 +293,7 @@ static bool end_if_interrupted(struct request *r)
 {
 	bool sent = r->is_change && r->sent != NULL;
 
-	if (waits_for_lock(r)) {
+	if (waits_for_lock(r) || (r->args.lock.flags & FS_F_LOCK_WAIT) != 0) {
 		request_fail(r, -EINTR);
 		return true;
 	}
@@ -329,6 +338,10 @@ static bool check_request(struct request *r, uint64_t now)
 {
 	if (r->check_at_ms == 0 || now < r->check_at_ms)
 		return false;
+	if (r->args.pause_ms != 0) {
+		request_end(r, &(struct fs_result){0});
+		return true;
+	}
 	if (r->waits_in != NULL && now >= r->deadline_ms) {
 		request_fail(r, RFS_ENOQUORUM);
 		return true;
@@ -386,16 +399,27 @@ static void on_interrupt(fuse_req_t req, void *data)
 
 static void on_result(void *ctx, const struct fs_result *res);
 
-/* Requests without a deadline wait for a quorum in every read mode. */
+/* Requests without a deadline wait for a quorum in every read mode, unless an optimistic lock can
+ * answer them. */
+static bool waits_for_quorum(const struct request *r)
+{
+	return has_no_deadline(r) && ((r->args.op.flags & FS_F_LOCK_SHARED) == 0 ||
+	                              locks_owner_has_exclusive(r->inode, &r->args.op));
+}
+
 static enum available_route route_of(const struct request *r)
 {
-	if (!mount_reads_available(r->mount) || has_no_deadline(r))
+	if (!mount_reads_available(r->mount) || waits_for_quorum(r))
 		return AVAILABLE_CLUSTER;
+	if (r->mount->stale && r->args.op.kind == FS_OP_LOCK_TEST &&
+	    r->args.kind != REQUEST_OPTIMISTIC)
+		return AVAILABLE_REFUSE;
 	return r->mount->shell->available.route(r->mount, &r->args.op);
 }
 
 /* A program that holds a lock relies on current data, and may write it back when the quorum has
- * returned. So a locked file is not read from a state before this mount's latest lock or change. */
+ * returned. So a locked file is not read from a state before this mount's latest lock or change.
+ * The holder of an optimistic lock can write nothing back. */
 static void end_stale_read(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
@@ -403,7 +427,8 @@ static void end_stale_read(struct request *r, const struct fs_result *res)
 	m->shell->available.note_stale_answer(m);
 	if (m->first_stale_index == 0)
 		m->first_stale_index = res->index;
-	if (r->inode != NULL && r->inode->locks != NULL && res->index < m->changed_index)
+	if (r->inode != NULL && locks_has_any(r->inode) && res->index < m->changed_index &&
+	    r->args.kind != REQUEST_OPTIMISTIC && !optimistic_is_holder(r))
 		request_fail(r, RFS_ENOQUORUM);
 	else
 		request_end(r, res);
@@ -516,6 +541,10 @@ static void send_request(struct request *r, const struct fs_op *op)
 	}
 	if (mount_reads_available(r->mount) && divert_request(r, op, now))
 		return;
+	if (r->is_change && r->args.ino != 0 && optimistic_is_holder(r)) {
+		request_fail(r, -ESTALE);
+		return;
+	}
 	r->is_cached = !r->args.skips_cache && client_answer_cached(r->mount->client, op, &cached);
 	if (r->is_cached) {
 		if (op->kind == FS_OP_LOCK && r->uid != REQUESTER_UNKNOWN &&
@@ -730,6 +759,8 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		fuse_req_interrupt_func(req, on_interrupt, r);
 	if (refusal != 0)
 		request_fail(r, refusal);
+	else if (a->pause_ms != 0)
+		schedule_check(r, a->pause_ms);
 	else if (saved == NULL || !continue_saved_request(r, saved))
 		send_or_wait(r, &op);
 }

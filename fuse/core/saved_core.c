@@ -82,6 +82,10 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 	save_files(i->files, out);
 	DL_FOREACH (i->locks, l)
 		put_record(out, RECORD_LOCK, &(struct saved_lock){*l, l->file->handle});
+	for (const struct optimistic_lock *o = i->optimistic_locks; o != NULL; o = o->next)
+		put_record(out, RECORD_OPTIMISTIC_LOCK,
+		           &(struct saved_optimistic_lock){*o, o->file->handle,
+		                                           fs_str_of_buf(&o->copy)});
 	if (i->pages == NULL)
 		return;
 	pages = *i->pages;
@@ -117,7 +121,8 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	put_record(out, RECORD_CLIENT,
 	           &(struct saved_bytes){
 	                   part.data, (uint32_t)part.len,
-	                   .commands = {(const char *)commands.data, (uint32_t)commands.len}});
+	                   .commands = {(const char *)commands.data, (uint32_t)commands.len},
+	                   .lost_lock_lines = fs_str_of_buf(&m->lost_lock_lines)});
 	buf_free(&commands);
 	buf_free(&part);
 }
@@ -145,6 +150,7 @@ union record {
 	struct inode inode;
 	struct file file;
 	struct saved_lock lock;
+	struct saved_optimistic_lock optimistic_lock;
 	struct pages pages;
 };
 
@@ -225,6 +231,16 @@ static bool load_lock(struct loader *l, const struct saved_lock *s)
 	lock->is_given_up = s->lock.is_given_up;
 	lock->pid = s->lock.pid;
 	lock->token = s->lock.token;
+	lock->is_shared = s->lock.is_shared;
+	return true;
+}
+
+static bool load_optimistic_lock(struct loader *l, struct saved_optimistic_lock s)
+{
+	s.lock.file = file_find(l->mount, s.handle);
+	if (s.lock.file == NULL || l->inode == NULL || s.lock.file->inode != l->inode)
+		return false;
+	optimistic_restore(l->mount, &s.lock, s.copy);
 	return true;
 }
 
@@ -273,12 +289,14 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 	case RECORD_FILE_TEXT:
 	case RECORD_FILE_READING: return load_file_bytes(l, kind, bytes);
 	case RECORD_LOCK: return load_lock(l, &r->lock);
+	case RECORD_OPTIMISTIC_LOCK: return load_optimistic_lock(l, r->optimistic_lock);
 	case RECORD_PAGES: return load_pages(l, &r->pages);
 	case RECORD_TWIN: return load_twin(l, bytes);
 	case RECORD_HELD_REPLIES: m->inherited_replies = reader_of(bytes->p, bytes->len); break;
 	case RECORD_REQUESTS: l->requests = reader_of(bytes->p, bytes->len); break;
 	case RECORD_CLIENT:
 		l->client = reader_of(bytes->p, bytes->len);
+		buf_put(&m->lost_lock_lines, bytes->lost_lock_lines.p, bytes->lost_lock_lines.len);
 		return commands_load(m, reader_of(bytes->commands.p, bytes->commands.len));
 	}
 	return true;

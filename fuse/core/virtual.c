@@ -165,7 +165,7 @@ static void on_survey_done(void *ctx)
 	struct buf text = {0};
 
 	if (w->which == VIRTUAL_STATUS)
-		virtual_put_status(w->mount, w->survey, &text);
+		virtual_put_status(w->mount, w->survey, requester_of(w->req).uid, &text);
 	else if (w->which == VIRTUAL_LEADER)
 		virtual_put_leader(w->survey, &text);
 	else

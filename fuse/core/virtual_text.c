@@ -2,6 +2,7 @@
 #include "virtual_text.h"
 
 #include <time.h>
+#include "lost_locks.h"
 #include "requester.h"
 #include "../../src/base/log.h"
 #include "../../src/model/exact.h"
@@ -173,7 +174,7 @@ static void put_read_mode(const struct mount *m, struct buf *b)
 		m->shell->available.put_status(m, b);
 }
 
-void virtual_put_status(const struct mount *m, const struct survey *s, struct buf *b)
+void virtual_put_status(const struct mount *m, const struct survey *s, uid_t reader, struct buf *b)
 {
 	size_t reachable = 0, shown = 0;
 	struct client_info info;
@@ -199,6 +200,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 	put_witness(s, b);
 	buf_printf(b, "reachable: %zu of %zu\n", reachable, shown);
 	put_client(&info, b);
+	lost_locks_put_status(m, reader, b);
 	put_cache(m, &info, s, b);
 	put_sent_requests(m, b);
 	put_nodes(s, b);

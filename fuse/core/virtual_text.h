@@ -8,7 +8,7 @@
 /* Write the leader as "ID HOST:PORT", or "none". `s` contains the answers of all nodes. */
 void virtual_put_leader(const struct survey *s, struct buf *b);
 void virtual_put_members(const struct survey *s, struct buf *b);
-void virtual_put_status(const struct mount *m, const struct survey *s, struct buf *b);
+void virtual_put_status(const struct mount *m, const struct survey *s, uid_t reader, struct buf *b);
 /* A user sees the names of files only in the failures of that user's own requests. */
 void virtual_put_last_error(const struct mount *m, uid_t reader, struct buf *b);
 

@@ -143,7 +143,7 @@ void client_cancel(struct client_req *r)
 void client_expire(struct client_req *r)
 {
 	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
-	if (r->where != REQ_DONE)
+	if (r->where != REQ_DONE && r->waits_for == 0) /* a queued lock request has no deadline */
 		route_time_out(&r->client->route, r);
 }
 

@@ -295,10 +295,16 @@ static struct wire_lease make_report(struct client_lease *l)
 	                           .seen = l->seen};
 }
 
+/* Whether a lock of the file that the mount has granted must be in the log before `op`. For a change of
+ * the file, this shows readers without a lock that the writer has not finished. */
+static bool needs_claim(const struct fs_op *op)
+{
+	return object_op_is_flock(op) ? !object_op_is_claim(op) : (op->flags & FS_F_FENCED) != 0;
+}
+
 bool lease_may_send(struct client_lease *l, const struct fs_op *op)
 {
-	if (!object_op_is_flock(op) || object_op_is_claim(op) ||
-	    lease_find_lock(l, op->ino) == NULL)
+	if (!needs_claim(op) || lease_find_lock(l, op->ino) == NULL)
 		return true;
 	drop_object(l, object_of_lock(op->ino));
 	return false;

@@ -267,7 +267,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_F_LOCK_UNDO,
 	   ARGS(session, INODE(WRITE, ino), NUMBER(lock_token), NUMBER(session)))
 	OP(FS_OP_LOCK_TEST, "lock-test", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_NEVER_STALE | FS_TESTS_LOCKS,
+	   FS_TESTS_LOCKS,
 	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED,
 	   ARGS(lock, INODE(READ, ino), NUMBER(lock_owner), NUMBER(lock_session), NUMBER(lock.offset),
 	        NUMBER(lock.size)))

@@ -75,6 +75,12 @@ static bool add_lockers(struct sim_plan *plan, uint64_t seed)
 	return plan_set(plan, "locks=1");
 }
 
+static bool add_sharers(struct sim_plan *plan, uint64_t seed)
+{
+	plan->handover_us = seed % 3 == 0 ? 150000 : 0;
+	return plan->errand_every_us == 0 && plan_set(plan, "shares=1,anonymous=0");
+}
+
 static bool add_fleets(struct sim_plan *plan, uint64_t seed)
 {
 	(void)seed;
@@ -157,6 +163,7 @@ static const struct family {
         {"deployments", 1, SIM_MOVES_SEED, 150, add_deployments},
         {"mappings", 1, SIM_MOVES_SEED, 40, add_mappings},
         {"locks", 1, SIM_MOVES_SEED, 60, add_lockers},
+        {"sharers", 1, SIM_MOVES_SEED, 60, add_sharers},
         {"fleets", 1, SIM_MOVES_SEED, 300, add_fleets},
         {"absences", 1, SIM_MOVES_SEED, 600, add_absence},
         {"hogs", 1, SIM_MOVES_SEED, 400, add_hog},

@@ -263,10 +263,10 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 static void settle_single_loads(struct sim_plan *p)
 {
 	if (p->errand_every_us + p->rollback + p->fork + p->forge + p->clone != 0)
-		p->deploys = p->maps = p->locks = 0;
+		p->deploys = p->maps = p->locks = p->shares = 0;
 	if (p->locks != 0)
-		p->maps = 0; /* the model of locks knows one file */
-	if (p->deploys + p->maps + p->locks == 0)
+		p->maps = p->shares = 0; /* the model of locks knows one file */
+	if (p->deploys + p->maps + p->locks + p->shares == 0)
 		return;
 	p->clients = p->mounts = p->workstations = p->walkers = p->editors = 0;
 	p->rights_every_us = p->first_version = 0;
@@ -345,6 +345,7 @@ static const char *const names[] = {"nodes",
                                     "deploys",
                                     "maps",
                                     "locks",
+                                    "shares",
                                     "absence",
                                     "hog",
                                     "fleet",

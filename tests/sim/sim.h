@@ -21,6 +21,7 @@
  *   deployer.h  a client that deploys a tree again and again, and one that reads it
  *   mappers.h   clients that lock and map one file
  *   lockers.h   clients whose locks are compared with a model of Linux
+ *   sharers.h   a reader with shared locks, beside writers
  *   editors.h   clients that change a tree with a history, and an admin who limits it
  *   jobs.h      the jobs and commands of changes
  *   watch_past.h  compares the history with copies of the tree
@@ -108,6 +109,7 @@ struct sim_plan {
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
 	uint64_t maps;    /* 1: the same for mappers.h */
 	uint64_t locks;   /* 1: the same for lockers.h */
+	uint64_t shares;  /* 1: the same for sharers.h */
 	uint64_t absence; /* 1: see certs_absence.c; no seed chooses this */
 	uint64_t hog;     /* an enum hog_kind, or 0; no seed chooses this */
 	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
@@ -344,6 +346,7 @@ struct sim {
 	struct sim_deployer *deployer;
 	struct sim_mapper *mappers;
 	struct sim_lockers *lockers;
+	struct sim_sharers *sharers;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];

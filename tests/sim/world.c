@@ -12,6 +12,7 @@
 #include "deployer.h"
 #include "lockers.h"
 #include "mappers.h"
+#include "sharers.h"
 #include "editors.h"
 #include "mount.h"
 #include "node.h"
@@ -137,6 +138,7 @@ void sim_free(struct sim *s)
 	deployer_free(s);
 	lockers_free(s);
 	mappers_free(s);
+	sharers_free(s);
 	watch_past_free(s);
 	mounts_free(s);
 	hosts_free(s);
@@ -271,6 +273,7 @@ static void begin(struct sim *s)
 	deployer_start(s);
 	lockers_start(s);
 	mappers_start(s);
+	sharers_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
 }
@@ -299,6 +302,7 @@ static void run(struct sim *s)
 			deployer_end(s);
 			lockers_end(s);
 			mappers_end(s);
+			sharers_end(s);
 			faults_end(s);
 			continue;
 		}

@@ -1,0 +1,13 @@
+/* Reports the locks that programs have lost, in the log and in .raft/status. */
+#ifndef RFS_FUSE_LOST_LOCKS_H
+#define RFS_FUSE_LOST_LOCKS_H
+
+#include "mount_state.h"
+
+/* Report the loss of `l`, unless that was done before. */
+void lost_locks_report(struct mount *m, struct held_lock *l);
+
+/* Append the lines for .raft/status. Only the mount's owner and root get the names. */
+void lost_locks_put_status(const struct mount *m, uid_t reader, struct buf *b);
+
+#endif

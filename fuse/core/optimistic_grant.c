@@ -1,0 +1,187 @@
+/* Sends the reads that find a version for an optimistic lock. */
+#include "optimistic_grant.h"
+
+#include <errno.h>
+#include "handle.h"
+#include "locks.h"
+#include "ops.h"
+#include "optimistic_locks.h"
+#include "reply.h"
+#include "request.h"
+#include "../../src/base/minmax.h"
+
+#define QUICK_TRIES  8u /* without a pause, and even for a request that does not wait */
+#define PAUSE_MS_MAX 100u
+
+static void test_done(struct request *r, const struct fs_result *res);
+
+bool optimistic_is_needed(const struct mount *m, const struct file *f, const struct fs_op *op)
+{
+	return m->stale || f->lacks_write || optimistic_find(f->inode, op) != NULL;
+}
+
+static bool waits(const struct request *r)
+{
+	return (r->args.lock.flags & FS_F_LOCK_WAIT) != 0;
+}
+
+static struct fs_op lock_op_of(const struct request_args *a)
+{
+	return (struct fs_op){.kind = FS_OP_LOCK,
+	                      .flags = a->lock.flags,
+	                      .ino = a->file->inode->ino,
+	                      .lock_owner = a->lock_owner,
+	                      .lock = {a->offset, a->size, a->lock.pid}};
+}
+
+static void start_test(fuse_req_t req, struct request_args a)
+{
+	a.op = lock_op_of(&a);
+	a.op.kind = FS_OP_LOCK_TEST;
+	a.op.flags &= FS_F_LOCK_BYTES | FS_F_LOCK_SHARED;
+	a.done = test_done;
+	a.pause_ms = 0;
+	a.tries++;
+	request_start(mount_of(req), req, &a);
+}
+
+/* ---- trying again ---- */
+
+static void pause_done(struct request *r, const struct fs_result *res)
+{
+	const struct fs_op op = lock_op_of(&r->args);
+
+	if (res->err != 0)
+		request_reply_code(r, reply_errno(res->err, false));
+	else if (optimistic_is_needed(r->mount, r->args.file, &op))
+		start_test(request_take(r), r->args);
+	else
+		r->args.lock.ask_cluster(request_take(r), r->args.file, &op);
+}
+
+static void try_later(struct request *r)
+{
+	struct request_args a = r->args;
+
+	a.op = (struct fs_op){.kind = FS_OP_NONE};
+	a.done = pause_done;
+	a.pause_ms = min_u64(a.tries, PAUSE_MS_MAX);
+	if (!waits(r))
+		request_reply_code(r, EAGAIN);
+	else if (r->interrupted)
+		request_reply_code(r, EINTR);
+	else
+		request_start(r->mount, request_take(r), &a);
+}
+
+/* As for other locks, the wait outlasts an outage, unless this host should have answered the read. */
+static void handle_error(struct request *r, int code)
+{
+	if (code == RFS_ENOQUORUM && waits(r) && !r->mount->stale)
+		try_later(r);
+	else
+		request_reply_code(r, reply_errno_ino(code, false));
+}
+
+/* ---- step 2: the file ---- */
+
+/* A stale read can be older than the test before it. */
+static bool is_unchanged_since_test(const struct request *r, const struct fs_result *file)
+{
+	return file->attr.version <= r->args.lock.free_index &&
+	       (!r->is_stale ||
+	        max_u64(file->index, file->attr.version) >= r->args.lock.free_index);
+}
+
+static void file_done(struct request *r, const struct fs_result *res)
+{
+	const struct fs_op op = lock_op_of(&r->args);
+	const struct optimistic_lock *own = optimistic_find(r->inode, &op);
+	struct file *f = r->args.file;
+
+	if (res->err != 0) {
+		handle_error(r, res->err);
+		return;
+	}
+	if (!r->is_stale)
+		f->lacks_write = ops_lacks_level(&res->attr, ACCESS_WRITE);
+	if (own != NULL && own->version != res->attr.version) {
+		request_reply_code(r, waits(r) ? ESTALE : EAGAIN);
+	} else if (is_unchanged_since_test(r, res)) {
+		reading_end(r->mount, &f->reading);
+		reading_note_lock(r->mount, r->caller);
+		request_reply_code(r, -optimistic_add(r->mount, f, r->caller, &op, res));
+	} else if (r->args.tries < QUICK_TRIES) {
+		start_test(request_take(r), r->args);
+	} else {
+		try_later(r);
+	}
+}
+
+static void read_file(struct request *r, uint64_t free_index)
+{
+	struct request_args a = r->args;
+
+	a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = r->inode->ino};
+	if ((a.lock.flags & FS_F_LOCK_BYTES) == 0 && r->inode->kernel_size <= FS_READ_BYTES_MAX) {
+		a.op.kind = FS_OP_READ;
+		a.op.range.size = FS_READ_BYTES_MAX;
+	}
+	a.done = file_done;
+	a.lock.free_index = free_index;
+	request_start(r->mount, request_take(r), &a);
+}
+
+/* ---- step 1: the locks of others ---- */
+
+/* Whether the request may take the version from before `blocker`, whose owner has had locks on the file
+ * since the log index `since` (0: unknown). It may if that owner came later, because writers that hand the
+ * lock to each other never leave it free. It also may in an outage, in which no lock is released. */
+static bool may_pass(const struct request *r, const struct fs_lock *blocker, uint64_t since)
+{
+	const struct request_args *a = &r->args;
+
+	return since != 0 && waits(r) && (r->is_stale || since > a->lock.first_index) &&
+	       blocker->offset <= a->offset &&
+	       lock_range_end(blocker->offset, blocker->size) >= lock_range_end(a->offset, a->size);
+}
+
+static void test_done(struct request *r, const struct fs_result *res)
+{
+	struct reader found = reader_of(res->data, res->data_len);
+	/* A stale answer may lack the latest locks of this mount. */
+	const bool is_locked_here = r->is_stale && !lock_op_is_of_bytes(&r->args.op) &&
+	                            locks_has_exclusive_flock(r->inode);
+	struct fs_lock blocker;
+
+	if (r->args.lock.first_index == 0)
+		r->args.lock.first_index = res->index;
+	if (res->err != 0)
+		handle_error(r, res->err);
+	else if (!is_locked_here && !fs_lock_next(&found, &blocker))
+		read_file(r, res->index);
+	else if (!is_locked_here && may_pass(r, &blocker, res->value))
+		read_file(r, res->value);
+	else
+		try_later(r);
+}
+
+void optimistic_grant(fuse_req_t req, struct file *f, const struct fs_op *op,
+                      lock_starter ask_cluster)
+{
+	const struct request_args a = {
+	        .kind = REQUEST_OPTIMISTIC,
+	        .handles_errors = true,
+	        .needs_leader = true,
+	        .file = f,
+	        .lock_owner = op->lock_owner,
+	        .offset = op->lock.offset,
+	        .size = op->lock.size,
+	        .lock = {.flags = op->flags, .pid = op->lock.pid, .ask_cluster = ask_cluster},
+	};
+
+	if (!lock_op_is_of_bytes(op) && optimistic_find(f->inode, op) != NULL)
+		(void)fuse_reply_err(req, 0);
+	else
+		start_test(req, a);
+}

@@ -1,0 +1,197 @@
+/* The file has two numbers. A writer sets each to the number of its round. The reader reads the file twice. */
+#include "sharers.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../fuse/core/locks.h"
+#include "../../src/base/mem.h"
+#include "kernel.h"
+
+#define N_SHARERS  3u /* the first one is the reader */
+#define ROUNDS_MAX 65536u
+#define FILE_BYTES 16u
+
+enum step { STEP_OPEN, STEP_LOCK, STEP_FIRST, STEP_SECOND, STEP_UNLOCK, STEP_CLOSE };
+enum round_fact { ROUND_FINISHED = 1, ROUND_SEEN_HALF = 2 };
+
+struct sharer {
+	struct kernel kernel;
+	struct sim_host *host;
+	enum step step;
+	uint64_t round, pause_us_max;
+	uint8_t first_read[FILE_BYTES];
+};
+
+struct sim_sharers {
+	struct sharer all[N_SHARERS];
+	enum syscall_kind lock_call;
+	uint64_t n_rounds;
+	uint8_t facts[ROUNDS_MAX]; /* enum round_fact */
+};
+
+static void take_step(struct process *p);
+
+static bool only_reads(const struct sharer *x)
+{
+	return x->host->right == FS_RIGHT_READ;
+}
+
+/* A writer that has failed may leave half of its work, as on a local disk. */
+static void add_fact(struct sim *s, uint64_t round, enum round_fact fact)
+{
+	rfs_check(round < ROUNDS_MAX);
+	s->sharers->facts[round] |= (uint8_t)fact;
+	if (s->sharers->facts[round] == (ROUND_FINISHED | ROUND_SEEN_HALF))
+		sim_fail(s, "the holder of a shared lock has seen half of round %llu", ull(round));
+}
+
+static void check_read(struct sharer *x, const struct syscall *call)
+{
+	struct sim *s = x->host->sim;
+
+	if (call->result == -ESTALE && s->sharers->lock_call == SYSCALL_FLOCK)
+		sim_fail(s, "a shared flock(2) lock has not kept its version of a small file");
+	if (call->result < 0)
+		return;
+	if (x->step == STEP_FIRST)
+		memcpy(x->first_read, call->bytes, FILE_BYTES);
+	else if (memcmp(x->first_read, call->bytes, FILE_BYTES) != 0)
+		sim_fail(s, "the holder of a shared lock has seen the file change");
+	if (get_le64(call->bytes) != get_le64(call->bytes + 8))
+		add_fact(s, get_le64(call->bytes), ROUND_SEEN_HALF);
+}
+
+static enum step choose_next_step(struct sharer *x, bool has_failed)
+{
+	if (x->step == STEP_CLOSE || (x->step == STEP_OPEN && has_failed))
+		return STEP_OPEN;
+	if (has_failed)
+		return STEP_CLOSE;
+	if (x->step == STEP_UNLOCK && rng_permille(&x->host->sim->rng, 800))
+		return STEP_LOCK;
+	return (enum step)(x->step + 1);
+}
+
+static void on_return(struct process *p)
+{
+	struct sharer *x = p->ctx;
+	struct sim *s = x->host->sim;
+	const int result = p->call.result;
+
+	sim_trace(s, "%s: step %d of round %llu: %d", x->host->name, x->step, ull(x->round),
+	          result);
+	if (x->step == STEP_LOCK && result == -EACCES)
+		sim_fail(s, "%s may not lock the file", x->host->name);
+	if (p->call.kind == SYSCALL_READ)
+		check_read(x, &p->call);
+	else if (x->step == STEP_SECOND && result > 0)
+		add_fact(s, x->round, ROUND_FINISHED);
+	x->step = choose_next_step(x, result < 0);
+	kernel_schedule(
+	        p,
+	        rng_below(&s->rng, x->step <= STEP_LOCK || only_reads(x) ? x->pause_us_max : 3000),
+	        take_step);
+}
+
+static struct syscall make_access(struct sharer *x)
+{
+	struct syscall call = {SYSCALL_WRITE, .offset = x->step == STEP_FIRST ? 0 : 8, .size = 8};
+
+	if (only_reads(x))
+		return (struct syscall){SYSCALL_READ, .size = FILE_BYTES};
+	if (x->step == STEP_FIRST)
+		x->round = ++x->host->sim->sharers->n_rounds;
+	put_le64(call.bytes, x->round);
+	return call;
+}
+
+static void take_step(struct process *p)
+{
+	struct sharer *x = p->ctx;
+	struct sim *s = x->host->sim;
+
+	switch (x->step) {
+	case STEP_OPEN:
+		p->call = (struct syscall){SYSCALL_OPEN, .name = "shared",
+		                           .flags = only_reads(x) ? O_RDONLY : O_RDWR | O_CREAT};
+		break;
+	case STEP_LOCK:
+		p->call = (struct syscall){s->sharers->lock_call,
+		                           .flags = only_reads(x) ? F_RDLCK : F_WRLCK,
+		                           .waits = rng_permille(&s->rng, 700)};
+		break;
+	case STEP_FIRST:
+	case STEP_SECOND: p->call = make_access(x); break;
+	case STEP_UNLOCK:
+		p->call = (struct syscall){s->sharers->lock_call, .flags = F_UNLCK};
+		break;
+	case STEP_CLOSE: p->call = (struct syscall){.kind = SYSCALL_CLOSE}; break;
+	}
+	syscall_start(p, on_return);
+	if (sim_chance(s, s->plan.host_fault / 8))
+		host_cause_fault(x->host, 1000000);
+}
+
+static void on_session_lost(void *sharer, uint64_t session)
+{
+	(void)session;
+	locks_lose_all(&((struct sharer *)sharer)->kernel.mount);
+}
+
+static void hand_over(void *sharer)
+{
+	struct sharer *x = sharer;
+
+	kernel_hand_over(&x->kernel);
+	host_plan_handover(x->host, hand_over, x);
+}
+
+static void boot(struct sim *s, struct sharer *x)
+{
+	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
+	                           .cache_bytes = rng_permille(&s->rng, 800) ? 1u << 20 : 0,
+	                           .is_reader = only_reads(x),
+	                           .on_session_lost = on_session_lost,
+	                           .ctx = x};
+	struct process *p;
+
+	host_boot(x->host, &opts);
+	kernel_mount_dir(&x->kernel, x->host, FS_ROOT_INO, 2000, NULL);
+	host_plan_handover(x->host, hand_over, x);
+	p = process_fork(&x->kernel, NULL);
+	p->ctx = x;
+	kernel_schedule(p, 1000, take_step);
+}
+
+/* While the second writer pauses long, the lock stays with the first one. */
+void sharers_start(struct sim *s)
+{
+	if (s->plan.shares == 0)
+		return;
+	s->sharers = mem_zalloc(sizeof(*s->sharers));
+	s->sharers->lock_call = rng_permille(&s->rng, 600) ? SYSCALL_FLOCK : SYSCALL_SETLK;
+	for (unsigned i = 0; i < N_SHARERS; i++) {
+		struct sharer *x = &s->sharers->all[i];
+
+		x->host = host_new(s, "sharer", i, 1000);
+		if (i == 0)
+			x->host->right = FS_RIGHT_READ;
+		x->pause_us_max = i == 2 && rng_permille(&s->rng, 500) ? 2000000 : 20000;
+		boot(s, x);
+	}
+}
+
+void sharers_end(struct sim *s)
+{
+	for (unsigned i = 0; s->sharers != NULL && i < N_SHARERS; i++) {
+		kernel_halt(&s->sharers->all[i].kernel);
+		host_kill(s->sharers->all[i].host);
+	}
+}
+
+void sharers_free(struct sim *s)
+{
+	free(s->sharers);
+}
