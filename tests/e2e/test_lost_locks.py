@@ -92,3 +92,20 @@ def test_a_process_whose_session_has_ended_must_lock_again(env):
                 fcntl.flock(again, fcntl.LOCK_EX)
                 (a / "f").write_text("new\n")
         equal((b / "f").read_text(), "new\n", "the file after a new lock")
+
+
+@limit(60)
+def test_a_mount_names_the_program_that_has_lost_its_lock(env):
+    with env.cluster(1, more="[client]\nsession_timeout_ms = 3000\n") as cluster:
+        mount = cluster.mount()
+        broken = start_under_lock(mount.path, "echo x >> f")
+        cluster.ctl("lock", "break", "f")
+        broken.communicate(b"go\n", timeout=slow(20))
+        expired = start_under_lock(mount.path, "true")
+        mount.proc.signal(signal.SIGSTOP)
+        wait_for(lambda: b"flock" not in cluster.ctl("lock", "list").stdout, 30, "the session to end", every=0.3)
+        mount.proc.signal(signal.SIGCONT)
+        wait_for(lambda: "lost_locks: 2\n" in (mount / ".raft/status").read_text(), 20, "the status to count both locks")
+        expired.communicate(b"go\n", timeout=slow(20))
+        for text in (mount.proc.said(), (mount / ".raft/status").read_text()):
+            equal([text.count(f'flock (process {job.pid}) has lost its lock of "/f"') for job in (broken, expired)], [1, 1], text)

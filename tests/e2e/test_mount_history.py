@@ -99,7 +99,7 @@ def test_the_past_is_read_only_and_gives_no_privileges(env):
                          "setxattr": (os.setxattr, file, "user.a", b""), "removexattr": (os.removexattr, file, "user.a"),
                          "create": (os.open, top / "new", os.O_CREAT), "write": (os.open, file, os.O_WRONLY),
                          "O_TRUNC": (os.open, file, os.O_TRUNC), "O_TMPFILE": (os.open, top, os.O_TMPFILE | os.O_WRONLY),
-                         "flock": (fcntl.flock, f, fcntl.LOCK_EX), "lockf": (fcntl.lockf, f, fcntl.LOCK_SH)}
+                         "flock": (fcntl.flock, f, fcntl.LOCK_EX)}
                 if top.name == "s":
                     calls.update({"link out": (os.link, file, mount / "new"), "rename out": (os.rename, file, mount / "new"),
                                   "link in": (os.link, mount / "present", top / "new"), "rename in": (os.rename, mount / "present", file),

@@ -96,7 +96,7 @@ def test_refusals_come_at_open_and_are_explained(env):
         equal(shell("mkdir -p apps/web/a/b; mv apps/web/a apps/web/state spool; flock spool/state flock apps ls spool apps/web"),
               ["apps/web:", "", "spool:", "a", "state"], "mkdir, mv and flock")
         with open(m / "web/index") as f:
-            equal(errno_of(fcntl.flock, f, fcntl.LOCK_SH), "EACCES", "flock without the right write")
+            equal(errno_of(fcntl.flock, f, fcntl.LOCK_EX), "EACCES", "flock without the right write")
             cluster.ctl("access", "grant", "web", "write", "web")
             equal([opens(f"/proc/self/fd/{f.fileno()}", os.O_WRONLY), opens(mounts[2] / "web/index", os.O_WRONLY)],
                   ["ok", "ok"], "open after a grant")

@@ -107,7 +107,7 @@ def test_a_readers_mount_caches_until_it_delays_a_change(env):
         (writer / "color").write_text("blue")
         wait_cached(reader, (reader / "color").read_text)
         with open(reader / "color") as f:
-            equal([errno_of(fcntl.flock, f, fcntl.LOCK_SH), errno_of(os.open, reader / "color", os.O_WRONLY),
+            equal([errno_of(fcntl.flock, f, fcntl.LOCK_EX), errno_of(os.open, reader / "color", os.O_WRONLY),
                    errno_of(os.mkdir, reader / "new")], ["EACCES"] * 3, "a lock, open(2) for writing, and mkdir(2)")
 
         def is_paused_after_a_stall():

@@ -13,6 +13,7 @@
 # For witness_*, it adds a witness: with a full disk for witness_disk_*,
 # with forged states for witness_fork_*, and with managed certificates for witness_roster_*.
 # For admin_*, it adds the administrator. For queue_*, it compares locks with the model of Linux.
+# For shares_*, it runs a reader with shared locks.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -63,6 +64,7 @@ list_attempts() { # NAME
 	[[ $name != deploy_* ]] || search+=' --set deploys=1'
 	[[ $name != maps_* ]] || search+=' --set maps=1'
 	[[ $name != queue_* ]] || search+=' --set locks=1'
+	[[ $name != shares_* ]] || search+=' --set shares=1,anonymous=0'
 	[[ $name != witness_* ]] || search+=' --set witness=1'
 	[[ $name != witness_disk_* ]] || search="--seeds 1..$cap --only editors --set full_witness=1"
 	[[ $name != witness_fork_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only forge --set witness=1"

@@ -339,6 +339,7 @@ static void put_lock(struct store *s, uint64_t ino, uint64_t id, const struct re
 	fs_lock_put(&s->out, &l);
 }
 
+/* res->value: the log index since which the owner of the returned lock has had locks on the file. */
 int store_op_lock_test(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	const struct lock_file *f = lock_file_find(s, op->ino);
@@ -346,15 +347,16 @@ int store_op_lock_test(struct store *s, const struct fs_op *op, struct fs_result
 	struct record_lock ask;
 	int rc = decode_lock(op, op->lock_session, &ask);
 
-	(void)res;
 	/* A lock can exist longer than its file, whose zone is then unknown. */
 	if (rc != 0 || f == NULL || store_level_of_inode(s, s->view, op->ino) < ACCESS_READ)
 		return rc;
 	if (lock_is_mapped_by_other(s, f, &ask))
 		return -ENOLCK;
 	l = lock_blocker(f, &ask);
-	if (l != NULL)
-		put_lock(s, l->ino, l->id, &l->r);
+	if (l == NULL)
+		return 0;
+	put_lock(s, l->ino, l->id, &l->r);
+	res->value = l->r.since;
 	return 0;
 }
 
