@@ -93,6 +93,12 @@ def limit(seconds):
     return mark
 
 
+def alone(function):
+    """Decorator for a test of something that needs a free processor. It runs after the others, and beside none."""
+    function.runs_alone = True
+    return function
+
+
 def errno_of(call, *args):
     """The name of the errno that call(*args) fails with, or "ok"."""
     try:

@@ -354,6 +354,13 @@ def run_all(tests, jobs):
             runner.join()
 
 
+def run_in_two_groups(tests, jobs):
+    """Like run_all(), but the tests with harness.alone come last, one at a time."""
+    last = [test for test in tests if hasattr(test[1], "runs_alone")]
+    yield from run_all([test for test in tests if test not in last], jobs)
+    yield from run_all(last, 1)
+
+
 def receive_all(connection):
     try:
         while connection.poll():
@@ -403,7 +410,7 @@ def main():
     if args.json:
         print(len(tests))
     results = []
-    with contextlib.closing(run_all(tests, args.j)) as ended:
+    with contextlib.closing(run_in_two_groups(tests, args.j)) as ended:
         for result in ended:
             results.append(result)
             if args.json:

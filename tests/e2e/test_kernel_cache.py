@@ -5,7 +5,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
 
-from harness import check, equal, errno_of, limit, wait_for
+from harness import alone, check, equal, errno_of, limit, wait_for
 from test_acl import ANN, as_user
 from test_leases import status, stopped_by_signal
 from test_mount_rights import mount_as, restricted
@@ -50,6 +50,7 @@ def opened(path, flags):
         os.close(fd)
 
 
+@alone
 @limit(120)
 def test_a_stat_is_one_request_and_sees_renamed_parents_and_changed_permissions(env):
     with env.cluster(n=1) as cluster:
@@ -83,6 +84,7 @@ def test_a_stat_is_one_request_and_sees_renamed_parents_and_changed_permissions(
             equal(result, repr("EACCES"), "stat below a closed directory")
 
 
+@alone
 @limit(60)
 def test_the_kernel_answers_nothing_after_the_lease_of_a_stopped_mount(env):
     with env.cluster(n=1) as cluster, ThreadPoolExecutor() as pool:
@@ -99,6 +101,7 @@ def test_the_kernel_answers_nothing_after_the_lease_of_a_stopped_mount(env):
             equal((name.result(), size.result().st_size), ("ENOENT", 1), "the old name, and the size")
 
 
+@alone
 @limit(90)
 def test_what_the_kernel_must_not_keep_reaches_the_mount_each_time(env):
     with restricted(env) as cluster:

@@ -99,8 +99,12 @@ def test_a_witness_gets_no_name_content_or_attribute(env):
         cluster.stop(3)
         os.rename(cluster.data(3), env.dir / "old-3")
         write_markers(3)
-        for _ in range(100):
+
+        def are_logs_cut():
             (mount / "large").write_bytes(MARKER * 100000)
+            return not any((cluster.data(id) / "wal/log-0000000000000001").exists() for id in (1, 2))
+
+        wait_for(are_logs_cut, 80, "both servers to delete the beginning of their logs")
         cluster.ports[4], cluster.host = cluster.ports[3], lambda id, host=cluster.host: host(min(id, 3))
         cluster.inside = lambda name, inside=cluster.inside: inside(3 if name == 4 else name)
         cluster.join(4, 1, "--witness")
