@@ -34,6 +34,7 @@
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
+ *   optimistic_grant.c grants the shared locks that the cluster cannot grant
  *   write_back.c       writes the changed bytes of mapped pages; twins.c finds them
  *   kernel_cache.c     decides which names and attributes the kernel may keep for a moment
  *   pages.c            keeps the kernel's pages current
@@ -53,8 +54,9 @@
  *   timeouts.c         how long a request waits after another one has timed out
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   reading.c          decides which version of a file a read(2) gets
+ *   optimistic_locks.c decides what the holder of an optimistic lock reads
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
- *                      for others
+ *                      for others; lost_locks.c reports the lost ones
  *   owned.c            decides when a request must wait for the removal of an owned file
  *   lost_inodes.c      separates the inodes of a lost state from the present ones
  *   handle.c           open files

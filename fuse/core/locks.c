@@ -32,7 +32,6 @@ struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool byt
 		l = mem_zalloc(sizeof(*l));
 		l->owner = owner;
 		l->bytes = bytes;
-		l->is_shared = true;
 		DL_APPEND(f->inode->locks, l);
 	}
 	l->file = f;

@@ -101,11 +101,12 @@ static void lock_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0 && res->value < r->unlocked_at) {
 		/* A later UNLOCK was answered first, so the lock does not exist any more. */
 	} else if (res->err == 0 || !is_outcome_known(res->err)) {
+		const bool keeps_exclusive = l != NULL && !l->is_shared && (bytes || res->err != 0);
+
 		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
 		l->token = res->err == 0 ? res->value : bytes ? l->token : 0;
 		l->pid = r->caller;
-		l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 &&
-		               (l->is_shared || (!bytes && res->err == 0));
+		l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 && !keeps_exclusive;
 		l->loss_is_reported = false;
 		l->was_awaited = (op->flags & FS_F_LOCK_WAIT) != 0;
 		reading_end(r->mount, &r->args.file->reading);
