@@ -14,6 +14,7 @@
 # with forged states for witness_fork_*, and with managed certificates for witness_roster_*.
 # For admin_*, it adds the administrator. For queue_*, it compares locks with the model of Linux.
 # For shares_*, it runs a reader with shared locks.
+# For holder_*, it checks the deadlines of `raftctl lock run`.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_VARIANTS (200), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -65,6 +66,7 @@ list_attempts() { # NAME
 	[[ $name != maps_* ]] || search+=' --set maps=1'
 	[[ $name != queue_* ]] || search+=' --set locks=1'
 	[[ $name != shares_* ]] || search+=' --set shares=1,anonymous=0'
+	[[ $name != holder_* ]] || search+=' --set holds=1'
 	[[ $name != witness_* ]] || search+=' --set witness=1'
 	[[ $name != witness_disk_* ]] || search="--seeds 1..$cap --only editors --set full_witness=1"
 	[[ $name != witness_fork_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only forge --set witness=1"

@@ -81,6 +81,12 @@ static bool add_sharers(struct sim_plan *plan, uint64_t seed)
 	return plan->errand_every_us == 0 && plan_set(plan, "shares=1,anonymous=0");
 }
 
+static bool add_holders(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	return plan_set(plan, "holds=1");
+}
+
 static bool add_fleets(struct sim_plan *plan, uint64_t seed)
 {
 	(void)seed;
@@ -164,6 +170,7 @@ static const struct family {
         {"mappings", 1, SIM_MOVES_SEED, 40, add_mappings},
         {"locks", 1, SIM_MOVES_SEED, 60, add_lockers},
         {"sharers", 1, SIM_MOVES_SEED, 60, add_sharers},
+        {"holders", 1, SIM_MOVES_SEED, 200, add_holders},
         {"fleets", 1, SIM_MOVES_SEED, 300, add_fleets},
         {"absences", 1, SIM_MOVES_SEED, 600, add_absence},
         {"hogs", 1, SIM_MOVES_SEED, 400, add_hog},

@@ -263,10 +263,10 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 static void settle_single_loads(struct sim_plan *p)
 {
 	if (p->errand_every_us + p->rollback + p->fork + p->forge + p->clone != 0)
-		p->deploys = p->maps = p->locks = p->shares = 0;
+		p->deploys = p->maps = p->locks = p->shares = p->holds = 0;
 	if (p->locks != 0)
-		p->maps = p->shares = 0; /* the model of locks knows one file */
-	if (p->deploys + p->maps + p->locks + p->shares == 0)
+		p->maps = p->shares = p->holds = 0; /* the model of locks knows one file */
+	if (p->deploys + p->maps + p->locks + p->shares + p->holds == 0)
 		return;
 	p->clients = p->mounts = p->workstations = p->walkers = p->editors = 0;
 	p->rights_every_us = p->first_version = 0;
@@ -346,6 +346,7 @@ static const char *const names[] = {"nodes",
                                     "maps",
                                     "locks",
                                     "shares",
+                                    "holds",
                                     "absence",
                                     "hog",
                                     "fleet",

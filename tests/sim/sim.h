@@ -22,6 +22,7 @@
  *   mappers.h   clients that lock and map one file
  *   lockers.h   clients whose locks are compared with a model of Linux
  *   sharers.h   a reader with shared locks, beside writers
+ *   holders.h   clients that hold a lock until a deadline
  *   editors.h   clients that change a tree with a history, and an admin who limits it
  *   jobs.h      the jobs and commands of changes
  *   watch_past.h  compares the history with copies of the tree
@@ -110,6 +111,7 @@ struct sim_plan {
 	uint64_t maps;    /* 1: the same for mappers.h */
 	uint64_t locks;   /* 1: the same for lockers.h */
 	uint64_t shares;  /* 1: the same for sharers.h */
+	uint64_t holds;   /* 1: the same for holders.h */
 	uint64_t absence; /* 1: see certs_absence.c; no seed chooses this */
 	uint64_t hog;     /* an enum hog_kind, or 0; no seed chooses this */
 	uint64_t fleet;   /* 1: the hosts of certs.h also use fleet tokens; no seed chooses this */
@@ -347,6 +349,7 @@ struct sim {
 	struct sim_mapper *mappers;
 	struct sim_lockers *lockers;
 	struct sim_sharers *sharers;
+	struct sim_holder *holders;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];

@@ -6,6 +6,7 @@
 #include "../../src/model/object.h"
 #include "../../src/store/store.h"
 #include "deployer.h"
+#include "holders.h"
 #include "lockers.h"
 #include "editors.h"
 #include "mount.h"
@@ -88,6 +89,7 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 	watch_rights_applied(s, cmd, &res);
 	walkers_check(s);
 	deployer_check(s);
+	holders_check(s);
 	if (cmd != NULL && res.index == e->pos.index)
 		lockers_check(s, cmd, &res);
 	if (cmd != NULL && res.index == e->pos.index && s->users == NULL && s->plan.editors == 0 &&

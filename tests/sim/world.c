@@ -10,6 +10,7 @@
 #include "certs.h"
 #include "clones.h"
 #include "deployer.h"
+#include "holders.h"
 #include "lockers.h"
 #include "mappers.h"
 #include "sharers.h"
@@ -137,6 +138,7 @@ void sim_free(struct sim *s)
 	editors_free(s);
 	deployer_free(s);
 	lockers_free(s);
+	holders_free(s);
 	mappers_free(s);
 	sharers_free(s);
 	watch_past_free(s);
@@ -272,6 +274,7 @@ static void begin(struct sim *s)
 	editors_start(s);
 	deployer_start(s);
 	lockers_start(s);
+	holders_start(s);
 	mappers_start(s);
 	sharers_start(s);
 	if (s->plan.fault_every_us > 0)
@@ -301,6 +304,7 @@ static void run(struct sim *s)
 			editors_end(s);
 			deployer_end(s);
 			lockers_end(s);
+			holders_end(s);
 			mappers_end(s);
 			sharers_end(s);
 			faults_end(s);
