@@ -131,8 +131,7 @@ void locks_lose_all(struct mount *m)
 				held_lock_remove(i, l);
 				continue;
 			}
-			if (!l->lost)
-				lost_locks_report(m, l);
+			lost_locks_report(m, l);
 			l->lost = true;
 			n++;
 		}

@@ -36,7 +36,10 @@ struct held_lock {
 	uint64_t token;    /* token of the lock; 0: unknown, because the reply was lost */
 	bool was_awaited;  /* its request has had FS_F_LOCK_WAIT */
 	bool is_shared;    /* the owner has asked for no exclusive lock */
+	/* For lost_locks.h: */
 	bool loss_is_reported;
+	uint64_t granted_ms;
+	char program[SOURCE_PROGRAM_BYTES];
 	struct held_lock *prev, *next; /* in inode->locks */
 };
 

@@ -2,6 +2,7 @@
 #include "lost_locks.h"
 
 #include <string.h>
+#include "commands.h"
 #include "handle.h"
 #include "locks.h"
 #include "../../src/base/log.h"
@@ -9,30 +10,33 @@
 
 #define KEPT_BYTES_MAX 4096u
 
-static bool put_program(const struct mount *m, pid_t tid, struct buf *b)
+void lost_locks_note_grant(const struct request *r, struct held_lock *l)
 {
-	const struct mount_processes *processes = m->shell->processes;
-	struct thread_label label;
+	struct change_source source;
 
-	if (tid <= 0 || processes->get_label == NULL || !processes->get_label(m, tid, &label))
-		return false;
-	text_put_escaped(b, label.name, strnlen(label.name, sizeof(label.name)));
-	buf_printf(b, " (process %d)", (int)tid);
-	return true;
+	l->loss_is_reported = false;
+	l->granted_ms = mount_now_ms(r->mount);
+	if (commands_get_source(r, &source))
+		memcpy(l->program, source.program, sizeof(l->program));
+}
+
+static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)
+{
+	return tid > 0 && m->shell->processes->get_label != NULL &&
+	       m->shell->processes->get_label(m, tid, label);
 }
 
 /* After `flock 9` in a script, only the process that has opened the file still runs. */
-static void put_description(const struct mount *m, const struct held_lock *l, struct buf *b)
+static void put_program(const struct mount *m, const struct held_lock *l, struct buf *b)
 {
-	struct buf path = {0};
+	struct thread_label label;
+	const pid_t pid = get_label(m, l->pid, &label) || !get_label(m, l->file->pid, &label)
+	                          ? l->pid
+	                          : l->file->pid;
+	const char *name = get_label(m, pid, &label) ? label.name : l->program;
 
-	if (!put_program(m, l->pid, b) && !put_program(m, l->file->pid, b))
-		buf_printf(b, "process %d", (int)l->pid);
-	inode_put_path(&m->inodes, m->options->subdir, l->file->inode->ino, &path);
-	buf_printf(b, " has lost its lock of \"");
-	text_put_escaped(b, (const char *)path.data, path.len);
-	buf_printf(b, "\"");
-	buf_free(&path);
+	text_put_escaped(b, name, strnlen(name, SOURCE_PROGRAM_BYTES));
+	buf_printf(b, "%s (process %d)", name[0] == '\0' ? "a program" : "", (int)pid);
 }
 
 static void keep_line(struct mount *m, const struct buf *description)
@@ -51,19 +55,41 @@ static void keep_line(struct mount *m, const struct buf *description)
 	           (const char *)description->data);
 }
 
-void lost_locks_report(struct mount *m, struct held_lock *l)
+static void report_once(struct mount *m, struct held_lock *l, const char *verb)
 {
-	struct buf text = {0};
+	struct buf text = {0}, path = {0};
 
-	if (l->loss_is_reported)
+	if (l->loss_is_reported || l->lost)
 		return;
 	l->loss_is_reported = true;
 	m->n_lost_locks++;
-	put_description(m, l, &text);
+	inode_put_path(&m->inodes, m->options->subdir, l->file->inode->ino, &path);
+	put_program(m, l, &text);
+	buf_printf(&text, " %s lost its lock of \"", verb);
+	text_put_escaped(&text, (const char *)path.data, path.len);
+	buf_printf(&text, "\"");
 	log_warn("%.*s; another program may have the lock now", (int)text.len,
 	         (const char *)text.data);
 	keep_line(m, &text);
 	buf_free(&text);
+	buf_free(&path);
+}
+
+void lost_locks_report(struct mount *m, struct held_lock *l)
+{
+	report_once(m, l, "has");
+}
+
+void lost_locks_note_release(struct mount *m, struct held_lock *l)
+{
+	const uint64_t timeout_ms = client_get_opts(m->client)->session_timeout_ms;
+	struct client_info info;
+
+	if (mount_now_ms(m) - l->granted_ms <= timeout_ms / 2) /* saves time for most locks */
+		return;
+	client_get_info(m->client, &info);
+	if (info.leader_seen_ms > timeout_ms && info.leader_seen_ms != UINT64_MAX)
+		report_once(m, l, "may have");
 }
 
 void lost_locks_put_status(const struct mount *m, uid_t reader, struct buf *b)

@@ -4,6 +4,10 @@
 
 #include "mount_state.h"
 
+void lost_locks_note_grant(const struct request *r, struct held_lock *l);
+/* If no leader has answered for a whole session timeout, report that `l` may have been lost. The mount
+ * cannot learn that later. */
+void lost_locks_note_release(struct mount *m, struct held_lock *l);
 /* Report the loss of `l`, unless that was done before. */
 void lost_locks_report(struct mount *m, struct held_lock *l);
 

@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "handle.h"
 #include "locks.h"
+#include "lost_locks.h"
 #include "optimistic_grant.h"
 #include "optimistic_locks.h"
 #include "pages.h"
@@ -107,7 +108,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 		l->token = res->err == 0 ? res->value : bytes ? l->token : 0;
 		l->pid = r->caller;
 		l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 && !keeps_exclusive;
-		l->loss_is_reported = false;
+		lost_locks_note_grant(r, l);
 		l->was_awaited = (op->flags & FS_F_LOCK_WAIT) != 0;
 		reading_end(r->mount, &r->args.file->reading);
 		reading_note_lock(r->mount, r->caller);
@@ -157,6 +158,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 		(void)fuse_reply_err(req, errnum);
 		return;
 	}
+	lost_locks_note_release(m, l);
 	a.op = unlock_all_op(f->inode, l);
 	if (m->closing || fuse_req_interrupted(req)) {
 		lock_start_own_unlock(m, &a.op, requester_of(req).uid);
@@ -177,6 +179,7 @@ void lock_end_file(struct mount *m, struct file *f)
 
 		if (l->file != f)
 			continue;
+		lost_locks_note_release(m, l);
 		if (lost)
 			held_lock_give_up(m, l);
 		held_lock_remove(f->inode, l);
@@ -213,6 +216,8 @@ static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 	struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
 
 	optimistic_unlock(mount_of(req), f->inode, op);
+	if (l != NULL)
+		lost_locks_note_release(mount_of(req), l);
 	if (l != NULL && l->lost && op->lock.offset == 0 && op->lock.size == 0)
 		held_lock_give_up(mount_of(req), l);
 	if ((l == NULL || l->lost) && !has_request_of_owner(f->inode, op))

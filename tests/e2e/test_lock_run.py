@@ -70,6 +70,8 @@ def test_the_command_runs_as_without_a_lock(env, shared):
     c, a = shared.cluster, shared.fresh()[0]
     key = f"{a.name}/new/lock"
     equal(c.ctl("lock", "run", key, "--", "cat", "--", "-", data=b"input").stdout, b"input", "output")
+    equal(c.ctl("lock", "run", key, "--", "sh", "-c", "{ while kill -0 $$ 2>&-; do :; done; echo late; } &").stdout, b"late\n",
+          "output of a child that ends last")
     (a / "new/lock").write_text("kept")
     for command, code in ((["sh", "-c", "exit 42"], 42), (["sh", "-c", "kill -PIPE $$"], 141), (["/absent"], 127), (["/"], 126), ([], 2)):
         c.ctl("lock", "run", key, "--no-wait", "--", *command, code=code)

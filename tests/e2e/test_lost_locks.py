@@ -6,6 +6,7 @@ import signal
 import subprocess
 
 from harness import equal, errno_of, limit, slow, wait_for
+from test_available import status
 
 CHANGES = ("echo x > f", "echo x >> f", ": > f", "truncate -s 1 f", "chmod 600 f", "touch f", "rm f", "mv f g",
            "echo x > new; mv new f", "sed -i s/old/x/ f")
@@ -109,3 +110,8 @@ def test_a_mount_names_the_program_that_has_lost_its_lock(env):
         expired.communicate(b"go\n", timeout=slow(20))
         for text in (mount.proc.said(), (mount / ".raft/status").read_text()):
             equal([text.count(f'flock (process {job.pid}) has lost its lock of "/f"') for job in (broken, expired)], [1, 1], text)
+        cut_off = start_under_lock(mount.path, "true")
+        cluster.kill(1)
+        wait_for(lambda: int(status(mount)["leader_seen_ms"]) > 3000, 30, "a session timeout without a leader", every=0.3)
+        cut_off.communicate(b"go\n", timeout=slow(20))
+        wait_for(lambda: f"flock (process {cut_off.pid}) may have lost" in mount.proc.said(), 10, "the report after the job's end")

@@ -1,6 +1,6 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
- * All are empty, except client_set_uid(), client_set_source(), client_protocol_version() and
- * client_session(). */
+ * All are empty, except client_set_uid(), client_set_source(), client_protocol_version(),
+ * client_get_opts() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
@@ -150,6 +150,14 @@ uint32_t client_protocol_version(const struct client *c)
 {
 	(void)c;
 	return protocol_version;
+}
+
+const struct client_opts *client_get_opts(const struct client *c)
+{
+	static const struct client_opts opts = {.session_timeout_ms = 10000};
+
+	(void)c;
+	return &opts;
 }
 
 uint64_t client_session(const struct client *c)

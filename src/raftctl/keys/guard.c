@@ -16,12 +16,15 @@
 
 /* How often the guard reads its socket and the clock. A timeout does not count while the host sleeps. */
 #define TURN_NS 25000000
+/* Children may outlive the program for so long. A `tee` needs a moment for the last lines. */
+#define LEFTOVER_MS 1000u
 
 /* ---- in the guard, which has all signals blocked ---- */
 
 struct watched {
 	pid_t raftctl, program; /* program 0: it has ended */
 	int status;
+	uint64_t ended_ms;
 	struct holder_deadlines deadlines;
 	uint64_t grace_ms; /* between SIGTERM and SIGKILL */
 	bool is_stopping, has_expired;
@@ -53,6 +56,7 @@ static void collect_children(struct watched *w)
 	while ((pid = waitpid(-1, &how, WNOHANG)) > 0) {
 		if (pid == w->program) {
 			w->program = 0;
+			w->ended_ms = clock_mono_ms();
 			w->status = subprocess_exit_code(how);
 		}
 	}
@@ -62,9 +66,9 @@ static void enforce_deadlines(struct watched *w)
 {
 	const bool has_raftctl = receive_deadlines(w);
 	const uint64_t now_ms = clock_mono_ms();
+	const bool is_over = w->program == 0 && now_ms >= w->ended_ms + LEFTOVER_MS;
 
-	if (!w->is_stopping &&
-	    (now_ms >= w->deadlines.stop_ms || w->program == 0 || !has_raftctl)) {
+	if (!w->is_stopping && (now_ms >= w->deadlines.stop_ms || is_over || !has_raftctl)) {
 		w->is_stopping = true;
 		w->has_expired = w->program != 0 || now_ms >= w->deadlines.kill_ms;
 		w->deadlines.kill_ms = min_u64(w->deadlines.kill_ms, now_ms + w->grace_ms);
