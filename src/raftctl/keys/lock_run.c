@@ -219,8 +219,10 @@ static int take_arguments(struct locked_run *r)
 	struct ctl *ctl = r->ctl;
 	int status;
 
-	if (ctl->args.program == NULL || ctl->args.program[0] == NULL)
-		return ctl_usage_error(ctl, "lock run needs KEY, then --, and then COMMAND", NULL);
+	if (ctl->args.program == NULL || ctl->args.program[0] == NULL) {
+		(void)ctl_usage_error(ctl, "lock run needs KEY, then --, and then COMMAND", NULL);
+		return CTL_USAGE;
+	}
 	r->key = ctl->args.operands[1];
 	r->flags = (ctl_has_option(ctl, "shared") ? FS_F_LOCK_SHARED : 0) |
 	           (ctl_has_option(ctl, "no-wait") ? 0 : FS_F_LOCK_WAIT);
