@@ -3,7 +3,8 @@
 
 Environment:
   B, MODE, RAFTFS_BIN  the build directory, its mode, and the folder of the programs; the Makefile sets them
-  E2E_JOBS             how many end-to-end tests run at the same time (default: 3 for each core, or 2 with sanitizers; at most 12)
+  E2E_JOBS             how many end-to-end tests run at the same time (default: one more than there are cores;
+                       while a core is idle, up to 3 for each core, or 2 with sanitizers; at most 12)
   E2E_ONLY             a regular expression for the names of the end-to-end tests to run, instead of those of the suite
   SIM_SEEDS            a..b: the seeds to run, instead of those of the suite
   SIM_FRESH            N or N:FAMILY: run N seeds of each family from a random seed on, instead of those of the suite
@@ -177,6 +178,8 @@ def run_e2e(tier):
     jobs = os.environ.get("E2E_JOBS") or str(min(for_each_core * CORES, 12))
     only = os.environ.get("E2E_ONLY", "")
     argv = ["/usr/bin/python3", "tests/e2e/run.py", "--suite", "all" if only else tier.suite, "-j", jobs, "-k", only]
+    if not os.environ.get("E2E_JOBS"):
+        argv += ["--busy-jobs", str(CORES + 1)]
     process = PROCESSES.start([*argv, "--json"])
     other_lines = ""
     for line in process.stdout:

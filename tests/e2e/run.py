@@ -17,6 +17,7 @@ Build the programs first. harness.py lists the environment variables.
 import argparse
 import contextlib
 import faulthandler
+import fcntl
 import importlib
 import inspect
 import multiprocessing
@@ -29,6 +30,7 @@ import shutil
 import signal
 import sys
 import tempfile
+import termios
 import time
 import traceback
 from pathlib import Path
@@ -46,6 +48,7 @@ PR_SET_CHILD_SUBREAPER = 36
 CLONE_NEWNS, MS_REC, MS_SLAVE = 0x20000, 0x4000, 0x80000
 LIMIT_SECONDS = 30
 TAIL_LINES = 40
+IDLE_SAMPLE_SECONDS = 0.3
 KEEP = os.environ.get("E2E_KEEP") == "1"
 
 
@@ -304,7 +307,23 @@ def interrupt_once(*_):
     raise KeyboardInterrupt
 
 
-def work(tests, queue, results, is_alone):
+def read_idle_seconds():
+    """Of all processors that this process may use."""
+    ours = {f"cpu{number}" for number in os.sched_getaffinity(0)}
+    lines = [line.split() for line in Path("/proc/stat").read_text().splitlines()]
+    return sum(int(words[4]) + int(words[5]) for words in lines if words[0] in ours) / os.sysconf("SC_CLK_TCK")
+
+
+def await_idle_processor(queue):
+    """On a busy machine, a further test would gain no time, and would make the others miss their deadlines."""
+    while any(fcntl.ioctl(queue, termios.FIONREAD, bytes(4))):
+        before = read_idle_seconds()
+        time.sleep(IDLE_SAMPLE_SECONDS)
+        if read_idle_seconds() - before > IDLE_SAMPLE_SECONDS / 4:
+            return
+
+
+def work(tests, queue, results, is_alone, needs_idle):
     """The process of a runner. `queue` is a pipe with the numbers of the tests, and `results` a connection to the parent."""
     harness.LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     if not is_alone and harness.LIBC.unshare(CLONE_NEWNS) == 0:
@@ -312,7 +331,11 @@ def work(tests, queue, results, is_alone):
     runner = Runner(results.send)
     try:
         set_stop_signals(interrupt_once)
-        while number := os.read(queue, 2):
+        while True:
+            if needs_idle:
+                await_idle_processor(queue)
+            if not (number := os.read(queue, 2)):
+                break
             runner.run(*tests[int.from_bytes(number, "little")])
         runner.finish()
     except KeyboardInterrupt:
@@ -322,16 +345,17 @@ def work(tests, queue, results, is_alone):
         runner.clean()
 
 
-def run_all(tests, jobs):
+def run_all(tests, jobs, busy_jobs):
     """Yield a Result for each test, as soon as it has ended."""
     queue, filler = os.pipe()
     os.write(filler, b"".join(number.to_bytes(2, "little") for number in range(len(tests))))
     os.close(filler)
     runners = {}
     try:
-        for _ in range(min(jobs, len(tests))):
+        for number in range(min(jobs, len(tests))):
             receiver, sender = multiprocessing.Pipe(duplex=False)
-            runners[receiver] = multiprocessing.get_context("fork").Process(target=work, args=(tests, queue, sender, jobs == 1))
+            arguments = (tests, queue, sender, jobs == 1, number >= busy_jobs)
+            runners[receiver] = multiprocessing.get_context("fork").Process(target=work, args=arguments)
             runners[receiver].start()
             sender.close()
         missing = dict(tests)
@@ -354,11 +378,11 @@ def run_all(tests, jobs):
             runner.join()
 
 
-def run_in_two_groups(tests, jobs):
+def run_in_two_groups(tests, jobs, busy_jobs):
     """Like run_all(), but the tests with harness.alone come last, one at a time."""
     last = [test for test in tests if hasattr(test[1], "runs_alone")]
-    yield from run_all([test for test in tests if test not in last], jobs)
-    yield from run_all(last, 1)
+    yield from run_all([test for test in tests if test not in last], jobs, busy_jobs)
+    yield from run_all(last, 1, 1)
 
 
 def receive_all(connection):
@@ -385,6 +409,7 @@ def main():
     parser.add_argument("--list", action="store_true", help="print the names of the tests and exit")
     parser.add_argument("-v", action="store_true", help="also print the measurements of tests that pass")
     parser.add_argument("-j", type=int, metavar="N", default=1, help="run N tests at the same time (default 1)")
+    parser.add_argument("--busy-jobs", type=int, metavar="N", help="begin more than N tests only while a processor is idle")
     parser.add_argument("--json", action="store_true", help="print the number of tests, and then a line of JSON for each result")
     parser.add_argument("files", nargs="*", metavar="FILE")
     args = parser.parse_args()
@@ -410,7 +435,7 @@ def main():
     if args.json:
         print(len(tests))
     results = []
-    with contextlib.closing(run_in_two_groups(tests, args.j)) as ended:
+    with contextlib.closing(run_in_two_groups(tests, args.j, max(args.busy_jobs or args.j, 1))) as ended:
         for result in ended:
             results.append(result)
             if args.json:

@@ -1,4 +1,4 @@
-/* A library for LD_PRELOAD. While the file $SLOW_WHILE exists, each sync takes 30 ms longer. */
+/* A library for LD_PRELOAD. While the file $SLOW_WHILE exists, each sync takes 80 ms longer. */
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -8,7 +8,7 @@ static int sync_slowly(long call, int fd)
 	const char *path = getenv("SLOW_WHILE");
 
 	if (path != NULL && access(path, F_OK) == 0)
-		(void)usleep(30000);
+		(void)usleep(80000);
 	return (int)syscall(call, fd);
 }
 

@@ -4,7 +4,7 @@ import json
 import re
 import signal
 
-from harness import check, equal, limit, need_fuse, slow
+from harness import alone, check, equal, limit, need_fuse, slow
 from hosts import Hosts
 from managed import ManagedCluster
 from test_manual import Host, block_of, token_in
@@ -23,6 +23,7 @@ def uses_left(node):
     return json.loads(node.ctl("token", "list", "--json"))["tokens"][-1]["uses_left"]
 
 
+@alone
 @limit(120)
 def test_50_hosts_join_with_one_token_at_once_and_the_51st_is_refused(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:

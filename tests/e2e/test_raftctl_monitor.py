@@ -216,7 +216,7 @@ def test_q_ends_the_monitor_at_once_even_if_nodes_do_not_answer(env):
 
 SILENT_RESOLVER = """set -e
 ip link set lo up
-echo nameserver 127.0.0.9 > resolv.conf
+printf 'nameserver 127.0.0.9\\noptions timeout:30 attempts:5\\n' > resolv.conf
 mount --bind resolv.conf /etc/resolv.conf
 python3 -c 'import socket, sys, time
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -241,9 +241,9 @@ def test_neither_monitor_nor_commands_wait_for_an_unanswered_name_lookup(env):
         ends_at_once(t, "q")
     finally:
         t.close()
-    began = time.monotonic()
-    equal(run([*inside, "--timeout", "1", "get", "k"], env.dir).returncode, 3, "exit code of get")
-    check(time.monotonic() - began < slow(3), f"{time.monotonic() - began:.1f} s for a get with a timeout of 1")
+    done = run([*inside, "--timeout", "1", "get", "k"], env.dir)  # the lookup takes minutes
+    equal(done.returncode, 3, "exit code of get")
+    check(b"8000 ms" not in done.stderr, f"get has waited for the lookup to time out: {done.stderr}")
 
 
 def test_once_prints_it_as_text_and_as_json(env, shared):

@@ -11,7 +11,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Failure, Proc, check, equal, limit, run, slow, text_of, wait_for
+from harness import Failure, Proc, alone, check, equal, limit, run, slow, text_of, wait_for
 from trees import describe
 
 MANY = 70  # more than the changes of a job that get a point each
@@ -237,11 +237,13 @@ def test_commands_in_scripts(env):
     check_table(env, has_terminal=False, is_busy=False)
 
 
+@alone
 @limit(240)
 def test_commands_on_a_terminal_beside_busy_writers(env):
     check_table(env, has_terminal=True, is_busy=True)
 
 
+@alone
 @limit(240)
 def test_commands_in_scripts_beside_busy_writers(env):
     check_table(env, has_terminal=False, is_busy=True)
