@@ -24,24 +24,7 @@
 #ifndef RFS_FUSE_LOCKS_H
 #define RFS_FUSE_LOCKS_H
 
-#include "mount_state.h"
-
-struct held_lock {
-	uint64_t owner;    /* the kernel's id for the process or open file that has the lock */
-	bool bytes;        /* fcntl(2); otherwise flock(2) */
-	bool lost;         /* with the session */
-	bool is_given_up;  /* it was lost, and its owner has unlocked it since */
-	pid_t pid;         /* the thread that last took the lock */
-	struct file *file; /* the open file through which the lock was last taken */
-	uint64_t token;    /* token of the lock; 0: unknown, because the reply was lost */
-	bool was_awaited;  /* its request has had FS_F_LOCK_WAIT */
-	bool is_shared;    /* the owner has asked for no exclusive lock */
-	/* For lost_locks.h: */
-	bool loss_is_reported;
-	uint64_t granted_ms;
-	char program[SOURCE_PROGRAM_BYTES];
-	struct held_lock *prev, *next; /* in inode->locks */
-};
+#include "held_lock.h"
 
 static inline bool lock_op_is_of_bytes(const struct fs_op *op)
 {

@@ -4,7 +4,7 @@
 #include <string.h>
 #include "commands.h"
 #include "handle.h"
-#include "locks.h"
+#include "held_lock.h"
 #include "../../src/base/log.h"
 #include "../../src/base/text.h"
 

@@ -6,7 +6,7 @@
 #include <utlist.h>
 #include "handle.h"
 #include "locks.h"
-#include "pages.h"
+#include "pages_state.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
 

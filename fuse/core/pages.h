@@ -11,26 +11,10 @@
 #ifndef RFS_FUSE_PAGES_H
 #define RFS_FUSE_PAGES_H
 
-#include "mount_state.h"
-#include "twins.h"
+#include "pages_state.h"
 
 /* The longest time for which pages can be old without a cache lease. */
 #define PAGES_CHECK_MS_MAX 500u
-
-/* Exists from the first page that the kernel reads until the inode's last open file ends. */
-struct pages {
-	struct inode *inode;
-	uint64_t version; /* of the oldest page in the kernel; 0: it has none */
-	bool is_writable; /* the file was open for reading and writing: a mapping may change it */
-	bool was_read;    /* false: see pages_note_empty() */
-	bool must_remove;
-	bool is_checking;
-	uint64_t revoked_ms; /* when the leader last revoked the inode */
-	uint64_t check_at_ms, check_every_ms;
-	uint64_t checked_size; /* of the file, at the last check */
-	struct twins twins;
-	struct pages *prev, *next; /* in mount->pages.all */
-};
 
 void pages_start(struct mount *m);
 void pages_check(struct mount *m); /* MOUNT_TIMER_PAGES is due */
