@@ -48,9 +48,11 @@ static struct host_addresses copy_addresses(const struct addrinfo *list)
 	return copy;
 }
 
+/* No error proves that the name is gone. If nsswitch.conf names a source after `dns`, glibc also says
+ * EAI_NONAME while the name server is down. */
 static void store_answer(struct name *n, int error, const struct addrinfo *list)
 {
-	if (error != EAI_AGAIN && error != EAI_SYSTEM && error != EAI_MEMORY) {
+	if (error == 0) {
 		free(n->addresses.at);
 		n->addresses = copy_addresses(list);
 	}

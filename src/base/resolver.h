@@ -4,7 +4,7 @@
  * name has its own thread, which all lookups of that name share, and which nobody waits for at
  * exit. libuv's pool would run only two lookups at a time.
  *
- * Each lookup asks the resolver again. If the resolver is slow or fails for the moment, the result is
+ * Each lookup asks the resolver again. If the resolver is slow or fails, the result is
  * the addresses that the name had last. Thread: any. */
 #ifndef RFS_BASE_RESOLVER_H
 #define RFS_BASE_RESOLVER_H

@@ -105,7 +105,7 @@ START_TEST(test_names_that_hang_have_one_query_each_and_delay_no_other_name)
 }
 END_TEST
 
-START_TEST(test_the_last_addresses_are_used_until_the_name_is_known_to_be_gone)
+START_TEST(test_the_last_addresses_are_used_until_a_lookup_gives_others)
 {
 	ck_assert_int_eq(connect_to("node"), 0);
 	error = EAI_AGAIN;
@@ -114,8 +114,11 @@ START_TEST(test_the_last_addresses_are_used_until_the_name_is_known_to_be_gone)
 	ck_assert_int_eq(connect_to("node"), 0);
 	error = EAI_NONAME;
 	is_down = false;
-	while (connect_to("node") != -EHOSTUNREACH)
-		(void)usleep(100000);
+	/* A query begins only when the one before it has ended. */
+	for (const int before = queries; queries < before + 2; (void)usleep(100000))
+		ck_assert_int_eq(connect_to("node"), 0);
+	ck_assert_int_eq(connect_to("node"), 0);
+	ck_assert_int_eq(connect_to("two"), -EHOSTUNREACH);
 	error = 0;
 	ck_assert_int_eq(connect_to("node"), 0);
 }
@@ -159,7 +162,7 @@ int main(void)
 	tcase_add_checked_fixture(t, setup, bed_teardown);
 	tcase_add_test(t, test_a_lookup_may_take_longer_than_connecting);
 	tcase_add_test(t, test_names_that_hang_have_one_query_each_and_delay_no_other_name);
-	tcase_add_test(t, test_the_last_addresses_are_used_until_the_name_is_known_to_be_gone);
+	tcase_add_test(t, test_the_last_addresses_are_used_until_a_lookup_gives_others);
 	tcase_add_test(t, test_the_next_address_is_tried_if_the_first_one_is_silent);
 	tcase_add_test(t, test_this_machine_is_found_among_names_that_hang);
 	suite_add_tcase(s, t);
