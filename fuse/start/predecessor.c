@@ -13,6 +13,7 @@
 #include "service.h"
 #include "standby.h"
 #include "../memory_file.h"
+#include "../../src/base/accept_pause.h"
 #include "../../src/base/check.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
@@ -276,6 +277,8 @@ static void add_candidate(struct program *p, int channel, pid_t pid)
 	p->candidate = c;
 }
 
+static struct accept_pause listener_pause;
+
 static void on_connection(uv_poll_t *listener, int status, int events)
 {
 	struct program *p = listener->data;
@@ -285,6 +288,8 @@ static void on_connection(uv_poll_t *listener, int status, int events)
 
 	(void)status;
 	(void)events;
+	if (accept_must_pause(channel))
+		accept_pause_start(&listener_pause);
 	if (channel < 0)
 		return;
 	refusal = send_offer(p, channel);
@@ -307,6 +312,7 @@ void predecessor_listen(struct program *p)
 	}
 	rfs_check(uv_poll_init(&p->loop, &p->listener, p->listener_fd) == 0);
 	p->listener.data = p;
+	accept_pause_init(&listener_pause, &p->listener, on_connection);
 	uv_unref((uv_handle_t *)&p->listener);
 	(void)uv_poll_start(&p->listener, UV_READABLE, on_connection);
 }

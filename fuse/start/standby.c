@@ -17,6 +17,7 @@
 #include <unistd.h>
 #include "takeover.h"
 #include "../mountpoint.h"
+#include "../../src/base/accept_pause.h"
 #include "../../src/base/check.h"
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
@@ -259,17 +260,22 @@ int standby_main(int argc, char **argv)
 
 /* ---- the raftfs that serves ---- */
 
+static struct accept_pause listener_pause;
+
 /* The service has started another raftfs, so this one is a stand-in, or systemd has lost track of it.
  * The channel stays open until this process ends. The other process then connects to the standby. */
 static void on_next_raftfs(uv_poll_t *readable, int status, int events)
 {
 	pid_t pid;
+	const int channel = takeover_accept(listener, &pid);
 
 	(void)readable;
 	(void)status;
 	(void)events;
-	if (takeover_accept(listener, &pid) >= 0)
+	if (channel >= 0)
 		(void)raise(SIGUSR1);
+	else if (accept_must_pause(channel))
+		accept_pause_start(&listener_pause);
 }
 
 static int listen_for_next_raftfs(const struct standby_owner *owner)
@@ -280,10 +286,11 @@ static int listen_for_next_raftfs(const struct standby_owner *owner)
 		listener = takeover_listen(owner->mountpoint, TAKEOVER_STANDBY);
 	if (listener < 0)
 		return listener;
-	if (uv_is_active((uv_handle_t *)&readable))
+	if (readable.loop != NULL)
 		return 0;
 	rfs_check(uv_poll_init(owner->loop, &readable, listener) == 0);
 	uv_unref((uv_handle_t *)&readable);
+	accept_pause_init(&listener_pause, &readable, on_next_raftfs);
 	return uv_poll_start(&readable, UV_READABLE, on_next_raftfs);
 }
 

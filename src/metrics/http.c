@@ -7,19 +7,24 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../base/accept_pause.h"
 #include "../base/check.h"
 #include "../base/listen.h"
 #include "../base/log.h"
 #include "../base/mem.h"
 
-#define HTTP_MAGIC 0x68747470u
+#define HTTP_MAGIC       0x68747470u
+#define FAILURE_MESSAGES "log messages that say that the HTTP server has failed"
 
 struct http {
 	uint32_t magic;
 	struct MHD_Daemon *daemon;
 	uv_poll_t poll;
 	uv_timer_t timer;
-	bool has_closed; /* the last run has closed a connection */
+	int listen_fd;
+	uv_poll_t listener;
+	struct accept_pause pause;
+	unsigned n_connections;
 	struct log_limit failures;
 	http_serve serve;
 	void *ctx;
@@ -116,23 +121,19 @@ static void on_connection_change(void *ctx, struct MHD_Connection *c, void **sta
 	(void)c;
 	(void)state;
 	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
-	if (change == MHD_CONNECTION_NOTIFY_CLOSED)
-		h->has_closed = true;
+	if (change == MHD_CONNECTION_NOTIFY_STARTED)
+		h->n_connections++;
+	else if (change == MHD_CONNECTION_NOTIFY_CLOSED)
+		h->n_connections--;
 }
 
-/* At its limit of connections, libmicrohttpd stops polling the listening socket. It resumes only in
- * the run after the one that has closed a connection, and does not ask for that run. */
 static void run_daemon(struct http *h)
 {
 	unsigned MHD_LONG_LONG ms;
 
-	h->has_closed = false;
-	if (MHD_run(h->daemon) != MHD_YES &&
-	    log_limit_allows(&h->failures, "log messages that say that the HTTP server has failed"))
+	if (MHD_run(h->daemon) != MHD_YES && log_limit_allows(&h->failures, FAILURE_MESSAGES))
 		log_warn("metrics: the HTTP server has failed to process its connections");
-	if (h->has_closed)
-		(void)uv_timer_start(&h->timer, on_http_timer, 1, 0);
-	else if (MHD_get_timeout(h->daemon, &ms) == MHD_YES)
+	if (MHD_get_timeout(h->daemon, &ms) == MHD_YES)
 		(void)uv_timer_start(&h->timer, on_http_timer, ms, 0);
 	else
 		(void)uv_timer_stop(&h->timer);
@@ -150,6 +151,35 @@ static void on_poll(uv_poll_t *p, int status, int events)
 	run_daemon(p->data);
 }
 
+/* libmicrohttpd does not get the listening socket, because it would spin if descriptors run out. */
+static void on_connection(uv_poll_t *listener, int status, int events)
+{
+	struct http *h = listener->data;
+	struct sockaddr_storage peer;
+	socklen_t size = sizeof(peer);
+	int fd;
+
+	(void)events;
+	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
+	if (status < 0 || h->n_connections >= HTTP_CONNECTIONS_MAX) {
+		accept_pause_start(&h->pause);
+		return;
+	}
+	fd = accept4(h->listen_fd, (struct sockaddr *)&peer, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	if (fd >= 0) {
+		/* This closes `fd` if it fails. */
+		(void)MHD_add_connection(h->daemon, fd, (struct sockaddr *)&peer, size);
+		run_daemon(h);
+	} else if (accept_must_pause(-errno)) {
+		const int code = -errno;
+
+		if (log_limit_allows(&h->failures, FAILURE_MESSAGES))
+			log_warn("metrics: cannot accept connections, trying again: %s",
+			         rfs_strerror(code));
+		accept_pause_start(&h->pause);
+	}
+}
+
 /* ---- start ---- */
 
 __attribute__((format(printf, 2, 0))) static void on_library_log(void *ctx, const char *fmt,
@@ -163,14 +193,13 @@ __attribute__((format(printf, 2, 0))) static void on_library_log(void *ctx, cons
 	log_debug("metrics: %s", line);
 }
 
-static int start_daemon(struct http *h, int fd)
+static int start_daemon(struct http *h)
 {
 	const union MHD_DaemonInfo *info;
 
-	h->daemon = MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_ERROR_LOG, 0, NULL, NULL, on_request,
-	                             h, MHD_OPTION_EXTERNAL_LOGGER, on_library_log, NULL,
-	                             MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT,
-	                             HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
+	h->daemon = MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG,
+	                             0, NULL, NULL, on_request, h, MHD_OPTION_EXTERNAL_LOGGER,
+	                             on_library_log, NULL, MHD_OPTION_CONNECTION_TIMEOUT,
 	                             HTTP_IDLE_SECONDS, MHD_OPTION_NOTIFY_CONNECTION,
 	                             on_connection_change, h, MHD_OPTION_END);
 	if (h->daemon == NULL)
@@ -192,17 +221,20 @@ int http_start(struct http **out, uv_loop_t *loop, const char *host, uint16_t po
 	RFS_MAGIC_SET(h, HTTP_MAGIC);
 	h->serve = serve;
 	h->ctx = ctx;
-	epoll_fd = start_daemon(h, fd);
+	epoll_fd = start_daemon(h);
 	if (epoll_fd < 0 || uv_poll_init(loop, &h->poll, epoll_fd) != 0) {
 		if (h->daemon != NULL)
 			MHD_stop_daemon(h->daemon);
-		else
-			(void)close(fd);
+		(void)close(fd);
 		free(h);
 		return rfs_err_set(err, -EIO, "metrics: cannot start libmicrohttpd");
 	}
 	(void)uv_timer_init(loop, &h->timer);
-	h->poll.data = h->timer.data = h;
+	h->listen_fd = fd;
+	rfs_check(uv_poll_init(loop, &h->listener, fd) == 0);
+	accept_pause_init(&h->pause, &h->listener, on_connection);
+	h->poll.data = h->timer.data = h->listener.data = h->pause.timer.data = h;
+	(void)uv_poll_start(&h->listener, UV_READABLE, on_connection);
 	(void)uv_poll_start(&h->poll, UV_READABLE, on_poll);
 	*out = h;
 	return 0;
@@ -224,7 +256,10 @@ static void on_closed(uv_handle_t *handle)
 void http_stop(struct http *h)
 {
 	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
-	h->closing = 2;
+	h->closing = 4;
+	uv_close((uv_handle_t *)&h->listener, on_closed);
+	uv_close((uv_handle_t *)&h->pause.timer, on_closed);
+	(void)close(h->listen_fd);
 	/* Stop polling the epoll descriptor before MHD_stop_daemon() closes it. */
 	uv_close((uv_handle_t *)&h->poll, on_closed);
 	uv_close((uv_handle_t *)&h->timer, on_closed);

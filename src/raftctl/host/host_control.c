@@ -4,11 +4,13 @@
  * and the program. The reply is "ok" or an error message. */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "../../base/accept_pause.h"
 #include "host_runner.h"
 
 #define REPLY_OK "ok"
@@ -57,6 +59,8 @@ bool host_control_serve(const struct host *h, int listener)
 	struct rfs_err err = {0};
 	uint8_t request[2];
 
+	if (fd < 0 && accept_must_pause(-errno))
+		(void)poll(NULL, 0, ACCEPT_PAUSE_MS);
 	if (fd < 0)
 		return true;
 	if (recv(fd, request, sizeof(request), 0) == sizeof(request) &&
