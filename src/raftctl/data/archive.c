@@ -17,7 +17,8 @@ int archive_failed(const struct copying *x)
 	const char *why = no > 0 && no != EILSEQ ? rfs_strerror(-no) : "";
 	bool more = why[0] != '\0' && (what == NULL || strstr(what, why) == NULL);
 
-	return ctl_error(x->ctl, CTL_NO, "%s: %s%s%s", x->path, what != NULL ? what : "failed",
+	return ctl_error(x->ctl, CTL_NO, "%s: %s%s%s", x->path,
+	                 what != NULL ? what : "libarchive has failed without a message",
 	                 more ? ": " : "", more ? why : "");
 }
 

@@ -11,19 +11,32 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <zstd.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 
 #define BLOCK_BYTES 65536u
+#define MAGIC_BYTES 4u /* of zstd; gzip has 2 */
+/* libarchive 3.8 skips an extended attribute in the format of GNU tar if its name is longer. */
+#define GNU_XATTR_NAME_BYTES_MAX 128u
 
 struct tar_source {
 	struct copying *x;
 	int fd;
 	FILE *saved; /* gets a copy of a pipe; or NULL */
-	enum { TAR_BEGINS, TAR_PLAIN, TAR_IN_GZIP, TAR_AFTER_GZIP } state;
+	enum {
+		TAR_BEGINS,
+		TAR_PLAIN,
+		TAR_IN_GZIP,
+		TAR_AFTER_GZIP,
+		TAR_IN_ZSTD,
+		TAR_AFTER_ZSTD
+	} state;
 	int64_t passed,
 	        data_end; /* bytes that libarchive has got; the same up to the last one that is not 0 */
 	uint8_t block[BLOCK_BYTES], inflated[BLOCK_BYTES];
 	struct inflate_state gzip; /* its input is the unread part of `block`, in all states */
+	ZSTD_DCtx *zstd;
 };
 
 static int cannot_use_tmp(const struct copying *x)
@@ -63,33 +76,81 @@ static la_ssize_t refuse_input(struct archive *a, const char *why)
 	return ARCHIVE_FATAL;
 }
 
-/* libarchive ignores the checksums of gzip, so it gets such data inflated. Zeros may follow the last member. */
+/* Whether a frame of zstd is next. lz4 has the same skippable frames, so none may be the first. */
+static bool is_at_zstd_frame(const struct tar_source *t)
+{
+	uint32_t magic;
+
+	if (t->gzip.avail_in < MAGIC_BYTES ||
+	    (t->state != TAR_BEGINS && t->state != TAR_AFTER_ZSTD))
+		return false;
+	magic = get_le32(t->gzip.next_in);
+	return magic == ZSTD_MAGICNUMBER ||
+	       (t->state == TAR_AFTER_ZSTD &&
+	        (magic & ZSTD_MAGIC_SKIPPABLE_MASK) == ZSTD_MAGIC_SKIPPABLE_START);
+}
+
+/* Decompress into t->inflated. Returns the number of bytes, which may be 0, or ARCHIVE_FATAL. */
+static la_ssize_t decompress_zstd(struct archive *a, struct tar_source *t)
+{
+	ZSTD_inBuffer in = {t->gzip.next_in, t->gzip.avail_in, 0};
+	ZSTD_outBuffer out = {t->inflated, BLOCK_BYTES, 0};
+	const size_t rc = ZSTD_decompressStream(t->zstd, &out, &in);
+
+	if (ZSTD_isError(rc)) {
+		archive_set_error(a, EILSEQ, "zstd cannot decompress the data: %s",
+		                  ZSTD_getErrorName(rc));
+		return ARCHIVE_FATAL;
+	}
+	if (rc != 0 && in.size == 0 && out.pos == 0)
+		return refuse_input(a, "the compressed data is damaged or incomplete");
+	t->gzip.next_in += in.pos;
+	t->gzip.avail_in -= (uint32_t)in.pos;
+	t->state = rc == 0 ? TAR_AFTER_ZSTD : TAR_IN_ZSTD;
+	return (la_ssize_t)out.pos;
+}
+
+/* Like decompress_zstd(). */
+static la_ssize_t decompress_gzip(struct archive *a, struct tar_source *t)
+{
+	struct inflate_state *z = &t->gzip;
+	const bool has_input = z->avail_in > 0;
+
+	z->next_out = t->inflated;
+	z->avail_out = BLOCK_BYTES;
+	if (isal_inflate(z) != ISAL_DECOMP_OK ||
+	    (!has_input && z->avail_out == BLOCK_BYTES && z->block_state != ISAL_BLOCK_FINISH))
+		return refuse_input(a, "the compressed data is damaged or incomplete");
+	t->state = z->block_state == ISAL_BLOCK_FINISH ? TAR_AFTER_GZIP : TAR_IN_GZIP;
+	return BLOCK_BYTES - z->avail_out;
+}
+
+/* libarchive ignores the checksums of gzip, and refuses the zeros with which bsdtar pads zstd in a
+ * pipe. So it gets such data decompressed. Zeros may follow the last member or frame. */
 static la_ssize_t read_inflated(struct archive *a, struct tar_source *t, const void **bytes)
 {
 	struct inflate_state *z = &t->gzip;
 
-	while (fill_block(t, a, 2) == ARCHIVE_OK) {
+	while (fill_block(t, a, MAGIC_BYTES) == ARCHIVE_OK) {
 		const uint32_t n = z->avail_in;
 
-		if (t->state != TAR_PLAIN && t->state != TAR_IN_GZIP && n >= 2 &&
+		if ((t->state == TAR_BEGINS || t->state == TAR_AFTER_GZIP) && n >= 2 &&
 		    memcmp(z->next_in, "\x1f\x8b", 2) == 0) {
 			isal_inflate_reset(z);
 			z->crc_flag = ISAL_GZIP;
 			t->state = TAR_IN_GZIP;
+		} else if (is_at_zstd_frame(t)) {
+			(void)ZSTD_DCtx_reset(t->zstd, ZSTD_reset_session_only);
+			t->state = TAR_IN_ZSTD;
 		}
-		if (t->state == TAR_IN_GZIP) {
-			*bytes = z->next_out = t->inflated;
-			z->avail_out = BLOCK_BYTES;
-			if (isal_inflate(z) != ISAL_DECOMP_OK ||
-			    (n == 0 && z->avail_out == BLOCK_BYTES &&
-			     z->block_state != ISAL_BLOCK_FINISH))
-				return refuse_input(a,
-				                    "the compressed data is damaged or incomplete");
-			t->state =
-			        z->block_state == ISAL_BLOCK_FINISH ? TAR_AFTER_GZIP : TAR_IN_GZIP;
-			if (z->avail_out < BLOCK_BYTES)
-				return BLOCK_BYTES - z->avail_out;
-		} else if (t->state == TAR_AFTER_GZIP && n > 0) {
+		if (t->state == TAR_IN_GZIP || t->state == TAR_IN_ZSTD) {
+			const la_ssize_t got = t->state == TAR_IN_GZIP ? decompress_gzip(a, t)
+			                                               : decompress_zstd(a, t);
+
+			*bytes = t->inflated;
+			if (got != 0)
+				return got;
+		} else if ((t->state == TAR_AFTER_GZIP || t->state == TAR_AFTER_ZSTD) && n > 0) {
 			if (*z->next_in++ != 0)
 				return refuse_input(a, "other data follows the compressed data");
 			z->avail_in--;
@@ -191,6 +252,46 @@ static void drop_twin_xattrs(struct archive_entry *e)
 	archive_entry_free(searched);
 }
 
+/* Whether the name of an extended attribute is too long for libarchive in the format of GNU tar. */
+static bool has_long_xattr_name(struct archive_entry *e)
+{
+	const char *name;
+	const void *value;
+	size_t len;
+
+	(void)archive_entry_xattr_reset(e);
+	while (archive_entry_xattr_next(e, &name, &value, &len) == ARCHIVE_OK) {
+		size_t bytes = 0;
+
+		for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++)
+			bytes +=
+			        *c <= ' ' || *c > '~' || *c == '%' || *c == '=' ? strlen("%XX") : 1;
+		if (bytes > GNU_XATTR_NAME_BYTES_MAX)
+			return true;
+	}
+	return false;
+}
+
+/* libarchive warns without a text if it skips a part of a header. Nothing is lost if that part is an
+ * attribute with a long name, and libarchive has read the attribute's twin. */
+static int check_header(const struct copying *x, struct archive_entry *e, int rc)
+{
+	const char *name;
+
+	if (rc != ARCHIVE_WARN || archive_error_string(x->archive) != NULL)
+		return archive_is_fine(x, rc) ? CTL_DONE : archive_failed(x);
+	if (has_long_xattr_name(e))
+		return CTL_DONE;
+	name = archive_entry_pathname(e);
+	return ctl_error(
+	        x->ctl, CTL_NO,
+	        "%s: %s: %s cannot read a part of this file's header. The header is "
+	        "damaged, or has an extended attribute whose name is longer than %u bytes. "
+	        "Unpack the tar file with GNU tar, and use the directory",
+	        x->path, name != NULL ? name : "a file without a name", archive_version_string(),
+	        GNU_XATTR_NAME_BYTES_MAX);
+}
+
 /* The contents of a file are first copied to a temporary file, which can have holes. A small one is
  * in memory, and so are those of a deployment. */
 static int import_regular(struct copying *x, const struct archive_importer *im,
@@ -257,13 +358,13 @@ static int read_pass(struct tar_source *t, const struct archive_importer *im, bo
 	            ARCHIVE_OK ||
 	    archive_read_open(a, t, NULL, read_for_libarchive, NULL) != ARCHIVE_OK)
 		return archive_failed(x);
-	while (status == CTL_DONE && (rc = archive_read_next_header(a, &e)) != ARCHIVE_EOF)
-		if (!archive_is_fine(x, rc))
-			status = archive_failed(x);
-		else if (!only_checks)
+	while (status == CTL_DONE && (rc = archive_read_next_header(a, &e)) != ARCHIVE_EOF) {
+		status = check_header(x, e, rc);
+		if (status == CTL_DONE && !only_checks)
 			status = import_next(x, im, e);
-		else if (im->preview != NULL)
+		else if (status == CTL_DONE && im->preview != NULL)
 			status = im->preview(im->ctx, e);
+	}
 	return status == CTL_DONE ? check_end(t) : status;
 }
 
@@ -298,6 +399,8 @@ int archive_from_tar(struct copying *x, const struct archive_importer *im, int f
 	t = mem_zalloc(sizeof(*t));
 	t->x = x;
 	t->fd = fd;
+	t->zstd = ZSTD_createDCtx();
+	rfs_check(t->zstd != NULL);
 	status = im->bytes_max == 0 ? check_first(t, im, &copy) : CTL_DONE;
 	if (status == CTL_DONE)
 		status = read_pass(t, im, false);
@@ -305,6 +408,7 @@ int archive_from_tar(struct copying *x, const struct archive_importer *im, int f
 	x->archive = NULL;
 	if (copy != NULL)
 		(void)fclose(copy);
+	(void)ZSTD_freeDCtx(t->zstd);
 	free(t);
 	return status;
 }
