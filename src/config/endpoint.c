@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../base/text.h"
 
 static bool is_v6(const char *host)
 {
@@ -15,6 +16,8 @@ static bool is_v6(const char *host)
 	struct in6_addr addr;
 
 	if (n >= sizeof(plain) || (host[n] == '%' && host[n + 1] == '\0'))
+		return false;
+	if (!text_is_utf8(host, strlen(host))) /* neither TOML nor JSON could hold it */
 		return false;
 	memcpy(plain, host, n);
 	plain[n] = '\0';

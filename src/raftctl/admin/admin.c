@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "../core/confirm.h"
+#include "../core/json_text.h"
 #include "../core/output.h"
 
 struct answer {
@@ -65,7 +66,8 @@ static int print_answer(const struct ctl *ctl, const struct answer *a)
 	if (a->code != 0)
 		return print_failure(ctl, a);
 	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:b, s:s}", "done", 1, "text", a->text));
+		ctl_json_print(json_pack("{s:b, s:o}", "done", 1, "text",
+		                         ctl_json_message(a->text, strlen(a->text))));
 	else
 		text_print(stdout, "%s\n", a->text);
 	return CTL_DONE;

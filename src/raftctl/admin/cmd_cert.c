@@ -28,11 +28,15 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 	    issue_show(made.cert, &facts, &err) != 0)
 		return cert_report_error(ctl, &err);
 	if (ctl->args.json) {
+		json_t *o;
+
 		cert_name_uri(who, text);
-		ctl_json_print(json_pack("{s:s, s:s, s:s, s:s, s:s}", "uri", text, "role",
-		                         cert_role_label(who->role, who->is_witness), "cert",
-		                         made.cert, "key", made.key, "expires",
-		                         ctl_date(facts.ends_s).text));
+		o = json_pack("{s:s, s:s}", "uri", text, "role",
+		              cert_role_label(who->role, who->is_witness));
+		ctl_json_set_text(o, "cert", made.cert);
+		ctl_json_set_text(o, "key", made.key);
+		ctl_json_set_text(o, "expires", ctl_date(facts.ends_s).text);
+		ctl_json_print(o);
 	} else {
 		cert_name_describe(who, text);
 		text_print(stdout, "%s: %s, until %.10s\n", made.cert, text,
@@ -157,7 +161,8 @@ static int init_run(struct ctl *ctl, int days)
 		return cert_report_error(ctl, &err);
 	status = all ? issue_all(ctl, &cfg, dir, days) : CTL_DONE;
 	if (ctl->args.json && !all)
-		ctl_json_print(json_pack("{s:s, s:s}", "cluster", cfg.name, "directory", dir));
+		ctl_json_print(ctl_json_with_path("directory", dir,
+		                                  json_pack("{s:s}", "cluster", cfg.name)));
 	else if (status == CTL_DONE && !ctl->args.json)
 		print_config_example(&cfg, dir);
 	return status;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
+#include "json_text.h"
 #include "short_options.h"
 
 bool ctl_user_agrees(struct ctl *ctl, const char *question)
@@ -62,6 +63,10 @@ int ctl_confirm_and_run(struct ctl *ctl)
 		status = confirm_operand(ctl, i);
 	if (status == CTL_DONE)
 		status = ctl_run(ctl);
+	if (ctl_json_take_failure())
+		status = ctl_error(ctl, status != CTL_DONE ? status : CTL_NO,
+		                   "the command has run, but its result cannot be printed as JSON, "
+		                   "because a text in it is not UTF-8");
 	if (ctl->client != NULL && ctl->shell == NULL)
 		ctl_close(ctl);
 	return status;

@@ -9,6 +9,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/when.h"
+#include "json_text.h"
 
 #define TABLE_COLUMNS_MAX 16u
 
@@ -59,6 +60,18 @@ void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t 
 	buf_free(&text);
 }
 
+json_t *ctl_json_with_path(const char *name, const char *path, json_t *rest)
+{
+	json_t *object;
+
+	if (rest == NULL)
+		return NULL;
+	object = json_object();
+	ctl_json_set_bytes(object, name, path, strlen(path));
+	(void)json_object_update_new(object, rest);
+	return object;
+}
+
 void ctl_json_set_text(json_t *object, const char *name, const char *text)
 {
 	if (text[0] != '\0')
@@ -75,9 +88,8 @@ void ctl_json_set_nonzero(json_t *object, const char *name, uint64_t n)
 
 void ctl_json_print(json_t *value)
 {
-	(void)json_dumpf(value, stdout, JSON_INDENT(2));
+	ctl_json_dump(value, JSON_INDENT(2));
 	(void)fputc('\n', stdout);
-	json_decref(value);
 }
 
 struct ctl_size ctl_size(uint64_t bytes)

@@ -37,6 +37,9 @@ struct ctl_history_loss ctl_history_loss(const struct past_status *st);
 void ctl_put_base64(struct buf *b, const void *p, size_t n);
 /* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */
 void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n);
+/* An object whose first member is `name` with this path, or `name`_base64 if the path is not UTF-8.
+ * The members of `rest` follow. Takes `rest`; if it is NULL, so is the result. */
+json_t *ctl_json_with_path(const char *name, const char *path, json_t *rest);
 /* Like ctl_json_set_bytes(), but for a string. An empty one becomes null. */
 void ctl_json_set_text(json_t *object, const char *name, const char *text);
 /* Add a number to a JSON object, unless it is 0. */

@@ -4,11 +4,12 @@
 #include <string.h>
 #include "../../base/text.h"
 #include "catch_up.h"
+#include "json_text.h"
 #include "output.h"
 
 void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
 {
-	(void)json_array_append_new(v->warnings, json_stringn((char *)text->data, text->len));
+	(void)json_array_append_new(v->warnings, ctl_json_message(text->data, text->len));
 	v->needs_doctor |= is_fault;
 	buf_free(text);
 }

@@ -16,13 +16,15 @@ static void print_backup(const struct ctl *ctl, const struct backup_source *from
 	const uint64_t ms = m->ms;
 
 	if (ctl->args.json) {
-		ctl_json_print(json_pack(
-		        "{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:b}", "file", m->path,
-		        "index", (json_int_t)m->info.pos.index, "term",
-		        (json_int_t)m->info.pos.term, "inodes", (json_int_t)m->info.inodes, "bytes",
-		        (json_int_t)m->bytes, "chunks", (json_int_t)m->chunks, "ms", (json_int_t)ms,
-		        "digest", json_sprintf("%016" PRIx64, m->info.digest), "encrypted",
-		        m->recipients->len > 0, "without_majority", from->without_majority));
+		json_t *facts = json_pack(
+		        "{s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:b, s:b}", "index",
+		        (json_int_t)m->info.pos.index, "term", (json_int_t)m->info.pos.term,
+		        "inodes", (json_int_t)m->info.inodes, "bytes", (json_int_t)m->bytes,
+		        "chunks", (json_int_t)m->chunks, "ms", (json_int_t)ms, "digest",
+		        json_sprintf("%016" PRIx64, m->info.digest), "encrypted",
+		        m->recipients->len > 0, "without_majority", from->without_majority);
+
+		ctl_json_print(ctl_json_with_path("file", m->path, facts));
 		return;
 	}
 	text_print(stdout,

@@ -19,8 +19,7 @@ static const char *const sources[] = {
 
 static void print_dir_json(const char *dir, const struct datadir_finding *f)
 {
-	json_t *o = json_pack("{s:s, s:s, s:s}", "path", dir, "kind", "data directory", "state",
-	                      sources[f->state]);
+	json_t *o = json_pack("{s:s, s:s}", "kind", "data directory", "state", sources[f->state]);
 
 	if (!f->unmade)
 		(void)json_object_update_new(
@@ -32,7 +31,7 @@ static void print_dir_json(const char *dir, const struct datadir_finding *f)
 		                     "torn", f->torn, "applied", (json_int_t)f->applied, "digest",
 		                     json_sprintf("%016" PRIx64, f->digest), "inodes",
 		                     (json_int_t)f->inodes));
-	ctl_json_print(o);
+	ctl_json_print(ctl_json_with_path("path", dir, o));
 }
 
 static void print_dir(const char *dir, const struct datadir_finding *f)
@@ -67,11 +66,12 @@ static void print_dir(const char *dir, const struct datadir_finding *f)
 static void print_backup(const struct ctl *ctl, const char *path, const struct backup_info *i)
 {
 	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:o, s:I, s:b}", "path", path,
-		                         "kind", "backup", "index", (json_int_t)i->pos.index,
-		                         "term", (json_int_t)i->pos.term, "digest",
-		                         json_sprintf("%016" PRIx64, i->digest), "inodes",
-		                         (json_int_t)i->inodes, "history", i->has_history));
+		ctl_json_print(ctl_json_with_path(
+		        "path", path,
+		        json_pack("{s:s, s:I, s:I, s:o, s:I, s:b}", "kind", "backup", "index",
+		                  (json_int_t)i->pos.index, "term", (json_int_t)i->pos.term,
+		                  "digest", json_sprintf("%016" PRIx64, i->digest), "inodes",
+		                  (json_int_t)i->inodes, "history", i->has_history)));
 	else
 		text_print(stdout,
 		           "%s: a good backup of the state at log index %" PRIu64

@@ -58,11 +58,13 @@ static void print_restored(const struct ctl *ctl, const struct restoring *r)
 	uint64_t id = r->node->id;
 
 	if (ctl->args.json) {
-		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:o, s:I}", "data_dir", r->dir,
-		                         "cluster", r->config.name, "id", (json_int_t)id, "index",
-		                         (json_int_t)info->pos.index, "digest",
-		                         json_sprintf("%016" PRIx64, info->digest), "inodes",
-		                         (json_int_t)info->inodes));
+		json_t *facts =
+		        json_pack("{s:s, s:I, s:I, s:o, s:I}", "cluster", r->config.name, "id",
+		                  (json_int_t)id, "index", (json_int_t)info->pos.index, "digest",
+		                  json_sprintf("%016" PRIx64, info->digest), "inodes",
+		                  (json_int_t)info->inodes);
+
+		ctl_json_print(ctl_json_with_path("data_dir", r->dir, facts));
 		return;
 	}
 	text_print(stdout,

@@ -8,6 +8,7 @@
 #include "../../base/text.h"
 #include "../../base/mem.h"
 #include "../../model/txn.h"
+#include "../core/json_text.h"
 #include "../core/output.h"
 #include "../core/shell_words.h"
 #include "call.h"
@@ -194,8 +195,9 @@ static int report_failed_step(const struct transaction *t, const struct fs_resul
 	else if (res->err == -ENOENT)
 		why = "no such key";
 	if (t->ctl->args.json)
-		ctl_json_print(json_pack("{s:b, s:I, s:s, s:s}", "done", 0, "line",
-		                         (json_int_t)t->at[k].line, "step", text, "error", why));
+		ctl_json_print(json_pack("{s:b, s:I, s:o, s:s}", "done", 0, "line",
+		                         (json_int_t)t->at[k].line, "step",
+		                         ctl_json_message(text, strlen(text)), "error", why));
 	return ctl_error(t->ctl, CTL_NO, "%s:%u: %s: %s%s; nothing was changed", t->file,
 	                 t->at[k].line, text, why, is);
 }

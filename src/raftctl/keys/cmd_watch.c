@@ -4,6 +4,7 @@
 #include "../../base/log.h"
 #include "../../base/text.h"
 #include "../../base/clock.h"
+#include "../core/json_text.h"
 #include "../core/output.h"
 #include "call.h"
 #include "own_rights.h"
@@ -51,9 +52,8 @@ static void print_change_text(const struct wire_event *e)
 
 static void print_json_line(json_t *o)
 {
-	(void)json_dumpf(o, stdout, JSON_COMPACT);
+	ctl_json_dump(o, JSON_COMPACT);
 	(void)fputc('\n', stdout);
-	json_decref(o);
 }
 
 static void print_change_json(const struct wire_event *e)

@@ -230,9 +230,10 @@ static void print_cluster_up(const struct start *s, const struct survey_leader *
 	const size_t n = s->choice.n + s->n_running;
 
 	if (c->ctl->args.json) {
-		ctl_json_print(json_pack("{s:s, s:I, s:o, s:s}", "cluster", c->cfg.name, "nodes",
-		                         (json_int_t)n, "leader", ctl_json_id(leader->id), "logs",
-		                         c->cfg.data_directory));
+		ctl_json_print(ctl_json_with_path(
+		        "logs", c->cfg.data_directory,
+		        json_pack("{s:s, s:I, s:o}", "cluster", c->cfg.name, "nodes", (json_int_t)n,
+		                  "leader", ctl_json_id(leader->id))));
 		return;
 	}
 	(void)printf("the cluster '%s' is up: %zu nodes", c->cfg.name, n);

@@ -99,9 +99,10 @@ static int show_cluster_status(const struct cluster *c)
 	for (size_t i = 0; i < c->cfg.n_nodes; i++)
 		all = show_node(c, s, &c->cfg.nodes[i], nodes) && all;
 	if (c->ctl->args.json)
-		ctl_json_print(json_pack("{s:s, s:s, s:o, s:O}", "cluster", c->cfg.name,
-		                         "data_directory", c->cfg.data_directory, "supervisor",
-		                         ctl_json_id((raft_id)supervisor), "nodes", nodes));
+		ctl_json_print(ctl_json_with_path(
+		        "data_directory", c->cfg.data_directory,
+		        json_pack("{s:s, s:o, s:O}", "cluster", c->cfg.name, "supervisor",
+		                  ctl_json_id((raft_id)supervisor), "nodes", nodes)));
 	else if (supervisor != 0)
 		(void)printf("supervised by 'raftctl cluster start', pid %ld\n", (long)supervisor);
 	json_decref(nodes);

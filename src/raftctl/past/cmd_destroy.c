@@ -17,6 +17,7 @@
 #include "../keys/take_key.h"
 #include "../keys/tree_walk.h"
 #include "forget.h"
+#include "../core/json_text.h"
 
 #define WAIT_S_DEFAULT 600u
 #define WAIT_S_MAX     (7u * 86400)
@@ -274,7 +275,8 @@ static void print_report_json(const struct destruction *d)
 	json_t *nodes = json_array(), *unreached = json_array(), *dirs = json_array(), *o;
 
 	for (size_t i = 0; i < d->kept.n; i++)
-		(void)json_array_append_new(dirs, json_string(d->kept.dirs[i]));
+		(void)json_array_append_new(
+		        dirs, ctl_json_message(d->kept.dirs[i], strlen(d->kept.dirs[i])));
 	for (size_t i = 0; i < d->n_nodes; i++)
 		(void)json_array_append_new(nodes, node_json(&d->nodes[i]));
 	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)

@@ -11,6 +11,7 @@
 #include "../keys/point.h"
 #include "../keys/value.h"
 #include "../keys/xattrs.h"
+#include "../core/json_text.h"
 
 /* patch(1) recognizes an empty file by this hash of git. */
 #define EMPTY_HASH "e69de29"
@@ -443,8 +444,8 @@ int past_print(struct ctl *ctl, const struct buf *text, bool escapes)
 int past_print_item(struct ctl *ctl, json_t *item, uint64_t number)
 {
 	(void)fputs(number == 0 ? "[\n " : ",\n ", stdout);
-	if (json_dumpf(item, stdout, JSON_COMPACT) != 0)
+	ctl_json_dump(item, JSON_COMPACT);
+	if (ferror(stdout) != 0)
 		ctl_note_stdout_error(ctl);
-	json_decref(item);
 	return ferror(stdout) == 0 ? 0 : -EPIPE;
 }
