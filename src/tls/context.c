@@ -11,6 +11,7 @@
 #include "../base/mem.h"
 #include "host_files.h"
 #include "managed.h"
+#include "policy.h"
 #include "tls_priv.h"
 
 #define CHAIN_MAX           ((int)ROSTER_CHAIN_MAX) /* most intermediate certificates in a chain */
@@ -52,6 +53,19 @@ static bool configure_ssl(SSL_CTX *ssl)
 	                                     "TLS_CHACHA20_POLY1305_SHA256") == 1;
 }
 
+SSL_CTX *tls_new_ssl(void)
+{
+	SSL_CTX *ssl;
+
+	(void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL); /* exit(3) need not free its tables */
+	ERR_clear_error();
+	ssl = SSL_CTX_new(TLS_method());
+	if (ssl != NULL && configure_ssl(ssl))
+		return ssl;
+	SSL_CTX_free(ssl);
+	return NULL;
+}
+
 /* ---- the files ---- */
 
 static int load_certs(struct tls_context *t, const char *path,
@@ -64,6 +78,8 @@ static int load_certs(struct tls_context *t, const char *path,
 	BIO_free(b);
 	if (load(t->ssl, path) == 1)
 		return 0;
+	if (tls_policy_check_refusal(t->ssl, path, err) != 0)
+		return RFS_ECONFIG;
 	ERR_clear_error();
 	return report_bad_file(err, path,
 	                       "the file contains no certificate in PEM format, or a damaged one");
@@ -253,11 +269,11 @@ static int load_files(struct tls_context *t, struct rfs_err *err)
 {
 	int rc;
 
-	(void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL); /* exit(3) need not free its tables */
-	ERR_clear_error();
-	t->ssl = SSL_CTX_new(TLS_method());
-	if (t->ssl == NULL || !configure_ssl(t->ssl))
+	t->ssl = tls_new_ssl();
+	if (t->ssl == NULL)
 		return rfs_err_set(err, RFS_ECONFIG, "cannot initialize TLS: %s", tls_reason());
+	if (tls_policy_check_version(t->ssl, err) != 0)
+		return RFS_ECONFIG;
 	rc = t->managed != NULL ? load_roster(t, err)
 	                        : load_certs(t, t->opts.files.ca, SSL_CTX_load_verify_file, err);
 	if (rc == 0)
@@ -299,6 +315,9 @@ int tls_context_new(struct tls_context **out, const struct tls_opts *opts, struc
 	if (opts->managed_dir[0] != '\0')
 		t->managed = mem_zalloc(sizeof(*t->managed));
 	rc = tls_context_reload(t, &why);
+	/* A client saves the time of this check until a connection fails. */
+	if (rc == 0 && t->managed != NULL && opts->node_id != 0)
+		rc = tls_policy_try_handshake(&why);
 	if (rc != 0) {
 		tls_context_free(t);
 		return rfs_err_set(err, rc, "%s", why.msg);
@@ -319,7 +338,8 @@ int tls_context_new_joining(struct tls_context **out, const char *dir, const cha
 
 	if (key == NULL && key_pem != NULL)
 		return rfs_err_set(err, -EINVAL, "the private key is not valid: %s", tls_reason());
-	if (key == NULL || cert_word_check(name, "name for a host", err) != 0) {
+	if (key == NULL || cert_word_check(name, "name for a host", err) != 0 ||
+	    tls_policy_try_handshake(err) != 0) {
 		EVP_PKEY_free(key);
 		return err->code;
 	}
@@ -327,8 +347,8 @@ int tls_context_new_joining(struct tls_context **out, const char *dir, const cha
 	cert = tls_sign_cert(&who, 1, key, NULL, key);
 	t = mem_zalloc(sizeof(*t));
 	(void)snprintf(t->fingerprint, sizeof(t->fingerprint), "%s", fingerprint);
-	t->ssl = SSL_CTX_new(TLS_method());
-	ok = cert != NULL && t->ssl != NULL && configure_ssl(t->ssl) &&
+	t->ssl = tls_new_ssl();
+	ok = cert != NULL && t->ssl != NULL &&
 	     SSL_CTX_use_cert_and_key(t->ssl, cert, key, NULL, 1) == 1;
 	X509_free(cert);
 	EVP_PKEY_free(key);

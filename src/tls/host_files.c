@@ -13,6 +13,7 @@
 #include "../base/fsdir.h"
 #include "../base/text.h"
 #include "authority.h"
+#include "policy.h"
 #include "tls_priv.h"
 
 #define CRC_BYTES    4u /* the file `roster` ends with the CRC32C of the bytes before */
@@ -230,7 +231,7 @@ int host_files_create_cluster(const char *dir, const char *cluster, const struct
 		return err->code;
 	if (access(path, F_OK) == 0)
 		return rfs_err_set(err, -EEXIST, "%s already has the keys of a cluster", dir);
-	if (host_files_create_key(dir, err) < 0 ||
+	if (tls_policy_try_handshake(err) != 0 || host_files_create_key(dir, err) < 0 ||
 	    (key = tls_read_host_key(dir, HOST_KEY_FILE, err)) == NULL)
 		return err->code;
 	tls_public_key_to_text(key, host.key);

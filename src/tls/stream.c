@@ -8,6 +8,7 @@
 #include <string.h>
 #include "../base/check.h"
 #include "../base/mem.h"
+#include "policy.h"
 #include "tls_priv.h"
 #include "voter_proof.h"
 
@@ -258,12 +259,26 @@ static bool is_about_certificate(int alert)
 	}
 }
 
+/* If the system's settings allow no connection with a managed certificate: why. Otherwise NULL. */
+static const char *find_forbidding_policy(void)
+{
+	static _Thread_local bool is_checked;
+	static _Thread_local struct rfs_err why;
+
+	if (!is_checked)
+		(void)tls_policy_try_handshake(&why);
+	is_checked = true;
+	return why.code != 0 ? why.msg : NULL;
+}
+
 static int report_failure(struct tls_stream *s, struct rfs_err *err)
 {
 	int reason = ERR_GET_REASON(ERR_peek_error()), alert = reason - SSL_AD_REASON_OFFSET;
 	const char *text = tls_reason();
 
 	s->failed = true;
+	if (s->managed && !SSL_is_server(s->ssl) && find_forbidding_policy() != NULL)
+		return rfs_err_set(err, RFS_EIDENTITY, "%s", find_forbidding_policy());
 	if (alert > 0 && is_about_certificate(alert))
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "the peer rejected the certificate of this program: %s",

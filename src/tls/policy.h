@@ -1,0 +1,23 @@
+/* Finds the settings in the system's openssl.cnf with which raftfs cannot make TLS connections.
+ * Each error is RFS_ECONFIG, and its message names the setting and the file. */
+#ifndef RFS_TLS_POLICY_H
+#define RFS_TLS_POLICY_H
+
+#include <openssl/ssl.h>
+#include "../base/err.h"
+
+/* OpenSSL's settings for raftfs, without certificates; NULL on an error. It is in context.c. */
+SSL_CTX *tls_new_ssl(void);
+
+/* Fails if TLS 1.3 is turned off. */
+int tls_policy_check_version(const SSL_CTX *ssl, struct rfs_err *err);
+
+/* Call this when OpenSSL has refused to load the certificate `what`. Fails if the reason is the
+ * security level; otherwise returns 0, and leaves OpenSSL's error queue as it is. */
+int tls_policy_check_refusal(const SSL_CTX *ssl, const char *what, struct rfs_err *err);
+
+/* Try a handshake in memory, with a certificate of the kind that raftfs issues. This finds every
+ * setting that is in the way, but takes some milliseconds. */
+int tls_policy_try_handshake(struct rfs_err *err);
+
+#endif
