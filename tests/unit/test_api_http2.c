@@ -6,6 +6,8 @@
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include "../../src/api/transport/conn_priv.h"
+#include "../../src/api/transport/http2.h"
 #include "../../src/api/transport/http2_head.h"
 #include "../support/echo_api.h"
 #include "../support/grpc_client.h"
@@ -562,6 +564,55 @@ START_TEST(test_pings_are_answered_but_floods_of_frames_end_the_connection)
 }
 END_TEST
 
+/* nghttp2 1.71 ends the connection at the next input if more frames are queued. */
+START_TEST(test_fewer_than_5000_frames_are_queued_for_a_client_that_pauses)
+{
+	const struct grpc_call *large, *last;
+	unsigned canceled = 0;
+
+	client->is_deaf = true;
+	large = open_call("/size/9000000");
+	settle();
+	for (int i = 0; i < 4000; i++) /* each gets HEADERS, and RST_STREAM at its deadline */
+		(void)grpc_call_new(client, "/size/10", "grpc-timeout", "1S");
+	pass_time(2000);
+	ck_assert_uint_eq(server->n_open, 1);
+	ck_assert_uint_lt(http2_count_queued_frames(server->api.conns->by_id->http2), 5000);
+
+	last = call_once(client, 10);
+	settle();
+	ck_assert_uint_eq(server->n_begun, 4002);
+	client->is_deaf = false;
+	settle();
+	assert_ended(large, "grpc-status: 0");
+	assert_ended(last, "grpc-status: 0");
+	for (const struct grpc_call *call = client->calls; call != NULL; call = call->next)
+		canceled += call->is_closed && call->reset_code == NGHTTP2_CANCEL;
+	ck_assert_uint_eq(canceled, 4000);
+}
+END_TEST
+
+START_TEST(test_an_answer_is_sent_after_all_answers_before_it_were_canceled)
+{
+	struct grpc_call *calls[1000];
+	const struct grpc_call *last;
+
+	client->is_deaf = true;
+	calls[0] = open_call("/size/9000000");
+	settle();
+	for (int i = 1; i < 1000; i++)
+		calls[i] = open_call("/unknown");
+	last = open_call("/unknown");
+	settle();
+	for (int i = 0; i < 1000; i++)
+		grpc_call_cancel(calls[i]);
+	settle();
+	client->is_deaf = false;
+	settle();
+	assert_ended(last, "grpc-status: 7");
+}
+END_TEST
+
 #define RESET_FRAME(id) 0, 0, 4, NGHTTP2_RST_STREAM, 0, 0, 0, 0, id, 0, 0, 0, NGHTTP2_CANCEL
 
 START_TEST(test_a_reset_of_a_stream_that_is_not_open_yet_is_ignored_however_it_is_split)
@@ -694,6 +745,8 @@ int main(void)
 	tcase_add_test(t, test_streams_are_limited_for_a_connection_and_for_the_node);
 	tcase_add_test(t, test_a_client_may_cancel_all_its_streams_but_not_without_end);
 	tcase_add_test(t, test_pings_are_answered_but_floods_of_frames_end_the_connection);
+	tcase_add_test(t, test_fewer_than_5000_frames_are_queued_for_a_client_that_pauses);
+	tcase_add_test(t, test_an_answer_is_sent_after_all_answers_before_it_were_canceled);
 	tcase_add_test(
 	        t, test_a_reset_of_a_stream_that_is_not_open_yet_is_ignored_however_it_is_split);
 	tcase_add_test(t, test_a_reset_that_is_malformed_or_within_headers_ends_the_connection);

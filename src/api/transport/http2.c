@@ -5,7 +5,10 @@
  *
  * A client may send EXCHANGE_WINDOW_BYTES on each stream. It gets more when the handler has received
  * all complete messages. The rest of a larger message must wait until the budget has room for all of
- * it. The window of the connection is always open, so one stream cannot block another. */
+ * it. The window of the connection is always open, so one stream cannot block another.
+ *
+ * From version 1.71 on, nghttp2 ends a connection that receives input while more than 5,000 frames
+ * are queued. So a stream waits with its frames until the queue is short. */
 #include "http2.h"
 
 #include <stdlib.h>
@@ -23,7 +26,14 @@
 #define NODE_STREAMS_MAX  16384u
 #define CONN_STREAMS_FREE 2u /* a connection may have these even if the node is at its limit */
 #define CONN_WINDOW_BYTES (16 << 20)
-#define QUEUED_FRAMES_MAX 256u /* besides three for each stream */
+
+#define NGHTTP2_FRAMES_MAX 5000u /* nghttp2's default limit for its queue */
+#define STREAM_FRAMES_MAX  256u  /* with so many queued frames, streams wait */
+#define INPUT_FRAMES_MAX   768u  /* with so many, the input waits too */
+#define BLOCKED_FRAMES_MAX 256u  /* that one input may cause while the client does not read */
+
+/* One input can cause a refusal for each stream that the client may open. */
+_Static_assert(INPUT_FRAMES_MAX + CONN_STREAMS_MAX < NGHTTP2_FRAMES_MAX, "the queue has room");
 
 #define DEADLINE_TEXT "context deadline exceeded" /* as in etcd */
 
@@ -31,13 +41,17 @@ struct stream {
 	struct exchange x; /* must be first */
 	struct http2 *h;
 	int32_t id;
-	struct http2_head *head;  /* of a JSON request, until its body is complete */
-	bool omits_body;          /* the verb is HEAD */
-	bool has_begun, is_reset; /* the answer's headers, or RST_STREAM, were submitted */
-	uint64_t deadline_ms;     /* 0: none */
+	struct http2_head *head; /* of a JSON request, until its body is complete */
+	bool omits_body;         /* the verb is HEAD */
+	bool has_begun;          /* the answer's headers were submitted */
+	bool is_reset; /* the exchange is closed, and only RST_STREAM with `reset_code` follows */
+	bool has_submitted_reset;
+	uint32_t reset_code;
+	uint64_t deadline_ms; /* 0: none */
 	uint64_t progress_ms;
 	struct stream *prev, *next;
 	struct stream *prev_changed, *next_changed; /* `prev_changed` NULL: not in that list */
+	struct stream *prev_waiting, *next_waiting; /* the same */
 };
 
 struct http2 {
@@ -48,6 +62,7 @@ struct http2 {
 	bool has_failed;
 	struct http2_head head; /* of the request whose headers are arriving */
 	struct stream *streams, *changed;
+	struct stream *waiting; /* these have changed, and wait for room in nghttp2's queue */
 	unsigned n_streams;
 	struct budget_account requests;
 	uint64_t now_ms;
@@ -70,6 +85,13 @@ static void unmark_changed(struct http2 *h, struct stream *s)
 	if (s->prev_changed != NULL)
 		DL_DELETE2(h->changed, s, prev_changed, next_changed);
 	s->prev_changed = NULL;
+}
+
+static void unmark_waiting(struct http2 *h, struct stream *s)
+{
+	if (s->prev_waiting != NULL)
+		DL_DELETE2(h->waiting, s, prev_waiting, next_waiting);
+	s->prev_waiting = NULL;
 }
 
 static bool begin_stream(struct exchange *x)
@@ -100,6 +122,7 @@ static void free_stream(struct http2 *h, struct stream *s)
 	if (s->x.is_stream)
 		api_conn_unpin(h->conn);
 	unmark_changed(h, s);
+	unmark_waiting(h, s);
 	DL_DELETE(h->streams, s);
 	h->n_streams--;
 	h->api->n_http2_streams--;
@@ -109,11 +132,12 @@ static void free_stream(struct http2 *h, struct stream *s)
 
 static void reset_stream(struct stream *s, uint32_t code)
 {
-	if (!s->is_reset)
-		(void)nghttp2_submit_rst_stream(s->h->session, NGHTTP2_FLAG_NONE, s->id, code);
+	if (s->is_reset)
+		return;
 	s->is_reset = true;
+	s->reset_code = code;
 	exchange_close(&s->x);
-	api_conn_has_output(s->h->conn);
+	mark_changed(&s->x);
 }
 
 static struct stream *find_stream(const struct http2 *h, int32_t id)
@@ -219,9 +243,11 @@ static int on_frame_received(nghttp2_session *session, const nghttp2_frame *fram
 	else if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)
 		return 0;
 	s = find_stream(http2, frame->hd.stream_id);
-	if (s != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
+	if (s == NULL || s->is_reset)
+		return 0;
+	if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
 		end_request(s);
-	else if (s != NULL && frame->hd.type == NGHTTP2_DATA)
+	else if (frame->hd.type == NGHTTP2_DATA)
 		mark_changed(&s->x); /* its window has shrunk */
 	return 0;
 }
@@ -238,7 +264,7 @@ static int on_stream_closed(nghttp2_session *session, int32_t id, uint32_t code,
 	return 0;
 }
 
-static size_t count_queued_frames(const struct http2 *h)
+size_t http2_count_queued_frames(const struct http2 *h)
 {
 	return nghttp2_session_get_outbound_queue_size(h->session);
 }
@@ -250,7 +276,7 @@ bool http2_has_streams(const struct http2 *h)
 
 bool http2_wants_input(const struct http2 *h)
 {
-	return !h->has_failed && count_queued_frames(h) < QUEUED_FRAMES_MAX + 3 * h->n_streams;
+	return !h->has_failed && http2_count_queued_frames(h) < INPUT_FRAMES_MAX;
 }
 
 static void give_up(struct http2 *h, uint32_t code)
@@ -261,14 +287,15 @@ static void give_up(struct http2 *h, uint32_t code)
 
 void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked)
 {
-	size_t queued = count_queued_frames(h);
+	size_t queued = http2_count_queued_frames(h);
 	int rc;
 
 	h->now_ms = clock_mono_ms();
 	rc = http2_filter_receive(&h->filter, h->session, p, n, h->now_ms);
 	if (rc == NGHTTP2_ERR_BAD_CLIENT_MAGIC)
 		give_up(h, NGHTTP2_PROTOCOL_ERROR);
-	else if (rc < 0 || (is_blocked && count_queued_frames(h) > queued + QUEUED_FRAMES_MAX))
+	else if (rc < 0 ||
+	         (is_blocked && http2_count_queued_frames(h) > queued + BLOCKED_FRAMES_MAX))
 		give_up(h, NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
@@ -324,7 +351,8 @@ static void begin_answer(struct stream *s)
 		reset_stream(s, NGHTTP2_INTERNAL_ERROR);
 }
 
-static void submit_changes(struct stream *s)
+/* Close the exchange if it is over. This does not wait for room in the queue. */
+static void close_if_over(struct stream *s)
 {
 	struct exchange *x = &s->x;
 
@@ -332,16 +360,51 @@ static void submit_changes(struct stream *s)
 	 * clients resume a watch, and know that a change may have been made. */
 	if (x->is_aborted)
 		reset_stream(s, x->is_repeatable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_INTERNAL_ERROR);
-	if (s->is_reset)
+	else if (x->is_ended && !exchange_has_unsent(x))
+		exchange_close(x);
+}
+
+static void submit_frames(struct stream *s)
+{
+	const struct exchange *x = &s->x;
+
+	if (s->is_reset) {
+		if (!s->has_submitted_reset)
+			(void)nghttp2_submit_rst_stream(s->h->session, NGHTTP2_FLAG_NONE, s->id,
+			                                s->reset_code);
+		s->has_submitted_reset = true;
 		return;
+	}
 	if (!x->input_ended && !x->is_ended)
 		open_window(s);
 	if (s->has_begun)
 		(void)nghttp2_session_resume_data(s->h->session, s->id);
 	else if (x->has_output || x->is_stream || x->is_ended)
 		begin_answer(s);
-	if (x->is_ended && !exchange_has_unsent(x))
-		exchange_close(x);
+}
+
+static bool has_room_for_streams(const struct http2 *h)
+{
+	return http2_count_queued_frames(h) < STREAM_FRAMES_MAX;
+}
+
+static void submit_changes(struct http2 *h)
+{
+	for (;;) {
+		struct stream *s;
+
+		if ((s = h->changed) != NULL) {
+			unmark_changed(h, s);
+			close_if_over(s);
+			if (s->prev_waiting == NULL)
+				DL_APPEND2(h->waiting, s, prev_waiting, next_waiting);
+		} else if ((s = h->waiting) != NULL && has_room_for_streams(h)) {
+			unmark_waiting(h, s);
+			submit_frames(s);
+		} else {
+			return;
+		}
+	}
 }
 
 /* After a complete answer, the client must stop sending its request (RFC 9113, 8.1). */
@@ -366,15 +429,12 @@ bool http2_send(struct http2 *h, struct buf *out, size_t bytes)
 		const uint8_t *frame;
 		ssize_t n;
 
-		while (h->changed != NULL) {
-			struct stream *s = h->changed;
-
-			unmark_changed(h, s);
-			submit_changes(s);
-		}
+		submit_changes(h);
 		if (out->len >= bytes)
 			return !h->has_failed;
 		n = nghttp2_session_mem_send(h->session, &frame);
+		if (n == 0 && h->waiting != NULL && has_room_for_streams(h))
+			continue; /* nghttp2 has dropped the frames of canceled streams */
 		if (n <= 0)
 			return n == 0 && !h->has_failed &&
 			       (nghttp2_session_want_read(h->session) != 0 ||

@@ -15,6 +15,7 @@ struct http2 *http2_new(struct api *a, struct api_conn *conn);
 void http2_free(struct http2 *h); /* closes its exchanges; `h` may be NULL */
 
 bool http2_has_streams(const struct http2 *h);
+size_t http2_count_queued_frames(const struct http2 *h); /* in nghttp2 */
 /* false: so many frames wait to be sent that no further input should be processed. */
 bool http2_wants_input(const struct http2 *h);
 /* `is_blocked`: earlier output is not sent yet. Then the input may cause only few further frames. */
