@@ -67,7 +67,9 @@ def check_errors(etcd):
     ]:
         equal(etcd.error(method, **request), (code, f"etcdserver: {text}"), f"the error of {method}")
     equal(etcd.error("KV/Put", field(1, b"key")[:-1]), ("INTERNAL", "raftfs: the request is not valid protobuf"), "a cut request")
-    equal(etcd.error("KV/Nothing")[0], "UNIMPLEMENTED", "an unknown method")
+    for method, advice in (("Nothing", "raftfs serves the methods of etcd 3.5"),
+                           ("RangeStream", "use Range, with a limit for a large range")):
+        equal(etcd.error(f"KV/{method}"), ("UNIMPLEMENTED", f"raftfs: this method is not implemented; {advice}"), f"the error of {method}")
     etcd.call("KV/Txn", success=[put, {"request_put": {"key": b"/a"}}])  # these are two keys
 
 

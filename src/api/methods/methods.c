@@ -119,6 +119,7 @@ static const struct route *find_grpc_route(const char *path)
 static const struct {
 	const char *in_grpc, *in_json, *advice;
 } replacements[] = {
+        {".KV/RangeStream", "/kv/rangestream", "use Range, with a limit for a large range"},
         {".Auth/Role", "/auth/role/", "to give rights, use 'raftctl access' and 'raftctl group'"},
         {".Auth/UserGrantRole", "/auth/user/grant", "use 'raftctl group add'"},
         {".Auth/UserRevokeRole", "/auth/user/revoke", "use 'raftctl group remove'"},
@@ -144,7 +145,7 @@ static void refuse_method(struct exchange *x)
 	const char *advice = find_advice(exchange_head(x)->path);
 
 	exchange_refuse(x, API_UNIMPLEMENTED, "raftfs: this method is not implemented; %s",
-	                advice != NULL ? advice : "'raftctl help' lists the commands of raftfs");
+	                advice != NULL ? advice : "raftfs serves the methods of etcd 3.5");
 }
 
 static void begin_json_method(struct exchange *x, const struct exchange_head *head)
