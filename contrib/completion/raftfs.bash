@@ -42,7 +42,7 @@ _raftd() {
 		mapfile -t COMPREPLY < <(compgen -f -- "$word")
 		;;
 	--log-level) mapfile -t COMPREPLY < <(compgen -W "error warn info debug" -- "$word") ;;
-	--id | --listen | --join | --metrics | --api) ;;
+	--id | --listen | --advertise | --join | --metrics | --api) ;;
 	*) mapfile -t COMPREPLY < <(compgen -W "$(_raftfs_options "$program")" -- "$word") ;;
 	esac
 }

@@ -275,7 +275,7 @@ static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct avail
 	for (size_t i = 0; i < s->client_opts->n_nodes; i++) {
 		const struct config_node *node = &s->client_opts->nodes[i];
 
-		if (own != 0 ? node->id == own : here[i])
+		if (own != 0 ? node->id == own : here[i] || node->is_local)
 			opts.nodes[opts.n_nodes++] = *node;
 	}
 	for (size_t i = 0, n = opts.n_nodes; i < n && opts.n_nodes < CONFIG_NODES_MAX; i++) {

@@ -1,12 +1,16 @@
 /* Creates sockets that accept connections. */
 #include "listen.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/if_addr.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -35,7 +39,8 @@ static bool is_loopback(const struct addrinfo *a)
 
 /* ---- checking a host ---- */
 
-bool listen_lacks_address(const struct sockaddr *address, socklen_t size)
+/* Whether no socket can be bound to `address`, whose port is 0, because this machine lacks it. */
+static bool lacks_address(const struct sockaddr *address, socklen_t size)
 {
 	int fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	bool lacks;
@@ -55,9 +60,38 @@ int listen_probe(const char *host)
 	if (look_up(host, 0, 0, &found) != 0)
 		return -EHOSTUNREACH;
 	for (const struct addrinfo *a = found; a != NULL && lacks; a = a->ai_next)
-		lacks = listen_lacks_address(a->ai_addr, a->ai_addrlen);
+		lacks = lacks_address(a->ai_addr, a->ai_addrlen);
 	freeaddrinfo(found);
 	return lacks ? -EADDRNOTAVAIL : 0;
+}
+
+/* Only /proc shows the flags of an address without netlink. A line has the address, three more
+ * fields, and then the flags, all in hexadecimal. */
+bool listen_is_temporary(const char *host)
+{
+	char wanted[2 * sizeof(struct in6_addr) + 1], found[sizeof(wanted)], flags[16];
+	bool is_temporary = false;
+	struct in6_addr address;
+	FILE *f;
+
+	if (inet_pton(AF_INET6, host, &address) != 1 ||
+	    (f = fopen("/proc/net/if_inet6", "re")) == NULL)
+		return false;
+	for (size_t i = 0; i < sizeof(address); i++)
+		(void)snprintf(&wanted[2 * i], 3, "%02x", address.s6_addr[i]);
+	while (fscanf(f, "%32s %*s %*s %*s %15s %*s", found, flags) == 2)
+		if (strcmp(found, wanted) == 0)
+			is_temporary = (strtoul(flags, NULL, 16) & IFA_F_TEMPORARY) != 0;
+	(void)fclose(f);
+	return is_temporary;
+}
+
+/* A name may have addresses of both families, and a socket at "::" accepts both. */
+const char *listen_any_host_for(const char *host)
+{
+	struct in_addr ipv4;
+
+	return inet_pton(AF_INET, host, &ipv4) != 1 && listen_probe("::1") == 0 ? "::" : "0.0.0.0";
 }
 
 bool listen_is_numeric(const char *host)
@@ -97,12 +131,21 @@ int listen_check_name(const char *host, struct rfs_err *err)
 
 /* ---- listening ---- */
 
-static int listen_at(const struct sockaddr *at, socklen_t size)
+static in_port_t *port_in(struct sockaddr *a)
+{
+	return a->sa_family == AF_INET6 ? &((struct sockaddr_in6 *)a)->sin6_port
+	                                : &((struct sockaddr_in *)a)->sin_port;
+}
+
+/* `may_be_missing`: succeed even if this machine does not have the address yet. */
+static int listen_at(const struct sockaddr *at, socklen_t size, bool may_be_missing)
 {
 	int one = 1, rc, fd = socket(at->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -errno;
+	if (may_be_missing)
+		(void)setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &one, sizeof(one));
 	/* On Linux, bind() creates the file of a Unix socket with the mode of the socket. */
 	rc = at->sa_family == AF_UNIX ? fchmod(fd, 0600)
 	                              : setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
@@ -113,23 +156,126 @@ static int listen_at(const struct sockaddr *at, socklen_t size)
 	return rc;
 }
 
-int listen_on(const char *host, uint16_t port, struct rfs_err *err)
+/* Listen on the first address that works. Returns it, or NULL and the error in *fd. */
+static const struct addrinfo *listen_at_first(const struct addrinfo *found, int *fd)
 {
+	*fd = -EADDRNOTAVAIL;
+	for (const struct addrinfo *a = found; a != NULL; a = a->ai_next) {
+		const int rc = is_loopback(a) ? *fd : listen_at(a->ai_addr, a->ai_addrlen, false);
+
+		if (rc >= 0 || *fd != -EADDRINUSE) /* a busy port explains more than a missing address */
+			*fd = rc;
+		if (rc >= 0)
+			return a;
+	}
+	for (const struct addrinfo *a = found; a != NULL && *fd != -EADDRINUSE; a = a->ai_next)
+		if (is_loopback(a) && (*fd = listen_at(a->ai_addr, a->ai_addrlen, false)) >= 0)
+			return a;
+	return NULL;
+}
+
+/* An address that is missing now may come later: at boot, IPv6 often takes longer than IPv4. */
+static void listen_at_others(struct listen_sockets *s, const struct addrinfo *found,
+                             const struct addrinfo *first)
+{
+	for (const struct addrinfo *a = found; a != NULL && s->n < LISTEN_SOCKETS_MAX;
+	     a = a->ai_next) {
+		if (a == first || is_loopback(a))
+			continue;
+		*port_in(a->ai_addr) = htons(s->port);
+		s->fds[s->n] = listen_at(a->ai_addr, a->ai_addrlen, true);
+		s->n += s->fds[s->n] >= 0;
+	}
+}
+
+static int poll_together(struct listen_sockets *s)
+{
+	const int fd = epoll_create1(EPOLL_CLOEXEC);
+
+	if (fd < 0)
+		return -errno;
+	s->poll_fd = fd;
+	for (unsigned i = 0; i < s->n; i++)
+		if (epoll_ctl(fd, EPOLL_CTL_ADD, s->fds[i], &(struct epoll_event){.events = EPOLLIN}) != 0)
+			return -errno;
+	return 0;
+}
+
+void listen_adopt(struct listen_sockets *s, int fd)
+{
+	struct sockaddr_storage at = {0};
+
+	*s = (struct listen_sockets){.poll_fd = fd, .fds = {fd}, .n = 1};
+	if (getsockname(fd, (struct sockaddr *)&at, &(socklen_t){sizeof(at)}) == 0 &&
+	    at.ss_family != AF_UNIX)
+		s->port = ntohs(*port_in((struct sockaddr *)&at));
+}
+
+int listen_open(struct listen_sockets *s, const char *host, uint16_t port, struct rfs_err *err)
+{
+	const struct addrinfo *first;
 	struct addrinfo *found;
-	int rc = look_up(host, port, 0, &found), fd = -EADDRNOTAVAIL;
+	int rc = look_up(host, port, 0, &found);
 
 	if (rc != 0)
 		return rfs_err_set(err, -EHOSTUNREACH, "cannot look up the host name: %s",
 		                   gai_strerror(rc));
-	for (const struct addrinfo *a = found; a != NULL && fd < 0; a = a->ai_next)
-		if (!is_loopback(a))
-			fd = listen_at(a->ai_addr, a->ai_addrlen);
-	for (const struct addrinfo *a = found; a != NULL && fd < 0 && fd != -EADDRINUSE;
-	     a = a->ai_next)
-		if (is_loopback(a))
-			fd = listen_at(a->ai_addr, a->ai_addrlen);
+	first = listen_at_first(found, &rc);
+	if (first != NULL) {
+		listen_adopt(s, rc);
+		listen_at_others(s, found, first);
+		if ((rc = s->n > 1 ? poll_together(s) : 0) != 0)
+			listen_close(s);
+	}
 	freeaddrinfo(found);
-	return fd >= 0 ? fd : rfs_err_set(err, fd, "%s", rfs_strerror(fd));
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s", rfs_strerror(rc));
+}
+
+int listen_accept(struct listen_sockets *s, struct sockaddr_storage *peer)
+{
+	for (unsigned i = 0; i < s->n; i++) {
+		socklen_t size = sizeof(*peer);
+		const int fd = accept4(s->fds[s->next], (struct sockaddr *)peer,
+		                       peer != NULL ? &size : NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+		s->next = (s->next + 1) % s->n;
+		if (fd >= 0 || errno != EAGAIN)
+			return fd >= 0 ? fd : -errno;
+	}
+	return -EAGAIN;
+}
+
+bool listen_is_stranded(const struct listen_sockets *s)
+{
+	for (unsigned i = 0; i < s->n; i++) {
+		struct sockaddr_storage at = {0};
+		socklen_t size = sizeof(at);
+
+		if (getsockname(s->fds[i], (struct sockaddr *)&at, &size) != 0)
+			return false;
+		*port_in((struct sockaddr *)&at) = 0;
+		if (!lacks_address((struct sockaddr *)&at, size))
+			return false;
+	}
+	return true;
+}
+
+void listen_close(struct listen_sockets *s)
+{
+	if (s->poll_fd != s->fds[0])
+		(void)close(s->poll_fd);
+	while (s->n > 0)
+		(void)close(s->fds[--s->n]);
+}
+
+int listen_try(const char *host, uint16_t port, struct rfs_err *err)
+{
+	struct listen_sockets s = {0};
+	const int rc = listen_open(&s, host, port, err);
+
+	if (rc == 0)
+		listen_close(&s);
+	return rc;
 }
 
 int listen_in_directory(const char *dir, const char *name)
@@ -143,7 +289,7 @@ int listen_in_directory(const char *dir, const char *name)
 	if ((size_t)snprintf(at.sun_path, size, "%s/%s", dir, name) < size ||
 	    (size_t)snprintf(at.sun_path, size, "/proc/self/fd/%d/%s", dir_fd, name) < size) {
 		(void)unlink(at.sun_path);
-		fd = listen_at((const struct sockaddr *)&at, sizeof(at));
+		fd = listen_at((const struct sockaddr *)&at, sizeof(at), false);
 	}
 	(void)close(dir_fd);
 	return fd;

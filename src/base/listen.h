@@ -7,16 +7,36 @@
 #include <sys/socket.h>
 #include "err.h"
 
-/* Create a non-blocking socket that listens on a TCP port. `host`: an address, or a name, of which
- * the first usable address is taken, if possible no loopback address; looking up a name blocks.
- * `port` 0: any free port. Returns the socket. Errors: -EHOSTUNREACH (unknown host name), -errno. */
-int listen_on(const char *host, uint16_t port, struct rfs_err *err);
+#define LISTEN_SOCKETS_MAX 16u
+
+/* Non-blocking sockets that listen on one port, at the addresses of one host. */
+struct listen_sockets {
+	int poll_fd; /* readable while a connection waits */
+	int fds[LISTEN_SOCKETS_MAX];
+	unsigned n, next; /* `next` is asked first, so that a busy socket cannot starve the others */
+	uint16_t port;
+};
+
+/* Listen on a TCP port. `host`: an address, or a name; looking up a name blocks. A name stands for
+ * all its addresses, but for a loopback address only if this machine has none of the others. `port`
+ * 0: any free port. Errors: -EHOSTUNREACH (unknown host name), -errno. */
+int listen_open(struct listen_sockets *s, const char *host, uint16_t port, struct rfs_err *err);
+/* Take `fd`, a socket that listens already. */
+void listen_adopt(struct listen_sockets *s, int fd);
+/* Returns a non-blocking socket. `peer` may be NULL. Errors: -EAGAIN, and the others of accept(2). */
+int listen_accept(struct listen_sockets *s, struct sockaddr_storage *peer);
+bool listen_is_stranded(const struct listen_sockets *s); /* this machine has lost all the addresses */
+void listen_close(struct listen_sockets *s);
+/* Check that listen_open() would succeed now. */
+int listen_try(const char *host, uint16_t port, struct rfs_err *err);
 
 /* Check that `host` is an address of this machine, or a name for one. Looking up a name blocks.
  * Errors: -EADDRNOTAVAIL, -EHOSTUNREACH (unknown host name). */
 int listen_probe(const char *host);
-/* Whether no socket can be bound to `address`, whose port is 0, because this machine lacks it. */
-bool listen_lacks_address(const struct sockaddr *address, socklen_t size);
+/* Whether `host` is a temporary IPv6 address of this machine, which the kernel will drop (RFC 8981). */
+bool listen_is_temporary(const char *host);
+/* The host, "0.0.0.0" or "::", with which a server gets the connections that others open to `host`. */
+const char *listen_any_host_for(const char *host);
 bool listen_is_numeric(const char *host); /* an address, and not a name */
 /* Whether `host` has only loopback addresses. Looking up a name blocks. */
 bool listen_is_loopback(const char *host);

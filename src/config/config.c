@@ -13,6 +13,7 @@
 #include "../base/buf.h"
 #include "../base/check.h"
 #include "../base/files.h"
+#include "../base/listen.h"
 #include "../base/mem.h"
 #include "../model/op.h"
 #include "page_address.h"
@@ -46,6 +47,7 @@ static const struct config defaults = {
 struct loader {
 	struct config cfg;
 	struct config_node node; /* the [[node]] that is being read */
+	char advertise[CONFIG_ENDPOINT_BYTES]; /* of `node` */
 	char tls_mode[16], key_mode[16];
 
 	const char *path;
@@ -116,6 +118,7 @@ static const struct key keys[] = {
 	INTEGER("node.id", node.id, 1, INT32_MAX, .example = "id = 1"),
 	TEXT("node.host", node.host, .example = "host = \"127.0.0.1\""),
 	INTEGER("node.port", node.port, 1, UINT16_MAX, .example = "port = 7001"),
+	TEXT("node.advertise", advertise),
 	SWITCH("node.witness", node.is_witness),
 	INTEGER("node.metrics_port", node.metrics_port, 0, UINT16_MAX),
 	TEXT("node.metrics_host", node.metrics_host),
@@ -360,16 +363,36 @@ static int append_node(struct loader *l, const struct config_node *n)
 	return rc;
 }
 
+/* With `advertise`, the keys `host` and `port` only say where the node listens. */
+static int take_addresses(struct loader *l, struct config_node *n)
+{
+	const bool advertises = *line_of(l, "node.advertise") != 0;
+	char host[CONFIG_HOST_MAX + 1];
+	uint16_t port = n->port;
+
+	if (!config_host_ok(n->host) && !(advertises && config_host_is_any(n->host)))
+		return report(l, "node.host",
+		              "\"%s\" is not a host name or address to which other nodes can "
+		              "connect%s",
+		              n->host,
+		              config_host_is_any(n->host) ? "; name one with advertise" : "");
+	if (!advertises)
+		return 0;
+	if (config_parse_address(l->advertise, false, host, &port) != 0)
+		return report(l, "node.advertise",
+		              "\"%s\" is not a HOST or HOST:PORT to which other nodes can connect",
+		              l->advertise);
+	config_set_announced(n, host, port);
+	return 0;
+}
+
 static int add_node(struct loader *l, unsigned line)
 {
 	struct config_node *n = &l->node;
 	const struct config_node *other = config_node_by_id(&l->cfg, n->id);
 
-	if (!config_host_ok(n->host))
-		return report(l, "node.host",
-		              "\"%s\" is not a host name or address to which other nodes can "
-		              "connect",
-		              n->host);
+	if (take_addresses(l, n) != 0)
+		return l->err->code;
 	if (other != NULL)
 		return report(l, "node.id", "%llu is already the id of the node in line %u",
 		              (unsigned long long)n->id, l->node_lines[other - l->cfg.nodes]);
@@ -553,6 +576,26 @@ static void find_owner(struct config *cfg)
 		cfg->owner = st.st_uid;
 }
 
+/* The address alone proves nothing, because machines in different networks have the same private
+ * addresses. Names are not looked up, because that could block. */
+static bool runs_here(const struct config *cfg, const struct config_node *n)
+{
+	char dir[CONFIG_PATH_MAX + 32];
+	struct stat st;
+
+	if (cfg->tls.managed[0] != '\0')
+		return n->id == cfg->own_id;
+	(void)snprintf(dir, sizeof(dir), "%s/%llu", cfg->data_directory, (unsigned long long)n->id);
+	return stat(dir, &st) == 0 &&
+	       (!listen_is_numeric(n->listen_host) || listen_probe(n->listen_host) == 0);
+}
+
+static void find_local_nodes(struct config *cfg)
+{
+	for (struct config_node *n = cfg->nodes; n < cfg->nodes + cfg->n_nodes; n++)
+		n->is_local = n->listen_port != 0 && runs_here(cfg, n);
+}
+
 int config_load(struct config *cfg, const char *path, struct rfs_err *err)
 {
 	struct loader *l;
@@ -593,6 +636,7 @@ int config_load(struct config *cfg, const char *path, struct rfs_err *err)
 	if (rc == 0) {
 		*cfg = l->cfg;
 		find_owner(cfg);
+		find_local_nodes(cfg);
 	}
 	free(l);
 	toml_free(doc);

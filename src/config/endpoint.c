@@ -53,6 +53,49 @@ bool config_same_address(const struct config_node *a, const struct config_node *
 	return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
 
+const char *config_listen_host(const struct config_node *node)
+{
+	return node->listen_port != 0 ? node->listen_host : node->host;
+}
+
+uint16_t config_listen_port(const struct config_node *node)
+{
+	return node->listen_port != 0 ? node->listen_port : node->port;
+}
+
+/* The arguments may point into `node`. */
+static void set_addresses(struct config_node *node, const char *host, uint16_t port,
+                          const char *listen_host, uint16_t listen_port)
+{
+	const bool differ = port != listen_port || strcmp(host, listen_host) != 0;
+	struct config_node changed = *node;
+
+	(void)snprintf(changed.host, sizeof(changed.host), "%s", host);
+	(void)snprintf(changed.listen_host, sizeof(changed.listen_host), "%s",
+	               differ ? listen_host : "");
+	changed.port = port;
+	changed.listen_port = differ ? listen_port : 0;
+	changed.is_local &= differ;
+	*node = changed;
+}
+
+void config_set_announced(struct config_node *node, const char *host, uint16_t port)
+{
+	set_addresses(node, host, port, config_listen_host(node), config_listen_port(node));
+}
+
+void config_set_listen(struct config_node *node, const char *host, uint16_t port)
+{
+	set_addresses(node, node->host, node->port, host, port);
+}
+
+const char *config_local_host(const char *listen_host)
+{
+	if (!config_host_is_any(listen_host))
+		return listen_host;
+	return strchr(listen_host, ':') != NULL ? "::1" : "127.0.0.1";
+}
+
 static int parse_host_and_port(const char *text, bool any, char host[CONFIG_HOST_MAX + 1],
                                uint16_t *port)
 {
@@ -82,6 +125,20 @@ int config_parse_endpoint(const char *text, char host[CONFIG_HOST_MAX + 1], uint
 int config_parse_listen(const char *text, char host[CONFIG_HOST_MAX + 1], uint16_t *port)
 {
 	return parse_host_and_port(text, true, host, port);
+}
+
+int config_parse_address(const char *text, bool any, char host[CONFIG_HOST_MAX + 1],
+                         uint16_t *port)
+{
+	const bool is_bare_ipv6 = text[0] != '[' && strchr(text, ':') != strrchr(text, ':');
+	char with_port[CONFIG_ENDPOINT_BYTES];
+
+	if (!is_bare_ipv6 && parse_host_and_port(text, any, host, port) == 0)
+		return 0;
+	if (snprintf(with_port, sizeof(with_port), is_bare_ipv6 ? "[%s]:%u" : "%s:%u", text,
+	             *port) >= (int)sizeof(with_port))
+		return -EINVAL;
+	return parse_host_and_port(with_port, any, host, port);
 }
 
 void config_format_endpoint(const char *host, uint16_t port, char *out, size_t out_size)

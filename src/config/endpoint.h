@@ -14,9 +14,14 @@
 #define CONFIG_ENDPOINT_BYTES (CONFIG_HOST_MAX + 16) /* room for "[host]:port" */
 
 struct config_node {
-	raft_id id;                     /* 1 … 2^31-1 */
-	char host[CONFIG_HOST_MAX + 1]; /* host name, IPv4 or IPv6 address */
+	raft_id id; /* 1 … 2^31-1 */
+	/* The *announced* address, to which other hosts connect: a host name, IPv4 or IPv6 address. */
+	char host[CONFIG_HOST_MAX + 1];
 	uint16_t port;
+	/* Where the node listens, if that is another address, as behind NAT; otherwise the port is 0. */
+	char listen_host[CONFIG_HOST_MAX + 1];
+	uint16_t listen_port;
+	bool is_local; /* the node has a `listen_port`, and runs on this machine */
 	bool is_witness;
 	bool is_contact; /* only a hint that some node may have this address; `id` may be 0 */
 	/* Where the node serves its metrics and its web page; port 0: nowhere. The host is
@@ -37,6 +42,23 @@ bool config_host_is_any(const char *host);
 
 bool config_same_address(const struct config_node *a, const struct config_node *b);
 
+/* ---- nodes that announce another address than that of their listener ---- */
+
+const char *config_listen_host(const struct config_node *node);
+uint16_t config_listen_port(const struct config_node *node);
+/* Set the announced address. The node keeps listening where it did. */
+void config_set_announced(struct config_node *node, const char *host, uint16_t port);
+/* Set where the node listens. It keeps its announced address. */
+void config_set_listen(struct config_node *node, const char *host, uint16_t port);
+/* The host to which a program of this machine connects, if a server listens on `listen_host`. */
+const char *config_local_host(const char *listen_host);
+
+/* ---- addresses as text ---- */
+
+/* Parse what a user has typed: "host:port", or a host alone, which leaves *port unchanged. An IPv6
+ * address without a port needs no brackets. `any`: also accept 0.0.0.0 and ::. Error: -EINVAL. */
+int config_parse_address(const char *text, bool any, char host[CONFIG_HOST_MAX + 1],
+                         uint16_t *port);
 /* Parse "host:port" or "[IPv6 address]:port". Error: -EINVAL. */
 int config_parse_endpoint(const char *text, char host[CONFIG_HOST_MAX + 1], uint16_t *port);
 /* Parse an address to listen on. The host may also be 0.0.0.0 or ::. */

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <stdio.h>
+#include <string.h>
 #include <strings.h>
 
 #define PAGE_PORT_DISTANCE 10000 /* from the node's own port */
@@ -25,22 +26,27 @@ bool config_host_is_loopback(const char *host)
 
 void config_default_page(struct config_node *node)
 {
-	int port = node->port + PAGE_PORT_DISTANCE;
+	const char *host = config_listen_host(node);
+	int port = config_listen_port(node) + PAGE_PORT_DISTANCE;
 
 	if (port > UINT16_MAX)
-		port = node->port - PAGE_PORT_DISTANCE;
+		port = config_listen_port(node) - PAGE_PORT_DISTANCE;
 	node->metrics_port = port != node->api_port ? (uint16_t)port : 0;
 	(void)snprintf(node->metrics_host, sizeof(node->metrics_host), "%s",
-	               is_loopback_ipv4(node->host) ? node->host : "127.0.0.1");
+	               is_loopback_ipv4(host) ? host : "127.0.0.1");
 }
 
 static void format_reachable(const struct config_node *node, const char *listen_host, uint16_t port,
                              char out[CONFIG_PAGE_ADDRESS_BYTES])
 {
+	const bool is_announced = config_host_is_any(listen_host) ||
+	                          (strcmp(listen_host, config_listen_host(node)) == 0 &&
+	                           !config_host_is_loopback(listen_host));
+
 	out[0] = '\0';
 	if (port != 0)
-		config_format_endpoint(config_host_is_any(listen_host) ? node->host : listen_host,
-		                       port, out, CONFIG_PAGE_ADDRESS_BYTES);
+		config_format_endpoint(is_announced ? node->host : listen_host, port, out,
+		                       CONFIG_PAGE_ADDRESS_BYTES);
 }
 
 void config_page_address(const struct config_node *node, char out[CONFIG_PAGE_ADDRESS_BYTES])

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 #include "../base/accept_pause.h"
 #include "../base/check.h"
 #include "../base/listen.h"
@@ -21,7 +20,7 @@ struct http {
 	struct MHD_Daemon *daemon;
 	uv_poll_t poll;
 	uv_timer_t timer;
-	int listen_fd;
+	struct listen_sockets sockets;
 	uv_poll_t listener;
 	struct accept_pause pause;
 	unsigned n_connections;
@@ -156,7 +155,6 @@ static void on_connection(uv_poll_t *listener, int status, int events)
 {
 	struct http *h = listener->data;
 	struct sockaddr_storage peer;
-	socklen_t size = sizeof(peer);
 	int fd;
 
 	(void)events;
@@ -165,17 +163,18 @@ static void on_connection(uv_poll_t *listener, int status, int events)
 		accept_pause_start(&h->pause);
 		return;
 	}
-	fd = accept4(h->listen_fd, (struct sockaddr *)&peer, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	fd = listen_accept(&h->sockets, &peer);
 	if (fd >= 0) {
+		const socklen_t size = peer.ss_family == AF_INET ? sizeof(struct sockaddr_in)
+		                                                 : sizeof(struct sockaddr_in6);
+
 		/* This closes `fd` if it fails. */
 		(void)MHD_add_connection(h->daemon, fd, (struct sockaddr *)&peer, size);
 		run_daemon(h);
-	} else if (accept_must_pause(-errno)) {
-		const int code = -errno;
-
+	} else if (accept_must_pause(fd)) {
 		if (log_limit_allows(&h->failures, FAILURE_MESSAGES))
 			log_warn("metrics: cannot accept connections, trying again: %s",
-			         rfs_strerror(code));
+			         rfs_strerror(fd));
 		accept_pause_start(&h->pause);
 	}
 }
@@ -211,10 +210,11 @@ static int start_daemon(struct http *h)
 int http_start(struct http **out, uv_loop_t *loop, const char *host, uint16_t port,
                http_serve serve, void *ctx, struct rfs_err *err)
 {
-	int fd = listen_on(host, port, err), epoll_fd;
+	struct listen_sockets sockets;
 	struct http *h;
+	int epoll_fd;
 
-	if (fd < 0)
+	if (listen_open(&sockets, host, port, err) != 0)
 		return rfs_err_prefix(err, "metrics: cannot listen on %s port %u", host,
 		                      (unsigned)port);
 	h = mem_zalloc(sizeof(*h));
@@ -225,13 +225,13 @@ int http_start(struct http **out, uv_loop_t *loop, const char *host, uint16_t po
 	if (epoll_fd < 0 || uv_poll_init(loop, &h->poll, epoll_fd) != 0) {
 		if (h->daemon != NULL)
 			MHD_stop_daemon(h->daemon);
-		(void)close(fd);
+		listen_close(&sockets);
 		free(h);
 		return rfs_err_set(err, -EIO, "metrics: cannot start libmicrohttpd");
 	}
 	(void)uv_timer_init(loop, &h->timer);
-	h->listen_fd = fd;
-	rfs_check(uv_poll_init(loop, &h->listener, fd) == 0);
+	h->sockets = sockets;
+	rfs_check(uv_poll_init(loop, &h->listener, sockets.poll_fd) == 0);
 	accept_pause_init(&h->pause, &h->listener, on_connection);
 	h->poll.data = h->timer.data = h->listener.data = h->pause.timer.data = h;
 	(void)uv_poll_start(&h->listener, UV_READABLE, on_connection);
@@ -259,7 +259,7 @@ void http_stop(struct http *h)
 	h->closing = 4;
 	uv_close((uv_handle_t *)&h->listener, on_closed);
 	uv_close((uv_handle_t *)&h->pause.timer, on_closed);
-	(void)close(h->listen_fd);
+	listen_close(&h->sockets);
 	/* Stop polling the epoll descriptor before MHD_stop_daemon() closes it. */
 	uv_close((uv_handle_t *)&h->poll, on_closed);
 	uv_close((uv_handle_t *)&h->timer, on_closed);

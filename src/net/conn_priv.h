@@ -14,6 +14,7 @@
 #define RFS_NET_CONN_PRIV_H
 
 #include <sys/socket.h>
+#include "../base/listen.h"
 #include "../base/log.h"
 #include "../base/resolver.h"
 #include "../tls/stream.h"
@@ -108,8 +109,8 @@ struct net_conn {
 
 struct net_listener {
 	uint32_t magic;
-	int fd;
-	uv_poll_t poll;          /* for fd */
+	struct listen_sockets sockets;
+	uv_poll_t poll;          /* for the sockets */
 	uv_timer_t accept_timer; /* accepts connections again after a pause */
 	uv_loop_t *loop;
 	const struct net_identity *self;
@@ -117,8 +118,6 @@ struct net_listener {
 	const struct net_handler *handler;
 	void *ctx;
 	char name[NET_NAME_BYTES];
-	struct sockaddr_storage address; /* to which `fd` is bound */
-	socklen_t address_len;
 
 	struct net_conn *conns; /* all accepted connections that are not freed yet */
 	struct {

@@ -36,7 +36,7 @@ void net_listener_close(struct net_listener *l, void (*done)(void *ctx), void *c
 	l->done = done;
 	l->done_ctx = ctx;
 	uv_close((uv_handle_t *)&l->poll, listener_on_closed);
-	(void)close(l->fd);
+	listen_close(&l->sockets);
 	uv_close((uv_handle_t *)&l->accept_timer, listener_on_closed);
 	uv_close((uv_handle_t *)&l->shake_timer, listener_on_closed);
 	uv_close((uv_handle_t *)&l->frame_timer, listener_on_closed);
@@ -63,9 +63,13 @@ static void set_peer_name(struct net_conn *c)
 	char host[INET6_ADDRSTRLEN];
 	int len = sizeof(storage);
 
+	/* A socket at "::" shows an IPv4 address as ::ffff:10.0.0.1. */
 	if (uv_tcp_getpeername(&c->tcp, addr, &len) == 0 &&
 	    uv_ip_name(addr, host, sizeof(host)) == 0)
-		addr_name_of(host, addr_get_port(addr), c->peer.name, sizeof(c->peer.name));
+		addr_name_of(strchr(host, '.') != NULL && strchr(host, ':') != NULL
+		                     ? strrchr(host, ':') + 1
+		                     : host,
+		             addr_get_port(addr), c->peer.name, sizeof(c->peer.name));
 	else
 		(void)snprintf(c->peer.name, sizeof(c->peer.name), "?");
 }
@@ -144,17 +148,16 @@ static void listener_on_poll(uv_poll_t *poll, int status, int events)
 		return;
 	}
 	for (unsigned i = 0; i < ACCEPT_TURN_MAX && may_accept_more(l); i++) {
-		int fd = accept4(l->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+		int fd = listen_accept(&l->sockets, NULL);
 
 		if (fd >= 0) {
 			add_accepted_conn(l, fd);
-		} else if (errno == EAGAIN) {
+		} else if (fd == -EAGAIN) {
 			return;
-		} else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
-		           errno == ENOMEM) {
+		} else if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM) {
 			if (log_limit_allows(&l->failures, "messages about failed connections"))
 				log_warn("%s: cannot accept connections, trying again: %s", l->name,
-				         rfs_strerror(-errno));
+				         rfs_strerror(fd));
 			pause_accepting(l, ACCEPT_LACK_MS);
 			return;
 		} /* other errors concern only one connection: accept the next one */
@@ -176,9 +179,9 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
                const struct net_handler *handler, void *ctx, struct rfs_err *err)
 {
 	struct net_listener *l;
+	struct listen_sockets sockets;
 	struct rfs_err why;
 	char name[NET_NAME_BYTES];
-	int fd;
 
 	net_ignore_sigpipe();
 	if (host[0] == '\0')
@@ -186,9 +189,8 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
 	addr_name_of(host, port, name, sizeof(name));
 	/* Create the socket without libuv: after an error, a libuv handle could be freed only in a
 	 * later turn of the loop, and the loop may never run. */
-	fd = listen_on(host, port, &why);
-	if (fd < 0)
-		return rfs_err_set(err, fd, "cannot listen on %s: %s", name, why.msg);
+	if (listen_open(&sockets, host, port, &why) != 0)
+		return rfs_err_set(err, why.code, "cannot listen on %s: %s", name, why.msg);
 	l = mem_zalloc(sizeof(*l));
 	RFS_MAGIC_SET(l, LISTENER_MAGIC);
 	l->loop = loop;
@@ -197,12 +199,10 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
 	l->handler = handler;
 	l->ctx = ctx;
 	l->on_stranger_left = resume_accepting;
-	l->address_len = sizeof(l->address);
-	(void)getsockname(fd, (struct sockaddr *)&l->address, &l->address_len);
-	addr_name_of(host, net_listener_port(l), l->name, sizeof(l->name));
-	l->fd = fd;
+	l->sockets = sockets;
+	addr_name_of(host, sockets.port, l->name, sizeof(l->name));
 	l->poll.data = l->accept_timer.data = l->shake_timer.data = l->frame_timer.data = l;
-	rfs_check(uv_poll_init(loop, &l->poll, fd) == 0);
+	rfs_check(uv_poll_init(loop, &l->poll, sockets.poll_fd) == 0);
 	rfs_check(uv_timer_init(loop, &l->accept_timer) == 0);
 	rfs_check(uv_timer_init(loop, &l->shake_timer) == 0);
 	rfs_check(uv_timer_init(loop, &l->frame_timer) == 0);
@@ -214,13 +214,10 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
 
 uint16_t net_listener_port(const struct net_listener *l)
 {
-	return addr_get_port((const struct sockaddr *)&l->address);
+	return l->sockets.port;
 }
 
 bool net_listener_is_stranded(const struct net_listener *l)
 {
-	struct sockaddr_storage addr = l->address;
-
-	addr_set_port((struct sockaddr *)&addr, 0);
-	return listen_lacks_address((const struct sockaddr *)&addr, l->address_len);
+	return listen_is_stranded(&l->sockets);
 }

@@ -123,7 +123,8 @@ static bool choose_probed_address(struct node *n)
 	else
 		config_format_endpoint(n->self.host, n->self.port, p->address, sizeof(p->address));
 	return n->is_isolated || n->is_address_gone ||
-	       (!p->has_reached_self && strcmp(p->address, n->address) != 0);
+	       (!p->has_reached_self &&
+	        (n->self.listen_port != 0 || strcmp(p->address, n->address) != 0));
 }
 
 void clone_look_for_original(struct node *n)

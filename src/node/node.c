@@ -53,7 +53,8 @@ static void check_own_address(struct node *n)
 			log_warn("%s", err.msg);
 	} else if (was_gone && !n->is_address_gone) {
 		n->unlogged_missing = 0;
-		log_info("this host has the node's address %s again", n->self.host);
+		log_info("this host has the node's address %s again",
+		         config_listen_host(&n->self));
 	}
 }
 
@@ -267,7 +268,6 @@ static void on_revocation_change(void *node)
 static int listen_and_identify(struct node *n, struct rfs_err *err)
 {
 	struct net_identity *self = &n->identity;
-	const char *announced;
 	int rc;
 
 	memcpy(self->hello.cluster, n->config.name, sizeof(n->config.name));
@@ -291,15 +291,15 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->owner = n->config.owner;
 	if (n->is_isolated)
 		return listen_on_spare(n, err);
-	rc = net_listen(&n->listener, n->loop, self, &n->limits, n->self.host, n->self.port,
-	                &node_accept_handler, n, err);
+	rc = net_listen(&n->listener, n->loop, self, &n->limits, config_listen_host(&n->self),
+	                config_listen_port(&n->self), &node_accept_handler, n, err);
 	if (rc != 0)
 		return rc;
-	n->self.port = net_listener_port(n->listener);
+	if (n->self.port == 0)
+		n->self.port = net_listener_port(n->listener);
 	config_format_endpoint(n->self.host, n->self.port, n->address, sizeof(n->address));
-	announced = n->proxy[0] != '\0' ? n->proxy : n->address;
-	(void)snprintf(self->hello.address, sizeof(self->hello.address), "%s", announced);
-	replica_set_address(n->replica, announced, n->is_address_configured);
+	(void)snprintf(self->hello.address, sizeof(self->hello.address), "%s", n->address);
+	replica_set_address(n->replica, n->address, n->is_address_configured);
 	peers_add_listed(n);
 	return 0;
 }
@@ -307,6 +307,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 static void log_membership(const struct node *n)
 {
 	const struct raft_conf *conf = raft_get_conf(replica_raft(n->replica));
+	const char *quote = n->address[0] == '[' ? "\"" : "";
 
 	if (conf->n_voters == 0 && replica_is_damaged(n->replica))
 		log_info("this node starts no election until a copy has brought it the list of "
@@ -314,8 +315,8 @@ static void log_membership(const struct node *n)
 	else if (conf->n_voters == 0 && n->has_roster)
 		log_info("this node waits until the cluster adds it");
 	else if (conf->n_voters == 0)
-		log_info("this node waits to be added: run 'raftctl member add %llu %s'",
-		         ull(n->id), n->address);
+		log_info("this node waits to be added: run 'raftctl member add %llu %s%s%s'",
+		         ull(n->id), quote, n->address, quote);
 	else if (!raft_conf_is_member(conf, n->id))
 		log_warn("this node (%llu) is not a member of cluster %s, according to its log",
 		         ull(n->id), n->config.name);
@@ -406,8 +407,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	}
 	if (!n->is_isolated) {
 		log_membership(n);
-		log_info("node %llu of cluster %s listens on %s", ull(n->id), n->config.name,
-		         n->address);
+		own_address_log(n);
 	}
 	clone_look_for_original(n);
 	(void)uv_prepare_start(&n->end_of_turn, on_end_of_turn);

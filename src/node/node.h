@@ -20,6 +20,8 @@ struct node_opts {
 	const char *data_dir; /* data directory; NULL: <data_directory>/<id> of `config` */
 	/* "HOST:PORT" to listen on; NULL: this node's address in `config`, or else in the log. */
 	const char *listen;
+	/* "HOST" or "HOST:PORT" to which other hosts connect; NULL: as in `config`, or else `listen`. */
+	const char *advertise;
 	/* "HOST:PORT" for metrics and the web page; NULL: as in `config`. */
 	const char *metrics;
 	const char *api; /* the same for etcd's API */

@@ -125,8 +125,7 @@ struct node {
 	bool is_isolated;              /* see node_opts.missing_host */
 	struct net_traffic traffic;
 	struct config_node self; /* this node's addresses */
-	char address[WIRE_TEXT_MAX];
-	char proxy[RAFT_ADDRESS_MAX + 1]; /* the address to announce; "": that of the listener */
+	char address[WIRE_TEXT_MAX]; /* the announced one */
 	bool has_listen_option, is_address_configured; /* see replica_set_address() */
 	bool is_address_gone;                          /* at the last check */
 	uint64_t address_check_ms;                     /* when the next check is due */
@@ -180,9 +179,10 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err);
 int founders_check(const struct node *n, struct rfs_err *err);
 
 /* own_address.c */
-/* Set n->self: see `listen`, `metrics` and `api` in struct node_opts. Errors: RFS_ECONFIG, and those
+/* Set n->self: see `listen`, `advertise`, `metrics` and `api` in struct node_opts. Errors: RFS_ECONFIG, and those
  * of listen_probe(). */
 int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err);
+void own_address_log(const struct node *n); /* where the node listens */
 /* No original has answered. If the address is missing, log that once, with the advice to move. */
 void own_address_log_missing(struct node *n);
 

@@ -1,4 +1,5 @@
-/* Chooses the address on which this node listens, and explains what to do if it is missing. */
+/* Chooses the address on which this node listens and the one that it announces, and explains what to do if
+ * the host lacks the first. */
 #include "node.h"
 #include "node_priv.h"
 
@@ -6,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "../base/listen.h"
+#include "../config/address_options.h"
 
 static int explain_missing(const struct node *n, int code, struct rfs_err *err)
 {
@@ -24,7 +26,7 @@ static int explain_missing(const struct node *n, int code, struct rfs_err *err)
 	                   "%s %s. The node's data is not affected. If the address has changed, %s",
 	                   code == -EHOSTUNREACH ? "cannot look up this node's host name"
 	                                         : "this host does not have the node's address",
-	                   n->self.host, advice);
+	                   config_listen_host(&n->self), advice);
 }
 
 static bool has_remote_node(const struct config *cfg)
@@ -71,63 +73,84 @@ static int parse_options(struct node *n, const struct node_opts *opts, struct rf
 	if (opts->metrics != NULL &&
 	    config_parse_listen(opts->metrics, self->metrics_host, &self->metrics_port) != 0)
 		wrong = opts->metrics;
-	if (opts->listen != NULL &&
-	    config_parse_endpoint(opts->listen, self->host, &self->port) != 0)
-		wrong = opts->listen;
 	return wrong == NULL ? 0 : rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT", wrong);
 }
 
-/* With --listen, the cluster file may name a proxy or a NAT in front of this node. The other nodes must
- * then keep using that address, even if they could also reach the one of --listen. */
-static void find_proxy(struct node *n, const struct config_node *listed)
+/* With --listen, `host` in the cluster file may name a proxy or a NAT in front of this node. The other
+ * nodes must then keep using that address, even if they could also reach the one of --listen. */
+static bool is_behind_proxy(const struct node *n, char proxy[CONFIG_ENDPOINT_BYTES])
 {
 	const struct raft_member *m =
 	        raft_conf_member(raft_get_conf(replica_raft(n->replica)), n->id);
-	char address[CONFIG_ENDPOINT_BYTES];
 
-	if (!n->has_listen_option || listed == NULL || listed->port == 0)
-		return;
-	config_format_endpoint(listed->host, listed->port, address, sizeof(address));
-	if (strlen(address) < sizeof(n->proxy) && m != NULL && strcmp(m->address, address) == 0)
-		memcpy(n->proxy, address, strlen(address) + 1);
+	config_format_endpoint(n->self.host, n->self.port, proxy, CONFIG_ENDPOINT_BYTES);
+	return n->self.port != 0 && m != NULL && strcmp(m->address, proxy) == 0;
+}
+
+static int choose_addresses(struct node *n, const struct node_opts *opts, struct rfs_err *err)
+{
+	const struct config_node *listed = config_node_by_id(&n->config, n->id);
+	struct address_options given = {opts->listen, opts->advertise};
+	char proxy[CONFIG_ENDPOINT_BYTES];
+	bool announces;
+
+	if (listed != NULL)
+		n->self = *listed;
+	n->self.id = n->id;
+	announces = opts->advertise != NULL || n->self.listen_port != 0;
+	n->has_listen_option = opts->listen != NULL;
+	n->is_address_configured =
+	        announces || (opts->listen == NULL && listed != NULL && listed->port != 0);
+	if (!announces && opts->listen != NULL && is_behind_proxy(n, proxy))
+		given.advertise = proxy;
+	if (parse_options(n, opts, err) != 0 || address_options_apply(given, &n->self, err) != 0 ||
+	    (!announces && opts->listen == NULL && choose_address(n, err) != 0))
+		return err->code;
+	n->self.is_local = n->self.listen_port != 0;
+	return 0;
 }
 
 int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err)
 {
-	const struct config_node *listed = config_node_by_id(&n->config, n->id);
 	char address[CONFIG_ENDPOINT_BYTES];
 	struct config_node *self = &n->self;
 	struct rfs_err why = {0};
+	const char *host;
 	int rc;
 
-	if (listed != NULL)
-		*self = *listed;
-	self->id = n->id;
-	n->has_listen_option = opts->listen != NULL;
-	if (parse_options(n, opts, err) != 0 ||
-	    (opts->listen == NULL && choose_address(n, err) != 0))
+	if (choose_addresses(n, opts, err) != 0)
 		return err->code;
+	host = config_listen_host(self);
 	config_format_endpoint(self->host, self->port, address, sizeof(address));
 	if (strlen(address) > RAFT_ADDRESS_MAX)
 		return rfs_err_set(err, RFS_ECONFIG, "the address %s has more than %u bytes",
 		                   address, RAFT_ADDRESS_MAX);
-	if (listen_check_name(self->host, &why) != 0 && has_remote_node(&n->config))
+	if (listen_check_name(host, &why) != 0 && has_remote_node(&n->config))
 		return rfs_err_set(err, RFS_ECONFIG, "%s: node %llu: %s", n->config.path,
 		                   ull(n->id), why.msg);
-	n->is_address_configured = opts->listen == NULL && listed != NULL && listed->port != 0;
-	find_proxy(n, listed);
-	rc = listen_probe(self->host);
+	rc = listen_probe(host);
 	if (rc == 0)
 		return 0;
 	(void)explain_missing(n, rc, err);
 	if (opts->missing_host == NULL)
 		return rc;
 	n->unlogged_missing = rc;
-	memcpy(opts->missing_host, self->host, sizeof(self->host));
+	memcpy(opts->missing_host, host, sizeof(self->host));
 	n->is_isolated = true;
 	n->on_leader = NULL;
 	self->metrics_port = self->api_port = 0; /* their addresses may be missing too */
 	return 0;
+}
+
+void own_address_log(const struct node *n)
+{
+	const bool announces = n->self.listen_port != 0;
+	char address[CONFIG_ENDPOINT_BYTES];
+
+	config_format_endpoint(config_listen_host(&n->self), config_listen_port(&n->self), address,
+	                       sizeof(address));
+	log_info("node %llu of cluster %s listens on %s%s%s", ull(n->id), n->config.name, address,
+	         announces ? ", and announces " : "", announces ? n->address : "");
 }
 
 void own_address_log_missing(struct node *n)

@@ -182,19 +182,16 @@ static int rename_damaged_data(const char *dir, struct rfs_err *err)
 }
 
 /* A node that fails only because its address is gone must keep its data. */
-static int check_rebuild_address(const char *address, struct rfs_err *err)
+static int check_rebuild_address(const char *host, struct rfs_err *err)
 {
-	struct config_node node;
-
-	if (config_parse_endpoint(address, node.host, &node.port) != 0 ||
-	    listen_probe(node.host) == 0)
+	if (listen_probe(host) == 0)
 		return 0;
 	return rfs_err_set(
 	        err, RFS_ECONFIG,
 	        "nothing was rebuilt, because this host does not have the node's address "
 	        "%s. A new address needs no rebuild: put it into the cluster file, and "
 	        "start the node",
-	        node.host);
+	        host);
 }
 
 static bool is_node_heard(struct asker *a, const struct client_opts *opts, raft_id id)
@@ -230,16 +227,18 @@ static int check_no_original(struct asker *a, const struct client_opts *opts, ra
 	return 0;
 }
 
-int join_rebuild(const struct config *cfg, raft_id id, const char *address, const char *dir,
+int join_rebuild(const struct config *cfg, const struct config_node *self, const char *dir,
                  struct tls_context *tls, struct rfs_err *err)
 {
 	static struct asker a;
-	const struct config_node *listed = config_node_by_id(cfg, id);
+	const raft_id id = self->id;
+	char address[CONFIG_ENDPOINT_BYTES];
 	struct client_opts opts = {.tls = tls, .owner = cfg->owner};
 	int rc = datadir_check_unused(dir, err);
 
+	config_format_endpoint(self->host, self->port, address, sizeof(address));
 	if (rc == 0)
-		rc = check_rebuild_address(address, err);
+		rc = check_rebuild_address(config_listen_host(self), err);
 	if (rc != 0)
 		return rc;
 	for (size_t i = 0; i < cfg->n_nodes; i++)
@@ -260,8 +259,7 @@ int join_rebuild(const struct config *cfg, raft_id id, const char *address, cons
 		rc = ask_cluster(&a, WIRE_ADMIN_REMOVE, id, "", false);
 	if (rc == 0 || rc == -ENOENT)
 		rc = ask_cluster(&a, WIRE_ADMIN_ADD, id, address,
-		                 datadir_has(dir, DATADIR_WITNESS) ||
-		                         (listed != NULL && listed->is_witness));
+		                 datadir_has(dir, DATADIR_WITNESS) || self->is_witness);
 	asker_close(&a);
 	if (rc != 0)
 		return rfs_err_set(err, rc, "the cluster cannot replace node %llu: %s", ull(id),

@@ -13,6 +13,7 @@
 #include "../base/service_manager.h"
 #include "../base/text.h"
 #include "../base/time_zone.h"
+#include "../config/address_options.h"
 #include "../config/config.h"
 #include "../datadir/paths.h"
 #include "../node/node.h"
@@ -42,7 +43,7 @@ struct daemon {
 struct args {
 	const char *cluster;
 	const char *data_dir;
-	const char *join, *listen, *metrics, *api;
+	const char *join, *listen, *advertise, *metrics, *api;
 	const char *ca, *cert, *key;
 	bool rebuild, is_witness;
 	raft_id id;
@@ -61,6 +62,8 @@ static const char usage_text[] =
         "  --id N            which node to run\n"
         "  --data-dir DIR    where to store the log and the state (default: data_directory/N)\n"
         "  --listen H:P      address for nodes and clients (default: as in the cluster file)\n"
+        "  --advertise H[:P] where other hosts reach this node, if that is not where it listens,\n"
+        "                    as behind NAT (default: advertise in the cluster file)\n"
         "  --metrics H:P     the address for metrics and the web page (default: metrics_port in\n"
         "                    the cluster file); 0.0.0.0:P listens on all addresses\n"
         "  --api H:P         the address for etcd's API (default: api_port in the cluster file)\n"
@@ -84,6 +87,15 @@ static int usage_error(const char *what, const char *arg)
 	return EXIT_USAGE;
 }
 
+/* The port may be omitted if --listen or the cluster file has one. */
+static bool is_valid_advertise(const struct args *a)
+{
+	uint16_t port = a->listen != NULL || a->join == NULL ? UINT16_MAX : 0;
+	char host[CONFIG_HOST_MAX + 1];
+
+	return config_parse_address(a->advertise, false, host, &port) == 0;
+}
+
 /* Check combinations of options. Returns -1 if they are valid, else the exit code. */
 static int check_option_combinations(const struct args *a)
 {
@@ -91,12 +103,15 @@ static int check_option_combinations(const struct args *a)
 	struct rfs_err err = {0};
 	uint16_t port;
 
-	if (a->listen != NULL && (config_parse_endpoint(a->listen, host, &port) != 0 ||
-	                          !config_host_ok(host) || port == 0))
+	if (a->listen != NULL && (config_parse_listen(a->listen, host, &port) != 0 ||
+	                          (config_host_is_any(host) && a->advertise == NULL)))
 		return usage_error("--listen needs HOST:PORT to which the other nodes can connect",
 		                   a->listen);
 	if (a->listen != NULL && a->join != NULL && listen_check_name(host, &err) != 0)
 		return usage_error("--listen", err.msg);
+	if (a->advertise != NULL && !is_valid_advertise(a))
+		return usage_error("--advertise needs HOST:PORT to which the other nodes can connect",
+		                   a->advertise);
 	if (a->metrics != NULL && config_parse_listen(a->metrics, host, &port) != 0)
 		return usage_error("--metrics needs HOST:PORT", a->metrics);
 	if (a->api != NULL && config_parse_listen(a->api, host, &port) != 0)
@@ -105,7 +120,7 @@ static int check_option_combinations(const struct args *a)
 		return usage_error("--join needs HOST:PORT of a node of the cluster", a->join);
 	if (a->join != NULL && a->rebuild)
 		return usage_error("--join and --rebuild cannot be used together", NULL);
-	if (a->join != NULL && a->listen == NULL)
+	if (a->join != NULL && a->listen == NULL && a->advertise == NULL)
 		return usage_error("--join also needs --listen HOST:PORT, the address of this node",
 		                   NULL);
 	if ((a->ca == NULL) != (a->cert == NULL) || (a->cert == NULL) != (a->key == NULL))
@@ -129,6 +144,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 	        {"data-dir", required_argument, NULL, 'd'},
 	        {"join", required_argument, NULL, 'j'},
 	        {"listen", required_argument, NULL, 'L'},
+	        {"advertise", required_argument, NULL, 'a'},
 	        {"metrics", required_argument, NULL, 'm'},
 	        {"api", required_argument, NULL, 'e'},
 	        {"rebuild", no_argument, NULL, 'r'},
@@ -150,6 +166,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 		case 'd': a->data_dir = optarg; break;
 		case 'j': a->join = optarg; break;
 		case 'L': a->listen = optarg; break;
+		case 'a': a->advertise = optarg; break;
 		case 'm': a->metrics = optarg; break;
 		case 'e': a->api = optarg; break;
 		case 'r': a->rebuild = true; break;
@@ -366,6 +383,7 @@ static int run(struct daemon *d, const struct config *config, const struct args 
 	        .id = a->id,
 	        .data_dir = a->data_dir,
 	        .listen = a->listen,
+	        .advertise = a->advertise,
 	        .metrics = a->metrics,
 	        .api = a->api,
 	        .missing_host = d->missing_host,
@@ -411,11 +429,12 @@ static int rebuild(const struct config *config, const struct args *a, struct tls
                    struct rfs_err *err)
 {
 	const struct config_node *cn = config_node_by_id(config, a->id);
-	char address[CONFIG_HOST_MAX + 16] = "", dir[CONFIG_PATH_MAX + 32];
+	char dir[CONFIG_PATH_MAX + 32];
+	struct config_node self = cn != NULL ? *cn : (struct config_node){.id = a->id};
 
-	if (cn != NULL)
-		config_format_endpoint(cn->host, cn->port, address, sizeof(address));
-	if (a->listen == NULL && cn == NULL)
+	if (address_options_apply((struct address_options){a->listen, a->advertise}, &self, err) != 0)
+		return err->code;
+	if (self.port == 0)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s: no [[node]] has id %llu, so --rebuild needs --listen",
 		                   config->path, (unsigned long long)a->id);
@@ -423,7 +442,7 @@ static int rebuild(const struct config *config, const struct args *a, struct tls
 		(void)snprintf(dir, sizeof(dir), "%s", a->data_dir);
 	else
 		(void)datadir_of_node(dir, sizeof(dir), config->data_directory, a->id);
-	return join_rebuild(config, a->id, a->listen != NULL ? a->listen : address, dir, tls, err);
+	return join_rebuild(config, &self, dir, tls, err);
 }
 
 int main(int argc, char **argv)

@@ -467,6 +467,7 @@ struct wire_roster {
 	/* Only to the leader, and instead of all other fields: see absences_put_report(). */
 	const void *present;
 	uint32_t present_len;
+	char seen_at[WIRE_TEXT_MAX]; /* to a host that joins: the "host:port" of its connection */
 };
 
 /* A chunk of a snapshot, or an offer. First the leader offers the snapshot, without data. The

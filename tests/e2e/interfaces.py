@@ -45,7 +45,8 @@ SETTINGS = {
            "events_bytes=8388608 events_bytes=4294967296",
     "debug": "allow_suspend=true core_dumps=true",
     "tls": "ca='a' ca='a',mode='optional' ca='a',mode='required' ca='a',cert='{id}',key='{id}' ca='a',client_cert='c',client_key='k'",
-    "node": "metrics_port=65535 metrics_port=2,metrics_host='0.0.0.0' api_port=65535 api_port=2,api_host='0.0.0.0' witness=false",
+    "node": "metrics_port=65535 metrics_port=2,metrics_host='0.0.0.0' api_port=65535 api_port=2,api_host='0.0.0.0' witness=false "
+            "advertise='192.0.2.7' advertise='[fd00::7]:7005'",
 }
 
 # Arguments of raftctl, run in this order in the test's directory. After "=", the text on standard output is data that scripts parse.

@@ -17,7 +17,7 @@
 
 struct api_listener {
 	struct api *api;
-	int fd;
+	struct listen_sockets sockets;
 	uv_poll_t poll;
 	uint64_t resume_ms; /* end of a pause; 0: the listener is not paused */
 	char *path;         /* of a Unix socket; NULL: TCP */
@@ -52,9 +52,9 @@ static bool accept_connections(struct api_listener *l)
 
 		if (!api_conns_make_room(l->api->conns))
 			return false;
-		fd = accept4(l->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+		fd = listen_accept(&l->sockets, NULL);
 		if (fd < 0)
-			return errno == EAGAIN;
+			return fd == -EAGAIN;
 		if (l->path == NULL)
 			set_tcp_options(fd);
 		api_conns_add(l->api->conns, fd);
@@ -85,12 +85,12 @@ void api_listener_work(struct api_listener *l)
 	(void)uv_poll_start(&l->poll, UV_READABLE, on_connection);
 }
 
-static struct api_listener *new_listener(struct api *a, int fd)
+static struct api_listener *new_listener(struct api *a, const struct listen_sockets *sockets)
 {
 	struct api_listener *l = mem_alloc(sizeof(*l));
 
-	*l = (struct api_listener){.api = a, .fd = fd, .poll.data = l};
-	rfs_check(uv_poll_init(a->loop, &l->poll, fd) == 0);
+	*l = (struct api_listener){.api = a, .sockets = *sockets, .poll.data = l};
+	rfs_check(uv_poll_init(a->loop, &l->poll, sockets->poll_fd) == 0);
 	(void)uv_poll_start(&l->poll, UV_READABLE, on_connection);
 	return l;
 }
@@ -98,12 +98,12 @@ static struct api_listener *new_listener(struct api *a, int fd)
 int api_listener_open_tcp(struct api_listener **out, struct api *a, struct rfs_err *err)
 {
 	const struct config_node *self = a->opts.self;
-	int fd = listen_on(self->api_host, self->api_port, err);
+	struct listen_sockets sockets;
 
-	if (fd < 0)
+	if (listen_open(&sockets, self->api_host, self->api_port, err) != 0)
 		return rfs_err_prefix(err, "api_port: cannot listen on %s port %u", self->api_host,
 		                      self->api_port);
-	*out = new_listener(a, fd);
+	*out = new_listener(a, &sockets);
 	log_info("serving etcd's API on %s port %u, %s", self->api_host, self->api_port,
 	         a->opts.tls != NULL ? "with TLS"
 	                             : "without TLS: any program that connects has full access");
@@ -113,6 +113,7 @@ int api_listener_open_tcp(struct api_listener **out, struct api *a, struct rfs_e
 struct api_listener *api_listener_open_local(struct api *a)
 {
 	int fd = listen_in_directory(a->opts.data_dir, DATADIR_API_SOCKET);
+	struct listen_sockets sockets;
 	struct api_listener *l;
 
 	if (fd < 0) {
@@ -120,7 +121,8 @@ struct api_listener *api_listener_open_local(struct api *a)
 		         DATADIR_API_SOCKET, rfs_strerror(fd));
 		return NULL;
 	}
-	l = new_listener(a, fd);
+	listen_adopt(&sockets, fd);
+	l = new_listener(a, &sockets);
 	l->path = mem_printf("%s/%s", a->opts.data_dir, DATADIR_API_SOCKET);
 	log_info("serving etcd's API on %s", l->path);
 	return l;
@@ -136,7 +138,7 @@ void api_listener_close(struct api_listener *l)
 	if (l == NULL)
 		return;
 	uv_close((uv_handle_t *)&l->poll, on_listener_closed);
-	(void)close(l->fd);
+	listen_close(&l->sockets);
 	if (l->path != NULL)
 		(void)unlink(l->path);
 	free(l->path);

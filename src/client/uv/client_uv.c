@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/clock.h"
@@ -10,6 +11,7 @@
 #include "../../net/net.h"
 #include "../../net/revocation.h"
 #include "../../tls/managed.h"
+#include "../client.h"
 #include "../shell.h"
 #include "node_list.h"
 
@@ -25,6 +27,8 @@ struct shell {
 	struct tls_context *tls;
 	struct revocation *revocation;
 	struct node_list *node_list; /* NULL: there is no cluster file to read again */
+	struct config_node *local;   /* the nodes with `is_local` */
+	size_t n_local;
 	uint32_t owner;
 	struct net_limits limits;
 	/* An active idle handle keeps the loop from blocking, so the turn begins at once. */
@@ -61,6 +65,7 @@ static void free_if_gone(struct shell *sh)
 	if (sh->n_handles > 0 || sh->conns != NULL)
 		return;
 	sh->magic = 0;
+	free(sh->local);
 	free(sh);
 	client_free(c);
 }
@@ -149,6 +154,43 @@ static void wake_at(void *ctx, uint64_t at_ms)
 	}
 }
 
+/* ---- nodes on this machine ---- */
+
+static void keep_local_nodes(struct shell *sh, const struct config_node *nodes, size_t n)
+{
+	sh->n_local = 0;
+	for (size_t i = 0; i < n; i++) {
+		if (!nodes[i].is_local)
+			continue;
+		sh->local = mem_realloc(sh->local, (sh->n_local + 1) * sizeof(*sh->local));
+		sh->local[sh->n_local++] = nodes[i];
+	}
+}
+
+static void shell_on_node_list(void *ctx, const struct config_node *nodes, size_t n)
+{
+	struct shell *sh = shell_of(ctx);
+
+	keep_local_nodes(sh, nodes, n);
+	client_list_nodes(sh->client, nodes, n);
+}
+
+/* Many routers do not let a machine reach its own public address. So connect to where a local node
+ * listens. The client only knows the announced address. */
+static struct client_dial bypass_nat(const struct shell *sh, struct client_dial to)
+{
+	for (size_t i = 0; i < sh->n_local; i++) {
+		const struct config_node *n = &sh->local[i];
+
+		if (n->port == to.port && strcmp(n->host, to.host) == 0) {
+			to.host = config_local_host(n->listen_host);
+			to.port = n->listen_port;
+			break;
+		}
+	}
+	return to;
+}
+
 /* ---- connections ---- */
 
 static struct client_conn *conn_of(struct net_conn *net)
@@ -203,6 +245,7 @@ static struct client_conn *dial_node(void *ctx, const struct client_dial *to)
 	        .on_ready = conn_on_ready, .on_frame = conn_on_frame, .on_close = conn_on_close};
 	struct client_conn *conn = mem_zalloc(sizeof(*conn));
 	struct shell *sh = shell_of(ctx);
+	const struct client_dial at = bypass_nat(sh, *to);
 
 	RFS_MAGIC_SET(conn, CONN_MAGIC);
 	conn->shell = sh;
@@ -213,7 +256,7 @@ static struct client_conn *dial_node(void *ctx, const struct client_dial *to)
 	                                       .owner = sh->owner};
 	(void)snprintf(conn->identity.hello.cluster, sizeof(conn->identity.hello.cluster), "%s",
 	               to->cluster);
-	conn->net = net_dial(sh->loop, &conn->identity, &sh->limits, to->host, to->port, to->node,
+	conn->net = net_dial(sh->loop, &conn->identity, &sh->limits, at.host, at.port, at.node,
 	                     &handler, conn);
 	DL_APPEND(sh->conns, conn);
 	return conn;
@@ -291,6 +334,7 @@ static struct shell *shell_new(uv_loop_t *loop, const struct client_opts *opts)
 	rfs_check(uv_idle_init(loop, &sh->work) == 0);
 	rfs_check(uv_timer_init(loop, &sh->timer) == 0);
 	sh->work.data = sh->timer.data = sh;
+	keep_local_nodes(sh, opts->nodes, opts->n_nodes);
 	return sh;
 }
 
@@ -318,7 +362,7 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 	uv_update_time(loop);
 	sh->client = client_open(&functions, &with_role);
 	if (opts->cluster_file != NULL && opts->cluster_file[0] != '\0')
-		sh->node_list = node_list_new(loop, opts->cluster_file, sh->client);
+		sh->node_list = node_list_new(loop, opts->cluster_file, shell_on_node_list, sh);
 	if (opts->tls_dir != NULL)
 		sh->revocation =
 		        revocation_start(loop, opts->tls, opts->tls_dir, pass_on_revocation, sh);

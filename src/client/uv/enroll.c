@@ -24,6 +24,7 @@ struct enrolling {
 	const char *key_pem; /* NULL: the key is in enroll_opts.dir */
 	char *cert;          /* gets the answer to a join, as does `roster` */
 	struct roster *roster;
+	struct config_node *seen_at; /* may be NULL */
 	const struct config_node *contacts;
 	size_t n_contacts;
 	bool may_have_effect; /* a node may have proposed the request */
@@ -48,6 +49,9 @@ static void enroll_on_frame(struct net_conn *c, const struct frame *f)
 		e->may_have_effect = true;
 		(void)roster_decode(e->roster, joined->roster, joined->roster_len, &e->outcome);
 		memcpy(e->cert, joined->cert, ROSTER_PEM_BYTES);
+		if (e->seen_at != NULL)
+			(void)config_parse_endpoint(joined->seen_at, e->seen_at->host,
+			                            &e->seen_at->port);
 	} else if (message != NULL && f->type == FRAME_ADMIN_REPLY) {
 		(void)rfs_err_set(&e->outcome, reply->code, "%s refused: %s",
 		                  net_conn_peer(c)->name, reply->text);
@@ -157,6 +161,7 @@ static int ask_with_token(struct enrolling *e, const struct enroll_opts *opts, s
 		return rc;
 	memcpy(e->request.secret, token.secret, sizeof(token.secret));
 	(void)snprintf(e->request.name, sizeof(e->request.name), "%s", opts->name);
+	e->seen_at = opts->seen_at;
 	e->contacts = &contact;
 	e->n_contacts = 1;
 	rc = ask_cluster(e, opts, err);

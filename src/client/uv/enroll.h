@@ -25,6 +25,9 @@ struct enroll_opts {
 	const char *
 	        replaces; /* not NULL: the cluster must have a node with this id, name or address */
 	uint64_t timeout_ms;
+	/* May be NULL. Gets the address at which the cluster sees this host, unless the node that answers
+	 * is older than 1.0.0. */
+	struct config_node *seen_at;
 	/* May be NULL. Called before the request is repeated. An error ends the waiting. */
 	int (*on_retry)(void *ctx, uint64_t waited_ms, const char *why, struct rfs_err *err);
 	void *ctx;

@@ -12,7 +12,8 @@
 
 struct node_list {
 	uv_loop_t *loop;
-	struct client *client; /* NULL: stopped */
+	node_list_cb *cb; /* NULL: stopped */
+	void *ctx;
 	uint64_t read_at_ms;
 	bool is_reading; /* then the following members belong to the thread */
 	uv_work_t work;
@@ -21,14 +22,15 @@ struct node_list {
 	size_t n_nodes; /* 0: the file is missing or not valid */
 };
 
-struct node_list *node_list_new(uv_loop_t *loop, const char *path, struct client *client)
+struct node_list *node_list_new(uv_loop_t *loop, const char *path, node_list_cb *cb, void *ctx)
 {
 	struct node_list *list = mem_zalloc(sizeof(*list));
 
 	rfs_check(strlen(path) < sizeof(list->path));
 	memcpy(list->path, path, strlen(path));
 	list->loop = loop;
-	list->client = client;
+	list->cb = cb;
+	list->ctx = ctx;
 	list->work.data = list;
 	return list;
 }
@@ -51,10 +53,10 @@ static void list_on_read(uv_work_t *work, int status)
 
 	(void)status;
 	list->is_reading = false;
-	if (list->client == NULL)
+	if (list->cb == NULL)
 		free(list);
 	else if (list->n_nodes > 0)
-		client_list_nodes(list->client, list->nodes, list->n_nodes);
+		list->cb(list->ctx, list->nodes, list->n_nodes);
 }
 
 void node_list_refresh(struct node_list *list)
@@ -69,7 +71,7 @@ void node_list_refresh(struct node_list *list)
 void node_list_stop(struct node_list *list)
 {
 	if (list != NULL && list->is_reading)
-		list->client = NULL;
+		list->cb = NULL;
 	else
 		free(list);
 }

@@ -17,13 +17,18 @@ static void print_config(const struct ctl *ctl, const struct config *cfg)
 		           cfg->data_directory);
 	for (size_t i = 0; i < cfg->n_nodes; i++) {
 		const struct config_node *n = &cfg->nodes[i];
-		char address[CTL_ADDRESS_BYTES];
+		char address[CTL_ADDRESS_BYTES], listen[CTL_ADDRESS_BYTES];
 
 		config_format_endpoint(n->host, n->port, address, sizeof(address));
+		config_format_endpoint(config_listen_host(n), config_listen_port(n), listen,
+		                       sizeof(listen));
 		if (!ctl->args.json)
-			(void)printf("node %" PRIu64 " %s\n", n->id, address);
-		(void)json_array_append_new(nodes, json_pack("{s:I, s:s}", "id", (json_int_t)n->id,
-		                                             "address", address));
+			(void)printf("node %" PRIu64 " %s%s%s\n", n->id, address,
+			             n->listen_port != 0 ? " listens on " : "",
+			             n->listen_port != 0 ? listen : "");
+		(void)json_array_append_new(
+		        nodes, json_pack("{s:I, s:s, s:s*}", "id", (json_int_t)n->id, "address",
+		                         address, "listen", n->listen_port != 0 ? listen : NULL));
 		if (n->is_witness)
 			witness = n->id;
 	}

@@ -7,6 +7,7 @@
 #include "../../model/when.h"
 #include "../../tls/authority.h"
 #include "../keys/own_rights.h"
+#include "../core/shell_words.h"
 #include "admin.h"
 
 #define TTL_S_DEFAULT 86400u
@@ -32,8 +33,8 @@ static void format_join_command(struct ctl *ctl, const struct token *token,
 
 	client_get_info(ctl->client, &info);
 	token_format(token, text);
-	(void)snprintf(command, CTL_JOIN_COMMAND_BYTES, "raftctl join %s %s%s%s", info.leader_address,
-	               text, listed->role == CERT_NODE ? "" : " --mount-only",
+	(void)snprintf(command, CTL_JOIN_COMMAND_BYTES, "raftctl join %.600s %s%s%s",
+	               words_quote_address(info.leader_address).text, text, listed->role == CERT_NODE ? "" : " --mount-only",
 	               listed->uses != 0 ? " --wait 10m" : "");
 }
 

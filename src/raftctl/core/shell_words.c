@@ -198,6 +198,15 @@ struct shell_word words_quote(const char *text)
 	return word;
 }
 
+struct shell_word words_quote_address(const char *address)
+{
+	struct shell_word word = words_quote(address);
+
+	if (address[0] == '[' && address[strspn(address, "[]0123456789abcdefABCDEF:.")] == '\0')
+		(void)snprintf(word.text, sizeof(word.text), "'%s'", address);
+	return word;
+}
+
 struct shell_word words_quote_key(const char *key)
 {
 	char *text = mem_printf(

@@ -26,6 +26,8 @@ struct shell_word {
 };
 /* `text` as one word for the shell. Only unprintable bytes need bash, zsh or a shell of POSIX.1-2024. */
 struct shell_word words_quote(const char *text);
+/* The same for "HOST:PORT". For zsh, the brackets of an IPv6 address are a pattern. */
+struct shell_word words_quote_address(const char *address);
 /* The same for a key, which must not look like an option or a number. "" becomes "/". */
 struct shell_word words_quote_key(const char *key);
 

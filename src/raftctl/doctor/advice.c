@@ -51,7 +51,9 @@ static struct command_part setup_options(const struct host *h, bool is_set_up)
 	if (!is_set_up && !h->is_witness && strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
 		add_option(&o, "--mount", h->mount);
 	if (!is_set_up && host_has_node(h))
-		add_option(&o, "--listen", h->address);
+		add_option(&o, "--listen", h->listen[0] != '\0' ? h->listen : h->address);
+	if (!is_set_up && h->listen[0] != '\0')
+		add_option(&o, "--advertise", h->address);
 	return o;
 }
 
@@ -64,7 +66,7 @@ void advise_setup(struct diagnosis *d)
 
 	if (origin.kind == ORIGIN_JOIN)
 		report_step(d->report, "raftctl join %s TOKEN%s  # %s",
-		            words_quote(origin.operand).text, o.text,
+		            words_quote_address(origin.operand).text, o.text,
 		            !is_ready && d->facts->config_path[0] == '\0'
 		                    ? "with the token of the first attempt, or a new one"
 		                    : "any word serves as TOKEN");

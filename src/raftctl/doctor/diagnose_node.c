@@ -77,7 +77,7 @@ static void report_lost_address(struct diagnosis *d, const struct node_facts *no
 	struct report *r = d->report;
 
 	report_add(r, FINDING_PROBLEM, "this host no longer has the address of node %llu, %s",
-	           ull(node->at.id), node->at.host);
+	           ull(node->at.id), config_listen_host(&node->at));
 	report_step(r, "ip -brief address  # if the network is down, repair it");
 	if (d->facts->has_record) {
 		report_only_if(r,
@@ -86,6 +86,11 @@ static void report_lost_address(struct diagnosis *d, const struct node_facts *no
 		report_only_if(r, "all hosts have new addresses");
 		advise_host_command(d, "move ADDRESS",
 		                    "for every host, with the new address of the same one");
+		if (node->at.listen_port == 0) {
+			report_only_if(r, "the other hosts reach this one through NAT");
+			advise_host_command(d, "move --advertise ADDRESS",
+			                    "with its public address");
+		}
 	} else {
 		report_only_if(r, "this host has a new address");
 		report_step(r, "editor %s  # change the addresses, also for the other hosts",
@@ -93,6 +98,24 @@ static void report_lost_address(struct diagnosis *d, const struct node_facts *no
 		advise_node_start(d, node);
 	}
 	d->explains_all = true;
+}
+
+static void report_temporary_address(struct diagnosis *d, const struct node_facts *node)
+{
+	report_add(d->report, FINDING_WARNING,
+	           "node %llu has a temporary IPv6 address. It fails when the kernel drops that "
+	           "address, usually within a week",
+	           ull(node->at.id));
+	report_step(d->report,
+	            "ip -6 address show scope global -temporary  # shows the stable ones");
+	if (d->facts->has_record) {
+		advise_host_command(d, node->at.listen_port != 0 ? "move --advertise off" : "move",
+		                    "chooses a stable address");
+	} else {
+		report_step(d->report, "editor %s  # give the node a stable address",
+		            words_quote(d->facts->cfg.path).text);
+		advise_node_restart(d, node);
+	}
 }
 
 static void report_busy_port(struct diagnosis *d, const struct node_facts *node)
@@ -226,6 +249,8 @@ static void check_node(struct diagnosis *d, const struct node_facts *node)
 		explain_broken_node(d, node);
 	else if (!diagnose_node_data(d, node))
 		report_running_node(d, node);
+	if (node->has_temporary_address)
+		report_temporary_address(d, node);
 	d->explains_no_quorum |= !works && d->report->n_problems > 0;
 }
 

@@ -49,10 +49,11 @@ struct node_facts {
 	struct datadir_lock_state lock;
 	unsigned starts; /* how often the node has started while doctor was watching */
 	char foreign_file
-	        [FACTS_PATH_MAX]; /* a file that `user` needs, but does not own; "": none */
-	bool lacks_address;       /* this host does not have the address at.host */
-	uint16_t busy_port;       /* another program listens there; 0: none */
-	bool is_paused;           /* a signal such as SIGSTOP has stopped its process */
+	        [FACTS_PATH_MAX];   /* a file that `user` needs, but does not own; "": none */
+	bool lacks_address;         /* this host does not have the address to listen on */
+	bool has_temporary_address; /* see listen_is_temporary() */
+	uint16_t busy_port;         /* another program listens there; 0: none */
+	bool is_paused;             /* a signal such as SIGSTOP has stopped its process */
 	struct disk_facts disk;
 	struct unit_facts unit; /* if has_services */
 };

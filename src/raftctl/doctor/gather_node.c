@@ -14,7 +14,6 @@
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
 #include "../core/probe.h"
-#include "../host/host_address.h"
 #include "gather.h"
 
 #define SYNCS_MAX 5u /* only the fastest counts, because other programs can delay any single one */
@@ -56,7 +55,8 @@ void gather_own_nodes(struct facts *f)
 	bool is_managed = facts_is_managed(f);
 
 	for (const struct config_node *at = f->cfg.nodes; at < f->cfg.nodes + f->cfg.n_nodes; at++)
-		if (is_managed ? at->id == f->cfg.own_id : local_host_is(at->host, NULL))
+		if (is_managed ? at->id == f->cfg.own_id
+		               : at->is_local || local_host_is(config_listen_host(at), NULL))
 			(void)add_own_node(f, at);
 	if (f->n_nodes == 0 && !is_managed)
 		find_node_by_data(f);
@@ -154,13 +154,13 @@ static void gather_owners(const struct facts *f, struct node_facts *node, uint64
  * function finds that port before one that the node itself has for a moment. */
 static uint16_t find_busy_port(const struct config_node *at, bool has_failed)
 {
-	if (host_try_port(at->host, at->port, NULL) == -EADDRINUSE)
-		return at->port;
-	if (at->api_port != 0 && host_try_port(at->api_host, at->api_port, NULL) == -EADDRINUSE)
+	if (listen_try(config_listen_host(at), config_listen_port(at), NULL) == -EADDRINUSE)
+		return config_listen_port(at);
+	if (at->api_port != 0 && listen_try(at->api_host, at->api_port, NULL) == -EADDRINUSE)
 		return at->api_port;
 	/* A node starts without its page, unless the cluster file demands that port. */
 	if (has_failed && at->metrics_port != 0 &&
-	    host_try_port(at->metrics_host, at->metrics_port, NULL) == -EADDRINUSE)
+	    listen_try(at->metrics_host, at->metrics_port, NULL) == -EADDRINUSE)
 		return at->metrics_port;
 	return 0;
 }
@@ -169,7 +169,7 @@ static void gather_addresses(struct node_facts *node)
 {
 	bool has_failed = node->lock.failure.code == -EADDRINUSE;
 
-	node->lacks_address = listen_probe(node->at.host) == -EADDRNOTAVAIL;
+	node->lacks_address = listen_probe(config_listen_host(&node->at)) == -EADDRNOTAVAIL;
 	if (has_failed || (node->lock_code == 0 && !node->lock.is_held))
 		node->busy_port = find_busy_port(&node->at, has_failed);
 }
@@ -211,6 +211,8 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 	if (f->has_services)
 		gather_unit(&node->unit);
 	node->is_paused = node->lock.is_held && is_paused(node->lock.pid);
+	node->has_temporary_address = listen_is_temporary(node->at.host) ||
+	                              listen_is_temporary(config_listen_host(&node->at));
 	gather_user(f, node);
 	gather_owners(f, node, timeout_ms);
 	if (facts_answer_of(f, node->at.id) == NULL)

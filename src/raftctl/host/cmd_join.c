@@ -18,6 +18,7 @@
 #include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
+#include "host_nat.h"
 #include "host_options.h"
 #include "host_setup.h"
 #include "host_wait.h"
@@ -32,10 +33,12 @@
 struct joining {
 	char contact[CTL_ADDRESS_BYTES], tls_dir[PATH_MAX], line[TOKEN_LINE_BYTES];
 	struct enroll_opts enroll;
+	struct config_node seen_at; /* see enroll_opts */
 	const char *token;    /* "-": it was not read yet */
 	const char *replaced; /* the argument of --replace, or NULL */
 	const char *token_file; /* NULL: an unread token comes from standard input */
 	uint64_t wait_ms, notice_at_ms;
+	bool is_added; /* the node is a member */
 	char key_pem[ROSTER_PEM_BYTES]; /* the token is already bound to this key; or "" */
 };
 
@@ -75,7 +78,7 @@ static const char *find_node_option(const struct host *h)
 		const char *name, *off; /* `off`: a value that asks for nothing, or NULL */
 	} of_node[] = {{"listen", NULL},      {"id", NULL},        {"replace", NULL},
 	               {"api-port", "0"},     {"metrics", "off"},  {"backup-dir", NULL},
-	               {"backup-keep", NULL}, {"encrypt-to", NULL}};
+	               {"backup-keep", NULL}, {"encrypt-to", NULL}, {"advertise", NULL}};
 
 	for (size_t i = 0; i < sizeof(of_node) / sizeof(of_node[0]); i++) {
 		const char *value = host_option(h, of_node[i].name);
@@ -251,6 +254,7 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 	        .address = host_has_node(h) ? h->address : NULL,
 	        .node_id = h->id,
 	        .replaces = j->replaced,
+	        .seen_at = &j->seen_at,
 	        .timeout_ms = j->wait_ms,
 	        .on_retry = join_on_retry,
 	        .ctx = j,
@@ -353,7 +357,7 @@ static int take_over_name(struct host *h, struct rfs_err *err)
 
 static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 {
-	const struct joining *j = ctx;
+	struct joining *j = ctx;
 	int rc;
 
 	if (j->replaced != NULL && remove_dead_node(h, j->replaced, err) != 0)
@@ -364,12 +368,38 @@ static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 		        err, rc,
 		        "%s is the address of another node. If this host takes its place, add "
 		        "--replace %s",
-		        h->address, h->address);
+		        h->address, words_quote_address(h->address).text);
 	if (rc != 0)
 		return rc;
+	j->is_added = true;
 	host_print_step("added node %llu to the cluster%s", ull(h->id),
 	                h->is_witness ? " as its witness" : "; it now receives the data");
 	return j->replaced != NULL ? take_over_name(h, err) : 0;
+}
+
+static bool does_other_node_answer(const struct host *h)
+{
+	struct ctl *client = host_connect(h, NULL);
+	const struct survey *s = client != NULL ? ctl_survey(client, ASK_MS, ASK_MS) : NULL;
+	bool answers = s == NULL;
+
+	for (size_t i = 0; s != NULL && i < s->n; i++)
+		answers |= s->nodes[i].reachable && s->nodes[i].at.id != h->id;
+	ctl_free_second(h->ctl, client);
+	return answers;
+}
+
+static void explain_failure(const struct host *h, void *ctx, struct rfs_err *err)
+{
+	const struct config_node node = host_get_node(h);
+	const struct joining *j = ctx;
+
+	if (err->code != RFS_ENOQUORUM)
+		return;
+	if (!does_other_node_answer(h))
+		host_nat_explain_contact(h, j->contact, err);
+	else if (j->is_added)
+		host_nat_explain_silence(h, &node, &j->seen_at, err);
 }
 
 static int parse_token_and_wait(const struct host *h, struct joining *j, struct rfs_err *err)
@@ -399,14 +429,16 @@ static int join_host(struct host *h, struct rfs_err *err)
 	        .create_keys = request_certificate,
 	        .withdraw = return_certificate,
 	        .add_node = add_node,
+	        .explain_failure = explain_failure,
 	        .ctx = &j,
 	};
 
 	if (host_option(h, "mount-only") != NULL &&
-	    (replace != NULL || host_option(h, "id") != NULL || host_option(h, "listen") != NULL))
+	    (replace != NULL || host_option(h, "id") != NULL || host_option(h, "listen") != NULL ||
+	     host_option(h, "advertise") != NULL))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--mount-only runs no node, so it cannot be used with --listen, "
-		                   "--id or --replace");
+		                   "--advertise, --id or --replace");
 	if (host_option(h, "mount-only") != NULL && api_port != NULL && strcmp(api_port, "0") != 0)
 		host_print_step(
 		        "warning: --api-port has no effect, because only a node serves etcd's API");
@@ -444,6 +476,7 @@ static const struct ctl_option options[] = {
 static const char details[] =
         "  raftctl join 10.0.0.1 TOKEN\n"
         "  raftctl join 10.0.0.1 --token-file /run/raftfs-token\n"
+        "  raftctl join 10.0.0.1 TOKEN --advertise 192.0.2.7\n"
         "\n"
         "ADDRESS is any node with data; the default port is 7001. 'raftctl token' on that\n"
         "node's host prints the whole command. Other users of this host can see arguments;\n"

@@ -10,8 +10,10 @@
 #include "../../base/fsdir.h"
 #include "../../base/listen.h"
 #include "../../base/log.h"
+#include "../../config/address_options.h"
 #include "../../tls/host_files.h"
 #include "../../tls/managed.h"
+#include "../core/shell_words.h"
 #include "../core/survey.h"
 #include "host.h"
 #include "host_address.h"
@@ -50,13 +52,13 @@ struct outlook {
 
 static int add_operand(struct move *m, const char *text, struct rfs_err *err)
 {
-	struct config_node at = m->node;
+	struct config_node at = {0};
 
 	if (host_parse_node(text, HOST_DEFAULT_PORT, &at, err) != 0)
 		return err->code;
 	/* The same command works on all hosts, so an operand may name this host. */
-	if (!host_has_node(m->host) || m->has_chosen_address || listen_probe(at.host) != 0 ||
-	    listen_is_loopback(at.host)) {
+	if (!host_has_node(m->host) || m->has_chosen_address || m->node.listen_port != 0 ||
+	    listen_probe(at.host) != 0 || listen_is_loopback(at.host)) {
 		m->contacts[m->n_contacts++] = at;
 		return 0;
 	}
@@ -67,39 +69,62 @@ static int add_operand(struct move *m, const char *text, struct rfs_err *err)
 static int parse_arguments(struct move *m, struct rfs_err *err)
 {
 	const struct ctl_args *args = &m->host->ctl->args;
-	const char *listen = host_option(m->host, "listen");
+	struct address_options given = {host_option(m->host, "listen"),
+	                                host_option(m->host, "advertise")};
 
-	if (!host_has_node(m->host) && (listen != NULL || args->n_operands == 0))
+	if (!host_has_node(m->host) &&
+	    (given.listen != NULL || given.advertise != NULL || args->n_operands == 0))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "this host runs no node, so its own address does not matter. If "
 		                   "all nodes have moved, name one of them: raftctl move ADDRESS");
-	m->has_chosen_address = listen != NULL;
-	if (listen != NULL && host_parse_node(listen, m->node.port, &m->node, err) != 0)
-		return rfs_err_prefix(err, "--listen");
+	m->has_chosen_address = given.listen != NULL;
+	if (given.advertise != NULL && strcmp(given.advertise, "off") == 0) {
+		config_set_announced(&m->node, config_listen_host(&m->node),
+		                     config_listen_port(&m->node));
+		given.advertise = NULL;
+	}
+	if (address_options_apply(given, &m->node, err) != 0)
+		return err->code;
 	for (size_t i = 0; i < args->n_operands; i++)
 		if (add_operand(m, args->operands[i], err) != 0)
 			return err->code;
 	return 0;
 }
 
-/* A host name or a loopback address was chosen on purpose, so it stays as long as it works. */
+/* A host name or a loopback address was chosen on purpose, so it stays as long as it works. So does the
+ * listener of a node that announces another address. */
+static bool should_keep_listener(const struct config_node *node)
+{
+	const char *host = config_listen_host(node);
+
+	if (listen_probe(host) != 0 || listen_is_temporary(host))
+		return false;
+	return node->listen_port != 0 || ((!listen_is_numeric(host) || listen_is_loopback(host)) &&
+	                                  listen_check_name(host, NULL) == 0);
+}
+
 static int detect_address(struct move *m, struct rfs_err *err)
 {
 	const struct config_node *other = m->n_contacts > 0       ? &m->contacts[0]
 	                                  : m->config.n_nodes > 1 ? &m->config.nodes[1]
 	                                                          : NULL;
 	char contact[CTL_ADDRESS_BYTES] = "", address[CTL_ADDRESS_BYTES];
-	const char *host = m->node.host;
+	char *host = m->node.listen_port != 0 ? m->node.listen_host : m->node.host;
 	uint16_t default_port;
 
-	if (listen_probe(host) == 0 && (!listen_is_numeric(host) || listen_is_loopback(host)) &&
-	    listen_check_name(host, NULL) == 0)
+	if (should_keep_listener(&m->node))
 		return 0;
 	if (other != NULL)
 		config_format_endpoint(other->host, other->port, contact, sizeof(contact));
 	if (host_choose_address(other != NULL ? contact : NULL, address, err) != 0)
 		return err->code;
-	return config_parse_endpoint(address, m->node.host, &default_port);
+	return config_parse_endpoint(address, host, &default_port);
+}
+
+static bool has_same_listener(const struct config_node *a, const struct config_node *b)
+{
+	return config_listen_port(a) == config_listen_port(b) &&
+	       strcmp(config_listen_host(a), config_listen_host(b)) == 0;
 }
 
 static int check_api_address(const struct config_node *old, const struct config_node *node,
@@ -107,7 +132,7 @@ static int check_api_address(const struct config_node *old, const struct config_
 {
 	if (node->api_port == 0 || strcmp(old->api_host, node->api_host) == 0 ||
 	    listen_probe(old->api_host) == 0 /* the node may hold the port, under another name */ ||
-	    host_try_port(node->api_host, node->api_port, NULL) == 0)
+	    listen_try(node->api_host, node->api_port, NULL) == 0)
 		return 0;
 	return rfs_err_set(err, -EADDRINUSE,
 	                   "cannot serve etcd's API on %s port %u. Change api_port in the cluster "
@@ -118,19 +143,19 @@ static int check_api_address(const struct config_node *old, const struct config_
 static int choose_node(struct move *m, struct rfs_err *err)
 {
 	const struct config_node *old = &m->config.nodes[0];
+	const char *old_host = config_listen_host(old);
 	struct config_node *node = &m->node;
 
 	if (!m->has_chosen_address && detect_address(m, err) != 0)
 		return err->code;
-	if (node->api_port != 0 && strcmp(old->api_host, old->host) == 0)
-		memcpy(node->api_host, node->host, sizeof(node->host));
-	/* A page that only this host can see must stay so. */
-	if (node->metrics_port != 0 && strcmp(old->metrics_host, old->host) == 0 &&
-	    !listen_is_loopback(old->host))
-		memcpy(node->metrics_host, node->host, sizeof(node->host));
-	config_format_endpoint(node->host, node->port, m->host->address, sizeof(m->host->address));
-	return host_check_name(m->host->address, err) != 0 ? err->code
-	                                                   : check_api_address(old, node, err);
+	if (node->api_port != 0 && strcmp(old->api_host, old_host) == 0)
+		memcpy(node->api_host, config_listen_host(node), sizeof(node->api_host));
+	/* A page must not become visible in further networks. */
+	if (node->metrics_port != 0 && strcmp(old->metrics_host, old_host) == 0 &&
+	    !listen_is_loopback(old_host) && !config_host_is_any(config_listen_host(node)))
+		memcpy(node->metrics_host, config_listen_host(node), sizeof(node->metrics_host));
+	host_set_node(m->host, node);
+	return host_check_name(m->host, err) != 0 ? err->code : check_api_address(old, node, err);
 }
 
 /* ---- asking the cluster ---- */
@@ -187,6 +212,18 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	return host_check_interrupt(err);
 }
 
+/* Whether the running node has the new port, because the old or the new listener has all addresses. */
+static bool overlaps_listener(const struct host *h, const struct config_node *old,
+                              const struct config_node *node)
+{
+	bool is_running;
+
+	return config_listen_port(old) == config_listen_port(node) &&
+	       (config_host_is_any(config_listen_host(old)) ||
+	        config_host_is_any(config_listen_host(node))) &&
+	       host_node_failure(h, &is_running) == 0 && is_running;
+}
+
 static int check_move(const struct move *m, const struct outlook *before, struct rfs_err *err)
 {
 	const struct config_node *old = &m->config.nodes[0];
@@ -194,19 +231,19 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 
 	if (before->has_original)
 		return host_refuse_clone(m->host, err);
-	if (config_same_address(old, &m->node))
-		return listen_probe(old->host) == 0 ? 0 : host_check_address(m->host->address, err);
-	if (before->old_node != 0)
+	if (before->old_node != 0 && !config_same_address(old, &m->node))
 		return rfs_err_set(
 		        err, -EOPNOTSUPP,
 		        "nothing was changed, because node %llu only supports protocol version 1, "
 		        "and cannot follow a move. First upgrade its host, or remove "
 		        "protocol_version_max from its cluster file",
 		        ull(before->old_node));
-	rc = host_check_address(m->host->address, err);
-	if (rc != -EADDRINUSE || !before->has_node)
+	if (has_same_listener(old, &m->node) && listen_probe(config_listen_host(old)) == 0)
+		return 0;
+	rc = host_check_listen(m->host, err);
+	if (rc != -EADDRINUSE || !(before->has_node || overlaps_listener(m->host, old, &m->node)))
 		return rc;
-	*err = (struct rfs_err){0}; /* the new address is another name for the old one */
+	*err = (struct rfs_err){0}; /* the node itself has the port, under another name */
 	return 0;
 }
 
@@ -224,19 +261,27 @@ static const char *find_value(const char *line, const char *key)
 	return *at == '=' ? at + 1 + strspn(at + 1, " \t") : NULL;
 }
 
-/* Copy `line` to `out`, with the new value if it has one. Only [[node]] has keys with these names. */
+/* Copy `line` to `out`, with the new value if it has one. Only [[node]] has keys with these names.
+ * `advertise` is written anew, before `port`. */
 static void put_line(FILE *out, const char *line, const struct config_node *old,
                      const struct config_node *node)
 {
 	const struct {
 		const char *key, *old, *value;
-	} hosts[] = {{"host", old->host, node->host},
+	} hosts[] = {{"host", config_listen_host(old), config_listen_host(node)},
 	             {"api_host", old->api_host, node->api_host},
 	             {"metrics_host", old->metrics_host, node->metrics_host}};
 	const char *value = find_value(line, "port");
+	char announced[CTL_ADDRESS_BYTES];
 
+	if (find_value(line, "advertise") != NULL)
+		return;
+	if (value != NULL && node->listen_port != 0) {
+		config_format_endpoint(node->host, node->port, announced, sizeof(announced));
+		(void)fprintf(out, "advertise = \"%s\"\n", announced);
+	}
 	if (value != NULL)
-		(void)fprintf(out, "%.*s%u", (int)(value - line), line, node->port);
+		(void)fprintf(out, "%.*s%u", (int)(value - line), line, config_listen_port(node));
 	for (size_t i = 0; value == NULL && i < sizeof(hosts) / sizeof(hosts[0]); i++)
 		if (strcmp(hosts[i].old, hosts[i].value) != 0 &&
 		    (value = find_value(line, hosts[i].key)) != NULL)
@@ -273,7 +318,7 @@ static int check_copy(const char *copy, const char *path, const struct config_no
 
 	if (config_load(&cfg, copy, err) != 0)
 		return rfs_err_prefix(err, "%s would not be valid with the new address", path);
-	if (config_same_address(&cfg.nodes[0], node))
+	if (config_same_address(&cfg.nodes[0], node) && has_same_listener(&cfg.nodes[0], node))
 		return 0;
 	return rfs_err_set(err, RFS_ECONFIG,
 	                   "cannot find the node's address in %s. Write each key of [[node]] "
@@ -334,16 +379,21 @@ static int write_files(const struct move *m, struct rfs_err *err)
 		return err->code;
 	if (!host_has_node(h))
 		return 0;
-	if (config_same_address(old, &m->node)) {
-		host_print_step("node %llu keeps its address %s; --listen chooses another one",
-		                ull(h->id), h->address);
+	if (config_same_address(old, &m->node) && has_same_listener(old, &m->node)) {
+		host_print_step("node %llu keeps its address %s; --%s chooses another one",
+		                ull(h->id), h->address,
+		                old->listen_port != 0 ? "advertise" : "listen");
 		return host_save(h, err);
 	}
 	if (rewrite_node(h, old, &m->node, err) != 0 || host_save(h, err) != 0)
 		return err->code;
 	config_format_endpoint(old->host, old->port, address, sizeof(address));
-	host_print_step("changed the address of node %llu from %s to %s", ull(h->id), address,
-	                h->address);
+	if (!config_same_address(old, &m->node))
+		host_print_step("changed the address of node %llu from %s to %s", ull(h->id),
+		                address, h->address);
+	if (m->node.listen_port != 0)
+		host_print_step("node %llu listens on %s, and announces %s", ull(h->id), h->listen,
+		                h->address);
 	return 0;
 }
 
@@ -352,7 +402,9 @@ static int restart_node(const struct move *m, const struct outlook *before, stru
 {
 	const struct host *h = m->host;
 
-	if (host_has_node(h) && !(before->has_node && before->is_settled) &&
+	if (host_has_node(h) &&
+	    !(before->has_node && before->is_settled &&
+	      has_same_listener(&m->config.nodes[0], &m->node)) &&
 	    (host_control(h, RUNNER_STOP, HOST_NODE, err) != 0 ||
 	     host_start(h, HOST_NODE, err) != 0))
 		return rfs_err_prefix(err, "the new address is saved, but the node does not run");
@@ -384,7 +436,7 @@ static int wait_for_cluster(const struct move *m, struct rfs_err *err)
 	else
 		host_print_step("done on this host, but no other node answers yet. If all hosts "
 		                "have new addresses, type on each other host: raftctl move %s",
-		                h->address);
+		                words_quote_address(h->address).text);
 	return 0;
 }
 
@@ -420,6 +472,7 @@ static int move_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"listen", "ADDRESS", "the new address of this host's node, as HOST or HOST:PORT"},
+        {"advertise", "ADDRESS", "where other hosts reach the node behind NAT, or off"},
         {0},
 };
 
@@ -427,6 +480,7 @@ static const char details[] =
         "  raftctl move                           this host has a new address\n"
         "  raftctl move 10.1.0.1                  all hosts have; one of them is now 10.1.0.1\n"
         "  raftctl move --listen 10.0.0.2:7100    choose the address or the port\n"
+        "  raftctl move --advertise 192.0.2.7     this host is behind NAT, at this address\n"
         "\n"
         "Writes the new address to the cluster file, and restarts the node. The node keeps its\n"
         "data, and the directory stays mounted. The other hosts and the node's certificate\n"
@@ -440,6 +494,9 @@ static const char details[] =
         "Without --listen, the node gets the address from which this host reaches the other\n"
         "nodes, or else the one that 'raftctl init' would choose. A host name stays as long as\n"
         "it means this host. The port stays unless you name one.\n"
+        "\n"
+        "An address from --advertise stays until --advertise names another one, or says off.\n"
+        "Meanwhile, --listen only changes where the node listens.\n"
         "\n"
         "Exit codes: 0 done on this host, even if the cluster has no majority yet; 1 failed;\n"
         "2 wrong usage, or the host is not set up; 3 the node did not start in time;\n"

@@ -42,7 +42,8 @@ struct host {
 	enum host_state state;
 	char origin[HOST_DIR_BYTES]; /* "init", "init --restore FILE" or "join ADDRESS" */
 	char data_dir[HOST_DIR_BYTES], mount[HOST_DIR_BYTES]; /* absolute, without links */
-	char address[CTL_ADDRESS_BYTES];                      /* of the node; "": no node */
+	char address[CTL_ADDRESS_BYTES]; /* that the node announces; "": no node */
+	char listen[CTL_ADDRESS_BYTES];  /* where the node listens; "": at `address` */
 	char name[CERT_WORD_MAX + 1], cluster[CERT_WORD_MAX + 1];
 	char first_authority[ROSTER_HASH_BYTES]; /* in the token of the join; "": not known */
 	raft_id id; /* the node's id; 0: no node, or the cluster has not chosen the id yet */
@@ -53,6 +54,7 @@ struct host {
 	uint16_t api_port;  /* port of etcd's API, only known during init and join; 0: none */
 	bool is_mount_only; /* only during join: --mount-only or the token says so */
 	struct ctl *ctl;
+	struct buf *next_command; /* a command to print below the error of a failed one */
 	/* Runs the programs: host_services(), host_children() or host_remote(). */
 	int (*runner)(const struct host *h, enum runner_action action, enum host_program program,
 	              struct rfs_err *err);

@@ -7,12 +7,15 @@
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <linux/in6.h> /* must follow netinet/in.h */
 #include <string.h>
 #include <unistd.h>
 #include "../../base/listen.h"
+#include "../../config/address_options.h"
 #include "../../config/page_address.h"
 #include "../../tls/host_files.h"
 #include "host_clone.h"
+#include "host_nat.h"
 
 /* Addresses for documentation (RFC 5737, RFC 3849). Only a default route leads to them. */
 #define FAR_IPV4 "203.0.113.1"
@@ -24,17 +27,22 @@
  * not get the default port either, but one at this distance from the node's port. */
 #define API_PORT_DISTANCE 100u
 
+/* A script that splits a printed command into words leaves the quotes around an IPv6 address. */
 int host_parse_node(const char *text, uint16_t default_port, struct config_node *node,
                     struct rfs_err *err)
 {
-	bool is_bare_ipv6 = text[0] != '[' && strchr(text, ':') != strrchr(text, ':');
-	char with_port[CTL_ADDRESS_BYTES];
+	char unquoted[CTL_ADDRESS_BYTES];
+	const size_t n = strlen(text);
+	uint16_t port = default_port;
 
-	(void)snprintf(with_port, sizeof(with_port), is_bare_ipv6 ? "[%s]:%u" : "%s:%u", text,
-	               default_port);
-	if ((!is_bare_ipv6 && config_parse_endpoint(text, node->host, &node->port) == 0) ||
-	    config_parse_endpoint(with_port, node->host, &node->port) == 0)
+	if (n > 2 && n < sizeof(unquoted) && text[0] == '\'' && text[n - 1] == '\'') {
+		(void)snprintf(unquoted, sizeof(unquoted), "%.*s", (int)n - 2, text + 1);
+		text = unquoted;
+	}
+	if (config_parse_address(text, false, node->host, &port) == 0) {
+		node->port = port;
 		return 0;
+	}
 	return rfs_err_set(err, RFS_ECONFIG,
 	                   "'%s' is no address to which a host can connect. Examples: "
 	                   "10.0.0.1, 10.0.0.1:7001, [fd00::1]:7001",
@@ -51,7 +59,33 @@ int host_parse_address(const char *text, char address[CTL_ADDRESS_BYTES], struct
 	return 0;
 }
 
-/* Returns false for a link-local address, whose text is only valid on this host. */
+struct config_node host_get_node(const struct host *h)
+{
+	struct config_node node = {.id = h->id, .port = HOST_DEFAULT_PORT};
+
+	(void)config_parse_endpoint(h->address, node.host, &node.port);
+	(void)config_parse_listen(h->listen, node.listen_host, &node.listen_port);
+	return node;
+}
+
+void host_set_node(struct host *h, const struct config_node *node)
+{
+	h->address[0] = h->listen[0] = '\0';
+	if (node->host[0] != '\0')
+		config_format_endpoint(node->host, node->port, h->address, sizeof(h->address));
+	if (node->listen_port != 0)
+		config_format_endpoint(node->listen_host, node->listen_port, h->listen,
+		                       sizeof(h->listen));
+}
+
+int host_apply_address_options(const struct host *h, struct config_node *node, struct rfs_err *err)
+{
+	const struct address_options given = {host_option(h, "listen"), host_option(h, "advertise")};
+
+	return address_options_apply(given, node, err);
+}
+
+/* Returns false for a link-local address, whose text is only valid on this host, and for a temporary one. */
 static bool format_address(const struct sockaddr *a, char address[CTL_ADDRESS_BYTES])
 {
 	socklen_t size =
@@ -59,7 +93,7 @@ static bool format_address(const struct sockaddr *a, char address[CTL_ADDRESS_BY
 	char ip[NI_MAXHOST];
 
 	if (getnameinfo(a, size, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST) != 0 ||
-	    strchr(ip, '%') != NULL)
+	    strchr(ip, '%') != NULL || listen_is_temporary(ip))
 		return false;
 	config_format_endpoint(ip, HOST_DEFAULT_PORT, address, CTL_ADDRESS_BYTES);
 	return true;
@@ -81,6 +115,9 @@ static bool find_source_address(const char *host, char address[CTL_ADDRESS_BYTES
 
 		if (fd < 0)
 			continue;
+		if (a->ai_family == AF_INET6) /* RFC 5014: "public" means not temporary */
+			(void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES,
+			                 &(int){IPV6_PREFER_SRC_PUBLIC}, sizeof(int));
 		found = connect(fd, a->ai_addr, a->ai_addrlen) == 0 &&
 		        getsockname(fd, (struct sockaddr *)&source, &size) == 0 &&
 		        format_address((struct sockaddr *)&source, address);
@@ -129,77 +166,70 @@ int host_choose_address(const char *contact, char address[CTL_ADDRESS_BYTES], st
 	                   n == 0 ? "no network address" : "several network addresses");
 }
 
-int host_check_name(const char *address, struct rfs_err *err)
+int host_check_name(const struct host *h, struct rfs_err *err)
 {
-	struct config_node node = {0};
+	const struct config_node node = host_get_node(h);
 
-	if (strlen(address) > HOST_ADDRESS_MAX)
-		return rfs_err_set(err, RFS_ECONFIG, "--listen: the address has more than %u bytes",
+	if (strlen(h->address) > HOST_ADDRESS_MAX)
+		return rfs_err_set(err, RFS_ECONFIG, "%s: the address has more than %u bytes",
+		                   node.listen_port != 0 ? "--advertise" : "--listen",
 		                   HOST_ADDRESS_MAX);
-	(void)config_parse_endpoint(address, node.host, &node.port);
-	return listen_check_name(node.host, err) == 0 ? 0 : rfs_err_prefix(err, "--listen");
-}
-
-int host_try_port(const char *host, uint16_t port, struct rfs_err *err)
-{
-	const int fd = listen_on(host, port, err);
-
-	return fd >= 0 ? close(fd) : fd;
-}
-
-int host_check_address(const char *address, struct rfs_err *err)
-{
-	struct config_node node = {0};
-	struct rfs_err why = {0};
-	int rc;
-
-	if (host_check_name(address, err) != 0)
-		return err->code;
-	(void)config_parse_endpoint(address, node.host, &node.port);
-	rc = host_try_port(node.host, node.port, &why);
-	if (rc != 0)
-		return rfs_err_set(err, rc,
-		                   "cannot listen on %s: %s. Choose another address with --listen "
-		                   "ADDRESS:PORT",
-		                   address,
-		                   rc == -EADDRNOTAVAIL ? "this host does not have that address"
-		                                        : why.msg);
+	if (listen_check_name(config_listen_host(&node), err) != 0)
+		return rfs_err_prefix(err, "--listen");
+	if (listen_is_temporary(config_listen_host(&node)) || listen_is_temporary(node.host))
+		host_print_step("warning: the node's IPv6 address is a temporary one. The node fails "
+		                "when the kernel drops it");
 	return 0;
+}
+
+int host_check_listen(const struct host *h, struct rfs_err *err)
+{
+	const struct config_node node = host_get_node(h);
+	struct rfs_err why = {0};
+	const int rc = listen_try(config_listen_host(&node), config_listen_port(&node), &why);
+
+	if (rc == 0)
+		return 0;
+	(void)rfs_err_set(err, rc,
+	                  "cannot listen on %s: %s. Choose another address with --listen "
+	                  "ADDRESS:PORT",
+	                  node.listen_port != 0 ? h->listen : h->address,
+	                  rc == -EADDRNOTAVAIL ? "this host does not have that address" : why.msg);
+	if (rc == -EADDRNOTAVAIL && node.listen_port == 0 && host_option(h, "listen") != NULL)
+		host_nat_explain_listen(h, err);
+	return rc;
 }
 
 int host_check_unmoved(const struct host *h, struct rfs_err *err)
 {
-	struct config_node node = {0};
+	const struct config_node node = host_get_node(h);
 
 	if (host_has_node(h) && host_check_not_clone(h, err) != 0)
 		return err->code;
-	if (config_parse_endpoint(h->address, node.host, &node.port) != 0 ||
-	    listen_probe(node.host) == 0)
+	if (!host_has_node(h) || listen_probe(config_listen_host(&node)) == 0)
 		return 0;
 	return rfs_err_set(
 	        err, -EADDRNOTAVAIL,
 	        "nothing was changed, because this host does not have the node's address "
 	        "%s. The node's data is not affected. If the address has changed, type: "
 	        "raftctl move",
-	        node.host);
+	        config_listen_host(&node));
 }
 
 static bool is_free_for_api(const struct config_node *node, uint64_t port)
 {
-	return port != node->port && port <= UINT16_MAX &&
-	       host_try_port(node->host, (uint16_t)port, NULL) == 0;
+	return port != config_listen_port(node) && port <= UINT16_MAX &&
+	       listen_try(config_listen_host(node), (uint16_t)port, NULL) == 0;
 }
 
 int host_choose_api_port(struct host *h, struct rfs_err *err)
 {
 	const char *given = host_option(h, "api-port");
-	struct config_node node = {0};
-	uint64_t port;
+	const struct config_node node = host_get_node(h);
+	uint64_t port = config_listen_port(&node);
 
-	(void)config_parse_endpoint(h->address, node.host, &node.port);
 	if (given == NULL) {
-		port = node.port == HOST_DEFAULT_PORT ? HOST_DEFAULT_API_PORT
-		                                      : node.port + API_PORT_DISTANCE;
+		port = port == HOST_DEFAULT_PORT ? HOST_DEFAULT_API_PORT : port + API_PORT_DISTANCE;
 		while (port < UINT16_MAX && !is_free_for_api(&node, port))
 			port++;
 	} else if (!text_to_number(given, &port) || port > UINT16_MAX) {
@@ -210,7 +240,7 @@ int host_choose_api_port(struct host *h, struct rfs_err *err)
 		return rfs_err_set(err, -EADDRINUSE,
 		                   "cannot serve etcd's API on %s port %u. Choose another port "
 		                   "with --api-port PORT",
-		                   node.host, (unsigned)port);
+		                   config_listen_host(&node), (unsigned)port);
 	h->api_port = (uint16_t)port;
 	return 0;
 }
@@ -242,11 +272,11 @@ static bool parse_page_address(const char *text, struct config_node *node)
 
 static int try_page_address(const struct config_node *node, struct rfs_err *err)
 {
-	if (node->metrics_port == node->port || node->metrics_port == node->api_port)
+	if (node->metrics_port == config_listen_port(node) || node->metrics_port == node->api_port)
 		return rfs_err_set(err, -EADDRINUSE, "the node needs port %u for %s",
 		                   node->metrics_port,
-		                   node->metrics_port == node->port ? "other hosts" : "etcd's API");
-	return host_try_port(node->metrics_host, node->metrics_port, err);
+		                   node->metrics_port == node->api_port ? "etcd's API" : "other hosts");
+	return listen_try(node->metrics_host, node->metrics_port, err);
 }
 
 /* If no port is free, the default stays: the node also starts without its page. */
@@ -266,8 +296,7 @@ static int choose_page(const struct host *h, struct config_node *node, struct rf
 {
 	const char *given = host_option(h, "metrics");
 
-	*node = (struct config_node){0};
-	(void)config_parse_endpoint(h->address, node->host, &node->port);
+	*node = host_get_node(h);
 	config_default_page(node);
 	node->api_port = h->api_port;
 	if (given == NULL) {
@@ -342,7 +371,12 @@ void host_print_etcdctl(const struct host *h)
 
 	if (node == NULL || node->api_port == 0)
 		return;
-	config_api_address(node, address);
+	/* Behind NAT, a host may not reach its own announced address. */
+	if (node->listen_port != 0 && config_host_is_any(node->api_host))
+		config_format_endpoint(config_local_host(node->api_host), node->api_port, address,
+		                       sizeof(address));
+	else
+		config_api_address(node, address);
 	tls = host_data_path(h, HOST_TLS_DIR, path);
 	host_print_step("for etcdctl: export ETCDCTL_ENDPOINTS='https://%s' "
 	                "ETCDCTL_CACERT=%s/" HOST_CA_FILE " ETCDCTL_CERT=%s/" HOST_CERT_FILE

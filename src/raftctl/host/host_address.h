@@ -9,16 +9,19 @@ int host_parse_node(const char *text, uint16_t default_port, struct config_node 
                     struct rfs_err *err);
 /* Convert "HOST" or "HOST:PORT" to "HOST:PORT". */
 int host_parse_address(const char *text, char address[CTL_ADDRESS_BYTES], struct rfs_err *err);
+/* The addresses in `h`. Without a node, the host is "", and the port is the default. */
+struct config_node host_get_node(const struct host *h);
+void host_set_node(struct host *h, const struct config_node *node);
+/* Change the addresses of `node` as --listen and --advertise say. */
+int host_apply_address_options(const struct host *h, struct config_node *node, struct rfs_err *err);
 /* Choose the address of this host's node. `contact`: the address of another node, or NULL. */
 int host_choose_address(const char *contact, char address[CTL_ADDRESS_BYTES], struct rfs_err *err);
-/* Refuse an address that is too long, or whose host name means only a loopback address. */
-int host_check_name(const char *address, struct rfs_err *err);
-/* Check the same, and that a node can listen on `address`. */
-int host_check_address(const char *address, struct rfs_err *err);
+/* Refuse a node's address that is too long, or whose host name means only a loopback address. */
+int host_check_name(const struct host *h, struct rfs_err *err);
+/* Check that the node can listen. */
+int host_check_listen(const struct host *h, struct rfs_err *err);
 /* Check that this host is no clone, and still has the address of its node, if it has a node. */
 int host_check_unmoved(const struct host *h, struct rfs_err *err);
-int host_try_port(const char *host, uint16_t port,
-                  struct rfs_err *err); /* errors: of listen_on() */
 /* Set h->api_port to the value of --api-port, or choose a free port. */
 int host_choose_api_port(struct host *h, struct rfs_err *err);
 

@@ -44,7 +44,8 @@ static const struct wire_status *find_own_answer(const struct host *h, const str
 	const struct wire_status *own = NULL;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (is_answer_of(n, h->id) && listen_probe(n->at.host) != -EADDRNOTAVAIL)
+		if (is_answer_of(n, h->id) &&
+		    (n->at.is_local || listen_probe(n->at.host) != -EADDRNOTAVAIL))
 			own = &n->status;
 	return own;
 }

@@ -18,8 +18,10 @@ static int lock_fd = -1;
 int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err))
 {
 	const struct ctl_args *args = &ctl->args;
-	struct host h = {.ctl = ctl};
+	struct buf next_command = {0};
+	struct host h = {.ctl = ctl, .next_command = &next_command};
 	struct rfs_err err = {0};
+	int status;
 
 	if (ctl->shell != NULL)
 		return ctl_error(ctl, CTL_USAGE, "%s does not work in the shell of raftctl",
@@ -36,11 +38,16 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 	ctl_catch_stop_signals(ctl);
 	if (command(&h, &err) == 0) {
 		host_copy_settings(&h);
-		return CTL_DONE;
+		status = CTL_DONE;
+	} else if (err.code == -ECANCELED && err.msg[0] == '\0') {
+		status = CTL_NO;
+	} else {
+		status = ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	}
-	if (err.code == -ECANCELED && err.msg[0] == '\0')
-		return CTL_NO;
-	return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	if (status != CTL_DONE && next_command.len > 0)
+		text_print(stderr, "    %s\n", (const char *)next_command.data);
+	buf_free(&next_command);
+	return status;
 }
 
 int host_check_consent(int status, struct rfs_err *err)
@@ -125,7 +132,7 @@ void host_print_start_command(const struct host *h)
 
 	host_print_step(
 	        "to start this host, type: raftctl %s%s%s%s --foreground --data-dir %s%s",
-	        has_joined ? "join " : "init", has_joined ? words_quote(origin.operand).text : "",
+	        has_joined ? "join " : "init", has_joined ? words_quote_address(origin.operand).text : "",
 	        has_joined ? " TOKEN" : "", host_has_node(h) ? "" : " --mount-only",
 	        words_quote(h->data_dir).text, has_joined ? "  # any word serves as TOKEN" : "");
 }

@@ -116,7 +116,7 @@ int host_create_data_dir(struct host *h, struct rfs_err *err)
 int host_write_cluster_file(const struct host *h, struct rfs_err *err)
 {
 	char path[PATH_MAX], link[PATH_MAX];
-	struct config_node node;
+	const struct config_node node = host_get_node(h);
 	struct buf text = {0};
 	int rc;
 
@@ -130,13 +130,16 @@ int host_write_cluster_file(const struct host *h, struct rfs_err *err)
 	           "[cluster]\nname = \"%s\"\ndata_directory = \"%s/" HOST_NODES_DIR "\"\n\n"
 	           "[tls]\nmanaged = \"%s/" HOST_TLS_DIR "\"\n",
 	           h->cluster, h->data_dir, h->data_dir);
-	if (config_parse_endpoint(h->address, node.host, &node.port) == 0)
+	if (host_has_node(h))
 		buf_printf(&text, "\n[[node]]\nid = %" PRIu64 "\nhost = \"%s\"\nport = %u\n", h->id,
-		           node.host, node.port);
+		           config_listen_host(&node), config_listen_port(&node));
+	if (node.listen_port != 0)
+		buf_printf(&text, "advertise = \"%s\"\n", h->address);
 	if (h->is_witness)
 		buf_printf(&text, "witness = true\n");
 	if (h->api_port != 0)
-		buf_printf(&text, "api_host = \"%s\"\napi_port = %u\n", node.host, h->api_port);
+		buf_printf(&text, "api_host = \"%s\"\napi_port = %u\n", config_listen_host(&node),
+		           h->api_port);
 	rc = host_put_page_settings(h, &text, err);
 	if (rc == 0)
 		rc = host_write_file(path, (const char *)text.data, err);

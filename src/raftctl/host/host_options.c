@@ -103,16 +103,23 @@ static int parse_name(struct host *h, struct rfs_err *err)
 
 int host_parse_options(struct host *h, struct rfs_err *err)
 {
-	const char *id = host_option(h, "id"), *listen = host_option(h, "listen");
+	const char *id = host_option(h, "id");
+	struct config_node node = host_get_node(h);
 
 	h->foreground = host_option(h, "foreground") != NULL;
 	h->is_mount_only = host_option(h, "mount-only") != NULL;
 	h->runner = h->foreground ? host_children : host_services;
 	if (id != NULL && !ctl_parse_id(id, &h->id))
 		return rfs_err_set(err, RFS_ECONFIG, "--id %s: must be a number above 0", id);
-	if (listen != NULL && host_parse_address(listen, h->address, err) != 0)
-		return rfs_err_prefix(err, "--listen");
+	if (host_apply_address_options(h, &node, err) != 0)
+		return err->code;
+	host_set_node(h, &node);
 	return parse_name(h, err) != 0 ? err->code : parse_dirs(h, err);
+}
+
+static const char *listen_address_of(const struct host *h)
+{
+	return h->listen[0] != '\0' ? h->listen : h->address;
 }
 
 /* Returns the option that contradicts the record, or NULL. */
@@ -122,7 +129,10 @@ static const char *find_other_option(const struct host *h, const struct host *sa
 		return "--data-dir";
 	if (host_option(h, "mount") != NULL && strcmp(h->mount, saved->mount) != 0)
 		return "--mount";
-	if (host_has_node(h) && strcmp(h->address, saved->address) != 0)
+	if (host_option(h, "advertise") != NULL && strcmp(h->address, saved->address) != 0)
+		return "--advertise";
+	if (host_option(h, "listen") != NULL &&
+	    strcmp(listen_address_of(h), listen_address_of(saved)) != 0)
 		return "--listen";
 	if (h->id != 0 && h->id != saved->id)
 		return "--id";
@@ -147,16 +157,18 @@ static bool is_same_command(const struct host *h, const struct host *saved)
 int host_compare_options(const struct host *h, const struct host *saved, struct rfs_err *err)
 {
 	const char *option = find_other_option(h, saved);
+	const bool is_listen = option != NULL && strcmp(option, "--listen") == 0;
+	const bool is_advertise = option != NULL && strcmp(option, "--advertise") == 0;
 
 	if (option == NULL && is_same_command(h, saved))
 		return 0;
-	if (option != NULL && strcmp(option, "--listen") == 0 && host_has_node(saved) &&
-	    saved->state == HOST_READY)
+	if ((is_listen || is_advertise) && host_has_node(saved) && saved->state == HOST_READY)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
-		        "this host already has a node of cluster %s, at %s. Omit --listen, "
-		        "or first type: raftctl move --listen %s --data-dir %s",
-		        saved->cluster, saved->address, h->address,
+		        "this host already has a node of cluster %s, at %s. Omit %s, "
+		        "or first type: raftctl move %s %s --data-dir %s",
+		        saved->cluster, is_listen ? listen_address_of(saved) : saved->address, option,
+		        option, words_quote_address(is_listen ? listen_address_of(h) : h->address).text,
 		        words_quote(saved->data_dir).text);
 	return rfs_err_set(
 	        err, RFS_ECONFIG,

@@ -19,6 +19,7 @@
 // clang-format off
 #define HOST_SETUP_OPTIONS \
 	{"listen", "ADDRESS:PORT", "where other hosts reach this node (default port: 7001)"}, \
+	{"advertise", "ADDRESS", "where they reach it if this host lacks that address, as behind NAT"}, \
 	{"api-port", "PORT", "where this node serves etcd's API; 0: nowhere (default: 2379)"}, \
 	{"metrics", "ADDRESS", "where to serve the status page, or off (default: 127.0.0.1:17001)"}, \
 	{"mount", "DIR", "where to mount the directory (default: " HOST_DEFAULT_MOUNT ")"}, \
@@ -29,7 +30,7 @@
 	{"foreground", NULL, "run the node and the mount until SIGTERM, without systemd"}
 // clang-format on
 
-/* Fill in `h` from the options and their defaults. The address is only set by --listen. */
+/* Fill in `h` from the options and their defaults. Only --listen and --advertise set the address. */
 int host_parse_options(struct host *h, struct rfs_err *err);
 /* Check that the options, parsed into `h`, do not contradict the record `saved`. */
 int host_compare_options(const struct host *h, const struct host *saved, struct rfs_err *err);

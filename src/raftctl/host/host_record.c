@@ -45,6 +45,8 @@ static bool parse_record(struct host *h, const json_t *record)
 	h->created_mount = json_is_true(json_object_get(record, "created_mount"));
 	if (!get_text(record, "first_authority", h->first_authority, sizeof(h->first_authority)))
 		h->first_authority[0] = '\0';
+	if (!get_text(record, "listen", h->listen, sizeof(h->listen)))
+		h->listen[0] = '\0';
 	return get_state(record, &h->state) &&
 	       get_text(record, "origin", h->origin, sizeof(h->origin)) &&
 	       get_text(record, "data_dir", h->data_dir, sizeof(h->data_dir)) &&
@@ -102,12 +104,13 @@ int host_load(struct host *h, const char *dir, struct rfs_err *err)
 int host_save(const struct host *h, struct rfs_err *err)
 {
 	json_t *record = json_pack(
-	        "{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:b, s:s, s:b}", "state",
+	        "{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:b, s:s, s:b, s:s*}", "state",
 	        state_names[h->state], "origin", h->origin, "data_dir", h->data_dir, "mount",
 	        h->mount, "address", h->address, "name", h->name, "cluster", h->cluster, "id",
 	        (json_int_t)h->id, "foreground", h->foreground, "created_data_dir",
 	        h->created_data_dir, "created_mount", h->created_mount, "first_authority",
-	        h->first_authority, "witness", h->is_witness);
+	        h->first_authority, "witness", h->is_witness, "listen",
+	        h->listen[0] != '\0' ? h->listen : NULL);
 	char *text = json_dumps(record, JSON_INDENT(2)), path[PATH_MAX];
 	int rc = text != NULL
 	                 ? host_write_file(host_config_path(h, HOST_RECORD_FILE, path), text, err)

@@ -116,7 +116,7 @@ static int check_new_host(const struct attempt *a, struct rfs_err *err)
 		return err->code;
 	if ((!h->foreground && host_check_services(h, err) != 0) ||
 	    (!a->has_record && host_check_data_dir(h, err) != 0) ||
-	    (host_has_node(h) && host_check_address(h->address, err) != 0) ||
+	    (host_has_node(h) && (host_check_name(h, err) != 0 || host_check_listen(h, err) != 0)) ||
 	    (host_has_data(h) && host_choose_api_port(h, err) != 0) || host_check_page(h, err) != 0)
 		return err->code;
 	return h->is_witness ? 0 : host_check_mount_point(h, err);
@@ -295,6 +295,8 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	else if (create_record(a, err) != 0)
 		return err->code;
 	if (run_steps(a, err) != 0) {
+		if (a->has_certificate && a->setup->explain_failure != NULL)
+			a->setup->explain_failure(h, a->setup->ctx, err);
 		undo_steps(a);
 		return err->code;
 	}

@@ -24,6 +24,8 @@ struct host_setup {
 	int (*create_data)(const struct host *h, struct rfs_err *err);
 	/* Runs when the node and the mount have started. */
 	int (*add_node)(struct host *h, void *ctx, struct rfs_err *err);
+	/* May improve the message if a step after `create_keys` has failed. Runs before the undoing. */
+	void (*explain_failure)(const struct host *h, void *ctx, struct rfs_err *err);
 	void *ctx;
 	bool is_empty; /* the setup creates a cluster without files */
 };

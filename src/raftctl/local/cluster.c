@@ -68,7 +68,7 @@ int cluster_choose(const struct cluster *c, const char *text, struct cluster_cho
 bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES])
 {
 	struct rfs_err err = {0};
-	bool here = local_host_is(node->host, &err);
+	bool here = node->is_local || local_host_is(config_listen_host(node), &err);
 
 	if (err.code != 0)
 		(void)snprintf(why, CLUSTER_WHY_BYTES, "its host %s is unknown: %.80s", node->host,

@@ -62,9 +62,7 @@ static int report_demo_failure(const struct demo *d, const char *what, const cha
 
 static bool is_free(uint16_t port)
 {
-	const int fd = listen_on("127.0.0.1", port, NULL);
-
-	return fd >= 0 && close(fd) == 0;
+	return listen_try("127.0.0.1", port, NULL) == 0;
 }
 
 static int write_toml(const struct demo *d)

@@ -25,6 +25,8 @@ static void put_settings(const struct config *c, raft_id id, struct buf *b)
 	buf_printf(b, "cluster.name = %s\n", c->name);
 	if (node != NULL)
 		buf_printf(b, "node.address = %s port %u\n", node->host, node->port);
+	if (node != NULL && node->listen_port != 0)
+		buf_printf(b, "node.listen = %s port %u\n", node->listen_host, node->listen_port);
 	buf_printf(b, "cluster.protocol_version_max = %" PRIu32 "\n", c->protocol_version_max);
 	buf_printf(b, "cluster.quota_bytes = %" PRIu64 "\n", c->quota_bytes);
 	buf_printf(b, "cluster.check_interval_s = %" PRIu32 "\n", c->check_interval_s);

@@ -85,7 +85,7 @@ void roster_requests_enroll(struct roster_requests *rr, const struct replica_enr
 
 		log_info("host %s has joined with the role %s, from %s", h->name,
 		         cert_role_name(h->role), e->from);
-		trust_put_welcome(rr->trust, h, out);
+		trust_put_welcome(rr->trust, h, e->from, out);
 		return;
 	}
 	if (rc != 0 && rc != RFS_EBUSYLIMIT && rc != RFS_ENOTLEADER &&

@@ -2,6 +2,7 @@
 #include "trust.h"
 
 #include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../roster/absences.h"
@@ -242,11 +243,13 @@ static struct buf add_roster(const struct trust *t, const struct roster_host *to
 	return bytes;
 }
 
-void trust_put_welcome(struct trust *t, const struct roster_host *h, struct buf *out)
+void trust_put_welcome(struct trust *t, const struct roster_host *h, const char *from,
+                       struct buf *out)
 {
 	struct wire_roster m = {0};
 	struct buf bytes = add_roster(t, h, &m);
 
+	(void)snprintf(m.seen_at, sizeof(m.seen_at), "%s", from);
 	absences_note_contact(&t->absences, h->key);
 	sign_if_possible(t, h, m.cert);
 	wire_put(out, FRAME_ROSTER, &m);

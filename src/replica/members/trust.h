@@ -54,7 +54,8 @@ void trust_greet_node(struct trust *t, raft_id id);
 int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rfs_err *err);
 /* Answer a client that asks for a newer roster or a new certificate. */
 void trust_answer_renewal(struct trust *t, struct replica_client *c, const struct wire_renewal *m);
-/* Append a FRAME_ROSTER with a new certificate for the host `h` to `out`. */
-void trust_put_welcome(struct trust *t, const struct roster_host *h, struct buf *out);
+/* Append a FRAME_ROSTER with a new certificate for the host `h` to `out`. `from`: the host's address. */
+void trust_put_welcome(struct trust *t, const struct roster_host *h, const char *from,
+                       struct buf *out);
 
 #endif

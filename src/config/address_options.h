@@ -1,0 +1,22 @@
+/* The options --listen and --advertise, which raftd and raftctl share. */
+#ifndef RFS_CONFIG_ADDRESS_OPTIONS_H
+#define RFS_CONFIG_ADDRESS_OPTIONS_H
+
+#include "../base/err.h"
+#include "endpoint.h"
+
+/* Each is "HOST" or "HOST:PORT"; NULL: not given. */
+struct address_options {
+	const char *listen, *advertise;
+};
+
+/* Change the addresses of `node` as the options say. A node that has no address yet has the host "",
+ * and its default port.
+ *
+ * --listen alone also changes the announced address, unless the node has a separate one already.
+ * With --advertise alone, the node keeps listening where it did. If it has no address to listen on,
+ * it listens on all addresses. Looking up a name blocks. Error: RFS_ECONFIG. */
+int address_options_apply(struct address_options given, struct config_node *node,
+                          struct rfs_err *err);
+
+#endif

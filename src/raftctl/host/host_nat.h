@@ -1,0 +1,18 @@
+/* Explains an init, a join or a move that fails because a host is behind NAT. The functions
+ * may set h->next_command. */
+#ifndef RFS_RAFTCTL_HOST_HOST_NAT_H
+#define RFS_RAFTCTL_HOST_HOST_NAT_H
+
+#include "host.h"
+
+/* This host lacks the address of --listen. Advise --advertise. */
+void host_nat_explain_listen(const struct host *h, struct rfs_err *err);
+/* No leader has reached the new `node`. Add to `err` what would help behind NAT. `seen_at`: where the
+ * cluster has seen this host; port 0: not known. */
+void host_nat_explain_silence(const struct host *h, const struct config_node *node,
+                              const struct config_node *seen_at, struct rfs_err *err);
+/* This host has reached a node at `contact`, but none at the addresses that they announce. If `contact`
+ * is not among these, replace the message of `err`. */
+void host_nat_explain_contact(const struct host *h, const char *contact, struct rfs_err *err);
+
+#endif
