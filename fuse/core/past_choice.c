@@ -4,12 +4,13 @@
 #include <errno.h>
 #include <time.h>
 #include "../../src/base/log.h"
+#include "../../src/base/time_zone.h"
 
 int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct rfs_err *err)
 {
 	if (when_parse(fs_str_of(text), now_ns, out))
 		return 0;
-	if (when_explain_clock_change(fs_str_of(text), now_ns, err))
+	if (when_explain_local_time(fs_str_of(text), now_ns, err))
 		return err->code = -ENOENT;
 	return rfs_err_set(err, -ENOENT,
 	                   "not the name of a snapshot, an index, or a time such as yesterday, "
@@ -64,8 +65,8 @@ void past_choice_explain(const struct fs_result *list, struct rfs_err *err)
 		                  "the history is off; 'raftctl history on' starts it");
 	else if (date[0] != '\0')
 		(void)rfs_err_set(err, RFS_ENOTKEPT,
-		                  "the history begins later, with point %llu of %s",
-		                  ull(status.oldest_index), date);
+		                  "the history begins later, with point %llu of %s%s",
+		                  ull(status.oldest_index), date, time_zone_suffix());
 	else
 		(void)rfs_err_set(err, RFS_ENOTKEPT, "the history does not reach back so far");
 }

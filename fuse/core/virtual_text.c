@@ -5,6 +5,7 @@
 #include "lost_locks.h"
 #include "requester.h"
 #include "../../src/base/log.h"
+#include "../../src/base/time_zone.h"
 #include "../../src/model/exact.h"
 
 void virtual_put_leader(const struct survey *s, struct buf *b)
@@ -85,8 +86,8 @@ void virtual_put_last_error(const struct mount *m, uid_t reader, struct buf *b)
 		return;
 	(void)localtime_r(&s, &tm);
 	(void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &tm);
-	buf_printf(b, "%s.%03u %.*s\n", when, (unsigned)(m->last_error_ns / 1000000u % 1000u),
-	           (int)text->len, (const char *)text->data);
+	buf_printf(b, "%s.%03u%s %.*s\n", when, (unsigned)(m->last_error_ns / 1000000u % 1000u),
+	           time_zone_suffix(), (int)text->len, (const char *)text->data);
 }
 
 static void put_client(const struct client_info *info, struct buf *b)

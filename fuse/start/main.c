@@ -166,6 +166,15 @@ static int check_configuration(struct program *p)
 	return status;
 }
 
+/* `raftctl upgrade` has warned already, and quotes the output of --take-over --check as a reason. */
+static void warn_of_time_zone(const struct program *p)
+{
+	const char *warning = time_zone_take_warning();
+
+	if (warning != NULL && !(p->options.take_over && p->options.check))
+		log_warn("%s", warning);
+}
+
 int main(int argc, char **argv)
 {
 	static struct program p = {.root = FS_ROOT_INO, .takes_signal = restart_handle_signal};
@@ -173,6 +182,7 @@ int main(int argc, char **argv)
 	struct rfs_err err = {0};
 	int status = 0;
 
+	time_zone_init();
 	if (strcmp(name, NOTIFIER_NAME) == 0)
 		return notifier_main(argc, argv);
 	if (strcmp(name, STANDBY_NAME) == 0)
@@ -190,12 +200,9 @@ int main(int argc, char **argv)
 		options_print_help();
 	} else if (p.options.version) {
 		(void)puts("raftfs " RAFTFS_VERSION);
-	} else if (time_zone_check(&err) != 0) {
-		status = print_error(&err, EXIT_USAGE);
-	} else if (p.options.check) {
-		status = check_configuration(&p);
 	} else {
-		status = mount_program(&p);
+		warn_of_time_zone(&p);
+		status = p.options.check ? check_configuration(&p) : mount_program(&p);
 	}
 	options_free(&p.options);
 	return status;

@@ -14,6 +14,7 @@
 #include "clock.h"
 #include "minmax.h"
 #include "text.h"
+#include "time_zone.h"
 
 static _Atomic(enum log_level) level_now = LOG_LEVEL_INFO;
 static char name_now[64];
@@ -81,7 +82,8 @@ static int put_stamp(char *line, size_t size, enum log_level level)
 	(void)clock_gettime(CLOCK_REALTIME, &ts);
 	(void)localtime_r(&ts.tv_sec, &tm);
 	(void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &tm);
-	return snprintf(line, size, "%s.%03ld %c ", when, ts.tv_nsec / 1000000, letters[level]);
+	return snprintf(line, size, "%s.%03ld%s %c ", when, ts.tv_nsec / 1000000,
+	                time_zone_suffix(), letters[level]);
 }
 
 /* Escape what a terminal would execute in the message `text`, which has room for `size` bytes.

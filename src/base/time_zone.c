@@ -3,10 +3,15 @@
 
 #include <fnmatch.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "files.h"
+#include <time.h>
 #include "mem.h"
+
+#define NAME_BYTES 64
+
+static char unknown_name[NAME_BYTES]; /* "": the zone is known */
 
 static bool is_zone_file(const char *zone)
 {
@@ -18,26 +23,58 @@ static bool is_zone_file(const char *zone)
 	                             dir != NULL && dir[0] != '\0' ? dir : "/usr/share/zoneinfo",
 	                             zone);
 	char magic[sizeof("TZif")];
+	FILE *f = fopen(path, "re"); /* not with files.c, which uses log.c, which uses this file */
 
-	(void)files_read_start(path, magic, sizeof(magic));
 	free(path);
+	if (f == NULL)
+		return false;
+	magic[fread(magic, 1, sizeof(magic) - 1, f)] = '\0';
+	(void)fclose(f);
 	return strcmp(magic, "TZif") == 0;
 }
 
-int time_zone_check(struct rfs_err *err)
+static bool is_known_zone(const char *zone)
 {
 	static const char rule[] = "@([a-zA-Z][a-zA-Z]+([a-zA-Z])|<*>)?([+-])[0-9]*";
 	static const char always_right[] = "?(?(Etc/)@(UTC|GMT)|/etc/localtime)";
+
+	return fnmatch(always_right, zone, FNM_EXTMATCH) == 0 ||
+	       fnmatch(rule, zone, FNM_EXTMATCH) == 0 || is_zone_file(zone);
+}
+
+void time_zone_init(void)
+{
 	const char *zone = getenv("TZ"); /* NOLINT(concurrency-mt-unsafe): no thread runs yet */
 
+	unknown_name[0] = '\0';
 	if (zone == NULL)
-		return 0;
+		return;
 	zone += zone[0] == ':';
-	if (fnmatch(always_right, zone, FNM_EXTMATCH) == 0 ||
-	    fnmatch(rule, zone, FNM_EXTMATCH) == 0 || is_zone_file(zone))
-		return 0;
-	return rfs_err_set(err, RFS_ECONFIG,
-	                   "TZ=%s: unknown time zone. Write a name such as Europe/Berlin, and "
-	                   "install the package tzdata",
-	                   zone);
+	if (is_known_zone(zone))
+		return;
+	(void)snprintf(unknown_name, sizeof(unknown_name), "%s", zone);
+	tzset(); /* the C library must keep UTC even if the zone is installed later */
+}
+
+const char *time_zone_unknown_name(void)
+{
+	return unknown_name[0] != '\0' ? unknown_name : NULL;
+}
+
+const char *time_zone_suffix(void)
+{
+	return unknown_name[0] != '\0' ? "Z" : "";
+}
+
+const char *time_zone_take_warning(void)
+{
+	static char warning[NAME_BYTES + 160];
+
+	if (unknown_name[0] == '\0' || warning[0] != '\0')
+		return NULL;
+	(void)snprintf(warning, sizeof(warning),
+	               "TZ=%s: unknown time zone, so all times are in UTC. Write a name such as "
+	               "Europe/Berlin, and install the package tzdata",
+	               unknown_name);
+	return warning;
 }

@@ -1,10 +1,17 @@
-/* The C library takes a time zone that it does not know for UTC. */
+/* The C library takes a time zone that it does not know for UTC. The programs then warn and print UTC,
+ * but they refuse a local time from the user, because they would read it as another moment. */
 #ifndef RFS_BASE_TIME_ZONE_H
 #define RFS_BASE_TIME_ZONE_H
 
-#include "err.h"
+/* Find out whether $TZ is an installed zone, or a rule of POSIX such as CET-1CEST. Call this before a
+ * thread starts. Without this call, the zone counts as known. The other functions do no I/O. */
+void time_zone_init(void);
 
-/* RFS_ECONFIG: $TZ is neither an installed zone, nor a rule of POSIX such as CET-1CEST. */
-int time_zone_check(struct rfs_err *err);
+/* Returns the name in $TZ if the zone is unknown, and otherwise NULL. Thread: any. */
+const char *time_zone_unknown_name(void);
+/* Returns what follows a printed local time: "Z" if the zone is unknown, and otherwise "". Thread: any. */
+const char *time_zone_suffix(void);
+/* Returns the warning about an unknown zone at the first call, and otherwise NULL. Thread: main. */
+const char *time_zone_take_warning(void);
 
 #endif

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "../base/time_zone.h"
 #include "../base/units.h"
 
 #define DAY_S           86400
@@ -357,6 +358,14 @@ static bool parse_date(struct fs_str text, int64_t now_ns, struct when *out, str
 	if (!split_date(text, &d) ||
 	    !(d.has_year ? to_wall_time(&d, &t) : to_latest_wall_time(d, now_ns, &t)))
 		return false;
+	if (!d.has_zone && time_zone_unknown_name() != NULL) {
+		(void)rfs_err_set(
+		        why, -EINVAL,
+		        "this is a local time, but TZ=%s is an unknown time zone. Append Z "
+		        "for UTC%s, or install the zone (package tzdata)",
+		        time_zone_unknown_name(), d.has_time ? " or an offset such as +01:00" : "");
+		return false;
+	}
 	/* If the clocks are changed at midnight, the day begins with the old offset. */
 	if (d.has_time && t.old_offset_s != t.new_offset_s) {
 		explain_clock_change(&t, why);
@@ -414,7 +423,7 @@ bool when_parse(struct fs_str text, int64_t now_ns, struct when *out)
 	return parse_point(text, now_ns, out, &(struct rfs_err){0});
 }
 
-bool when_explain_clock_change(struct fs_str text, int64_t now_ns, struct rfs_err *why)
+bool when_explain_local_time(struct fs_str text, int64_t now_ns, struct rfs_err *why)
 {
 	return !parse_point(text, now_ns, &(struct when){0}, why) && why->code != 0;
 }

@@ -44,11 +44,11 @@ struct when {
 };
 
 /* Returns false if `text` names no point, or is a local time that a change of the clocks repeats or
- * skips. A date before 1970 becomes 0. */
+ * skips, or whose zone is unknown (base/time_zone.h). A date before 1970 becomes 0. */
 bool when_parse(struct fs_str text, int64_t now_ns, struct when *out);
-/* Whether when_parse() fails because of a change of the clocks. If so, `why`, which must be cleared,
- * says that and has the time with both offsets. */
-bool when_explain_clock_change(struct fs_str text, int64_t now_ns, struct rfs_err *why);
+/* Whether when_parse() fails because of such a local time. If so, `why`, which must be cleared,
+ * says that, and what to write instead. */
+bool when_explain_local_time(struct fs_str text, int64_t now_ns, struct rfs_err *why);
 /* Write a local time as "2026-12-24 18:03:11". A time that occurs twice gets its offset, so that
  * when_parse() accepts every result. Returns `out`. */
 const char *when_format_local(int64_t date_ns, char out[WHEN_TEXT_BYTES]);

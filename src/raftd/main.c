@@ -453,16 +453,20 @@ int main(int argc, char **argv)
 	struct tls_context *tls = NULL;
 	struct args args = {0};
 	struct rfs_err err = {0};
+	const char *zone_warning;
 	int rc;
 
 	inherited_prepare();
+	time_zone_init();
 	rc = parse_args(argc, argv, &args);
 
 	if (rc >= 0)
 		return rc;
 	(void)snprintf(name, sizeof(name), "raftd %llu", (unsigned long long)args.id);
 	log_set_name(name);
-	if (time_zone_check(&err) != 0 || find_config(&config, &args, &err) != 0 ||
+	if ((zone_warning = time_zone_take_warning()) != NULL)
+		log_warn("%s", zone_warning);
+	if (find_config(&config, &args, &err) != 0 ||
 	    config_tls_node(&config, args.id, &tls, &err) != 0) {
 		log_error("%s", err.msg);
 		return EXIT_USAGE;

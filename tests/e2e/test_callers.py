@@ -188,11 +188,3 @@ def test_a_write_with_read_local_reaches_the_file_that_has_the_name(env):
             (writer / "new").rename(writer / "log")
             os.truncate(local / "log", 1)
             equal((writer / "log").read_text(), "n", "the contents after truncate(2)")
-
-
-def test_an_unknown_time_zone_is_an_error(env, shared):
-    commands = (["raftctl", "--cluster", shared.cluster.toml, "status"], ["raftfs", env.dir, "--check", "--cluster", shared.cluster.toml])
-    for name, *args in commands:
-        for zone, code in ("Europe/Berlim", 2), ("CEST", 2), ("CET-1CEST", 0), ("<+03>-3", 0), (":UTC", 0), ("", 0):
-            done = run([program(name), *args], env.dir, env={"TZ": zone})
-            equal((done.returncode, "unknown time zone" in text_of(done)), (code, code != 0), f"{name} with TZ={zone}")

@@ -138,7 +138,7 @@ static void expect_clock_change(const char *text, const char *message)
 	struct when w;
 
 	ck_assert_msg(!parse(text, &w), "%s", text);
-	ck_assert(when_explain_clock_change(fs_str_of(text), (int64_t)(NOW_S * NS), &why));
+	ck_assert(when_explain_local_time(fs_str_of(text), (int64_t)(NOW_S * NS), &why));
 	ck_assert_msg(strstr(why.msg, message) != NULL, "%s", why.msg);
 }
 

@@ -302,6 +302,7 @@ int ctl_run(struct ctl *ctl)
 	const bool is_delegated = ctl_is_delegated(&ctl->args);
 	char hint[SUGGESTION_BYTES];
 	struct rfs_err err = {0};
+	const char *zone_warning;
 	int status;
 
 	if (is_delegated && ctl->delegated == NULL)
@@ -309,8 +310,8 @@ int ctl_run(struct ctl *ctl)
 		                 "%s needs the program raftfs, in the directory of raftctl or in "
 		                 "$PATH: %s",
 		                 command->name, ctl->not_delegated.msg);
-	if (time_zone_check(&err) != 0)
-		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	if ((zone_warning = time_zone_take_warning()) != NULL)
+		(void)ctl_error(ctl, CTL_DONE, "%s", zone_warning);
 	ctl->timeout_ms = ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
 	if (!command->offline && ctl->client == NULL && ctl_open(ctl, &err) != 0)
 		status = ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);

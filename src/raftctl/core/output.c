@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 #include "../../base/progress.h"
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/time_zone.h"
 #include "../../model/when.h"
 #include "json_text.h"
 
@@ -115,9 +117,13 @@ struct ctl_date ctl_date(int64_t at_s)
 struct ctl_date ctl_local_date(int64_t date_ns)
 {
 	struct ctl_date date;
+	size_t n;
 
 	_Static_assert(sizeof(date.text) >= WHEN_TEXT_BYTES, "a local date fits");
-	(void)when_format_local(date_ns, date.text);
+	n = strlen(when_format_local(date_ns, date.text));
+	/* Scripts get the same text as with TZ=UTC. They have the warning on standard error. */
+	if (time_zone_unknown_name() != NULL && isatty(STDOUT_FILENO))
+		(void)snprintf(date.text + n, sizeof(date.text) - n, "%s", time_zone_suffix());
 	return date;
 }
 

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
+#include "../../base/time_zone.h"
 #include "../core/output.h"
 #include "failure.h"
 #include "point.h"
@@ -14,6 +16,8 @@ static void format_details(struct buf *b, const struct fs_attr *a)
 {
 	static const char bits[] = "rwxrwxrwx";
 	time_t s = (time_t)(a->mtime_ns / 1000000000);
+	/* See ctl_local_date(). */
+	const bool has_suffix = time_zone_unknown_name() != NULL && isatty(STDOUT_FILENO);
 	char when[32] = "?";
 	struct tm tm;
 
@@ -22,8 +26,9 @@ static void format_details(struct buf *b, const struct fs_attr *a)
 		buf_put_u8(b, (uint8_t)((a->mode >> (8 - i) & 1) != 0 ? bits[i] : '-'));
 	if (localtime_r(&s, &tm) != NULL)
 		(void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &tm);
-	buf_printf(b, " %2" PRIu32 " %5" PRIu32 " %5" PRIu32 " %10" PRIu64 " %s %8" PRIu64 " ",
-	           a->nlink, a->uid, a->gid, a->size, when, a->version);
+	buf_printf(b, " %2" PRIu32 " %5" PRIu32 " %5" PRIu32 " %10" PRIu64 " %s%s %8" PRIu64 " ",
+	           a->nlink, a->uid, a->gid, a->size, when, has_suffix ? time_zone_suffix() : "",
+	           a->version);
 }
 
 static void print_list_text(const struct ctl_dir *d, bool detailed)

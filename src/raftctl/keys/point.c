@@ -54,7 +54,7 @@ int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, 
 	if (!when_parse(fs_str_of(text), now_ns, w))
 		return ctl_error(
 		        ctl, CTL_USAGE, "--%s '%s': %s", option, text,
-		        when_explain_clock_change(fs_str_of(text), now_ns, &why)
+		        when_explain_local_time(fs_str_of(text), now_ns, &why)
 		                ? why.msg
 		                : "must be a number from 'raftctl log', the name of a snapshot, "
 		                  "or a time such as now, yesterday, 2h-ago, 2026-12-24, "

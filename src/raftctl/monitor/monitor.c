@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 #include "../../base/clock.h"
+#include "../../base/time_zone.h"
 #include "../../metrics/histogram.h"
 #include "../core/output.h"
 
@@ -23,7 +24,8 @@ void monitor_add_event(struct monitor *m, const char *fmt, ...)
 	va_list ap;
 
 	memmove(m->events[1], m->events[0], sizeof(m->events) - sizeof(m->events[0]));
-	n = strftime(m->events[0], MONITOR_EVENT_BYTES, "%H:%M:%S ", localtime_r(&now, &tm));
+	n = strftime(m->events[0], MONITOR_EVENT_BYTES, "%H:%M:%S", localtime_r(&now, &tm));
+	n += (size_t)snprintf(m->events[0] + n, MONITOR_EVENT_BYTES - n, "%s ", time_zone_suffix());
 	va_start(ap, fmt);
 	(void)vsnprintf(m->events[0] + n, MONITOR_EVENT_BYTES - n, fmt, ap);
 	va_end(ap);

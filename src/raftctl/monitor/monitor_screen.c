@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+#include "../../base/time_zone.h"
 #include "monitor.h"
 
 #define WAIT_MS             250
@@ -59,8 +60,9 @@ static void draw_title(const struct screen *sc)
 		               m->leader, m->term);
 	(void)strftime(when, sizeof(when), "%H:%M:%S", localtime_r(&now, &tm));
 	draw_line(0, A_REVERSE, COLOUR_NONE,
-	          " cluster %s   %zu of %zu nodes up   %s   commit %" PRIu64 "   %s", m->cluster,
-	          m->up, m->n, leader, m->commit, sc->paused ? "PAUSED" : when);
+	          " cluster %s   %zu of %zu nodes up   %s   commit %" PRIu64 "   %s%s", m->cluster,
+	          m->up, m->n, leader, m->commit, sc->paused ? "PAUSED" : when,
+	          sc->paused ? "" : time_zone_suffix());
 }
 
 static short colour_of(const struct survey_node *n)

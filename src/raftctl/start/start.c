@@ -11,6 +11,7 @@
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../base/subprocess.h"
+#include "../../base/time_zone.h"
 #include "../core/command.h"
 #include "../core/confirm.h"
 #include "../core/ctl.h"
@@ -64,6 +65,7 @@ int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated)
 	    (ctl.args.command == ctl_default_command || ctl_is_delegated(&ctl.args)))
 		execute_raftfs(argc, argv, &ctl.not_delegated);
 	inherited_prepare();
+	time_zone_init();
 	(void)signal(SIGPIPE, SIG_IGN);
 	log_set_name("raftctl");
 	log_set_level(LOG_LEVEL_ERROR);
