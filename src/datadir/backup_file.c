@@ -21,19 +21,45 @@ uint64_t backup_estimate(const struct backup_info *info)
 	return info->bytes + info->inodes * RECORD_BYTES_AVG;
 }
 
-static const char *look_for_history(const struct chunk *c, struct backup_info *info)
+bool backup_is_newer(const struct backup_info *info)
+{
+	return info->newer_protocol != 0 || info->newer_format != 0;
+}
+
+int backup_explain_newer(const struct backup_info *info, struct rfs_err *err)
+{
+	if (info->newer_format != 0)
+		return rfs_err_set(err, RFS_EVERSION,
+		                   "the backup has the newer format %llu, but this raftctl reads "
+		                   "format %u",
+		                   (unsigned long long)info->newer_format, STORE_FORMAT);
+	return rfs_err_set(
+	        err, RFS_EVERSION,
+	        "the backup has the newer protocol version %llu, but this raftctl supports "
+	        "at most %u",
+	        (unsigned long long)info->newer_protocol, FS_VERSION_MAX);
+}
+
+/* Complete `info` from the records of the protocol version and of the history, which come in this order. */
+static const char *scan_records(const struct chunk *c, struct backup_info *info)
 {
 	struct reader r = reader_of(c->body.p, c->body.len);
 	struct engine_bytes key, value;
 	struct record_past past;
 
 	while (c->kind == CHUNK_RECORDS && chunk_get_record(&r, &key, &value)) {
+		if (key.len > 0 && key.p[0] == RECORD_VERSION && value.len >= sizeof(uint64_t) &&
+		    get_le64(value.p) > FS_VERSION_MAX)
+			info->newer_protocol = get_le64(value.p);
 		if (key.len == 0 || key.p[0] != RECORD_PAST)
 			continue;
-		if (record_get_past(value, &past) != NULL)
-			return "the main record of the history is invalid";
 		info->has_history = true;
-		info->digest += record_past_weight(&past);
+		if (record_get_past(value, &past) == NULL)
+			info->digest += record_past_weight(&past);
+		else if (info->newer_protocol != 0)
+			info->digest = 0;
+		else
+			return "the main record of the history is invalid";
 	}
 	return NULL;
 }
@@ -45,8 +71,8 @@ int backup_check_chunk(const void *chunk, size_t n, bool is_first, struct backup
 	struct chunk c;
 	const char *bad = chunk_get(chunk, n, &c);
 
-	if (!is_first && bad == NULL)
-		bad = look_for_history(&c, info);
+	if (!is_first && bad == NULL && info->newer_format == 0)
+		bad = scan_records(&c, info);
 	if (!is_first)
 		return bad == NULL ? 0 : rfs_err_set(err, RFS_ECORRUPT, "damaged chunk: %s", bad);
 	if (bad == NULL && (c.seq != 0 || c.kind != CHUNK_HEAD))
@@ -55,9 +81,13 @@ int backup_check_chunk(const void *chunk, size_t n, bool is_first, struct backup
 		bad = record_get_meta(c.body, &m);
 	if (bad != NULL)
 		return rfs_err_set(err, RFS_ECORRUPT, "not a backup: %s", bad);
+	if (m.version > STORE_FORMAT) {
+		*info = (struct backup_info){.newer_format = m.version};
+		return 0;
+	}
 	if (m.version != STORE_FORMAT)
 		return rfs_err_set(err, RFS_EVERSION,
-		                   "the backup has the newer or unknown format %llu; this raftctl "
+		                   "the backup has the unknown format %llu; this raftctl "
 		                   "reads format %u. Use the version that made the backup",
 		                   (unsigned long long)m.version, STORE_FORMAT);
 	*info = (struct backup_info){m.applied, m.digest, m.counts.inodes, .bytes = m.counts.bytes};
@@ -99,7 +129,7 @@ bool backup_read_head(FILE *f, struct backup_info *info)
 	                     backup_check_chunk(chunk.data, chunk.len, true, info, &ignored) == 0;
 
 	buf_free(&chunk);
-	return is_good;
+	return is_good && info->newer_format == 0;
 }
 
 static uint64_t size_of(FILE *f)
@@ -136,6 +166,27 @@ static int read_needed_chunk(struct source *from, struct buf *chunk, struct rfs_
 	return rc < 0 ? rc : 0;
 }
 
+static int refuse_newer(const struct backup_info *info, struct rfs_err *err)
+{
+	struct rfs_err why = {0};
+
+	(void)backup_explain_newer(info, &why);
+	return rfs_err_set(err, why.code,
+	                   "%s. Use the release that made the backup, or a later one", why.msg);
+}
+
+/* A record that this program rejects may be valid in a newer protocol version, and the record with that
+ * version may come later. Search it from `chunk` on, so that a good backup is not called damaged. */
+static bool find_newer_protocol(struct source *from, struct buf *chunk, struct backup_info *info)
+{
+	struct rfs_err ignored = {0};
+
+	while (backup_check_chunk(chunk->data, chunk->len, false, info, &ignored) == 0)
+		if (backup_is_newer(info) || read_needed_chunk(from, chunk, &ignored) != 0)
+			break;
+	return backup_is_newer(info);
+}
+
 /* `chunk` contains the first chunk. */
 static int import_chunks(struct source *from, struct buf *chunk, const char *store_dir,
                          struct backup_info *info, struct rfs_err *err)
@@ -143,6 +194,8 @@ static int import_chunks(struct source *from, struct buf *chunk, const char *sto
 	struct store_import *im;
 	int rc = backup_check_chunk(chunk->data, chunk->len, true, info, err);
 
+	if (rc == 0 && backup_is_newer(info))
+		return refuse_newer(info, err);
 	if (rc == 0 && store_dir == NULL)
 		im = store_import_begin_check();
 	else if (rc == 0)
@@ -156,6 +209,9 @@ static int import_chunks(struct source *from, struct buf *chunk, const char *sto
 	}
 	if (rc < 0) {
 		store_import_abandon(im);
+		if ((rc == RFS_ECORRUPT || rc == RFS_EVERSION) &&
+		    find_newer_protocol(from, chunk, info))
+			return refuse_newer(info, err);
 		return rc;
 	}
 	rc = store_import_finish(im, err);
@@ -202,6 +258,16 @@ static int check_end(struct source *from, struct rfs_err *err)
 	return rc;
 }
 
+/* `rc` is the result of reading the chunks. */
+static int close_source(struct source *from, const char *path, int rc, struct rfs_err *err)
+{
+	if (rc == 0)
+		rc = check_end(from, err);
+	backup_trailer_free(from->trailer);
+	(void)progress_end(&from->progress);
+	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
+}
+
 int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
                   struct backup_info *info, struct rfs_err *err)
 {
@@ -215,10 +281,32 @@ int backup_import(FILE *f, const char *path, const char *what, const char *store
 		rc = import_old_chunks(&from, &chunk, store_dir, info, err);
 	else if (rc == 0)
 		rc = import_chunks(&from, &chunk, store_dir, info, err);
-	if (rc == 0)
-		rc = check_end(&from, err);
-	backup_trailer_free(from.trailer);
-	(void)progress_end(&from.progress);
 	buf_free(&chunk);
-	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
+	return close_source(&from, path, rc, err);
+}
+
+int backup_verify_checksums(FILE *f, const char *path, const char *what, struct rfs_err *err)
+{
+	struct source from = {.f = f, .trailer = backup_trailer_new()};
+	struct buf chunk = {0};
+	struct chunk c = {0};
+	int rc = 0;
+
+	progress_begin(&from.progress, what, size_of(f), true);
+	for (uint64_t seq = 0; rc == 0 && c.kind != CHUNK_END; seq++) {
+		const uint32_t link = c.crc;
+		const char *bad;
+
+		if ((rc = read_needed_chunk(&from, &chunk, err)) != 0)
+			break;
+		bad = chunk_get(chunk.data, chunk.len, &c);
+		if (bad == NULL &&
+		    (c.seq != seq || c.link != link || (c.kind == CHUNK_HEAD) != (seq == 0)))
+			bad = "this snapshot chunk is not the next one";
+		if (bad != NULL)
+			rc = rfs_err_set(err, RFS_ECORRUPT, "chunk %llu: %s",
+			                 (unsigned long long)seq, bad);
+	}
+	buf_free(&chunk);
+	return close_source(&from, path, rc, err);
 }

@@ -3,9 +3,11 @@ version 7, which adds only a flag that does nothing. protocol_version_max = 1 in
 older program."""
 
 import errno
+import json
 import os
 
-from harness import Proc, check, equal, limit, program, wait_for
+from harness import Proc, check, equal, limit, program, text_of, wait_for
+from managed import ManagedCluster
 from rawpeer import REPLY, REQUEST, Peer, fields, frame, hello, message
 
 SESSION_OPEN, PUT = 1, 12 # src/model/op.h
@@ -164,3 +166,24 @@ def test_a_member_that_never_started_neither_delays_the_switch_nor_joins_with_an
         cluster.stop(3)
         cluster.start(3)
         cluster.wait_agreed()
+
+
+@limit(90)
+def test_backups_of_a_newer_cluster_are_kept_with_a_warning(env):
+    warning = "newer protocol version 7, but this raftctl supports at most 6"
+    with two_versions(env, n=1) as cluster:
+        wait_protocols(cluster, {1: (7, 7)})
+        cluster.ctl("set", "color", "blue")
+        for options in [], ["--with-history"]:
+            done = cluster.ctl("backup", env.dir / "kept", "--json", *options)
+            said = json.loads(done.stdout)
+            equal((said["records_checked"], said["bytes"]), (False, (env.dir / "kept").stat().st_size), "the result of the backup")
+            check(warning in done.stderr.decode() and "were not checked" in done.stderr.decode(), f"no warning: {done.stderr}")
+        check(warning in text_of(cluster.ctl("check", env.dir / "kept", code=1)), "check does not name the versions")
+
+    with ManagedCluster(env.dir / "managed", quick_end=True) as cluster:
+        host = cluster.host("a").init()
+        wait_for(lambda: json.loads(host.ctl("status", "--json"))["nodes"][0]["protocol_version"] == 7, 10, "protocol version 7")
+        said = host.ctl("backups", "now")
+        check(warning in said and "and checked" not in said, f"the daily backup printed: {said}")
+        check(list(host.data.glob("backups/*.backup")), "the daily backup was not kept")

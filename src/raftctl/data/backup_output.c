@@ -116,8 +116,12 @@ static int read_back(struct backup_output *o, struct rfs_err *err)
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* read the disk, not the cache */
 	plain = o->key != 0 ? age_decrypt(o->key, fd, true, &o->age_err)
 	                    : fopen(o->temporary, "re");
-	rc = plain != NULL ? backup_import(plain, o->path, "check", NULL, &info, err)
-	                   : output_failed(o, err);
+	if (plain == NULL)
+		rc = output_failed(o, err);
+	else if (backup_is_newer(&o->info))
+		rc = backup_verify_checksums(plain, o->path, "check", err);
+	else
+		rc = backup_import(plain, o->path, "check", NULL, &info, err);
 	if (plain != NULL)
 		(void)fclose(plain);
 	if (o->age_err.code != 0)

@@ -1,7 +1,8 @@
 /* Writes the chunks of a backup to a file or to standard output, encrypted or not.
  *
  * A file is read back and checked before it gets its name. For that, an encrypted file has one more
- * recipient, whose key exists only in memory and only until then. */
+ * recipient, whose key exists only in memory and only until then. Of a newer release's backup, only
+ * the checksums are checked (backup_is_newer()). */
 #ifndef RFS_RAFTCTL_DATA_BACKUP_OUTPUT_H
 #define RFS_RAFTCTL_DATA_BACKUP_OUTPUT_H
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 #include "../../datadir/stopped_backup.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
@@ -131,7 +132,20 @@ int backup_source_copy(struct backup_source *from, struct ctl *ctl, struct backu
 	int rc = from->stopped_dir != NULL ? read_stopped_node(from, to, err)
 	                                   : receive_backup(from, ctl, to, err);
 
+	if (to->info.newer_format != 0) /* the daily backups are ordered by their index */
+		to->info.pos.index = from->min_index;
 	return backup_output_end(to, rc, err);
+}
+
+static void warn_of_unchecked_records(const struct ctl *ctl, const struct backup_output *made)
+{
+	struct rfs_err why = {0};
+
+	(void)backup_explain_newer(&made->info, &why);
+	(void)ctl_error(ctl, CTL_DONE,
+	                "%s. The file is complete and its checksums are right, but its records and "
+	                "their digest were not checked. To check or restore it, upgrade this host",
+	                why.msg);
 }
 
 void backup_source_warn(const struct backup_source *from, const struct ctl *ctl,
@@ -139,6 +153,8 @@ void backup_source_warn(const struct backup_source *from, const struct ctl *ctl,
 {
 	const raft_index end = made->info.pos.index;
 
+	if (backup_is_newer(&made->info) && strcmp(made->path, "-") != 0)
+		warn_of_unchecked_records(ctl, made);
 	if (!from->without_majority)
 		return;
 	(void)ctl_error(ctl, CTL_DONE,

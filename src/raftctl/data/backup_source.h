@@ -25,7 +25,7 @@ int backup_source_ask_nodes(struct backup_source *from, struct ctl *ctl, struct 
 /* Write the whole backup, and end `to`. With from->stopped_dir, `ctl` needs no connection. */
 int backup_source_copy(struct backup_source *from, struct ctl *ctl, struct backup_output *to,
                        struct rfs_err *err);
-/* After that, print what a backup without a majority may lack. */
+/* After that, print what was not checked, and what a backup without a majority may lack. */
 void backup_source_warn(const struct backup_source *from, const struct ctl *ctl,
                         const struct backup_output *made);
 

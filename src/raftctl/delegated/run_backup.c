@@ -10,6 +10,24 @@
 #include "../data/backup_source.h"
 #include "run.h"
 
+static bool has_digest(const struct backup_info *info)
+{
+	return info->digest != 0 || !backup_is_newer(info);
+}
+
+/* Takes `o`. Adds what was checked, and sets to null what this program could not read in a newer backup. */
+static void print_json(json_t *o, const struct backup_info *info)
+{
+	(void)json_object_set_new(o, "records_checked", json_boolean(!backup_is_newer(info)));
+	if (!has_digest(info))
+		(void)json_object_set_new(o, "digest", json_null());
+	if (info->newer_format != 0) {
+		(void)json_object_set_new(o, "term", json_null());
+		(void)json_object_set_new(o, "inodes", json_null());
+	}
+	ctl_json_print(o);
+}
+
 static void print_backup(const struct ctl *ctl, const struct backup_source *from,
                          const struct backup_output *m)
 {
@@ -24,7 +42,12 @@ static void print_backup(const struct ctl *ctl, const struct backup_source *from
 		        json_sprintf("%016" PRIx64, m->info.digest), "encrypted",
 		        m->recipients->len > 0, "without_majority", from->without_majority);
 
-		ctl_json_print(ctl_json_with_path("file", m->path, facts));
+		print_json(ctl_json_with_path("file", m->path, facts), &m->info);
+		return;
+	}
+	if (!has_digest(&m->info)) {
+		text_print(stdout, "%s: state of index %" PRIu64 " or later, %s\n", m->path,
+		           m->info.pos.index, ctl_size(m->bytes).text);
 		return;
 	}
 	text_print(stdout,

@@ -115,7 +115,8 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 	j->report.is_encrypted = name->is_encrypted;
 	j->report.without_majority = name->without_majority;
 	memcpy(j->report.file, path, sizeof(path));
-	host_print_step("wrote and checked %s (%s)", path, ctl_size(to.bytes).text);
+	host_print_step("wrote %s%s (%s)", backup_is_newer(&to.info) ? "" : "and checked ", path,
+	                ctl_size(to.bytes).text);
 	backup_source_warn(&from, j->host->ctl, &to);
 	return 0;
 }
