@@ -76,7 +76,7 @@ may_include() { # FILE
 	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,plan,past,data,deploy} ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
-	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/data raftctl/host raftctl/doctor" ;;
+	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;

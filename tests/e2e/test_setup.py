@@ -101,7 +101,8 @@ def test_rebuild_upgrade_and_a_restart_without_a_quorum(env):
         equal(len(list(a.data.glob("nodes/1.damaged-*"))), 1, "copies of the old data")
         check_voters(b, 1, 2, 3)
         before = b.processes()
-        b.ctl("upgrade")
+        said = b.ctl("upgrade")
+        check("this host runs the installed version" in said and "still need" not in said, f"upgrade printed: {said}")
         equal({name for name, pid in b.processes().items() if pid != before[name]}, {"raftd", "raftfs"}, "restarted programs")
 
         wait_for(lambda: len({n["applied"] for n in json.loads(a.ctl("status", "--json"))["nodes"]}) == 1, 10, "all nodes to apply the write")

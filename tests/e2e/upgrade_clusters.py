@@ -711,7 +711,8 @@ def upgrade_hosts_with_their_mounts(env, commit):
             installed, before = env.dir / f"bin-{host.name}", (status_of(host, "session"), mounts_at(host.mount))
             install(TODAY, installed)
             with programs_in(installed):
-                host.ctl("upgrade")
+                said = host.ctl("upgrade")
+            equal("still need the upgrade" in said, host is not c, f"whether upgrade names other hosts in {said}")
             programs = {name: pid for name, pid in host.processes().items() if name in ("raftd", "raftfs")}
             equal(len(programs), 1 if host is web else 2, f"the number of programs on host {host.name}")
             for name, pid in programs.items():

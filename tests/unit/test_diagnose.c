@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/raftctl/admin/old_hosts.h"
 #include "../../src/raftctl/core/old_protocol.h"
 #include "../../src/raftctl/doctor/diagnose.h"
 #include "../../src/raftctl/doctor/gather.h"
@@ -587,6 +588,71 @@ START_TEST(test_a_newer_version_comes_from_packages_or_the_archive)
 }
 END_TEST
 
+static struct wire_mount *add_mount(const char *host, const char *release,
+                                    enum wire_mount_state state)
+{
+	struct mount_list *list = &f->all_mounts;
+	struct wire_mount *m;
+
+	list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(*list->at));
+	m = &list->at[list->n++];
+	*m = (struct wire_mount){.mount_point = "/m", .state = state};
+	SET_TEXT(m->host, host);
+	SET_TEXT(m->hostname, host);
+	SET_TEXT(m->version, release);
+	return m;
+}
+
+START_TEST(test_hosts_whose_mounts_need_the_upgrade_are_named)
+{
+	SET_TEXT(f->hostname, "own");
+	SET_TEXT(f->mounts->path, "/m");
+	(void)add_mount("current", RAFTFS_VERSION, WIRE_MOUNT_OK);
+	(void)add_mount("gone", "0.3.0", WIRE_MOUNT_LOST);
+	(void)add_mount("newer", "99.0.0", WIRE_MOUNT_OK);
+	(void)add_mount("own", "0.3.0", WIRE_MOUNT_OK);
+	run();
+	ASSERT(!says("need the upgrade"));
+	(void)add_mount("web\033", "0.3.0", WIRE_MOUNT_OK);
+	SET_TEXT(add_mount("web\033", "0.3.0", WIRE_MOUNT_OK)->mount_point, "/second");
+	(void)add_mount("www", "0.4.0", WIRE_MOUNT_STALE);
+	run();
+	ASSERT(says("(/m, 0.3.0), www (/m, 0.4.0)") && says("raftctl upgrade  # on each"));
+	ASSERT(!says("\033") && !says("/second") && report.n_problems == 0);
+	for (char host[] = "xa"; host[1] <= 'k'; host[1]++)
+		(void)add_mount(host, "0.4.0", WIRE_MOUNT_OK);
+	run();
+	ASSERT(says("xh (/m, 0.4.0), and 3 more"));
+}
+END_TEST
+
+static bool is_never_own(const struct wire_mount *m, const void *ctx)
+{
+	(void)m;
+	(void)ctx;
+	return false;
+}
+
+START_TEST(test_upgrade_names_older_and_silent_hosts_once)
+{
+	struct old_hosts hosts = {0};
+
+	set_nodes("+L-");
+	SET_TEXT(survey.nodes[0].status.version, "0.4.0");
+	SET_TEXT(survey.nodes[1].status.version, "0.4.0");
+	SET_TEXT(survey.nodes[1].status.hostname, "beta");
+	(void)add_mount("beta", "0.4.0", WIRE_MOUNT_OK);
+	(void)add_mount("quiet", "", WIRE_MOUNT_UNKNOWN);
+	(void)add_mount("web", "0.3.0", WIRE_MOUNT_OK);
+	old_hosts_add_nodes(&hosts, &survey, 1);
+	old_hosts_add_mounts(&hosts, &survey, &f->all_mounts, is_never_own, NULL);
+	ck_assert_str_eq((const char *)hosts.older.text.data,
+	                 "beta (node 2, 0.4.0), web (/m, 0.3.0)");
+	ck_assert_str_eq((const char *)hosts.unknown.text.data, "host3 (node 3), quiet");
+	old_hosts_free(&hosts);
+}
+END_TEST
+
 static void check_advice_is_safe(const char *states, bool is_damaged)
 {
 	bool has_leader = strchr(states, 'L') != NULL,
@@ -659,6 +725,8 @@ int main(void)
 	tcase_add_test(tc, test_the_saved_sides_are_deleted_last_and_only_on_a_condition);
 	tcase_add_test(tc, test_a_stopped_node_that_has_diverged_is_started_first);
 	tcase_add_test(tc, test_a_newer_version_comes_from_packages_or_the_archive);
+	tcase_add_test(tc, test_hosts_whose_mounts_need_the_upgrade_are_named);
+	tcase_add_test(tc, test_upgrade_names_older_and_silent_hosts_once);
 	tcase_add_test(tc, test_only_a_leader_before_version_0_3_sends_no_copy);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
 	suite_add_tcase(suite, tc);

@@ -1,7 +1,8 @@
-/* Compares the clock and the version of this host with those of the nodes. */
+/* Compares the clock and the version of this host with those of the nodes and of other hosts' mounts. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "../admin/old_hosts.h"
 #include "advice.h"
 
 /* Raft does not need equal clocks. Certificates, tokens and the times of files do. */
@@ -62,6 +63,36 @@ static void report_other_version(struct diagnosis *d, const struct survey_node *
 		            ull(n->at.id), n->at.host);
 }
 
+/* diagnose_mount.c reports the mounts of this host. */
+static bool is_own_mount(const struct wire_mount *m, const void *facts)
+{
+	const struct facts *f = facts;
+
+	for (size_t i = 0; i < f->n_mounts; i++)
+		if (strcmp(m->hostname, f->hostname) == 0 &&
+		    strcmp(m->mount_point, f->mounts[i].path) == 0)
+			return true;
+	return false;
+}
+
+static void report_old_mounts(struct diagnosis *d)
+{
+	struct old_hosts hosts = {0};
+
+	old_hosts_add_mounts(&hosts, d->survey, &d->facts->all_mounts, is_own_mount, d->facts);
+	if (hosts.older.n > 0) {
+		report_add(d->report, FINDING_WARNING,
+		           "these hosts still need the upgrade to version %s, and 'raftctl backup' "
+		           "can "
+		           "fail there: %s",
+		           RAFTFS_VERSION, (const char *)hosts.older.text.data);
+		report_step(d->report, "%s  # on each of them, after installing this version there",
+		            d->facts->has_record ? "raftctl upgrade"
+		                                 : "raftfs MOUNTPOINT --take-over");
+	}
+	old_hosts_free(&hosts);
+}
+
 void diagnose_versions(struct diagnosis *d)
 {
 	const size_t warnings_before = d->report->n_warnings;
@@ -70,6 +101,7 @@ void diagnose_versions(struct diagnosis *d)
 		if (d->sorted[i]->reachable &&
 		    strcmp(d->sorted[i]->status.version, RAFTFS_VERSION) != 0)
 			report_other_version(d, d->sorted[i]);
+	report_old_mounts(d);
 	if (!d->survey->answered)
 		report_add(d->report, FINDING_SKIPPED,
 		           "cannot compare the versions: no node has sent its version");

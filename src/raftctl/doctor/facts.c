@@ -10,6 +10,7 @@ void facts_free(struct facts *f)
 	access_free(f->rights);
 	free(f->mounts);
 	free(f->unsafe_mounts);
+	free(f->all_mounts.at);
 	buf_free(&f->old_certificates);
 	free(f);
 }

@@ -10,6 +10,7 @@
 
 #include "../../datadir/lock.h"
 #include "../../model/access.h"
+#include "../admin/mount_list.h"
 #include "../core/survey.h"
 #include "../host/host.h"
 #include "../host/host_lost_settings.h"
@@ -150,8 +151,9 @@ struct facts {
 	bool is_backup_timer_off;     /* the same */
 	bool lacks_backup_file;       /* the last good backup of this host was deleted */
 
-	struct survey *survey;     /* NULL: the nodes could not be asked */
-	struct rfs_err survey_err; /* why */
+	struct survey *survey;        /* NULL: the nodes could not be asked */
+	struct rfs_err survey_err;    /* why */
+	struct mount_list all_mounts; /* of all hosts, as the nodes know them */
 	struct progress_facts progress[WIRE_MEMBERS_MAX];
 	size_t n_progress;
 	/* A silent node of another host that still sends to this host's node; 0: none. */

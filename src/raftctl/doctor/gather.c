@@ -224,6 +224,8 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	gather_certificates(f, timeout_ms);
 	gather_rights(f, connection, timeout_ms);
 	gather_quota(f, connection);
+	if (f->survey != NULL && !ctl_interrupted())
+		mount_list_fetch(connection, f->survey, &f->all_mounts);
 	if (f->config_err.code == 0)
 		gather_mounts(f, timeout_ms);
 	gather_backups(f, timeout_ms);

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <unistd.h>
 #include "../../base/clock.h"
+#include "../admin/old_hosts.h"
 #include "../keys/lock_list.h"
 #include "../process/process.h"
 #include "host.h"
@@ -20,6 +22,7 @@
 
 #define POLL_MS      100u
 #define OUTPUT_BYTES 400
+#define SURVEY_MS    2000u
 
 enum mount_plan {
 	PLAN_HAND_OVER,   /* programs only notice a pause */
@@ -239,6 +242,61 @@ static int replace_mount(const struct host *h, bool force, enum mount_plan plan,
 	return mount_again(h, err);
 }
 
+/* ---- the other hosts ---- */
+
+struct own_mount {
+	const char *host, *mount_point;
+	char hostname[HOST_NAME_MAX + 1];
+};
+
+static bool is_own_mount(const struct wire_mount *m, const void *ctx)
+{
+	const struct own_mount *own = ctx;
+
+	if (m->mount_point[0] == '\0') /* the host has not reported a mount */
+		return strcmp(m->host, own->host) == 0;
+	return strcmp(m->hostname, own->hostname) == 0 &&
+	       strcmp(m->mount_point, own->mount_point) == 0;
+}
+
+/* Returns false if no node has told this host about the mounts of all hosts. */
+static bool find_old_hosts(const struct host *h, struct old_hosts *hosts)
+{
+	struct own_mount own = {.mount_point = h->mount};
+	struct ctl *client = host_connect(h, NULL);
+	struct mount_list mounts;
+	const struct survey *s;
+	bool sees_all;
+
+	if (client == NULL)
+		return false;
+	own.host = ctl_cert_name(client);
+	(void)gethostname(own.hostname, sizeof(own.hostname) - 1);
+	s = ctl_survey(client, SURVEY_MS, SURVEY_MS);
+	mount_list_fetch(client, s, &mounts);
+	old_hosts_add_nodes(hosts, s, h->id);
+	old_hosts_add_mounts(hosts, s, &mounts, is_own_mount, &own);
+	sees_all = mounts.is_known && !ctl_is_limited(client);
+	free(mounts.at);
+	ctl_free_second(h->ctl, client);
+	return sees_all;
+}
+
+static void print_old_hosts(const struct old_hosts *hosts, bool sees_all)
+{
+	const bool is_last = sees_all && hosts->older.n + hosts->unknown.n == 0;
+
+	if (hosts->older.n > 0)
+		host_print_step("these hosts still need the upgrade: %s",
+		                (const char *)hosts->older.text.data);
+	if (hosts->unknown.n > 0)
+		host_print_step("these hosts do not report their version: %s",
+		                (const char *)hosts->unknown.text.data);
+	host_print_step("this host runs the installed version; %s",
+	                is_last ? "no other node or mount runs an older one"
+	                        : "continue with the next host");
+}
+
 /* ---- the node, and the whole command ---- */
 
 /* A host that all nodes refuse, perhaps for its version, cannot stop them by its restart. */
@@ -264,13 +322,12 @@ static int restart_node(const struct host *h, bool force, struct rfs_err *err)
 
 /* All checks come before the first change. A handover comes before the restart of the node, because
  * its failure does no harm. A new mount comes after it, because it may need the node. */
-static int upgrade_host(struct host *h, struct rfs_err *err)
+static int replace_programs(struct host *h, struct rfs_err *err)
 {
 	bool force = host_option(h, "force") != NULL;
 	enum mount_plan plan = PLAN_START;
 
-	if (host_open_ready(h, err) != 0 ||
-	    (host_has_node(h) && !force && check_quorum(h, err) != 0) ||
+	if ((host_has_node(h) && !force && check_quorum(h, err) != 0) ||
 	    (!h->is_witness && plan_mount(h, force, &plan, err) != 0))
 		return err->code;
 	if (host_create_mount_point(h, err) != 0 ||
@@ -282,8 +339,24 @@ static int upgrade_host(struct host *h, struct rfs_err *err)
 		return err->code;
 	host_backups_set_up(h);
 	host_print_page(h);
-	host_print_step("this host runs the installed version; continue with the next host");
 	return 0;
+}
+
+static int upgrade_host(struct host *h, struct rfs_err *err)
+{
+	struct old_hosts hosts = {0};
+	bool sees_all;
+	int rc;
+
+	if (host_open_ready(h, err) != 0)
+		return err->code;
+	sees_all = find_old_hosts(
+	        h, &hosts); /* now, because a node that restarts forgets the mounts */
+	rc = host_check_interrupt(err) != 0 ? err->code : replace_programs(h, err);
+	if (rc == 0)
+		print_old_hosts(&hosts, sees_all);
+	old_hosts_free(&hosts);
+	return rc;
 }
 
 static int upgrade_run(struct ctl *ctl)
@@ -303,7 +376,8 @@ static const char details[] =
         "Run this on one host after the other. It checks that the cluster can do without this\n"
         "node, hands the mount over to the installed raftfs, restarts the node, and waits until\n"
         "the node has caught up. Programs keep their open files and locks, and only notice a\n"
-        "pause. If the handover fails, the old raftfs continues.\n"
+        "pause. If the handover fails, the old raftfs continues. At the end, the command names\n"
+        "the hosts whose node or mount still runs an older version.\n"
         "\n"
         "A mount of version 0.1.0 cannot hand over, and neither can one whose kernel options,\n"
         "such as ro or acl, have changed. The command then mounts again, and programs lose\n"
