@@ -40,8 +40,8 @@ MODE_FLAGS         := $(MODE_FLAGS_$(MODE)) $(EXTRA_FLAGS)
 
 WARN := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wswitch-enum \
 	-Wvla -Wformat=2 -Werror
-# gcc checks these two in all other modes. clang also rejects nested initializers that end early, and text_vprint().
-WARN += $(if $(filter fuzz,$(MODE)),-Wno-missing-field-initializers -Wno-format-nonliteral)
+# Only gcc checks these two. clang also rejects nested initializers that end early, and text_vprint().
+WARN += $(if $(findstring clang,$(CC)),-Wno-missing-field-initializers -Wno-format-nonliteral)
 VERSION  := $(shell sed -n 's/^\#\# *\([0-9][0-9.]*\).*/\1/p' CHANGELOG.md | head -1)
 CPPFLAGS := -D_GNU_SOURCE -DRAFTFS_VERSION='"$(VERSION)"' -MMD -MP
 CFLAGS   := -std=c11 -pthread -fsigned-char $(WARN) $(MODE_FLAGS)

@@ -8,7 +8,7 @@
 #define HASH_BYTES   (1 + 2 * sizeof(XXH128_canonical_t)) /* with the '~' */
 #define ESCAPE_BYTES 3u
 
-static const char digits[16] = "0123456789ABCDEF";
+static const char digits[] = "0123456789ABCDEF";
 
 bool key_table_is_name(uint64_t dir, struct fs_str name)
 {
@@ -93,8 +93,8 @@ struct fs_str key_table_key(struct fs_str name, char out[FS_NAME_BYTES_MAX])
 		const char *high = NULL, *low = NULL;
 
 		if (name.p[i] == '%' && name.len - i >= ESCAPE_BYTES &&
-		    (high = memchr(digits, name.p[i + 1], sizeof(digits))) != NULL &&
-		    (low = memchr(digits, name.p[i + 2], sizeof(digits))) != NULL) {
+		    (high = memchr(digits, name.p[i + 1], sizeof(digits) - 1)) != NULL &&
+		    (low = memchr(digits, name.p[i + 2], sizeof(digits) - 1)) != NULL) {
 			out[len++] = (char)((high - digits) << 4 | (low - digits));
 			i += ESCAPE_BYTES - 1;
 		} else {
