@@ -6,6 +6,8 @@
 #   EXTRA_FLAGS=, EXTRA_LDFLAGS=            more for the compilers and the linker
 #   ARCHES='amd64 arm64'                    for dist and archive
 #   CCACHE=                                 do not use ccache, although it is installed
+#   WERROR=0|1                              whether a warning stops the build; default: only for tests
+#   INSTALL_DEPS=0                          only name missing packages, and do not install them
 #   V=1                                     show the compilers' commands
 
 MODE    ?= release
@@ -174,12 +176,28 @@ $(B)/flags: | $(B)/libraries.ok
 
 # The objects do not contain the path of this tree, so ccache can use them for every clone.
 RELATIVE = -fdebug-prefix-map="$$PWD"=.
+run_compiler = $(CCACHE) $(1) $(RELATIVE) -c -o $@ $<
+
+# A newer compiler has new warnings, which must not stop users and packagers. For all other targets, a warning is an error.
+USER_GOALS := all programs install install-files up down deb dist archive archive-% clean $(PROGRAMS) $(HELPER)
+export WERROR ?= $(if $(filter-out $(USER_GOALS),$(MAKECMDGOALS)),1,0)
+# Both kinds of builds share their objects, also in ccache, because both first compile with -Werror. If that fails with WERROR=0,
+# the file is compiled again, and NAME.o.warned remains. With WERROR=1, an object that has such a file is out of date.
+ifeq ($(WERROR),0)
+compile = if $(call run_compiler,$(1)) 2>$@.warned; then cat $@.warned >&2; rm $@.warned; \
+	else $(call run_compiler,$(1) -Wno-error); fi
+else
+compile = $(call run_compiler,$(1)) && rm -f $@.warned
+.PHONY: warned
+$(basename $(shell find $(B) -name '*.o.warned' 2>/dev/null)): warned
+endif
+
 $(B)/%.o: %.c $(B)/flags
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  CC   $@';) $(CCACHE) $(COMPILE_C) $(RELATIVE) -c -o $@ $<
+	$(if $(V),,@echo '  CC   $@';) $(call compile,$(COMPILE_C))
 $(B)/%.o: %.cc $(B)/flags
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  CXX  $@';) $(CCACHE) $(COMPILE_CXX) $(RELATIVE) -c -o $@ $<
+	$(if $(V),,@echo '  CXX  $@';) $(call compile,$(COMPILE_CXX))
 
 # ---- running ----
 

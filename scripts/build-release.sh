@@ -25,7 +25,7 @@ for commit in "$@"; do
 	echo "building $commit in $tree"
 	mkdir -p "$tree"
 	git archive "$commit" | tar -x -C "$tree"
-	(cd "$tree" && scripts/deps.sh build) # each release installs its own packages
+	[ "${INSTALL_DEPS:-1}" = 0 ] || (cd "$tree" && scripts/deps.sh build) # each release installs its own packages
 	# The first releases include private headers of toml++, which its version 3.4 has renamed.
 	if [ -e /usr/include/toml++/impl/preprocessor.hpp ]; then
 		sed -i 's|\(<toml++/impl/[a-z_]*\)\.h>|\1.hpp>|' "$tree/vendor/toml/toml.cc"

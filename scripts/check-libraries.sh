@@ -46,5 +46,5 @@ check libarchive 3.6 archive.h ARCHIVE_VERSION_ONLY_STRING
 check zstd 1.5 zstd.h 'ZSTD_VERSION_MAJOR ZSTD_VERSION_MINOR'
 check OpenSSL 3.0 openssl/opensslv.h OPENSSL_VERSION_STR
 
-[ $status = 0 ] || echo "Debian 12 and 13 have all libraries in versions that work; see vendor/README.md." >&2
+[ $status = 0 ] || echo "Debian 12 and 13 have all libraries in versions that work. For other systems, see docs/start/install.md." >&2
 exit $status

@@ -16,6 +16,7 @@
 #   bench  also for `make bench`: etcd, a load generator for it, etcdctl, git, rsync and time
 #   lint   also for `make lint`: the linters, and the headers that the unit tests include
 #   dev    also for `make tidy`, `make cov` and `make fuzz`
+# With INSTALL_DEPS=0 in the environment, only names the missing packages.
 # Prints nothing if no package is missing. vendor/README.md explains why each library was chosen.
 set -u
 
@@ -90,13 +91,24 @@ fi
 packages=$(missing)
 [ -n "$packages" ] || exit 0
 
+case ${INSTALL_DEPS:-1} in
+0)
+	# The libraries may come from elsewhere. If they do not, check-libraries.sh stops the build.
+	echo "scripts/deps.sh: INSTALL_DEPS=0, so these missing packages are not installed: $packages" >&2
+	exit 0
+	;;
+1) ;;
+*) fail "INSTALL_DEPS must be 0 or 1, not '$INSTALL_DEPS'" ;;
+esac
+
 if [ "$(id -u)" -eq 0 ]; then
 	as_root=
 elif command -v sudo >/dev/null; then
 	as_root=sudo
 else
 	fail "some packages are missing, and installing them needs root. As root, type:
-  apt-get install $packages"
+  apt-get install $packages
+To continue without them, type make with INSTALL_DEPS=0."
 fi
 
 # shellcheck disable=SC2086 # $as_root may be empty, $packages is a list
@@ -121,7 +133,8 @@ stop_new_servers() {
 
 log=$(mktemp) || fail "no temporary file"
 trap 'rm -f "$log"' EXIT
-echo "installing: $packages"
+echo "Installing these missing packages with '${as_root:+sudo }apt-get install': $packages
+To install nothing, type make with INSTALL_DEPS=0."
 # Try twice, because mirrors sometimes fail for a moment.
 install || { sleep 2 && install; } || {
 	tail -15 "$log" >&2

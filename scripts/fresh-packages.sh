@@ -17,7 +17,7 @@ install_packages git make ccache
 git clone -q --no-hardlinks . "$root/root/raftfs"
 mkdir "$root/ccache"
 mount --bind "$(scripts/cache.sh "ccache-$suite")" "$root/ccache"
-inside CCACHE_DIR=/ccache make -sC /root/raftfs deb || fail "make deb"
+inside CCACHE_DIR=/ccache make -sC /root/raftfs WERROR=1 deb || fail "make deb"
 rm -rf "$out"
 mv "$root/root/raftfs/build/deb" "$out"
 echo "$commit" >"$out/commit"

@@ -1,4 +1,4 @@
-"""`make` on a system without apt-get."""
+"""`make` on other systems: without apt-get, with missing packages, and with a compiler that has new warnings."""
 
 import os
 import shutil
@@ -29,3 +29,59 @@ def test_make_names_each_missing_library(env):
     check(done.returncode != 0, "make succeeded")
     named = [line.split()[2] for line in text_of(done).splitlines() if line.startswith("raftfs needs")]
     equal(named, ["jansson", "libarchive"], "the libraries that make names")
+
+
+def write_script(path, text):
+    path.write_text(f"#!/bin/sh\n{text}\n")
+    path.chmod(0o755)
+
+
+@limit(120)
+def test_a_warning_stops_only_the_tests(env):
+    tree = env.dir / "tree"
+    for folder in "scripts", "src/raftd", "src/raftctl", "src/metrics", "src/base", "fuse/start":
+        (tree / folder).mkdir(parents=True)
+    for name in "Makefile", "CHANGELOG.md":
+        shutil.copy(TREE / name, tree)
+    for name in "src/raftd/main.c", "src/raftctl/main.c", "fuse/start/main.c":
+        (tree / name).write_text("int main(void) { return 0; }\n")
+    (tree / "src/metrics/page.html").write_text("page")
+    (tree / "src/base/warns.c").write_text("static int unused;\n")
+    for name in "deps.sh", "check-libraries.sh":
+        write_script(tree / "scripts" / name, "")
+
+    def make(*args):
+        """Returns whether make has succeeded, the files that it has compiled, and whether it has printed the warning."""
+        done = run(["env", "-i", f"PATH={os.defpath}", "make", "-C", tree, "-j1", "CCACHE=", "LDLIBS=", "CTL_LIBS=", *args], env.dir, 100)
+        compiled = [line.split("/")[-1] for line in done.stdout.decode().splitlines() if line.startswith("  CC ")]
+        return done.returncode == 0, sorted(set(compiled)), b"unused" in done.stderr
+
+    equal(make(), (True, ["main.o", "warns.o"], True), "make")
+    equal(make("programs"), (True, [], False), "make programs after make")
+    equal(make("test"), (False, ["warns.o"], True), "make test after make")
+    equal(make("test-kernels"), (False, ["warns.o"], True), "a test that builds the target `programs`")
+    (tree / "src/base/warns.c").write_text("int used;\n")
+    equal(make(), (True, ["warns.o"], False), "make after the repair")
+    equal(make("WERROR=1"), (True, [], False), "a strict build after the repair")
+    (tree / "src/base/warns.c").write_text("an error\n")
+    equal(make()[0], False, "whether make succeeds after an error")
+
+
+def test_make_says_what_it_installs_and_a_variable_prevents_that(env):
+    tools = env.dir / "tools"
+    tools.mkdir()
+    write_script(tools / "id", "echo 1000")
+    write_script(tools / "apt-get", "exit 1")
+    write_script(tools / "sudo", f"touch {tools}/installed")
+    write_script(tools / "dpkg-query", f'shift 3; for p; do [ "$p" = fuse3 ] && [ ! -e {tools}/installed ] || echo "installed $p"; done')
+
+    def make(*args):
+        done = run(["env", "-i", f"PATH={tools}:{os.defpath}", "make", "-sC", TREE, f"B={env.dir}", "deps", *args], env.dir)
+        return done.returncode, (tools / "installed").exists(), text_of(done)
+
+    equal(make("INSTALL_DEPS=no")[:2], (2, False), "exit code and use of sudo with a wrong value")
+    code, installed, said = make("INSTALL_DEPS=0")
+    equal((code, installed, "not installed: fuse3" in said), (0, False, True), f"the result of {said}")
+    code, installed, said = make()
+    equal((code, installed, "'sudo apt-get install': fuse3" in said, "INSTALL_DEPS=0" in said), (0, True, True, True),
+          f"the result of {said}")
