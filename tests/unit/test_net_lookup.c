@@ -107,6 +107,9 @@ END_TEST
 
 START_TEST(test_the_last_addresses_are_used_until_a_lookup_gives_others)
 {
+	error = EAI_NONAME;
+	ck_assert_int_eq(connect_to("node"), -EHOSTUNREACH);
+	error = 0;
 	ck_assert_int_eq(connect_to("node"), 0);
 	error = EAI_AGAIN;
 	ck_assert_int_eq(connect_to("node"), 0);
@@ -118,7 +121,6 @@ START_TEST(test_the_last_addresses_are_used_until_a_lookup_gives_others)
 	for (const int before = queries; queries < before + 2; (void)usleep(100000))
 		ck_assert_int_eq(connect_to("node"), 0);
 	ck_assert_int_eq(connect_to("node"), 0);
-	ck_assert_int_eq(connect_to("two"), -EHOSTUNREACH);
 	error = 0;
 	ck_assert_int_eq(connect_to("node"), 0);
 }
