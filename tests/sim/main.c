@@ -238,10 +238,11 @@ static const uint64_t kept_rollback_seeds[] = {
  * 748528244: it named the wrong end of a link. 748529631: it trusted an old list of members.
  * 748530536: it overlooked the hanging disk of a node that only others reached.
  * 320964260: status took the majority for diverged. 320965363: a removal made all nodes diverge.
+ * 379586976: it waited for an election, although only a damaged server had the witness's entries.
  * The other seeds have found errors of the simulator. */
 static const uint64_t kept_admin_seeds[] = {4000005, 4000017, 4000061, 4000167, 4001042, 4002520, 4001860,
                                             4002434, 4003746, 4000502, 4001156, 4005791, 4006045, 748527595, 748528244, 748529260, 748529521, 748529631, 748530536,
-                                            551867945, 551868638, 551868958, 551869289, 320964260, 320965363};
+                                            551867945, 551868638, 551868958, 551869289, 320964260, 320965363, 379586976};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",

@@ -280,7 +280,7 @@ const struct view_node *view_newest_log(const struct view *v, bool of_witness)
 
 	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
 		if (n->report.id != 0 && !n->member->learner &&
-		    n->member->is_witness == of_witness &&
+		    n->member->is_witness == of_witness && (of_witness || !n->report.is_damaged) &&
 		    (newest == NULL || is_log_older(newest, n)))
 			newest = n;
 	return newest;

@@ -61,9 +61,9 @@ void view_init(struct view *v, const struct survey *s);
 const struct view_node *view_find(const struct view *v, raft_id id); /* NULL: it is no member */
 /* Whether `nodes` has a majority of the old voters, and one of the new voters. */
 bool view_is_majority(const struct view *v, node_set nodes);
-/* Whether the witness has entries that no running voter has, so that it helps to elect none of them. */
+/* Whether the witness has entries that no running, intact voter has, so that it helps to elect none of them. */
 bool view_awaits_data(const struct view *v);
-/* The witness, or the voter with data that has the newest log; NULL: none has a report. */
+/* The witness, or the voter with an intact store that has the newest log; NULL: none has a report. */
 const struct view_node *view_newest_log(const struct view *v, bool of_witness);
 
 static inline unsigned node_set_count(node_set nodes)

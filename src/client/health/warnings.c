@@ -135,10 +135,18 @@ static void put_awaited_data(const struct view *v, struct buf *out)
 {
 	const struct view_node *witness = view_newest_log(v, true),
 	                       *best = view_newest_log(v, false);
+	node_set damaged = 0;
 
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		damaged |= n->report.is_damaged ? n->bit : 0;
 	buf_printf(out, "the cluster waits for ");
-	if (put_servers(v, ~v->reported, " or ", out) == 0)
+	if (put_servers(v, ~v->reported, " or ", out) == 0) {
 		buf_printf(out, "data that no node has any more");
+		if (damaged != 0) {
+			buf_printf(out, ", except in the damaged store of ");
+			(void)put_servers(v, damaged, " or ", out);
+		}
+	}
 	buf_printf(out,
 	           ": the witness knows of changes up to log entry %llu, but node %llu has only "
 	           "those up to %llu",

@@ -255,15 +255,29 @@ void diagnose_stores(struct diagnosis *d)
 
 /* ---- the majority ---- */
 
+/* A witness, or a node with a damaged store, can have a newer log than the best candidate. It then
+ * neither leads nor votes for that candidate. */
+static unsigned count_voters_ahead(const struct survey *s, const struct wire_status *candidate)
+{
+	unsigned count = 0;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_status *st = &n->status;
+
+		count += !n->hidden && n->reachable && is_voter(s, n->at.id) && st->last != 0 &&
+		         !st->is_diverged && !st->is_rolled_back && is_newer(st, candidate) &&
+		         (st->last != candidate->last || st->last_term != candidate->last_term);
+	}
+	return count;
+}
+
 /* Whether the voters that answer could elect no leader, even if all links worked. */
 static bool is_election_impossible(const struct survey *s, const struct other_voters *all)
 {
 	struct wire_health newest;
-	struct view v;
 
-	view_init(&v, s);
 	view_get_report(&all->newest->status, &newest);
-	return 2 * all->voting <= all->all + (view_awaits_data(&v) ? 2 : 0) ||
+	return 2 * (all->voting - count_voters_ahead(s, &all->newest->status)) <= all->all ||
 	       all->newest->status.is_rolled_back || view_awaits_recovered_node(&newest);
 }
 
