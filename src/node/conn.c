@@ -96,7 +96,9 @@ static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_e
 	if (message == NULL)
 		return err->code;
 	node_set_time(n);
-	if (c->client != NULL)
+	if (c->client != NULL && m.type == FRAME_ADMIN && node_refuse_old_joiner(c, m.admin))
+		rc = 0;
+	else if (c->client != NULL)
 		rc = replica_receive_request(c->client, &m, err);
 	else if (peer->witness != 0 && !replica_may_witness_send(&m))
 		rc = rfs_err_set(err, RFS_EPROTO,

@@ -2,6 +2,7 @@
 #include "node_priv.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include "../tls/authority.h"
 #include "../tls/host_files.h"
@@ -126,6 +127,28 @@ const struct replica_keyring node_keyring = {
 };
 
 /* ---- hosts that join or leave ---- */
+
+bool node_refuse_old_joiner(const struct node_conn *c, const struct wire_admin *ask)
+{
+	const struct net_peer *peer = net_conn_peer(c->net);
+	const uint32_t needed = c->node->identity.peer_version_min;
+	struct wire_admin_reply reply = {.id = ask->id, .code = RFS_EVERSION};
+	const struct roster_host *h;
+
+	if (ask->kind != WIRE_ADMIN_ADD || !c->node->has_roster || peer->version >= needed)
+		return false;
+	h = roster_find_key(get_roster(c->node), peer->key);
+	if (h == NULL || h->node_id != ask->member)
+		return false;
+	(void)snprintf(
+	        reply.text, sizeof(reply.text),
+	        "the cluster uses protocol version %u, but the release on this host supports "
+	        "only %u. Upgrade this host to raftfs " RAFTFS_VERSION ", and join again",
+	        needed, peer->version);
+	wire_put(net_conn_out(c->net), FRAME_ADMIN_REPLY, &reply);
+	net_conn_flush(c->net);
+	return true;
+}
 
 void node_answer_enrollment(void *node, const struct net_peer *peer,
                             const struct wire_enrollment *ask, struct buf *out)

@@ -200,6 +200,9 @@ extern const struct replica_keyring node_keyring;
 /* See net_identity.answer_enrollment. */
 void node_answer_enrollment(void *node, const struct net_peer *peer,
                             const struct wire_enrollment *ask, struct buf *out);
+/* If a host asks to add its own node, but its release is too old to talk to the other nodes, answer with
+ * the reason and return true. */
+bool node_refuse_old_joiner(const struct node_conn *c, const struct wire_admin *ask);
 
 /* files.c */
 /* Raise the process's limit of open files, and set n->limits. Errors: -EMFILE: it is too low. */

@@ -112,6 +112,9 @@ def test_each_failure_behind_nat_prints_the_command_that_works(env):
 
         cluster.network.publish("b", "10.79.1.2")
         check("keeps its address" in b.ctl("move"), "move without an option has changed the announced address")
+        check("move --advertise" in b.ctl("move", "--listen", "10.79.0.2", code=1), "the advice for the public address in --listen")
+        check("on another host" in b.ctl("move", "--advertise", "10.79.9.9"), "move does not say that it has not checked the address")
+        wait_for(lambda: "move --advertise ADDRESS" in a.ctl("doctor", code=None), 40, "doctor to find the mistyped address")
         b.ctl("move", "--advertise", "10.79.1.2")
         wait_for(lambda: addresses_in(a) == {1: a.address, b.id: "10.79.1.2:7001"}, 30, "the new public address")
         b.ctl("transfer", b.id)
@@ -128,14 +131,40 @@ def test_advertise_can_be_switched_on_and_off(env):
         for wrong in ("0.0.0.0", "a b", "10.0.0.1:0", "10.0.0.1:99999"):
             check("--advertise" in a.ctl("move", "--advertise", wrong, code=2), f"the error for {wrong}")
         check("--advertise" in a.ctl("move", "--listen", "0.0.0.0", code=2), "the error for all addresses")
-        a.ctl("move", "--advertise", "10.79.0.1:7005", "--listen", "0.0.0.0")
+        a.ctl("move", "--advertise", "10.79.0.1:7005")
         wait_for(lambda: addresses_in(a) == {1: "10.79.0.1:7005"}, 20, "the announced address")
         check("listens on 0.0.0.0:7001" in a.ctl("config", "check"), "config check does not show the listener")
         write_and_read(a, "on")
+        a.ctl("cert", "create", "service", "--out", env.dir / "service")
+        done = run([*a.inside, program("raftctl"), "--cluster", env.dir / "service/cluster.toml", "get", "turn"], env.dir)
+        equal(text_of(done).strip(), "on", "what a service on the node's host reads")
+        a.ctl("cert", "renew", env.dir / "service")
         a.ctl("move", "--advertise", "off")
         wait_for(lambda: addresses_in(a) == {1: a.address}, 20, "the host's own address")
         equal(a.toml.read_text(), before, "the cluster file")
         write_and_read(a, "off")
+
+
+@limit(90)
+def test_a_host_behind_nat_gets_its_lost_settings_back(env):
+    with ManagedCluster(env.dir, namespaces="a", quick_end=True) as cluster:
+        a = cluster.host("a").init("--advertise", "10.79.0.1")
+
+        def lose_settings():
+            a.stop()
+            for path in [*a.data.glob("cluster.toml*"), *a.data.glob("host.json*")]:
+                path.unlink()
+        lose_settings()
+        advice = re.search(r"add (--advertise \S+)\. ", a.ctl("reconfigure", code=1))[1]
+        a.ctl("reconfigure", "--mount", a.mount, *advice.split())
+        a.start()
+        write_and_read(a, "with the option")
+
+        lose_settings()
+        a.ctl("reconfigure", "--mount", a.mount, "--api-port", 0)
+        a.launch("init").wait_said("does not have the node's address")
+        a.ctl("move", "--advertise", "10.79.0.1")
+        write_and_read(a, "after move")
 
 
 @limit(90)

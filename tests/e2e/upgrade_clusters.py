@@ -14,6 +14,7 @@ from etcd_api import ApiCluster
 from etcd_grpc import Grpc
 from load import Load
 from managed import ManagedCluster
+from nat import NatHosts
 from releases import PROTOCOLS, is_since, programs_in, programs_of, release
 from sample_features import features_by_hand, features_of_host
 from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
@@ -798,6 +799,19 @@ def test_nodes_of_9b0f3cb4_with_a_witness_fail_over_in_an_upgrade_that_begins_wi
 @limit(300)
 def test_nodes_of_9b0f3cb4_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
     upgrade_servers_and_witness(env, WITH_WITNESS, "abw")
+
+
+@limit(120)
+def test_nodes_of_9b0f3cb4_with_a_newer_cluster_behind_nat_are_told_to_upgrade_and_their_hosts_can_mount(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        cluster.network = NatHosts(env.dir, ["a", "old"])
+        a, old = cluster.host("a").init("--advertise", cluster.network.address("a")), cluster.host("old")
+        a.ctl("set", "color", "blue")
+        with release(WITH_WITNESS):
+            said = old.fail("join", *a.invitation, code=4)
+            check("Upgrade this host" in said, said)
+            old.join(a.invitation, "--mount-only")
+        equal(((old / "color").read_text(), a.members()), ("blue", {1: "voter"}), "what the old host reads, and the members")
 
 
 @limit(300)

@@ -143,6 +143,7 @@ static const struct condition {
         {"no log and no other host names a cause", NULL},
         {"the node is still stuck", NULL},
         {"those hosts have new addresses", NULL},
+        {"that host is behind NAT", NULL},
         {"the data of all nodes is lost for good", NULL},
         {"you continue with the data of the nodes that joined later", NULL},
         {"the cluster works again", NULL},

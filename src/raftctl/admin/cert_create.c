@@ -32,6 +32,8 @@ struct creation {
 	struct service_dir *dir;
 	char key_pem[ROSTER_PEM_BYTES], key[ROSTER_KEY_BYTES], cert[ROSTER_PEM_BYTES];
 	struct buf authority, cluster_file, roster; /* the contents of the other files */
+	/* Where this host reaches its own node, if that announces another address; otherwise "". */
+	char local_node[CONFIG_ENDPOINT_BYTES];
 };
 
 /* ---- the files ---- */
@@ -65,7 +67,8 @@ static int create_empty_files(struct creation *c, const struct service_owner *ow
 	    service_dir_create(c->dir, HOST_CERT_FILE, err) != 0 ||
 	    service_dir_create(c->dir, HOST_CA_FILE, err) != 0 ||
 	    service_dir_create(c->dir, CERT_CLUSTER_FILE, err) != 0 ||
-	    (has_roster && service_dir_create(c->dir, HOST_ROSTER_FILE, err) != 0))
+	    (has_roster && service_dir_create(c->dir, HOST_ROSTER_FILE, err) != 0) ||
+	    (c->local_node[0] != '\0' && service_dir_create(c->dir, HOST_CONTACTS_FILE, err) != 0))
 		return err->code;
 	return authority_create_key(c->key_pem, c->key, err);
 }
@@ -80,6 +83,8 @@ static int write_files(struct creation *c)
 	    service_dir_write(d, HOST_CA_FILE, c->authority.data, c->authority.len, &err) != 0 ||
 	    (c->roster.len > 0 &&
 	     service_dir_write(d, HOST_ROSTER_FILE, c->roster.data, c->roster.len, &err) != 0) ||
+	    (c->local_node[0] != '\0' && service_dir_write(d, HOST_CONTACTS_FILE, c->local_node,
+	                                                   strlen(c->local_node), &err) != 0) ||
 	    service_dir_write(d, CERT_CLUSTER_FILE, c->cluster_file.data, c->cluster_file.len,
 	                      &err) != 0)
 		return cert_report_error(c->ctl, &err);
@@ -106,12 +111,14 @@ static int enroll_service(struct creation *c, const struct token *token)
 	struct client_info info;
 	struct rfs_err err = {0};
 	struct roster r;
-	const struct enroll_opts opts = {.contact = info.leader_address,
-	                                 .token = text,
-	                                 .name = c->who.name,
-	                                 .timeout_ms = c->ctl->timeout_ms};
+	struct enroll_opts opts = {.contact = info.leader_address,
+	                           .token = text,
+	                           .name = c->who.name,
+	                           .timeout_ms = c->ctl->timeout_ms};
 
 	client_get_info(c->ctl->client, &info);
+	if (c->local_node[0] != '\0' && info.leader == c->cfg.own_id)
+		opts.contact = c->local_node;
 	token_format(token, text);
 	if (enroll_key(&opts, c->key_pem, c->cert, &r, &err) != 0)
 		return cert_report_error(c->ctl, &err);
@@ -302,6 +309,7 @@ static int parse_request(struct creation *c, const char *name, struct rfs_err *e
 
 static int load_cluster_file(struct creation *c, struct rfs_err *err)
 {
+	const struct config_node *own;
 	char path[CONFIG_PATH_MAX];
 
 	if (config_find(c->ctl->args.cluster, path, err) != 0)
@@ -316,6 +324,10 @@ static int load_cluster_file(struct creation *c, struct rfs_err *err)
 		        path);
 	(void)snprintf(c->who.cluster, sizeof(c->who.cluster), "%s", c->cfg.name);
 	begin_cluster_file(c, c->cfg.session_timeout_ms);
+	own = config_node_by_id(&c->cfg, c->cfg.own_id);
+	if (own != NULL && own->is_local)
+		config_format_endpoint(config_local_host(own->listen_host), own->listen_port,
+		                       c->local_node, sizeof(c->local_node));
 	return 0;
 }
 

@@ -171,7 +171,11 @@ static bool check_identity(struct diagnosis *d, const struct identity_facts *who
 		return false;
 	}
 	report_add(r, FINDING_PROBLEM, "%s", who->err.msg);
-	advise_new_certificate(d, who);
+	d->explains_no_quorum |= who->is_forbidden;
+	if (who->is_forbidden)
+		report_step(r, "# change that setting of OpenSSL, and restart raftfs on this host");
+	else
+		advise_new_certificate(d, who);
 	return true;
 }
 

@@ -90,6 +90,16 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 		advise_if_left_out(d, n);
 	} else if (view_node_runs(d->survey, n->at.id)) {
 		advise_opening_port(d, n);
+		if (d->facts->has_record) {
+			report_only_if(r,
+			               "that host is behind NAT, and %s is not its public address",
+			               n->at.host);
+			report_step(r,
+			            "raftctl move --advertise ADDRESS  # on the host of node %llu, "
+			            "with "
+			            "its public address",
+			            ull(n->at.id));
+		}
 	} else {
 		advise_doctor_on(d, n);
 		advise_if_running(d, n);
@@ -326,6 +336,11 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	if (may_have_moved && f->has_record) {
 		report_only_if(d->report, "those hosts have new addresses");
 		advise_host_command(d, "move ADDRESS", "the new address of one of them");
+		if (f->host.listen[0] != '\0') {
+			report_only_if(d->report, "this host has a new public address");
+			advise_host_command(d, "move --advertise ADDRESS",
+			                    "its new public address");
+		}
 	}
 	for (size_t i = 0; i < n_missing; i++)
 		advise_if_left_out(d, missing[i]);

@@ -91,6 +91,7 @@ struct identity_facts {
 	int code;                      /* why the files could not be examined as `user` */
 	char unreadable[TLS_PATH_MAX]; /* a file that `user` may not read; "": none */
 	struct rfs_err err;            /* why the program would refuse the files */
+	bool is_forbidden;             /* the cause of `err` is a setting in openssl.cnf */
 	int64_t begins_s, expiry_s;
 	bool has_old_authority; /* not expired, but the cluster has replaced its issuer */
 	bool authority_expires; /* earlier than the certificate */

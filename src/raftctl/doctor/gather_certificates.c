@@ -11,6 +11,7 @@
 #include "../../base/mem.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
+#include "../../tls/policy.h"
 #include "../core/probe.h"
 #include "gather.h"
 
@@ -104,6 +105,7 @@ static int probe_identity(const void *cfg, void *result)
 	who->role = shown.named ? shown.name.role : CERT_CLIENT;
 	rc = who->node_id != 0 ? config_tls_node(cfg, who->node_id, &tls, &who->err)
 	                       : config_tls_client(cfg, &tls, &who->err);
+	who->is_forbidden = rc != 0 && tls_policy_try_handshake(&ignored) != 0;
 	if (rc == 0) {
 		who->expiry_s = tls_context_expiry_s(tls, &expiring);
 		who->authority_expires = strcmp(expiring, who->files.ca) == 0;

@@ -10,7 +10,6 @@
 #include "../../base/fsdir.h"
 #include "../../base/listen.h"
 #include "../../base/log.h"
-#include "../../config/address_options.h"
 #include "../../tls/host_files.h"
 #include "../../tls/managed.h"
 #include "../core/shell_words.h"
@@ -69,22 +68,20 @@ static int add_operand(struct move *m, const char *text, struct rfs_err *err)
 static int parse_arguments(struct move *m, struct rfs_err *err)
 {
 	const struct ctl_args *args = &m->host->ctl->args;
-	struct address_options given = {host_option(m->host, "listen"),
-	                                host_option(m->host, "advertise")};
+	const bool has_listen = host_option(m->host, "listen") != NULL;
+	const bool had_one_address = m->node.listen_port == 0;
 
 	if (!host_has_node(m->host) &&
-	    (given.listen != NULL || given.advertise != NULL || args->n_operands == 0))
+	    (has_listen || host_option(m->host, "advertise") != NULL || args->n_operands == 0))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "this host runs no node, so its own address does not matter. If "
 		                   "all nodes have moved, name one of them: raftctl move ADDRESS");
-	m->has_chosen_address = given.listen != NULL;
-	if (given.advertise != NULL && strcmp(given.advertise, "off") == 0) {
-		config_set_announced(&m->node, config_listen_host(&m->node),
-		                     config_listen_port(&m->node));
-		given.advertise = NULL;
-	}
-	if (address_options_apply(given, &m->node, err) != 0)
+	m->has_chosen_address = has_listen;
+	if (host_apply_address_options(m->host, &m->node, err) != 0)
 		return err->code;
+	/* As after init, the node then needs no command if the host's private address changes. */
+	if (had_one_address && m->node.listen_port != 0 && !has_listen)
+		config_set_listen(&m->node, listen_any_host_for(m->node.host), m->node.listen_port);
 	for (size_t i = 0; i < args->n_operands; i++)
 		if (add_operand(m, args->operands[i], err) != 0)
 			return err->code;
@@ -186,7 +183,8 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	*out = (struct outlook){0};
 	if (client == NULL)
 		return err->code;
-	if (host_has_node(h))
+	/* If the announced address stays, the cluster file says how this host reaches its node. */
+	if (host_has_node(h) && !config_same_address(&client->nodes[0], &m->node))
 		client->nodes[0] = m->node;
 	if (old != NULL && !config_same_address(old, &m->node) &&
 	    client->n_nodes < CONFIG_NODES_MAX)
@@ -212,16 +210,17 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	return host_check_interrupt(err);
 }
 
-/* Whether the running node has the new port, because the old or the new listener has all addresses. */
+/* Whether the running node has the new port, because the old or the new listener has all addresses. A
+ * node without its address has the port at its spare address. */
 static bool overlaps_listener(const struct host *h, const struct config_node *old,
                               const struct config_node *node)
 {
 	bool is_running;
 
-	return config_listen_port(old) == config_listen_port(node) &&
+	(void)host_node_failure(h, &is_running);
+	return is_running && config_listen_port(old) == config_listen_port(node) &&
 	       (config_host_is_any(config_listen_host(old)) ||
-	        config_host_is_any(config_listen_host(node))) &&
-	       host_node_failure(h, &is_running) == 0 && is_running;
+	        config_host_is_any(config_listen_host(node)));
 }
 
 static int check_move(const struct move *m, const struct outlook *before, struct rfs_err *err)
@@ -383,6 +382,10 @@ static int write_files(const struct move *m, struct rfs_err *err)
 		host_print_step("node %llu keeps its address %s; --%s chooses another one",
 		                ull(h->id), h->address,
 		                old->listen_port != 0 ? "advertise" : "listen");
+		if (old->listen_port != 0 && m->n_contacts > 0)
+			host_print_step(
+			        "warning: if this host has a new public address too, repeat the "
+			        "command with --advertise and that address");
 		return host_save(h, err);
 	}
 	if (rewrite_node(h, old, &m->node, err) != 0 || host_save(h, err) != 0)
@@ -393,6 +396,10 @@ static int write_files(const struct move *m, struct rfs_err *err)
 		                address, h->address);
 	if (m->node.listen_port != 0)
 		host_print_step("node %llu listens on %s, and announces %s", ull(h->id), h->listen,
+		                h->address);
+	if (m->node.listen_port != 0 && !config_same_address(old, &m->node))
+		host_print_step("this host cannot check that %s leads to it. To check that, type "
+		                "'raftctl doctor' on another host",
 		                h->address);
 	return 0;
 }
@@ -435,8 +442,11 @@ static int wait_for_cluster(const struct move *m, struct rfs_err *err)
 		                              : "no other node answers yet");
 	else
 		host_print_step("done on this host, but no other node answers yet. If all hosts "
-		                "have new addresses, type on each other host: raftctl move %s",
-		                words_quote_address(h->address).text);
+		                "have new addresses, type on each other host: raftctl move %s%s",
+		                words_quote_address(h->address).text,
+		                m->node.listen_port != 0
+		                        ? "; behind NAT, add --advertise with its public address"
+		                        : "");
 	return 0;
 }
 

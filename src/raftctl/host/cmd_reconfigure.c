@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../base/listen.h"
 #include "host_address.h"
 #include "host_backups.h"
 #include "host_command.h"
@@ -12,6 +13,27 @@
 #include "../core/shell_words.h"
 #include "host.h"
 #include "host_runner.h"
+
+/* The roster has only the announced address. If this host lacks it, the host has moved or is behind NAT. A
+ * node without etcd's API can wait for `raftctl move`. */
+static int choose_addresses(struct host *h, struct rfs_err *err)
+{
+	const char *api_port = host_option(h, "api-port");
+	struct config_node node = host_get_node(h);
+
+	if (host_apply_address_options(h, &node, err) != 0)
+		return err->code;
+	host_set_node(h, &node);
+	if (listen_probe(config_listen_host(&node)) == 0 || h->is_witness ||
+	    (api_port != NULL && strcmp(api_port, "0") == 0))
+		return 0;
+	return rfs_err_set(
+	        err, -EADDRNOTAVAIL,
+	        "this host does not have the node's address %s. If NAT leads from there to "
+	        "this host, add --advertise %s. If the address has changed, add --listen "
+	        "with the new one",
+	        config_listen_host(&node), words_quote_address(h->address).text);
+}
 
 static int check_host(struct host *h, enum host_loss loss, struct rfs_err *err)
 {
@@ -26,6 +48,8 @@ static int check_host(struct host *h, enum host_loss loss, struct rfs_err *err)
 		                   HOST_ETC_DIR " now belongs to the host in %s. First type: "
 		                                "raftctl leave --force --data-dir %s",
 		                   other.data_dir, words_quote(other.data_dir).text);
+	if (loss == HOST_LOST_ALL && host_has_node(h) && choose_addresses(h, err) != 0)
+		return err->code;
 	if (loss == HOST_LOST_ALL)
 		return mount != NULL ? host_resolve_dir("--mount", mount, h->mount, err) : 0;
 	for (const struct ctl_option *o = h->ctl->args.command->options; o->name != NULL; o++)
@@ -110,8 +134,9 @@ static int reconfigure_host(struct host *h, struct rfs_err *err)
 	if (check_host(h, loss, err) != 0 || host_lock(h, err) != 0 ||
 	    write_settings(h, loss, err) != 0 || (can_control(h) && start_programs(h, err) != 0))
 		return err->code;
-	host_print_step("this host is %s of cluster %s again, with the mount at %s", h->name,
-	                h->cluster, h->mount);
+	host_print_step("this host is %s of cluster %s again, %s%s", h->name, h->cluster,
+	                h->is_witness ? "as its witness" : "with the mount at ",
+	                h->is_witness ? "" : h->mount);
 	if (!can_control(h))
 		host_print_start_command(h);
 	return 0;
@@ -124,6 +149,9 @@ static int reconfigure_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"mount", "DIR", "without a copy: where the directory was mounted"},
+        {"listen", "ADDRESS",
+         "without a copy: where the node listened, behind NAT or after a move"},
+        {"advertise", "ADDRESS", "without a copy: where other hosts reach the node behind NAT"},
         {"api-port", "PORT", "without a copy: where the node served etcd's API; 0: nowhere"},
         {"metrics", "ADDRESS", "without a copy: where it served the status page, or off"},
         {0},

@@ -80,8 +80,12 @@ void host_set_node(struct host *h, const struct config_node *node)
 
 int host_apply_address_options(const struct host *h, struct config_node *node, struct rfs_err *err)
 {
-	const struct address_options given = {host_option(h, "listen"), host_option(h, "advertise")};
+	struct address_options given = {host_option(h, "listen"), host_option(h, "advertise")};
 
+	if (given.advertise != NULL && strcmp(given.advertise, "off") == 0) {
+		config_set_announced(node, config_listen_host(node), config_listen_port(node));
+		given.advertise = NULL;
+	}
 	return address_options_apply(given, node, err);
 }
 
@@ -176,6 +180,10 @@ int host_check_name(const struct host *h, struct rfs_err *err)
 		                   HOST_ADDRESS_MAX);
 	if (listen_check_name(config_listen_host(&node), err) != 0)
 		return rfs_err_prefix(err, "--listen");
+	if (node.listen_port != 0 && listen_probe(node.host) == -EHOSTUNREACH)
+		host_print_step("warning: this host cannot look up the name %s. The other hosts must "
+		                "be able to",
+		                node.host);
 	if (listen_is_temporary(config_listen_host(&node)) || listen_is_temporary(node.host))
 		host_print_step("warning: the node's IPv6 address is a temporary one. The node fails "
 		                "when the kernel drops it");

@@ -129,7 +129,8 @@ static const char *find_other_option(const struct host *h, const struct host *sa
 		return "--data-dir";
 	if (host_option(h, "mount") != NULL && strcmp(h->mount, saved->mount) != 0)
 		return "--mount";
-	if (host_option(h, "advertise") != NULL && strcmp(h->address, saved->address) != 0)
+	if (host_option(h, "advertise") != NULL && host_has_node(h) &&
+	    strcmp(h->address, saved->address) != 0)
 		return "--advertise";
 	if (host_option(h, "listen") != NULL &&
 	    strcmp(listen_address_of(h), listen_address_of(saved)) != 0)
