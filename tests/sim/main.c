@@ -413,6 +413,9 @@ static void run_kept_seeds(void)
 	run(2642257, NULL); /* a new node refused a pre-vote in term 0, which counted as an error */
 	/* A node reported a false difference, because two peers had entries of the same later term. */
 	run_with(4000680, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
+	/* The simulator expected an undo to remove a later file, and a vanishing file not to move. */
+	run_with(578100, "hog=1,chunk_bytes=8491,keep_s=2592000,history_bytes=65536,long_pause=0,modes=0");
+	run_with(578665, "hog=1,client_think_us=70000,chunk_bytes=8415,keep_s=2592000,burst=11,long_pause=400,secret_bytes=0");
 	/* A leader that removed itself left the witness ahead of the other server. */
 	run_with(552905, "witness=1,tentative=1,variant=37");
 	run_with(302760,

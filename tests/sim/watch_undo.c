@@ -296,9 +296,14 @@ static void check_path(const struct trial *t, const struct tree_copy *result, co
 	const struct copied_file *before = find_at(w, t->first - 1, path),
 	                         *now = find_at(w, newest, path),
 	                         *got = tree_find_path(result, fs_str_of(path));
-	const bool is_own = is_done && is_changed_in(w, t->first, t->last, path);
+	/* If the command has created and removed a name, a later file with that name must stay. */
+	const bool is_own = is_done && is_changed_in(w, t->first, t->last, path) &&
+	                    (before != NULL || find_at(w, t->last, path) != NULL);
 
 	if (vanishes(before) || vanishes(now) || is_alike(got, is_own ? before : now))
+		return;
+	/* A file that vanishes stays in its directory, also if the undo moves that directory back. */
+	if (vanishes(got) && tree_find_inode(watch_past_present(w->sim), got->attr.ino) != NULL)
 		return;
 	if (is_done && is_excused(t, path, got))
 		return;
