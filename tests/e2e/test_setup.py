@@ -206,7 +206,7 @@ def test_the_default_route_chooses_the_address(env):
         check("several network addresses" in a.fail("init", code=2), "init has guessed an address")
         cluster.network.ip("a", "addr add fd00::1/64 dev eth0 nodad", "route add default via fd00::ff")
         cluster.network.ip("b", "addr add fd00::2/64 dev eth0 nodad")
-        equal(a.init().invitation[0], "[fd00::1]:7001", "the address of the first node")
+        equal(a.init().invitation[0], "'[fd00::1]:7001'", "the address of the first node")
         check("[fd00::2]:7001 voter" in b.join(("fd00::1", a.invitation[1])).ctl("member", "list"), "the second node has another address")
 
 
