@@ -416,6 +416,15 @@ def print_result(result, verbose):
         print("".join(f"          {line}\n" for line in result.notes.splitlines()), end="")
 
 
+def avoid_the_nightly_backup():
+    """Hosts make their daily backup between 04:00 and 05:00 local time, and no test expects that.
+    So if that hour is near, the tests run in a time zone in which it is already over."""
+    now = time.localtime()
+    if 2 <= now.tm_hour <= 4:
+        os.environ["TZ"] = f"TEST{-(now.tm_gmtoff // 3600 + 4):+}"  # TZ counts the hours west of UTC
+        time.tzset()
+
+
 def main():
     parser = argparse.ArgumentParser(description="The end-to-end tests of raftfs.")
     parser.add_argument("-k", metavar="PATTERN", default="", help="run only tests whose name matches this regular expression")
@@ -428,6 +437,7 @@ def main():
     parser.add_argument("--json", action="store_true", help="print the number of tests, and then a line of JSON for each result")
     parser.add_argument("files", nargs="*", metavar="FILE", help="a file with tests, or the folder of a topic")
     args = parser.parse_args()
+    avoid_the_nightly_backup()
     if args.j < 1:
         parser.error("-j must be at least 1")
     try:
