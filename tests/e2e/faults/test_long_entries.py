@@ -74,6 +74,8 @@ def test_a_long_entry_causes_no_election_no_lost_lock_and_no_failed_write(env):
             renew(api)
             equal({id: node["term"] for id, node in cluster.status().items()}, dict.fromkeys(cluster.ids, term), "terms of the nodes")
             time.sleep(0.2)
+        if quota.done():
+            quota.result()  # raises the command's own error, if it has failed
         check(not quota.done(), "the entry was too short for this test")
         equal([line for line in (mount / ".raft/status").read_text().splitlines() if line.startswith("stale: since")], [], "stale reads")
         switch.unlink()
