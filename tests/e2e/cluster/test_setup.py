@@ -10,6 +10,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from pathlib import Path
 
 from harness import check, equal, errno_of, limit, program, run, slow, wait_for
 from managed import ManagedCluster
@@ -181,7 +182,13 @@ def test_a_command_waits_while_doctor_looks_at_the_lock(env):
         directory = os.open(a.data, os.O_RDONLY)
         fcntl.flock(directory, fcntl.LOCK_SH)  # as doctor does for a moment
         a.launch()
-        time.sleep(0.5)
+        process = Path(f"/proc/{a.proc.pid}")
+
+        def is_waiting():
+            """After the command has opened the directory, its first sleep is the one between two attempts to lock it."""
+            has_opened = any(os.path.realpath(fd) == os.path.realpath(a.data) for fd in process.glob("fd/*"))
+            return has_opened and ") S " in (process / "stat").read_text()
+        wait_for(lambda: not a.proc.running() or is_waiting(), 10, "the command to wait for the lock")
         os.close(directory)
         a.wait_said("is mounted at")
 
