@@ -9,17 +9,20 @@
 
 #define ACCEPT_PAUSE_MS 100
 
-/* An owner that closes `poll` must close `timer` too. The timer does not keep the loop alive. */
+/* Code that closes the handle `poll` must also close `timer`. The timer does not keep the event loop alive. */
 struct accept_pause {
-	uv_timer_t timer; /* must be first; its `data` is free for the owner */
+	/* Must be the first member, because the timer's callback casts it to this struct. timer.data is left to the
+	 * caller. */
+	uv_timer_t timer;
 	uv_poll_t *poll;
 	uv_poll_cb on_readable;
 };
 
-/* Whether accept(2) has failed with -errno `code`, and has left the connection waiting. */
+/* Whether the error `code` (-errno) of accept(2) means that descriptors or memory are short. The connection then still
+ * waits in the kernel. */
 bool accept_must_pause(int code);
 
-/* Borrows: `poll`, which must be initialized, until the timer is closed. */
+/* Prepare `p` to pause the initialized handle `poll`, which is borrowed until p->timer is closed. */
 void accept_pause_init(struct accept_pause *p, uv_poll_t *poll, uv_poll_cb on_readable);
 /* Stop polling, and poll again after ACCEPT_PAUSE_MS. */
 void accept_pause_start(struct accept_pause *p);

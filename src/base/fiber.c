@@ -14,8 +14,10 @@
 #include <sanitizer/tsan_interface.h>
 #endif
 
-#define STACK_BYTES (8u << 20) /* as for a thread; only the used pages need memory */
-/* An inaccessible area below the stack, so that an overflow crashes. It is as large as the largest page. */
+/* As large as the stack of a thread. Only the pages that are used take memory. */
+#define STACK_BYTES (8u << 20)
+/* The size of an inaccessible area below the stack, which turns a stack overflow into a crash. It is a whole page even
+ * with the largest page size. */
 #define GUARD_BYTES (64u << 10)
 
 enum fiber_state { FIBER_IDLE, FIBER_RUNNING, FIBER_PAUSED };
@@ -88,8 +90,8 @@ struct fiber *fiber_new(void)
 	    mprotect((char *)f->mapping + GUARD_BYTES, STACK_BYTES, PROT_READ | PROT_WRITE) != 0)
 		rfs_die("out of memory: cannot map a stack of %u bytes", STACK_BYTES);
 	stack = (char *)f->mapping + GUARD_BYTES;
-	(void)madvise(stack, STACK_BYTES,
-	              MADV_NOHUGEPAGE); /* a huge page would take 2 MiB at once */
+	/* Forbid huge pages, with which even a shallow stack would take 2 MiB of memory. */
+	(void)madvise(stack, STACK_BYTES, MADV_NOHUGEPAGE);
 	rfs_check(getcontext(&f->own.context) == 0);
 	f->own.stack = f->own.context.uc_stack.ss_sp = stack;
 	f->own.stack_bytes = f->own.context.uc_stack.ss_size = STACK_BYTES;

@@ -8,11 +8,12 @@
 struct fiber;
 
 struct fiber *fiber_new(void);
-void fiber_free(struct fiber *f); /* `f` may be NULL. No function may be running or paused in it. */
+/* Free `f`, which may be NULL. No function may be running or paused in it. */
+void fiber_free(struct fiber *f);
 
 /* Call `run` until it returns or pauses. Returns true if it has returned; the fiber can then be used again. */
 bool fiber_start(struct fiber *f, void (*run)(void *ctx), void *ctx);
-/* Continue the paused function. The result is that of fiber_start(). */
+/* Continue the paused function. Like fiber_start(), returns true if the function has returned. */
 bool fiber_resume(struct fiber *f);
 bool fiber_is_running(const struct fiber *f);
 /* Pause the function that runs in `f`; only that function may call this. fiber_start() or fiber_resume()

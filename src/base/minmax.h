@@ -19,7 +19,7 @@ static inline uint64_t clamp_u64(uint64_t least, uint64_t v, uint64_t most)
 	return v < least ? least : min_u64(v, most);
 }
 
-/* Returns -1, 0 or 1. */
+/* Returns -1, 0 or 1 if `a` is less than, equal to or greater than `b`. */
 static inline int compare_u64(uint64_t a, uint64_t b)
 {
 	return (a > b) - (a < b);

@@ -1,4 +1,4 @@
-/* Implements mountinfo.h. */
+/* Parses the lines of /proc/PID/mountinfo into a table. */
 #include "mountinfo.h"
 
 #include <stdbool.h>
@@ -22,7 +22,8 @@ static void unescape(char *text)
 	*out = '\0';
 }
 
-/* Take `n` fields from `text`. Returns the text behind them; NULL: nothing follows them. */
+/* Split `n` space-separated fields off the beginning of `text`. Returns the rest of the text, or NULL if there is
+ * none. */
 static char *take_fields(char *text, char **const *fields, size_t n)
 {
 	for (size_t i = 0; i < n && text != NULL; i++) {

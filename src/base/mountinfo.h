@@ -1,4 +1,5 @@
-/* Reads the mounts of a process from /proc/PID/mountinfo; see proc(5). No file system gets a request. */
+/* Reads the mounts of a process from /proc/PID/mountinfo; see proc(5). This sends no request to any mounted file
+ * system. */
 #ifndef RFS_BASE_MOUNTINFO_H
 #define RFS_BASE_MOUNTINFO_H
 
@@ -6,9 +7,10 @@
 #include <stdio.h>
 
 struct mountinfo_row {
-	char *line; /* the other fields point into it */
+	char *line; /* the line as read; the other fields point into this buffer */
 	char *id, *parent_id, *device;
-	char *root, *path; /* `path` shows the directory `root` of the file system */
+	/* The mount point `path` shows the directory `root` of the mounted file system. */
+	char *root, *path;
 	char *type, *source;
 };
 
@@ -19,8 +21,10 @@ struct mountinfo {
 
 /* Read the rest of `f`. If `f` is NULL, the table is empty. */
 struct mountinfo mountinfo_read(FILE *f);
-struct mountinfo mountinfo_read_own(void); /* of this process; empty without /proc */
-const struct mountinfo_row *mountinfo_find(const struct mountinfo *table, int id); /* or NULL */
+/* Read the mounts of this process. The table is empty if /proc is not mounted. */
+struct mountinfo mountinfo_read_own(void);
+/* Returns the row with the mount id `id`, or NULL. */
+const struct mountinfo_row *mountinfo_find(const struct mountinfo *table, int id);
 void mountinfo_free(struct mountinfo *table);
 
 #endif

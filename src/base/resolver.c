@@ -1,4 +1,4 @@
-/* Implements resolver.h. */
+/* Runs getaddrinfo(3) in one thread for each host name, and remembers the last addresses of each name. */
 #include "resolver.h"
 
 #include <errno.h>
@@ -12,14 +12,14 @@
 #include "clock.h"
 #include "mem.h"
 
-/* After this time, a lookup uses the addresses that the name had last. */
+/* If a query takes longer than this, a lookup returns the addresses from the last successful query. */
 #define SLOW_MS    250u
 #define NAMES_KEPT 64u
 
 struct name {
 	char *host;
-	struct host_addresses addresses; /* from the last successful query */
-	int error;                       /* of the last query: EAI_*, or 0 */
+	struct host_addresses addresses; /* the result of the last successful query */
+	int error;                       /* the result of the last getaddrinfo(3): EAI_*, or 0 */
 	bool is_querying, was_slow;
 	uint64_t began_ms, n_answers;
 	unsigned n_lookups;
@@ -28,11 +28,13 @@ struct name {
 
 struct lookup {
 	struct name *name;
-	uint64_t n_answers; /* name->n_answers when the lookup began */
+	/* The value of name->n_answers when the lookup began. A different value means that a query has ended since. */
+	uint64_t n_answers;
 };
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* for all names */
-static struct name *names;                                /* the last used one first */
+/* Protects the list `names` and every struct name in it. */
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static struct name *names; /* the most recently used name is first */
 
 /* ---- queries ---- */
 
@@ -78,7 +80,7 @@ static void *query_work(void *arg)
 	return NULL;
 }
 
-/* The thread blocks all signals, because programs expect them in their own threads. */
+/* Start the thread for a query. It blocks all signals, because the programs handle signals in their own threads. */
 static void start_query(struct name *n)
 {
 	sigset_t all, before;

@@ -13,22 +13,23 @@
 #include <sys/socket.h>
 #include "err.h"
 
-/* How long a caller should wait for a lookup. This is longer than the delay that one dead name server
- * causes. It is shorter than the default timeout of requests, so that their error names the lookup as
- * the cause. The thread continues after that. */
+/* How long a caller should wait for a lookup. This is longer than the delay that one dead name server causes. It is
+ * shorter than the default timeout of requests, so that their error names the lookup as the cause. The query itself
+ * continues when the caller gives up. */
 #define LOOKUP_WAIT_MS 8000u
 
 struct lookup;
 
 struct host_addresses {
-	struct sockaddr_storage *at; /* with port 0; the caller frees the array */
+	struct sockaddr_storage *at; /* an array that the caller frees; all ports are 0 */
 	size_t n;
 };
 
 struct lookup *lookup_begin(const char *host);
-/* Get at least one address. Errors: -EINPROGRESS, without a message: call again later;
- * -EHOSTUNREACH, with the resolver's message. */
+/* Get the addresses that the lookup has found; there is at least one. Errors: -EINPROGRESS, without a message: the
+ * lookup has not finished, so call again later; -EHOSTUNREACH, with the resolver's message. */
 int lookup_result(const struct lookup *l, struct host_addresses *out, struct rfs_err *err);
-void lookup_end(struct lookup *l); /* at any time; `l` may be NULL */
+/* Free `l`, whether the lookup has finished or not. `l` may be NULL. */
+void lookup_end(struct lookup *l);
 
 #endif

@@ -4,9 +4,9 @@
 
 #include <stdint.h>
 
-/* Get a time to wait before the next attempt to connect, chosen by the number `random`. It is between
- * half of *span_ms and *span_ms, but at least min_ms. Each call first doubles *span_ms, from min_ms
- * up to max_ms. The caller sets it to 0 before the first attempt. */
+/* Returns how long to wait before the next attempt to connect. Each call first doubles *span_ms, from min_ms up to
+ * max_ms. `random` then picks a time between half of *span_ms and *span_ms, but at least min_ms. The caller sets
+ * *span_ms to 0 before the first attempt. */
 static inline uint32_t retry_ms(uint32_t *span_ms, uint32_t min_ms, uint32_t max_ms,
                                 uint64_t random)
 {

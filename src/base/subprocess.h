@@ -1,5 +1,5 @@
-/* Starts child processes, and waits for them. scripts/layers.sh checks that no other file starts one.
- * A child ignores the signals that its parent ignores. A negative process id is -errno. */
+/* Starts child processes, and waits for them. scripts/layers.sh checks that no other file starts one. A child ignores
+ * the signals that its parent ignores. A function that returns a process id returns -errno if it fails. */
 #ifndef RFS_BASE_SUBPROCESS_H
 #define RFS_BASE_SUBPROCESS_H
 
@@ -8,24 +8,26 @@
 
 struct subprocess {
 	char *const *argv;
-	const char *path; /* NULL: argv[0], which is searched in $PATH */
+	const char *path; /* the program to run; NULL: search $PATH for argv[0] */
 	char *const *env; /* NULL: the environment of this process */
 	const char *dir;  /* NULL: the working directory of this process */
-	const int *fds;   /* become 0, 1, 2 and so on, in this order; -1: /dev/null */
-	const int *kept;  /* stay open with their own numbers */
+	/* These descriptors become the child's 0, 1, 2 and so on. For -1, the child gets /dev/null. */
+	const int *fds;
+	const int *kept; /* descriptors that the child inherits under the same numbers */
 	size_t n_fds, n_kept;
-	bool is_detached;    /* it has no terminal, so Ctrl-C does not end it */
-	bool blocks_signals; /* it starts with all signals blocked; otherwise with none */
+	bool is_detached;    /* the child gets no terminal, so Ctrl-C does not end it */
+	bool blocks_signals; /* true: the child starts with all signals blocked; false: with none */
 };
 
-/* Start a program without copying this process. Fails if the program cannot be executed. */
+/* Start a program with posix_spawn(3), which does not copy this process. Fails if the program cannot be executed. */
 pid_t subprocess_start(const struct subprocess *p);
 
-/* Like fork(2), and it also sets errno. But in the child, SIGTERM and similar signals never run a
- * handler of the parent. The child gets `death_signal` when the calling thread ends; 0: none. */
+/* Like fork(2), but SIGTERM and similar signals never run one of the parent's handlers in the child. Unless
+ * `death_signal` is 0, the child gets that signal when the calling thread ends. On failure, sets errno and returns
+ * -errno. */
 pid_t subprocess_fork(int death_signal);
-/* Fork a child that may hang or outlive this process, and so must keep no file open. It has only a
- * socket as its standard input. The parent gets the other end in *channel, and closes it. */
+/* Fork a child that may hang or outlive this process, and so must keep no file open. The child's only descriptor is a
+ * socket, as its standard input. The parent gets the other end in *channel, and must close it. */
 pid_t subprocess_fork_helper(int *channel);
 /* Replace this process by a program. If that fails, it sets errno and returns -errno. */
 int subprocess_exec(const char *path, char *const argv[], char *const env[]);

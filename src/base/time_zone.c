@@ -1,4 +1,4 @@
-/* Checks $TZ; see tzset(3). */
+/* Checks whether $TZ names a time zone that the C library knows; see tzset(3). */
 #include "time_zone.h"
 
 #include <fnmatch.h>
@@ -11,7 +11,7 @@
 
 #define NAME_BYTES 64
 
-static char unknown_name[NAME_BYTES]; /* "": the zone is known */
+static char unknown_name[NAME_BYTES]; /* the value of $TZ if that zone is unknown; otherwise "" */
 
 static bool is_zone_file(const char *zone)
 {
@@ -23,7 +23,8 @@ static bool is_zone_file(const char *zone)
 	                             dir != NULL && dir[0] != '\0' ? dir : "/usr/share/zoneinfo",
 	                             zone);
 	char magic[sizeof("TZif")];
-	/* base/files.c would make a circle: it uses log.c, which uses this file. */
+	/* Do not use base/files.c here: it calls log.c, which calls this file, so the dependencies would form a
+	 * cycle. */
 	FILE *f = fopen(path, "re");
 
 	free(path);
@@ -54,7 +55,8 @@ void time_zone_init(void)
 	if (is_known_zone(zone))
 		return;
 	(void)snprintf(unknown_name, sizeof(unknown_name), "%s", zone);
-	tzset(); /* the C library must keep UTC even if the zone is installed later */
+	/* Make the C library fall back to UTC now, so that it stays with UTC even if the zone is installed later. */
+	tzset();
 }
 
 const char *time_zone_unknown_name(void)

@@ -12,7 +12,8 @@ void time_zone_init(void);
 const char *time_zone_unknown_name(void);
 /* Returns what follows a printed local time: "Z" if the zone is unknown, and otherwise "". Thread: any. */
 const char *time_zone_suffix(void);
-/* Returns the warning about an unknown zone at the first call, and otherwise NULL. Thread: main. */
+/* If the time zone is unknown, the first call returns a warning for the user. All other calls return NULL. Thread:
+ * main. */
 const char *time_zone_take_warning(void);
 
 #endif

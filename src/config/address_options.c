@@ -1,4 +1,4 @@
-/* Implements address_options.h. */
+/* Applies the options --listen and --advertise to the addresses of a node. */
 #include "address_options.h"
 
 #include <string.h>

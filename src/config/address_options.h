@@ -5,7 +5,7 @@
 #include "../base/err.h"
 #include "endpoint.h"
 
-/* Each is "HOST" or "HOST:PORT"; NULL: not given. */
+/* The values of the two options. Each is "HOST", "HOST:PORT", or NULL if the option was not given. */
 struct address_options {
 	const char *listen, *advertise;
 };

@@ -23,7 +23,8 @@ struct config_node {
 	uint16_t listen_port;
 	bool is_local; /* the node has a `listen_port`, and runs on this machine */
 	bool is_witness;
-	bool is_contact; /* only a hint that some node may have this address; `id` may be 0 */
+	/* The entry is only an address to try: some node may answer there. `id` may be 0. */
+	bool is_contact;
 	/* Where the node serves its metrics and its web page; port 0: nowhere. The host is
 	 * "127.0.0.1" if the cluster file names none. */
 	char metrics_host[CONFIG_HOST_MAX + 1];
@@ -66,8 +67,9 @@ int config_parse_listen(const char *text, char host[CONFIG_HOST_MAX + 1], uint16
 /* Write "host:port", with brackets around an IPv6 address. */
 void config_format_endpoint(const char *host, uint16_t port, char *out, size_t out_size);
 
-/* Get a node's *spare address*, 127.82.x.y. While the host lacks the node's own address, the node listens
- * there, on its usual port, for the mounts of that host. All releases must compute the same address. */
+/* Compute a node's *spare address*, a loopback address 127.82.x.y. While no network interface of the host has the
+ * node's own address, the node listens on the spare one, with its usual port, so that the host's mounts still reach it.
+ * All releases must compute the same address. */
 void config_spare_host(const char *cluster, raft_id id, char host[CONFIG_HOST_MAX + 1]);
 
 #endif

@@ -6,7 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define PAGE_PORT_DISTANCE 10000 /* between the node's port and that of its page */
+/* By default, the port of a node's web page is this far from the node's own port. */
+#define PAGE_PORT_DISTANCE 10000
 
 static bool is_loopback_ipv4(const char *host)
 {

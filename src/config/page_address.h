@@ -10,7 +10,7 @@
  * follow from the node's own address, so that several nodes on one machine get different ones. */
 void config_default_page(struct config_node *node);
 
-/* Write the "host:port" to which a browser connects; "": the node serves no page. */
+/* Write the "host:port" at which a browser finds the node's web page, or "" if the node serves none. */
 void config_page_address(const struct config_node *node, char out[CONFIG_PAGE_ADDRESS_BYTES]);
 
 /* Like config_page_address(), but the address for clients of etcd's API. */
