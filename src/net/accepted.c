@@ -1,4 +1,4 @@
-/* The lists in which a listener counts its accepted connections. */
+/* Maintains a listener's lists of accepted connections, and frees the listener after its last connection. */
 #include <errno.h>
 #include <stdlib.h>
 #include <utlist.h>
@@ -38,9 +38,9 @@ void listener_forget_frame(struct net_conn *c)
 	DL_DELETE2(c->listener->unfinished, c, unfinished_prev, unfinished_next);
 }
 
-/* Logs why an accepted connection failed before on_ready. Port scans and health checks simply
- * close their connection, and so does a raftctl that has got its answer from another node. That is
- * logged only at level debug. A peer that refuses this node sends an alert first. */
+/* Log why an accepted connection failed before it became ready. A peer that refuses this node sends a TLS alert first,
+ * which causes a warning. Port scans and health checks simply close the connection, and so does a raftctl that has got
+ * its answer from another node. Those cases are logged only at level debug. */
 static void listener_log_failure(struct net_listener *l, const struct net_conn *c)
 {
 	bool silent = c->why.code == -EPIPE || c->why.code == -ECONNRESET;

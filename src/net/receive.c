@@ -1,5 +1,6 @@
-/* Reads from a connected socket, and passes the bytes to the TLS handshake, the hello or the
- * handler. Reading pauses while the handler, handshake.c or intake.c demands that. */
+/* Reads from a connected socket, and passes the bytes to the TLS handshake, to the exchange of hello messages, or to
+ * the connection's handler. Reading pauses at the request of the handler, or while a limit in handshake.c or intake.c
+ * is reached. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -8,12 +9,13 @@
 #include "../base/clock.h"
 #include "conn_priv.h"
 
-#define IN_FIRST_BYTES     65536u
-#define IN_ROOM_MIN        16384u
-#define WATCH_MS           100u
-#define KEEPALIVE_S        10u
-#define UNACKED_MS_MAX     10000u
-#define SHAKE_WAIT_MS_BUSY 250u /* if a handshake is queued longer, the listener is overloaded */
+#define IN_FIRST_BYTES 65536u
+#define IN_ROOM_MIN    16384u
+#define WATCH_MS       100u
+#define KEEPALIVE_S    10u
+#define UNACKED_MS_MAX 10000u
+/* If a TLS handshake waits in the queue for longer than this, the listener counts as overloaded. */
+#define SHAKE_WAIT_MS_BUSY 250u
 
 /* Buffer for received TLS records, used only during the read callback. OpenSSL keeps incomplete
  * records. */
@@ -23,7 +25,8 @@ static void conn_read_on(struct net_conn *c);
 
 /* ---- frames ---- */
 
-/* Let intake.c check each connection that has received only a part of a frame. */
+/* Check each connection that has received only a part of a frame: end it if the frame takes too long, and resume
+ * reading if it was waiting for memory. */
 static void on_frame_timer(uv_timer_t *timer)
 {
 	struct net_listener *l = timer->data;
@@ -40,7 +43,7 @@ static void on_frame_timer(uv_timer_t *timer)
 		(void)uv_timer_stop(timer);
 }
 
-/* Before the hello, the peer is unknown, so only short frames are accepted. */
+/* Until its hello message has arrived, the peer is unknown, so only short frames are accepted. */
 static bool hello_is_too_long(const struct net_conn *c, size_t frame_bytes)
 {
 	return c->state == CONN_HELLO && frame_bytes > HELLO_BYTES_MAX;
@@ -120,7 +123,8 @@ static void conn_take_records(struct net_conn *c, const void *p, size_t n)
 	if (shakes)
 		listener_spent(c, clock_thread_ns() - began_ns);
 	if (rc != 0 && rc != -EPIPE)
-		buf_clear(&c->out); /* after a TLS error, drop the frames: send only the alert */
+		/* After a TLS error, discard the frames that wait to be sent, so that only the TLS alert goes out. */
+		buf_clear(&c->out);
 	if (tls_stream_out(c->tls)->len > 0)
 		conn_write_out(c);
 	if (c->state == CONN_HANDSHAKE && rc == 0 && tls_stream_is_ready(c->tls))
@@ -175,7 +179,8 @@ static void listener_on_shake(uv_timer_t *timer)
 			return;
 		if (uv_now(l->loop) - c->accepted_ms > SHAKE_WAIT_MS_BUSY)
 			l->busy_until_ms = uv_now(l->loop) + c->limits->connect_timeout_ms;
-		/* Time in the queue is not held against the client. */
+		/* Restart the client's time limit for the handshake, because the wait in the queue was not its
+		 * fault. */
 		c->accepted_ms = uv_now(l->loop);
 		accept_tls(c);
 	}
@@ -217,9 +222,9 @@ static void conn_on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *b)
 	b->len = room;
 }
 
-/* Another node only sends on the connection that it has dialled. Linux then acknowledges each small
- * message at once, which costs about as much as the message itself. The option that delays these
- * acknowledgements does not last, so set it again after each read. */
+/* Make the kernel delay its TCP acknowledgements on a connection from another node. Such a connection carries data in
+ * one direction only, so Linux would acknowledge each small message at once, which costs about as much as the message
+ * itself. The kernel resets the option, so it must be set again after each read. */
 static void delay_tcp_acks(struct net_conn *c)
 {
 	const int off = 0;
@@ -292,15 +297,15 @@ void net_conn_pause(struct net_conn *c, bool paused)
 		conn_read_off(c);
 		listener_forget_frame(c);
 	} else {
-		/* In a later turn of the loop, process the frames that were received before the
-		 * pause, then continue reading from the socket. */
+		/* In a later iteration of the event loop, process the frames that were received before the pause, and
+		 * then continue reading from the socket. */
 		rfs_check(uv_timer_start(&c->timer, conn_on_resume, 0, 0) == 0);
 	}
 }
 
-/* End a connection if the other host acknowledges nothing for 10 s. By default, the kernel
- * retransmits for a quarter of an hour, at last only every two minutes, so a host that is back
- * could remain unreachable for this long. */
+/* Let the kernel end a connection if the other host acknowledges nothing for 10 s. By default, it retransmits for a
+ * quarter of an hour, in the end only every two minutes, so a host that is back could remain unreachable for that
+ * long. */
 static void conn_set_options(struct net_conn *c)
 {
 	unsigned unacked_ms = UNACKED_MS_MAX;

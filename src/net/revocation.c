@@ -1,4 +1,5 @@
-/* Compares the rosters that list this host's certificate with those that lack it. */
+/* Decides whether this host's certificate is revoked, by comparing editions of the roster (the cluster's list of
+ * certificates): the newest one that lists the certificate, and the newest one that lacks it. */
 #include "revocation.h"
 
 #include <stdlib.h>
@@ -12,18 +13,23 @@
 #include "../tls/host_files.h"
 #include "../tls/managed.h"
 
-#define CHECK_MS 500u /* another program of this host may write the file, or a new roster */
+/* How often to check whether another program of this host has recorded a revocation or stored a new roster. */
+#define CHECK_MS 500u
 
 struct roster_mark {
-	uint64_t generation, version; /* see struct roster; both 0: none */
+	/* The counters of struct roster, which identify one edition of the roster of certificates. Both 0: none. */
+	uint64_t generation, version;
 };
 
 struct revocation {
 	const struct tls_context *tls;
 	char *path, *reason;
-	struct roster_mark listed;  /* the newest roster that is known to list the certificate */
-	struct roster_mark lacking; /* the roster that has proved the last revocation */
-	bool was_revoked;           /* at the last call of on_change */
+	/* The newest roster that is known to list this host's certificate. */
+	struct roster_mark listed;
+	/* The newest roster that is known to lack this host's certificate. If it is newer than `listed`, the
+	 * certificate is revoked. */
+	struct roster_mark lacking;
+	bool was_revoked; /* whether the certificate was revoked at the last call of on_change() */
 	uv_timer_t timer;
 	void (*on_change)(void *ctx);
 	void *ctx;
@@ -52,9 +58,10 @@ const char *revocation_reason(const struct revocation *r)
 	return r != NULL && is_newer(r->lacking, r->listed) ? r->reason : NULL;
 }
 
-/* ---- the file ---- */
+/* ---- the file that records a revocation ---- */
 
-/* Returns zeros if the file is missing, is damaged, or is about another key. */
+/* Read from the file which roster has proved the revocation. Returns zeros if the file is missing, is damaged, or is
+ * about another public key. */
 static struct roster_mark read_proof(const struct revocation *r)
 {
 	char line[ROSTER_KEY_BYTES + 64], *rest;
@@ -76,13 +83,15 @@ static int write_proof(const struct revocation *r, struct rfs_err *err)
 
 	if (f == NULL)
 		return err->code;
-	(void)fchmod(fileno(f), 0644); /* the node and the mount may run as different users */
+	/* Let everyone read the file, because the node and the mount may run as different users. */
+	(void)fchmod(fileno(f), 0644);
 	(void)fprintf(f, "%llu %llu %s\n", ull(r->lacking.generation), ull(r->lacking.version),
 	              tls_managed_key(r->tls));
 	return fsdir_finish_file(f, temporary, r->path, 0, err);
 }
 
-/* Learn what other programs of this host have stored, and delete a proof that is outdated. */
+/* Take over a revocation or a roster that another program of this host has stored. Delete the file that records a
+ * revocation if a newer roster lists the certificate again. */
 static void check_files(struct revocation *r)
 {
 	const struct roster_mark stored = read_proof(r);
@@ -106,9 +115,9 @@ static void on_check_timer(uv_timer_t *timer)
 	r->on_change(r->ctx);
 }
 
-/* `raftctl restore` and `recover` begin a new generation from one node's roster, which may be from before
- * this host joined. So a roster proves a revocation only if its version is higher too, and not only its
- * generation. */
+/* Record that a node's roster lacks this host's certificate. That proves a revocation only if the roster's version is
+ * higher than that of the last roster with the certificate. A higher generation alone is not enough: `raftctl restore`
+ * and `recover` begin a new generation from one node's roster, which may be from before this host joined. */
 static void note_lacking(struct revocation *r, struct roster_mark roster)
 {
 	struct rfs_err err = {0};

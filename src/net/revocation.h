@@ -1,10 +1,10 @@
 /* Finds out whether the cluster has revoked the certificate of this host, and remembers it.
  *
- * A refused connection alone proves nothing, because the node's roster (roster/roster.h) may be from
- * before this host joined. So each node names the version of its roster in its answer to a hello. The
- * certificate is revoked if an authenticated node's roster lacks it, and is newer than every roster that
- * is known to list it. The host's own copy of the roster always lists it. A still newer roster that lists
- * the certificate ends the revocation. No clock is used.
+ * A refused connection alone proves nothing, because the node's roster, its list of the accepted certificates
+ * (roster/roster.h), may be from before this host joined. So each node names the version of its roster in its answer to
+ * a hello. The certificate is revoked if an authenticated node's roster lacks it, and is newer than every roster that
+ * is known to list it. The host's own copy of the roster always lists it. A still newer roster that lists the
+ * certificate ends the revocation. No clock is used.
  *
  * The file "revoked" beside the host's key records the revocation, for restarts and for the other programs
  * of the host. It is one line: the generation and the version of the roster that lacks the certificate,
@@ -20,18 +20,19 @@
 
 struct revocation;
 
-/* Begin to watch the certificate in `tls`, which is borrowed until revocation_stop(). `dir` has its
- * files. Returns NULL if the cluster does not manage the certificate. `on_change` is called from a
- * timer when the result of revocation_reason() has changed since this call. */
+/* Begin to watch the certificate in `tls`, which is borrowed until revocation_stop(). `dir` is the directory with the
+ * certificate's files. Returns NULL if the cluster does not manage the certificate. `on_change` is called from a timer
+ * when the result of revocation_reason() has changed since this call. */
 struct revocation *revocation_start(uv_loop_t *loop, const struct tls_context *tls, const char *dir,
                                     void (*on_change)(void *ctx), void *ctx);
 
-/* The other functions accept NULL. */
+/* The functions below accept NULL for `r`, which revocation_start() may have returned. */
 
-void revocation_stop(struct revocation *r); /* takes `r` */
-/* A text for the user; NULL: the certificate is not known to be revoked. */
+void revocation_stop(struct revocation *r); /* frees `r` */
+/* Returns a message for the user if the certificate is known to be revoked, and otherwise NULL. */
 const char *revocation_reason(const struct revocation *r);
-/* Evaluate the answer to a hello. TLS must have proved that the sender is a node of this cluster. */
+/* Learn from a node's reply to the hello message whether that node accepts the certificate. TLS must have proved that
+ * the sender is a node of this cluster. */
 void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply);
 
 #endif

@@ -7,11 +7,13 @@
 #include "../base/check.h"
 #include "tls_priv.h"
 
-#define HANDSHAKE_ROUNDS_MAX 4 /* TLS 1.3 needs three if the server asks for another key share */
+/* A TLS 1.3 handshake needs three rounds if the server asks for another key share. */
+#define HANDSHAKE_ROUNDS_MAX 4
 
 static int blame_configuration(struct rfs_err *err, const char *problem)
 {
-	char *file = CONF_get1_default_config_file(); /* $OPENSSL_CONF, if that is set */
+	/* This returns the path in $OPENSSL_CONF, if that variable is set. */
+	char *file = CONF_get1_default_config_file();
 
 	(void)rfs_err_set(err, RFS_ECONFIG,
 	                  "OpenSSL's configuration (%s) %s. Change it, or set OPENSSL_CONF",
@@ -21,7 +23,7 @@ static int blame_configuration(struct rfs_err *err, const char *problem)
 	return RFS_ECONFIG;
 }
 
-/* MinProtocol and MaxProtocol do not matter, because tls_new_ssl() replaces them. */
+/* The settings MinProtocol and MaxProtocol need no check, because tls_new_ssl() overrides them. */
 int tls_policy_check_version(const SSL_CTX *ssl, struct rfs_err *err)
 {
 	if ((SSL_CTX_get_options(ssl) & SSL_OP_NO_TLSv1_3) == 0)

@@ -11,19 +11,19 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 
-/* A directory on the path, or a new file. */
+/* A directory on the path, or a new file. They are recorded so that service_dir_close() can remove the new ones. */
 struct entry {
-	const char *name; /* in the directory `parent` */
+	const char *name; /* the entry's name in the open directory `parent` */
 	int parent, fd;
 	bool is_new, is_dir;
 };
 
 struct service_dir {
 	const char *path;
-	char *names; /* a copy of `path`, cut into its names */
+	char *names; /* a copy of `path`, split into its components */
 	struct entry *entries;
 	size_t n_entries;
-	int fd; /* of the last directory in `entries` */
+	int fd; /* the descriptor of the last directory in `entries` */
 	struct service_owner owner, old_owner;
 	bool is_given_away;
 };
@@ -70,7 +70,8 @@ static int enter_dir(struct service_dir *d, const char *name, mode_t mode, struc
 		if (!e->is_new || sync_dir(d->fd) != 0)
 			return report_errno(d, "", err);
 	} else if (S_ISLNK(st.st_mode)) {
-		/* The owner of the parent could replace the link at any moment. */
+		/* Follow a symbolic link only if both it and its directory belong to root or to the caller. Another
+		 * owner of the directory could replace the link at any moment. */
 		if (fstat(d->fd, &parent) != 0 || (st.st_uid != 0 && st.st_uid != geteuid()) ||
 		    (parent.st_uid != 0 && parent.st_uid != geteuid()))
 			return rfs_err_set(err, -ELOOP,
@@ -106,7 +107,7 @@ static bool is_empty(int fd)
 		free(names[i]);
 	if (n >= 0)
 		free(names);
-	return n == 2; /* "." and ".." */
+	return n == 2; /* an empty directory has only "." and ".." */
 }
 
 static int choose_owner(struct service_dir *d, const struct service_owner *owner,
@@ -123,7 +124,8 @@ static int choose_owner(struct service_dir *d, const struct service_owner *owner
 		                   "%s: only root can create files for another user (uid %u)",
 		                   d->path, d->owner.uid);
 	if (owner == NULL && geteuid() != 0)
-		d->owner.gid = (gid_t)-1; /* the user need not be in the directory's group */
+		/* Do not change the group of new files: the caller may not be a member of the directory's group. */
+		d->owner.gid = (gid_t)-1;
 	if (owner == NULL || (owner->uid == st.st_uid && !is_empty(d->fd)))
 		return 0;
 	if (!is_empty(d->fd))

@@ -19,9 +19,9 @@ struct service_owner {
 	gid_t gid;
 };
 
-/* Open the directory `path`, and create it if it is missing. With an `owner`, a new or empty
- * directory is given to that user, and any other must belong to that user already. NULL: the files
- * will belong to the owner of the directory. Borrows `path`. Returns NULL after an error. */
+/* Open the directory `path`, and create it if it is missing. If `owner` is given, a new or empty directory is handed to
+ * that user, and any other directory must belong to that user already. If `owner` is NULL, the new files will belong to
+ * the owner of the directory. Borrows `path`. Returns NULL after an error. */
 struct service_dir *service_dir_open(const char *path, const struct service_owner *owner,
                                      struct rfs_err *err);
 /* Create an empty file that only its owner can read. Borrows `name`. */

@@ -1,4 +1,4 @@
-/* Signs and verifies the proof that a node has the key of an authority. */
+/* Signs and verifies the proof that a node has the private key of the cluster's certificate authority. */
 #include "voter_proof.h"
 
 #include <openssl/err.h>
