@@ -42,7 +42,7 @@ static uint32_t translate_flags(uint32_t old)
 	       ((old & OLD_F_KILL_SGID) != 0 ? FS_F_KILL_SGID : 0u);
 }
 
-/* Each kind of operation reads only its own arguments, so this fills in those of all kinds. */
+/* Fill in the arguments of all kinds of operations at once. That is harmless, because each kind reads only its own. */
 struct fs_op old_op_translate(const struct old_op *o)
 {
 	return (struct fs_op){

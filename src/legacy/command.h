@@ -4,16 +4,18 @@
 
 #include "../store/store.h"
 
-#define OLD_OP_ADOPT 26u /* an unnamed file gives its bytes to another file */
+/* An operation that no longer exists: it moved the bytes of an unnamed file into another file. */
+#define OLD_OP_ADOPT 26u
 
 enum old_flag {
-	OLD_F_WRITTEN_BEFORE = 1u << 17, /* the data was written at mtime_ns */
+	/* The write counts as made at the operation's mtime_ns, if that is earlier than the time of the log entry. */
+	OLD_F_WRITTEN_BEFORE = 1u << 17,
 	OLD_F_ACL = 1u << 18,
 	OLD_F_KILL_SGID = 1u << 19,
 };
 
-/* All kinds of operations shared these fields. Kinds below 26 and flags below 1 << 17 have today's
- * numbers. */
+/* An operation of the first release, in which all kinds of operations shared these fields. Kinds below 26 and flags
+ * below 1 << 17 have the same numbers as today. */
 struct old_op {
 	uint32_t kind, flags, valid;
 	uint64_t ino, parent, parent2, keep_ino, ino2;
@@ -31,8 +33,8 @@ struct old_command {
 	struct old_op op;
 };
 
-/* Decode the payload of an old log entry. *c then points into `p`. Errors: RFS_ECORRUPT; also for
- * every command of a later release. */
+/* Decode the payload of a log entry of the first release. *c then points into `p`. Returns RFS_ECORRUPT if the payload
+ * is damaged, or is a command of a later release. */
 int old_command_get(const void *p, size_t n, struct old_command *c, struct rfs_err *err);
 
 /* Translate an old operation to today's struct. The kind is FS_OP_NONE if the operation no longer exists. */

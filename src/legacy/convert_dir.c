@@ -20,7 +20,7 @@
 #define PEERS_BYTES_MAX 1024u
 #define OLD_VERSION_MAX 2u
 
-/* What the old store says about the log. */
+/* What the old store says about the log: up to which entry it was applied, and with which protocol version. */
 struct old_state {
 	struct record_meta meta;
 	uint32_t version; /* the old cluster's protocol version */
@@ -35,8 +35,8 @@ static void convert_path(char *path, const char *dir, const char *name)
 
 /* ---- the store ---- */
 
-/* Open the store for reading. *e NULL: there is none. The first release used `store.new`, a received
- * Raft snapshot, only if `store` did not exist. */
+/* Open the old store for reading. Sets *e to NULL if there is none. Like the first release, use `store.new`, a received
+ * Raft snapshot, only if `store` does not exist. */
 static int open_old_store(const char *dir, struct store_engine **e, struct rfs_err *err)
 {
 	char path[PATH_MAX], current[PATH_MAX];
@@ -52,7 +52,7 @@ static int open_old_store(const char *dir, struct store_engine **e, struct rfs_e
 	return engine_rocks_open(e, path, true, err);
 }
 
-/* Read the old main record, whose key is the letter M alone. 0: there is none. */
+/* Read the old store's metadata record, whose key is the letter M alone. Returns 1, 0 if there is none, or an error. */
 static int get_old_meta(struct store_engine *e, struct engine_bytes *value, struct rfs_err *err)
 {
 	return e != NULL ? engine_get(e, (struct engine_bytes){(const uint8_t *)"M", 1}, value, err)
@@ -80,7 +80,8 @@ static int convert_records(struct store_engine *e, const char *to, struct old_st
 	struct conversion *c;
 	int rc = get_old_meta(e, &value, err);
 
-	/* Without the main record, the node has never flushed, and its log has everything. */
+	/* Without the metadata record, the node has never flushed its store. There is nothing to convert, because the
+	 * log has all changes. */
 	if (rc <= 0)
 		return rc;
 	rc = read_old_meta(value, &state->meta, err);
@@ -139,7 +140,7 @@ static int read_entry(struct wal *w, raft_index index, struct raft_entry *e, str
 	return got < 0 ? (int)got : 0;
 }
 
-/* Convert an entry in place. The new payload is then in `bytes`. */
+/* Convert a log entry of the first release in place. `bytes` holds the new payload. */
 static int convert_entry(struct raft_entry *e, struct buf *bytes, uint32_t *version,
                          struct rfs_err *err)
 {
@@ -222,7 +223,8 @@ static int fit_log(const struct wal *w, const struct record_meta *m, struct wal_
 	return 0;
 }
 
-/* The new log has the old identity, term and vote, and begins where the store ends. */
+/* Write the new log. It has the old log's identity, term and vote, and begins after the last entry that the store has
+ * applied. */
 static int write_new_log(struct wal *old, const struct wal_recovered *rec,
                          const struct convert_target *to, const struct old_state *state,
                          struct rfs_err *err)
@@ -287,7 +289,7 @@ static bool has_checksum(const struct buf *text)
 	return text->len > 0 && memmem(text->data, text->len, "sum ", 4) != NULL;
 }
 
-/* The old file has the same lines, but no checksum after them. */
+/* Copy the file `peers`, and append the checksum line that the first release did not write. */
 static int convert_peers(const char *dir, const struct convert_target *to, struct rfs_err *err)
 {
 	struct buf text = {0};
@@ -317,8 +319,8 @@ int convert_dir(const char *dir, const struct convert_target *to, struct rfs_err
 
 enum writer { WRITER_UNKNOWN, WRITER_FIRST_RELEASE, WRITER_LATER_RELEASE };
 
-/* Find out which release wrote the store. A store of today's format that has only a root directory proves
- * nothing: the second release created one when it was started on an old directory with an empty store. */
+/* Find out which release wrote the store. A store of today's format that has only a root directory proves nothing: the
+ * second release created such a store when it was started on a first-release directory whose store was empty. */
 static int find_store_writer(const char *dir, struct rfs_err *err)
 {
 	const struct record_key today = record_key(RECORD_META, 0, 0);

@@ -1,5 +1,5 @@
-/* Recognizes a program of the first release at the other end of a connection. Its hello looks like
- * today's, but its requests and log entries do not. */
+/* Recognizes a program of the first release at the other end of a connection. Its hello message looks like today's, but
+ * its requests and log entries do not. */
 #ifndef RFS_LEGACY_HELLO_H
 #define RFS_LEGACY_HELLO_H
 
@@ -10,13 +10,14 @@
 	"is from the first release of raftfs, which cannot work with later ones: upgrade all "     \
 	"nodes, mounts and raftctl together"
 
-/* Whether a hello comes from the first release. Only that release offers FS_VERSION_RETIRED as its highest
- * version. But with protocol_version_max = 1, its nodes look like those of the second release. `was_migrated`
- * decides that case: if this node has migrated its data, no node of the second release can be in its
- * cluster. */
+/* Whether a hello message comes from the first release. Only that release offers FS_VERSION_RETIRED as its highest
+ * protocol version. But if its nodes are configured with protocol_version_max = 1, they look like nodes of the second
+ * release. `was_migrated` decides that case: if this node has migrated its data from the first release, no node of the
+ * second release can be in its cluster. */
 static inline bool legacy_is_hello(const struct wire_hello *h, bool was_migrated)
 {
-	if (h->node_id == 0) /* a client of the first release sends no incarnation */
+	/* The peer is a client. Clients of the first release leave the field `incarnation` 0. */
+	if (h->node_id == 0)
 		return h->version_max == FS_VERSION_RETIRED && h->incarnation == 0;
 	return h->version_known == 0 && (h->version_max == FS_VERSION_RETIRED || was_migrated);
 }

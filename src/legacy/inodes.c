@@ -1,4 +1,4 @@
-/* The fields of inodes and names that the first release did not have. */
+/* Fills in the fields of inodes and directory entries that the first release did not have. */
 #include "inodes.h"
 
 #include <errno.h>

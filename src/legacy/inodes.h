@@ -6,8 +6,8 @@
 
 #include "../store/records/state.h"
 
-/* The revision of a file's first name. The names of one file must have different revisions, so the
- * others get the next numbers. */
+/* The first release did not store at which revision (log index) a name was created, so a file's first name gets this
+ * one. Its other hard links get the next numbers, because the names of one file must have different revisions. */
 #define INODES_FIRST_REVISION 1u
 
 struct inode_name {
@@ -21,14 +21,15 @@ struct name_list {
 };
 
 void inodes_add_name(struct name_list *list, uint64_t ino, struct record_name at);
-void inodes_sort_names(struct name_list *list); /* by inode, directory and cookie */
+void inodes_sort_names(struct name_list *list); /* sorts by inode, then directory, then cookie */
 
-/* Save a converted inode with its `count` sorted names, whose D records must exist. */
+/* Save a converted inode, and link it to its `count` sorted names. Their directory entries (D records) must exist. */
 void inodes_save(struct store *s, struct store_inode *n, const struct inode_name *names,
                  size_t count);
 
-/* Call this after today's code has executed an old command. Rewrites each inode that has changed since the
- * engine's batch had `n_batch` records, as inodes_save() would have written it. */
+/* Call this after today's code has executed a command of the first release. It rewrites each inode that the command has
+ * changed, so that the inode equals what inodes_save() makes of an old one. `n_batch` is the number of records that the
+ * storage engine's write batch had before the command. */
 void inodes_rewrite_changed(struct store *s, size_t n_batch, bool names_changed);
 
 #endif

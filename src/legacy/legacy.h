@@ -1,4 +1,5 @@
-/* Migrates data of the first release (commit 5a7681b). Only this folder knows its formats.
+/* Migrates data of the first release, the earlier of the two with the number 0.1.0. Only this folder knows its formats.
+ * This header is the folder's interface: it declares the entry points of convert_dir.c, backup.c and replay.c.
  *
  * A node cannot know which entries at the end of its log are committed, and the nodes have flushed
  * their stores at different positions. So a node converts its store as it is, and keeps the later
@@ -27,7 +28,8 @@
 struct store;
 struct store_snapshot_info;
 
-/* Apply a log entry of kind RAFT_ENTRY_MIGRATED. Errors: as store_apply(); RFS_ECORRUPT. */
+/* Apply a log entry of kind RAFT_ENTRY_MIGRATED, which holds a command of the first release. Errors: those of
+ * store_apply(); RFS_ECORRUPT. */
 int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *err);
 
 /* ---- converting a data directory. The old directory stays unchanged. The caller has checked that the paths
@@ -43,7 +45,8 @@ struct convert_target {
 	const char *store, *log, *incarnations;
 };
 
-/* Write the store, the log and, if `dir` has them, the incarnations to `to`, and sync them. */
+/* Convert the store, the log and, if it exists, the file `peers` of the old directory `dir`. Write the results to `to`,
+ * and sync them. */
 int convert_dir(const char *dir, const struct convert_target *to, struct rfs_err *err);
 
 /* The names of other directories that the first release may have left in a data directory. Ends with NULL. */
@@ -57,9 +60,9 @@ bool legacy_is_backup(const void *chunk, size_t n);
 /* Replace the contents of `chunk` by the next chunk of a backup. Returns 1, 0 at the end of the file, or an error. */
 typedef int legacy_read_fn(void *ctx, struct buf *chunk, struct rfs_err *err);
 
-/* Create a store in `store_dir` from a backup of the first release. `chunk` contains its first chunk, and
- * `read` reads the others. *info is what the backup says about itself. After an error, the caller removes
- * `store_dir`. */
+/* Create a store in `store_dir` from a backup of the first release. `chunk` contains its first chunk, and `read` reads
+ * the others. *info gets the log position, the digest and the counts from the backup's header. After an error, the
+ * caller removes `store_dir`. */
 int legacy_convert_backup(struct buf *chunk, const char *store_dir,
                           struct store_snapshot_info *info, legacy_read_fn *read, void *ctx,
                           struct rfs_err *err);

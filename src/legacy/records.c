@@ -1,4 +1,4 @@
-/* Converts the records of a store of the first release: docs/internals/formats.md. */
+/* Converts the records of a store of the first release. docs/internals/formats.md describes them. */
 #include "records.h"
 
 #include <stdlib.h>
@@ -18,8 +18,8 @@ struct conversion {
 	uint64_t old_digest;
 	uint32_t old_version;
 	uint8_t last_kind;
-	/* The names from all directory entries (D records), which precede the inodes (I records). The names of
-	 * the next inode begin at names.at[next]. */
+	/* The names from all directory entries, sorted by inode. They are complete before the first inode is converted,
+	 * because D records sort before I records. The names of the next inode begin at names.at[next]. */
 	struct name_list names;
 	size_t next;
 };
@@ -166,8 +166,8 @@ static const char *convert_lock(struct conversion *c, const struct old_record *o
 	return check_read_all(&r);
 }
 
-/* No client of the first release can connect any more. So a reply keeps only the numbers that make
- * the store ignore a second copy of its command in the log. */
+/* Convert a stored reply. No client of the first release can connect any more, so drop the result. Keep only the
+ * sequence numbers, with which the store detects a duplicate of the command in the log. */
 static const char *convert_reply(struct conversion *c, const struct old_record *old)
 {
 	struct reader r = reader_of(old->value.p, old->value.len);
@@ -192,7 +192,8 @@ static const char *convert_session(struct conversion *c, const struct old_record
 	return check_read_all(&r);
 }
 
-/* The protocol versions of the first release are not today's. The new store begins with version 1. */
+/* Remember the old cluster's protocol version, but do not store it: the first release numbered its versions
+ * differently, and the new store begins with version 1. */
 static const char *read_version(struct conversion *c, const struct old_record *old)
 {
 	struct reader r = reader_of(old->value.p, old->value.len);
@@ -231,7 +232,8 @@ int conversion_begin(struct conversion **out, const char *dir, struct rfs_err *e
 
 	if (rc != 0)
 		return rc;
-	store_state_del(s, &root); /* the old store has its own root */
+	/* Delete the root directory that store_open() has created, because the old records include their own. */
+	store_state_del(s, &root);
 	*out = mem_zalloc(sizeof(**out));
 	**out = (struct conversion){.s = s, .dir = mem_strdup(dir), .old_version = 1};
 	return 0;

@@ -1,8 +1,8 @@
 /* Applies a command of the first release to a converted store.
  *
- * Most operations had the same effect as in protocol version 1, which never changes. This file has the
- * differences. Even the order in which removed files and chunks are freed matters: it decides which content
- * numbers are used up, and so which inode numbers later commands refer to. */
+ * Most operations had the same effect as in protocol version 1, which never changes. This file has the differences.
+ * Even the order in which removed files and chunks are freed matters: it decides which content numbers (the ids under
+ * which chunks are stored) are used up, and so which inode numbers later commands refer to. */
 #include "legacy.h"
 
 #include <errno.h>
@@ -42,7 +42,8 @@ static const char *note_content(struct store *s, const struct store_walk *w, voi
 	return NULL;
 }
 
-/* Like store_content_free_some(), but the content with the highest number is first. */
+/* Delete up to `most` of the file chunks that are queued for deletion. Unlike store_content_free_some(), begin with the
+ * highest content number, as the first release did. */
 static void free_chunks(struct store *s, uint64_t most)
 {
 	const struct record_key queue = record_prefix(RECORD_FREEING);
@@ -55,8 +56,8 @@ static void free_chunks(struct store *s, uint64_t most)
 		store_content_free_part(s, highest, upto - s->contents->freed);
 }
 
-/* TRIM of the first release. It freed lingering files only by their age, and deleted more chunks than today's
- * TRIM. */
+/* Execute TRIM as the first release did. It freed the deleted files that are kept for open descriptors (lingering
+ * files) by their age alone, and deleted more chunks than today's TRIM. */
 static void trim_leftovers(struct store *s, uint64_t age_ms)
 {
 	uint64_t age_ns = age_ms < UINT64_MAX / 1000000 ? age_ms * 1000000 : UINT64_MAX;
@@ -69,7 +70,8 @@ static void trim_leftovers(struct store *s, uint64_t age_ms)
 
 /* ---- DELETE: the first release removed a whole tree at once ---- */
 
-/* `dirs` is a stack of the inode numbers of directories, 8 bytes each. */
+/* Remove one directory entry of a tree that is being deleted. If it is a directory, push its inode number (8 bytes)
+ * onto the stack `dirs`, so that the caller empties it later. */
 static const char *remove_tree_name(struct store *s, const struct store_walk *w, void *dirs)
 {
 	const struct record_key k = record_key(RECORD_DENTRY, w->key.first, w->key.second);
@@ -171,11 +173,12 @@ static bool are_changes_independent(struct store *s, const struct fs_op *op)
 
 /* ---- ADOPT, which the mount option commit=close used ----
  *
- * With FS_F_TRUNC, or if the target is empty, the files exchange their contents. Otherwise bytes are
- * copied: with FS_F_APPEND all of them to the end, or else the ranges that `data` lists. */
+ * ADOPT moves the bytes of an unnamed source file into a target file. With FS_F_TRUNC, or if the target is empty, the
+ * two files exchange their contents. Otherwise FS_F_APPEND appends the whole source to the target. Without that flag,
+ * the byte ranges that `data` lists are copied. */
 
 #define RANGES_MAX       4096u
-#define RANGE_BYTES      16u /* offset and length */
+#define RANGE_BYTES      16u /* an encoded range: its offset and its length */
 #define COPIED_BYTES_MAX (16u << 20)
 
 struct adoption {
@@ -248,7 +251,9 @@ static void take_content(struct store *s, struct store_inode *n, const struct st
 	n->content = from->content;
 	if (is_small)
 		memcpy(n->data, from->data, n->attr.size);
-	if (tail != UINT64_MAX) /* chunks beyond the end wait to be deleted */
+	/* If chunks beyond the end of these contents still wait to be deleted, queue them under the file that now has
+	 * the contents. */
+	if (tail != UINT64_MAX)
 		store_content_cut(s, store_content_of(n), n->attr.ino, tail);
 }
 
@@ -287,8 +292,8 @@ static void move_bytes(struct store *s, const struct old_op *old, struct adoptio
 	}
 }
 
-/* Give the bytes of the unnamed file old->ino2 to the file old->ino, and free the former. If the
- * first release refused this, change nothing. */
+/* Execute an ADOPT: move the bytes of the unnamed file old->ino2 into the file old->ino, and free the unnamed file.
+ * Change nothing if the first release would have refused the operation. */
 static void adopt_file(struct store *s, const struct old_op *old)
 {
 	const struct fs_op op = old_op_translate(old);
@@ -305,8 +310,8 @@ static void adopt_file(struct store *s, const struct old_op *old)
 
 /* ---- a command ---- */
 
-/* Execute a PUT as the first release did, which always freed the file's old chunks first. Today's code does so
- * only while the queue of chunks to be deleted is not empty, so pretend that it is not. */
+/* Execute a PUT as the first release did, which always freed the file's old chunks first. Today's code does that only
+ * while some chunks are queued for deletion, so pretend that the queue has one more entry. */
 static void execute_put(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	s->contents->freeing.n++;
@@ -362,7 +367,8 @@ static void apply_old_command(struct store *s, const struct old_command *old)
 	                       STORE_FREED_BESIDE_A_CHUNK * (old->op.data.len / STORE_CHUNK_BYTES));
 	if (store_session_enter(s, &cmd, &res, &ticket) == 1) {
 		execute_old(s, &old->op, &op);
-		/* Store an empty reply, as convert_reply() in records.c does. */
+		/* Store an empty reply, so that the record equals what convert_reply() in records.c makes of an old
+		 * reply. */
 		store_session_leave(s, &cmd, &(struct fs_result){0}, &ticket);
 	}
 	inodes_rewrite_changed(s, n_batch, may_change_names(op.kind));
@@ -382,7 +388,8 @@ int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *er
 		rc = store_begin(s, e->pos, err);
 	if (rc != 0)
 		return rc;
-	/* In its protocol version 1, the first release freed all chunks at once. */
+	/* Lift the limits for an entry of the old protocol version 1, in which the first release freed all chunks of a
+	 * file at once. */
 	if (bytes[0] == 1)
 		s->limits.freed_max = s->limits.freed_at_once = UINT32_MAX;
 	apply_old_command(s, &old);
