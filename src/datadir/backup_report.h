@@ -7,7 +7,7 @@
 
 #include "../wire/codec.h"
 
-/* If the file is missing or damaged, the report is all zero. */
+/* Read the report of the node in `dir`. If the file is missing or damaged, *r is all zero. */
 void backup_report_read(const char *dir, struct wire_backup_report *r);
 /* Replace the file atomically. Unless `running` is NULL, *running gets a descriptor that locks the file,
  * or -1. Readers ignore r->error until that descriptor is closed. So a backup can write the error "killed"

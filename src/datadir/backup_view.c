@@ -29,7 +29,8 @@ static int fill_view(struct backup_view *v, FILE *f, const char *path, struct rf
 	if (rc != 0 ||
 	    store_open(&v->store, store_dir, &(struct store_opts){.read_only = true}, err) != 0)
 		return err->code;
-	/* Valid checksums do not prove a valid tree: in a forged backup, a directory may contain itself. */
+	/* Verify the whole store, because valid checksums do not prove a valid tree: in a forged backup, a directory
+	 * may contain itself. */
 	return store_verify(v->store, NULL, NULL, err) == 0 ? 0 : rfs_err_prefix(err, "%s", path);
 }
 

@@ -124,7 +124,7 @@ static const enum datadir_state states[] = {
         [STORE_MISSING] = DATADIR_STATE_MISSING,
 };
 
-/* *installed: the index of the last Raft snapshot that the node has installed. */
+/* Verify all records of the store. *installed gets the index of the last Raft snapshot that the node has installed. */
 static int check_store(const char *own, struct datadir_finding *f, raft_index *installed,
                        struct rfs_err *err)
 {

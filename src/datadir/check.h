@@ -8,8 +8,10 @@
 
 enum datadir_state {
 	DATADIR_STATE_IN_PLACE,
-	DATADIR_STATE_RECEIVED, /* a complete Raft snapshot, to which the node switches when it starts */
-	DATADIR_STATE_MISSING, /* the node builds the state from the log when it starts */
+	/* The node has received a complete Raft snapshot, and switches to it when it starts. */
+	DATADIR_STATE_RECEIVED,
+	/* There is no store. The node builds one from its log when it starts. */
+	DATADIR_STATE_MISSING,
 };
 
 /* What an undamaged directory contains. */
@@ -21,13 +23,14 @@ struct datadir_finding {
 	raft_index log_first, log_last;
 	uint64_t segments, log_bytes;
 	bool torn;           /* the last write to the log is incomplete */
-	char torn_text[160]; /* its file and offset */
+	char torn_text[160]; /* the log file and the offset of the incomplete write */
 	enum datadir_state state;
 	raft_index applied;
 	uint64_t digest, inodes;
 };
 
-/* Errors: RFS_ECORRUPT; RFS_EVERSION; -EBUSY: a node uses the directory; -errno. */
+/* Verify the log and the store in `dir`, and describe them in *f. Errors: RFS_ECORRUPT; RFS_EVERSION; -EBUSY: a node
+ * uses the directory; -errno. */
 int datadir_check(const char *dir, struct datadir_finding *f, struct rfs_err *err);
 
 #endif

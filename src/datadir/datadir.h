@@ -31,16 +31,20 @@ struct datadir {
 	char path[PATH_MAX];
 	char store[DATADIR_PATH_MAX];
 	int lock_fd;
-	bool joins;        /* it is not a first member: it was added, or must be added */
-	bool is_witness;   /* set it before datadir_open(); the directory stays a witness's */
-	bool was_migrated; /* at this start or at an earlier one */
-	/* The node turns the history on if the cluster has never had a file. True if a release with the
-	 * history has created this directory, unless the node was started to join a cluster. */
+	/* The node is not one of the cluster's first members: it was added later, or must still be added. */
+	bool joins;
+	/* Whether the node is a witness. The caller sets this before datadir_open(). Once a directory has been a
+	 * witness's, it stays so. */
+	bool is_witness;
+	/* The data was migrated from the first release, at this start or at an earlier one. */
+	bool was_migrated;
+	/* Whether this node turns the history of files on, provided that the cluster has never had a file. True if a
+	 * release that has the history created this directory, unless the node was started to join a cluster. */
 	bool starts_history;
 };
 
-/* Fill in `d` without using the disk. `given`: the directory; NULL: that of node `id` in `parent`.
- * `join`: the node is started to join a cluster. */
+/* Fill in `d` without accessing the disk. `given` is the path of the data directory; if it is NULL, use the default
+ * directory of node `id` in `parent`. `join` says that the node is started to join a cluster. */
 void datadir_init(struct datadir *d, const char *given, const char *parent, raft_id id, bool join);
 /* Create the directory if necessary, lock it, and migrate it. Errors: -EBUSY: another process uses
  * it; those of migration_run(). */

@@ -18,8 +18,8 @@ struct founder_ids {
 	size_t n;
 };
 
-/* After an error, `out` has the ids that were read before it.
- * Errors: -ENOENT: the directory has no such file; RFS_ECORRUPT; -errno. */
+/* Read the ids of the first members from the data directory `dir`. After an error, `out` has the ids that were read
+ * before it. Errors: -ENOENT: the directory has no such file; RFS_ECORRUPT; -errno. */
 int founder_ids_read(const char *dir, struct founder_ids *out, struct rfs_err *err);
 /* Store the ids of all nodes of `cfg`, atomically. Error: -errno. */
 int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err *err);
@@ -29,8 +29,8 @@ int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err 
 raft_id founder_ids_to_conf(const struct founder_ids *founders, const struct config *cfg,
                             struct raft_conf *conf);
 
-/* Whether node `id` has no directory in cfg->data_directory, and another node's directory there
- * says that it is no founder. */
+/* Whether node `id` was added to the cluster file after the cluster's first start, and has never run here. That is so
+ * if it has no directory in cfg->data_directory, and the file `founders` of another node there does not list it. */
 bool founder_ids_is_stranger(const struct config *cfg, raft_id id);
 
 #endif

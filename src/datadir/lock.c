@@ -18,7 +18,8 @@
 #define LOCK_WAIT_MS  500u
 #define LOCK_EVERY_MS 10
 #define PID_BYTES     10
-#define FAILURE_BYTES (sizeof(struct rfs_err) + 16) /* "\nCODE MESSAGE" */
+/* Room for the text "\nCODE MESSAGE", which follows the pid in the lock file after a failure. */
+#define FAILURE_BYTES (sizeof(struct rfs_err) + 16)
 
 /* Take the lock of the data directory. A killed process may hold it until it has ended, so wait a
  * moment for that. */
@@ -49,8 +50,8 @@ int datadir_lock_for_node(const char *dir, int *fd, struct rfs_err *err)
 		                   "data directory %s is in use by another process%s%s", dir,
 		                   got > 0 ? ", pid " : "", holder);
 	}
-	/* Write this process's pid for the error message of other processes. The text has a fixed
-	 * length, so it replaces an older pid without using new disk space. */
+	/* Write this process's pid, so that another process can name it when it finds the directory locked. The text
+	 * has a fixed length, so it replaces an older pid without using new disk space. */
 	(void)snprintf(holder, sizeof(holder), "%-*ld", PID_BYTES, (long)getpid());
 	if (pwrite(*fd, holder, strlen(holder), 0) < 0)
 		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
@@ -88,7 +89,7 @@ int datadir_check_unused(const char *dir, struct rfs_err *err)
 	int fd, rc = datadir_lock_for_change(dir, &fd, NULL);
 
 	if (fd < 0)
-		return 0; /* no node has run there */
+		return 0; /* no lock file, so no node has run there */
 	(void)close(fd);
 	if (rc != 0)
 		return rfs_err_set(err, -EBUSY,
@@ -101,7 +102,7 @@ void datadir_note_failure(int fd, const struct rfs_err *failure)
 	char text[FAILURE_BYTES] = "";
 
 	if (fd < 0 || (failure != NULL && failure->code == -EBUSY))
-		return; /* the file belongs to another process */
+		return; /* do not write into a lock file that another process holds */
 	if (failure != NULL)
 		(void)snprintf(text, sizeof(text), "\n%d %s", failure->code, failure->msg);
 	if (pwrite(fd, text, strlen(text), PID_BYTES) < 0 ||

@@ -22,21 +22,23 @@ int datadir_lock_for_reading(const char *dir, int *fd, struct rfs_err *err);
 /* Check that no process uses the directory, which need not exist. Error: -EBUSY. */
 int datadir_check_unused(const char *dir, struct rfs_err *err);
 
-/* Record why the node ends. `failure` NULL: the node has started, so forget an earlier failure.
- * `fd` is from datadir_lock_for_node(). Ignores errors. */
+/* Record in the lock file the error with which the node ends. Pass NULL once the node has started, to erase an earlier
+ * error. `fd` is from datadir_lock_for_node(). Ignores write errors. */
 void datadir_note_failure(int fd, const struct rfs_err *failure);
 
 struct datadir_lock_state {
-	bool is_held; /* by a node */
+	bool is_held; /* a running node holds the lock */
 	uid_t owner;
-	long pid;               /* of the node that has started last; 0: not known */
-	struct rfs_err failure; /* see datadir_note_failure(); code 0: none */
-	bool has_damaged_store; /* the failure is only that the node could not repair its store */
-	bool has_whole_log;     /* that node can rebuild the store from its own log */
+	long pid;               /* the process id of the node that started last; 0: not known */
+	struct rfs_err failure; /* the error with which the node last ended; code 0: none */
+	/* `failure` says only that the node could not repair its damaged store. */
+	bool has_damaged_store;
+	/* The node's own log has all changes, so the damaged store can be rebuilt from it. */
+	bool has_whole_log;
 };
 
-/* Examine the lock file. Returns 0 or -errno. A node that starts at this moment is not disturbed,
- * because it waits for the lock. */
+/* Read the lock file, and test whether a node holds the lock. Returns 0 or -errno. The test takes the lock for a
+ * moment. That does not disturb a node that is starting, because the node waits for the lock. */
 int datadir_probe_lock(const char *dir, struct datadir_lock_state *state);
 
 #endif

@@ -1,9 +1,9 @@
 /* Replaces the files of an old data directory, so that a crash leaves the old or the new ones.
  *
- *   1. Write the new files into `migration.tmp`, and sync them. The next start removes this
+ *   1. Write the new files into `migration.tmp`, and sync them. After a crash, the next start removes this
  *      directory and begins again.
  *   2. Rename it to `migration.done`. From here on the new files are valid.
- *   3. Replace each old file by the new one, and remove `migration.done`. The next start continues
+ *   3. Replace each old file by the new one, and remove `migration.done`. After a crash, the next start continues
  *      with the files that are still there. */
 #include "migration.h"
 
@@ -17,7 +17,8 @@
 #include "../legacy/legacy.h"
 #include "../wal/file.h"
 
-#define LONGEST_NAME_BYTES 64u /* below the data directory */
+/* Room for the longest path that the migration uses below the data directory. */
+#define LONGEST_NAME_BYTES 64u
 
 static int set_file_error(int rc, const char *path, struct rfs_err *err)
 {
@@ -57,7 +58,8 @@ static int write_new_files(const char *dir, struct rfs_err *err)
 		rc = fsdir_make_one(making, err);
 	if (rc == 0)
 		rc = convert_into(dir, making, err);
-	if (rc == 0) /* this also syncs the names of the other files */
+	/* Write the marker file last. Doing so syncs the directory, and with it the names of the other new files. */
+	if (rc == 0)
 		rc = file_replace(&file_ops_posix, making, DATADIR_MIGRATED, "", 0, err);
 	if (rc == 0)
 		return rename_durably(making, done, err);
@@ -74,7 +76,8 @@ static int replace_old_files(const char *dir, struct rfs_err *err)
 	static const char *const replaced[] = {DATADIR_MIGRATED, DATADIR_INCARNATIONS, DATADIR_LOG,
 	                                       DATADIR_STORE};
 	char done[DATADIR_PATH_MAX], from[DATADIR_PATH_MAX], to[DATADIR_PATH_MAX];
-	/* The process that renamed the directory may have died before it synced the new name. */
+	/* Sync the directory first: the process that created `migration.done` by a rename may have died before its own
+	 * sync. */
 	int rc = set_file_error(fsdir_sync(dir), dir, err);
 
 	(void)datadir_path(done, dir, DATADIR_MIGRATION_DONE);
@@ -117,7 +120,7 @@ int migration_run(const char *dir, struct rfs_err *err)
 	return rc;
 }
 
-/* ---- tools ---- */
+/* ---- reading a directory without migrating it ---- */
 
 static void find_part(char *path, const char *dir, const char *name)
 {

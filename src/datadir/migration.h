@@ -14,11 +14,12 @@ int migration_run(const char *dir, struct rfs_err *err);
 /* Where a tool finds the log and the store of a data directory, without migrating it. */
 struct migration_view {
 	char wal[DATADIR_PATH_MAX], store[DATADIR_PATH_MAX];
-	/* "" unless the data is of the first release. Then `store` is a converted copy in this temporary
-	 * directory, and the conversion has already checked the commands in the log. */
+	/* If the first release wrote the data: a temporary directory with a converted copy, into which `store` points.
+	 * The conversion has already checked the commands in the log. Otherwise "". */
 	char copy[PATH_MAX];
 };
-/* Changes nothing in `dir`. The caller closes the view, also after an error. */
+/* Find the log and the store of the data directory `dir`, and change nothing there. The caller must call
+ * migration_view_close(), also after an error. */
 int migration_view_open(struct migration_view *v, const char *dir, struct rfs_err *err);
 void migration_view_close(struct migration_view *v);
 

@@ -1,4 +1,4 @@
-/* Writes a new epoch to the store and the log of a stopped node. */
+/* Rewrites the store and the log of a stopped node, so that they begin a new epoch after a restore or a recovery. */
 #include "new_epoch.h"
 
 #include <errno.h>
@@ -15,7 +15,8 @@ static int flush_store(struct store *s, struct rfs_err *err)
 	struct raft_pos durable;
 
 	if (flush == NULL)
-		return store_commit(s, err); /* returns the store's error */
+		/* Either there is nothing to flush, or the store has failed. store_commit() returns 0 or that error. */
+		return store_commit(s, err);
 	store_flush_work(flush);
 	return store_flush_end(flush, &durable, err);
 }
@@ -40,8 +41,9 @@ int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
 		rc = wal_reset(wal, store_applied(s), err);
 	if (rc != 0)
 		return rc;
-	/* Append the configuration to the new log, although the store has it too. A node forgets the
-	 * incarnations of former members only when it commits a configuration entry. */
+	/* Append the Raft configuration to the new log, although the store has it too. Only when a node commits a
+	 * configuration entry does it forget the incarnations (the random ids of the data directories) of former
+	 * members. */
 	members.pos = (struct raft_pos){store_applied(s).index + 1, e->term};
 	wal_append(wal, &members, 1, 1);
 	return wal_write_queue(wal, err);
@@ -77,7 +79,7 @@ int new_epoch_as_owner(const char *path, int (*work)(void *ctx, struct rfs_err *
 
 	if (rc == 0)
 		rc = work(ctx, err);
-	/* Become the original user again, because the shell of raftctl may run more commands. */
+	/* Become the original user again, because `raftctl shell` may run more commands in this process. */
 	if (seteuid(uid) != 0 || setegid(gid) != 0)
 		return rfs_err_set(err, -errno, "cannot become user %u again: %s", (unsigned)uid,
 		                   rfs_strerror(-errno));

@@ -1,4 +1,5 @@
-/* What `raftctl restore` and `raftctl recover` do to the data directory of a stopped node. */
+/* Begins a new *epoch* in the data directory of a stopped node, as the last step of `raftctl restore` and `raftctl
+ * recover`. The log indexes and inode numbers of an epoch are above all that the cluster has used before. */
 #ifndef RFS_DATADIR_NEW_EPOCH_H
 #define RFS_DATADIR_NEW_EPOCH_H
 
@@ -9,12 +10,13 @@
 struct new_epoch {
 	raft_term term; /* higher than every term in the log and in the store */
 	const struct raft_conf *conf;
-	uint64_t date_ns, random; /* see store_choose_epoch() */
+	/* The present date and a random number, from which store_choose_epoch() derives the epoch's first log index. */
+	uint64_t date_ns, random;
 };
 
-/* Begin a new epoch (store_begin_epoch()). Writes the store to disk, and replaces the log by one that
- * follows it. After an error or a crash, the store is either unchanged or in the new epoch; in the
- * second case raftd replaces the log when it starts. */
+/* Move the store to the log index and the members of the new epoch, and write it to disk. Then replace the log by one
+ * that continues there. After an error or a crash, the store is either unchanged or in the new epoch; in the second
+ * case raftd replaces the log when it starts. */
 int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
                     struct rfs_err *err);
 

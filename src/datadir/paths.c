@@ -53,8 +53,8 @@ bool datadir_is_diverged(const char *dir)
 	return rc == 0 && records.is_diverged;
 }
 
-/* Whether a path matches `dir` followed by the glob pattern `suffix`. Unless `holds` is NULL, it must also
- * return true for that path. */
+/* Whether a file exists whose path is `dir` followed by a match of the glob pattern `suffix`. If `holds` is not NULL,
+ * only the paths for which it returns true count. */
 static bool has_sibling(const char *dir, const char *suffix, bool (*holds)(const char *path))
 {
 	struct buf pattern = {0};

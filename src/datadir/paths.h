@@ -8,23 +8,30 @@
 #include "../base/err.h"
 #include "../entry/entry.h"
 
-#define DATADIR_LOCK           "LOCK"     /* lock.h */
-#define DATADIR_LOG            "wal"      /* the log, the term and the vote (src/wal/) */
-#define DATADIR_STORE          "store"    /* the state machine; src/store/ also creates store.* */
-#define DATADIR_INCARNATIONS   "peers"    /* src/replica/members/incarnations.h */
-#define DATADIR_LINEAGE        "lineage"  /* src/replica/agreement/lineage_file.h */
-#define DATADIR_FOUNDERS       "founders" /* founder_ids.h */
-#define DATADIR_LEFT_OUT       "left-out" /* left_out.h */
-#define DATADIR_JOINS          "joins"    /* empty; the node was started to join a cluster */
-#define DATADIR_WITNESS        "witness"  /* empty; the directory is that of a witness */
-#define DATADIR_STARTS_HISTORY "starts-history" /* empty; see struct datadir */
-#define DATADIR_CLUSTER_FILE   "cluster.toml"   /* written by `raftd --join` */
-#define DATADIR_API_SOCKET     "api.sock"       /* etcd's API, if the cluster has no TLS */
-#define DATADIR_MIGRATED       "migrated" /* empty; the first release has created the directory */
+#define DATADIR_LOCK  "LOCK"  /* keeps a second process out (lock.h) */
+#define DATADIR_LOG   "wal"   /* the log, the term and the vote (src/wal/) */
+#define DATADIR_STORE "store" /* the state machine; src/store/ also creates store.* */
+/* The random id of each member's data directory (src/replica/members/incarnations.h). */
+#define DATADIR_INCARNATIONS "peers"
+/* The node's recent digests, and whether it has diverged (src/replica/agreement/lineage_file.h). */
+#define DATADIR_LINEAGE  "lineage"
+#define DATADIR_FOUNDERS "founders" /* the cluster's first members (founder_ids.h) */
+#define DATADIR_LEFT_OUT "left-out" /* the voters that a recovery removed (left_out.h) */
+/* An empty file that says that the node was started to join a cluster. */
+#define DATADIR_JOINS "joins"
+/* An empty file that says that the node is a witness. */
+#define DATADIR_WITNESS "witness"
+/* An empty file that says that the node may turn the history on (datadir.starts_history). */
+#define DATADIR_STARTS_HISTORY "starts-history"
+#define DATADIR_CLUSTER_FILE   "cluster.toml" /* written by `raftd --join` */
+/* The socket of etcd's API, if the cluster has no TLS. */
+#define DATADIR_API_SOCKET "api.sock"
+/* An empty file that says that the directory was migrated from the first release. */
+#define DATADIR_MIGRATED       "migrated"
 #define DATADIR_MIGRATION_TMP  "migration.tmp"  /* migration.c */
 #define DATADIR_MIGRATION_DONE "migration.done" /* migration.c */
 
-/* DIR.backups, beside the directory: backup_report.h */
+/* The report of the daily backups (backup_report.h) is the file DIR.backups, beside the data directory DIR. */
 #define DATADIR_BACKUPS_SUFFIX ".backups"
 
 /* Enough for a directory of PATH_MAX bytes and a name in it, so a path is never cut short. */
@@ -38,15 +45,17 @@ bool datadir_has(const char *dir, const char *name);
  * data_directory. Returns false if the path does not fit. */
 bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id);
 
-/* Rename the directory of a stopped node to DIR.damaged-TIME, which `kept` returns. The node then
- * starts without data. Errors: -ENOENT: there is no directory; -errno. */
+/* Rename the directory of a stopped node to DIR.damaged-TIME, and write that path to `kept`. The node then starts
+ * without data. Errors: -ENOENT: there is no directory; -errno. */
 int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
 
 /* Check that `dir` is not the directory of a witness. Error: RFS_ECONFIG. */
 int datadir_check_has_data(const char *dir, struct rfs_err *err);
-/* Whether the node of `dir` has diverged (replica/agreement/comparison.h). The node may be running. */
+/* Whether the node of `dir` has recorded that its data conflicts with that of the other nodes
+ * (replica/agreement/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);
-/* Whether a copy of diverged or replaced data, which the cluster no longer uses, lies in or beside `dir`. */
+/* Whether data that was set aside, because it conflicted with the cluster's or was replaced, still lies in or beside
+ * `dir`. */
 bool datadir_has_other_side(const char *dir);
 
 #endif

@@ -1,4 +1,4 @@
-/* Begins a new epoch with fewer members in the directory of a stopped node. */
+/* `raftctl recover`: rewrites the directory of a stopped node, so that the cluster continues with fewer members. */
 #include "recover.h"
 
 #include <errno.h>
@@ -32,7 +32,7 @@ struct survivor {
 	struct raft_conf conf; /* the newest membership in the log or in the state */
 	raft_index conf_index;
 	struct raft_conf next;   /* the membership after the recovery */
-	raft_index applied;      /* before the recovery */
+	raft_index applied;      /* the last applied log index before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
 };
 
@@ -82,8 +82,8 @@ static void close_data(struct survivor *s)
 
 /* ---- the present members ---- */
 
-/* Get the first members, as raftd does: their ids from the data directory, and their addresses from
- * the cluster file. Only if the data directory has no ids, these come from the cluster file too. */
+/* Get the cluster's first members, as raftd does: their ids from the data directory, and their addresses from the
+ * cluster file. If the data directory lists no ids, take the ids from the cluster file too. */
 static int read_founders(struct survivor *s, struct rfs_err *err)
 {
 	const struct config *file = s->file;
@@ -245,8 +245,8 @@ int survivor_find_addresses(struct survivor *s, struct rfs_err *err)
 		if (m->is_witness)
 			(void)raft_conf_set_witness(next, m->id);
 	}
-	/* Use this node's present incarnation. If the node had lost its data and was still catching up,
-	 * its configuration may have the incarnation from before the loss. */
+	/* Take this node's incarnation (the random id of its data directory) from its log. If the node had lost its
+	 * data and was still catching up, the configuration may have the incarnation from before the loss. */
 	(void)raft_conf_set_incarnation(next, s->log.identity.node_id, s->log.identity.incarnation);
 	return 0;
 }
@@ -275,10 +275,11 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
 		plan->removed_witness = raft_conf_witness(&s->conf);
 }
 
-/* ---- the change ---- */
+/* ---- rewriting the directory ---- */
 
-/* Delete the lineage file. It describes the old epoch, in which the remaining nodes may differ from this
- * one. This is the last step, so that a diverged node stays marked as diverged if the recovery fails. */
+/* Delete the lineage file, which records the node's recent digests and whether it has diverged. They are from before
+ * the recovery, when the remaining nodes may have differed from this one. This is the last step, so that a diverged
+ * node stays marked as diverged if the recovery fails. */
 static int forget_lineage(const struct survivor *s, struct rfs_err *err)
 {
 	char path[DATADIR_PATH_MAX];
@@ -317,7 +318,8 @@ static int change_data(void *survivor, struct rfs_err *err)
 	struct survivor *s = survivor;
 	int rc;
 
-	/* For data of the first release, the open store is only a converted copy. */
+	/* Close the data, migrate it if necessary, and open it again. If the first release wrote it, the store that is
+	 * open now is only a temporary converted copy. */
 	close_data(s);
 	rc = migration_run(s->dir, err);
 	if (rc == 0)

@@ -1,5 +1,5 @@
-/* Begins a new epoch with fewer members in the directory of a stopped node, after a majority was
- * lost (docs/operate/emergencies.md). Call the functions in the order of this file.
+/* Rewrites the directory of a stopped node, the *survivor*, so that the cluster continues with fewer members after a
+ * majority was lost (docs/operate/emergencies.md). Call the functions in the order of this file.
  *
  * If root calls them, they access the files as the owner of the directory. */
 #ifndef RFS_DATADIR_RECOVER_H
@@ -9,10 +9,10 @@
 
 struct survivor;
 
-/* Lock and read the absolute `dir`. Like raftd, remove an incomplete last write. The cluster file
- * is borrowed until survivor_close(), and may be NULL if the members have ever changed.
- * Errors: -EBUSY: a node uses the directory; RFS_EIDENTITY: `file` belongs to another cluster;
- * RFS_ECONFIG; RFS_ECORRUPT; -errno. */
+/* Lock and read the data directory `dir`, an absolute path. Like raftd, remove an incomplete last write from the log.
+ * The cluster file `file` is borrowed until survivor_close(). It may be NULL if the membership has ever changed,
+ * because the data then has the members' addresses. Errors: -EBUSY: a node uses the directory; RFS_EIDENTITY: `file`
+ * belongs to another cluster; RFS_ECONFIG; RFS_ECORRUPT; -errno. */
 int survivor_open(struct survivor **out, const char *dir, const struct config *file,
                   struct rfs_err *err);
 
@@ -21,8 +21,8 @@ bool survivor_keep_voter(struct survivor *s, raft_id id);
 /* Find the addresses of the remaining voters. Error: RFS_ECONFIG: an address is unknown. */
 int survivor_find_addresses(struct survivor *s, struct rfs_err *err);
 
-/* Get the addresses of the other members before the recovery. Returns their number. A learner is
- * marked as a contact. */
+/* Get the addresses of the other members, as they are before the recovery. Learners have `is_contact` set. Returns the
+ * number of members in `nodes`. */
 size_t survivor_get_other_members(const struct survivor *s,
                                   struct config_node nodes[CONFIG_NODES_MAX]);
 
@@ -32,19 +32,19 @@ struct survivor_voters {
 };
 
 struct survivor_plan {
-	const char *cluster; /* borrowed from the survivor */
+	const char *cluster; /* the cluster's name; valid until survivor_close() */
 	raft_id node_id;
 	struct raft_pos last;    /* the last log entry before the recovery */
-	raft_index applied;      /* before the recovery */
+	raft_index applied;      /* the last applied log index before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
 	struct survivor_voters before, after, removed;
-	raft_id removed_witness; /* 0: none */
+	raft_id removed_witness; /* the id of the witness that the recovery removes; 0: none */
 };
 /* Describe what survivor_recover() will do, or has done. */
 void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan);
 
-/* Migrate the directory if necessary, apply the whole log, and begin the new epoch. After an error
- * or a crash, the state is either unchanged or in the new epoch. */
+/* Migrate the directory if necessary, apply the whole log, and continue with the new voters in a new epoch
+ * (new_epoch.h). After an error or a crash, the state is either unchanged or in the new epoch. */
 int survivor_recover(struct survivor *s, struct rfs_err *err);
 
 void survivor_close(struct survivor *s);

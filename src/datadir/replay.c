@@ -1,4 +1,4 @@
-/* Applies log entries without a replica. */
+/* Applies log entries directly to a store, without running Raft. */
 #include "replay.h"
 
 #include <inttypes.h>

@@ -24,8 +24,8 @@ struct restoring {
 
 /* ---- the log ---- */
 
-/* Delete the backup's roster, because it may list hosts that were revoked after the backup. The new leader
- * then starts from the roster file of its own host, with a new certificate authority. */
+/* Delete the roster of certificates that came with the backup, because it may list hosts that were revoked since. The
+ * new leader then starts from the roster file of its own host, with a new certificate authority. */
 static int delete_restored_roster(struct store *s, struct rfs_err *err)
 {
 	const struct store_roster roster = store_get_roster(s);
@@ -38,7 +38,8 @@ static int delete_restored_roster(struct store *s, struct rfs_err *err)
 	return roster.len > 0 ? store_apply(s, pos, &cmd, &result, err) : 0;
 }
 
-/* Create the log of the new node, which is the only voter, and let the state `s` continue there. */
+/* Create the log of the new node, which is the only voter. Move the restored store `s` to the index at which that log
+ * begins. */
 static int write_log(const struct restoring *r, const char *dir, struct store *s,
                      struct rfs_err *err)
 {

@@ -23,7 +23,8 @@ static int start_remover(struct scratch *s)
 	sigset_t all, old;
 
 	(void)sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &old); /* they stay blocked in the remover */
+	/* Block all signals before the fork, so that they stay blocked in the child that removes the directory. */
+	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
 	s->remover = subprocess_fork_helper(&s->alive);
 	if (s->remover == 0)
 		remove_after_parent(s->path);

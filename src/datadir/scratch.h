@@ -11,12 +11,14 @@
 struct scratch {
 	char path[PATH_MAX]; /* "": there is no directory */
 	pid_t remover;
-	int alive; /* the remover waits until this socket is closed */
+	/* A socket to the child process `remover`, which removes the directory when this socket is closed. */
+	int alive;
 };
 
-/* Create the directory in $TMPDIR. Without this variable, create it in /tmp, or in memory (/dev/shm)
- * if it `is_secret`. */
+/* Create the directory in $TMPDIR. If that variable is not set, create it in /tmp, or with `is_secret` in memory
+ * (/dev/shm). */
 int scratch_create(struct scratch *s, bool is_secret, struct rfs_err *err);
-void scratch_remove(struct scratch *s); /* `s` may be all zero */
+/* Remove the directory, and wait until it is gone. Does nothing if `s` is all zero. */
+void scratch_remove(struct scratch *s);
 
 #endif

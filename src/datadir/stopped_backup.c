@@ -27,7 +27,8 @@ static int add_log(struct stopped_backup *b, const struct migration_view *data, 
 	if (rc != 0)
 		return rc;
 	b->node_id = log.identity.node_id;
-	/* A node that was stopped while it installed a Raft snapshot may still have its old log. */
+	/* A node that was stopped while it installed a Raft snapshot may still have the log from before that snapshot.
+	 * Do not apply such a log. */
 	is_replaced = wal_entry_at(wal, applied.index, &e) && e.pos.term != applied.term;
 	b->log_last = is_replaced ? applied.index : log.last.index;
 	if (data->copy[0] == '\0')

@@ -12,17 +12,19 @@
 struct stopped_backup {
 	const char *dir;
 	bool with_history;
-	/* Gets each chunk. An error ends the backup. */
+	/* Called with each chunk of the backup. If it returns an error, the backup ends. */
 	int (*on_chunk)(void *ctx, const void *p, size_t n, struct rfs_err *err);
 	void *ctx;
 
 	/* Results: */
 	raft_id node_id;
-	raft_index log_last; /* the backup ends earlier if the first release wrote the log */
+	/* The index of the node's last log entry. The backup ends there, unless the first release wrote the log: such a
+	 * log is not applied. */
+	raft_index log_last;
 };
 
-/* Errors: -EBUSY: a node uses the directory; RFS_ECORRUPT; RFS_EVERSION; -errno; those of
- * b->on_chunk(). */
+/* Make the backup, and pass its chunks to b->on_chunk(). Errors: -EBUSY: a node uses the directory; RFS_ECORRUPT;
+ * RFS_EVERSION; -errno; those of b->on_chunk(). */
 int stopped_backup_run(struct stopped_backup *b, struct rfs_err *err);
 
 #endif
