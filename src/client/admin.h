@@ -13,7 +13,8 @@ struct admins {
 	struct admin_wait *list;
 };
 
-/* client_admin(). `roster` gets the roster in the answer; it may be NULL. */
+/* Implements client_admin(). Unless `roster` is NULL, it gets the encoded list that the answer carries, such as the
+ * roster of certificates. */
 void admin_start(struct admins *as, const struct config_node *node, const struct wire_admin *what,
                  uint64_t timeout_ms, struct buf *roster, client_admin_cb cb, void *ctx);
 void admin_take_reply(struct admins *as, struct link *l, const struct wire_admin_reply *reply);
@@ -21,6 +22,6 @@ void admin_link_lost(struct admins *as, const struct link *l);
 void admin_work(struct admins *as);
 uint64_t admin_due(const struct admins *as);
 void admin_end_all(struct admins *as, int code);
-void admin_free_all(struct admins *as); /* without callbacks */
+void admin_free_all(struct admins *as); /* frees the requests without calling their callbacks */
 
 #endif

@@ -1,4 +1,4 @@
-/* The backups that the client receives. See client_backup(). */
+/* Receives backups that a node streams to the client. Implements client_backup(). */
 #ifndef RFS_CLIENT_BACKUP_H
 #define RFS_CLIENT_BACKUP_H
 
@@ -20,6 +20,7 @@ void backup_take_part(struct client_backups *all, struct link *l,
 void backup_link_lost(struct client_backups *all, const struct link *l, const struct rfs_err *why);
 void backup_work(struct client_backups *all);
 uint64_t backup_due(const struct client_backups *all);
-void backup_end_all(struct client_backups *all); /* the next backup_work() frees them */
+/* End all backups. The next backup_work() frees them. */
+void backup_end_all(struct client_backups *all);
 
 #endif

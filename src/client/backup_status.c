@@ -121,7 +121,7 @@ static bool is_copy_failing(const struct wire_status *st, struct buf *why)
 	return true;
 }
 
-/* ---- findings ---- */
+/* ---- problems to report ---- */
 
 bool backup_status_is_misdated(const struct wire_status *st, uint64_t date_s)
 {

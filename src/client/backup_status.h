@@ -8,34 +8,39 @@
 /* A backup is overdue at this age. That leaves a margin, because daily backups are at most 27 hours apart. */
 #define BACKUP_OVERDUE_S (36u * 3600)
 
-/* The node whose host has made the newest good backup. NULL: no node that answers knows one. */
+/* Returns the node whose host has made the newest successful backup, or NULL if no node that answered the survey
+ * reports one. */
 const struct survey_node *backup_status_newest(const struct survey *s);
-/* Whether a host whose node answers has made a good backup within BACKUP_OVERDUE_S. */
+/* Whether any node that answered the survey reports a successful backup within BACKUP_OVERDUE_S. */
 bool backup_status_is_recent(const struct survey *s);
-/* Whether the daily backups of this node's host are on, and it has made no good backup within BACKUP_OVERDUE_S. */
+/* Whether this node's host has daily backups turned on, but has made no successful one within BACKUP_OVERDUE_S. */
 bool backup_status_is_overdue(const struct wire_status *st);
 
-/* Of the hosts that copy their backups to another site, the one with the newest copy, or else any.
- * NULL: no node that answers is on such a host. */
+/* Returns the node whose host has most recently copied a backup to another site. If no copy has succeeded, returns any
+ * node whose host is set up to copy. NULL: no such node answered the survey. */
 const struct survey_node *backup_status_newest_copy(const struct survey *s);
-bool backup_status_has_recent_copy(const struct survey *s); /* like backup_status_is_recent() */
+/* Whether a backup was copied to another site within BACKUP_OVERDUE_S. */
+bool backup_status_has_recent_copy(const struct survey *s);
 
-/* What can be wrong with the backups of a host. Status, the page and `doctor` all report these. */
+/* What can be wrong with the backups of a host. `raftctl status`, `raftctl doctor` and the web page all report
+ * these. */
 enum backup_finding {
 	BACKUP_FAILS, /* the daily backup fails, or is overdue */
 	BACKUP_MISDATED,
 	BACKUP_COPY_FAILS,
-	BACKUP_FOREIGN, /* other clusters have backups in the same place */
+	BACKUP_FOREIGN, /* the directory or site for backups also has backups of other clusters */
 	BACKUP_FINDINGS
 };
-/* Whether the finding holds for this node's host. If so, append the details to `text`. */
+/* Whether the backups of this node's host have the problem `what`. If so, append the details to `text`. */
 bool backup_status_finds(const struct wire_status *st, enum backup_finding what, struct buf *text);
-/* Describe the finding in one sentence that contains no path and no error message. */
+/* Describe the problem in one sentence that contains no path and no error message. */
 const char *backup_finding_summary(enum backup_finding what);
-/* Whether a date of a backup or a copy is in the future. */
+/* Whether `date_s`, the date of a backup or of its copy, is in the future by the clock of the node that sent `st`. */
 bool backup_status_is_misdated(const struct wire_status *st, uint64_t date_s);
 
-uint64_t backup_status_age_s(const struct wire_status *st, uint64_t date_s); /* 0: in the future */
-void backup_status_put_age(struct buf *text, uint64_t s); /* "5 min", "30 hours" or "3 days" */
+/* Returns the seconds since `date_s` by the clock of the node that sent `st`, or 0 if that date is in the future. */
+uint64_t backup_status_age_s(const struct wire_status *st, uint64_t date_s);
+/* Append the age `s`, in seconds, as "5 min", "30 hours" or "3 days". */
+void backup_status_put_age(struct buf *text, uint64_t s);
 
 #endif

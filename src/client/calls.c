@@ -1,4 +1,4 @@
-/* Creates and closes a client, and passes each call of the program to a part of the client. */
+/* Creates and closes a client, and passes each public function of client.h on to the part that implements it. */
 #include "client.h"
 
 #include <stdio.h>
@@ -49,8 +49,8 @@ struct client *client_open(const struct client_shell *shell, const struct client
 	RFS_MAGIC_SET(c, CLIENT_MAGIC);
 	c->core.shell = *shell;
 	c->core.opts = *opts;
-	/* A client with the role reader always gets the default timeout. It holds no locks, and the leader would
-	 * refuse a long timeout. */
+	/* A client whose certificate has the role "reader" always gets the default session timeout. It holds no locks,
+	 * and the leader would refuse it a long timeout. */
 	if (opts->session_timeout_ms == 0 || opts->is_reader)
 		c->core.opts.session_timeout_ms = CLIENT_SESSION_MS_DEFAULT;
 	connect_parts(c);
@@ -230,7 +230,7 @@ void client_hold_confirmations(struct client *c, bool hold)
 		client_schedule(&c->core);
 }
 
-/* ---- other messages than operations ---- */
+/* ---- requests that are not file operations ---- */
 
 void client_admin(struct client *c, const struct config_node *node, const struct wire_admin *what,
                   uint64_t timeout_ms, client_admin_cb cb, void *ctx)

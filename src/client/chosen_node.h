@@ -11,8 +11,9 @@
 struct chosen {
 	struct client_core *core;
 	struct requests *requests;
-	struct link *link;  /* NULL: no node is chosen */
-	uint64_t passed_on; /* for client_info.passed_on */
+	struct link *link; /* NULL: no node is chosen */
+	/* The number of requests that went to the leader because the chosen node refused them or did not answer. */
+	uint64_t passed_on;
 	char passed_on_why[80];
 };
 

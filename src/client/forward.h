@@ -14,8 +14,8 @@
 
 #include "leader.h"
 
-/* Open links.forward if the client needs it. Returns true if the caller must close it; `why` then has
- * the reason, or the code 0. */
+/* Open the forwarding connection (links.forward) if the client needs one. Returns true if the caller must close that
+ * connection. `why` then has the error, or the code 0 if there was none. */
 bool forward_work(const struct leader *ld, struct rfs_err *why);
 uint64_t forward_due(const struct leader *ld);
 

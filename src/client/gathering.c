@@ -3,7 +3,8 @@
 
 #include "../model/op_table.h"
 
-/* Other hosts may be waiting for a lock, so locking and unlocking never wait. */
+/* Whether `r` is a change that may be delayed for batching. Locking and unlocking may not, because other hosts may be
+ * waiting for the lock. */
 static bool is_ordinary_change(const struct client_req *r)
 {
 	return r->owner == REQ_OF_CALLER && req_is_change(r) &&

@@ -11,16 +11,17 @@
 
 #define GATHERING_WAIT_MS     4u
 #define GATHERING_WRITERS_MIN 12u
-/* Stop waiting at this number of changes or of written bytes. The nodes then process this batch while the client
- * gathers the next one. */
+/* Stop waiting when this many changes, or this many written bytes, are ready. The nodes then process this batch while
+ * the client gathers the next one. */
 #define GATHERING_CHANGES_MAX 24u
 #define GATHERING_BYTES_MAX   (128u << 10)
 
-/* Initialize it with zeros. */
+/* The state for batching changes. Initialize it with zeros. */
 struct gathering {
-	unsigned expected;   /* new changes that are expected: one for each recent reply */
+	/* How many new changes the client expects: one from each writer that has just got a reply. */
+	unsigned expected;
 	uint64_t replied_ms; /* time of the latest reply */
-	uint64_t until_ms;   /* sending waits until then; 0: it does not wait */
+	uint64_t until_ms;   /* changes are held back until this time; 0: none are */
 };
 
 /* Call this when the request `r` gets its result. */

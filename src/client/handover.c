@@ -7,7 +7,7 @@
 #include "lock.h"
 #include "seen.h"
 
-/* ---- the format. Later releases read it, so never reuse a number. ---- */
+/* ---- the format of the saved state. Later releases read it, so never reuse a field number. ---- */
 
 struct saved_client {
 	uint64_t session, last_seq, last_id, index_seen, lease_epoch;
@@ -17,13 +17,13 @@ struct saved_client {
 	struct wire_fingerprint seen, seen_elsewhere;
 };
 
-/* An unfinished change. It also describes a lock that the client has granted by itself; then only `op` and
- * `r.sent` are set. */
+/* An unfinished change. The same struct also saves a lock that the client has granted locally, without waiting for the
+ * cluster; only `op` and `r.sent` are set for such a lock. */
 struct saved_change {
 	/* If r.err is set, the change has ended, but its callback was not called yet. */
 	struct client_req r;
 	uint64_t cancels;
-	uint64_t left_ms; /* until the deadline; 0: there is none */
+	uint64_t left_ms; /* the time left until the request's deadline; 0: it has none */
 	const uint8_t *op;
 	uint32_t op_len;
 	bool is_cancel, is_claim;
@@ -245,7 +245,8 @@ static void load_change(struct client *c, const struct saved_change *s, const st
 	}
 	if (s->r.err != 0)
 		req_end(r, s->r.err);
-	else if (session_is_over(&c->session, r)) /* only the old connection could have answered */
+	else if (session_is_over(&c->session, r))
+		/* Fail a change of an ended session: only the old connection could have brought its reply. */
 		req_end(r, RFS_ESESSION);
 	else
 		req_move(r, c->session.state == SESSION_OPEN ? REQ_OUTBOX : REQ_PARKED);
@@ -289,7 +290,8 @@ static void load_session(struct client *c, const struct saved_client *saved)
 	c->session.id = c->links.question.session = saved->session;
 	c->session.keep_alive_at_ms = client_now(&c->core);
 	c->requests.last_seq = saved->last_seq;
-	/* The nodes keep the timeout with which the session was opened. */
+	/* The nodes keep the timeout with which the session was opened, so use that one if it is shorter than this
+	 * client's. */
 	if (saved->session_timeout_ms != 0 && saved->session_timeout_ms < opts->session_timeout_ms)
 		opts->session_timeout_ms = saved->session_timeout_ms;
 }
@@ -324,7 +326,7 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 	return 0;
 }
 
-/* ---- the callers of loaded changes ---- */
+/* ---- attaching callbacks to loaded changes ---- */
 
 static bool is_unadopted(const struct client_req *r)
 {

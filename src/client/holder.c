@@ -1,12 +1,12 @@
-/* Takes a lock, renews its session, and checks that the lock still counts. */
+/* Takes a file lock, keeps its session alive, and checks regularly that the lock is still held. */
 #include "holder.h"
 
 #include <errno.h>
 #include "../model/etcd.h"
 #include "client_priv.h"
 
-/* The deadlines, in percent of the session's remaining time. The rest after KILL_PERCENT is a margin for clock
- * drift, and for the time that killing takes. */
+/* The deadlines for stopping and for killing the work under the lock, in percent of the time that the session has left.
+ * The rest after KILL_PERCENT is a margin for clock drift, and for the time that killing takes. */
 #define STOP_PERCENT 60u
 #define KILL_PERCENT 80u
 
@@ -72,8 +72,8 @@ static void ignore_result(void *ctx, const struct fs_result *res)
 
 /* ---- checking ---- */
 
-/* Only the three errors in `is_lost` prove that a held lock is lost. For example, -EACCES does not, because a
- * client keeps its locks when it loses a right. */
+/* Act on the result of a check of the lock. Only the three errors in `is_lost` prove that a held lock is lost. For
+ * example, -EACCES does not, because a client keeps its locks when it loses an access right. */
 static void finish_check(struct holder *h, int err)
 {
 	const bool is_lost = err == -ECANCELED || err == -ESTALE || err == RFS_ESESSION;
@@ -152,8 +152,8 @@ static void begin_renewal(struct holder *h)
 	h->request = submit_op(h, op, on_renewed);
 }
 
-/* The reply that grants the lock may have been delayed for any time. So the deadlines are set only by the renewal
- * that follows. */
+/* Handle the reply to the LOCK request. That reply may have been delayed for any time, so it does not show how long the
+ * lock is safe. Ask how much time the session has left, and set the deadlines from that answer. */
 static void on_granted(void *holder, const struct fs_result *res)
 {
 	struct holder *h = holder;
@@ -176,7 +176,8 @@ struct client_req *holder_begin(struct holder *h)
 	const struct client_shell *shell = &h->client->core.shell;
 	struct fs_op op = {FS_OP_LOCK, h->flags, .ino = h->ino, .lock.pid = h->pid};
 
-	/* The late UNLOCK of an earlier holder in this session must not release this lock. */
+	/* Use a new random lock owner, so that a delayed UNLOCK of an earlier holder in the same session cannot release
+	 * this lock. */
 	op.lock_owner = h->owner = shell->random(shell->ctx);
 	h->request = submit_op(h, op, on_granted);
 	return h->request;
@@ -217,7 +218,9 @@ void holder_end(struct holder *h)
 
 	cancel_requests(h);
 	if (h->err == RFS_ESESSION && client_session(h->client) == h->session)
-		session_give_up(&h->client->session); /* no renewal of this session can succeed */
+		/* The nodes have ended this session, so make the client drop it too, and open a new one for its next
+		 * change. */
+		session_give_up(&h->client->session);
 	if (!has_no_lock && client_session(h->client) != 0)
 		(void)client_submit(h->client, &op, CLIENT_TIMEOUT_MS_MAX, ignore_result, NULL);
 }

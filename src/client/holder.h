@@ -7,18 +7,21 @@
  * that it still leads. So any later leader begins to count a whole timeout after the question was sent.
  * The deadlines count from sending the question, because the answer can be delayed.
  *
- * LOCK_BREAK, and a new file at the path, take effect without warning. The holder polls for both. */
+ * The holder is not notified if an administrator breaks the lock (LOCK_BREAK), or if another file replaces the one at
+ * the path. So it polls for both. */
 #ifndef RFS_CLIENT_HOLDER_H
 #define RFS_CLIENT_HOLDER_H
 
 #include "client.h"
 
-#define HOLDER_WORK_MS 50u /* the longest time between two calls of holder_work() */
+/* The caller must call holder_work() at least this often. */
+#define HOLDER_WORK_MS 50u
 
 /* Times in milliseconds on the clock of client_shell.exact_us. Both are 0 unless the lock is held. */
 struct holder_deadlines {
-	uint64_t stop_ms; /* the work under the lock must begin to stop */
-	uint64_t kill_ms; /* that work must be killed */
+	uint64_t stop_ms; /* when the caller must begin to stop the work that the lock protects */
+	/* When the caller must kill that work, because the lock may soon be lost. */
+	uint64_t kill_ms;
 };
 
 enum holder_state {
@@ -29,37 +32,40 @@ enum holder_state {
 	HOLDER_ENDED
 };
 
-/* Set the members up to `timeout_ms`, and leave the rest zero. */
+/* One lock, from the request to its release. The caller sets the members up to `timeout_ms`, and leaves the rest
+ * zero. */
 struct holder {
 	struct client *client;
 	const char *path; /* borrowed until holder_end() */
-	uint64_t ino;     /* the file at `path` */
-	uint32_t flags;   /* FS_F_LOCK_SHARED, FS_F_LOCK_WAIT */
+	uint64_t ino;     /* the inode number of the file at `path` */
+	uint32_t flags;   /* any of FS_F_LOCK_SHARED and FS_F_LOCK_WAIT */
 	uint32_t pid;
 	/* The timeout of each request until the lock is held. The time in the lock's queue does not count. */
 	uint64_t timeout_ms;
 
 	enum holder_state state;
-	/* Why the state is HOLDER_ENDED. 0: released; -EAGAIN: the lock is not free; -ECANCELED: the lock was
-	 * broken; -ESTALE: `path` no longer names the file; RFS_ESESSION. Before HOLDER_HOLDING also other errors
-	 * of client_cb. */
+	/* Why the state is HOLDER_ENDED. 0: the lock was released; -EAGAIN: it is not free; -ECANCELED: it was broken;
+	 * -ESTALE: `path` no longer names the file; RFS_ESESSION: the session has ended. Before the lock is held, any
+	 * other error of a request can end the holder too. */
 	int err;
 	uint64_t token;
 	struct holder_deadlines deadlines;
 
 	uint64_t session, owner;
 	struct client_req *request; /* the unanswered LOCK, renewal or UNLOCK, or NULL */
-	struct client_req *check;   /* the unanswered poll, or NULL */
+	/* The unanswered request that checks whether the lock and its file are still there, or NULL. */
+	struct client_req *check;
 	uint64_t renewal_sent_ms, check_sent_ms;
 };
 
 /* Ask for the lock. Returns the request, for client_set_uid() and the like. */
 struct client_req *holder_begin(struct holder *h);
-bool holder_is_queued(const struct holder *h); /* the request waits in the lock's queue */
+/* Whether the lock request is waiting in the lock's queue. */
+bool holder_is_queued(const struct holder *h);
 void holder_work(struct holder *h);
 /* Check a held lock for the last time, and release it. HOLDER_ENDED follows if the nodes answer. */
 void holder_release(struct holder *h);
-/* Stop using `h`, in any state. The client releases what is left as soon as it can. */
+/* Stop using `h`, in any state. The client withdraws the request or releases the lock as soon as it can. */
 void holder_end(struct holder *h);
 
 #endif

@@ -1,4 +1,5 @@
-/* Find the leader. leader.h explains how. */
+/* Finds the leader by asking the nodes for their status. The node that requests are sent to is the `target`
+ * (leader.h). */
 #include "leader.h"
 
 #include "../base/log.h"
@@ -12,8 +13,8 @@
 #define CLIENT_ASK_DOUBT_MS 100u
 #define CLIENT_ASK_FAST_MS  2000u
 
-/* If no leader is known for this time, the client accepts a leader of an older term, because the
- * cluster may have been created anew. */
+/* If no leader is known for this long, the client accepts a leader of an older term, because the cluster may have been
+ * created anew. */
 #define CLIENT_OLD_CLAIM_MS 500u
 
 /* ---- asking nodes for the leader ---- */
@@ -24,7 +25,7 @@ static void ask_all_now(struct leader *ld)
 	client_schedule(ld->core);
 }
 
-/* Returns the time from which on the leader counts as silent if it does not answer any request. */
+/* Returns the time at which the leader will count as silent, unless it answers a request before then. */
 static uint64_t target_silent_at(const struct leader *ld)
 {
 	return ld->target != NULL && ld->target->n_open > 0
@@ -87,7 +88,7 @@ static void follow_hint(struct leader *ld, raft_id id, const char *address)
 		link_ask(l);
 }
 
-/* ---- the target ---- */
+/* ---- choosing the node that gets the requests ---- */
 
 /* Send all requests that the new leader does not have yet, in their original order. */
 static void resend_all(struct leader *ld, const struct link *l)
@@ -135,14 +136,15 @@ static bool is_better_link(const struct leader *ld, const struct link *l)
 	                            : link_is_forwarded(ld->target);
 }
 
-/* Decide whether a node that says that it leads in `term` becomes the target (leader.h). */
+/* Decide whether the client accepts node `l`, which says that it leads in `term`, and sends its requests there. */
 static void handle_leader_claim(struct leader *ld, struct link *l, uint64_t term)
 {
 	uint64_t now = client_now(ld->core);
 
 	if (l == ld->target) {
 		ld->term = term > ld->term ? term : ld->term;
-		client_schedule(ld->core); /* a new term ends the cache lease */
+		/* Schedule client_turn(), which must end the cache lease if the term has risen. */
+		client_schedule(ld->core);
 		return;
 	}
 	if (!l->usable || ld->core->closing != CLOSE_NOT)
@@ -174,7 +176,7 @@ void leader_refused(struct leader *ld, struct link *l, raft_id leader, const cha
 	client_schedule(ld->core);
 }
 
-/* ---- events of links ---- */
+/* ---- events of connections ---- */
 
 void leader_link_lost(struct leader *ld, const struct link *l)
 {
@@ -191,8 +193,9 @@ void leader_choose_again(struct leader *ld)
 	ask_all_now(ld);
 }
 
-/* Whether the node has confirmed that every state that the client has seen is in the node's past (seen.h). A
- * status with id 0 confirms nothing, because a new leader sends it to all clients unasked. */
+/* Whether the node has confirmed that it has applied every state that this client has seen, so that the cluster has
+ * lost none of them (seen.h). A status with id 0 confirms nothing, because it answers no request: a new leader sends it
+ * to all clients unasked. */
 static bool is_checked(const struct leader *ld, const struct link *l, const struct wire_status *st)
 {
 	bool has_seen = false;
@@ -204,8 +207,8 @@ static bool is_checked(const struct leader *ld, const struct link *l, const stru
 	return st->seen.verdict == WIRE_SEEN_FITS && (!has_seen || st->id > ld->outdated_id);
 }
 
-/* Ask a leader again that has not confirmed the client's states. The first pauses are short: a new leader lags
- * only for a moment, and it delays changes until each mount has reported to it. */
+/* Plan another status request to a leader that has not yet confirmed the states that this client has seen. The first
+ * pauses are short: a new leader lags only for a moment, and it delays changes until each mount has contacted it. */
 static void check_again(struct leader *ld, const struct link *l, const struct wire_status *st)
 {
 	if (ld->target != NULL && (ld->target == l || st->term > ld->term))

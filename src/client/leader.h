@@ -16,17 +16,22 @@ struct leader {
 	struct requests *requests;
 	struct link *target; /* the node that says that it leads; NULL: no node says so */
 	uint64_t term;
-	uint64_t targets;  /* counts the changes of `target` */
-	uint64_t heard_ms; /* time of the target's last message */
+	uint64_t targets;  /* incremented each time a node becomes the target */
+	uint64_t heard_ms; /* when the leader's last message arrived */
 	uint64_t no_target_since_ms;
-	uint64_t busy_ms;   /* when the leader has last reported wire_status.is_busy; 0: never */
+	/* When the leader last reported that it is busy (wire_status.is_busy); 0: never. */
+	uint64_t busy_ms;
 	uint64_t ask_at_ms; /* time when the client will ask all nodes who leads */
-	uint64_t check_again_ms; /* pause before a leader that was behind is asked again */
-	/* Answers to status requests with ids up to this one are outdated, so they cannot make a node the target. */
+	/* How long to wait before asking a leader again that has not yet reached the state that this client has
+	 * seen. */
+	uint64_t check_again_ms;
+	/* Answers to status requests with ids up to this one are outdated, so the client does not choose its leader
+	 * from them. */
 	uint64_t outdated_id;
 };
 
-/* Whether keep-alives or administrative requests wait for the leader. `requests` does not list them. */
+/* What the client expects from the leader apart from the operations in `requests`: answers to keep-alives and to
+ * administrative requests. */
 struct leader_need {
 	bool is_waiting; /* a keep-alive or an administrative request has no answer yet */
 	bool in_doubt;   /* the leader is late to answer a keep-alive */
@@ -36,7 +41,9 @@ void leader_take_status(struct leader *ld, struct link *l, const struct wire_sta
 /* Look for the leader after node `l` has refused a request because it does not lead. `leader`: the
  * leader that this node names; 0: none. */
 void leader_refused(struct leader *ld, struct link *l, raft_id leader, const char *leader_address);
-void leader_choose_again(struct leader *ld); /* after links.question has changed */
+/* Forget the leader, and ask all nodes again. Call this when the states that a leader must confirm (links.question)
+ * have changed. */
+void leader_choose_again(struct leader *ld);
 void leader_link_lost(struct leader *ld, const struct link *l);
 void leader_work(struct leader *ld, struct leader_need need);
 uint64_t leader_due(const struct leader *ld, struct leader_need need);

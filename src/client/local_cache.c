@@ -1,4 +1,4 @@
-/* Keeps the cache of read=local at the newest state that the client has seen. */
+/* Keeps the cache of a mount with the option read=local at the newest state that the client has seen. */
 #include "local_cache.h"
 
 #include "cache.h"
@@ -84,8 +84,8 @@ void local_cache_take_reply(struct local_cache *lc, const struct client_req *r,
 	struct object_inode n;
 	uint64_t now_us;
 
-	/* Ignore a reply that is older than the cache. A newer reply from another node may have reported a change
-	 * of the same object. */
+	/* Ignore a reply that is older than the cache. Its data may be stale: a newer reply from another node may
+	 * already have reported a change of the same inode or name. */
 	if (lc->cache == NULL || index == 0 || index < lc->index)
 		return;
 	if (index > lc->index)

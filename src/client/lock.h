@@ -12,20 +12,22 @@
 
 #include "session.h"
 
-/* client_interrupt_lock() and client_abandon_lock() */
+/* These two implement client_interrupt_lock() and client_abandon_lock(), which stop waiting for a lock. */
 void lock_interrupt(struct session *s, struct client_req *r);
 void lock_abandon(struct session *s, struct client_req *r);
-/* Call this before any request ends without a result. A lock request may have reached the queue, where
- * it would later get a lock that is never released. */
+/* Call this before any request ends without a result. If it is a lock request, this cancels it on the nodes. It may
+ * have reached the lock's queue, and would otherwise get a lock that is never released. */
 void lock_withdraw(struct session *s, const struct client_req *r);
 
-/* Handle the reply that a lock is not free. `asked`: log index of the lock request. */
+/* Handle the reply that a lock is not free, and that the request now waits in its queue. `asked` is the log index of
+ * the request. */
 void lock_queued(struct session *s, struct client_req *r, struct link *l, uint64_t asked);
-/* The next two may call the callback of the lock request. */
+/* lock_gone() and lock_cancel_ended() may call the callback of the lock request. */
 
 /* Handle the reply that a node has neither this lock nor the request for it any more. */
 void lock_gone(struct client_req *r);
-/* A node has answered `r` with success while its LOCK_CANCEL has no reply yet. */
+/* Handle a reply that grants the lock to `r` while the LOCK_CANCEL for `r` is unanswered. This only saves `token`: the
+ * reply to LOCK_CANCEL decides how `r` ends. */
 void lock_granted_while_cancelling(struct client_req *r, uint64_t token);
 /* Handle the result `err` of the LOCK_CANCEL that was sent for this lock request. */
 void lock_cancel_ended(struct client_req *r, int err);

@@ -1,9 +1,12 @@
-/* Chooses the node for local reads, and leaves it when it is silent or its disk is slow. */
+/* Chooses the node that answers reads with read=local, and chooses another one when that node is silent or its disk is
+ * slow. */
 #include "nearest.h"
 
-#define ASK_AGAIN_MS 1000u /* between two status requests to a node that seems slow */
-/* How long nearest.ahead answers reads, and its longest allowed round trip. With a longer round trip, it is faster
- * to wait until the nearest node has caught up. */
+/* The shortest pause between two status requests to a node that seems slow. */
+#define ASK_AGAIN_MS 1000u
+/* A node that has just reported a commit (nearest.ahead) gets the reads for AHEAD_MS, because the nearest node may
+ * still lack that commit. If the round trip to that node is above AHEAD_ROUND_TRIP_US_MAX, it is faster to wait until
+ * the nearest node has caught up. */
 #define AHEAD_MS                20u
 #define AHEAD_ROUND_TRIP_US_MAX 10000u
 
@@ -34,7 +37,7 @@ struct link *nearest_choose(struct nearest *n)
 	return n->link;
 }
 
-/* Send the unanswered local reads of node `l` to another node. */
+/* Take back the reads that node `l` has not answered, so that they are sent to another node. */
 static void take_back_reads(struct nearest *n, struct link *l)
 {
 	struct client_req *r, *next;
@@ -60,7 +63,8 @@ void nearest_note_index(struct nearest *n, struct link *l, const struct client_r
 	if (!n->core->opts.read_local || nearest_answers(n, r) || l->round_trip_us == 0)
 		return;
 	if (l->round_trip_us > AHEAD_ROUND_TRIP_US_MAX) {
-		ask_again(n, l); /* the node may have been busy for a moment */
+		/* Measure the round trip again, because the node may only have been busy for a moment. */
+		ask_again(n, l);
 		return;
 	}
 	if (n->ahead != NULL && n->ahead != l) {

@@ -1,4 +1,4 @@
-/* client_opts.read_local: reads that need no leader go to the node that answers fastest. */
+/* With client_opts.read_local, reads that need no leader (*local reads*) go to the node that answers fastest. */
 #ifndef RFS_CLIENT_NEAREST_H
 #define RFS_CLIENT_NEAREST_H
 
@@ -8,10 +8,10 @@ struct nearest {
 	struct client_core *core;
 	struct links *links;
 	struct requests *requests;
-	struct link *link;   /* the node that answers these reads; NULL: not chosen yet */
+	struct link *link;   /* the node that answers local reads; NULL: not chosen yet */
 	uint64_t index_seen; /* highest applied index in any reply; local reads must not be older */
-	/* The nearest node learns of a commit later than the client does. So until `ahead_until_ms`, local reads
-	 * go to the node that has reported the latest commit. NULL: there is no such node. */
+	/* The node that has reported the latest commit, or NULL. It gets the local reads until `ahead_until_ms`,
+	 * because the nearest node learns of a commit later than the client does. */
 	struct link *ahead;
 	uint64_t ahead_until_ms;
 };
@@ -21,13 +21,14 @@ bool nearest_answers(const struct nearest *n, const struct client_req *r);
  * keeps it until it fails: another node may lack changes that the client has already seen, and
  * refuses its reads until it has them. */
 struct link *nearest_choose(struct nearest *n);
-/* Node `l` has replied to `r` with the state at `index`. */
+/* Record that node `l` has answered `r` from its state at log index `index`. Later local reads must not be older. */
 void nearest_note_index(struct nearest *n, struct link *l, const struct client_req *r,
                         uint64_t index);
 void nearest_link_lost(struct nearest *n, const struct link *l);
-/* Stop sending local reads to the nearest node, until it has answered a status request. */
+/* Stop sending local reads to the nearest node. It can be chosen again once it has answered a status request. */
 void nearest_leave(struct nearest *n);
-/* The nearest node lacks a change that the client has seen. If its disk is slow, choose again. */
+/* Call this when the nearest node lacks a change that the client has seen. If that node's disk is slow, the client
+ * chooses its node again. */
 void nearest_note_lag(struct nearest *n);
 void nearest_work(struct nearest *n);
 uint64_t nearest_due(const struct nearest *n);

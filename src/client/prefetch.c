@@ -1,4 +1,5 @@
-/* Tracks the directories that programs walk, in two hash tables of fixed size. A collision only costs round trips. */
+/* Detects *walks*: programs that look up or read the files of a directory one after the other. The state is in two hash
+ * tables of fixed size. A collision only costs round trips. */
 #include "prefetch.h"
 
 #include "../base/mem.h"
@@ -7,8 +8,8 @@
 
 #define SLOTS 256u
 
-/* The largest file whose contents are prefetched: in the reply to its own lookup, in a batch of attributes, and in
- * a batch of contents. */
+/* Contents are prefetched only for files up to these sizes. The three limits are for the reply to the file's own
+ * lookup, for a batch of attributes, and for a batch of contents. */
 #define WITH_LOOKUP_BYTES     4096u
 #define WITH_ATTRIBUTES_BYTES 1024u
 #define WITH_CONTENTS_BYTES   (128u << 10)
@@ -16,20 +17,26 @@
 #define BATCH_NAMES      256u
 #define BATCH_BYTES      (512u << 10)
 #define BATCH_CACHE_PART 16u
-/* After its first batch, a walk gets this many names for each lookup that programs make. */
+/* After the first batch, prefetch at most this many names for each lookup that programs have made in the directory. */
 #define NAMES_PER_LOOKUP 16u
 
-#define SOON_MS 1000u /* a listing and cache misses this close belong to one walk */
-#define REST_MS 2000u /* after the last batch, a directory is not fetched again for so long */
-#define IDLE_MS 5000u /* a walk without a lookup for so long has ended */
+/* A listing and the cache misses after it count as one pass through the directory only if they are at most this far
+ * apart. */
+#define SOON_MS 1000u
+/* After its last batch, a directory is not prefetched again for this long. */
+#define REST_MS 2000u
+/* Forget the prefetching state of a directory that has not been used for this long. */
+#define IDLE_MS 5000u
 
-/* One pass through a directory, in the order of its listing. */
+/* The progress of prefetching one directory, batch by batch, in the order of its listing. */
 struct pass {
-	unsigned misses; /* recent cache misses whose results the leader let the client cache */
+	/* The number of recent cache misses. Only those count whose results the leader allowed the client to cache. */
+	unsigned misses;
 	uint64_t missed_ms;
 	uint64_t request; /* id of the unanswered request for a batch; 0: none */
-	uint64_t after;   /* cookie at which the next batch begins; 0: the pass has not begun */
-	uint64_t names;   /* number of names received so far */
+	/* The READDIR cookie after which the next batch begins. 0: no batch has arrived yet. */
+	uint64_t after;
+	uint64_t names;          /* number of names received so far */
 	uint64_t rests_until_ms; /* no batch is requested before this time */
 };
 
@@ -40,7 +47,7 @@ struct walk {
 	struct pass attributes, contents;
 };
 
-/* A read names only its inode, so remember the directories in which small files were found. */
+/* Remembers in which directory a small file was looked up, because a later read names only the file's inode. */
 struct found_file {
 	uint64_t ino, dir;
 };
@@ -74,7 +81,8 @@ static struct walk *use_walk(struct prefetch *p, uint64_t dir, uint64_t now_ms)
 	return w;
 }
 
-/* The walk to which a read that has missed the cache belongs; NULL: none. */
+/* Returns the prefetching state of the directory in which `op` has missed the cache. NULL: `op` is neither a lookup nor
+ * the first read of a file whose directory is known. */
 static struct walk *walk_of_miss(struct prefetch *p, const struct fs_op *op, uint64_t now_ms)
 {
 	const struct found_file *f = &p->files[op->ino % SLOTS];
@@ -101,7 +109,8 @@ static void note_found(struct prefetch *p, const struct fs_op *op, const struct 
 
 static void note_listed(struct walk *w, uint64_t now_ms)
 {
-	/* End the pauses: the leader may have refused a batch because the directory had not been listed. */
+	/* At the first listing, allow prefetching again at once: the leader may have refused a batch only because the
+	 * directory had not been listed. */
 	if (w->listed_ms == 0)
 		w->attributes.rests_until_ms = w->contents.rests_until_ms = 0;
 	w->listed_ms = now_ms;
@@ -118,8 +127,8 @@ void prefetch_note_read(struct prefetch *p, const struct fs_op *op, const struct
 		note_found(p, op, hit);
 }
 
-/* Whether to request a batch now. A pass begins with the first lookup of a new name after a listing, with the
- * third lookup without a listing (`git status`), or with the second file that is read. */
+/* Whether to request a batch now. Prefetching begins with the first lookup of an uncached name after a listing, with
+ * the third lookup without a listing (as in `git status`), or with the second file that is read. */
 static bool wants_batch(const struct walk *w, const struct pass *pass, bool is_new, uint64_t now_ms)
 {
 	if (now_ms < pass->rests_until_ms)
@@ -141,7 +150,8 @@ struct wire_prefetch prefetch_choose(struct prefetch *p, const struct wire_reque
 
 	if (pass != NULL && wants_batch(w, pass, is_new, now_ms)) {
 		pass->request = q->id;
-		pass->rests_until_ms = now_ms + REST_MS; /* the reply may end this pause */
+		/* Request no further batch for now. If the reply says that more names follow, it ends this pause. */
+		pass->rests_until_ms = now_ms + REST_MS;
 		return (struct wire_prefetch){
 		        .dir = w->dir,
 		        .after = pass->after,

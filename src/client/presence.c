@@ -1,4 +1,4 @@
-/* Sends the reports of a mount. */
+/* Regularly reports the state of a mount to all nodes, for `raftctl status`. */
 #include "presence.h"
 
 static bool has_mount(const struct presence *p)

@@ -9,9 +9,10 @@ struct presence {
 	struct links *links;
 	const struct leader *leader;
 	const struct session *session;
-	struct wire_mount mount; /* mount_point "": the client belongs to no mount */
-	uint64_t at_ms;          /* time of the next report */
-	bool had_leader;         /* a leader was known at the last report */
+	/* The state to report. Its mount_point is "" if the client does not belong to a mount. */
+	struct wire_mount mount;
+	uint64_t at_ms;  /* time of the next report */
+	bool had_leader; /* a leader was known at the last report */
 };
 
 void presence_set(struct presence *p, const struct wire_mount *mount); /* client_set_mount() */

@@ -1,5 +1,5 @@
-/* On a host without a node, the client keeps the host's roster and certificate up to date
- * (src/tls/managed.h). It asks all nodes regularly, and a node answers only if it has news. */
+/* On a host without a node, the client keeps the host's certificate and its copy of the roster of certificates up to
+ * date (src/tls/managed.h). It asks all nodes regularly, and a node answers only if it has something newer. */
 #ifndef RFS_CLIENT_RENEWAL_H
 #define RFS_CLIENT_RENEWAL_H
 

@@ -1,8 +1,7 @@
 /* Requests: their lists, their deadlines, and how they end.
  *
- * Public functions only put their request into a list, and ask for a turn. So all requests that arise
- * until that turn are sent in one write. A request that cannot be sent yet waits in one of the lists
- * of `enum req_where`. */
+ * Public functions only put their request into a list, and schedule client_turn(). So all requests that arise until
+ * then are sent in one write. A request that cannot be sent yet waits in one of the lists of `enum req_where`. */
 #ifndef RFS_CLIENT_REQUEST_H
 #define RFS_CLIENT_REQUEST_H
 
@@ -13,15 +12,17 @@
 #define CLIENT_REQ_MAGIC 0x72657175u
 
 enum req_where {
-	REQ_NOWHERE, /* the request was sent; it is sent again after a change of leader */
-	REQ_OUTBOX,  /* must be sent */
-	REQ_PARKED,  /* a change that waits for a session */
-	REQ_BUSY,    /* the node was too busy for the request; sent again at route.busy_at_ms */
-	REQ_DONE,    /* the request has ended; the loop's next turn calls its callback */
+	/* In no list: the request has been sent. It is sent again after a change of leader. */
+	REQ_NOWHERE,
+	REQ_OUTBOX, /* the request waits to be sent */
+	REQ_PARKED, /* a change that waits for a session */
+	/* A node was too busy for the request. It is sent again at route.busy_at_ms. */
+	REQ_BUSY,
+	REQ_DONE, /* the request has ended; the next client_turn() calls its callback */
 	REQ_LISTS
 };
 
-/* The purpose of a request: an operation of the caller, or a task of the client itself. */
+/* Why a request exists: the program has submitted it (REQ_OF_CALLER), or the client needs it for a task of its own. */
 enum req_owner {
 	REQ_OF_CALLER,
 	REQ_OPENS_SESSION,
@@ -36,40 +37,45 @@ struct client_req {
 	enum req_owner owner;
 	enum req_where where;
 	struct requests *requests;
-	struct client *client; /* only in requests of the caller */
+	struct client *client; /* set only if the program has submitted the request */
 	uint64_t id;
-	struct fs_op *op;           /* a copy that belongs to the request */
-	struct store_origin origin; /* client_set_uid(), client_act_for() */
+	struct fs_op *op; /* a copy that belongs to the request */
+	/* On whose behalf the request is made: the user, program and certificate. */
+	struct store_origin origin;
 	client_cb cb;
 	void *ctx;
 
-	uint64_t deadline_ms, timeout_ms; /* deadline_ms 0: none */
+	uint64_t deadline_ms, timeout_ms; /* deadline_ms is 0 if the request has no deadline */
 
 	/* Session and sequence number of a change. Both stay the same when it is sent again. */
 	uint64_t session, seq;
-	bool is_outstanding;    /* a change without a reply; listed in requests.by_seq */
-	bool sent;              /* the request has been sent at least once */
-	uint64_t first_sent_us; /* only for local_cache.h */
+	bool is_outstanding; /* a change without a reply; listed in requests.by_seq */
+	bool sent;           /* the request has been sent at least once */
+	/* When the request was first sent. Set only for the cache of read=local, which distrusts slow replies. */
+	uint64_t first_sent_us;
 	/* The nodes that have this request and have not answered it, as bits (1 << link.slot). */
 	uint32_t open_mask;
-	bool may_cache;    /* client_allow_caching() */
-	bool needs_leader; /* client_ask_leader() */
+	bool may_cache;    /* the reply may be cached: client_allow_caching() */
+	bool needs_leader; /* only the leader may answer: client_ask_leader() */
 	bool passed_on;    /* sent to the leader, because the chosen node refused it or is silent */
 	bool maybe;        /* the change may have taken effect: a node had it and sent no result */
-	raft_id maybe_at;  /* the node that had the change; 0: several nodes */
+	/* If `maybe` is set: the node that had the change, or 0 if several nodes had it. */
+	raft_id maybe_at;
 
-	/* For a lock request that waits: the index of its log entry; otherwise 0. */
+	/* If this is a lock request that waits in the lock's queue: the index of its log entry. Otherwise 0. */
 	uint64_t waits_for;
-	/* The node that will report when the lock is granted; NULL: ask a node (LOCK_AWAIT). */
-	uint64_t granted; /* see lock_granted_while_cancelling() */
+	/* The lock's token, if a node has granted the lock while the request was being cancelled. */
+	uint64_t granted;
+	/* The node that will report when the lock is granted. If it is NULL, the client must ask a node with
+	 * LOCK_AWAIT. */
 	struct link *waits_at;
 	bool interrupted; /* client_interrupt_lock() was called */
 	/* A lock request and the LOCK_CANCEL that cancels it point to each other. */
 	struct client_req *cancel, *cancels;
 
-	int err;                                /* REQ_DONE: the result */
-	UT_hash_handle hh;                      /* in requests.by_id, in the order of ids */
-	struct client_req *prev, *next;         /* in requests.lists[where] */
+	int err;                        /* the result, once the request is in the list REQ_DONE */
+	UT_hash_handle hh;              /* in requests.by_id, in the order of ids */
+	struct client_req *prev, *next; /* in requests.lists[where] */
 	struct client_req *seq_prev, *seq_next; /* in requests.by_seq */
 	struct client_req *due_prev, *due_next; /* in requests.deadlines */
 };
@@ -83,37 +89,41 @@ struct requests {
 	struct client_req *deadlines;
 	struct client_req *by_seq; /* changes without a reply, sorted by sequence number */
 	uint64_t last_seq;         /* the last sequence number in the present session */
-	size_t n_changes;          /* client_info.inflight */
+	size_t n_changes;          /* the number of unfinished changes, for client_info.inflight */
 };
 
 struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req_owner owner);
-bool req_is_change(const struct client_req *r); /* whether it needs a session */
+/* Whether `r` changes the file system, and so needs a session. */
+bool req_is_change(const struct client_req *r);
 void req_set_deadline(struct client_req *r, uint64_t timeout_ms);
 void req_restart_timeout(struct client_req *r, uint64_t from_ms);
 void req_move(struct client_req *r, enum req_where where);
-/* Allow the nodes to delete their stored reply to this change, because the client has received one,
- * or because the session has ended. `patient`: remove the deadline of the request as well. */
+/* Allow the nodes to delete their stored reply to this change, because the client has received one, or because the
+ * session has ended. If `patient` is set, also remove the request's deadline. */
 void req_acknowledge(struct client_req *r, bool patient);
 /* Give a change the next sequence number of `session`, unless it has a number. */
 void req_number(struct client_req *r, uint64_t session);
 /* The lowest sequence number whose reply the client still needs. The nodes may delete their stored replies below
  * it. */
 uint64_t req_lowest(const struct requests *rs);
-void req_renew(struct client_req *r);                    /* mark a request as never sent */
+/* Mark a change as never sent, and clear its session and sequence number, so that it can be sent in a new session. */
+void req_renew(struct client_req *r);
 void req_set_open(struct client_req *r, struct link *l); /* record that `r` was sent to node `l` */
 /* Record that node `l` has answered the request, or will not answer it any more. Returns false if
  * this node did not have the request. */
 bool req_clear_open(struct client_req *r, struct link *l);
-/* Record that node `l` had the request, and will send no result. */
+/* Record that the change may have taken effect: node `l` had it, and will send no result. */
 void req_set_maybe(struct client_req *r, const struct link *l);
 bool req_is_open(const struct client_req *r, const struct link *l);
 
-/* ---- ending. Only requests of the caller have a callback. ---- */
+/* ---- ending a request. Only those that the program has submitted have a callback. ---- */
 
-void req_end(struct client_req *r, int err); /* the next turn calls the callback */
-/* Takes `r`; calls the callback at once. */
+/* End `r` with the result `err`. The next client_turn() calls its callback. */
+void req_end(struct client_req *r, int err);
+/* Call the callback of `r` with `res` at once, and free `r`. */
 void req_answer(struct client_req *r, const struct fs_result *res);
-void req_drop(struct client_req *r);     /* takes `r`; no callback */
+/* Free `r` without calling its callback. */
+void req_drop(struct client_req *r);
 void req_call_done(struct requests *rs); /* call the callbacks of ended requests */
 /* End all requests with `err`. Changes that may have taken effect end with RFS_EUNKNOWN instead. */
 void req_end_all(struct requests *rs, int err);

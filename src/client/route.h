@@ -21,13 +21,15 @@ struct route {
 	struct gathering gathering;
 	uint64_t busy_at_ms;
 	bool stalled; /* requests wait, because the send buffer of a connection is full */
-	uint32_t protocol_version; /* in the latest reply */
+	/* The cluster's protocol version, according to the latest reply. */
+	uint32_t protocol_version;
 	uint64_t retries;
 };
 
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply);
 void route_link_lost(struct route *rt, struct link *l);
-void route_time_out(struct route *rt, struct client_req *r); /* as if its deadline had passed */
+/* End `r` now, as if its deadline had passed. */
+void route_time_out(struct route *rt, struct client_req *r);
 void route_expire(struct route *rt); /* end requests whose deadline has passed */
 /* Send the waiting requests, until the send buffer of a connection is full. */
 void route_work(struct route *rt);

@@ -1,4 +1,4 @@
-/* Connects to listed addresses to see which node is there now. */
+/* Probes the addresses from the cluster file to see which node answers there now. Each address is a *scout*. */
 #include "scouts.h"
 
 #include <stdlib.h>
@@ -71,10 +71,10 @@ void scouts_disconnected(struct scouts *ss, const struct client_conn *conn)
 		s->conn = NULL;
 }
 
-/* ---- the turn ---- */
+/* ---- work in client_turn() ---- */
 
-/* Whether a link is down that a new address could repair. A client with only_given_nodes adds no links, so there
- * only a link with a known node id counts. */
+/* Whether the client has lost a node that might be found at a new address. With the option only_given_nodes, the client
+ * adds no nodes, so only a node whose id it already knows counts. */
 static bool is_link_down(const struct links *ls)
 {
 	for (size_t i = 0; i < ls->n; i++)
@@ -84,8 +84,8 @@ static bool is_link_down(const struct links *ls)
 	return false;
 }
 
-/* Whether a link already tries this address. A link that was refused does not count, because another node may have
- * that address now. */
+/* Whether one of the client's regular connections already tries this address, so that it needs no probe. A connection
+ * that was refused does not count, because another node may have that address now. */
 static bool is_covered(const struct links *ls, const struct config_node *at)
 {
 	const struct link *l = link_find(ls, 0, at->host, at->port);

@@ -1,7 +1,8 @@
 /* Finds nodes that have moved, when no other node can name their new addresses.
  *
- * While a link is down, the client regularly connects to the addresses that client_list_nodes() has named, only to
- * see which node answers. Each such address is a *scout*. If that node's link is down, the link gets this address. */
+ * While a node is unreachable, the client regularly connects to the addresses that client_list_nodes() has named, only
+ * to see which node answers. Each such address is a *scout*. If the client has no connection to the node that answers,
+ * it uses this address for that node. */
 #ifndef RFS_CLIENT_SCOUTS_H
 #define RFS_CLIENT_SCOUTS_H
 
@@ -9,7 +10,7 @@
 
 struct scout {
 	struct config_node at;
-	struct client_conn *conn; /* NULL: none is open */
+	struct client_conn *conn; /* the connection that probes this address; NULL: none is open */
 };
 
 struct scouts {
@@ -17,13 +18,13 @@ struct scouts {
 	struct links *links;
 	struct scout *all;
 	size_t n;
-	uint64_t at_ms; /* when to connect next */
+	uint64_t at_ms; /* when to probe the addresses next */
 };
 
 void scouts_set(struct scouts *ss, const struct config_node *nodes, size_t n);
 void scouts_end_all(struct scouts *ss);
 
-/* These two ignore a connection that belongs to no scout. */
+/* Handle the events of a connection that probes an address. Both functions ignore all other connections. */
 void scouts_connected(struct scouts *ss, const struct client_conn *conn, raft_id node);
 void scouts_disconnected(struct scouts *ss, const struct client_conn *conn);
 

@@ -1,5 +1,5 @@
-/* Keeps the fingerprints of the states that the client has seen, and resets the client if the cluster has lost
- * these states. */
+/* Remembers the newest state of the cluster that the client has seen, by its fingerprint (log position and digest).
+ * Resets the client if the cluster has lost that state. */
 #include "seen.h"
 
 #include <errno.h>
@@ -50,8 +50,8 @@ static bool names_inode(const struct fs_op *op)
 	        op->create.parent | op->range.from_ino) > FS_ROOT_INO;
 }
 
-/* Whether `op` contains an inode number or a log index (a version, a fence or a point). After a rollback, such a
- * number may mean something else. */
+/* Whether `op` contains an inode number or a log index (a file's version, a lock's token, or a point in the history).
+ * After the cluster has been rolled back to an older state, such a number may mean something else. */
 static bool uses_old_numbers(const struct fs_op *op)
 {
 	return names_inode(op) || op->version != 0 || op->lock_token != 0 || op->at != 0;

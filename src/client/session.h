@@ -12,16 +12,18 @@ struct session {
 	struct requests *requests;
 	const struct leader *leader;
 	enum session_state state;
-	uint64_t id; /* 0 unless the session is open */
-	/* The cluster has refused to open a session. Until this time, the client requests a session
-	 * only when a change needs it, and not just to get a cache lease. */
+	uint64_t id; /* the session's id; 0 unless the session is open */
+	/* After the cluster has refused to open a session: until this time, the client requests one only when a change
+	 * needs it, and not just to get a cache lease. */
 	uint64_t retry_at_ms;
-	bool is_awaited; /* see client_await_session() */
+	/* Another process is about to hand its session over, so the client opens none merely to get a cache lease. */
+	bool is_awaited;
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
 	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
 	bool keep_alive_open; /* a keep-alive has no answer yet */
 	uint64_t keep_alives; /* number of keep-alives sent */
-	uint64_t targets;     /* leader.targets in the last turn */
+	/* The last seen value of leader.targets. A different value there means that the leader has changed. */
+	uint64_t targets;
 };
 
 void session_prepare(struct session *s); /* client_prepare_session() */
@@ -30,12 +32,14 @@ void session_opened(struct session *s, const struct fs_result *res);
 bool session_is_over(const struct session *s, const struct client_req *r);
 /* Handle a change that a node has refused because the change's session has ended. */
 void session_refused(struct session *s, struct client_req *r);
-/* Treat the session as ended. The nodes end it after its timeout. */
+/* Stop using the session, without telling the nodes. They end it when its timeout expires. */
 void session_give_up(struct session *s);
 void session_take_status(struct session *s, const struct wire_seen_answer *a);
 void session_take_keep_alive(struct session *s, const struct wire_keep_alive_reply *reply);
-void session_keep_alive_now(struct session *s); /* the next turn sends it first */
-bool session_in_doubt(const struct session *s); /* the leader is late to answer a keep-alive */
+/* Make the next client_turn() send a keep-alive before any request. */
+void session_keep_alive_now(struct session *s);
+/* Whether the leader is late to answer a keep-alive. */
+bool session_in_doubt(const struct session *s);
 void session_work(struct session *s);
 uint64_t session_due(const struct session *s);
 /* Ask the leader to end the session. This is the client's last request. */

@@ -1,4 +1,5 @@
-/* What a client needs of the machine that it runs on.
+/* The interface between a client and the machine that it runs on. It declares both directions: what the client calls
+ * (struct client_shell), and what is called in the client (calls.c and turn.c).
  *
  * The client has no sockets, timers, clocks or random source. The program around it, the shell,
  * provides the functions in `struct client_shell`, and passes all events to the client. There are two
@@ -13,7 +14,7 @@
 #include "../wire/codec.h"
 
 struct client;
-struct client_conn; /* a connection to a node; the shell defines it */
+struct client_conn; /* a connection to a node; each implementation of this interface defines it */
 struct client_opts;
 
 /* While a connection has more unsent bytes than this, further requests wait in the client. */
@@ -26,10 +27,11 @@ struct client_dial {
 	raft_id node;        /* the node that must answer; 0: any node */
 	const char *cluster; /* the cluster to which the node must belong; "": any cluster */
 	bool forward;        /* the node must forward all messages to the leader */
-	bool is_for_status;  /* only the status is asked for, so the node may be a witness */
+	/* The connection is only for status requests, so the node may be a witness. */
+	bool is_for_status;
 };
 
-/* Arguments are borrowed during the call. */
+/* The I/O, clocks and timers that the surrounding program provides. Arguments are valid only during the call. */
 struct client_shell {
 	void *ctx;
 
@@ -38,15 +40,15 @@ struct client_shell {
 	/* The exact time of a monotonic clock that continues while the process is stopped or the host
 	 * sleeps. Cache leases depend on it. */
 	uint64_t (*exact_us)(void *ctx);
-	uint64_t (*date_ms)(void *ctx); /* since 1970 */
+	uint64_t (*date_ms)(void *ctx); /* the wall clock, in ms since 1970 */
 	uint64_t (*random)(void *ctx);
-	/* Call client_turn() when now_ms() has reached `at_ms`. 0: after the events that are ready. A
-	 * turn may come earlier; it then asks for the next one again. */
+	/* Call client_turn() when now_ms() has reached `at_ms`. If `at_ms` is 0, call it as soon as the pending events
+	 * are handled. Calling it too early is harmless: the client then calls wake() again. */
 	void (*wake)(void *ctx, uint64_t at_ms);
 
 	/* Begin to connect. client_connected() follows on success, and client_disconnected() always. */
 	struct client_conn *(*dial)(void *ctx, const struct client_dial *to);
-	/* Send a message, at the end of the next turn at the latest. Messages arrive in order, until the
+	/* Send a message, at the latest when the next client_turn() ends. Messages arrive in order, until the
 	 * connection ends. */
 	void (*send)(struct client_conn *conn, enum frame_type type, const void *message);
 	size_t (*unsent_bytes)(const struct client_conn *conn);
@@ -55,21 +57,22 @@ struct client_shell {
 	/* End the connection. No further frames arrive. May be called several times. */
 	void (*close)(struct client_conn *conn);
 
-	/* If the cluster manages the certificate of this host, and no node of this host renews it:
-	 * describe the host's roster, and store a node's news. take_roster() returns whether the roster
-	 * has changed, and sets `err` if the message is damaged. Otherwise both are NULL. */
+	/* These two keep the host's certificate and its roster of certificates up to date. They are NULL unless the
+	 * cluster manages the certificate, and no node of this host renews it. describe_roster() says what the host
+	 * has. take_roster() stores what a node has sent, and returns whether the roster has changed; it sets `err` if
+	 * the message is damaged. */
 	struct wire_renewal (*describe_roster)(void *ctx);
 	bool (*take_roster)(void *ctx, const struct wire_roster *m, struct rfs_err *err);
 
-	/* client_close() has done its work, and has closed all connections. Call client_free() in a
-	 * later event. */
+	/* Called when client_close() has finished and has closed all connections. The program must call client_free()
+	 * in a later event, and not from this function. */
 	void (*stopped)(void *ctx);
 };
 
-/* Create a client, which starts to connect in its first turn. `shell` and `opts` are copied. */
+/* Create a client, which starts to connect in its first client_turn(). `shell` and `opts` are copied. */
 struct client *client_open(const struct client_shell *shell, const struct client_opts *opts);
-/* Free the client, and call the callback of client_close(). The simulator also frees running clients,
- * like a killed process: their other callbacks are never called. */
+/* Free the client, and call the callback of client_close(). The simulator also frees running clients, to imitate a
+ * killed process; their other callbacks are then never called. */
 void client_free(struct client *c);
 
 /* ---- events ---- */

@@ -68,7 +68,8 @@ static void close_conn(struct survey_node *n)
 	n->conn = NULL;
 }
 
-/* Record that a node has answered or failed. After the last one, the loop calls `done`. */
+/* Record that a node has answered or failed. After the last node, the next client_turn() calls the survey's
+ * callback. */
 static void finish_node(struct survey_node *n)
 {
 	struct survey *s = n->survey;
@@ -129,7 +130,8 @@ void surveys_link_lost(struct surveys *all, const struct link *l, const struct r
 
 /* ---- connections that were opened for a survey ---- */
 
-/* NULL: the node has answered or failed, or its survey has ended. */
+/* Returns the node that a survey asks through `conn`. NULL: that node has already answered or failed, or its survey has
+ * ended. */
 static struct survey_node *node_of_conn(const struct surveys *all, const struct client_conn *conn)
 {
 	struct survey *s;
@@ -222,7 +224,7 @@ void surveys_end_all(struct surveys *all)
 		survey_end(all->list);
 }
 
-/* ---- the turn ---- */
+/* ---- work in client_turn() ---- */
 
 static void fail_silent_nodes(struct survey *s)
 {
@@ -236,7 +238,7 @@ static void fail_silent_nodes(struct survey *s)
 	}
 }
 
-/* While no node has answered, the time for looking up host names does not count. */
+/* While no node has answered, extend the survey's deadline by the time that was spent looking up host names. */
 static void extend_for_lookups(struct survey *s)
 {
 	for (size_t i = 0; i < s->n && !s->answered; i++) {
@@ -263,7 +265,8 @@ void surveys_work(struct surveys *all)
 		if (s->pending > 0 || done == NULL)
 			continue;
 		s->done = NULL;
-		/* `done` may free other surveys, so continue in the next turn. */
+		/* The callback `done` may free other surveys, so leave the rest of the list to the next
+		 * client_turn(). */
 		client_schedule(all->core);
 		done(s->ctx);
 		return;

@@ -1,5 +1,5 @@
-/* The surveys that are in progress (survey.h). A survey uses the client's links where they are up, and
- * opens connections of its own to the other nodes. */
+/* The surveys that are in progress. A survey asks all nodes for their status (survey.h). It uses the client's
+ * connections where they are up, and opens its own to the other nodes. */
 #ifndef RFS_CLIENT_SURVEYS_H
 #define RFS_CLIENT_SURVEYS_H
 
@@ -12,7 +12,7 @@ struct surveys {
 	struct survey *list;
 };
 
-/* survey_start() and survey_end_all() */
+/* These two implement survey_start() and survey_end_all() of survey.h. */
 struct survey *surveys_start(struct surveys *all, const struct config_node *nodes, size_t n,
                              uint64_t timeout_ms, uint64_t grace_ms, void (*done)(void *ctx),
                              void *ctx);
@@ -21,7 +21,8 @@ void surveys_end_all(struct surveys *all);
 void surveys_take_status(struct surveys *all, const struct link *l, const struct wire_status *st);
 void surveys_link_lost(struct surveys *all, const struct link *l, const struct rfs_err *why);
 
-/* The events of connections that belong to no link. */
+/* Handle the events of a connection that a survey has opened for itself. These functions ignore all other
+ * connections. */
 void surveys_connected(struct surveys *all, struct client_conn *conn);
 void surveys_receive(struct surveys *all, const struct client_conn *conn, const struct frame *f);
 void surveys_disconnected(struct surveys *all, const struct client_conn *conn,

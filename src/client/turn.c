@@ -1,4 +1,5 @@
-/* Passes the shell's events to the parts of the client, and does the work of each turn. */
+/* The client's event handlers (shell.h). They pass connections and messages to the parts of the client. client_turn()
+ * lets each part do its pending work, at most once in each iteration of the event loop. */
 #include <errno.h>
 #include <stdlib.h>
 #include "../base/check.h"
@@ -9,8 +10,8 @@
 
 /* ---- connections ---- */
 
-/* Notify each part of the client that the link is down, so that it can retry or fail the requests that it has sent
- * there. */
+/* Notify each part of the client that the connection to a node is lost, so that it can retry or fail the requests that
+ * it has sent there. */
 static void handle_lost_link(struct client *c, struct link *l, const struct rfs_err *why)
 {
 	route_link_lost(&c->route, l);
@@ -21,7 +22,8 @@ static void handle_lost_link(struct client *c, struct link *l, const struct rfs_
 	backup_link_lost(&c->backups, l, why);
 }
 
-/* Close the connection, and connect again. why->code 0: there was no error. */
+/* Close the connection to a node; the client connects again later. `why` is the error, or has the code 0 if there was
+ * none. */
 static void restart_link(struct client *c, struct link *l, const struct rfs_err *why)
 {
 	if (link_close(l, why))
@@ -102,7 +104,9 @@ static void take_status(struct client *c, struct link *l, const struct wire_stat
 	}
 	session_take_status(&c->session, &st->seen);
 	if (c->nearest.link == NULL && c->requests.lists[REQ_OUTBOX] != NULL)
-		client_schedule(&c->core); /* this node may become the nearest one */
+		/* Requests are waiting, and this node may now be chosen to answer the local reads among them, so try to
+		 * send them. */
+		client_schedule(&c->core);
 	leader_take_status(&c->leader, l, st);
 	if (!had_reports)
 		presence_report_to(&c->presence, l);
@@ -157,7 +161,7 @@ void client_receive(struct client *c, struct client_conn *conn, const struct fra
 		restart_link(c, l, &err);
 }
 
-/* ---- the turn ---- */
+/* ---- client_turn() ---- */
 
 static struct leader_need need_of_leader(const struct client *c)
 {

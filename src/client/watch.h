@@ -1,4 +1,4 @@
-/* The watches of the client. See client_watch(). */
+/* Receives the events about changed files that a program has subscribed to. Implements client_watch(). */
 #ifndef RFS_CLIENT_WATCH_H
 #define RFS_CLIENT_WATCH_H
 
@@ -17,10 +17,12 @@ struct client_watch *watch_start(struct client_watches *all, const struct client
                                  client_watch_cb cb, void *ctx);
 void watch_take_events(struct client_watches *all, struct link *l, const struct wire_events *ev);
 void watch_link_lost(struct client_watches *all, const struct link *l);
-/* The cluster was rolled back (seen.h). Report that to each watch, and continue after the entry `index`. */
+/* Report to each watch that the cluster was rolled back to an older state (seen.h). The watches continue after the log
+ * entry `index`. */
 void watch_go_back(struct client_watches *all, uint64_t index);
 void watch_work(struct client_watches *all);
 uint64_t watch_due(const struct client_watches *all);
-void watch_end_all(struct client_watches *all); /* the next watch_work() frees them */
+/* End all watches. The next watch_work() frees them. */
+void watch_end_all(struct client_watches *all);
 
 #endif

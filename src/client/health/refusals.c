@@ -1,14 +1,16 @@
-/* Computes with tolerance.h whether the cluster would work without a node, and writes the error message if not. */
+/* Computes whether the cluster would still work without a given node (tolerance.h), and writes the error message if
+ * not. */
 #include "refusals.h"
 
 #include <errno.h>
 #include "../../base/log.h"
 #include "warnings.h"
 
-/* ---- doing without one node ---- */
+/* ---- whether the cluster works without one node ---- */
 
-/* Initialize the view, and return the bit of node `id`. Older releases relay no health reports, so assume that
- * working nodes without a report are connected to each other. Missing information is no reason to refuse. */
+/* Initialize the view of the cluster, and return the bit of node `id` in a node_set. Older releases relay no health
+ * reports, so assume that working nodes without a report are connected to each other: missing information is no reason
+ * to refuse a command. */
 static node_set init_view_for(struct view *v, const struct survey *s, raft_id id)
 {
 	node_set unreported = 0;
@@ -21,7 +23,7 @@ static node_set init_view_for(struct view *v, const struct survey *s, raft_id id
 	return view_find(v, id) != NULL ? view_find(v, id)->bit : 0;
 }
 
-/* Refuse with the text `effect`, and name all faults of the voters other than `id`. */
+/* Refuse the command: set `err` to the text `effect`, followed by the faults of all voters other than `id`. */
 static int refuse(const struct view *v, raft_id id, const char *effect, struct rfs_err *err)
 {
 	struct buf text = {0}, links = {0};
@@ -45,8 +47,8 @@ static int refuse(const struct view *v, raft_id id, const char *effect, struct r
 	return RFS_ENOQUORUM;
 }
 
-/* What the cluster must still be able to do after the command: accept writes if it does so now, and otherwise (for
- * example with full disks) commit entries. */
+/* What the cluster must still be able to do after the administrator's command. If it accepts writes now, it must go on
+ * doing so. Otherwise, for example with full disks, it must still commit log entries. */
 static enum tolerance_need find_need(const struct view *v)
 {
 	return tolerance_survives(v, 0, NEED_WRITES) ? NEED_WRITES : NEED_COMMITS;
@@ -76,8 +78,9 @@ int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 	return refuse(&v, id, "the cluster would stop during the restart", err);
 }
 
-/* Whether all voters would stop serving without the nodes `removed`. While one member has diverged, the others
- * serve only if a majority has the same data. A witness has no data, so it does not count for that majority. */
+/* Whether all voters would stop serving if the nodes in `removed` were gone. While one voter's data conflicts with the
+ * others' (it has diverged), they serve only if a majority has the same data. A witness has no data, so it does not
+ * count for that majority. */
 static bool would_all_diverge(const struct view *v, node_set removed)
 {
 	unsigned voters = 0, agreeing = 0, diverged = 0;
@@ -133,7 +136,7 @@ int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err)
 	return refuse(&v, id, "the other voters would have no majority that works", err);
 }
 
-/* ---- recovering ---- */
+/* ---- whether `raftctl recover` may run ---- */
 
 static bool has_leader_contact(const struct wire_health *report)
 {

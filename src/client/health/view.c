@@ -1,11 +1,12 @@
-/* Finds the best report about each member, and derives the links, the leader and each node's health. */
+/* Picks the best health report about each member. Derives from these which nodes are connected, which one leads, and
+ * how healthy each one is. */
 #include "view.h"
 
 #include <errno.h>
 #include <string.h>
 
-/* A node counts as behind if it lacks more committed entries than this. The limit is used only if the leader
- * reports no earlier_commit, as older releases do. */
+/* A node counts as behind if it lacks more committed entries than this. The limit applies only to a leader of an older
+ * release, which does not report its commit index of some seconds ago (earlier_commit). */
 #define LAG_ENTRIES_MAX 10000u
 
 _Static_assert(WIRE_MEMBERS_MAX <= 8 * sizeof(node_set), "each member needs a bit");
@@ -29,7 +30,8 @@ const char *node_health_name(enum node_health health)
 
 /* ---- reports ---- */
 
-/* Since FS_VERSION_0_3, a node names the run of each member that it hears. */
+/* Whether a node that sends no health report receives messages from the member `m`. Since FS_VERSION_0_3, its status
+ * then has the id of that member's process (`run`). Before, it only says whether the connection is up. */
 static bool old_node_hears(const struct wire_status *st, const struct wire_member *m)
 {
 	return st->protocol_version >= FS_VERSION_0_3 && st->run != 0 ? m->run != 0 : m->up;
@@ -103,7 +105,8 @@ static void add_member(struct view *v, const struct wire_member *m)
 
 /* ---- links and the leader ---- */
 
-/* A node's own answer is newer than a report that another node has relayed. */
+/* Rank the sources of a node's report: its own answer (2) is newer than a report that another node has relayed (1). 0:
+ * there is no report. */
 static int rank_of_report(const struct view_node *n)
 {
 	return n->answer != NULL ? 2 : n->report.id != 0;
@@ -122,7 +125,8 @@ static bool are_linked(const struct view_node *a, const struct view_node *b)
 	       (rank_of_report(b) < rank_of_report(a) || reports_link(b, a));
 }
 
-/* Before FS_VERSION_0_3, followers send each other nothing, and notice late that a host is gone. */
+/* Whether `n` reports that it receives messages from node `id`. Before FS_VERSION_0_3, that counts only between a
+ * leader and a follower, because followers sent each other nothing, and so noticed late that a host was gone. */
 static bool hears(const struct view_node *n, raft_id id)
 {
 	return wire_find_contact(&n->report, id) != NULL &&
@@ -164,7 +168,8 @@ static bool is_behind(const struct view *v, const struct view_node *n)
 {
 	const struct wire_status *ahead = v->members;
 	const struct wire_contact *c = wire_find_contact(&v->leader->report, n->id);
-	raft_index has = n->member->match; /* only a leader's status has `match` */
+	/* The node's match index. It is 0 unless the list of members comes from the leader. */
+	raft_index has = n->member->match;
 
 	if (c != NULL && c->lags)
 		return true;
@@ -176,8 +181,9 @@ static bool is_behind(const struct view *v, const struct view_node *n)
 	                                       ahead->commit - has > LAG_ENTRIES_MAX);
 }
 
-/* A node with a damaged store does not count as diverged, because it will be repaired. A member without a report
- * has diverged if it differs from a node that has a leader, since that node is in the majority. */
+/* Whether the node's data conflicts with that of the majority. A damaged store does not count, because it will be
+ * repaired. For a member without a report, trust another node's finding that the two differ only if that node has a
+ * leader, and so is in the majority. */
 static bool is_diverged(const struct view *v, const struct view_node *n)
 {
 	if (n->report.id != 0)
@@ -195,8 +201,8 @@ static enum node_health judge_silent_node(const struct view *v, const struct vie
 	               : NODE_DOWN;
 }
 
-/* Whether enough is known to judge the node. Older releases send no reports, so a connection between this node and
- * the leader also counts, if one of the two has answered. */
+/* Whether enough is known to judge the node's health. That normally needs its report. Older releases send none, so it
+ * is also enough that the node is connected to the leader, and that one of the two has answered this host. */
 static bool is_known(const struct view *v, const struct view_node *n)
 {
 	for (const struct view_node *other = v->nodes; other < v->nodes + v->n; other++)
@@ -304,14 +310,14 @@ bool view_awaits_recovered_node(const struct wire_health *report)
 	return report->last.term != 0 && raft_has_recovery_between(report->last.term, report->term);
 }
 
-/* ---- single questions about a survey ---- */
+/* ---- shortcuts that answer one question without a struct view ---- */
 
 const struct wire_status *view_members(const struct survey *s)
 {
 	struct survey_leader leader;
 
 	survey_get_leader(s, &leader);
-	/* The leader uses its latest configuration, even if that is not committed. */
+	/* Prefer the leader's list of members: it is the latest configuration, even if that is not committed yet. */
 	return leader.claims ? &survey_answer_of(s, leader.id)->status : survey_membership(s);
 }
 

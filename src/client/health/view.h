@@ -1,13 +1,13 @@
-/* Combines the answers of a survey into one view of the cluster: which nodes run, which of them can
- * exchange messages, and which one leads. The files of this folder do no I/O:
+/* Combines the answers of a survey (a status request to every node) into one view of the cluster: which nodes run,
+ * which of them can exchange messages, and which one leads. The files of this folder do no I/O:
  *
  *   view.h        what is known
  *   tolerance.h   whether the cluster takes writes, and how many more failures it survives
  *   warnings.h    sentences about faults
  *   refusals.h    whether a node may be stopped, removed or recovered
  *
- * Each answer has the node's own report, and those of the nodes that it hears (struct wire_health).
- * So the view also shows the nodes that this host cannot reach. tests/sim/admin.h checks all claims. */
+ * Each answer has the node's own report, and those of the nodes that it hears (struct wire_health). So the view also
+ * shows the nodes that this host cannot reach. tests/sim/admin.h checks these conclusions in the simulator. */
 #ifndef RFS_CLIENT_HEALTH_VIEW_H
 #define RFS_CLIENT_HEALTH_VIEW_H
 
@@ -16,20 +16,25 @@
 /* Whether a node can take writes, or the first reason why it cannot. */
 enum node_health {
 	NODE_WORKS,
-	/* No other node receives messages from the node. In addition, its address refuses connections, or the
-	 * nodes without a report are no majority. */
+	/* No other node receives messages from this node. In addition, either its address refuses connections, or the
+	 * nodes without a report are too few to form a majority of their own. */
 	NODE_DOWN,
-	NODE_UNREACHABLE, /* this host has no report about it; it may be working */
-	NODE_CUT_OFF,     /* it runs, but has no contact with the leader */
+	NODE_UNREACHABLE, /* this host has no report about the node, which may be working */
+	NODE_CUT_OFF,     /* the node runs, but has no contact with the leader */
 	NODE_DISK_HANGS,
-	NODE_DAMAGED,     /* its store is damaged, so it cannot lead until it has a copy */
-	NODE_DIVERGED,    /* its data differs from that of other nodes, so it serves nothing */
-	NODE_ROLLED_BACK, /* it has gone back in time, and does not vote until it has caught up */
+	/* The node's store is damaged, so it cannot lead until it has received a Raft snapshot. */
+	NODE_DAMAGED,
+	/* The node's data conflicts with that of other nodes, so it serves nothing. */
+	NODE_DIVERGED,
+	/* The node has lost recent data, for example because its machine was restored from an old disk image. It does
+	 * not vote until it has caught up. */
+	NODE_ROLLED_BACK,
 	NODE_DISK_FULL,
 	NODE_CATCHING_UP,
 };
 
-const char *node_health_name(enum node_health health); /* "ok", "disk full" */
+/* Returns a short text for the user, such as "ok" or "disk full". */
+const char *node_health_name(enum node_health health);
 
 /* A set of members: bit i stands for view.nodes[i]. */
 typedef uint32_t node_set;
@@ -38,29 +43,33 @@ struct view_node {
 	raft_id id;
 	node_set bit;
 	const struct wire_member *member;
-	const struct wire_status *answer; /* NULL: it has not answered this host */
-	int error;                        /* why it has not answered; 0: it was not asked */
-	struct wire_health report;        /* its health report; report.id 0: there is none */
-	bool runs;                        /* it has answered, or another node hears it */
-	bool is_behind;                   /* it lacks entries that were committed seconds ago */
-	node_set links; /* the members with which it is known to exchange messages, and itself */
+	/* The node's status; NULL: it has not answered this host. */
+	const struct wire_status *answer;
+	int error; /* why the node has not answered; 0 if it has, or was not asked */
+	/* The node's health report, sent by itself or relayed by another node. report.id is 0 if there is none. */
+	struct wire_health report;
+	bool runs;      /* the node has answered, or another node receives its messages */
+	bool is_behind; /* the node lacks entries that were committed seconds ago */
+	/* The members that are known to exchange messages with this node, and the node itself. */
+	node_set links;
 	enum node_health health;
 };
 
 struct view {
 	const struct survey *survey;
-	const struct wire_status *members; /* see view_members() */
+	const struct wire_status *members; /* the status from which the members are taken */
 	struct view_node nodes[WIRE_MEMBERS_MAX];
 	size_t n;
-	node_set old_voters, new_voters; /* they differ only in a joint configuration */
-	node_set reported;               /* the members that have a report */
+	node_set old_voters, new_voters; /* the two sets differ only in a joint configuration */
+	node_set reported;               /* the members for which a health report is known */
 	const struct view_node *leader;  /* NULL: no member is known to lead */
 };
 
-/* The view borrows `s`, and must not be copied. */
+/* Build the view from the survey `s`, which it borrows. The view points into itself, so it must not be copied. */
 void view_init(struct view *v, const struct survey *s);
-const struct view_node *view_find(const struct view *v, raft_id id); /* NULL: it is no member */
-/* Whether `nodes` has a majority of the old voters, and one of the new voters. */
+/* Returns NULL if node `id` is not a member. */
+const struct view_node *view_find(const struct view *v, raft_id id);
+/* Whether `nodes` contains a majority of the old voters and also a majority of the new voters. */
 bool view_is_majority(const struct view *v, node_set nodes);
 /* Whether no leader can be elected because the witness has a newer log than every running voter with an intact
  * store. The witness refuses its vote to all of them. */
@@ -74,9 +83,10 @@ static inline unsigned node_set_count(node_set nodes)
 	return (unsigned)__builtin_popcount(nodes);
 }
 
-/* ---- single questions about a survey ---- */
+/* ---- shortcuts that answer one question without a struct view ---- */
 
-/* The status from which to take the list of members: the leader's, or else that of survey_membership(). */
+/* Returns the status that has the best list of members: the leader's, or without a leader the one that
+ * survey_membership() picks. */
 const struct wire_status *view_members(const struct survey *s);
 enum node_health view_health_of(const struct survey *s, raft_id id);
 bool view_node_runs(const struct survey *s, raft_id id);
@@ -84,8 +94,8 @@ bool view_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVE
 /* Get the health report of the node that has sent `st`. An older release sends none, so its report is built from
  * the other fields of `st`. */
 void view_get_report(const struct wire_status *st, struct wire_health *report);
-/* Whether the node knows that `raftctl recover` has run on another node, but lacks the recovered data. It then
- * votes only for a candidate that has this data. */
+/* Whether the node has learned that `raftctl recover` was run on another node, but has not received the recovered data
+ * yet. Until it has, it votes only for a candidate with that data. */
 bool view_awaits_recovered_node(const struct wire_health *report);
 
 #endif

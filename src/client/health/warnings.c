@@ -1,4 +1,5 @@
-/* Writes a sentence for each fault that a view (view.h) shows. No sentence claims more than the view proves. */
+/* Writes a sentence for each fault of the cluster that view.h has found. No sentence claims more than the nodes'
+ * answers prove. */
 #include "warnings.h"
 
 #include <errno.h>
@@ -52,7 +53,8 @@ const char *warnings_of_node(const struct survey *s, raft_id id)
 
 /* ---- links ---- */
 
-/* The other nodes ignore a node that has diverged or has lost its data. So its missing links are no network fault. */
+/* Whether the other voters should be connected to this node. They ignore a node that has lost its data or whose data
+ * conflicts with theirs, so a missing connection to such a node is no network fault. */
 static bool should_have_links(const struct view_node *n)
 {
 	return n->runs && !n->member->learner && n->health != NODE_DIVERGED &&
@@ -105,7 +107,8 @@ const char *warnings_of_two_voters(const struct survey *s, raft_id without)
 	       "witness";
 }
 
-/* Append those of `nodes` that are voters with data. Returns their number. */
+/* Append the ids of those of `nodes` that are voters and not witnesses, separated by `between`. Returns their
+ * number. */
 static unsigned put_servers(const struct view *v, node_set nodes, const char *between,
                             struct buf *out)
 {

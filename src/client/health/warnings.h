@@ -1,4 +1,4 @@
-/* The sentences about faults of a cluster that `raftctl status`, `doctor` and the page share. */
+/* The sentences about faults of a cluster that `raftctl status`, `raftctl doctor` and the web page share. */
 #ifndef RFS_CLIENT_HEALTH_WARNINGS_H
 #define RFS_CLIENT_HEALTH_WARNINGS_H
 
@@ -6,15 +6,18 @@
 
 /* Returns what is wrong with node `id`, as the end of a sentence, such as "is down"; NULL: nothing. */
 const char *warnings_of_node(const struct survey *s, raft_id id);
-/* The warning for a cluster that has two voters. `without`: the id of a node that is about to leave, or 0. */
+/* Returns the warning for a cluster that has only two voters. `without` is the id of a node that is about to leave, and
+ * so does not count, or 0. */
 const char *warnings_of_two_voters(const struct survey *s, raft_id without);
 
-/* Each of the following appends a sentence and returns true, if it has found its fault. */
+/* A function that looks for one kind of fault. If it finds that fault, it appends a sentence to `out`, and returns
+ * true. */
 typedef bool warning_fn(const struct survey *s, struct buf *out);
 
 /* Warn if two voters run, but exchange no messages. */
 bool warnings_put_links(const struct survey *s, struct buf *out);
-/* Warn if writes have fewer copies because the majority includes the witness, or if view_awaits_data() is true. */
+/* Warn if new writes have fewer copies than usual, because the majority includes the witness, which stores no data.
+ * Also warn if no leader can be elected, because only the witness knows of the newest entries. */
 bool warnings_put_witness(const struct survey *s, struct buf *out);
 
 /* All warnings that concern the whole cluster and not a single node. NULL ends the list. */

@@ -1,4 +1,5 @@
-/* The shell of a client in the programs: libuv's timers, the machine's clocks, TCP and TLS. */
+/* Implements struct client_shell (shell.h) for the real programs, with libuv's timers, the machine's clocks, TCP and
+ * TLS. */
 #include "client_uv.h"
 
 #include <stdio.h>
@@ -17,7 +18,7 @@
 
 #define SHELL_MAGIC 0x7368656cu
 #define CONN_MAGIC  0x636f6e6eu
-/* Messages are sent at the end of the client's turn, or as soon as this many bytes are waiting. */
+/* Messages are sent when client_turn() ends, or as soon as this many bytes are waiting. */
 #define FLUSH_BYTES (1u << 20)
 
 struct shell {
@@ -27,14 +28,15 @@ struct shell {
 	struct tls_context *tls;
 	struct revocation *revocation;
 	struct node_list *node_list; /* NULL: there is no cluster file to read again */
-	struct config_node *local;   /* the nodes with `is_local` */
+	/* The nodes that run on this machine behind NAT (config_node.is_local). */
+	struct config_node *local;
 	size_t n_local;
 	uint32_t owner;
 	struct net_limits limits;
-	/* An active idle handle keeps the loop from blocking, so the turn begins at once. */
+	/* Runs client_turn(). An active idle handle keeps the event loop from blocking, so the call follows at once. */
 	uv_idle_t work;
 	uv_timer_t timer;
-	uint64_t timer_at_ms; /* UINT64_MAX: the timer is stopped */
+	uint64_t timer_at_ms; /* when the timer fires; UINT64_MAX: it is stopped */
 	struct client_conn *conns;
 	unsigned n_handles; /* libuv handles that are not closed yet */
 };
@@ -44,7 +46,7 @@ struct client_conn {
 	struct shell *shell;
 	struct net_conn *net;
 	struct net_identity identity;
-	bool dirty; /* the connection has data to flush at the end of the turn */
+	bool dirty; /* the connection has data to flush when client_turn() ends */
 	struct client_conn *prev, *next;
 };
 
@@ -82,7 +84,8 @@ static void close_handles(void *ctx)
 {
 	struct shell *sh = shell_of(ctx);
 
-	client_set_revoked(sh->client, NULL); /* revocation_stop() frees the text */
+	/* Take the text about a revoked certificate away from the client, because revocation_stop() frees it. */
+	client_set_revoked(sh->client, NULL);
 	revocation_stop(sh->revocation);
 	sh->revocation = NULL;
 	node_list_stop(sh->node_list);
@@ -138,8 +141,8 @@ static void shell_on_timer(uv_timer_t *h)
 	rfs_check(uv_idle_start(&sh->work, shell_on_idle) == 0);
 }
 
-/* If the timer already runs and fires earlier, leave it: it then starts a turn without work, which
- * sets it again. So most turns need not change the timer. */
+/* Schedule client_turn() for `at_ms`. If the timer is already set to an earlier time, leave it: the early call finds no
+ * work, and sets the timer again. So most calls need not change the timer. */
 static void wake_at(void *ctx, uint64_t at_ms)
 {
 	struct shell *sh = shell_of(ctx);
@@ -175,8 +178,8 @@ static void shell_on_node_list(void *ctx, const struct config_node *nodes, size_
 	client_list_nodes(sh->client, nodes, n);
 }
 
-/* Many routers do not let a machine reach its own public address. So connect to where a local node
- * listens. The client only knows the announced address. */
+/* If `to` is the public address of a node on this machine, connect to that node's listening address instead. Many
+ * routers do not let a machine reach its own public address, and the client knows no other. */
 static struct client_dial bypass_nat(const struct shell *sh, struct client_dial to)
 {
 	for (size_t i = 0; i < sh->n_local; i++) {
@@ -282,7 +285,8 @@ static uint64_t measure_lookup_ms(const struct client_conn *conn)
 	return net_conn_lookup_ms(conn->net);
 }
 
-/* Flush before closing, because a client may send its last message and close the connection in the same turn. */
+/* Flush before closing, because a client may send its last message and close the connection within one
+ * client_turn(). */
 static void close_conn(struct client_conn *conn)
 {
 	if (conn->dirty)

@@ -1,4 +1,5 @@
-/* Derives job numbers from process sessions, and reads the names of users from /etc/passwd. */
+/* Finds out who makes a change, for the history. It identifies the user's job (a terminal, script or service) by its
+ * process session, and reads the names of users from /etc/passwd. */
 #include "local_source.h"
 
 #include <fcntl.h>
@@ -46,7 +47,8 @@ uint64_t local_source_job(pid_t tid)
 static bool is_passwd_in_raftfs(void)
 {
 	struct mountinfo table = mountinfo_read_own();
-	bool is_inside = table.n == 0; /* if the mounts are unknown, assume so */
+	/* If the mounts cannot be read, assume that /etc/passwd is inside a raftfs mount. */
+	bool is_inside = table.n == 0;
 
 	for (size_t i = 0; i < table.n; i++) {
 		const char *path = table.rows[i].path;

@@ -12,14 +12,14 @@
 
 struct node_list {
 	uv_loop_t *loop;
-	node_list_cb *cb; /* NULL: stopped */
+	node_list_cb *cb; /* NULL once node_list_stop() was called */
 	void *ctx;
 	uint64_t read_at_ms;
 	bool is_reading; /* while set, only the pool's thread may use the members below */
 	uv_work_t work;
 	char path[CONFIG_PATH_MAX];
 	struct config_node nodes[2 * CONFIG_NODES_MAX];
-	size_t n_nodes; /* 0: the file is missing or not valid */
+	size_t n_nodes; /* 0 if the cluster file is missing or not valid */
 };
 
 struct node_list *node_list_new(uv_loop_t *loop, const char *path, node_list_cb *cb, void *ctx)

@@ -9,11 +9,13 @@ struct node_list;
 
 typedef void node_list_cb(void *ctx, const struct config_node *nodes, size_t n);
 
-/* `cb` gets the nodes and the contacts of the file `path`, but not after node_list_stop(). */
+/* Prepare to read the cluster file `path`. After each read, `cb` gets the file's nodes, and the further addresses to
+ * try (config_node.is_contact). It is not called after node_list_stop(). */
 struct node_list *node_list_new(uv_loop_t *loop, const char *path, node_list_cb *cb, void *ctx);
-/* Read the file, unless that was done a moment ago, and later call `cb`. Both functions
- * do nothing if `list` is NULL. */
+/* Read the file, unless that was done a moment ago, and call the callback later. This function and node_list_stop() do
+ * nothing if `list` is NULL. */
 void node_list_refresh(struct node_list *list);
-void node_list_stop(struct node_list *list); /* frees `list`, perhaps in a later turn of the loop */
+/* Free `list`, at once or when the running read has ended. */
+void node_list_stop(struct node_list *list);
 
 #endif
