@@ -1,5 +1,5 @@
-/* Encodes, decodes and searches the table of rights. docs/internals/store-format.md (A) has the
- * format. */
+/* Encodes, decodes and searches the table of access rights. docs/internals/store-format.md describes its format, as
+ * record A. */
 #include "access.h"
 
 #include <stdlib.h>
@@ -12,11 +12,11 @@
 #define KEY_BIT (1ull << 63)
 
 struct numbered_dir {
-	uint64_t number; /* first, for compare_u64_items() */
+	uint64_t number; /* must be the first member, because compare_u64_items() sorts by it */
 	const struct access_dir *dir;
 };
 
-/* What access_decode() adds to a table. */
+/* The storage and the lookup tables that access_decode() adds to a table of rights. */
 struct access_index {
 	struct buf bytes; /* the encoded table; all names point into it */
 	struct numbered_dir *by_ino, *by_zone;
@@ -91,7 +91,7 @@ static bool is_ascending(const void *list, size_t n, size_t size, compare_fn *co
 	return true;
 }
 
-/* ---- questions ---- */
+/* ---- lookups ---- */
 
 static const struct access_dir *find_numbered(const struct numbered_dir *list, size_t n,
                                               uint64_t number)
@@ -387,8 +387,9 @@ static bool get_formers(struct access_table *t)
 		if (!access_former_next(&r, &t->formers[t->n_formers++]))
 			return false;
 	}
-	/* Set `home`, from the newest entry to the oldest. If the zone above was removed too, it has a newer
-	 * entry, whose `home` is then already set. */
+	/* For each removed zone, find the existing zone that now covers its location (`home`). Go from the newest entry
+	 * to the oldest: if the enclosing zone was removed too, it has a newer entry, whose `home` is then already
+	 * set. */
 	for (size_t i = t->n_formers; i-- > 0;) {
 		struct access_former *f = &t->formers[i];
 		const struct access_former *above;

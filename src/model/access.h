@@ -1,10 +1,9 @@
-/* Rights for directories (docs/internals/rights.md): the table that says who may read and write
- * where, and what one certificate may do according to it.
+/* Access rights for directories (docs/internals/rights.md): the table that says who may read and write where.
  *
- * A rule gives a subject a level in a directory. A subject is a certificate, a group or everyone.
- * For each subject, the nearest rule at or above a file counts. A certificate gets the highest level
- * of its subjects. A zone is a directory with rules or with its own mode of the history, and everything
- * below it except other zones. */
+ * A *rule* gives a *subject* an access *level* in a directory. A subject is a certificate, a group or everyone. For
+ * each subject, the nearest rule at or above a file counts. A certificate gets the highest level of all subjects that
+ * include it. A *zone* is a subtree with the same rights: a directory that has rules or its own history mode, and
+ * everything below it except other zones. */
 #ifndef RFS_MODEL_ACCESS_H
 #define RFS_MODEL_ACCESS_H
 
@@ -17,53 +16,61 @@
 
 #define ACCESS_ZONES_MAX       1024u
 #define ACCESS_TABLE_BYTES_MAX (2u << 20)
-#define ACCESS_NAME_BYTES_MAX  63u /* of a group or a certificate */
+#define ACCESS_NAME_BYTES_MAX  63u /* the longest name of a group or a certificate */
 #define ACCESS_EVERYONE        "everyone"
 
-/* Each level includes those before it. The numbers are part of the protocol and of the log. A rule
- * has the level NONE, READ or WRITE. */
+/* What a caller may do with a file or directory. Each level includes those before it. The numbers are part of the
+ * protocol and of the log. A rule has the level NONE, READ or WRITE. */
 enum access_level {
 	ACCESS_NONE = 0,
-	ACCESS_STAT = 1, /* see a closed directory's attributes, because its parent is readable */
-	ACCESS_PASS = 2, /* also see those names in the directory that lead to readable ones */
+	/* The caller may not read the directory, but sees its attributes, because its parent is readable. */
+	ACCESS_STAT = 1,
+	/* The caller may also pass through the directory: it sees those names that lead to readable directories. */
+	ACCESS_PASS = 2,
 	ACCESS_READ = 3,
 	ACCESS_WRITE = 4,
 };
 const char *access_level_name(enum access_level level); /* "read", "write" or "none" */
 
-/* ---- subjects ---- */
+/* ---- the ids of certificates and groups ---- */
 
-/* The certificate that asks for an operation. */
+/* The certificate of the client that asks for an operation. */
 struct fs_caller {
-	uint64_t id;     /* 0: unknown, because the client uses no TLS */
-	bool is_limited; /* the rules apply to the caller: it is neither an admin nor a node */
+	uint64_t id; /* 0: unknown, because the client uses no TLS */
+	/* The access rules apply, because the caller is neither an admin nor a node. */
+	bool is_limited;
 };
 
-/* The id of a group, or of a certificate that was made by hand. An administrator has chosen both
- * names, so such a certificate is the member of a group with its name. */
+/* Returns the id of a group, or of a certificate that was made by hand, from its name. A certificate and a group with
+ * the same name get the same id, so the group's rules apply to the certificate. That is safe, because an administrator
+ * has chosen both names. */
 uint64_t access_id_of_name(struct fs_str name);
-/* The id of a certificate in the roster. It depends on the key, because a host chooses its name. */
+/* Returns the id of a certificate that the cluster has issued. The id is derived from the public key and not from the
+ * name, because a host chooses its own name. */
 uint64_t access_id_of_key(const char *public_key);
 bool access_id_is_key(uint64_t id);
 
 /* ---- the table ---- */
 
 struct access_rule {
-	struct fs_str path; /* of the directory */
+	struct fs_str path; /* the directory to which the rule applies */
 	uint64_t subject;
-	struct fs_str name; /* of the subject, for people */
+	struct fs_str name; /* the name of the certificate or group, for display only */
 	enum access_level level;
 };
 
-/* The root, the top directory of a zone, or a directory above one. Its path changes only together
- * with the table. */
+/* A directory that the table of rights lists: the root, a directory with rules or its own history mode, or an ancestor
+ * of one. Renaming such a directory also updates the table. */
 struct access_dir {
 	struct fs_str path; /* without a slash in front; "": the root */
 	uint64_t ino;
-	uint64_t zone; /* the number of the zone that begins here; 0: none, or the root's */
+	/* The number of the zone (the subtree with its own rights) that begins at this directory. 0: none begins here,
+	 * or this is the root. */
+	uint64_t zone;
 	enum past_mode history;
-	uint64_t last_point; /* with PAST_OFF: the newest point that has this directory; 0: none */
-	/* Only in a decoded table: */
+	/* If `history` is PAST_OFF: the newest point in the history that still shows this directory; 0: none. */
+	uint64_t last_point;
+	/* The following members are set only by access_decode(). */
 	const struct access_dir *parent; /* NULL: this is the root */
 	const struct access_rule *rules;
 	size_t n_rules;
@@ -74,81 +81,93 @@ struct access_member {
 	struct fs_str name, group;
 };
 
-#define ACCESS_FORMER_MARK UINT32_MAX /* precedes the former zones in an encoded table */
+/* In an encoded table, this number precedes the list of struct access_former. */
+#define ACCESS_FORMER_MARK UINT32_MAX
 
-/* A *former zone*: one that was removed, or was moved out of the zone above it. The table keeps its rights,
- * because the history still has its files. access_former.h writes the list of former zones. */
+/* A *former zone*: a subtree with its own rights that was removed, or was moved out of the zone around it. The table
+ * keeps its rights, because the history still has its files. access_former.h writes the list of former zones. */
 struct access_former {
-	/* `ino` is the zone's top directory. 0: this entry summarizes those that access_former_trim() has dropped. */
+	/* The zone's number, and the inode of its top directory. If `ino` is 0, this entry stands for all entries that
+	 * access_former_trim() has dropped. */
 	uint64_t zone, ino;
-	uint64_t above; /* the zone that contained this one */
+	uint64_t above; /* the number of the zone that enclosed this one */
 	uint64_t last_point;
-	enum past_mode history; /* its mode of the history, own or inherited */
-	bool is_closed;         /* see access_closes() */
-	struct fs_str levels;   /* see access_levels_put() */
-	/* Only in a decoded table: the present zone that has replaced `above`; NULL: not known. */
+	/* What the history kept of the zone's files: its own mode, or the inherited one. */
+	enum past_mode history;
+	/* The zone's rules denied a right that the enclosing directory gave (access_closes()). */
+	bool is_closed;
+	/* The access level that each certificate or group had in the zone, encoded by access_levels_put(). */
+	struct fs_str levels;
+	/* The existing zone that now covers this zone's former location; NULL: not known. Set only by
+	 * access_decode(). */
 	const struct access_dir *home;
 };
 
-/* Read the next former zone of an encoded list, except `home`. Returns false if it is damaged. */
+/* Decode the next entry of a list of former zones, and set f->home to NULL. Returns false if the entry is damaged. */
 bool access_former_next(struct reader *r, struct access_former *f);
 
 /* A decoded table is sorted: directories by path, so the root is first; rules by path and subject;
  * members by id and group. */
 struct access_table {
-	uint64_t last_zone; /* zones are numbered in the order of their creation */
+	/* The number of the newest zone; zones are numbered in the order of creation. */
+	uint64_t last_zone;
 	struct access_dir *dirs;
 	struct access_rule *rules;
 	struct access_member *members;
 	size_t n_dirs, n_rules, n_members;
-	struct fs_str former_bytes; /* the encoded list of former zones; clients never get it */
-	/* Only in a decoded table: */
-	struct access_former *formers; /* the oldest first */
+	/* The encoded list of struct access_former. It is never sent to clients. */
+	struct fs_str former_bytes;
+	/* The following members are set only by access_decode(). */
+	struct access_former *formers; /* the removed or moved zones, the oldest first */
 	size_t n_formers;
 	struct access_index *index;
 };
 
-/* Decode and check a table. 0 bytes: everyone may write everywhere. The table has its own copy of
- * the bytes. Returns NULL if they are damaged. */
+/* Decode and check a table of rights. If `n` is 0, the result is the default table, in which everyone may write
+ * everywhere. The table has its own copy of the bytes. Returns NULL if they are damaged. */
 struct access_table *access_decode(const void *p, size_t n);
-void access_free(struct access_table *t); /* a decoded table, or NULL */
+/* Free a table from access_decode(). `t` may be NULL. */
+void access_free(struct access_table *t);
 /* Sort the lists of `t`, and append the table to `out`. The directory of each rule must be listed. */
 void access_encode(struct access_table *t, struct buf *out);
 
-/* ---- questions to a decoded table; NULL: not found ---- */
+/* ---- lookups in a decoded table. Those that return a pointer return NULL if they find nothing. ---- */
 
 const struct access_dir *access_find_ino(const struct access_table *t, uint64_t ino);
 const struct access_dir *access_find_zone(const struct access_table *t, uint64_t zone);
-/* The latest entry of a zone in t->formers. */
+/* Returns the newest entry of t->formers for the zone with this number. There is one only if the zone was removed or
+ * moved. */
 const struct access_former *access_find_former(const struct access_table *t, uint64_t zone);
-/* The deepest directory of the table that is `path` or above it; at least the root. *is_exact: it is
- * `path` itself. Additional slashes are ignored. */
+/* Returns the deepest directory in the table that is `path` or an ancestor of it; that is at least the root. *is_exact
+ * says whether it is `path` itself. Extra slashes in `path` are ignored. */
 const struct access_dir *access_find_path(const struct access_table *t, struct fs_str path,
                                           bool *is_exact);
-/* The nearest rule for `subject` at or above `dir`. `dir` may be NULL. */
+/* Returns the nearest rule for the certificate or group `subject` at or above `dir`. `dir` may be NULL. */
 const struct access_rule *access_find_rule(const struct access_dir *dir, uint64_t subject);
-/* The groups of a certificate: *n consecutive members. */
+/* Returns the group memberships of the certificate `id`, as an array of *n items. */
 const struct access_member *access_find_groups(const struct access_table *t, uint64_t id,
                                                size_t *n);
-/* Whether the rules for `subject` apply to the certificate `id`. */
+/* Whether the rules for `subject` apply to the certificate `id`: the subject is that certificate, one of its groups, or
+ * everyone. */
 bool access_includes(const struct access_table *t, uint64_t subject, uint64_t id);
 /* Whether a rule or a group names the certificate `id`. */
 bool access_mentions(const struct access_table *t, uint64_t id);
-/* Whether there is a directory in which not everyone may write, or a closed former zone. */
+/* Whether the rights restrict anybody: there is a directory in which not everyone may write, or the history has a
+ * removed directory with stricter rights than its parent. */
 bool access_is_restricted(const struct access_table *t);
-/* Whether a directory has its own mode of the history. */
+/* Whether any directory has its own setting for what the history keeps (enum past_mode). */
 bool access_has_history_modes(const struct access_table *t);
 /* Whether `path` is below the directory `dir`. Neither may begin with a slash. */
 bool access_path_is_below(struct fs_str path, struct fs_str dir);
 
 /* ---- changes of groups: a list of them is an argument of GROUPS_SET and ROSTER_SET ---- */
 
-/* The numbers are part of the protocol and of the log. */
+/* How a certificate's group memberships change. The numbers are part of the protocol and of the log. */
 enum access_change_kind {
 	ACCESS_JOIN = 1,
 	ACCESS_LEAVE = 2,
-	ACCESS_FORGET =
-	        3, /* the certificate member.id leaves all groups, and loses its own rules */
+	/* The certificate member.id leaves all groups, and loses its own rules. */
+	ACCESS_FORGET = 3,
 };
 
 struct access_change {
@@ -157,21 +176,25 @@ struct access_change {
 };
 
 void access_change_put(struct buf *b, const struct access_change *c);
-/* Read the next change. Its names point into the source. Returns false at the end or on an error
+/* Read the next change of a list. Its names point into the reader's bytes. Returns false at the end or on an error
  * (r->bad). */
 bool access_change_next(struct reader *r, struct access_change *c);
 
-/* ---- refusals: the returned bytes of an operation whose result is -EACCES ---- */
+/* ---- refusals: the data that an operation returns with the error -EACCES ---- */
 
-/* A refusal contains only arguments of the refused operation, so it reveals no name that the caller did not know.
- * A result without bytes means that the role of the certificate does not allow the operation. */
+/* Says which access was denied. It contains only arguments of the refused operation, so it reveals no name that the
+ * caller did not know. If -EACCES comes without these data, the certificate's role forbids the operation. */
 struct access_refusal {
-	enum access_level needed; /* ACCESS_NONE: a lease belongs to another certificate */
-	uint64_t ino;             /* the file, or the directory that `path` is a name in; 0: none */
+	/* The level that the caller lacks. ACCESS_NONE means that the operation names an etcd lease of another
+	 * certificate. */
+	enum access_level needed;
+	/* The inode that was denied. If `path` is set, this is the directory that contains that name. 0: none. */
+	uint64_t ino;
 	struct fs_str path;
 };
 
 void access_refusal_put(struct buf *b, const struct access_refusal *r);
-bool access_refusal_get(const void *p, size_t n, struct access_refusal *r); /* borrows the path */
+/* Decode a refusal. r->path points into `p`. */
+bool access_refusal_get(const void *p, size_t n, struct access_refusal *r);
 
 #endif

@@ -1,4 +1,5 @@
-/* Implements access_former.h. docs/internals/store-format.md (A) has the format. */
+/* Encodes the rights of directories that were removed or moved, and compares the rights of two directories.
+ * docs/internals/store-format.md describes the format, as record A. */
 #include "access_former.h"
 
 #include <sys/param.h>
@@ -22,7 +23,8 @@ void access_levels_put(struct buf *b, const struct access_dir *dir)
 	}
 }
 
-/* The highest level of everyone, of `id`, and of its groups in `t`, which may be NULL. */
+/* Returns the highest level that the list gives to everyone, to `id`, or to one of its groups in `t`. If `t` is NULL,
+ * groups do not count. */
 enum access_level access_levels_get(const struct access_table *t, struct fs_str levels, uint64_t id)
 {
 	const uint64_t everyone = access_id_of_name(FS_STR(ACCESS_EVERYONE));

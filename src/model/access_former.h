@@ -1,4 +1,5 @@
-/* Writes the list of former zones (access.h), and compares the rights of two directories. */
+/* Records the rights that a directory had before it was removed or moved (struct access_former), because they still
+ * protect its files in the history. Also compares the rights of two directories. */
 #ifndef RFS_MODEL_ACCESS_FORMER_H
 #define RFS_MODEL_ACCESS_FORMER_H
 
@@ -6,23 +7,24 @@
 
 #define ACCESS_FORMER_BYTES_MAX (256u << 10)
 
-/* Append the level that each subject has in `dir`. */
+/* Append a list of the certificates and groups that have access to `dir`, each with its level. */
 void access_levels_put(struct buf *b, const struct access_dir *dir);
-/* The level of the certificate `id` according to `levels`, a list from access_levels_put(). */
+/* Returns the access level of the certificate `id` according to `levels`, a list from access_levels_put(). */
 enum access_level access_levels_get(const struct access_table *t, struct fs_str levels,
                                     uint64_t id);
-/* Whether a subject has a higher level in `dir` than the list gives it. */
+/* Whether any certificate or group has a higher access level in `dir` than in `levels`, a list from
+ * access_levels_put(). */
 bool access_exceeds_levels(const struct access_dir *dir, struct fs_str levels);
-/* Whether a subject has a higher level in `dir` than in `other`. */
+/* Whether any certificate or group has a higher access level in `dir` than in `other`. */
 bool access_exceeds_dir(const struct access_dir *dir, const struct access_dir *other);
-/* Whether the rules below the ancestor `above`, down to `dir`, deny a right that `above` gives now or may give
- * later. */
+/* Whether `dir` is stricter than its ancestor `above`. That is so if the rules between them deny a right that `above`
+ * gives now, or that a later rule in `above` could give. */
 bool access_closes(const struct access_dir *dir, const struct access_dir *above);
 
-/* Append an entry to an encoded list. */
+/* Append `f` to an encoded list of former zones. */
 void access_former_put(struct buf *list, const struct access_former *f);
-/* Drop the oldest entries of a list that is too long. Afterwards, only admins and nodes may read the history of
- * these zones. */
+/* If the encoded list exceeds ACCESS_FORMER_BYTES_MAX, drop its oldest entries. Afterwards, only admins and nodes may
+ * read the history of the directories that these entries described. */
 void access_former_trim(struct buf *list);
 
 #endif

@@ -1,5 +1,5 @@
-/* Computes a certificate's level in each directory of the table, and derives the levels of paths,
- * inodes and ranges from them. */
+/* Computes a certificate's access level in each directory of the table of rights. Derives the levels for paths, inodes
+ * and ranges of keys from these. */
 #include "access_view.h"
 
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 struct access_view {
 	const struct access_table *t;
 	uint64_t id;
-	uint8_t levels[]; /* enum access_level, for each of t->dirs */
+	uint8_t levels[]; /* the certificate's enum access_level in each of t->dirs */
 };
 
 static size_t position_of(const struct access_table *t, const struct access_dir *dir)
@@ -30,8 +30,9 @@ static void raise_level(struct access_view *v, size_t dir, enum access_level lev
 		v->levels[dir] = (uint8_t)level;
 }
 
-/* Raise the view's level in each directory to that of `subject`. `own` is scratch space, one byte for each
- * directory. One pass is enough, because the table lists a parent before its children. */
+/* Raise the certificate's level in each directory to what the rules give to `subject`: everyone, the certificate
+ * itself, or one of its groups. `own` is scratch space, one byte for each directory. One pass is enough, because the
+ * table lists a parent before its children. */
 static void add_subject(struct access_view *v, uint64_t subject, uint8_t *own)
 {
 	for (size_t i = 0; i < v->t->n_dirs; i++) {
@@ -45,8 +46,8 @@ static void add_subject(struct access_view *v, uint64_t subject, uint8_t *own)
 	}
 }
 
-/* Give ACCESS_PASS to each directory above a readable one, and ACCESS_STAT to each directory whose parent is
- * readable. */
+/* Let the certificate reach what it may read: give it ACCESS_PASS in each directory above a readable one. Also give it
+ * ACCESS_STAT for each directory whose parent it may read. */
 static void add_ways(struct access_view *v)
 {
 	raise_level(v, 0, ACCESS_PASS);
@@ -85,7 +86,7 @@ enum access_level access_level_of_dir(const struct access_view *v, const struct 
 	return v != NULL ? (enum access_level)v->levels[position_of(v->t, dir)] : ACCESS_WRITE;
 }
 
-/* The level for the files below `dir` that have no entry of their own in the table. */
+/* Returns the access level for the files below `dir` that the table of rights does not list themselves. */
 static enum access_level level_inside(const struct access_view *v, const struct access_dir *dir)
 {
 	enum access_level level = access_level_of_dir(v, dir);
@@ -139,8 +140,8 @@ static enum access_level level_of_nameless(const struct access_view *v,
 	return level;
 }
 
-/* The level for an inode of a removed zone. It is the lower one of the level at the zone's removal, and the
- * present level of the zone around it. */
+/* Returns the access level for an inode whose zone (the subtree with its own rights) has been removed. It is the lower
+ * of two levels: the one at the time of the removal, and the present one in the enclosing zone. */
 static enum access_level level_in_ended_zone(const struct access_view *v,
                                              const struct access_inode *n)
 {
@@ -202,8 +203,8 @@ bool access_sees_name(const struct access_view *v, const struct access_inode *di
 
 static bool range_meets_dir(const struct etcd_range *range, const struct access_dir *dir)
 {
-	/* In the JSON API, a range covers the keys that have the same spelling as its first key: with or without a
-	 * leading slash. */
+	/* In etcd's JSON API, a range covers only the keys that are written like its first key, with or without a
+	 * leading slash. So compare it with the directory in the dialect ETCD_PATHS. */
 	const struct etcd_range asked = {range->key, range->end,
 	                                 range->dialect == ETCD_EXACT ? ETCD_EXACT : ETCD_PATHS};
 	char prefix[FS_PATH_BYTES_MAX + 1];

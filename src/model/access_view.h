@@ -1,5 +1,5 @@
-/* A view: the levels that one certificate has according to a table of rights (access.h). Every
- * function accepts NULL as the view of a caller that may write everywhere. */
+/* A *view* holds the access levels that one certificate has according to a table of rights (access.h). Every function
+ * accepts NULL as the view of a caller that may write everywhere. */
 #ifndef RFS_MODEL_ACCESS_VIEW_H
 #define RFS_MODEL_ACCESS_VIEW_H
 
@@ -8,32 +8,34 @@
 
 struct access_view;
 
-/* Borrows the decoded table until the caller frees the view with free(). */
+/* Compute the access levels of the certificate `id`. The result borrows `t`. The caller frees it with free(). */
 struct access_view *access_view_new(const struct access_table *t, uint64_t id);
 
 enum access_level access_level_of_dir(const struct access_view *v, const struct access_dir *dir);
-/* The level for a path, whether it exists or not. */
+/* Returns the caller's access level for `path`, whether a file exists there or not. */
 enum access_level access_level_of_path(const struct access_view *v, struct fs_str path);
-/* The level for the key of etcd's API with this path (model/etcd.h). */
+/* Returns the caller's access level for the etcd key that has this path (etcd.h). */
 enum access_level access_level_of_key(const struct access_view *v, struct fs_str path);
 
-/* What the level for an inode depends on. */
+/* The properties of an inode that decide a caller's access level for it. */
 struct access_inode {
 	uint64_t ino, zone;
 	bool is_nameless;
-	/* For an inode without a name: the value of access_table.last_zone when it lost its name. Any zone that
-	 * was created later may cover its former directory, so the inode gets the lowest level of these zones. */
+	/* For an inode without a name: the value of access_table.last_zone when it lost its name. A zone with a higher
+	 * number has got its rules since then, and may cover the inode's former directory. So the inode gets the lowest
+	 * access level of all those zones. */
 	uint64_t last_zone;
 };
 enum access_level access_level_of_inode(const struct access_view *v, const struct access_inode *n);
-/* Whether `zone`, which once contained `path`, has since been renamed or removed, and the caller may not read it.
- * For a removed zone, the rights at its removal count. */
+/* Whether `path` once led into a subtree that the caller may not read, and that has since been renamed or removed.
+ * `zone` is the number of that subtree. For a removed one, the rights at its removal count. */
 bool access_closed_zone_has_left(const struct access_view *v, uint64_t zone, struct fs_str path);
 /* Whether the caller may look up `name` in the directory `dir`. */
 bool access_sees_name(const struct access_view *v, const struct access_inode *dir,
                       struct fs_str name);
 
-/* The lowest level of all possible keys in a range. It does not depend on which keys exist. */
+/* Returns the caller's lowest access level among all possible keys in an etcd range. It does not depend on which keys
+ * exist. */
 enum access_level access_level_of_range(const struct access_view *v,
                                         const struct etcd_range *range);
 

@@ -6,7 +6,8 @@
 
 /* The payload of a log entry. */
 struct command {
-	struct store_cmd cmd; /* steady_ns and origin exist since FS_VERSION_0_2 */
+	/* cmd.steady_ns and cmd.origin are encoded only since FS_VERSION_0_2. */
+	struct store_cmd cmd;
 	const void *op_bytes;
 	uint32_t op_len;
 };
@@ -38,7 +39,8 @@ void wire_put_encoded_command(struct buf *b, const struct store_cmd *cmd, const 
 
 void wire_put_command(struct buf *b, const struct store_cmd *cmd)
 {
-	wire_put_encoded_command(b, cmd, NULL, 0); /* the fields before the operation */
+	/* Without an encoded operation, this writes only the fields that precede the operation. */
+	wire_put_encoded_command(b, cmd, NULL, 0);
 	fs_op_put(b, cmd->op);
 	wire_put_stamp(b, cmd->steady_ns, &cmd->origin);
 }

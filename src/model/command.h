@@ -12,21 +12,26 @@
 #include "op_codec.h"
 #include "source.h"
 
-/* Who has caused a command. All 0: the leader itself, a client without TLS, or any client before
- * FS_VERSION_0_2. */
+/* Who has caused a log entry. All members are 0 for the leader itself, for a client without TLS, and for any client
+ * before FS_VERSION_0_2. */
 struct store_origin {
 	struct fs_caller caller;
-	uint64_t via; /* not 0: the node with this id has sent the command in its own session */
+	/* If a node has sent the command in its own session on behalf of `caller`: that node's id. Otherwise 0. */
+	uint64_t via;
 	bool has_uid;
 	uint32_t uid; /* the user that the caller has reported; nothing proves it */
-	/* The leader has found that the caller lacks a right, and has removed the data. The command
-	 * gets its stored reply if it is a repetition, and otherwise -EACCES. */
+	/* The leader has found that the caller lacks an access right, and has stripped the operation's names and data.
+	 * Applying the command gives -EACCES, unless it is a retry: a retry gets the stored reply. */
 	bool is_refused;
-	char author[ACCESS_NAME_BYTES_MAX + 1]; /* the caller's name, for people; "": not known */
-	/* The disks are too full for copies, so the history keeps old contents only for snapshots. */
+	/* The caller's name, for display only; "": not known. */
+	char author[ACCESS_NAME_BYTES_MAX + 1];
+	/* The leader has found the disks too full to keep old contents. So the history keeps the contents that this
+	 * command replaces only if a user's snapshot needs them. */
 	bool lacks_room;
-	struct change_source source;      /* since FS_VERSION_0_3 */
-	struct point_policy point_policy; /* since FS_VERSION_0_4 */
+	/* The program that has made the change; since FS_VERSION_0_3. */
+	struct change_source source;
+	/* Which states around this change the history keeps, as decided by the leader. Since FS_VERSION_0_4. */
+	struct point_policy point_policy;
 };
 
 /* A command, as a log entry contains it. */
@@ -37,7 +42,8 @@ struct store_cmd {
 	uint64_t lowest;
 	uint64_t time_ns; /* when the leader proposed the command, in ns since the epoch */
 	const struct fs_op *op;
-	/* The time of the proposal on the cluster's steady clock (store_steady_ns()); 0: unknown. */
+	/* The time of the proposal on the cluster's monotonic clock, which each leader continues (store_steady_ns());
+	 * 0: unknown. */
 	uint64_t steady_ns;
 	struct store_origin origin;
 };
@@ -47,8 +53,8 @@ void wire_put_command(struct buf *b, const struct store_cmd *c);
 /* Like wire_put_command(), for an operation that is encoded already. c->op and the fields after it are not used. */
 void wire_put_encoded_command(struct buf *b, const struct store_cmd *c, const void *op_bytes,
                               uint32_t op_len);
-/* wire_put_stamp() appends `steady_ns` and `origin` to a payload from wire_put_encoded_command(). These fields
- * exist since FS_VERSION_0_2. */
+/* wire_put_stamp() completes a payload from wire_put_encoded_command(): it appends `steady_ns` and `origin`, in at most
+ * this many bytes. These fields exist since FS_VERSION_0_2. */
 #define WIRE_STAMP_BYTES_MAX 220u
 void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into

@@ -1,4 +1,5 @@
-/* The patterns and hashes of a deployment. A client and the nodes must get the same results from them. */
+/* The exclude patterns and the hashes of `raftctl deploy`. A client and the nodes must get the same results from
+ * them. */
 #include "deploy.h"
 
 #include <endian.h>
@@ -78,8 +79,8 @@ bool deploy_excludes(struct fs_str excluded, struct fs_str path, bool is_dir, ui
 
 /* ---- hashes ---- */
 
-/* For a directory, hash the mode instead of the version, because a change of an excluded name also changes the
- * version. */
+/* For a directory, hash the mode instead of the version. Its version also changes with the names that the deployment
+ * excludes, and those must not affect the hash. */
 uint64_t deploy_hash_name(uint64_t dir, struct fs_str name, const struct fs_attr *attr)
 {
 	const uint64_t numbers[] = {htole64(dir), htole64(attr->ino),

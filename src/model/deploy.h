@@ -16,21 +16,25 @@
 
 #include "file_step.h"
 
-#define DEPLOY_CHANGES_MAX        25000u /* names that are created, changed or removed */
-#define DEPLOY_NAMES_MAX          50000u /* in the directory and below it */
-#define DEPLOY_DEPTH_MAX          64u    /* names in a path */
+/* The most names that one deployment creates, changes or removes. */
+#define DEPLOY_CHANGES_MAX        25000u
+#define DEPLOY_NAMES_MAX          50000u /* the most names in the deployed directory and below it */
+#define DEPLOY_DEPTH_MAX          64u    /* the most components in a path */
 #define DEPLOY_PLAN_BYTES_MAX     (16u << 20)
 #define DEPLOY_EXCLUDED_BYTES_MAX FS_PATH_BYTES_MAX
-#define DEPLOY_MATCH_WORK_MAX     (64u << 20) /* see deploy_excludes() */
-#define DEPLOY_CHECKSUM_BYTES     16u
+/* The most steps that deploy_excludes() may spend on matching patterns for one deployment. */
+#define DEPLOY_MATCH_WORK_MAX (64u << 20)
+#define DEPLOY_CHECKSUM_BYTES 16u
 
-/* Whether a pattern matches `path`, which is relative to the deployed directory. Each pattern in `excluded` ends
- * with a NUL. One that begins with a slash must match the whole path, and any other its last names. One that ends
- * with a slash matches only directories. *, ? and [a-z] are as in a shell, but for bytes; fnmatch(3) could differ
- * between nodes. Adds the number of matching steps to *work, so that the caller can limit the time. */
+/* Whether one of the patterns in `excluded` matches `path`, which is relative to the deployed directory. Each pattern
+ * ends with a NUL. A pattern that begins with a slash must match the whole path; any other must match its last
+ * components. A pattern that ends with a slash matches only directories. *, ? and [a-z] work as in a shell, but on
+ * bytes; fnmatch(3) could differ between nodes. Adds the number of matching steps to *work, so that the caller can
+ * limit the time. */
 bool deploy_excludes(struct fs_str excluded, struct fs_str path, bool is_dir, uint64_t *work);
 
-/* Files that vanish by themselves belong to running programs, so a deployment leaves them alone. */
+/* Whether a deployment leaves this file alone. It does if the file is removed with a session or has a time to live,
+ * because such a file belongs to a running program. */
 static inline bool deploy_spares(const struct fs_attr *attr)
 {
 	return attr->owner != 0 || attr->ttl_s != 0;

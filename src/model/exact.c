@@ -1,4 +1,5 @@
-/* Searches for the point that is exact for a key and a time, and explains the failure if there is none. */
+/* Searches the history for a point (a kept state of the tree) that shows a key exactly as it was at a given time.
+ * Explains the failure if there is none. */
 #include "exact.h"
 
 #include <stdio.h>
@@ -9,7 +10,7 @@
 
 #define TIME_BYTES 64
 
-/* ---- gaps ---- */
+/* ---- the changes between two points in the history ---- */
 
 void exact_gap_put(struct buf *b, const struct exact_gap *g)
 {
@@ -121,7 +122,8 @@ int exact_search_take(struct exact_search *s, const struct fs_result *res)
 	if (earlier.before.index != 0 &&
 	    (g->before.index != earlier.before.index || g->is_present != earlier.is_present ||
 	     (!g->is_present && g->after.index != earlier.after.index))) {
-		/* A point was made or dropped since the previous page. */
+		/* The history has gained or lost a point since the previous page of results, so start the search
+		 * again. */
 		*g = (struct exact_gap){0};
 		s->op.past.cursor = g->cursor;
 		return 1;
@@ -134,10 +136,10 @@ int exact_search_take(struct exact_search *s, const struct fs_result *res)
 	return s->at == 0 && res->value != 1;
 }
 
-/* ---- the error ---- */
+/* ---- explaining a failed search ---- */
 
-/* Format a time between `near_ns` and `far_ns`, as near to `near_ns` as possible. Prefer whole seconds; when a
- * user types such a time, it means the end of that second. */
+/* Format a time between `near_ns` and `far_ns` that is as near to `near_ns` as possible, for the user to type. Prefer a
+ * whole second. The parser takes such a time as the end of that second, so that end must be in the interval. */
 static const char *format_between(uint64_t near_ns, uint64_t far_ns, char out[TIME_BYTES])
 {
 	const uint64_t second =

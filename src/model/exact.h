@@ -1,12 +1,12 @@
-/* Finds the point of the history that shows a key, and all below it, exactly as it was at a given time or log
- * index. That time lies between two points. The earlier point is exact if the key did not change between it and
- * the time. The later point is exact if the key did not change between the time and it.
+/* Finds the point of the history that shows a key, and all below it, exactly as it was at a given time or log index.
+ * The history keeps the tree only at certain points, and that time lies between two of them. Either point is *exact* if
+ * the key did not change between that point and the time.
  *
  * From FS_VERSION_0_3 on, FS_OP_PAST_FIND returns pages of a struct exact_gap if it has one of two flags:
  *
  *   FS_F_RECURSIVE  for the changes at and below past.path. With past.name: only for the names in that
  *                   directory that begin with it.
- *   FS_F_EACH       for exact_gap.next_index. past.to is that of the previous page.
+ *   FS_F_EACH       for exact_gap.next_index. Set past.to to the next_index of the previous page.
  *
  * fs_result.value is 1 for the last page. The caller sends the operations. */
 #ifndef RFS_MODEL_EXACT_H
@@ -14,59 +14,67 @@
 
 #include "when.h"
 
-/* With this bit, fs_op.at is any log index. Each file is then read from the point before or after that
- * index, whichever is exact for the file. If none is, the read fails with RFS_ENOTKEPT. */
+/* If this bit is set in fs_op.at, the rest may be any log index, and need not be a point that the history has kept.
+ * Each file is then read from the kept point before or after that index, whichever shows the file as it was at the
+ * index. If neither does, the read fails with RFS_ENOTKEPT. */
 #define EXACT_BETWEEN (1ull << 62)
 
-/* The log index in a value of fs_op.at. */
+/* Returns the log index in a value of fs_op.at, without the bit EXACT_BETWEEN. */
 static inline uint64_t exact_index_of(uint64_t at)
 {
 	return at != PAST_NOW ? at & ~EXACT_BETWEEN : at;
 }
 
 struct exact_moment {
-	uint64_t index; /* 0: none */
+	uint64_t index; /* a log index; 0: there is no such change */
 	uint64_t date_ns;
 };
 
 struct exact_gap {
-	struct exact_moment before, after; /* the two points */
-	bool is_present;                   /* `after` is the present tree, not yet a point */
-	uint64_t until_ns;                 /* the date of the first change after `after`; 0: none */
-	/* Between the two points, the key has changed neither before `first` nor after `last`. */
+	/* The points in the history before and after the requested time. */
+	struct exact_moment before, after;
+	bool is_present; /* `after` is the present tree, which the history has not kept yet */
+	/* When the first change after the later point was made; 0: there is none. */
+	uint64_t until_ns;
+	/* Between the two points in the history, all changes of the key lie from `first` to `last`. */
 	struct exact_moment first, last;
-	bool has_first;      /* later pages do not change `first` */
-	uint64_t next_index; /* the oldest change that is known to be later than the time */
+	bool has_first;      /* `first` is final: later pages of the result do not change it */
+	uint64_t next_index; /* the log index of the oldest known change after the requested time */
 	struct past_cursor cursor;
 };
 
 void exact_gap_put(struct buf *b, const struct exact_gap *g);
-/* Move g->first back to `m`, or g->last forward to `m`, if `m` lies beyond it. Index 0 changes nothing. */
+/* Widen the interval from g->first to g->last so that it includes the change `m`. exact_add_first() moves its
+ * beginning, and exact_add_last() its end. Both ignore an `m` with index 0. */
 void exact_add_first(struct exact_gap *g, struct exact_moment m);
 void exact_add_last(struct exact_gap *g, struct exact_moment m);
-/* Whether `m` is later than the time or index that the FS_OP_PAST_FIND `op` asks for. */
+/* Whether the change `m` is later than the time or log index that `op`, an FS_OP_PAST_FIND, asks for. */
 bool exact_is_later(const struct fs_op *op, struct exact_moment m);
 
-/* ---- the client ---- */
+/* ---- the client's side of a search ---- */
 
 struct exact_search {
 	struct fs_op op; /* the next operation to send */
 	struct exact_gap gap;
-	/* The result, for fs_op.at; 0: no tree is exact. The bit EXACT_BETWEEN is set after a search with
-	 * FS_F_EACH. It is also set if the present tree is the exact one, and is not a point yet. */
+	/* The result: the value of fs_op.at that reads the key as it was, or 0 if the history has not kept that
+	 * version. It has the bit EXACT_BETWEEN after a search with FS_F_EACH, and also if the answer is the present
+	 * tree, which is not a point in the history yet. */
 	uint64_t at;
 };
 
-/* Whether `found`, the result of when_find_op(), may differ from the tree that `w` names. */
+/* Whether files have changed between the history point `found`, the result of when_find_op(), and the time that `w`
+ * names. If so, only a search can tell which point shows a key as it was then. */
 bool exact_needs_search(const struct when *w, const struct past_point *found);
-/* Begin a search for `key`, which has no slash in front and is borrowed. */
+/* Begin a search for the version of `key` at the time `w`. The key has no leading slash, and is borrowed. */
 struct exact_search exact_search_key(const struct when *w, struct fs_str key, bool is_prefix);
-/* Begin a search for a log index to use with EXACT_BETWEEN, so that each file is read from the point that is exact
- * for it. All state of this search is in its member `op`. */
+/* Begin a search for the log index that corresponds to the time `w`. A read at the result gets each file as it was then
+ * (EXACT_BETWEEN). The whole state of this search is in its member `op`. */
 struct exact_search exact_search_each(const struct when *w);
-/* Take the result of s->op. Returns 1 if s->op must be sent again, 0 at the end, or an error. */
+/* Process the result of s->op. Returns 1 if s->op must be sent again for the next page, 0 if the search has ended, or
+ * an error. */
 int exact_search_take(struct exact_search *s, const struct fs_result *res);
-/* After a search without a result: set `why` to RFS_ENOTKEPT, and name the nearest exact times. */
+/* Call this if a search has found no kept version. It sets `why` to RFS_ENOTKEPT, with a message that names the nearest
+ * times for which the history has the key. */
 int exact_search_explain(const struct exact_search *s, struct rfs_err *why);
 
 #endif

@@ -1,11 +1,12 @@
-/* Converts between keys and the names of their files in the table of keys. */
+/* Converts between etcd keys and the names of their files in the table of keys, the hidden directory .raft/keys. */
 #include "key_table.h"
 
 #include <string.h>
 #include <xxhash.h>
 #include "op.h"
 
-#define HASH_BYTES   (1 + 2 * sizeof(XXH128_canonical_t)) /* with the '~' */
+/* The length of the end of a shortened name: a '~' and the key's hash in hexadecimal. */
+#define HASH_BYTES   (1 + 2 * sizeof(XXH128_canonical_t))
 #define ESCAPE_BYTES 3u
 
 static const char digits[] = "0123456789ABCDEF";

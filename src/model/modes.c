@@ -1,4 +1,4 @@
-/* Applies the modes and owners of PUT and TXN. */
+/* Applies the permissions, user and group that FS_OP_PUT and FS_OP_TXN give to a file. */
 #include "modes.h"
 
 void fs_modes_apply(const struct fs_modes *m, struct fs_attr *a)

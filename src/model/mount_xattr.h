@@ -1,5 +1,5 @@
-/* The extended attribute with which a mount tells raftctl which directory of which cluster it shows.
- * The mount answers it for every file, from memory. Its value is "INODE POINT CLUSTER/SUBDIR". */
+/* The extended attribute with which a mount tells raftctl which directory of which cluster it shows. The mount answers
+ * getxattr(2) for it on every file, without asking a node. Its value is "INODE POINT CLUSTER/SUBDIR". */
 #ifndef RFS_MODEL_MOUNT_XATTR_H
 #define RFS_MODEL_MOUNT_XATTR_H
 
@@ -9,14 +9,16 @@
 #define MOUNT_XATTR_BYTES (FS_PATH_BYTES_MAX + 256)
 
 struct mount_xattr {
-	uint64_t ino; /* the cluster's number for the file; 0: unknown */
-	uint64_t at;  /* the point of -o at=; 0: the mount shows the present */
+	uint64_t ino; /* the file's inode number in the cluster; 0: unknown */
+	/* The point in the history that the mount shows (option -o at=); 0: it shows the present. */
+	uint64_t at;
 	const char *cluster, *subdir;
 };
 
-/* Returns the length of the value. */
+/* Write the attribute's value to `text`, and return its length. */
 size_t mount_xattr_format(const struct mount_xattr *x, char text[MOUNT_XATTR_BYTES]);
-/* Changes `text`, and borrows from it. Returns false if it is malformed. */
+/* Parse the attribute's value. This changes `text`, and the strings of `x` point into it. Returns false if it is
+ * malformed. */
 bool mount_xattr_parse(struct mount_xattr *x, char *text);
 
 #endif

@@ -98,7 +98,8 @@ int fs_path_check(struct fs_str path)
 
 	if (path.len > FS_PATH_BYTES_MAX)
 		return -ENAMETOOLONG;
-	/* One pass without calls, because a transaction can contain 500,000 names. */
+	/* Check all components in one pass without function calls, for speed: a transaction can contain 500,000 of
+	 * them. */
 	for (uint32_t end = begin;; end++) {
 		uint32_t len;
 		bool has_nul = false;

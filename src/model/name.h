@@ -16,17 +16,18 @@ struct fs_str {
 
 #define FS_STR(literal) ((struct fs_str){(literal), (uint32_t)(sizeof(literal) - 1)})
 struct fs_str fs_str_of(const char *terminated);
-struct fs_str fs_str_of_buf(const struct buf *b); /* valid until `b` changes */
+struct fs_str fs_str_of_buf(const struct buf *b); /* the result is valid until `b` changes */
 /* Take `len` bytes from `r`, without copying them. If there are too few, the result is "". */
 struct fs_str fs_str_read(struct reader *r, size_t len);
 int fs_str_cmp(struct fs_str a, struct fs_str b); /* in byte order, as memcmp() */
 bool fs_str_has_prefix(struct fs_str text, struct fs_str prefix);
 
-/* Check the name of a directory entry: 0, -ENAMETOOLONG, or -EINVAL: it is empty, "." or "..", or
+/* Check the name of a directory entry. Returns 0, -ENAMETOOLONG, or -EINVAL if the name is empty, is "." or "..", or
  * contains '/' or NUL. */
 int fs_name_check(struct fs_str name);
 
-/* Check the name of an extended attribute: 0, -EINVAL, -ERANGE. */
+/* Check the name of an extended attribute. Returns 0, -ERANGE if it is too long, or -EINVAL if it is empty or contains
+ * NUL. */
 int fs_xattr_name_check(struct fs_str name);
 
 /* Check the path of a key: names that are valid for fs_name_check(), separated by single slashes.

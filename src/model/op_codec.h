@@ -11,8 +11,8 @@
 /* The protocol version that the operation's kind, flags and fields need. UINT32_MAX: this program
  * does not know the kind or a flag. */
 uint32_t fs_op_version(const struct fs_op *op);
-/* Whether fs_op_version(op) is at most `version`. This function is faster, because it reads only the fields that
- * are newer than `version`. */
+/* Whether `op` can be sent with protocol version `version`. This is faster than comparing with fs_op_version(), because
+ * it reads only the fields that are newer than `version`. */
 bool fs_op_fits(const struct fs_op *op, uint64_t version);
 
 struct fields;
@@ -21,11 +21,11 @@ struct fields fs_op_fields(enum fs_op_kind kind);
 /* Append `op` to `b`, encoded as the field FS_OP_FIELD of a request or of a log entry. */
 #define FS_OP_FIELD 7
 void fs_op_put(struct buf *b, const struct fs_op *op);
-/* Decode the content of the field FS_OP_FIELD; `p` NULL: the field is missing. The names and data of `op` then
- * point into `p`. Errors: RFS_ECORRUPT. */
+/* Decode an operation from the content of the field FS_OP_FIELD. Pass NULL for `p` if the message lacks that field. The
+ * names and data of `op` then point into `p`. Errors: RFS_ECORRUPT. */
 int fs_op_get(const uint8_t *p, size_t n, struct fs_op *op, struct rfs_err *err);
 
-size_t fs_op_size(const struct fs_op *op); /* length of all names and data */
+size_t fs_op_size(const struct fs_op *op); /* the total length of the operation's names and data */
 
 /* Copy `op` with its names and data into one allocation, which the caller frees with free(). */
 struct fs_op *fs_op_dup(const struct fs_op *op);

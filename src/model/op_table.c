@@ -1,6 +1,6 @@
 /* The table of operations: one row for each kind in op.h. op_table.h explains the columns.
  *
- * The table is a switch, so that the compiler names a kind that has no row, or two. */
+ * The table is a switch, so that the compiler reports a kind that has no row, or more than one. */
 #include "op_table.h"
 
 #include <stddef.h>
@@ -46,7 +46,8 @@ static bool has_etcd_put(const struct fs_op *op)
                              NUMBER(m.uid), NUMBER(m.gid)
 #define END                  {FS_ARG_END, NULL, 0, 0, 0, ACCESS_NONE}
 
-/* The operation's own member of struct fs_op, and then all its arguments. */
+/* The last column of a row. `m` is the member of struct fs_op that belongs to this kind of operation. The list of its
+ * arguments follows. */
 #define ARGS(m, ...)     (AT(m), AT(m) + SIZE(m)), (__VA_ARGS__, END)
 #define COMMON_ARGS(...) (0, 0), (__VA_ARGS__, END)
 #define NO_ARGS          (0, 0), (END)
@@ -280,7 +281,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_F_EACH,
 	   ARGS(list, INODE(NONE, ino), NUMBER(list.after), NUMBER(list.bytes_max)))
 
-	/* ---- the end of files that vanish, or that have no name ---- */
+	/* ---- removing temporary files, and freeing files that have no name ---- */
 
 	OP(FS_OP_REMOVE_OWNED, "remove-owned", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT,
@@ -355,7 +356,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   0,
 	   ARGS(write, BYTES(DATA, write.data)))
 
-	/* ---- the past ---- */
+	/* ---- the history ---- */
 
 	OP(FS_OP_PAST_SET, "history-set", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,

@@ -14,11 +14,14 @@
 /* Properties that several kinds of operations share. Code that treats a class of operations alike
  * asks for a trait, and does not list the kinds. */
 enum fs_op_trait {
-	FS_CHANGES = 1u << 0, /* goes through the log; all other operations are reads */
-	FS_GROWS = 1u << 1,   /* may need more disk space: see fs_op_grows() */
-	/* Accepted even if the disks are full: it is small, and other clients may wait for it. */
+	/* The operation goes through the log; all other operations are reads. */
+	FS_CHANGES = 1u << 0,
+	/* The operation may need more disk space; fs_op_grows() decides from its arguments. */
+	FS_GROWS = 1u << 1,
+	/* The operation is accepted even if the disks are full: it is small, and other clients may wait for it. */
 	FS_URGENT = 1u << 2,
-	/* Only the leader answers this read, because it needs the leader's memory. */
+	/* Only the leader answers this read, because the answer depends on state that only the leader keeps in
+	 * memory. */
 	FS_NEEDS_LEADER = 1u << 3,
 	/* The client never allows a stale answer to this read, whatever its read mode is. */
 	FS_NEVER_STALE = 1u << 4,
@@ -27,8 +30,10 @@ enum fs_op_trait {
 	FS_READS_CONTENTS = 1u << 6, /* reads the contents of the file `ino` */
 	/* May change the contents of the file `ino`: see fs_op_changes_contents(). */
 	FS_WRITES_CONTENTS = 1u << 7,
-	FS_SETS_LOCK = 1u << 8,        /* takes or releases a lock of lock_owner */
-	FS_TESTS_LOCKS = 1u << 9,      /* searches for a lock that conflicts with the given one */
+	/* The operation takes or releases a file lock for fs_op.lock_owner. */
+	FS_SETS_LOCK = 1u << 8,
+	/* The operation searches for a lock that conflicts with the one that it describes. */
+	FS_TESTS_LOCKS = 1u << 9,
 	FS_RETURNS_ATTR = 1u << 10,    /* the attributes of an inode are the whole result */
 	FS_RETURNS_SESSION = 1u << 11, /* returns the session that it has opened or ended */
 	/* The state machine returns the id of a session. The leader replaces it with the time until that session
@@ -36,7 +41,8 @@ enum fs_op_trait {
 	FS_RETURNS_TIME_LEFT = 1u << 12,
 	FS_READS_PAST = 1u << 13, /* reads from the history if fs_op.at is set */
 	FS_REMOVES_NAME = 1u << 14,
-	FS_TIDIES = 1u << 15, /* changes only what users do not see, such as removed files */
+	/* The operation changes only what users do not see. For example, it frees files that are already removed. */
+	FS_TIDIES = 1u << 15,
 };
 bool fs_op_has(enum fs_op_kind kind, enum fs_op_trait trait); /* false for an unknown operation */
 
@@ -58,18 +64,19 @@ enum fs_op_by {
 };
 enum fs_op_by fs_op_by(enum fs_op_kind kind);
 
-/* The right that a client needs for an operation, if clients have certificates. */
+/* The right that the role in a client's certificate must include for an operation. It is checked only if clients have
+ * certificates. */
 enum fs_right {
 	FS_RIGHT_READ,
 	FS_RIGHT_CHANGE,
 	FS_RIGHT_ADMIN, /* administer and back up the cluster, set quotas, break locks */
-	FS_RIGHT_NODE,  /* send requests for other certificates */
+	FS_RIGHT_NODE,  /* send requests on behalf of other certificates, as only nodes may */
 };
 enum fs_right fs_op_right(enum fs_op_kind kind);
 
 /* ---- arguments ---- */
 
-/* The path that an operation names, or the first of them; empty: none. */
+/* Returns the first argument of `op` that is a path, or an empty string if there is none. */
 struct fs_str fs_op_path(const struct fs_op *op);
 
 /* A name in a directory. */
@@ -78,38 +85,41 @@ struct fs_place {
 	struct fs_str name;
 };
 #define FS_OP_PLACES_MAX 2u
-/* Get the names in directories that are arguments of an operation. Returns their number. */
+/* Get the directory entries that `op` names, each as a directory and a name; a rename has two. Returns their number. */
 size_t fs_op_places(const struct fs_op *op, struct fs_place places[FS_OP_PLACES_MAX]);
 
 /* What an argument means. */
 enum fs_arg_role {
-	FS_ARG_END, /* follows the last argument */
+	FS_ARG_END, /* marks the end of a list of arguments */
 
-	/* Numbers: */
-	FS_ARG_NUMBER, /* names no file: a size, a mode, a session, a fence, … */
-	FS_ARG_LEASE,  /* an existing lease of etcd's API */
+	/* The following arguments are numbers. */
+	FS_ARG_NUMBER, /* a number that names no file, such as a size, a mode or a session */
+	FS_ARG_LEASE,  /* the id of an existing lease of etcd's API */
 	FS_ARG_INODE,
 	FS_ARG_DIR, /* the inode of a directory; the next argument is a name in it */
 
-	/* Byte strings: */
+	/* The following arguments are byte strings. */
 	FS_ARG_NAME,
-	FS_ARG_PATH,       /* from the root directory */
-	FS_ARG_XATTR,      /* the name of an extended attribute */
-	FS_ARG_DATA,       /* contents, a value, or a link's target, which no node follows */
-	FS_ARG_INODES,     /* inode numbers, 8 bytes each */
-	FS_ARG_TXN_STEPS,  /* contain paths (txn.h) */
-	FS_ARG_ETCD_STEPS, /* contain paths and ranges of paths (etcd.h) */
+	FS_ARG_PATH,  /* a path that begins at the root directory */
+	FS_ARG_XATTR, /* the name of an extended attribute */
+	/* Bytes that the nodes do not resolve as a path: contents, a value, or the target of a symbolic link. */
+	FS_ARG_DATA,
+	FS_ARG_INODES,    /* inode numbers, 8 bytes each */
+	FS_ARG_TXN_STEPS, /* the steps of a transaction, which contain paths (txn.h) */
+	/* The steps of an etcd request, which contain paths and ranges of paths (etcd.h). */
+	FS_ARG_ETCD_STEPS,
 };
 
 /* An argument: a field of struct fs_op. */
 struct fs_arg {
 	enum fs_arg_role role;
-	const char *name; /* as in C: "entry.parent" */
-	uint32_t at;      /* offset of the number, or of the pointer to the bytes */
-	uint32_t size;    /* of the number: 4 or 8 bytes; 0: the argument is a byte string */
-	uint32_t len_at;  /* offset of a byte string's uint32_t length */
-	/* The level that a caller needs (store/ops/permit.c) for an inode, a path, or the directory
-	 * of a name. ACCESS_STAT for a name: the caller must see the name. Steps have their own needs. */
+	const char *name; /* the field's name in C, such as "entry.parent" */
+	uint32_t at;      /* offset in struct fs_op of the number, or of the pointer to the bytes */
+	uint32_t size;    /* the size of a number, 4 or 8 bytes; 0: the argument is a byte string */
+	uint32_t len_at;  /* offset in struct fs_op of a byte string's uint32_t length */
+	/* The access level that a caller needs for this inode, path or directory; store/ops/permit.c checks it. For the
+	 * directory of a name, ACCESS_STAT means that the caller must be allowed to see that name. The steps of a
+	 * transaction are checked one by one instead. */
 	enum access_level needs;
 };
 
@@ -119,36 +129,36 @@ const struct fs_arg *fs_op_find_arg(enum fs_op_kind kind, enum fs_arg_role role)
 /* The value of an argument in `op`. */
 uint64_t fs_arg_number(const struct fs_arg *arg, const struct fs_op *op);
 struct fs_str fs_arg_string(const struct fs_arg *arg, const struct fs_op *op);
-/* Empty all names and data of `op`. */
+/* Set the lengths of all names and data in `op` to 0. */
 void fs_op_drop_strings(struct fs_op *op);
 
 /* ---- rows ---- */
 
 struct fs_op_row {
-	const char *name; /* for messages and statistics */
+	const char *name; /* the operation's name in messages and statistics */
 	uint32_t version; /* the protocol version that added the operation */
 	enum fs_op_by by;
 	enum fs_right right;
-	uint32_t traits; /* enum fs_op_trait */
+	uint32_t traits; /* a set of enum fs_op_trait */
 
-	/* The flags and arguments that have an effect. The operation accepts the other flags, the
-	 * other common fields of struct fs_op and the other fields of `member`, and ignores them.
-	 * In addition, every change obeys FS_F_FENCED, which uses ino and the fields lock_…. */
+	/* The flags and the arguments that affect this operation. Other flags are accepted and ignored. So are the
+	 * other common fields of struct fs_op, and the other fields within `member`. In addition, every change obeys
+	 * FS_F_FENCED, which uses ino and the fields lock_…. */
 	uint32_t flags;
 	const struct fs_arg *args;
 
-	/* Where the operation's own member lies in struct fs_op. Nodes refuse a message or a log
-	 * entry with a field of another member. */
+	/* Each kind of operation has its arguments in one member of struct fs_op; these are that member's offsets.
+	 * Nodes refuse a message or a log entry that sets a field of another member. */
 	struct {
 		uint16_t begin, end;
 	} member;
 
-	/* With FS_GROWS: whether these arguments need disk space. NULL: all arguments do. */
+	/* For an operation with FS_GROWS: returns whether `op` needs disk space. NULL: it always does. */
 	bool (*grows_if)(const struct fs_op *op);
 };
 
-/* The row of an operation. For a number that is no kind, a row with the name "?", the version
- * UINT32_MAX, no traits and no arguments. */
+/* Returns the table's row for `kind`. For an unknown kind, returns a row with the name "?", the version UINT32_MAX, no
+ * traits and no arguments. */
 const struct fs_op_row *fs_op_row(enum fs_op_kind kind);
 
 #endif

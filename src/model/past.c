@@ -1,4 +1,4 @@
-/* Encodes and decodes the results of the operations on the past. */
+/* Encodes and decodes the results of the operations on the history of files (FS_OP_PAST_*). */
 #include "past.h"
 
 #include "../base/fields.h"
@@ -84,7 +84,7 @@ void past_put_source(struct buf *b, const struct past_stamp *stamp)
 		           stamp->program.p);
 }
 
-/* A stamp is sent as a point that has no other fields. */
+/* A struct past_stamp is encoded as a struct past_point whose other fields are all 0. */
 void past_stamp_put(struct buf *b, const struct past_stamp *stamp)
 {
 	past_point_put(b, &(struct past_point){.stamp = *stamp});

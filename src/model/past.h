@@ -1,83 +1,100 @@
-/* The history of the files, as the operations FS_OP_PAST_* describe it (docs/internals/past.md). The code calls
- * the history *the past*.
+/* The history of the files, as the operations FS_OP_PAST_* describe it (docs/internals/past.md). The code calls the
+ * history *the past*.
  *
- * A point is the whole tree after one log entry, and has the index of that entry. A read with
- * fs_op.at gets the tree of a point. Decoded strings point into the encoded bytes. */
+ * A *point* is a state of the whole tree that the history keeps. It is the state after one log entry, and has the index
+ * of that entry. A read with fs_op.at gets the tree of a point. Decoded strings point into the encoded bytes. */
 #ifndef RFS_MODEL_PAST_H
 #define RFS_MODEL_PAST_H
 
 #include "../base/buf.h"
 #include "result.h"
 
-#define PAST_NOW               UINT64_MAX /* stands for the present where a point is expected */
-#define PAST_CONTENT_BYTES_MAX (1u << 20) /* the contents of larger files are not kept */
-/* Replaces PAST_CONTENT_BYTES_MAX once etcd's API has stored a larger value. Earlier log entries are still applied
- * with the smaller limit. */
+/* Stands for the present tree wherever the index of a history point is expected. */
+#define PAST_NOW UINT64_MAX
+/* The history does not keep the contents of files that are larger than this. */
+#define PAST_CONTENT_BYTES_MAX (1u << 20)
+/* The history keeps the contents of files up to this larger size once etcd's API has stored a value above
+ * PAST_CONTENT_BYTES_MAX. The log entries before that one are still applied with the smaller limit. */
 #define PAST_LARGE_BYTES_MAX (3u << 19)
 #define PAST_NAMES_MAX       64u
 #define PAST_NAME_BYTES_MAX  63u
-#define PAST_POINTS_MAX      65536u /* the leader drops the oldest points above this number */
-#define PAST_DROPPED_MAX     4096u  /* points in one PAST_DROP */
-#define PAST_EMPTIED_MAX     256u   /* images in one PAST_DROP */
-#define PAST_KEEP_S_DEFAULT  (30ull * 86400)
-#define PAST_KEEP_S_MAX      (100ull * 366 * 86400)
-#define PAST_BYTES_DEFAULT   (256ull << 20)
-#define PAST_BYTES_MIN       (64ull << 10)
-#define PAST_DISK_PART       16u /* the history may use 1/16 of the leader's disk */
-#define PAST_BYTES_MAX       (1ull << 40)
+/* If the history has more points than this, the leader drops some. */
+#define PAST_POINTS_MAX 65536u
+/* The most history points that one FS_OP_PAST_DROP may drop. */
+#define PAST_DROPPED_MAX 4096u
+/* The most old file versions whose contents one FS_OP_PAST_DROP may remove. */
+#define PAST_EMPTIED_MAX    256u
+#define PAST_KEEP_S_DEFAULT (30ull * 86400)
+#define PAST_KEEP_S_MAX     (100ull * 366 * 86400)
+#define PAST_BYTES_DEFAULT  (256ull << 20)
+#define PAST_BYTES_MIN      (64ull << 10)
+/* The history may use at most 1/16 of the leader's disk. */
+#define PAST_DISK_PART 16u
+#define PAST_BYTES_MAX (1ull << 40)
 
 /* What the history keeps of a directory. The numbers are part of the protocol and of the log. */
 enum past_mode {
-	PAST_INHERIT = 0, /* as in the directory above */
+	PAST_INHERIT = 0, /* use the mode of the parent directory */
 	PAST_ON = 1,
-	PAST_METADATA = 2, /* no contents, targets of links, or extended attributes */
-	PAST_OFF = 3,      /* keep no new versions, also below this directory */
+	/* Keep names and attributes, but no contents, link targets or extended attributes. */
+	PAST_METADATA = 2,
+	PAST_OFF = 3, /* keep no new versions, whatever the modes of the subdirectories say */
 };
 
 const char *past_mode_name(enum past_mode mode); /* "inherit", "on", "metadata" or "off" */
 
-/* A change, and who has made it. */
+/* When a change was made, and by whom. */
 struct past_stamp {
 	uint64_t index;
 	int64_t date_ns;
-	uint64_t session;     /* 0: none, or not known */
-	struct fs_str author; /* the host or certificate; empty: the leader itself, or not known */
+	uint64_t session; /* the client's session; 0: none, or not known */
+	/* The name of the host or certificate that made the change. Empty: the leader itself, or not known. */
+	struct fs_str author;
 	bool has_uid;
 	uint32_t uid;
-	/* As in struct change_source. */
+	/* The user's job (a terminal or script), the command within it, and the names of the program and the user. They
+	 * come from struct change_source. */
 	uint64_t job;
 	uint32_t command;
 	struct fs_str program, user;
 };
 
-/* Append "web1 (uid 1000)", "web1" or "(uid 1000)" to `b`. The author's bytes are not escaped. */
+/* Append the host and the uid that made a change to `b`, as "web1 (uid 1000)", "web1" or "(uid 1000)". The host's name
+ * is not escaped. */
 void past_put_author(struct buf *b, const struct past_stamp *stamp);
 
 /* Like past_put_author(), but with the names of the user and the program if they are known: "web1 (deploy) rsync". */
 void past_put_source(struct buf *b, const struct past_stamp *stamp);
 
-/* ---- the point policy: which points the leader chooses for a change ---- */
+/* ---- the point policy: the leader's decision about which states the history keeps around a change ---- */
 
-/* Which points a change gets. The numbers are part of the log. */
+/* Whether the history keeps the tree before a change, and the tree after it, as points. The numbers are part of the
+ * log. */
 enum past_keep {
-	PAST_KEEP_UNKNOWN = 0, /* proposed before the version rose; like PAST_KEEP_CHANGE */
-	PAST_KEEP_NOTHING = 1, /* no point, because the file or directory changes too often */
-	/* A point before the change, but only if the change replaces a version that another command has made and
-	 * that no point has yet. */
+	/* The entry has no decision, because it was proposed before the cluster reached FS_VERSION_0_4. It is treated
+	 * like PAST_KEEP_CHANGE. */
+	PAST_KEEP_UNKNOWN = 0,
+	/* Keep neither tree, because the file or directory changes too often. */
+	PAST_KEEP_NOTHING = 1,
+	/* Keep the tree before the change, but only if the change replaces a version that another of the users'
+	 * commands has made, and that the history does not have yet. */
 	PAST_KEEP_VERSIONS = 2,
-	PAST_KEEP_TREE = 3,   /* a point before the change */
-	PAST_KEEP_CHANGE = 4, /* a point before the change, and one after it */
+	PAST_KEEP_TREE = 3,   /* keep the tree from before the change */
+	PAST_KEEP_CHANGE = 4, /* keep the trees from before and from after the change */
 };
 
 struct point_policy {
 	enum past_keep keep;
-	/* Also make a point before the change if the newest point is at least this old; 0: never. */
+	/* Whatever `keep` says, keep the tree before the change if the history's newest point is at least this old; 0:
+	 * never. */
 	uint32_t sample_s;
-	uint64_t owner; /* the job that the saved versions count for: see past_owner_of() */
+	/* Who is charged for the old versions that this change adds to the history: a result of past_owner_of(). */
+	uint64_t owner;
 };
 
-/* An *owner* is a number for one job of one *author*, and an author is one program of one user on one host. Both
- * arguments are hashes. The result is even, and past_author_of() never returns 0 for it. */
+/* Combine two hashes into the *owner* of old versions, the number by which the history accounts for their space.
+ * `author` is the hash of one program of one user on one host. `job` identifies the terminal or script in which it ran.
+ * The result is even, and past_author_of() never returns 0 for it. */
 static inline uint64_t past_owner_of(uint64_t author, uint64_t job)
 {
 	return (author >> 44 | 1u << 20) << 28 | job >> 37 << 1;
@@ -88,103 +105,130 @@ static inline uint64_t past_author_of(uint64_t owner)
 	return owner >> 28;
 }
 
-/* ---- points ---- */
+/* ---- points: the states of the tree that the history keeps ---- */
 
-/* Why a point exists. The numbers are part of the protocol and of the store's records. */
+/* Why the history has kept this state of the tree. The numbers are part of the protocol and of the store's records. */
 enum past_point_kind {
-	PAST_SAMPLE = 1, /* made once a minute while only busy files change */
-	PAST_BEFORE = 2, /* the tree before a change that is not busy, or a snapshot */
-	PAST_CHANGE = 3, /* the tree after a change that is not busy */
-	PAST_START = 4,  /* the history begins here; the entry has changed no file */
-	/* The present tree, after changes that got no point. Its index can be used like that of a point until the
-	 * next change. It stays valid if that change makes it a point. */
+	/* A sample, kept once a minute while all changes go to files that change too often to keep each version. */
+	PAST_SAMPLE = 1,
+	/* The tree from just before a change of a file that changes rarely, or a user's snapshot. */
+	PAST_BEFORE = 2,
+	PAST_CHANGE = 3, /* the tree from just after a change of a file that changes rarely */
+	/* The tree with which the history begins; its log entry has changed no file. */
+	PAST_START = 4,
+	/* The present tree, if the history has not kept it yet. Until the next change, reads can use its index like
+	 * that of a kept point. The index stays valid if the history keeps this tree before that change. */
 	PAST_PENDING = 5,
 };
 
 struct past_point {
 	enum past_point_kind kind;
-	struct past_stamp stamp; /* of the last change in it; stamp.index is the point */
-	/* The first later change; index 0: none. Up to there, the tree was exactly that of the point. */
+	/* The last change that this tree includes. stamp.index identifies the point. */
+	struct past_stamp stamp;
+	/* The log index and the date of the first change after this point; index 0: there is none. Until that change,
+	 * the tree was exactly as the point shows it. */
 	uint64_t until_index;
 	int64_t until_ns;
-	uint64_t bytes; /* size of the old records that later changes have saved for it */
-	/* Only if the point is listed or found under a name: */
+	/* The space that the history needs for this point: the size of the old records that later changes have saved
+	 * for it. */
+	uint64_t bytes;
+	/* The name of a user's snapshot, and when it was given. Set only if the point was listed or found by its
+	 * name. */
 	struct fs_str name;
 	int64_t named_ns;
 };
 
-/* What FS_OP_PAST_FIND searches by. */
+/* How FS_OP_PAST_FIND selects a point in the history. */
 enum past_find_by {
-	PAST_BY_INDEX = 1, /* the newest point at or before the log index past.from */
-	PAST_BY_DATE = 2,  /* the newest point at or before the date past.from, in ns */
-	PAST_BY_NAME = 3,  /* the point with the name past.name */
+	PAST_BY_INDEX = 1, /* the newest history point at or before the log index past.from */
+	PAST_BY_DATE = 2,  /* the newest history point at or before the date past.from, in ns */
+	PAST_BY_NAME = 3,  /* the user's snapshot with the name past.name */
 };
 
 struct past_status {
-	enum past_mode mode; /* of the root directory */
+	enum past_mode mode; /* what the history keeps of the root directory */
 	uint64_t keep_s, bytes_max;
 	uint64_t bytes, n_points, n_names;
-	bool keeps_large;      /* new points have contents of up to PAST_LARGE_BYTES_MAX */
-	uint64_t oldest_index; /* 0: there is no point */
+	/* The history now keeps the contents of files up to PAST_LARGE_BYTES_MAX. */
+	bool keeps_large;
+	/* The log index of the history's oldest point; 0: the history is empty. */
+	uint64_t oldest_index;
 	int64_t oldest_ns;
 	bool is_dropping;
-	bool is_sampling; /* only samples are made for now, because of too many changes */
-	bool is_full;     /* no points are made, because the history has far too many bytes */
-	/* The newest job of the last day that replaced more data than the history can hold, so that old contents
-	 * were lost: when the job began, and how many bytes it replaced. 0: there was no such job. */
+	/* Files change so often that the history now keeps only periodic samples. */
+	bool is_sampling;
+	/* The history is far above its limit of bytes or of points, and keeps no new versions. */
+	bool is_full;
+	/* Set if, during the last day, a user's job (a terminal or script) replaced more data than the history can
+	 * hold, so that old contents were lost. These say when the newest such job began, and how many bytes it
+	 * replaced. Otherwise both are 0. */
 	int64_t lost_ns;
 	uint64_t lost_bytes;
 };
 
-/* ---- changes between two points ---- */
+/* ---- differences between two points in the history ---- */
 
-/* A name that differs between two points, in a directory that exists at both. The names in a new or
- * removed directory are not listed: the client reads that directory at one of the points. */
+/* A directory entry that differs between two points in the history, in a directory that exists at both. The entries of
+ * a new or removed directory are not listed: the client reads that directory at one of the points. */
 struct past_change {
-	uint64_t from, to;            /* the points; `to` may be PAST_NOW */
-	struct fs_str path, old_path; /* at `to` and at `from`: a directory above may have moved */
-	/* The file that has this name at `from` and at `to`; ino 0: nothing. If both are the same inode, its
-	 * contents or attributes differ. A rename is a removal and a creation of the same inode. */
+	uint64_t from, to; /* the two history points; `to` may be PAST_NOW */
+	/* The entry's path at `to`, and its path at `from`. They differ if a directory above it has moved. */
+	struct fs_str path, old_path;
+	/* The file that has this name at `from`, and the one at `to`; ino is 0 if there is none. If both are the same
+	 * inode, its contents or attributes differ. A rename appears as a removal and a creation of the same inode. */
 	struct fs_attr before, after;
-	struct past_stamp stamp; /* the last change */
-	/* The first change after `from`; 0: not known. first_ns is known only if that change had a job. */
+	struct past_stamp stamp; /* the last change of this entry between the two points */
+	/* The log index and the date of the first change after `from`; 0: not known. The date is known only if the
+	 * client reported the source of that change (change_source.job). */
 	uint64_t first_index;
 	int64_t first_ns;
-	bool is_sampled; /* other commands have made versions in between, which are not kept */
-	bool is_written; /* the same inode has been written or truncated, whatever its mtime says */
+	/* Other commands of users have also changed the file between the two points, and the history has not kept their
+	 * versions. */
+	bool is_sampled;
+	/* The inode is the same at both points, and was written or truncated in between, even if its mtime is
+	 * unchanged. */
+	bool is_written;
 };
 
-/* ---- destroying ---- */
+/* ---- `raftctl destroy`: erasing a file from the history ---- */
 
-#define PAST_NUMBERS_MAX 256u /* inodes or contents in one operation */
+/* The most files that one operation of `raftctl destroy` may list, by inode number or by content number. */
+#define PAST_NUMBERS_MAX 256u
 
-/* The kinds of records that PAST_TRACE and PAST_FORGET work on. PAST_OLD_* are those in the history. The numbers
- * are part of the log. */
+/* The kinds of records that FS_OP_PAST_TRACE searches and FS_OP_PAST_FORGET erases. PAST_OLD_* are the old versions in
+ * the history. The numbers are part of the log. */
 enum past_records {
-	PAST_ENTRIES = 1, /* the names in directories */
+	PAST_ENTRIES = 1, /* directory entries */
 	PAST_OLD_ENTRIES = 2,
 	PAST_INODES = 3,
 	PAST_OLD_INODES = 4,
-	PAST_LINKS = 5, /* the further names of files */
+	PAST_LINKS = 5, /* the additional hard links of files */
 	PAST_OLD_LINKS = 6,
 	PAST_OLD_XATTRS = 7,
-	PAST_OLD_CHUNKS = 8, /* they belong to a content number, not to an inode */
+	/* Old file contents. They are stored under a content number, which can differ from the file's inode number. */
+	PAST_OLD_CHUNKS = 8,
 };
 
-/* One record in the result of PAST_TRACE: the inode or the contents that the record belongs to. */
+/* One record that FS_OP_PAST_TRACE has found, described by the inode or the contents that it belongs to. */
 struct past_trace {
-	uint64_t number;  /* the inode; for a chunk, the content */
-	uint64_t content; /* of an inode that has chunks; otherwise 0 */
+	uint64_t number; /* the inode number; for a chunk of contents, the content number */
+	/* For an inode whose contents are stored in chunks: the content number in the keys of these chunks. Otherwise
+	 * 0. */
+	uint64_t content;
 	bool is_dir;
-	bool has_name; /* of an inode */
-	/* The path of an inode or a link; empty: not known. For a name in the table of keys, this is the key. */
+	bool has_name; /* the record is an inode that has at least one link */
+	/* The path of an inode or a hard link; empty: not known. For a file in the hidden directory .raft/keys, this is
+	 * its etcd key. */
 	struct fs_str path;
-	/* The rest is 0 if it is not known. */
-	bool has_value; /* a regular file that is not empty, and whose contents are kept */
-	/* For an inode: its last change. For an old name: its first change after its point. */
+	/* The following members are 0 if they are not known. */
+	bool has_value; /* a non-empty regular file whose contents the history has */
+	/* A log index. For an inode, that of its last change. For an old directory entry, that of its first change
+	 * after the history point that shows it. */
 	uint64_t changed_at;
-	uint64_t removed_at; /* an old name's last removal before the next point */
-	uint64_t job;        /* with `command`: the source of that change or removal */
+	/* For an old directory entry: the log index of its last removal before the next history point. */
+	uint64_t removed_at;
+	/* `job` and `command` say who made the inode's last change or removed the entry, as in struct change_source. */
+	uint64_t job;
 	uint32_t command;
 };
 
@@ -193,12 +237,13 @@ bool past_trace_next(struct reader *r, struct past_trace *t);
 
 /* ---- lists ---- */
 
-/* Where a list of changes continues. All 0: at its beginning. */
+/* The position at which the next page of a long result continues. All 0: at the beginning. */
 struct past_cursor {
 	uint64_t point, first, second;
 };
 
-/* Append an item to a list, or read the next one. false: the list has ended or is bad (r->bad). */
+/* Each *_put() appends an item to an encoded list. Each *_next() reads the next item, and returns false if the list has
+ * ended or is damaged (r->bad). */
 void past_stamp_put(struct buf *b, const struct past_stamp *stamp);
 bool past_stamp_next(struct reader *r, struct past_stamp *stamp);
 void past_point_put(struct buf *b, const struct past_point *p);

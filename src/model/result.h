@@ -17,9 +17,9 @@ struct fs_attr {
 	uint32_t mode, nlink, uid, gid;
 	int64_t atime_ns, mtime_ns, ctime_ns;
 	uint64_t owner; /* the file is removed when this session ends; 0: none */
-	uint64_t ttl_s; /* the file is removed if it is not written for this time; 0: never */
-	/* Only in the reply to a read, and in a grant: the caller's enum access_level for this inode, if
-	 * its rights or its role allow less than ACCESS_WRITE. Otherwise 0. */
+	uint64_t ttl_s; /* the file is removed if it is not written for this long; 0: never */
+	/* The caller's enum access_level for this inode, if its rights or its role allow less than ACCESS_WRITE.
+	 * Otherwise 0. Set only in the reply to a read, and in the attributes that the leader sends for caching. */
 	uint64_t limit;
 };
 
@@ -32,7 +32,7 @@ struct fs_result {
 	int err;
 	bool has_attr;
 	struct fs_attr attr;
-	uint64_t value;   /* a returned number: see enum fs_op_kind */
+	uint64_t value;   /* a number whose meaning op.h describes for each kind of operation */
 	uint64_t index;   /* log index of the change, or of the state that was read */
 	const void *data; /* returned bytes, valid during the callback that gets the result */
 	uint32_t data_len;
@@ -41,18 +41,19 @@ struct fs_result {
 /* A directory entry in the result of READDIR. A further READDIR with its `cookie` returns the
  * entries after it, even if entries were added or removed in between. 3 <= cookie < 2^63. */
 struct fs_dirent {
-	uint64_t cookie; /* first, for compare_u64_items() */
+	uint64_t cookie; /* must be the first member, because compare_u64_items() sorts by it */
 	struct fs_attr attr;
 	struct fs_str name;
 };
 
-/* The cookie of a name is one of FS_COOKIE_ORDINALS numbers from fs_name_cookie() on. */
+/* fs_name_cookie() hashes a name to the first of FS_COOKIE_ORDINALS consecutive READDIR cookies. The name gets one of
+ * them, so names with the same hash can have different cookies. */
 #define FS_COOKIE_ORDINALS 256u
 uint64_t fs_name_cookie(struct fs_str name);
 
 void fs_dirent_put(struct buf *b, const struct fs_dirent *d);
-/* Read the next directory entry; its name points into the source. Returns false at the end or on an
- * error (r->bad). */
+/* Read the next directory entry; its name points into the reader's bytes. Returns false at the end or on an error
+ * (r->bad). */
 bool fs_dirent_next(struct reader *r, struct fs_dirent *d);
 
 /* Write and read attributes as they are stored in directory entries and in the store's records. */
@@ -85,8 +86,8 @@ struct fs_quota {
 };
 
 void fs_quota_put(struct buf *b, const struct fs_quota *q);
-/* Read the next struct fs_quota of a list; its path points into the source. Returns false at the
- * end or on an error (r->bad). */
+/* Read the next struct fs_quota of a list; its path points into the reader's bytes. Returns false at the end or on an
+ * error (r->bad). */
 bool fs_quota_next(struct reader *r, struct fs_quota *q);
 
 struct fs_statfs {

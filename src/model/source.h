@@ -5,17 +5,22 @@
 
 #include <stdint.h>
 
-#define SOURCE_PROGRAM_BYTES 16u /* with the NUL, as in /proc/PID/comm */
+/* The size of a program's name with its NUL, as in /proc/PID/comm. */
+#define SOURCE_PROGRAM_BYTES 16u
 #define SOURCE_USER_BYTES    33u
-#define SOURCE_PAUSE_NS      2000000000ll /* a longer pause ends a command and a job */
+/* If a terminal or script makes no change for longer than this, the history counts its next change as a new command and
+ * a new job. */
+#define SOURCE_PAUSE_NS 2000000000ll
 
-/* All 0: not known, as for all clients before FS_VERSION_0_3. */
+/* Who has made a change. All members are 0 if that is not known, as for all clients before FS_VERSION_0_3. */
 struct change_source {
-	/* Identifies one process session of one host, or for one connection of etcd's API. A job is a series of
-	 * changes with this number and without a pause. */
+	/* Identifies one process session of one host (a terminal, script or service), or one connection to etcd's API.
+	 * A *job* is a series of changes that have this number, and no long pause between them. */
 	uint64_t job;
-	uint32_t command; /* different for each command with this `job`; 0: not known */
-	char program[SOURCE_PROGRAM_BYTES], user[SOURCE_USER_BYTES]; /* names; "": not known */
+	/* Tells apart the commands of one job, such as the lines of a script; 0: not known. */
+	uint32_t command;
+	/* The names of the program and of the user; "": not known. */
+	char program[SOURCE_PROGRAM_BYTES], user[SOURCE_USER_BYTES];
 };
 
 #endif

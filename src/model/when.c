@@ -186,7 +186,7 @@ static bool parse_age(struct fs_str text, int64_t now_ns, struct when *out)
 /* A time as a clock shows it, with the offsets from UTC that the clock can have had. The two offsets
  * differ only if the time is repeated or skipped, because the clocks are changed. */
 struct wall_time {
-	int64_t seconds; /* since the clock showed 1970-01-01 00:00 */
+	int64_t seconds; /* the time that the clock shows, in seconds after 1970-01-01 00:00 */
 	int64_t old_offset_s, new_offset_s;
 };
 
@@ -285,7 +285,8 @@ static bool to_latest_wall_time(struct date d, int64_t now_ns, struct wall_time 
 	return false;
 }
 
-/* Remove the optional fraction after the seconds. Without a fraction, the text names that whole second. */
+/* Parse the optional fraction after the seconds, and remove it from `rest`. A time without a fraction stands for that
+ * whole second. */
 static bool take_end_of_seconds(struct fs_str *rest, struct date *d)
 {
 	if (take_char(rest, '.') || take_char(rest, ','))
@@ -298,7 +299,8 @@ static bool take_time_of_day(struct fs_str *rest, struct date *d)
 {
 	if (!take_field(rest, 2, &d->tm.tm_hour))
 		return false;
-	if (!take_char(rest, ':')) /* Only an hour and an offset, as `date -Ihours` prints them. */
+	/* An hour without minutes is valid only if a UTC offset follows, as `date -Ihours` prints it. */
+	if (!take_char(rest, ':'))
 		return rest->len == strlen("+01:00");
 	if (!take_field(rest, 2, &d->tm.tm_min))
 		return false;
@@ -317,7 +319,7 @@ static bool parse_zone(struct fs_str rest, struct date *d)
 	    is_word(rest, "GMT"))
 		return true;
 	is_west = take_char(&rest, '-');
-	/* A day alone has no offset: "2026-12-24-10:00" is a mistyped time of day. */
+	/* Accept a UTC offset only after a time of day. "2026-12-24-10:00" is more likely a mistyped time. */
 	if (!d->has_time || !(is_west || take_char(&rest, '+')) || !take_field(&rest, 2, &hours))
 		return false;
 	if (((take_char(&rest, ':') || rest.len > 0) && !take_field(&rest, 2, &minutes)) ||
@@ -368,7 +370,8 @@ static bool parse_date(struct fs_str text, int64_t now_ns, struct when *out, str
 		        time_zone_unknown_name(), d.has_time ? " or an offset such as +01:00" : "");
 		return false;
 	}
-	/* If the clocks are changed at midnight, the day begins with the old offset. */
+	/* Refuse a time of day that a change of the clocks repeats or skips. A day without a time is accepted: if the
+	 * clocks change at midnight, it begins with the old offset. */
 	if (d.has_time && t.old_offset_s != t.new_offset_s) {
 		explain_clock_change(&t, why);
 		return false;
@@ -389,7 +392,7 @@ static bool parse_unix_time(struct fs_str rest, struct when *out)
 	return true;
 }
 
-/* ---- points ---- */
+/* ---- texts that name a point in the history ---- */
 
 bool when_is_name(struct fs_str text)
 {

@@ -33,18 +33,22 @@ bool when_parse_ms(const char *text, uint64_t min_ms, uint64_t max_ms, uint64_t 
 /* Write a duration in words, such as "6 minutes" or "180 days". Returns `out`. */
 const char *when_format_duration(uint64_t seconds, char out[WHEN_TEXT_BYTES]);
 
-/* ---- times and points ---- */
+/* ---- times, and other texts that name a point in the history ---- */
 
 struct when {
 	enum past_find_by by;
-	uint64_t value;     /* a log index, PAST_NOW, or a date in ns */
-	uint64_t span_ns;   /* a time of day with seconds names this whole second; otherwise 0 */
-	struct fs_str name; /* for PAST_BY_NAME; points into the text */
-	bool is_future;     /* the date is more than 2 s after `now_ns` */
+	uint64_t value; /* a log index, PAST_NOW, or a date in ns */
+	/* How far the time extends beyond `value`. A time that ends with whole seconds, such as 18:00:11, stands for
+	 * all of that second. For other texts, this is 0. */
+	uint64_t span_ns;
+	/* The name of a snapshot, for PAST_BY_NAME; points into the parsed text. */
+	struct fs_str name;
+	bool is_future; /* the date is more than 2 s after `now_ns` */
 };
 
-/* Returns false if `text` names no point, or is a local time that a change of the clocks repeats or
- * skips, or whose zone is unknown (base/time_zone.h). A date before 1970 becomes 0. */
+/* Parse a text that names a point in the history. Returns false if it has none of the forms above. Also returns false
+ * for a local time that a change of the clocks repeats or skips, or if the time zone is unknown (base/time_zone.h). A
+ * date before 1970 becomes 0. */
 bool when_parse(struct fs_str text, int64_t now_ns, struct when *out);
 /* Whether when_parse() fails because `text` is a local time that is repeated or skipped, or whose zone is unknown.
  * If so, `why` gets the reason and what to write instead. The caller must clear `why` first. */
@@ -56,13 +60,13 @@ const char *when_format_local(int64_t date_ns, char out[WHEN_TEXT_BYTES]);
  * "now", "today" and "yesterday" are reserved. */
 bool when_is_name(struct fs_str text);
 
-/* The FS_OP_PAST_FIND that finds the point. It borrows w->name. */
+/* Returns the FS_OP_PAST_FIND operation that finds the history point for `w`. It borrows w->name. */
 struct fs_op when_find_op(const struct when *w);
-/* Whether `found`, the result of when_find_op(), is the tree that `w` names. That is false for a log index whose
- * tree was not kept. A date names the newest point at or before it. */
+/* Whether the history point `found`, the result of when_find_op(), is the tree that `w` names. That is false only if
+ * `w` is a log index whose tree the history has not kept. A date always stands for the newest point at or before it. */
 bool when_is_exact(const struct when *w, const struct past_point *found);
-/* Whether `w` lies in the future by this host's clock, and also after the last change by the leader's clock.
- * `found` is then the present tree. */
+/* Whether the date `w` is in the future: by this host's clock, and also compared with the date that the leader gave to
+ * the last change. `found` is the result of when_find_op(), which is the present tree in that case. */
 bool when_is_ahead(const struct when *w, const struct past_point *found);
 
 #endif

@@ -11,28 +11,31 @@
 
 #include "op.h"
 
-#define WRITERS_PAIR_BYTES   16u
-#define WRITERS_ANSWER_BYTES 9u /* for each pair of a question */
+#define WRITERS_PAIR_BYTES 16u
+/* The size of the answer for each pair in a WRITERS_QUESTION. */
+#define WRITERS_ANSWER_BYTES 9u
 #define WRITERS_PAIRS_MAX    32768u
-#define WRITERS_ALL_CHANGES  UINT64_MAX /* as a log index in an answer */
+/* In an answer, this log index means that all changes of the session count as followed by a close(2). */
+#define WRITERS_ALL_CHANGES UINT64_MAX
 
 enum writers_message {
-	/* A mount reports its open files. linger.mount is its session. Each pair is an inode that is open for
-	 * writing, and a log index. All changes that the session has made to the inode up to that index were
-	 * followed by a close(2). For inodes that are not listed, linger.seen is that index. The result is a
-	 * committed log index. */
+	/* A mount reports which files it has open for writing. linger.mount is its session. Each pair is the inode of
+	 * such a file and a log index: all changes that the session has made to the file up to that index were followed
+	 * by a close(2). For all files that are not listed, the same holds up to the index linger.seen. The leader
+	 * replies with a committed log index. */
 	WRITERS_REPORT = 1,
-	/* Each pair is a session and an inode. For each pair, returns an enum writer_state (1 byte)
-	 * and a log index as in a report (8 bytes). */
+	/* A mount asks whether other mounts have closed files. Each pair is a session and an inode. For each pair, the
+	 * leader returns an enum writer_state (1 byte), and the log index up to which the session's changes were
+	 * followed by a close(2) (8 bytes). */
 	WRITERS_QUESTION = 2,
 };
 
 enum writer_state {
 	WRITER_CLOSED = 0,
 	WRITER_OPEN = 1,
-	/* The session has sent no report lately. It belongs to raftctl, to etcd's API, to an older
-	 * mount, or to a mount whose report is on its way. The index is WRITERS_ALL_CHANGES, or 0 while
-	 * a new leader waits for reports. */
+	/* The session has not reported its open files lately. It belongs to raftctl, to etcd's API, to an older mount,
+	 * or to a mount whose report is on its way. The answer's log index is then WRITERS_ALL_CHANGES, or 0 while a
+	 * new leader waits for reports. */
 	WRITER_SILENT = 2,
 };
 
