@@ -1,4 +1,4 @@
-/* Passes each function of body.h to the reader for the encoding of the request. */
+/* Implements body.h: each function calls the JSON reader or the protobuf reader, as the request's encoding demands. */
 #include "body.h"
 
 #include <ctype.h>
@@ -98,7 +98,7 @@ bool body_is_replaced(struct body_message m, uint32_t number, uint32_t first, ui
 	return m.body->format == API_PROTOBUF && body_protobuf_find_last(m, first, last) != number;
 }
 
-/* ---- repeated fields: a list has either a JSON array or bytes of protobuf; the other is empty ---- */
+/* ---- repeated fields: a body_list uses `array` for JSON and `rest` for protobuf; the other stays empty ---- */
 
 struct body_list body_list(struct body_message m, uint32_t number, const char *name)
 {

@@ -6,17 +6,18 @@
 
 #include <errno.h>
 
-/* Limits the time for searching a body. etcd's largest transaction has less than half as many fields. */
+/* The most fields that a request may have, which limits the time for searching it. The largest transaction that etcd
+ * accepts has less than half as many. */
 #define FIELDS_MAX 131072u
 
 struct wire_field {
 	uint32_t number;
 	enum protobuf_type type;
-	uint64_t value;       /* of a varint, or the length of `bytes` */
+	uint64_t value;       /* a varint's value, or the length of `bytes` */
 	const uint8_t *bytes; /* only for PROTOBUF_BYTES */
 };
 
-/* Read a tag and its value. The tags of a group have no value. */
+/* Read a field's tag and its value. The tags that begin and end a protobuf group have no value. */
 static bool read_tagged(struct reader *r, struct wire_field *f)
 {
 	const uint64_t tag = reader_varint(r), number = tag >> PROTOBUF_TYPE_BITS;
@@ -39,8 +40,8 @@ static bool read_tagged(struct reader *r, struct wire_field *f)
 	return !r->bad;
 }
 
-/* Read the next field, and skip the contents of a group. Returns how many tags that took; 0: the
- * message has ended, or is bad (r->bad). */
+/* Read the next field. If it is a protobuf group, skip its contents. Returns the number of tags read, or 0 if the
+ * message has ended or is malformed (r->bad). */
 static size_t read_field(struct reader *r, struct wire_field *f)
 {
 	struct wire_field inner;
@@ -92,7 +93,7 @@ struct body_message body_protobuf_open(struct body *b, const uint8_t *p, size_t 
 	                                : (struct body_message){.body = b};
 }
 
-/* The last occurrence of a field; zeros if there is none. */
+/* Returns the last occurrence of the field `number` in `m`, or all zeros if `m` lacks the field. */
 static struct wire_field find_wire_field(struct body_message m, uint32_t number, const char *name,
                                          enum protobuf_type type)
 {
@@ -159,7 +160,8 @@ struct fs_str body_protobuf_bytes(struct body_message m, uint32_t number, const 
 	return f.value > 0 ? (struct fs_str){(const char *)f.bytes, (uint32_t)f.value} : FS_STR("");
 }
 
-/* As in etcd, a second occurrence of the same field replaces the first, and is not merged with it. */
+/* Find the member of a protobuf oneof that `m` has. As in etcd, the last occurrence wins, and is not merged with
+ * earlier ones. */
 uint32_t body_protobuf_oneof(struct body_message m, const char *const names[],
                              struct body_message *chosen)
 {

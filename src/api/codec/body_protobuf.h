@@ -4,7 +4,8 @@
 
 #include "body_types.h"
 
-/* Check the encoding of the message `p`. After an error, the result is a missing message. */
+/* Check that the `len` bytes at `p` are valid protobuf, and return them as a message. After an error, the result's `p`
+ * is NULL, as for a missing message. */
 struct body_message body_protobuf_open(struct body *b, const uint8_t *p, size_t len);
 
 int64_t body_protobuf_number(struct body_message m, uint32_t number, const char *name);

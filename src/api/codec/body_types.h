@@ -6,23 +6,26 @@
 #include "error.h"
 #include "format.h"
 
-/* The bytes of one protobuf message, or of any number of JSON messages. */
+/* The body of a request: one protobuf message, or any number of JSON messages. */
 struct body {
 	enum api_format format;
 	struct api_error *error;
 
 	/* private */
-	struct reader rest;   /* the bytes that are not parsed yet */
-	bool has_begun;       /* body_next() was called */
-	size_t n_fields;      /* protobuf: in all messages that were opened */
-	struct json_t *owned; /* JSON: an array with the parsed messages and the decoded bytes */
+	struct reader rest; /* the bytes that are not parsed yet */
+	bool has_begun;     /* body_next() was called */
+	/* Protobuf only: the number of fields in all messages opened so far. */
+	size_t n_fields;
+	/* JSON only: an array that keeps the parsed messages and decoded bytes alive until body_release(). */
+	struct json_t *owned;
 };
 
 /* A message in a body. Valid until body_release(). */
 struct body_message {
 	struct body *body;
-	const void *p; /* the json_t, or the protobuf bytes; NULL: the message is missing */
-	size_t len;    /* of the protobuf bytes */
+	/* A json_t for JSON, or the encoded bytes for protobuf. NULL if the request lacks this message. */
+	const void *p;
+	size_t len; /* protobuf only: the number of bytes at `p` */
 };
 
 struct body_enum {

@@ -7,8 +7,8 @@
 #define RFS_API_FORMAT_H
 
 enum api_format {
-	API_JSON,     /* over HTTP/1.1 */
-	API_PROTOBUF, /* over gRPC */
+	API_JSON,     /* used by plain HTTP requests */
+	API_PROTOBUF, /* used by gRPC */
 };
 
 /* A field of protobuf begins with its tag: a varint of the field's number and its wire type
@@ -19,7 +19,7 @@ enum api_format {
 enum protobuf_type {
 	PROTOBUF_VARINT = 0,
 	PROTOBUF_FIXED64 = 1,
-	PROTOBUF_BYTES = 2, /* also text, messages and packed lists */
+	PROTOBUF_BYTES = 2, /* also used for strings, nested messages and packed lists */
 	PROTOBUF_GROUP_BEGIN = 3,
 	PROTOBUF_GROUP_END = 4,
 	PROTOBUF_FIXED32 = 5,

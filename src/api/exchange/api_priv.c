@@ -27,8 +27,8 @@ void api_emit_header(const struct api *a, struct emitter *e, raft_index revision
 {
 	const struct raft_status st = raft_get_status(replica_raft(a->opts.replica));
 	const char *cluster = a->opts.config->name;
-	/* A restored cluster gets a new cluster_id. Under the old id, clients would refuse its lower
-	 * term. */
+	/* A cluster that was restored from a backup gets a new cluster_id. Its Raft term may be lower than before, and
+	 * clients would refuse a lower term under the old id. */
 	uint64_t id = XXH3_64bits_withSeed(cluster, strlen(cluster), store_epoch(api_store(a)));
 	const size_t header = emit_begin(e, 1, "header");
 
@@ -63,7 +63,7 @@ void api_log_refusal(struct api *a, const struct api_client *c, const char *why)
 		log_info("etcd's API: refused a request of %s: %s", c->name, why);
 }
 
-/* The timer only wakes the loop. The node then calls api_work(). */
+/* Does nothing: the timer only wakes the event loop, and the node calls api_work() after each pass of the loop. */
 static void on_wake(uv_timer_t *t)
 {
 	(void)t;

@@ -1,4 +1,4 @@
-/* Queues the messages of an exchange, and counts their memory. */
+/* Queues the incoming and outgoing messages of an exchange (one request with its answer), and counts their memory. */
 #include "exchange.h"
 
 #include <inttypes.h>
@@ -11,12 +11,15 @@
 #include "../../base/mem.h"
 #include "exchange_priv.h"
 
-#define GRPC_REQUEST_BYTES_MAX (2u << 20)                       /* as in etcd */
-#define BODY_BYTES_MAX         (GRPC_REQUEST_BYTES_MAX / 3 * 4) /* the same limit, as base64 */
-#define REQUESTS_BYTES_MAX     (48u << 20)                      /* see struct api */
-#define BUFFERS_BYTES_MAX      (64u << 20)
-/* The limit for the sum of all budgets of answers and results. The send queues and streams may always
- * use half of it. */
+/* The largest gRPC request. etcd has the same limit. */
+#define GRPC_REQUEST_BYTES_MAX (2u << 20)
+/* The largest JSON request: the limit of gRPC, plus the overhead of base64. */
+#define BODY_BYTES_MAX (GRPC_REQUEST_BYTES_MAX / 3 * 4)
+/* Hard limits for the memory of large requests (api.requests), and of small requests and answers (api.buffers). */
+#define REQUESTS_BYTES_MAX (48u << 20)
+#define BUFFERS_BYTES_MAX  (64u << 20)
+/* The hard limit for the memory of all unsent answers and of the results of reads and changes together. Send queues and
+ * streams may always use half of it, however much the results take. */
 #define ANSWERS_BYTES_MAX (128u << 20)
 #define RETRY_MS          20u
 #define PROGRESS_BYTES    16384u
@@ -28,9 +31,8 @@ static void evict_exchange(void *exchange)
 {
 	struct exchange *x = exchange;
 
-	/* An error tells the client that its request had no effect, so it is only right for a request
-	 * that has not begun. A stream of gRPC is always reset instead, because its clients repeat a
-	 * change only after a reset. */
+	/* An error answer tells the client that its request had no effect. So abort instead if the handler has begun to
+	 * work on the request. Always abort with gRPC, because its clients retry a change only after a stream reset. */
 	if (x->has_received || x->has_output || x->head.is_grpc)
 		exchange_abort(x);
 	else
@@ -45,7 +47,8 @@ static bool must_reserve(const struct exchange *x)
 	       x->in.len - x->in_complete + missing > EXCHANGE_WINDOW_BYTES;
 }
 
-/* Update the budgets with the memory that `x` uses now. This may evict any exchange, also `x`. */
+/* Record in the memory budgets how much `x` uses now. If a budget then exceeds its limit, any exchange may be evicted,
+ * even `x`. */
 static void count_memory(struct exchange *x, bool is_progress)
 {
 	struct api *a = x->head.api;
@@ -79,8 +82,8 @@ static void drop_output(struct exchange *x)
 	x->source.read = NULL;
 }
 
-/* Wake the event loop if other requests wait for memory. Call this when `x` may be about to free that of
- * its request. */
+/* Wake the event loop if other requests wait for memory. Call this when `x` may be about to free the memory of its
+ * request. */
 static void wake_for_waiters(const struct exchange *x)
 {
 	if (x->request.bytes > 0 && x->head.api->requests.waiting != NULL)
@@ -296,7 +299,7 @@ static void check_prefix(struct exchange *x, const uint8_t *prefix)
 		        "raftfs: a message begins with the byte %u, which gRPC does not allow",
 		        prefix[0]);
 	else if (get_be32(prefix + 1) > GRPC_REQUEST_BYTES_MAX)
-		/* Kubernetes looks for the words of etcd's gRPC library. */
+		/* Kubernetes matches this error text, so it must be the same as in etcd's gRPC library. */
 		exchange_refuse(x, API_EXHAUSTED,
 		                "grpc: received message larger than max (%u vs. %u)",
 		                get_be32(prefix + 1), GRPC_REQUEST_BYTES_MAX);
@@ -315,8 +318,8 @@ static void find_complete_messages(struct exchange *x)
 
 void exchange_add_input(struct exchange *x, const void *p, size_t n)
 {
-	/* Only every PROGRESS_BYTES count as progress, so that a client that sends very slowly can be
-	 * evicted when others need its memory. */
+	/* Input counts as progress only once in PROGRESS_BYTES. So a client that sends very slowly looks stalled, and
+	 * can be evicted when others need its memory. */
 	bool is_progress = x->has_reserved && x->in.len % PROGRESS_BYTES + n >= PROGRESS_BYTES;
 
 	if (!x->head.is_grpc && x->in.len + n > BODY_BYTES_MAX)
@@ -344,7 +347,8 @@ void exchange_end_input(struct exchange *x)
 	notify_handler(x);
 }
 
-/* Further input moves the bytes of x->in, so the handler gets its message in another buffer. */
+/* Hand the next message to the handler in x->lent. The message cannot stay in x->in, because further input moves the
+ * bytes of that buffer. */
 static struct fs_str lend_message(struct exchange *x)
 {
 	size_t prefix = x->head.is_grpc ? GRPC_PREFIX_BYTES : 0;
@@ -484,8 +488,8 @@ void exchange_end(struct exchange *x, const struct api_error *error)
 	}
 	x->is_ended = true;
 	drop_input(x);
-	/* Count the unsent answer for its client, so that the client's further reads wait while many
-	 * answers are unsent. */
+	/* Charge the unsent answer to the client's own memory account. A client with many unsent answers then has to
+	 * wait before its next read runs. */
 	if (x->has_output && !x->is_stream) {
 		budget_set(&x->head.api->buffers, &x->buffers, 0);
 		x->buffers.account = &x->head.client->buffers;
@@ -541,7 +545,9 @@ static size_t read_source(struct exchange *x, char *out, size_t bytes_max)
 
 	if (x->source.bytes != ANSWER_UNKNOWN_BYTES) {
 		x->source.bytes -= n;
-		if (n == 0) /* the client must not take a short message for a whole one */
+		/* The source has ended early. Abort, so that the client does not take the truncated message for a whole
+		 * one. */
+		if (n == 0)
 			exchange_abort(x);
 	}
 	if (!x->is_aborted && (n == 0 || x->source.bytes == 0)) {

@@ -18,47 +18,49 @@
 #include "exchange_types.h"
 
 const struct exchange_head *exchange_head(const struct exchange *x);
-/* Replaces the previous handler, which is then not called any more. Borrows `handler`, which may be
- * NULL after exchange_end(). */
+/* Set the handler of the exchange. A previous handler is not called any more. `handler` is borrowed, and may be NULL
+ * after exchange_end(). */
 void exchange_attach(struct exchange *x, const struct exchange_handler *handler, void *ctx);
-/* Call this in method_begin() if the answer can take any time. If a client of HTTP/1 then shuts down its
- * side of the socket, the request is canceled, because that looks the same as a client that is gone. */
+/* Call this in method_begin() if the request may wait indefinitely, as for a lock. The request is then canceled if an
+ * HTTP/1 client shuts down its side of the socket, because the node cannot tell that from a client that is gone. */
 void exchange_may_wait_long(struct exchange *x);
 
 /* ---- input ---- */
 
-/* Get the next message; false: none is complete. The bytes are borrowed until the next call of this
- * function, or until the exchange is closed. Flow control blocks the client until the handler has
- * received its messages. */
+/* Get the client's next message. Returns false if none is complete. The bytes are valid until the next call of this
+ * function, or until the exchange is closed. Flow control blocks the client while a complete message waits here. */
 bool exchange_receive(struct exchange *x, struct fs_str *message);
 /* Whether the client has ended its input, and all its messages were received. */
 bool exchange_input_ended(const struct exchange *x);
 
 /* ---- output; after exchange_end() or exchange_abort(), these functions do nothing ---- */
 
-/* For JSON: answer with this HTTP status and as text/plain, instead of 200 and application/json. */
+/* JSON only: answer with this HTTP status instead of 200. With `is_plain_text`, the content type is text/plain instead
+ * of application/json. */
 void exchange_set_http_status(struct exchange *x, unsigned status, bool is_plain_text);
-/* Send the headers of an answer with many messages. false: the node has too many streams. */
+/* Send the headers of an answer that consists of many messages. Returns false if the node has too many such streams. */
 bool exchange_begin_stream(struct exchange *x);
 /* Whether the client has accepted nearly all earlier messages. A stream must not produce further
  * messages while this is false. */
 bool exchange_can_send(const struct exchange *x);
 /* Queue a message. Takes the bytes: `message` is empty afterwards, but must still be freed. */
 void exchange_send(struct exchange *x, struct buf *message);
-/* Queue a message that the transport reads later. Its context is borrowed until exchange_can_send()
- * is true again, or the exchange is closed. Until then, no further message may be sent. */
+/* Queue a message whose bytes the transport later pulls from `source`. source.ctx must stay valid until
+ * exchange_can_send() is true again, or the exchange is closed. No further message may be sent until then. */
 void exchange_send_pulled(struct exchange *x, struct exchange_source source);
 /* End the answer after the queued messages, and discard all input. `error` is copied, and may be NULL.
  * With JSON, an error reaches the client only if nothing was sent and no stream has begun. */
 void exchange_end(struct exchange *x, const struct api_error *error);
-/* Like exchange_end(), with an error that has this code and text, or that api_error_translate() gives
- * for `err`. */
+/* Both end the answer with an error, like exchange_end(). exchange_refuse() takes the error's code and text.
+ * exchange_fail() gets them from api_error_translate(err). */
 void exchange_refuse(struct exchange *x, enum api_code code, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
 void exchange_fail(struct exchange *x, int err);
-/* Declare that the request has changed nothing. After exchange_abort(), clients then repeat it. */
+/* Declare that the request has changed nothing. If the exchange is then aborted, the client is told that it may
+ * retry. */
 void exchange_allow_repeat(struct exchange *x);
-/* Drop the queued messages and close the exchange soon, because its memory is needed. */
+/* Drop the queued messages, and let the transport close the exchange soon. Used when its memory is needed for
+ * others. */
 void exchange_abort(struct exchange *x);
 
 #endif

@@ -1,7 +1,7 @@
 /* Passes the chunks of a backup from the replica (replica/disk/backups.h) to a client of the API.
  *
- * The replica reads only a few chunks ahead of those that are acknowledged. This file acknowledges
- * them when the client has accepted them, so a slow client needs little memory. */
+ * The replica reads only a few chunks ahead of the last acknowledged one. This file acknowledges a chunk only when the
+ * client has accepted it, so a slow client needs little memory. */
 #include "backups.h"
 
 #include <stdio.h>
@@ -14,7 +14,8 @@
 #include "methods.h"
 
 #define CATCH_UP_MS 1000u
-#define SILENCE_MS  60000u /* the replica does not answer while it is suspended */
+/* A backup fails if it makes no progress for this long. A suspended replica, for example, never answers. */
+#define SILENCE_MS 60000u
 
 struct api_backup {
 	struct api *api;
@@ -32,14 +33,15 @@ struct api_backup {
 static void end_backup(struct api_backup *b, const char *failure)
 {
 	b->has_ended = true;
-	if (failure != NULL) /* not API_UNAVAILABLE, which clients would retry */
+	/* Fail with API_UNKNOWN, because clients would retry after API_UNAVAILABLE. */
+	if (failure != NULL)
 		exchange_refuse(b->exchange, API_UNKNOWN, "raftfs: the snapshot has failed: %s",
 		                failure);
 	else
 		exchange_end(b->exchange, NULL);
 }
 
-/* ---- to the client ---- */
+/* ---- sending chunks to the client ---- */
 
 static void send_blob(struct api_backup *b, const void *p, size_t n)
 {
@@ -82,7 +84,7 @@ void api_backups_take_part(struct api *a, const struct wire_backup_part *part)
 	}
 }
 
-/* ---- to the replica ---- */
+/* ---- requesting chunks from the replica ---- */
 
 /* Acknowledge the received chunks to the replica, and ask for more. The first request begins the backup. */
 static void request_chunks(struct api_backup *b)
@@ -111,7 +113,7 @@ void api_backups_work(struct api *a)
 	}
 }
 
-/* ---- from start to end ---- */
+/* ---- beginning and ending a backup ---- */
 
 static void on_ready(void *backup)
 {
@@ -150,9 +152,9 @@ static void begin_backup(struct call *c)
 	request_chunks(b);
 }
 
-/* Begin the backup after the read that lets this node catch up. Like etcd, a node without a leader sends
- * the data that it has, which may be the last copy. A node that only lags behind tries again with a
- * longer timeout, and then fails. */
+/* Runs after the linearizable read with which this node catches up, and begins the backup. Like etcd, a node without a
+ * leader sends the data that it has, which may be the last copy. If the read fails although there is a leader, it is
+ * retried once with a longer timeout. */
 static void check_catch_up(struct call *c)
 {
 	if (c->result.err != 0 && !api_knows_leader(c->api)) {

@@ -4,9 +4,9 @@
 
 #include "../exchange/api_priv.h"
 
-/* Request further chunks for the clients that have accepted the earlier ones. */
+/* Ask the replica for further chunks of each backup whose client has accepted the earlier chunks. */
 void api_backups_work(struct api *a);
-/* Send a part that the replica has read. Does not call the replica. */
+/* Pass a chunk that the replica has read on to the backup's client. Never calls back into the replica. */
 void api_backups_take_part(struct api *a, const struct wire_backup_part *part);
 
 #endif

@@ -1,11 +1,14 @@
-/* Sends the reads for which new watches wait, and repeats them until one succeeds. */
+/* Sends the linearizable read for which new watches wait, and repeats it until it succeeds. */
 #include "barrier.h"
 
 #include <sys/param.h>
 
-#define RETRY_MS        20u          /* pause after the replica has refused a read */
-#define RESEND_MS       1000u        /* pause after a read without any reply */
-#define BARRIER_ID_MARK (1ull << 63) /* distinguishes the barrier's reads from those of calls */
+/* The pause before a new read after the replica has refused one. */
+#define RETRY_MS 20u
+/* A read that gets no reply for this long is sent again. */
+#define RESEND_MS 1000u
+/* Set in the request ids of the barrier, to tell their replies from those to clients' reads. */
+#define BARRIER_ID_MARK (1ull << 63)
 
 uint64_t barrier_enter(struct barrier *b)
 {

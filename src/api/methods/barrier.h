@@ -1,9 +1,9 @@
 /* Lets new watches wait until this node has applied all changes that the cluster has acknowledged.
  *
- * Otherwise a follower that lags behind would report changes that were acknowledged before the watch
- * began. The wait also makes sure that the node knows the present rights, as replica_was_current() demands.
+ * Otherwise a follower that lags behind would report changes that were acknowledged before the watch began. The wait
+ * also makes sure that the node knows the present access rights (see replica_was_current()).
  *
- * The barrier is an empty linearizable read. All streams that wait at the same time share one read. */
+ * The barrier is an empty linearizable read. All watch streams that wait at the same time share one read. */
 #ifndef RFS_API_BARRIER_H
 #define RFS_API_BARRIER_H
 
@@ -12,17 +12,19 @@
 /* Initialize this struct with zeros. */
 struct barrier {
 	struct replica_client *replica;
-	uint64_t wanted, sent, passed; /* reads are numbered from 1 */
+	/* Reads are numbered from 1. These are the newest read that a watch waits for, that was sent, and that has
+	 * succeeded. */
+	uint64_t wanted, sent, passed;
 	uint64_t resend_ms;
 };
 
-/* Begin a wait. Returns the number of the read that ends it, which is never 0. */
+/* Begin to wait at the barrier. Returns the number to pass to barrier_has_passed(), which is never 0. */
 uint64_t barrier_enter(struct barrier *b);
 bool barrier_has_passed(const struct barrier *b, uint64_t number);
 
-/* Send a read to the replica if a stream waits for one. Call this in each turn of the event loop. */
+/* Send a read to the replica if a watch stream waits for one. Call this in each turn of the event loop. */
 void barrier_send_read(struct barrier *b, struct api *a, uint64_t now_ms);
-/* Returns false if `reply` does not answer a read of the barrier. */
+/* Handle a reply of the replica. Returns false if it does not answer a read of the barrier. */
 bool barrier_take_reply(struct barrier *b, struct api *a, const struct wire_reply *reply);
 void barrier_close(struct barrier *b);
 

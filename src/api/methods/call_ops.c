@@ -1,9 +1,10 @@
-/* Executes the operations of calls: reads in this node's replica, and the others in the leader.
+/* Executes the operations that a call (one client request) needs: reads in this node's replica, and everything else in
+ * the leader.
  *
- * The size of a read's result is not known in advance. If the result exceeds the read's limit, or its
- * memory budget is full, the read waits in the budget for the next larger size and runs again
- * (docs/internals/api-memory.md). Large reads run one at a time. Most values are not in their result,
- * but *deferred*: the answer fetches them from the replica while it is sent. */
+ * The size of a read's result is not known in advance, so a read first runs with a small limit. If the result is too
+ * large, or its memory budget is full, the read waits for room in the budget of the next larger size, and runs again
+ * (docs/internals/api-memory.md). Large reads run one at a time. Their results omit most values, which are *deferred*:
+ * they are fetched from the replica while the answer is sent. */
 #include "call_priv.h"
 
 #include <errno.h>
@@ -18,16 +19,18 @@
 #include "../../replica/requests/long_reads.h"
 
 #define MEDIUM_READ_BYTES LONG_READS_RESULT_BYTES_MIN
-#define LARGE_READ_MS     60000u /* a large read may take this long */
-/* The memory that the budget counts for an answer that fetches its values from the replica while it is
- * sent. */
+#define LARGE_READ_MS     60000u /* the timeout of a read with a large result */
+/* The memory that is charged for an answer whose values are fetched from the replica while it is sent. */
 #define READER_BYTES (1u << 20)
-/* The memory that the budget counts for a change whose result is not known yet. */
-#define CHANGE_BYTES      (64u << 10)
-#define RESULTS_BYTES_MAX (128u << 20) /* of one budget */
-/* When a majority confirms the leader, the replica executes all waiting reads at once, which blocks the
- * event loop. So if this many reads already wait, a further one is first sent without its steps, only to
- * get the confirmation. Its steps run later, when it has its turn. */
+/* The memory that is reserved for the result of a change, before its real size is known. */
+#define CHANGE_BYTES (64u << 10)
+/* The hard limit for each of the budgets medium_reads, large_reads and changes. */
+#define RESULTS_BYTES_MAX (128u << 20)
+/* The most reads of single keys, and of ranges, that may wait for a majority with their whole query.
+ *
+ * When a majority confirms the leader, the replica executes all waiting reads at once, which blocks the event loop. So
+ * above these limits, a read first sends an empty query, only to get the confirmation. Its real query is queued, and
+ * runs later. */
 #define DIRECT_GETS_MAX   256u
 #define DIRECT_RANGES_MAX 16u
 
@@ -114,8 +117,8 @@ static bool find_refused_step(const struct call *c, struct etcd_step *step)
 	return false;
 }
 
-/* Set c->error to say which right is missing. The key is taken from the request, because it can be too
- * long for the store's refusal. */
+/* Set c->error to say which access right the client lacks. The key in the message comes from the request, because the
+ * store's error may be too short to hold it. */
 static void explain_refusal(struct call *c)
 {
 	struct access_refusal why;
@@ -181,7 +184,8 @@ void call_wait_for_memory(struct call *c, call_fn next)
 
 /* ---- operations of the leader ---- */
 
-/* The client connects to this node, and learns the other members from it. */
+/* Create the raftfs client that forwards operations to the leader. It first connects to this node, and learns the other
+ * members from it. */
 static struct client *new_leader_client(const struct api *a)
 {
 	const struct config *config = a->opts.config;
@@ -238,7 +242,7 @@ static void send_held_op(struct call *c)
 	free(op);
 }
 
-/* The leader sees only the role of this node, so the client's role is checked here. */
+/* The leader sees only this node's certificate. So the role in the API client's certificate is checked here. */
 void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 {
 	if (c->rights.is_reader && fs_op_right(op->kind) > FS_RIGHT_READ)
@@ -248,9 +252,9 @@ void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 		send_to_leader(c, op, next);
 		return;
 	}
-	/* By this node's state, the cluster's protocol version is too old for `op`, and an older leader
-	 * could not even decode it. But this node may only lag behind. So first send an empty change,
-	 * whose reply has the real version. */
+	/* This node's store says that the cluster's protocol version is too old for `op`. An older leader could not
+	 * even decode `op`, so do not send it yet. But this node may only lag behind. So hold `op` back, and send an
+	 * empty change, whose reply has the real version. */
 	c->held_op = fs_op_dup(op);
 	c->after_held_op = next;
 	call_new_revision(c, send_held_op);
@@ -335,13 +339,15 @@ static void send_read(struct calls *all, struct call *c, uint32_t bytes_max)
 	api_send_read(all->api, all->replica, &request);
 }
 
-/* The largest result that a read may have on its first try, before it has waited for memory. */
+/* Returns the size limit for the result of a read's first attempt. The limit is smaller if the client's memory budget
+ * is full. */
 static uint32_t choose_first_limit(const struct call *c)
 {
 	return budget_has_room(&c->client->medium_reads) ? MEDIUM_READ_BYTES : BUDGET_FREE_BYTES;
 }
 
-/* Returns the memory account in which the read must wait before it runs again; NULL: `result` is final. */
+/* Decide whether a read must run again, because its result did not fit or because it has only fetched the majority's
+ * confirmation. Returns the memory account in which it must wait first, or NULL if `result` is final. */
 static struct budget_account *find_next_account(const struct call *c,
                                                 const struct fs_result *result)
 {
@@ -355,8 +361,8 @@ static struct budget_account *find_next_account(const struct call *c,
 		return &client->medium_reads;
 	if (result->err == -EMSGSIZE || result->err == -E2BIG)
 		return &client->large_reads;
-	/* The budget may have filled up while the read waited for the majority. That cannot happen to a
-	 * read that was confirmed before, because it runs at once. */
+	/* The memory budget may have filled up while the read waited for the majority. Then drop the result, and wait
+	 * for room. A read that already had its confirmation has not waited, so it needs no such check. */
 	if (!c->is_confirmed && result->data_len > BUDGET_FREE_BYTES &&
 	    !budget_has_room(&client->medium_reads))
 		return &client->medium_reads;
@@ -385,7 +391,8 @@ void calls_take_reply(struct calls *all, const struct wire_reply *reply)
 	if (err == RFS_ENOTLEADER || err == RFS_EBUSYLIMIT) {
 		call_set_state(c, CALL_MUST_READ);
 	} else if ((account = find_next_account(c, &reply->result)) != NULL) {
-		/* This node now has all changes that were acknowledged before the request. */
+		/* This node now has all changes that were acknowledged before the request. So the next attempt can read
+		 * locally, without asking a majority. */
 		c->is_confirmed = true;
 		wait_for_turn(c, account);
 	} else {
@@ -408,8 +415,8 @@ void call_try_read(struct call *c)
 {
 	struct calls *all = c->api->calls;
 
-	/* Wait until this node has applied c->min_index. If the leader has died, that lasts until the
-	 * next leader reports that the index is committed. */
+	/* Wait until this node has applied the log up to c->min_index. If the leader has died, the wait lasts until the
+	 * next leader reports that this index is committed. */
 	if (api_applied(all->api) < c->min_index) {
 		all->awaited = all->awaited != 0 ? MIN(all->awaited, c->min_index) : c->min_index;
 		return;

@@ -6,32 +6,41 @@
 
 struct calls {
 	struct api *api;
-	/* Calls that can go on. Parsing a large request is slow, so small ones have their own queue. */
+	/* The calls whose next function can run. Parsing a large request is slow, so small requests have their own
+	 * queue. */
 	struct call *ready, *ready_large;
-	struct call *timed;   /* calls with a deadline_ms, which are checked periodically */
-	struct call *streams; /* streams that wait for their clients */
-	struct call *reading; /* by id */
+	struct call *timed; /* calls with a deadline_ms, which are checked periodically */
+	/* Streaming calls that wait for the next message of their client. */
+	struct call *streams;
+	/* Hash table of the calls that wait for a read of the replica, by request id. */
+	struct call *reading;
 	uint64_t last_id, check_ms, leader_seen_ms;
 	uint32_t last_command;
-	/* The clients for the local replica and for the leader are created at their first use. */
+	/* The connections to the local replica and to the leader. Each is created at its first use. */
 	struct replica_client *replica;
 	struct client *leader;
-	raft_index awaited; /* a read waits until this index is applied; 0: none */
-	uint64_t large_read_id, large_read_deadline_ms; /* deadline 0: no large read runs */
+	/* The lowest log index that a waiting read needs this node to apply, or 0 if no read waits. */
+	raft_index awaited;
+	/* The one large read that may run at a time. The deadline is 0 if none runs. */
+	uint64_t large_read_id, large_read_deadline_ms;
 };
 
 /* call_ops.c */
-void call_move_to_queue(struct call *c, struct call **queue); /* `queue` may be NULL */
+/* Remove the call from its present queue, and append it to `queue` unless that is NULL. */
+void call_move_to_queue(struct call *c, struct call **queue);
 void call_set_state(struct call *c, enum call_state state);
-/* Continue the call that is next in line for memory from `b`, and return it; NULL: none can continue. */
+/* Resume the call that has waited its turn for memory from the budget `b`. Returns that call, or NULL if none can
+ * resume. */
 struct call *calls_take_turn(struct calls *all, struct budget *b);
-/* Record the size of the answer in the budget, and that the answer has made progress. */
+/* Charge the memory that the call uses now to its budget. This counts as progress, which protects the call from
+ * eviction for a while. */
 void call_count_memory(struct call *c);
-/* Store the result of the call's current operation, and let its next function run. `result` is copied. */
+/* Store a copy of `result` as the outcome of the call's current operation, and schedule the call's next function. */
 void call_set_result(struct call *c, const struct fs_result *result);
-/* Send the read of a call in the state CALL_MUST_READ, unless it must wait. */
+/* Send the read of a call in the state CALL_MUST_READ to the replica. The read is held back if this node lags behind,
+ * or if it must wait for memory. */
 void call_try_read(struct call *c);
-/* Tell the replica that the answer needs no more deferred values. */
+/* Tell the replica that the call's answer will fetch no more values, so that the replica can release them. */
 void call_release_values(struct call *c);
 
 #endif

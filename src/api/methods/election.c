@@ -1,4 +1,4 @@
-/* The methods of the service Election, except Campaign, which is in lock.c. */
+/* The methods of etcd's service Election, except Campaign, which is in lock.c. */
 #include <errno.h>
 #include <xxhash.h>
 #include "methods.h"
@@ -9,8 +9,8 @@
 
 /* ---- Proclaim and Resign ---- */
 
-/* Begin a transaction whose one step runs only if the request's leader key still has the create_revision
- * that Campaign returned. Returns that key. */
+/* Begin a transaction whose one step runs only if the client is still the election's leader. That is so if the key in
+ * the request still has the create_revision that Campaign returned. Returns that key. */
 static struct etcd_range add_leader_condition(struct call *c, struct body_message request)
 {
 	static const char *const names[] = {"leader", NULL};
@@ -68,8 +68,8 @@ void method_resign(struct call *c)
 
 /* ---- Leader ---- */
 
-/* Get the key that recipe_find_first() has found. A deferred value is copied to `value`. Returns false
- * if there is no key, or if c->error is set. */
+/* Get the key of the election's leader from the result of recipe_find_first(). If the result omits the key's value, it
+ * is fetched from the replica into `value`. Returns false if there is no leader, or if c->error is set. */
 static bool parse_leader(struct call *c, struct etcd_key *key, struct buf *value)
 {
 	const struct answer_values *values = &c->answer.values;
@@ -131,8 +131,9 @@ void method_leader(struct call *c)
 
 /* ---- Observe ----
  *
- * The observer reads the leader, and then follows the watch backlog until the leader's key is deleted.
- * waiter.revision, mod_revision and path_hash describe that key. revision 0: there is no leader. */
+ * The call reads the key of the election's leader, and then follows the watch events until that key is deleted. The
+ * members revision, mod_revision and path_hash of struct waiter describe that key. `revision` is 0 while the election
+ * has no leader. */
 
 static uint64_t hash_path(const struct etcd_key *key)
 {
@@ -158,8 +159,8 @@ static void send_leader(struct call *c, const struct etcd_key *key, raft_index r
 	exchange_send(c->exchange, &e->bytes);
 }
 
-/* Find the next event that concerns the leader of the election. If the election has no leader, the first
- * new key becomes it. */
+/* Find the next watch event for the key of the election's leader. If the election has no leader, find the first new
+ * key, which becomes the leader. */
 static bool find_leader_event(const struct waiter *w, struct history_event *e)
 {
 	uint64_t next = WAITER_FIRST_EVENT;
@@ -182,7 +183,8 @@ static void follow_leader(struct call *c)
 	w->n_ranges = 1;
 	if (!exchange_can_send(c->exchange)) {
 		call_sleep(c, follow_leader);
-		w->n_ranges = 0; /* wake up only when the client reads, not for events */
+		/* Watch no keys for now, so that the call wakes only when the client has read the earlier messages. */
+		w->n_ranges = 0;
 	} else if (!find_leader_event(w, &e)) {
 		w->index = api_applied(c->api) + 1;
 		waiter_sleep(w, follow_leader);

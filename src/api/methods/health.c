@@ -1,4 +1,4 @@
-/* The checks for probes and load balancers. They need no right. */
+/* The health checks for probes and load balancers. Any client may use them, whatever its access rights. */
 #include <microhttpd.h>
 #include "methods.h"
 
@@ -28,8 +28,8 @@ void method_health(struct call *c)
 		read_with_majority(c, answer_health);
 }
 
-/* Answer the checks whose bits are in c->awaited. Only the linearizable read can fail here. If the
- * node's data is damaged, transport/unavailable.h answers instead. */
+/* Report the health checks whose bits are in c->awaited. Of these, only the linearizable read can fail. A node with
+ * damaged data never gets here: transport/unavailable.h answers for it. */
 static void answer_checks(struct call *c)
 {
 	const bool has_failed = c->result.err != 0;
@@ -68,7 +68,7 @@ void method_check(struct call *c)
 
 enum serving_status { SERVING = 1, SERVICE_UNKNOWN = 3 };
 
-/* Like etcd, a node knows only the service with the empty name, and reports it as SERVING even without a
+/* Like etcd, a node knows only the gRPC service with the empty name, and reports it as SERVING even without a
  * leader. */
 static enum serving_status find_status(struct call *c)
 {
@@ -83,7 +83,7 @@ void method_health_check(struct call *c)
 		api_error_set(&c->error, API_NOT_FOUND, "unknown service");
 }
 
-/* The status never changes, so the stream stays open without a handler. */
+/* Send the health status once. It never changes, so the stream then just stays open, and needs no handler. */
 void method_health_watch(struct call *c)
 {
 	emit_number(&c->answer.text, 1, "status", find_status(c));

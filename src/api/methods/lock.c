@@ -1,13 +1,14 @@
-/* Lock and Campaign put a key, and wait until all older keys of the name are gone (recipe.h). Each
- * waiter watches only its own key and the one before it, so a release wakes one waiter.
- * waiter.revision is 0 until the waiter has found another key before its own.
+/* etcd's methods Lock and Campaign. Each puts a key below the lock's name, and waits until all older keys there are
+ * gone (recipe.h). These keys form the lock's queue. A waiter watches only its own key and the one before it, so a
+ * release wakes one waiter. waiter.revision is 0 until the waiter has found another key before its own.
  *
- * Requests with the same lease share a key, and their steps can reach the log in any order. So a
- * canceled request removes the key only if no other request can have got the lock with it:
- * - the request has created the key behind another one, and the key was not written since; or
- * - the request has written the key last, and an older key still exists.
- * The first rule needs one more step. If a key has ever had to wait, another request must write it again
- * before it reports that it has the lock. */
+ * Requests with the same lease share one key, and their operations can reach the log in any order. So a canceled
+ * request removes the key only if no other request can have got the lock with it. That holds in two cases:
+ * 1. The request created the key behind an older key, and the key has not been written since.
+ * 2. The request was the last to write the key, and an older key still exists.
+ *
+ * Case 1 is safe because of a further rule. If a key was created behind an older one, any other request must write the
+ * key again before it reports that it has the lock. */
 #include <inttypes.h>
 #include <sys/param.h>
 #include "../../client/client.h"
@@ -19,12 +20,12 @@
 #define RETRY_MS          100u
 #define QUEUE_PLACE_STEPS 2u
 
-/* ---- the place ---- */
+/* ---- a waiter's place in the lock's queue ---- */
 
 struct queue_place {
 	bool has_key, is_first;
 	struct etcd_key key, other;
-	uint64_t n_keys; /* in the whole queue */
+	uint64_t n_keys; /* the number of keys in the lock's queue */
 };
 
 static struct etcd_range own_key_of(const struct waiter *w)
@@ -32,7 +33,8 @@ static struct etcd_range own_key_of(const struct waiter *w)
 	return recipe_one_key(fs_str_of_buf(&w->key));
 }
 
-/* Append the steps that find the own key, and the key before it; or the first key, if w->revision is 0. */
+/* Append a transaction that reads the waiter's own key and the key just before it in the queue. If w->revision is still
+ * 0, it reads the first key of the queue instead of the preceding one. */
 static void add_place_steps(const struct waiter *w, struct buf *steps)
 {
 	struct etcd_step other = recipe_find_first(w->all);
@@ -47,8 +49,9 @@ static void add_place_steps(const struct waiter *w, struct buf *steps)
 	etcd_step_put(steps, &other);
 }
 
-/* Get the waiter's place in the queue from a result whose last two steps read its own key and other
- * keys. `p` points into the result. Returns false if the result has no data. */
+/* Get the waiter's place in the lock's queue from `result`. The last two steps of the transaction must have read the
+ * waiter's own key, and then other keys of the queue. `p` points into the result. Returns false if the result has no
+ * data. */
 static bool parse_place(const struct fs_result *result, struct queue_place *p)
 {
 	struct reader r = reader_of(result->data, result->data_len);
@@ -67,7 +70,7 @@ static bool parse_place(const struct fs_result *result, struct queue_place *p)
 	return n >= QUEUE_PLACE_STEPS;
 }
 
-/* ---- leaving ---- */
+/* ---- leaving the queue ---- */
 
 /* Send `steps` to the leader for a waiter whose call has already ended. Frees `steps`. */
 static void send_without_call(struct waiter *w, struct buf *steps, client_cb cb)
@@ -98,7 +101,8 @@ static void remove_key(struct waiter *w)
 	struct waiter *duplicate = waiter_find_duplicate(w);
 	struct buf steps = {0};
 
-	if (duplicate != NULL) { /* it still needs the key */
+	/* Keep the key if another waiter with the same lease still needs it. */
+	if (duplicate != NULL) {
 		duplicate->written = MAX(duplicate->written, w->written);
 		waiter_free(w);
 		return;
@@ -118,8 +122,8 @@ static void remove_key(struct waiter *w)
 	send_without_call(w, &steps, on_key_removed);
 }
 
-/* Remove the key of a canceled request, unless it is first in the queue. An earlier request with the
- * same lease may hold the lock with such a key. */
+/* Remove the key of a canceled request, unless it is first in the queue. A key that is first may hold the lock for an
+ * earlier request with the same lease. */
 static void on_place_found(void *waiter, const struct fs_result *result)
 {
 	struct waiter *w = waiter;
@@ -128,7 +132,9 @@ static void on_place_found(void *waiter, const struct fs_result *result)
 	w->at_leader = NULL;
 	if (parse_place(result, &p) && p.has_key && !p.is_first) {
 		w->revision = p.key.create_revision;
-		if (w->written == 0) /* a key that was written twice may have another waiter */
+		/* If this waiter knows of no write, remove the key only if it is unchanged since its creation. A key
+		 * that was written again may have another waiter. */
+		if (w->written == 0)
 			w->written = w->revision;
 		remove_key(w);
 	} else {
@@ -136,8 +142,8 @@ static void on_place_found(void *waiter, const struct fs_result *result)
 	}
 }
 
-/* Find out whether the put of a canceled request has created a key. The steps only read, but go through
- * the log, so that they run after that put. */
+/* Find out whether the put of a canceled request has created a key. This transaction only reads, but it goes through
+ * the Raft log, so that it runs after that put. */
 static void find_place(struct waiter *w)
 {
 	struct buf steps = {0};
@@ -146,7 +152,8 @@ static void find_place(struct waiter *w)
 	send_without_call(w, &steps, on_place_found);
 }
 
-/* If the call ends while w->is_queued is set, the key is removed by the rules above. */
+/* Runs when the request ends. If the waiter is still in the queue, remove its key, as far as the top of this file
+ * allows. */
 static void leave_queue(struct call *c)
 {
 	struct waiter *w = c->wait;
@@ -185,7 +192,7 @@ static void read_place(struct call *c)
 	call_read(c, check_read);
 }
 
-/* Sleep until the own key or one in `blocker` is deleted, at `index` or later. */
+/* Sleep until the waiter's own key, or a key in the range `blocker`, is deleted at the log index `index` or later. */
 static void wait_for_deletion(struct waiter *w, struct etcd_range blocker, raft_index index)
 {
 	w->ranges[0] = own_key_of(w);
@@ -196,9 +203,8 @@ static void wait_for_deletion(struct waiter *w, struct etcd_range blocker, raft_
 	waiter_sleep(w, read_place);
 }
 
-/* Sleep until `blocker`, the key before the waiter's own, is deleted. Any key below the name can block,
- * also a very long one that no Lock or Campaign has put. Such a key is not copied, and any deletion
- * below the name wakes the waiter instead. */
+/* Sleep until `blocker`, the key just before the waiter's own, is deleted. Clients can also put very long keys below
+ * the lock's name. To save memory, such a key is not copied: the waiter then wakes at any deletion below the name. */
 static void wait_for_blocker(struct call *c, const struct etcd_key *blocker)
 {
 	struct waiter *w = c->wait;
@@ -213,8 +219,8 @@ static void wait_for_blocker(struct call *c, const struct etcd_key *blocker)
 	wait_for_deletion(w, range, c->result.index + 1);
 }
 
-/* Find a key to wait for. Prefer the key of an older waiter on this node, because reading the queue
- * sorts all its keys. */
+/* Find the key that this waiter must wait for. Use the key of an older waiter on this node if there is one. That avoids
+ * reading the queue from the store, which has to sort all its keys. */
 static void find_blocker(struct call *c)
 {
 	struct waiter *w = c->wait;
@@ -225,14 +231,14 @@ static void find_blocker(struct call *c)
 		return;
 	}
 	buf_put(&w->blocker, older->key.data, older->key.len);
-	/* The older waiter has seen no deletion of its key before its `index`, so earlier events need no
-	 * check. */
+	/* The older waiter has already checked the events before its `index`, and its key was not deleted in them. So
+	 * skip these events. */
 	wait_for_deletion(w, recipe_one_key(fs_str_of_buf(&w->blocker)),
 	                  MIN(MAX(older->revision, older->index), w->revision));
 }
 
-/* Answer the request. `create_revision` is that of the waiter's key; 0: the key is gone, so the request
- * fails. */
+/* End the wait, and answer the request. `create_revision` is that of the waiter's key. It is 0 if the key is gone, and
+ * then the request fails. */
 static void end_waiting(struct call *c, uint64_t create_revision)
 {
 	const bool is_campaign = c->variant;
@@ -267,7 +273,7 @@ static void check_place(struct call *c)
 	}
 }
 
-/* A waiter keeps its place while the cluster has no leader. */
+/* Retry a read that has failed during an election, so that the waiter keeps its place in the queue. */
 static void check_read(struct call *c)
 {
 	if (recipe_is_transient(c->result.err))
@@ -278,9 +284,9 @@ static void check_read(struct call *c)
 
 /* ---- joining the queue ---- */
 
-/* Append the transaction that puts the waiter's key into the queue. A key that already exists keeps its
- * place. As in etcd, a repeated request of the lock's holder writes nothing, unless another lease is in
- * the queue or `must_write` is set. */
+/* Append the transaction that puts the waiter's key into the lock's queue. A key that already exists keeps its place.
+ * As in etcd, the transaction writes nothing if the key already has this value and all keys in the queue have this
+ * lease. With `must_write`, it always writes. */
 static void add_join_steps(struct call *c, bool must_write)
 {
 	const struct waiter *w = c->wait;
@@ -296,7 +302,8 @@ static void add_join_steps(struct call *c, bool must_write)
 		                                      .number = (int64_t)c->lease_id});
 	}
 	recipe_add_step(c, (struct etcd_step){ETCD_PUT, key, value, .lease = c->lease_id});
-	/* The change only counts the keys. Sorting them would delay all other changes, on every node. */
+	/* Only count the keys of the queue here. Finding the preceding key would sort them while the log entry is
+	 * applied, which would delay all other changes on every node. */
 	recipe_add_step(c, (struct etcd_step){ETCD_RANGE, key, .keys_only = true});
 	recipe_add_step(c, (struct etcd_step){ETCD_RANGE, w->all, .count_only = true});
 }
@@ -324,7 +331,8 @@ static void check_write(struct call *c)
 	if (has_key && p.n_keys == 1) {
 		end_waiting(c, p.key.create_revision);
 	} else if (w->is_queued) {
-		if (has_key && p.key.create_revision == w->joined) /* all other keys are older */
+		/* If this transaction has created the key, all other keys in the queue are older. */
+		if (has_key && p.key.create_revision == w->joined)
 			w->revision = w->joined;
 		find_blocker(c);
 	}
@@ -338,8 +346,8 @@ static void write_key(struct call *c)
 	send_join(c, check_write);
 }
 
-/* Check whether the existing key was alone in the queue when it was created. If not, write it again,
- * because the request that created it could still remove it (see the top of this file). */
+/* The waiter's key existed already. If it was alone in the queue at its creation, this request has the lock. Otherwise
+ * write the key again, because the request that created it could still remove it (see the top of this file). */
 static void check_creation(struct call *c)
 {
 	struct reader r = reader_of(c->result.data, c->result.data_len);

@@ -1,4 +1,4 @@
-/* The methods for alarms, hashes, defragmentation and the choice of the leader. */
+/* etcd's maintenance methods: alarms, hashes, defragmentation, and moving the leadership. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,7 +18,7 @@ static const struct body_enum alarm_actions = {"etcdserverpb.AlarmRequest_AlarmA
 static const struct body_enum alarm_types = {"etcdserverpb.AlarmType",
                                              {"NONE", "NOSPACE", "CORRUPT"}};
 
-/* Keep only the members that have an alarm of this type. There is no alarm CORRUPT, because a node
+/* Reduce st->members to those that have an alarm of this type. No member ever has the alarm CORRUPT, because a node
  * that finds damage stops. */
 static void keep_alarmed_members(struct wire_status *st, unsigned type)
 {
@@ -73,8 +73,8 @@ void method_alarm(struct call *c)
 
 /* ---- hashes ---- */
 
-/* Write the field "hash". In JSON it is a plain number, whereas emit_number() writes the string that
- * 64-bit numbers need. */
+/* Write the 32-bit field "hash". JSON needs it as a plain number, but emit_number() would write a quoted string, as for
+ * 64-bit numbers. */
 static void emit_hash(struct emitter *e, uint32_t hash)
 {
 	char json[16];
@@ -86,8 +86,8 @@ static void emit_hash(struct emitter *e, uint32_t hash)
 		emit_number(e, 2, "hash", hash);
 }
 
-/* Begin an answer whose hash comes from the digest of the state machine. That digest covers all
- * replicated records, and does not depend on compactions. Returns NULL after an error. */
+/* Begin the answer to Hash or HashKV. The hash comes from the state machine's checksum (its digest), which covers all
+ * replicated records and does not depend on compactions. Returns NULL after an error. */
 static struct emitter *begin_hash(struct call *c)
 {
 	const raft_index applied = api_applied(c->api);
@@ -129,7 +129,8 @@ void method_hash_kv(struct call *c)
 	if (!call_check_admin(c, "a hash of all data"))
 		return;
 	c->awaited = revision > 0 ? (raft_index)revision : 0;
-	if (c->awaited > api_applied(c->api)) /* another node may have applied it already */
+	/* This node may only lag behind the requested revision. So catch up with a linearizable read first. */
+	if (c->awaited > api_applied(c->api))
 		call_read(c, answer_hash_kv);
 	else
 		answer_hash_kv(c);
@@ -163,7 +164,8 @@ static void await_leader(struct call *c)
 
 	replica_get_status(c->api->opts.replica, &st);
 	if (st.leader_id == c->awaited) {
-		emit_begin_answer(&c->answer.text); /* etcd sends no header here */
+		/* Like etcd, answer MoveLeader without the usual response header. */
+		emit_begin_answer(&c->answer.text);
 		emit_end_answer(&c->answer.text);
 	} else if (c->timeout_ms < POLL_MS) {
 		api_error_translate(&c->error, RFS_EUNKNOWN);

@@ -1,4 +1,3 @@
-/* Implements new_keys.h. */
 #include "new_keys.h"
 
 #include <unistd.h>
@@ -6,9 +5,11 @@
 
 #define JSON_MODE 0644u
 
-/* Choose the user or group of a new key: the configured one, or else root with TLS, or else that of the
- * node. The node's own id is unsafe with TLS, because on another host it may belong to any user. Without
- * TLS that does not matter, because such a user could also read the key from the nodes. */
+/* Choose the uid or gid of a new key. A configured id comes first. Otherwise it is root with TLS, and the node's own id
+ * without TLS.
+ *
+ * With TLS the node's own id would be unsafe, because on another host that id may belong to any user. Without TLS this
+ * does not matter, because that user could read the key from the nodes anyway. */
 static uint32_t choose_id(const struct config *config, uint32_t configured, uint32_t own)
 {
 	if (configured != CONFIG_NO_ID)
@@ -18,7 +19,7 @@ static uint32_t choose_id(const struct config *config, uint32_t configured, uint
 
 void new_keys_set_modes(struct fs_op *op, const struct config *config, bool is_grpc)
 {
-	/* Ask only once, because each put would otherwise cost two system calls. */
+	/* Cache the process's ids, because each put would otherwise cost two system calls. */
 	static uint32_t uid = CONFIG_NO_ID, gid;
 
 	if (uid == CONFIG_NO_ID) {

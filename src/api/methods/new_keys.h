@@ -5,9 +5,11 @@
 #include "../../config/config.h"
 #include "../../model/op.h"
 
-/* Choose the mode and the owner of the files that `op`, an FS_OP_ETCD_CHANGE with its steps, creates
- * (docs/operate/security.md). They are in the operation, because no setting may change what applying an
- * entry does. A mode needs protocol version FS_VERSION_0_2, so it stays 0 if that has the same effect. */
+/* Set in `op` the mode and the owner of the files that it creates (docs/operate/security.md). `op` is an
+ * FS_OP_ETCD_CHANGE that already has its steps.
+ *
+ * The values travel in the operation, because applying a log entry must not depend on a node's settings. The mode stays
+ * 0 (the default) where that has the same effect, because any other mode needs protocol version FS_VERSION_0_2. */
 void new_keys_set_modes(struct fs_op *op, const struct config *config, bool is_grpc);
 
 #endif

@@ -1,4 +1,3 @@
-/* Implements recipe.h. */
 #include "recipe.h"
 
 #include <errno.h>
@@ -7,7 +6,8 @@
 
 /* ---- keys ---- */
 
-/* Keys are compared exactly, so "a" and "/a" are two different locks, also with JSON. */
+/* Returns the range that has only `key`. Locks compare keys exactly, so "a" and "/a" are different locks, even in JSON
+ * requests. */
 struct etcd_range recipe_one_key(struct fs_str key)
 {
 	return (struct etcd_range){key, .dialect = ETCD_EXACT};

@@ -1,4 +1,4 @@
-/* Limits the number of waiters, and wakes them. */
+/* Limits how many requests may wait for locks and elections, and wakes them when their keys change. */
 #include "waiters.h"
 
 #include <stdlib.h>
@@ -10,20 +10,21 @@
 #include "recipe.h"
 #include "watch.h"
 
-/* This is half of the requests that a node accepts, so that room remains for requests such as Unlock,
- * which end the waiting. */
-#define WAITERS_MAX     8192u
-#define NAMES_BYTES_MAX (1u << 20) /* of all waiters; each has a few copies of its name */
+/* The most requests that may wait for locks and elections. It is half of the requests that a node accepts, so that room
+ * remains for requests such as Unlock, which end the waiting. */
+#define WAITERS_MAX 8192u
+/* The limit for the lock names of all waiters together. Each waiter keeps a few copies of its name in memory. */
+#define NAMES_BYTES_MAX (1u << 20)
 
 struct waiters {
 	struct api *api;
 	struct waiter *list;
 	size_t n, names_bytes;
-	raft_index applied; /* at the last waiters_work() */
+	raft_index applied; /* the applied index when waiters_work() last ran */
 	bool is_behind;     /* waiters_work() ran out of time before it had examined all waiters */
 };
 
-/* ---- from start to end ---- */
+/* ---- creating and freeing a waiter ---- */
 
 void waiter_free(struct waiter *w)
 {
@@ -80,8 +81,8 @@ static bool are_duplicates(const struct waiter *a, const struct waiter *b)
 	       memcmp(a->key.data, b->key.data, a->key.len) == 0;
 }
 
-/* Only marked waiters search for a duplicate when they are canceled. Otherwise, closing a connection
- * with many waiters would block the event loop with these searches. */
+/* Flag `w` and all waiters with the same key. Only flagged waiters search the list for a duplicate when they are
+ * canceled. Otherwise, closing a connection with many waiters would block the event loop with these searches. */
 void waiter_mark_duplicates(struct waiter *w)
 {
 	struct waiter *t;
@@ -208,7 +209,9 @@ void waiters_work(struct waiters *all)
 		if (!must_examine(w, &changes) || all->is_behind)
 			continue;
 		wake_if_affected(w);
-		DL_DELETE(all->list, w); /* the others come first in the next turn */
+		/* Move the waiter to the end of the list, so that the others are examined first if the time runs
+		 * out. */
+		DL_DELETE(all->list, w);
 		DL_APPEND(all->list, w);
 		all->is_behind = clock_mono_ns() >= end_ns;
 	}

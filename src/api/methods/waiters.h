@@ -1,5 +1,5 @@
-/* Calls that may wait for a change of keys for any time: Lock, Campaign and Observe. A waiter sleeps
- * until the store's watch backlog has an event in its ranges, so it causes no requests meanwhile. */
+/* A *waiter* is a request that may wait indefinitely for a change of keys: Lock, Campaign or Observe. It sleeps until
+ * the node's backlog of watch events has an event for one of its keys, so it sends no requests meanwhile. */
 #ifndef RFS_API_WAITERS_H
 #define RFS_API_WAITERS_H
 
@@ -8,34 +8,38 @@
 #include "call.h"
 
 #define WAITER_RANGES_MAX 2u
-/* The keys of a waiter are at most this much longer than its name. */
+/* A waiter's key, "name/LEASE", is at most this much longer than the name of the lock or election. */
 #define WAITER_SUFFIX_BYTES_MAX 32u
 
 struct waiter {
 	struct api *api;
-	struct call *call; /* NULL: the call has ended, and the waiter is removing its key */
+	/* The client's request. NULL if it has ended, and the waiter is only removing its key. */
+	struct call *call;
 	struct buf name;
-	struct etcd_range all; /* the keys below "name/" */
+	struct etcd_range all; /* all keys of this lock or election: "name/..." */
 
-	struct etcd_range ranges[WAITER_RANGES_MAX]; /* an event in one of them ends the sleep */
+	/* A watch event for a key in one of these ranges wakes the waiter. */
+	struct etcd_range ranges[WAITER_RANGES_MAX];
 	size_t n_ranges;
 	bool ignores_puts;
-	raft_index index; /* earlier events do not count */
+	raft_index index; /* events before this log index are ignored */
 
-	uint64_t revision; /* the create_revision of the own key, or of the observed one; or 0 */
-	/* Lock and Campaign */
+	/* The create_revision of the waiter's own key, or for Observe of the leader's key. 0 if it is not known. */
+	uint64_t revision;
+	/* Only for Lock and Campaign: */
 	bool is_queued;
 	struct buf key, blocker;
-	struct buf value;  /* only until the key is written */
-	raft_index joined; /* the revision of the transaction that has joined the queue */
-	/* The revision of the last known write of the key, by this waiter or by a canceled one with the
-	 * same key; or 0. */
+	struct buf value; /* the key's value; freed once the key is written */
+	/* The revision of the transaction that has put the key into the lock's queue. */
+	raft_index joined;
+	/* The revision at which the key was last written, as far as this waiter knows, or 0. A canceled waiter with the
+	 * same key passes its value on to this one. */
 	raft_index written;
-	/* Used only after the call has ended: */
+	/* Needed to remove the key after the call has ended: */
 	struct api_rights rights;
 	struct change_source source;
 	struct client_req *at_leader;
-	/* Observe */
+	/* Only for Observe: */
 	uint64_t mod_revision, path_hash;
 
 	/* private */
@@ -44,29 +48,30 @@ struct waiter {
 	struct waiter *prev, *next;
 };
 
-/* Create a waiter as c->wait, which c->on_free frees. Returns NULL if c->error is set. Sets c->error if
- * the name is too long, or the node has too many waiters. */
+/* Create a waiter for the lock or election `name`, and store it in c->wait. It is freed with the call. Sets c->error if
+ * the name is too long, or the node has too many waiters. Returns NULL whenever c->error is set. */
 struct waiter *waiter_new(struct call *c, struct fs_str name);
 void waiter_free(struct waiter *w);
-/* An operation (call.h): run `next` when waiter_next_event() finds something, or when the client may
- * no longer read the keys. `next` can also run without a reason. */
+/* Suspend the waiter's call, and run `next` when one of its keys changes, or when the client loses the right to read
+ * them. Spurious wake-ups are possible. */
 void waiter_sleep(struct waiter *w, call_fn next);
-/* Duplicates are waiters with the same `key`. Call the first function after setting it. The second one
- * returns a duplicate that still has its call, or NULL. */
+/* Waiters with the same `key` are duplicates. Call waiter_mark_duplicates() after setting w->key.
+ * waiter_find_duplicate() then returns a duplicate whose request is still waiting, or NULL. */
 void waiter_mark_duplicates(struct waiter *w);
 struct waiter *waiter_find_duplicate(const struct waiter *w);
-/* The waiter of this node that stands closest before `w` in the same queue, or NULL. */
+/* Of this node's waiters for the same lock, returns the one that is nearest before `w` in the queue, or NULL. */
 const struct waiter *waiter_find_older(const struct waiter *w);
 
 #define WAITER_FIRST_EVENT UINT64_MAX
-/* Get the next event in the ranges from `index` on. Start with *next = WAITER_FIRST_EVENT. The kind
- * HISTORY_GAP means that events are missing, or that the keys are no longer readable. */
+/* Get the next watch event for w->ranges at or after w->index. `next` is the cursor, and starts as WAITER_FIRST_EVENT.
+ * An event of the kind HISTORY_GAP means that events were lost, or that the client may no longer read the keys. */
 bool waiter_next_event(const struct waiter *w, uint64_t *next, struct history_event *e);
 
 /* ---- for api.c ---- */
 
 struct waiters *waiters_new(struct api *a);
-void waiters_free(struct waiters *all); /* after all exchanges are closed */
-void waiters_work(struct waiters *all); /* wakes the calls whose keys have changed */
+void waiters_free(struct waiters *all); /* call it after all requests are closed */
+/* Wake the waiters whose keys have changed. */
+void waiters_work(struct waiters *all);
 
 #endif

@@ -5,16 +5,17 @@
 #include "../../base/hash.h"
 #include "../exchange/api_priv.h"
 
-/* Descriptors for one connection of HTTP/1: the client's socket, and a socket pair to libmicrohttpd. */
+/* The file descriptors that one HTTP/1 connection needs: the client's socket, and a socket pair to libmicrohttpd. */
 #define HTTP_FILES 3u
 
 enum conn_state {
 	STATE_HANDSHAKE,
-	STATE_OPENING, /* the protocol is not known yet */
+	/* Waits for the first bytes, which show whether the client speaks HTTP/1 or HTTP/2. */
+	STATE_OPENING,
 	STATE_HTTP,
 	STATE_TAKEN_OVER,
 	STATE_HTTP2,
-	STATE_FINISHING, /* only the queued bytes are still sent */
+	STATE_FINISHING, /* sends its queued bytes, and then closes */
 	STATES,
 };
 
@@ -24,24 +25,27 @@ struct api_conn {
 	enum conn_state state;
 	struct channel *client;
 	struct tls_stream *tls; /* NULL: no encryption */
-	struct buf opening;     /* the first bytes; only in STATE_OPENING */
-	struct channel *http;   /* only in STATE_HTTP */
+	struct buf opening;     /* in STATE_OPENING: the bytes received so far */
+	struct channel *http;   /* in STATE_HTTP: the socket to libmicrohttpd */
 	struct exchange *request;
 	struct http2 *http2;
 	struct api_client user;
 	unsigned pins;
 	bool input_ended;
-	bool answered; /* bytes were sent since the last bytes were received */
+	/* The node has sent bytes since it last received any. */
+	bool answered;
 	uint64_t progress_ms;
 	struct budget_share unsent;
-	struct api_conn **queue, *prev, *next;      /* `queue` NULL: the connection is not ready */
-	struct api_conn *prev_sender, *next_sender; /* `prev_sender` NULL: not in that list */
+	/* The list of connections with input that this one is in. `queue` is NULL if it is in none. */
+	struct api_conn **queue, *prev, *next;
+	/* Links in all->senders. `prev_sender` is NULL if the connection is not in that list. */
+	struct api_conn *prev_sender, *next_sender;
 	UT_hash_handle hh;
 };
 
 struct api_conns {
 	struct api *api;
-	const char *refusal; /* see api_conns_set_refusal() */
+	const char *refusal; /* why the node serves no data; NULL: it serves */
 	struct api_conn *by_id;
 	/* The connections that have input. TLS handshakes have their own queue, because they are slow
 	 * and anybody can begin one. */
@@ -49,16 +53,21 @@ struct api_conns {
 	struct api_conn *senders;
 	unsigned count[STATES], n_pinned;
 	uint64_t last_id, swept_ms, sweep_ms;
-	struct buf received, decrypted, produced; /* reused for each connection */
+	/* Scratch buffers that all connections share. */
+	struct buf received, decrypted, produced;
 };
 
 /* conn.c */
-void api_conn_mark_ready(void *conn); /* for api_conns_receive() */
+/* Queue the connection, so that api_conns_receive() reads its input. */
+void api_conn_mark_ready(void *conn);
 void api_conn_set_state(struct api_conn *c, enum conn_state state);
 bool api_conn_has_unsent(const struct api_conn *c);
 void api_conn_note_progress(struct api_conn *c, bool answered);
-void api_conn_note_sent(struct api_conn *c, ssize_t n); /* takes a result of channel_flush() */
-void api_conn_send_bytes(struct api_conn *c, struct buf *bytes); /* empties `bytes` */
-bool api_conn_pass_on_http(struct api_conn *c); /* false: libmicrohttpd had no output */
+/* Update the connection after a write to its socket. `n` is the result of channel_flush(). */
+void api_conn_note_sent(struct api_conn *c, ssize_t n);
+/* Send `bytes` to the client, and empty the buffer. */
+void api_conn_send_bytes(struct api_conn *c, struct buf *bytes);
+/* Forward the output of libmicrohttpd to the client. Returns false if there was none. */
+bool api_conn_pass_on_http(struct api_conn *c);
 
 #endif

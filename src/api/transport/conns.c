@@ -1,5 +1,5 @@
-/* Moves the bytes of the connections between their clients and their protocols, in turns. Limits the
- * number of connections and their idle time. */
+/* Moves bytes between the clients' sockets and the HTTP/1 and HTTP/2 code. The connections take turns, so that none can
+ * starve the others. Also limits the number of connections and their idle time. */
 #include "conns.h"
 
 #include <errno.h>
@@ -19,10 +19,12 @@
 #include "http2.h"
 #include "unavailable.h"
 
-#define SEND_BYTES     (128u << 10) /* the most that one connection sends in one turn */
+/* The most that one connection sends in one turn of the event loop. */
+#define SEND_BYTES     (128u << 10)
 #define HANDSHAKES_MAX 256u
-#define EVICT_MS       500u /* after this idle time, a connection makes room for a new one */
-#define SWEEP_MS       1000u
+/* A connection that is idle for this long may be closed to make room for a new one. */
+#define EVICT_MS 500u
+#define SWEEP_MS 1000u
 
 /* ---- queues and states ---- */
 
@@ -89,7 +91,7 @@ static int admit_client(struct api_conn *c, struct rfs_err *err)
 	return 0;
 }
 
-/* Append the plain text of `bytes` to `plain`. Returns false if the input has ended. */
+/* Decrypt `bytes` from the client, and append the result to `plain`. Returns false if the input has ended. */
 static bool decrypt_input(struct api_conn *c, const struct buf *bytes, struct buf *plain)
 {
 	struct rfs_err err = {0};
@@ -108,7 +110,7 @@ static bool decrypt_input(struct api_conn *c, const struct buf *bytes, struct bu
 
 /* ---- sending to the client ---- */
 
-/* Send the output of HTTP/2, or of a stream of HTTP/1. */
+/* Send the output that does not come from libmicrohttpd: HTTP/2 frames, or a streamed HTTP/1 answer. */
 static void send_produced(struct api_conn *c)
 {
 	struct buf *out = &c->all->produced;
@@ -121,13 +123,14 @@ static void send_produced(struct api_conn *c)
 	if (!goes_on || c->input_ended)
 		api_conn_set_state(c, STATE_FINISHING);
 	else if (has_more && !api_conn_has_unsent(c))
-		api_conn_mark_ready(c); /* continues in the next turn, after the input of others */
+		/* Send the rest in the next turn of the event loop, after the other connections' input. */
+		api_conn_mark_ready(c);
 }
 
 /* ---- libmicrohttpd ---- */
 
-/* A client such as nc shuts down its side of the socket, and then waits for the answer. libmicrohttpd
- * would drop that answer. So pass the shutdown on only after libmicrohttpd has answered all complete
+/* A client such as nc shuts down its side of the socket, and then waits for the answer. libmicrohttpd would drop that
+ * answer when it sees the shutdown. So forward the shutdown only after libmicrohttpd has answered all complete
  * requests. */
 static void pass_on_end_of_input(struct api_conn *c)
 {
@@ -141,7 +144,8 @@ static void pass_on_end_of_input(struct api_conn *c)
 
 static void send_to_http(struct api_conn *c)
 {
-	(void)channel_flush(c->http); /* after an error, an answer may still be there to receive */
+	/* Ignore a failed write: libmicrohttpd may still have an answer for the client. */
+	(void)channel_flush(c->http);
 	api_conns_wake_http(c->all->api);
 	if (c->input_ended && c->request == NULL && channel_queued(c->http) == 0)
 		pass_on_end_of_input(c);
@@ -221,14 +225,15 @@ static bool wants_input(const struct api_conn *c)
 {
 	if (c->input_ended || c->state == STATE_FINISHING)
 		return false;
-	if (c->state == STATE_HTTP2) /* a long answer must not delay the other streams */
+	/* With HTTP/2, keep reading while output is unsent, so that a long answer does not delay the other streams. */
+	if (c->state == STATE_HTTP2)
 		return http2_wants_input(c->http2);
 	if (c->request != NULL && exchange_is_waiting(c->request))
 		return false;
 	return !api_conn_has_unsent(c) && (c->http == NULL || channel_queued(c->http) == 0);
 }
 
-/* ---- one turn of one connection ---- */
+/* ---- receiving and sending for one connection ---- */
 
 static void receive_turn(struct api_conn *c)
 {
@@ -240,7 +245,7 @@ static void receive_turn(struct api_conn *c)
 	api_conn_has_output(c);
 }
 
-/* This may close and free `c`. */
+/* Send what the connection has queued. This may close and free `c`. */
 static void send_turn(struct api_conn *c)
 {
 	const ssize_t flushed = channel_flush(c->client);
@@ -277,7 +282,7 @@ static void close_politely(struct api_conn *c)
 	close_conn(c);
 }
 
-/* ---- the turns of all connections ---- */
+/* ---- receiving and sending for all connections ---- */
 
 static bool has_timed_out(const struct api_conn *c, uint64_t now_ms)
 {
@@ -285,8 +290,8 @@ static bool has_timed_out(const struct api_conn *c, uint64_t now_ms)
 
 	if (c->state != STATE_HANDSHAKE && api_conn_has_unsent(c))
 		return silent_ms > API_CONN_IDLE_MS;
-	/* Clients of gRPC keep idle connections for days, and a request may wait long for the node.
-	 * TCP notices if the client's host is gone. */
+	/* These connections never time out. gRPC clients keep idle connections for days, and a request may wait long
+	 * for the node. TCP notices if the client's host is gone. */
 	if (c->state == STATE_TAKEN_OVER || c->state == STATE_HTTP2 ||
 	    (c->request != NULL && !c->input_ended))
 		return false;
@@ -342,7 +347,7 @@ void api_conns_send(struct api_conns *all)
 
 /* ---- the number of connections ---- */
 
-/* When the connection may be closed to make room for another one. */
+/* Returns the time from which the connection may be closed to make room for another one. */
 static uint64_t evictable_at_ms(const struct api_conn *c)
 {
 	const bool is_busy =
@@ -351,8 +356,8 @@ static uint64_t evictable_at_ms(const struct api_conn *c)
 	return c->progress_ms + (is_busy ? API_CONN_REQUEST_MS : EVICT_MS);
 }
 
-/* Close the connection in one of these states that is idle for the longest time. `states` has one
- * bit for each. false: none is idle. */
+/* Close the connection that has been idle longest, among those whose state is in the bit mask `states`. Returns false
+ * if none has been idle long enough. */
 static bool close_idlest(struct api_conns *all, unsigned states)
 {
 	struct api_conn *idlest = NULL;

@@ -1,14 +1,14 @@
-/* Connects the streams of nghttp2 to exchanges, and controls how much each client may send.
+/* Connects each HTTP/2 stream of nghttp2 to an exchange (exchange.h), and controls how much each client may send.
  *
- * A change of an exchange only puts its stream into a list. http2_send() passes the changes to
- * nghttp2, so a handler never runs within a call of another handler.
+ * When an exchange has news, its stream is only put into the list `changed`. http2_send() passes the changes to nghttp2
+ * later, so one request's handler never runs inside a call of another.
  *
- * A client may send EXCHANGE_WINDOW_BYTES on each stream. It gets more when the handler has received
- * all complete messages. The rest of a larger message must wait until the budget has room for all of
- * it. The window of the connection is always open, so one stream cannot block another.
+ * A client may send EXCHANGE_WINDOW_BYTES on each stream. The stream's window opens again when the handler has received
+ * all complete messages. The rest of a larger message must wait until the memory budget has room for all of it. The
+ * window of the connection is always open, so one stream cannot block another.
  *
- * From version 1.71 on, nghttp2 ends a connection that receives input while more than 5,000 frames
- * are queued. So a stream waits with its frames until the queue is short. */
+ * From version 1.71 on, nghttp2 ends a connection that receives input while more than 5,000 frames are queued. So a
+ * stream holds its frames back until that queue is short. */
 #include "http2.h"
 
 #include <stdlib.h>
@@ -24,37 +24,43 @@
 
 #define CONN_STREAMS_MAX 4096u
 #define NODE_STREAMS_MAX 16384u
-/* A connection may have this many streams even if the node is at its limit. */
+/* A connection may open this many streams even if the node has reached NODE_STREAMS_MAX. */
 #define CONN_STREAMS_FREE 2u
 #define CONN_WINDOW_BYTES (16 << 20)
 
-#define NGHTTP2_FRAMES_MAX 5000u /* nghttp2's default limit for its queue */
-#define STREAM_FRAMES_MAX  256u  /* with so many queued frames, streams wait */
-#define INPUT_FRAMES_MAX   768u  /* with so many queued frames, input is not read */
-/* The most frames that one piece of input may cause while the client does not read. */
+#define NGHTTP2_FRAMES_MAX 5000u /* nghttp2's default limit for queued outgoing frames */
+/* While this many frames are queued, streams submit no further ones. */
+#define STREAM_FRAMES_MAX 256u
+/* While this many frames are queued, the connection reads no input. */
+#define INPUT_FRAMES_MAX 768u
+/* While the client reads no output, one piece of its input may cause at most this many new frames. Otherwise the
+ * connection is ended. */
 #define BLOCKED_FRAMES_MAX 256u
 
-/* nghttp2's queue needs this room, because one piece of input can cause an RST_STREAM for each stream
- * that the client may open. */
+/* One piece of input can cause an RST_STREAM for each stream that the client may open. nghttp2's queue must have room
+ * for all of these. */
 _Static_assert(INPUT_FRAMES_MAX + CONN_STREAMS_MAX < NGHTTP2_FRAMES_MAX, "the queue has room");
 
-#define DEADLINE_TEXT "context deadline exceeded" /* as in etcd */
+#define DEADLINE_TEXT "context deadline exceeded" /* the same text as in etcd */
 
 struct stream {
-	struct exchange x; /* must be first */
+	struct exchange x; /* must be first: a pointer to it is cast to the stream */
 	struct http2 *h;
 	int32_t id;
-	struct http2_head *head; /* of a JSON request, until its body is complete */
-	bool omits_body;         /* the verb is HEAD */
-	bool has_begun;          /* the answer's headers were submitted */
-	bool is_reset; /* the exchange is closed, and only RST_STREAM with `reset_code` follows */
+	/* The headers of a JSON request, kept until its body is complete. */
+	struct http2_head *head;
+	bool omits_body; /* the HTTP method is HEAD */
+	bool has_begun;  /* the answer's headers were submitted */
+	bool is_reset;   /* the exchange is closed, and only RST_STREAM with `reset_code` follows */
 	bool has_submitted_reset;
 	uint32_t reset_code;
-	uint64_t deadline_ms; /* 0: none */
+	uint64_t deadline_ms; /* from the header grpc-timeout; 0: none */
 	uint64_t progress_ms;
 	struct stream *prev, *next;
-	struct stream *prev_changed, *next_changed; /* `prev_changed` NULL: not in that list */
-	struct stream *prev_waiting, *next_waiting; /* likewise for the list `waiting` */
+	/* Links in the lists `changed` and `waiting` of struct http2. A prev_ member is NULL if the stream is not in
+	 * that list. */
+	struct stream *prev_changed, *next_changed;
+	struct stream *prev_waiting, *next_waiting;
 };
 
 struct http2 {
@@ -63,9 +69,10 @@ struct http2 {
 	nghttp2_session *session;
 	struct http2_filter filter;
 	bool has_failed;
-	struct http2_head head; /* of the request whose headers are arriving */
+	struct http2_head head; /* the request headers that are arriving now */
 	struct stream *streams, *changed;
-	struct stream *waiting; /* these have changed, and wait for room in nghttp2's queue */
+	/* The streams that have frames to submit, and wait for room in nghttp2's queue. */
+	struct stream *waiting;
 	unsigned n_streams;
 	struct budget_account requests;
 	uint64_t now_ms;
@@ -105,7 +112,7 @@ static bool begin_stream(struct exchange *x)
 static struct stream *new_stream(struct http2 *h, int32_t id)
 {
 	static const struct exchange_transport transport = {begin_stream, mark_changed};
-	/* All answers share the connection frame by frame, whatever priority the client asks for. */
+	/* The streams of a connection take turns frame by frame, whatever priority the client asks for. */
 	static const nghttp2_extpri in_turns = {NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
 	struct stream *s = mem_alloc(sizeof(*s));
 
@@ -240,7 +247,9 @@ static int on_frame_received(nghttp2_session *session, const nghttp2_frame *fram
 	(void)session;
 	if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0)
 		DL_FOREACH (((struct http2 *)http2)->streams, s)
-			mark_changed(&s->x); /* the SETTINGS have shrunk its window */
+			/* The client has acknowledged our SETTINGS, which shrink each stream's window. So check the
+			 * windows again. */
+			mark_changed(&s->x);
 	if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
 		begin_request(http2, frame->hd.stream_id);
 	else if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)
@@ -251,7 +260,8 @@ static int on_frame_received(nghttp2_session *session, const nghttp2_frame *fram
 	if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
 		end_request(s);
 	else if (frame->hd.type == NGHTTP2_DATA)
-		mark_changed(&s->x); /* its window has shrunk */
+		/* The data has used up part of the stream's window, which may have to be opened again. */
+		mark_changed(&s->x);
 	return 0;
 }
 
@@ -307,7 +317,8 @@ void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked)
 static void open_window(struct stream *s)
 {
 	nghttp2_session *session = s->h->session;
-	/* This is negative if the client has sent more before it knew the size of the window. */
+	/* The bytes that the client may still send. This is negative if the client has sent more before it learned the
+	 * size of the window. */
 	int32_t window = nghttp2_session_get_stream_effective_local_window_size(session, s->id) -
 	                 nghttp2_session_get_stream_effective_recv_data_length(session, s->id);
 	int32_t missing = (int32_t)exchange_missing_bytes(&s->x);
@@ -317,7 +328,8 @@ static void open_window(struct stream *s)
 		return;
 	(void)nghttp2_submit_window_update(session, NGHTTP2_FLAG_NONE, s->id,
 	                                   MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES) - window);
-	s->progress_ms = s->h->now_ms; /* the client may have waited for this */
+	/* Restart the stream's timeout, because the client may have been waiting for the window to open. */
+	s->progress_ms = s->h->now_ms;
 }
 
 /* ---- answers ---- */
@@ -331,7 +343,8 @@ static ssize_t read_answer(nghttp2_session *session, int32_t id, uint8_t *out, s
 	if (n > 0)
 		s->progress_ms = ((struct http2 *)http2)->now_ms;
 	if (s->x.is_aborted || s->is_reset)
-		return NGHTTP2_ERR_DEFERRED; /* until RST_STREAM closes the stream */
+		/* Send no more data; RST_STREAM will close the stream. */
+		return NGHTTP2_ERR_DEFERRED;
 	if (!s->x.is_ended || exchange_has_unsent(&s->x))
 		return n > 0 ? (ssize_t)n : NGHTTP2_ERR_DEFERRED;
 	*flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -354,13 +367,14 @@ static void begin_answer(struct stream *s)
 		reset_stream(s, NGHTTP2_INTERNAL_ERROR);
 }
 
-/* Close the exchange if it is over. This does not wait for room in the queue. */
+/* Close the stream's exchange if it was aborted or its answer is sent. Unlike submitting frames, this does not wait for
+ * room in nghttp2's queue. */
 static void close_if_over(struct stream *s)
 {
 	struct exchange *x = &s->x;
 
-	/* After REFUSED_STREAM, gRPC's libraries repeat the request. After INTERNAL_ERROR, etcd's
-	 * clients resume a watch, and know that a change may have been made. */
+	/* The reset code tells the client what to do. After REFUSED_STREAM, gRPC's libraries retry the request. After
+	 * INTERNAL_ERROR, etcd's clients resume a watch, and know that a change may have been made. */
 	if (x->is_aborted)
 		reset_stream(s, x->is_repeatable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_INTERNAL_ERROR);
 	else if (x->is_ended && !exchange_has_unsent(x))
@@ -410,7 +424,8 @@ static void submit_changes(struct http2 *h)
 	}
 }
 
-/* After a complete answer, the client must stop sending its request (RFC 9113, 8.1). */
+/* If the answer is complete but the client is still sending its request, reset the stream to stop it (RFC 9113,
+ * 8.1). */
 static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *http2)
 {
 	struct stream *s;
@@ -437,7 +452,8 @@ bool http2_send(struct http2 *h, struct buf *out, size_t bytes)
 			return !h->has_failed;
 		n = nghttp2_session_mem_send(h->session, &frame);
 		if (n == 0 && h->waiting != NULL && has_room_for_streams(h))
-			continue; /* nghttp2 has dropped the frames of canceled streams */
+			/* nghttp2 has dropped the frames of canceled streams, so the waiting streams have room now. */
+			continue;
 		if (n <= 0)
 			return n == 0 && !h->has_failed &&
 			       (nghttp2_session_want_read(h->session) != 0 ||
@@ -476,7 +492,8 @@ static void check_stream_deadlines(struct stream *s, uint64_t now_ms)
 		exchange_refuse(x, API_DEADLINE, DEADLINE_TEXT);
 	else if (exchange_is_waiting(x) ||
 	         (!x->is_ended && !exchange_has_unsent(x) && !waits_for_client(x)))
-		s->progress_ms = now_ms; /* the client waits for the node */
+		/* The client waits for the node, so this time does not count as its silence. */
+		s->progress_ms = now_ms;
 	else if (silent_ms > API_CONN_REQUEST_MS && waits_for_client(x))
 		exchange_refuse(x, API_DEADLINE, "raftfs: the rest of the request did not arrive");
 	if (s->deadline_ms != 0 && !is_late)
@@ -517,7 +534,8 @@ static void *reallocate(void *p, size_t size, void *unused)
 	return mem_realloc(p, size);
 }
 
-/* The session copies the callbacks and the options. These calls fail only if memory runs out. */
+/* Create nghttp2's session. It copies the callbacks and the options, so they are freed here. These calls fail only if
+ * memory runs out. */
 static void create_session(struct http2 *h)
 {
 	nghttp2_mem memory = {NULL, allocate, deallocate, allocate_zeroed, reallocate};
@@ -532,11 +550,12 @@ static void create_session(struct http2 *h)
 	nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
 	nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
 	rfs_check(nghttp2_option_new(&option) == 0);
-	/* etcd's clients put URLs and paths of sockets into :authority, which nghttp2 would refuse. */
+	/* Turn off nghttp2's checks of the headers: etcd's clients put URLs and socket paths into :authority, which it
+	 * would refuse. */
 	nghttp2_option_set_no_http_messaging(option, 1);
 	nghttp2_option_set_no_auto_window_update(option, 1);
 	nghttp2_option_set_no_closed_streams(option, 1);
-	/* The default of nghttp2 is below the limit of the filter. */
+	/* Raise nghttp2's rate limit for RST_STREAM to that of http2_filter.h. Its default is lower. */
 	nghttp2_option_set_stream_reset_rate_limit(option, HTTP2_RESETS_BURST,
 	                                           HTTP2_RESETS_PER_SECOND);
 	rfs_check(nghttp2_session_server_new3(&h->session, callbacks, h, option, &memory) == 0);

@@ -1,5 +1,5 @@
-/* HTTP/2 with nghttp2, for one connection and without I/O. Each stream is an exchange, of gRPC or
- * of JSON. */
+/* Serves HTTP/2 on one connection, with nghttp2 and without I/O. Each stream carries one gRPC or JSON request with its
+ * answer (exchange.h). */
 #ifndef RFS_API_HTTP2_H
 #define RFS_API_HTTP2_H
 
@@ -12,17 +12,18 @@ struct api_conn;
 struct http2;
 
 struct http2 *http2_new(struct api *a, struct api_conn *conn);
-void http2_free(struct http2 *h); /* closes its exchanges; `h` may be NULL */
+void http2_free(struct http2 *h); /* also closes all open requests; `h` may be NULL */
 
 bool http2_has_streams(const struct http2 *h);
-size_t http2_count_queued_frames(const struct http2 *h); /* in nghttp2 */
-/* false: so many frames wait to be sent that no further input should be processed. */
+/* The number of outgoing frames that wait in nghttp2's queue. */
+size_t http2_count_queued_frames(const struct http2 *h);
+/* Whether the connection can take more input. It cannot after an error, or while too many frames wait to be sent. */
 bool http2_wants_input(const struct http2 *h);
-/* Process bytes from the client. `is_blocked`: the client has not yet read earlier output. The
- * connection then fails if this input causes many further frames. */
+/* Process bytes from the client. `is_blocked` says that the client has not yet read earlier output. In that case the
+ * connection fails if this input causes many further frames. */
 void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked);
-/* Append frames to `out` until it has at least `bytes`. With 0 bytes, only close the exchanges that
- * are over. Returns false if the connection must end after these frames. */
+/* Append outgoing frames to `out` until it has at least `bytes`, or none are left. If `bytes` is 0, this only closes
+ * the requests that have finished. Returns false if the connection must end after these frames. */
 bool http2_send(struct http2 *h, struct buf *out, size_t bytes);
 /* Queue GOAWAY, which tells the client which requests it can safely repeat elsewhere. */
 void http2_say_goodbye(struct http2 *h);

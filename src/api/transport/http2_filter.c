@@ -1,5 +1,4 @@
-/* Reads only the headers of frames (RFC 9113, 4.1). Checking the frames that are passed on is left to
- * nghttp2. */
+/* The filter parses only the headers of frames (RFC 9113, 4.1). nghttp2 validates the frames that it passes on. */
 #include "http2_filter.h"
 
 #include <string.h>

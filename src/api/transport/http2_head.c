@@ -6,7 +6,8 @@
 #include "../exchange/exchange_types.h"
 #include "../../base/text.h"
 
-#define FIELD_OVERHEAD_BYTES 32u /* RFC 9113, 6.5.2 */
+/* Each header counts this much more than its name and value (RFC 9113, 6.5.2). */
+#define FIELD_OVERHEAD_BYTES 32u
 #define FIELDS_MAX           6u
 #define TIMEOUT_DIGITS_MAX   8u
 
@@ -46,7 +47,7 @@ bool grpc_parse_timeout(const char *value, uint64_t *ms)
 {
 	static const struct {
 		char letter;
-		uint32_t times, per; /* milliseconds of the unit, as a fraction */
+		uint32_t times, per; /* the unit is times / per milliseconds */
 	} units[] = {{'n', 1, 1000000}, {'u', 1, 1000},  {'m', 1, 1},
 	             {'S', 1000, 1},    {'M', 60000, 1}, {'H', 3600000, 1}};
 	uint64_t number = 0;
@@ -95,7 +96,7 @@ bool http2_head_add(struct http2_head *head, const char *name, size_t name_len, 
 
 /* ---- answers ---- */
 
-/* A list of headers, and the memory of their values. */
+/* The headers of an answer, with the buffers that hold their values. */
 struct fields {
 	nghttp2_nv list[FIELDS_MAX];
 	size_t n;
@@ -118,7 +119,7 @@ static void put_error_text(struct buf *b, const struct api_error *error)
 {
 	for (const char *p = error->text; *p != '\0'; p++) {
 		uint8_t c = (uint8_t)*p;
-		/* HTTP/2 forbids a space at either end of a value. */
+		/* HTTP/2 forbids a space at either end of a header's value, so such a space is percent-encoded too. */
 		bool is_outer_space = c == ' ' && (p == error->text || p[1] == '\0');
 
 		if (c < ' ' || c > '~' || c == '%' || is_outer_space)
@@ -150,7 +151,8 @@ static void add_grpc_status(struct fields *f, const struct api_error *error)
 	add_text(f, "grpc-status", f->grpc_status);
 	put_error_text(&f->text, error);
 	add_bytes(f, "grpc-message", f->text.data, f->text.len);
-	if (error->code == API_UNIMPLEMENTED) /* gRPC requires this if compression is refused */
+	/* This code is used to refuse compression, and gRPC then requires a list of the accepted encodings. */
+	if (error->code == API_UNIMPLEMENTED)
 		add_text(f, "grpc-accept-encoding", "identity");
 	if (error->detail[0] != '\0') {
 		put_error_details(&f->details, error);

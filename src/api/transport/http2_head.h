@@ -7,11 +7,12 @@
 
 #define HTTP2_HEAD_BYTES_MAX 16384u
 
-/* What matters in the headers of a request. Initialize it with zeros. */
+/* The headers of a request that the API uses. Initialize this struct with zeros. */
 struct http2_head {
-	char verb[16], path[128]; /* "": longer than any that the API knows */
+	/* The HTTP method and path. One that does not fit is stored as "", because the API knows none that long. */
+	char verb[16], path[128];
 	bool is_grpc, needs_leader, has_origin;
-	unsigned query; /* enum exchange_query */
+	unsigned query; /* bits of enum exchange_query */
 	bool has_timeout, has_bad_timeout;
 	uint64_t timeout_ms, content_length;
 	size_t bytes;
@@ -21,14 +22,15 @@ struct http2_head {
  * is ignored. Returns false if all headers together are too large. */
 bool http2_head_add(struct http2_head *head, const char *name, size_t name_len, const char *value,
                     size_t value_len);
-/* Parse the header grpc-timeout, such as "250m", and round up. false: the value is malformed. */
+/* Parse the value of the header grpc-timeout, such as "250m", and round it up to milliseconds. Returns false if it is
+ * malformed. */
 bool grpc_parse_timeout(const char *value, uint64_t *ms);
 
-/* Submit the headers of the answer of `x`. `body` NULL: the answer has ended without any bytes.
- * Both functions return 0, or an error of nghttp2. */
+/* Submit the headers of the answer of `x` to nghttp2. `body` is NULL if the answer has no body. Returns 0, or an
+ * nghttp2 error. */
 int http2_submit_head(nghttp2_session *session, int32_t stream_id, const struct exchange *x,
                       const nghttp2_data_provider *body);
-/* Submit the status with which an answer of gRPC ends. */
+/* Submit the trailers with the status that ends a gRPC answer. Returns 0, or an nghttp2 error. */
 int http2_submit_trailers(nghttp2_session *session, int32_t stream_id, const struct exchange *x);
 
 #endif

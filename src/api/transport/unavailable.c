@@ -1,4 +1,5 @@
-/* Answers health checks without the HTTP server, so that no request can reach the store. */
+/* Answers health checks while the node serves no data. It bypasses the HTTP server, so that no request can reach the
+ * store. */
 #include "unavailable.h"
 
 #include <string.h>
