@@ -1,4 +1,4 @@
-/* The command 'raftctl deploy'. delegated/run_deploy.c runs it. */
+/* The options and the help text of 'raftctl deploy'. The code that runs it is in delegated/run_deploy.c. */
 #include "../core/confirm.h"
 
 static const struct ctl_option options[] = {

@@ -17,8 +17,10 @@
 #include "../keys/own_rights.h"
 #include "../keys/pipeline.h"
 
-#define DEPLOY_BYTES_MAX (512u << 20) /* of the new contents, which raftctl keeps in memory */
-#define DEPLOY_DIFFERS   5            /* the exit code of --dry-run */
+/* The limit for all new contents together, because raftctl keeps them in memory. */
+#define DEPLOY_BYTES_MAX (512u << 20)
+/* The exit code of --dry-run if it finds differences. */
+#define DEPLOY_DIFFERS 5
 
 enum deploy_action {
 	DEPLOY_NOTHING,
@@ -30,25 +32,31 @@ enum deploy_action {
 };
 
 struct deploy_name {
-	struct deploy *deploy; /* NULL: the source has had no contents for this name yet */
+	/* Set once the source has given contents for this name; NULL before that. */
+	struct deploy *deploy;
 	struct deploy_name *parent, *children;
 	char *key;
-	const char *text; /* the last name in `key` */
-	unsigned depth;   /* the number of names in `key` */
+	const char *text; /* the last component of `key` */
+	unsigned depth;   /* the number of components in `key` */
 
-	struct fs_attr old; /* mode 0: the cluster lacks this name */
-	/* A name at or below this one that must stay: it is excluded, or vanishes by itself
-	 * (deploy_spares()). NULL: none. */
+	/* The file that the cluster has under this name. Its mode is 0 if there is none. */
+	struct fs_attr old;
+	/* A name at or below this one that the deployment must not remove, or NULL. Such a name is excluded, or belongs
+	 * to a session, or has a time to live (deploy_spares()). */
 	const struct deploy_name *kept;
 
-	struct fs_attr wanted; /* mode, uid, gid and size; mode 0: the source lacks this name */
-	enum etcd_spelling spelling; /* see archive_exact_spelling() */
-	bool keeps_inode;            /* the old file has the wanted type and contents */
-	struct buf data;             /* the contents or link target, unless the old file has them */
-	size_t compared;             /* how many bytes of `data` were compared with the old file */
+	/* The mode, uid, gid and size that the file should get. The mode is 0 if the source lacks this name. */
+	struct fs_attr wanted;
+	/* Whether etcd's API shows the file as the key "a" or as "/a", if the source records that. */
+	enum etcd_spelling spelling;
+	/* The file in the cluster already has the wanted type and contents, so it is not replaced. */
+	bool keeps_inode;
+	/* The new contents or link target. The contents are freed if the cluster's file turns out to be equal. */
+	struct buf data;
+	size_t compared; /* how many bytes of `data` were compared with the old file */
 
 	enum deploy_action action;
-	bool has_step; /* this name or one below it has an action */
+	bool has_step; /* this name or one below it is changed */
 	uint64_t staged;
 	UT_hash_handle hh;
 };
@@ -60,7 +68,8 @@ struct deploy {
 	/* For each offset in `excluded`: whether the pattern that begins there has matched a name. */
 	bool has_matched[DEPLOY_EXCLUDED_BYTES_MAX];
 	json_t *unmatched; /* the patterns that have matched nothing */
-	char *source;      /* the real path of the source; NULL: it is no directory */
+	/* The real path of the source directory, or NULL if the source is not a directory. */
+	char *source;
 	struct fs_modes owner;
 	struct own_rights rights;
 	struct past_status history;
@@ -68,15 +77,18 @@ struct deploy {
 	struct deploy_name *root, *top;
 	struct pipeline comparisons;
 	uint64_t fingerprint;
-	uint64_t n_old, n_wanted; /* names below `top` */
-	uint64_t bytes;           /* of the contents that differ */
-	uint64_t n_stripped;      /* files of the source with set-ID bits or an ACL */
+	/* The number of names below `top` in the cluster, and in the source. */
+	uint64_t n_old, n_wanted;
+	uint64_t bytes; /* the size of all contents that must be sent */
+	/* The number of source files whose set-ID bits or ACL were dropped. */
+	uint64_t n_stripped;
 
-	/* The names with has_step, in the order of the plan. */
+	/* The names that are changed, and the directories above them, in the order of the plan. */
 	struct deploy_name **steps;
 	size_t n_steps, cap_steps;
 	uint64_t counts[DEPLOY_ACTIONS];
-	uint64_t index; /* of the deployment's log entry; 0: nothing was changed */
+	/* The log index of the deployment, or 0 if nothing was changed. */
+	uint64_t index;
 };
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): `child` is declared here */
@@ -87,25 +99,26 @@ struct deploy {
 
 /* ---- names.c ---- */
 
-/* Find a name in `dir`, or add it. `dir` NULL: make a root. */
+/* Find the child `text` of the directory `dir`, or add it. If `dir` is NULL, create the root of a tree. */
 struct deploy_name *deploy_child(struct deploy_name *dir, struct fs_str text);
 void deploy_free_names(struct deploy_name *name);
-/* Refuse a name that is too deep or too long. Also refuse it if `number`, the count of names in the source
- * or target so far, exceeds DEPLOY_NAMES_MAX. */
+/* Refuse a name whose path is too deep or too long. Also refuse it if the source or the target has too many names:
+ * `number` is the count so far, and the limit is DEPLOY_NAMES_MAX. */
 int deploy_check_name(struct deploy *d, const struct deploy_name *name, uint64_t number);
 int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what);
-/* Explain the error of an operation that has changed nothing. */
+/* Print why an operation on `name` has failed with `code`, and that nothing was deployed. */
 int deploy_failed(struct deploy *d, const struct deploy_name *name, int code);
 
 /* ---- patterns.c ---- */
 
 int deploy_take_patterns(struct deploy *d);
-/* Whether a pattern matches `key`, which is below the deployed directory. */
+/* Whether a pattern of --exclude matches `key`, which must be below the deployed directory. */
 bool deploy_is_excluded(struct deploy *d, struct fs_str key, bool is_dir);
-/* Call this after deploy_plan(). */
+/* Warn about patterns of --exclude that have matched nothing, and refuse one that would fail to protect a file from
+ * removal. Call this after deploy_plan(). */
 int deploy_check_patterns(struct deploy *d);
 
-/* ---- the stages ---- */
+/* ---- the stages, in their order: target.c, source.c, plan.c, send.c and report.c ---- */
 
 int deploy_read_target(struct deploy *d);
 int deploy_read_source(struct deploy *d, int fd);

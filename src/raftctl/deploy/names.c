@@ -1,4 +1,5 @@
-/* The tree of a deployment, its limits, and the errors that all stages share. */
+/* Builds the tree of names that a deployment compares, checks its limits, and prints the errors that all stages
+ * share. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -68,7 +69,7 @@ int deploy_failed(struct deploy *d, const struct deploy_name *name, int code)
 	int status;
 
 	(void)progress_end(&d->x->progress);
-	/* The message names the file instead of the step's number. */
+	/* The message should name the file. So clear the number of the refused step, which ctl_failed() would print. */
 	d->ctl->refusal.step = 0;
 	if (code == RFS_EPRECONDITION || code == -ESTALE || code == -ENOENT)
 		status = ctl_error(

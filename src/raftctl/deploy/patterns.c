@@ -1,5 +1,5 @@
-/* Reads the patterns of --exclude and --exclude-from, and warns of those that may not protect what the
- * user has meant. */
+/* Reads the patterns of --exclude and --exclude-from, and warns about patterns that may not protect the files that the
+ * user meant. */
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -14,7 +14,7 @@
 #define FILE_BYTES_MAX (1u << 20)
 #define BLANKS         " \t"
 
-/* ---- local paths, which users often give by mistake for patterns ---- */
+/* ---- detecting local paths, which users often give by mistake instead of patterns ---- */
 
 /* Returns the part of `path` below the source directory, or NULL if `path` is not below it. Compares
  * inodes, so any path to the source is recognized. */
@@ -58,8 +58,8 @@ static const char *part_behind(const char *path, const char *dir)
 	                                                                           : NULL;
 }
 
-/* Whether the source, such as "site", contains its own path again: "site/site". A pattern may then really
- * begin with that path. */
+/* Whether the source directory, such as "site", contains its own path again: "site/site". A pattern that begins with
+ * "site/" may then be correct, and not a local path. */
 static bool repeats_own_path(const struct deploy *d)
 {
 	char *inner = mem_printf("%s/%s", d->x->path, d->x->path);
@@ -69,8 +69,8 @@ static bool repeats_own_path(const struct deploy *d)
 	return exists;
 }
 
-/* Refuse a pattern that is really a local path: it begins with the source operand, or leads through a mount
- * into the deployed directory. `pattern` is `given` without a final slash. */
+/* Refuse a pattern that is really a local path. That is so if it begins with the path of the source, or if it leads
+ * through a raftfs mount into the deployed directory. `pattern` is `given` without a final slash. */
 static int refuse_local_path(const struct deploy *d, const char *given, struct fs_str pattern)
 {
 	const char *meant = repeats_own_path(d) ? NULL : part_behind(given, d->x->path);
@@ -90,7 +90,8 @@ static int refuse_local_path(const struct deploy *d, const char *given, struct f
 
 /* ---- reading ---- */
 
-/* Why a pattern could never match, or not as it does for other programs; NULL: it is fine. */
+/* Check that a pattern is a valid path, and uses no syntax that only other programs support, such as **. Returns the
+ * text for the error message, or NULL if the pattern is fine. */
 static const char *find_fault(const char *pattern, struct fs_str path)
 {
 	if (fs_path_check(path) != 0 || strstr(pattern, "**") != NULL ||
@@ -216,8 +217,8 @@ bool deploy_is_excluded(struct deploy *d, struct fs_str key, bool is_dir)
 	return is_excluded;
 }
 
-/* Find a name that the deployment changes, and whose key matches `pattern` after its first `skipped` bytes
- * are removed. */
+/* Find a name that the deployment changes and that `pattern` matches. The first `skipped` bytes of each key are ignored
+ * in the comparison. With `only_removed`, only names that the deployment removes count. */
 static const struct deploy_name *find_step(const struct deploy *d, const char *pattern,
                                            size_t skipped, bool only_removed)
 {
@@ -234,9 +235,9 @@ static const struct deploy_name *find_step(const struct deploy *d, const char *p
 	return NULL;
 }
 
-/* Guess what a pattern without a match was meant to protect. Finds a changed name that it would match if it
- * were read as a whole key, or as a local path. For the source /srv/conf, conf/cache counts as a local
- * path. */
+/* `pattern` has matched nothing, so guess which name the user meant to protect. Returns a changed name that the pattern
+ * would match if it were read as a whole key or as a local path, or NULL. For the source /srv/conf, conf/cache counts
+ * as a local path. */
 static const struct deploy_name *find_meant(const struct deploy *d, const char *pattern,
                                             size_t skipped)
 {
@@ -256,7 +257,8 @@ static const struct deploy_name *find_meant(const struct deploy *d, const char *
 	return name;
 }
 
-/* A pattern without a match may be meant for a file that does not exist yet, so it is no error. */
+/* Report a pattern that has matched nothing. That is no error, because it may be meant for a file that does not exist
+ * yet. */
 static void report_unmatched(struct deploy *d, const char *pattern)
 {
 	const size_t skipped = d->x->root_len + (d->x->root_len > 0);
@@ -287,8 +289,8 @@ int deploy_check_patterns(struct deploy *d)
 
 	d->unmatched = json_array();
 	for (size_t at = sizeof(".git"); at < d->excluded.len; at += strlen(all + at) + 1) {
-		/* Users often write `--exclude app/cache` for the key app/cache, although patterns are
-		 * relative to app. */
+		/* Patterns are relative to the deployed directory, such as app. But users often write the whole key, as
+		 * in `--exclude app/cache`. Fail if the file that they meant would be removed. */
 		const struct deploy_name *removed = find_step(d, all + at, 0, true);
 
 		if (removed != NULL)

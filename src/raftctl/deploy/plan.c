@@ -1,13 +1,15 @@
-/* Decides what happens to each name of a deployment, and refuses what the nodes would refuse. */
+/* Decides whether a deployment creates, replaces or removes each name. Actions that the nodes would refuse fail here,
+ * before anything is sent. */
 #include <string.h>
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "deploy.h"
 
-/* A file that keeps its inode keeps its owner. As on a local disk, a new file in a set-group-ID directory
- * gets the group of that directory, and a new directory also gets the bit. --owner overrides user and
- * group, except for the directories above the deployed one, and for the deployed directory itself if it
- * exists. */
+/* Choose the uid and gid of a deployed file. A file that is not replaced keeps them. As on a local disk, a new file in
+ * a set-group-ID directory gets that directory's group, and a new directory also inherits the bit.
+ *
+ * --owner overrides both ids. It does not apply above the deployed directory, nor to that directory if it exists
+ * already. */
 static void choose_owner(const struct deploy *d, struct deploy_name *name)
 {
 	const struct fs_attr *dir = name->parent != NULL ? &name->parent->wanted : &name->old;

@@ -26,7 +26,7 @@ static struct past_line line_of(const struct deploy_name *name)
 	return line;
 }
 
-/* Print the difference of one name, or add it to `list`. */
+/* Print how the deployment changes one name. With --json, add that to the array `list` instead. */
 static int report_name(struct deploy *d, const struct deploy_name *name, bool is_dry, json_t *list)
 {
 	const struct past_line line = line_of(name);
@@ -93,7 +93,8 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 {
 	const uint64_t changed = d->counts[DEPLOY_REPLACE] + d->counts[DEPLOY_RIGHTS],
 	               created = d->counts[DEPLOY_CREATE], removed = d->counts[DEPLOY_REMOVE];
-	FILE *out = is_dry ? stderr : stdout; /* the output of a dry run is a patch */
+	/* A dry run prints a patch on standard output, so its summary goes to standard error. */
+	FILE *out = is_dry ? stderr : stdout;
 
 	if (list != NULL) {
 		json_t *o = json_pack("{s:b, s:b, s:I, s:I, s:I, s:O}", "differs", d->n_steps > 0,

@@ -1,5 +1,6 @@
-/* Sends the new contents of a deployment, and then its plan. Only one request is in flight at a time. So
- * the new inode numbers ascend, and other clients never wait behind more than one of these requests. */
+/* Uploads the new contents of a deployment, and then sends the plan that puts them in place. Only one request is in
+ * flight at a time. So the new inode numbers ascend, and other clients never wait behind more than one of these
+ * requests. */
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
@@ -10,9 +11,10 @@
 struct sending {
 	struct deploy *d;
 	struct buf steps;
-	struct deploy_name **names; /* one for each of these steps */
+	struct deploy_name **names; /* for each encoded step in `steps`, the name that it acts on */
 	size_t n, cap;
-	uint64_t staged_plan; /* if the plan is too large for one operation */
+	/* The inode of the uploaded plan, if the plan is too large for one operation; otherwise 0. */
+	uint64_t staged_plan;
 };
 
 static void add_step(struct sending *s, struct deploy_name *name, struct file_step t)
@@ -27,10 +29,11 @@ static void add_step(struct sending *s, struct deploy_name *name, struct file_st
 	s->names[s->n++] = name;
 }
 
-/* ---- contents; these functions return errors as ctl_wait() does ---- */
+/* ---- uploading the contents; these functions return errors as ctl_wait() does ---- */
 
-/* Send the collected files. FS_OP_STAGE stops at a step that fails, but returns the error only if that step
- * is its first. So the remaining steps are sent again. */
+/* Upload the files that are collected in s->steps. FS_OP_STAGE stops at the first file that fails, but returns the
+ * error only if that file is the first of the request. So the remaining files are sent again until all are done or an
+ * error arrives. */
 static int flush_staged(struct sending *s)
 {
 	struct reader rest = reader_of(s->steps.data, s->steps.len);
@@ -160,8 +163,6 @@ static int send_plan(struct sending *s)
 	               : deploy_failed(d, res.value - 1 < s->n ? s->names[res.value - 1] : d->top,
 	                               rc);
 }
-
-/* ---- the whole ---- */
 
 int deploy_send(struct deploy *d)
 {

@@ -41,7 +41,8 @@ static int want_name(struct deploy *d, struct deploy_name *name, uint32_t mode)
 	return deploy_check_name(d, name, d->n_wanted);
 }
 
-/* Find the name for a path in the source. A tar file need not list the directories above it. */
+/* Find or add the deploy_name for a path in the source. Missing directories above it are added too, because a tar file
+ * need not list them. */
 static int find_name(struct deploy *d, struct archive_entry *e, const char *path,
                      struct deploy_name **out)
 {
@@ -63,9 +64,9 @@ static int find_name(struct deploy *d, struct archive_entry *e, const char *path
 	return status;
 }
 
-/* Returns the permissions for the deployed file. A file's set-ID bits are dropped, because it gets another
- * owner, whose rights they would give away. The ACL is dropped too, so the group bits become the group's
- * real rights instead of the ACL's mask. */
+/* Returns the permissions for the deployed file. A file's set-ID bits are dropped, because the file gets another owner,
+ * whose rights they would give away. The ACL is dropped too. The group bits then hold the group's real rights instead
+ * of the ACL's mask. */
 static uint32_t take_permissions(struct deploy *d, struct archive_entry *e)
 {
 	const uint32_t allowed = archive_entry_filetype(e) == AE_IFDIR ? 03777 : 01777;
@@ -79,8 +80,8 @@ static uint32_t take_permissions(struct deploy *d, struct archive_entry *e)
 
 /* ---- contents ---- */
 
-/* Whether the old file can stay if its contents turn out to be equal. A file with several hard links cannot
- * stay if its mode or owner changes, because that would affect its other names. */
+/* Whether the cluster's file can stay if its contents turn out to equal those in the source. A file with several hard
+ * links cannot stay if its mode or owner changes, because that would affect its other names. */
 static bool may_keep_inode(const struct deploy *d, const struct deploy_name *name)
 {
 	const struct fs_attr *old = &name->old;
@@ -101,7 +102,8 @@ static int end_comparison(struct deploy_name *name)
 	return name->deploy->bytes <= DEPLOY_BYTES_MAX ? 0 : -EFBIG;
 }
 
-/* The answer is the checksum of the next piece of a file, or the target of a link. */
+/* Compare the next piece of a source file with the nodes' answer. For a regular file, the answer is a checksum of that
+ * piece. For a symbolic link, it is the target. */
 static int compare_piece(void *deploy_name, struct ctl_call *call)
 {
 	struct deploy_name *name = deploy_name;
@@ -128,13 +130,15 @@ static int check_comparisons(struct deploy *d, int rc)
 	return rc == 0 ? CTL_DONE : deploy_failed(d, d->top, rc);
 }
 
-/* Takes `data`. The next files are read while the nodes answer. */
+/* Record `data` as the wanted contents of `name`, and take ownership of it. The comparison with the cluster's file is
+ * only started here, so that the next files are read while the nodes answer. */
 static int want_contents(struct deploy *d, struct deploy_name *name, struct buf *data)
 {
 	const size_t size = data->len;
 	int rc = 0;
 
-	d->bytes -= name->data.len; /* if a tar file has a name twice, the last one counts */
+	/* A tar file may have a name twice. Then the last one counts, so forget the earlier contents. */
+	d->bytes -= name->data.len;
 	buf_free(&name->data);
 	name->data = *data;
 	*data = (struct buf){0};
@@ -155,8 +159,8 @@ static int want_contents(struct deploy *d, struct deploy_name *name, struct buf 
 	return check_comparisons(d, rc);
 }
 
-/* A hard link in the source is deployed as a copy of `first`. If `first` is unchanged, its contents were
- * already freed, so read them from the cluster. */
+/* A hard link in the source is deployed as a copy of `first`, the file that it links to. If `first` is unchanged, its
+ * contents were already freed, so read them from the cluster. */
 static int copy_linked(struct deploy *d, const struct deploy_name *first, struct buf *data)
 {
 	struct rfs_err err = {0};

@@ -30,7 +30,8 @@ static int list_target_dir(struct deploy *d, struct deploy_name *dir)
 	struct ctl_dir list = {0};
 	int rc, status;
 
-	/* Without the right to read, the nodes would return an incomplete list instead of an error. */
+	/* Check the right to read here. Without it, the nodes would return an incomplete listing instead of an
+	 * error. */
 	if (access_level_of_path(d->rights.view, fs_str_of(dir->key)) < ACCESS_READ) {
 		status = ctl_refuse_right(d->ctl, "deploy", ACCESS_READ, dir->key);
 		return dir == d->top ? status
@@ -45,7 +46,8 @@ static int list_target_dir(struct deploy *d, struct deploy_name *dir)
 	return status;
 }
 
-/* Add the deployed directory and those above it. They keep their attributes if they exist. */
+/* Add the deployed directory and those above it to the tree of names, and set d->top. Directories that exist already
+ * keep their attributes. */
 static int find_top(struct deploy *d)
 {
 	struct fs_str rest = fs_str_of(archive_key(d->x)), text;
