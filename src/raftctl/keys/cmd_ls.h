@@ -4,7 +4,7 @@
 
 #include "list_dir.h"
 
-/* Print one line for each file, or with --json an array. `detailed`: as with -l. */
+/* Print one line for each file in `d`, or with --json an array. `detailed` selects the long format of `ls -l`. */
 void ctl_print_dir(const struct ctl *ctl, const struct ctl_dir *d, bool detailed);
 
 #endif

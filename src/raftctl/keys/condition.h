@@ -12,8 +12,8 @@ struct ctl_condition {
 
 /* Parse the options --if-version and --create. Returns an exit code. */
 int ctl_condition_take(struct ctl *ctl, const char *key, struct ctl_condition *c);
-/* Make one change in the cluster. If `only_if` is not NULL, this condition must hold. Returns
- * result->err. `result` may be NULL. */
+/* Send the change `op` to the cluster, and wait for it. If `only_if` is not NULL, the change is made only if that
+ * condition holds. Returns result->err. `result` may be NULL. */
 int ctl_change(struct ctl *ctl, struct fs_op op, const struct ctl_condition *only_if,
                struct fs_result *result);
 /* Print the result of a change of `key`: why it failed, or with --json its log index. Returns an

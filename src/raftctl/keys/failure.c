@@ -41,7 +41,7 @@ static int explain_not_directory(struct ctl *ctl, const char *key, bool change)
 	return ctl_error(ctl, CTL_NO, "%s: not a directory", key);
 }
 
-/* Error messages for operations on a key. The key is appended to a text that ends with a blank. */
+/* Error messages for operations on a key. If a text ends with a space, the key is appended to it. */
 static const struct {
 	int code;
 	const char *text;

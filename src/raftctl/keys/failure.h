@@ -7,8 +7,8 @@
 #define CTL_POINT_DROPPED                                                                          \
 	"this point is no longer in the history. 'raftctl log' shows the kept changes"
 
-/* Print why the operation on `key` failed with `code`, and what the user can do. Returns the
- * exit code. `change`: the operation was a change, whose outcome may be unknown. */
+/* Print why the operation on `key` failed with `code`, and what the user can do. Returns the exit code. Set `change` if
+ * the operation was a write: after a timeout, the message then says that it may have happened. */
 int ctl_failed(struct ctl *ctl, const char *key, int code, bool change);
 
 #endif

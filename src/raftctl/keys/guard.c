@@ -1,4 +1,4 @@
-/* The guard process, and how raftctl controls it. */
+/* The guard process, which kills the program of `raftctl lock run` when the lock expires, and raftctl's side of it. */
 #include "guard.h"
 
 #include <errno.h>
@@ -14,20 +14,20 @@
 #include "../../base/subprocess.h"
 #include "program.h"
 
-/* How often the guard reads its socket and the clock. It cannot use one long timeout, because timeouts do
- * not advance while the host is suspended. */
+/* How often the guard polls its socket and the clock. It cannot sleep until the deadline, because timeouts do not
+ * advance while the host is suspended. */
 #define TURN_NS 25000000
-/* How long the program's children may outlive it. A `tee` needs a moment to write the last lines. */
+/* How long the program's children may run on after it has ended. A `tee` needs a moment to write the last lines. */
 #define LEFTOVER_MS 1000u
 
-/* ---- in the guard, which has all signals blocked ---- */
+/* ---- in the guard process, which has all signals blocked ---- */
 
 struct watched {
-	pid_t raftctl, program; /* program 0: it has ended */
+	pid_t raftctl, program; /* `program` becomes 0 when the program has ended */
 	int status;
 	uint64_t ended_ms;
 	struct holder_deadlines deadlines;
-	uint64_t grace_ms; /* between SIGTERM and SIGKILL */
+	uint64_t grace_ms; /* the time from SIGTERM to SIGKILL */
 	bool is_stopping, has_expired;
 };
 
@@ -37,7 +37,7 @@ static _Noreturn void report_and_exit(int channel, enum guard_outcome outcome, i
 	_exit(status);
 }
 
-/* Returns false if raftctl has ended. */
+/* Read the new deadlines that raftctl has sent. Returns false if raftctl has ended. */
 static bool receive_deadlines(struct watched *w)
 {
 	struct holder_deadlines d;
@@ -78,13 +78,14 @@ static void enforce_deadlines(struct watched *w)
 	}
 	if (now_ms < w->deadlines.kill_ms)
 		return;
-	if (w->program != 0) /* kill it first: finding its descendants takes a moment */
+	/* Kill the program itself first, because finding its descendants takes a moment. */
+	if (w->program != 0)
 		(void)kill(w->program, SIGKILL);
 	(void)descendants_signal(SIGKILL, NULL);
 }
 
-/* Wait briefly for a signal, and forward it to the program if raftctl has sent it. Also forward a Ctrl-C,
- * which can only be pending from before the program's process existed. */
+/* Wait briefly for a signal, and forward it to the program if raftctl has sent it. Also forward a Ctrl-C. The guard
+ * only gets one that was typed before the program's process existed, so the program has missed it. */
 static void wait_for_signal(const struct watched *w)
 {
 	siginfo_t info;
@@ -98,7 +99,8 @@ static void wait_for_signal(const struct watched *w)
 		(void)kill(w->program, info.si_signo);
 }
 
-/* Create the program's process. It executes the program when a byte is written to *starter. */
+/* Fork the process for the user's program. It waits until a byte is written to the pipe *starter, and then executes the
+ * program. */
 static pid_t fork_program(char *const argv[], int *starter)
 {
 	int ends[2];
@@ -115,8 +117,8 @@ static pid_t fork_program(char *const argv[], int *starter)
 	program_execute(argv);
 }
 
-/* The main function of the guard. It lets the program begin only after closing its own files, because
- * closing a file in a mount can block, and a blocked guard would miss the deadline. */
+/* The main function of the guard process. It closes its inherited files before it lets the program begin. Closing a
+ * file in a raftfs mount can block, and a blocked guard would miss the deadline. */
 static _Noreturn void run_guard(int channel, char *const argv[], char *variable,
                                 struct holder_deadlines d)
 {
@@ -124,7 +126,8 @@ static _Noreturn void run_guard(int channel, char *const argv[], char *variable,
 	        .raftctl = getppid(), .deadlines = d, .grace_ms = d.kill_ms - d.stop_ms};
 	int starter = -1;
 
-	(void)prctl(PR_SET_NAME, "lock-guard"); /* `killall raftctl` must not find it */
+	/* Rename the process, so that `killall raftctl` does not kill the guard. */
+	(void)prctl(PR_SET_NAME, "lock-guard");
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 ||
 	    putenv(variable) != 0) // NOLINT(concurrency-mt-unsafe)
 		report_and_exit(channel, GUARD_FAILED, errno);
@@ -183,8 +186,8 @@ void guard_set_deadlines(struct guard *g, struct holder_deadlines d)
 
 static void receive_report(struct guard *g)
 {
-	/* If the guard has exited without reading all deadlines, recv(2) fails once before it returns the
-	 * report. */
+	/* If the guard has exited with unread messages in its socket, the first recv(2) fails with ECONNRESET. The
+	 * second one returns the guard's report. */
 	if (recv(g->channel, &g->outcome, sizeof(g->outcome), 0) < 0 && errno == ECONNRESET)
 		(void)recv(g->channel, &g->outcome, sizeof(g->outcome), 0);
 	(void)close(g->channel);

@@ -11,8 +11,8 @@ int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *att
 int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr);
 /* Get the target of a symbolic link. Errors: those of ctl_wait(). */
 int ctl_read_link(struct ctl *ctl, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1]);
-/* Find the first symbolic link in the first *n bytes of `path`. Sets *n to the length of the link's path.
- * Errors: -ENOENT: there is none; those of ctl_wait(). */
+/* Find the first component that is a symbolic link in the first *n bytes of `path`. Sets *n to the length of the link's
+ * path. Errors: -ENOENT if there is no link, and those of ctl_wait(). */
 int ctl_find_link(struct ctl *ctl, const char *path, size_t *n, char target[FS_PATH_BYTES_MAX + 1]);
 
 const char *ctl_type_name(uint32_t mode); /* "file", "directory", "symlink" and so on */
@@ -21,8 +21,9 @@ struct ctl_dir {
 	struct ctl_entry {
 		char *name;
 		struct fs_attr attr;
-		uint64_t parent; /* for a caller that collects the files of several directories */
-	} * at;                  /* sorted by name */
+		/* The inode of the directory. Only callers that collect the files of several directories set it. */
+		uint64_t parent;
+	} * at; /* sorted by name */
 	size_t n, cap;
 };
 /* Add the files in a directory to `dir`, which is all zero at first. Errors: as ctl_wait(). */
@@ -31,15 +32,17 @@ void ctl_dir_add(struct ctl_dir *dir, struct fs_str name, const struct fs_attr *
 void ctl_dir_sort(struct ctl_dir *dir);
 void ctl_dir_free(struct ctl_dir *dir);
 
-/* The *table of keys* stores those keys of etcd's API that cannot be ordinary files (model/key_table.h).
- * Commands name such a key by its path, such as .raft/keys/app%2F. Errors: those of ctl_wait(). */
+/* The *table of keys* is the hidden directory .raft/keys. It stores those keys of etcd's API that cannot be ordinary
+ * files (model/key_table.h). Commands name such a key by its path, such as .raft/keys/app%2F. The functions below
+ * return the errors of ctl_wait(). */
 
-/* Add the table to a listing of the top directory, if there is one. */
+/* Add the directory .raft/keys, if it exists, to the listing `top` of the top directory. */
 int ctl_add_table(struct ctl *ctl, struct ctl_dir *top);
-/* Fill the empty `list` with the table's files whose keys are `dir` or below it. `dir` "": all of them. */
+/* Fill the empty `list` with the files in .raft/keys whose etcd keys are `dir` or below it. If `dir` is "", list all of
+ * them. */
 int ctl_list_table(struct ctl *ctl, const char *dir, struct fs_attr *table, struct ctl_dir *list);
-/* Find the file of `key`, or else of the same key with or without a slash in front. Errors: also
- * -ENOENT. */
+/* Find the path in .raft/keys of the etcd key `key`. If there is none, try the key with its leading slash added or
+ * removed. Returns -ENOENT if neither exists. */
 int ctl_find_table_key(struct ctl *ctl, const char *key, char path[KEY_TABLE_PATH_BYTES_MAX + 1]);
 
 #endif

@@ -1,4 +1,3 @@
-/* Implements lock_list.h. */
 #include "lock_list.h"
 
 #include <errno.h>
@@ -12,8 +11,8 @@
 
 #define PAGE_BYTES 262144u
 
-/* Read a page of locks. If the cluster's protocol records who has requested each lock, ask again with
- * FS_F_EACH to get that too. The protocol version is known only after the first reply. */
+/* Read a page of locks. The cluster's protocol version is known only after the first reply. If that version records who
+ * has requested each lock, ask again with FS_F_EACH to get the requesters too. */
 static int read_page(struct ctl *ctl, struct fs_op *op, struct reader *page)
 {
 	const int rc = ctl_ask_data(ctl, op, page);
@@ -93,7 +92,8 @@ static int search_tree(struct lock_list *all, uint64_t ino, const char *path)
 		record_key(all, e->attr.ino, key);
 		if (S_ISDIR(e->attr.mode))
 			rc = search_tree(all, e->attr.ino, key);
-		if (rc == -EACCES) /* the nodes list no locks in an unreadable directory */
+		/* Skip an unreadable directory. The nodes have not listed the locks in it either. */
+		if (rc == -EACCES)
 			rc = 0;
 		free(key);
 	}

@@ -1,4 +1,5 @@
-/* Runs a program under a lock. client/holder.h decides how long it may run, and guard.h enforces that. */
+/* Runs a program under a lock. client/holder.h computes until when the lock is surely held, and guard.h stops the
+ * program by then. */
 #include "lock_run.h"
 
 #include <errno.h>
@@ -24,16 +25,17 @@
 enum { EXIT_NOT_GOT = 75, EXIT_LOST = 76 };
 
 #define WAIT_DAYS_MAX 365u
-#define ANSWER_MS_MIN 2000u /* --wait shortens the default of --timeout, but not below this */
-/* The least session timeout, unless --session-timeout is given. With a shorter one, the lock could expire
- * during an election, which would stop the program. */
+/* A short --wait also shortens the default timeout of requests, but not below this. */
+#define ANSWER_MS_MIN 2000u
+/* The shortest session timeout, unless --session-timeout is given. With a shorter one, the lock could expire during an
+ * election, which would stop the program. */
 #define SESSION_MS_MIN 5000u
 
 struct locked_run {
 	struct ctl *ctl;
 	const char *key;
 	uint32_t flags;
-	uint64_t give_up_ms; /* the end of --wait */
+	uint64_t give_up_ms; /* the time at which --wait runs out */
 	bool was_queued;
 	struct ctl_modes modes;
 	struct holder holder;
@@ -69,7 +71,8 @@ static int await_lock(struct locked_run *r)
 	return h->err;
 }
 
-/* Errors: -EBADF: no regular file; those of holder.err and of ctl_wait(). */
+/* Create the lock's file if necessary, and wait for the lock. Errors: -EBADF if the key is not a regular file, those in
+ * holder.err, and those of ctl_wait(). */
 static int try_to_lock(struct locked_run *r)
 {
 	struct client_req *request;
@@ -78,8 +81,8 @@ static int try_to_lock(struct locked_run *r)
 
 	if (rc != 0)
 		return rc;
-	/* Only a lock on a regular file excludes flock(2) in the mounts. flock(2) follows symbolic links,
-	 * and its locks on other types of file are local to one host. */
+	/* Refuse other types of file, because a lock on them would not exclude flock(2) in the mounts. flock(2) follows
+	 * symbolic links, and its locks on other types of file are local to one host. */
 	if (!S_ISREG(attr.mode))
 		return S_ISLNK(attr.mode) ? -ELOOP : -EBADF;
 	r->holder = (struct holder){.client = r->ctl->client,
@@ -96,7 +99,8 @@ static int try_to_lock(struct locked_run *r)
 	return rc;
 }
 
-/* Once the request has been queued for the lock, it is repeated during an outage, until --wait ends. */
+/* Whether to request the lock again after the error `rc`. A timeout is retried only if the request had already been
+ * queued for the lock, and only until --wait runs out. */
 static bool should_try_again(const struct locked_run *r, int rc)
 {
 	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
@@ -129,8 +133,8 @@ static int get_lock(struct locked_run *r)
 
 /* ---- holding the lock ---- */
 
-/* Run the program, and renew the lock until it ends. Prints nothing, because a write to a full pipe would
- * block the renewals. Errors: -errno. */
+/* Run the program, and keep renewing the lock until the program ends. Prints nothing, because a write to a full pipe
+ * would block the renewals. Returns 0 or -errno. */
 static int run_guarded(struct locked_run *r, struct guard *g)
 {
 	char variable[48];
@@ -147,7 +151,7 @@ static int run_guarded(struct locked_run *r, struct guard *g)
 	return g->outcome == GUARD_FAILED ? -g->status : 0;
 }
 
-/* If the nodes do not answer, the lock ends with the session. */
+/* Release the lock. If the nodes do not answer in time, give up: the lock then ends when the session expires. */
 static void release_lock(struct locked_run *r)
 {
 	const uint64_t until_ms =
@@ -166,7 +170,8 @@ static const char *explain_loss(const struct holder *h, const struct guard *g)
 		return "it was removed with 'raftctl lock break'";
 	if (h->err == -ESTALE)
 		return "its file was removed, renamed or replaced";
-	/* A signal to raftctl can end the guard at its start. That is no loss of the lock. */
+	/* If the user has interrupted raftctl, that signal may have killed the guard process while it started. That
+	 * does not count as a lost lock. */
 	if (g->outcome == GUARD_KILLED && !ctl_interrupted())
 		return "the process lock-guard was killed";
 	if (g->outcome != GUARD_EXPIRED)

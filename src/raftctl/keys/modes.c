@@ -62,7 +62,7 @@ static bool find_login_group(uint32_t uid, uint32_t *gid)
 	return user != NULL;
 }
 
-/* The forms are those of chown(1): USER, USER:GROUP, :GROUP, and USER: for the login group. */
+/* Parse --owner. As for chown(1), it is USER, USER:GROUP, :GROUP, or "USER:" for the user's login group. */
 static int take_owner(const struct ctl *ctl, const char *text, struct fs_modes *m)
 {
 	char *group = mem_printf("%s", text), *user = strsep(&group, ":");
@@ -98,15 +98,17 @@ int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
 	const uint32_t masked = m->new_file & ~m->more.umask;
 	int rc = 0;
 
-	/* Any reply reveals the protocol version. Send FS_OP_RENEW, which reads no data and is answered by
-	 * the leader. */
+	/* The client learns the cluster's protocol version from any reply. So send a cheap request: FS_OP_RENEW reads
+	 * no data, and the leader answers it. */
 	if (client_protocol_version(ctl->client) < FS_VERSION_0_2)
 		rc = ctl_ask(ctl, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc, true);
 	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)
 		return CTL_DONE;
-	if (m->more.valid != 0 || masked == 0) /* the mode 0 would mean 0644 */
+	/* The old protocol has no --mode and --owner. It cannot express the mode 0 either, because it reads 0 as
+	 * 0644. */
+	if (m->more.valid != 0 || masked == 0)
 		return old_protocol_error(
 		        ctl,
 		        "%s: nothing was stored: %s protocol version %u, and the cluster "

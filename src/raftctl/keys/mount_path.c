@@ -14,7 +14,7 @@
 #include "../core/probe.h"
 #include "list_dir.h"
 
-#define LINKS_MAX 40 /* as in Linux */
+#define LINKS_MAX 40 /* the most symbolic links in a path, as in Linux */
 
 /* Whether `path` is `dir` or is below it. Both are absolute, or both are keys. */
 static bool is_within(const char *path, const char *dir)
@@ -25,7 +25,8 @@ static bool is_within(const char *path, const char *dir)
 	       (strncmp(path, dir, n) == 0 && (path[n] == '\0' || path[n] == '/'));
 }
 
-/* Join two parts of a key. Each may be empty, and may have slashes in front. False: too long. */
+/* Join two parts of a key. Each may be empty, and may have slashes in front. Returns false if the result is too
+ * long. */
 static bool join_key(char key[FS_PATH_BYTES_MAX + 1], const char *dir, const char *below)
 {
 	dir += strspn(dir, "/");
@@ -35,7 +36,7 @@ static bool join_key(char key[FS_PATH_BYTES_MAX + 1], const char *dir, const cha
 	                below) <= (int)FS_PATH_BYTES_MAX;
 }
 
-/* ---- which directory of which cluster a mount shows ---- */
+/* ---- finding out which cluster and directory a mount shows ---- */
 
 static void find_mount(struct mount_path *p)
 {
@@ -53,9 +54,9 @@ static int read_xattr(const void *path, void *text)
 	return getxattr(path, MOUNT_XATTR_NAME, text, MOUNT_XATTR_BYTES - 1) >= 0 ? 0 : -errno;
 }
 
-/* Ask the mount which cluster and directory it shows, through an extended attribute. That fails if the
- * mount is dead, hangs, or is of an earlier release. Then use its source in the mount table, which has the
- * same names unless the mount comes from fstab. */
+/* Ask the mount which cluster and directory it shows, by reading an extended attribute. That fails if its raftfs
+ * process has died, hangs, or is of an earlier release. Then use the mount's source in the mount table, which names the
+ * same cluster and directory unless the mount comes from fstab. */
 static bool ask_mount(const struct mount_path *p, struct mount_xattr *x,
                       char text[MOUNT_XATTR_BYTES])
 {
@@ -79,8 +80,8 @@ static int refuse_hidden(struct rfs_err *err)
 	                   "with --at");
 }
 
-/* Set p->top for p->mount, and check that the mount belongs to this cluster. The check is skipped if the
- * command reads a backup (ctl.read_local). */
+/* Set p->top to the directory that p->mount shows, and check that the mount belongs to this cluster. The check is
+ * skipped if the command reads a backup instead of a cluster (ctl.read_local). */
 static int check_mount(struct mount_path *p, struct rfs_err *err)
 {
 	const char *at = p->mount->path;
@@ -128,7 +129,8 @@ static int make_key(struct mount_path *p, struct rfs_err *err)
 {
 	const char *below = p->path + (p->mount->path[1] != '\0' ? strlen(p->mount->path) : 0);
 	const int rc = p->checked == p->mount ? 0 : check_mount(p, err);
-	/* .raft is at the top of every mount, also with subdir=. */
+	/* The virtual directory .raft is at the top of every mount, even one with subdir=. So its keys do not get the
+	 * subdirectory in front. */
 	const bool is_virtual = strcmp(p->mount->root, "/") == 0 && is_within(below, "/.raft");
 
 	if (rc != 0)
@@ -150,7 +152,7 @@ static void remove_last_name(struct mount_path *p)
 		*slash = '\0';
 }
 
-/* Move the next name from p->rest to p->path. False: the path is too long. */
+/* Move the next component from p->rest to the end of p->path. Returns false if the path gets too long. */
 static bool take_name(struct mount_path *p)
 {
 	const char *name = p->rest + strspn(p->rest, "/");
@@ -167,7 +169,7 @@ static bool take_name(struct mount_path *p)
 	return true;
 }
 
-/* p->path is a symbolic link. Continue with its target. False: there are too many links. */
+/* Replace the symbolic link at the end of p->path by its target. Returns false if too many links were followed. */
 static bool follow_link(struct mount_path *p, const void *target, size_t n)
 {
 	struct buf text = {0};
@@ -183,7 +185,8 @@ static bool follow_link(struct mount_path *p, const void *target, size_t n)
 	return ++p->n_links <= LINKS_MAX;
 }
 
-/* Returns false if the path is too long or has too many links. */
+/* Follow the path through the local file systems, until it ends or enters a raftfs mount. Returns false if the path is
+ * too long or has too many links. */
 static bool walk_outside(struct mount_path *p)
 {
 	char target[PATH_MAX];
@@ -212,7 +215,8 @@ static int follow_key(struct mount_path *p, uint64_t ino, struct rfs_err *err)
 	return rc != 0 || follow_link(p, target, strlen(target)) ? rc : refuse_endless(err);
 }
 
-/* Find the key of p->path, which is in a mount, and go one name further. Sets *is_done at the end of the path. */
+/* Find the key of p->path, which is in a raftfs mount, and advance by one component. Sets *is_done at the end of the
+ * path. */
 static int step_inside(struct mount_path *p, bool *is_done, struct rfs_err *err)
 {
 	struct fs_attr attr = {0};
@@ -232,7 +236,7 @@ static int step_inside(struct mount_path *p, bool *is_done, struct rfs_err *err)
 	return take_name(p) ? 0 : refuse_endless(err);
 }
 
-/* A current directory that has been removed still has its name in $PWD. */
+/* Get the current directory. If it has been removed, getcwd(3) fails, so use $PWD, which still has its name. */
 static bool find_current_dir(char path[PATH_MAX])
 {
 	const char *variable = getenv("PWD"); // NOLINT(concurrency-mt-unsafe): nothing sets it
@@ -255,7 +259,8 @@ bool mount_path_begin(struct mount_path *p, struct ctl *ctl, const char *text)
 	return walk_outside(p) && p->mount != NULL;
 }
 
-/* After another host has renamed the current directory, getcwd(3) still gives the old name. */
+/* Whether the current directory is no longer at the path `current_dir`. After another host has renamed it, getcwd(3)
+ * still returns the old path. */
 static bool has_moved(const char *current_dir)
 {
 	struct stat here, named;
@@ -293,7 +298,7 @@ void mount_path_end(struct mount_path *p)
 	free(p->text);
 }
 
-/* ---- mount points without their mount ---- */
+/* ---- mount points where raftfs is not mounted now ---- */
 
 static size_t find_in_fstab(const char *path)
 {

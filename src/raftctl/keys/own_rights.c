@@ -1,4 +1,4 @@
-/* Gets the table of rights from the cluster, and says which keys a command has to leave out. */
+/* Gets the access rules from the cluster, and reports which keys raftctl's certificate may not read. */
 #include "own_rights.h"
 
 #include <errno.h>
@@ -9,7 +9,8 @@
 
 int own_rights_decode(const struct ctl *ctl, const struct fs_result *result, struct own_rights *r)
 {
-	/* A node of an older release does not know the operation. */
+	/* A node of a release before 0.2.0 does not know FS_OP_ACCESS_GET. Treat its error as a cluster without access
+	 * rules. */
 	const bool has_no_rights = (result->err == -EOPNOTSUPP || result->err == -EINVAL) &&
 	                           client_protocol_version(ctl->client) < FS_VERSION_0_2;
 

@@ -1,9 +1,9 @@
-/* Keeps the unanswered operations in a ring. */
+/* Keeps the operations that wait for their answers in a ring buffer. */
 #include "pipeline.h"
 
 #include <errno.h>
 
-/* The limit for the bytes of all unanswered reads. A node may answer all these reads at once, and its
+/* The most bytes that all unanswered reads may request together. A node may answer all these reads at once, and its
  * other clients wait meanwhile. */
 #define READ_BYTES_MAX (4u << 20)
 /* Run the event loop after this many operations, so that the node can begin while the caller prepares more. */

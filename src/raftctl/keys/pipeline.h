@@ -6,13 +6,14 @@
 
 #define PIPELINE_CALLS_MAX 256u
 
-/* Gets an answer, and may take call->data. An error that it returns ends the pipeline. */
+/* Called with the answer to one operation. It may take ownership of call->data. If it returns an error, the pipeline
+ * stops. */
 typedef int pipeline_take_fn(void *ctx, struct ctl_call *call);
 
 /* Initialize `ctl`, and the rest with zeros. */
 struct pipeline {
 	struct ctl *ctl;
-	int rc; /* the first error; no answer is passed on after it */
+	int rc; /* the first error; later answers are discarded */
 	size_t n_sent, n_taken;
 	uint64_t bytes; /* how much the unanswered operations will read */
 	struct pipeline_slot {
@@ -23,7 +24,8 @@ struct pipeline {
 	} slots[PIPELINE_CALLS_MAX];
 };
 
-/* Send `op`. Later calls pass the answers to `take`, in the order of the operations. Returns p->rc. */
+/* Send `op` without waiting for its answer. `take` gets the answer during a later pipeline_send() or pipeline_drain(),
+ * in the order of the operations. Returns p->rc. */
 int pipeline_send(struct pipeline *p, const struct fs_op *op, pipeline_take_fn *take, void *ctx);
 /* pipeline_drain() waits for all answers, and returns p->rc. pipeline_cancel() discards them. Each
  * pipeline must end with one of these calls. */

@@ -1,4 +1,4 @@
-/* Finds the point that an option names, and explains why there is none. */
+/* Finds the point in the history that an option such as --at names, or explains why the history lacks it. */
 #include "point.h"
 
 #include <errno.h>
@@ -97,7 +97,8 @@ int ctl_point_failed(struct ctl *ctl, const char *text, int code)
 	                 text, ctl_local_date(st.oldest_ns).text, st.oldest_index);
 }
 
-/* The oldest point after `index`, which is at most `newest`. 0: not known. */
+/* Find the first history point after the log index `index`, by binary search up to the point `newest`. Returns 0 if a
+ * request fails. */
 static uint64_t find_next_point(struct ctl *ctl, uint64_t index, uint64_t newest)
 {
 	while (index + 1 < newest) {

@@ -4,7 +4,8 @@
 
 #include "../core/ctl.h"
 
-/* Apply the option, if it is given. Returns 0, or an exit code after printing an error. */
+/* Set the client's session timeout from --session-timeout, if that is given. Returns 0, or an exit code after printing
+ * an error. */
 int session_timeout_take(struct ctl *ctl);
 
 #endif

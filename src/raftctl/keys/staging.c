@@ -1,4 +1,4 @@
-/* Stages one file in pieces. */
+/* Uploads one file in pieces, without giving it a name yet. */
 #include "staging.h"
 
 #include <errno.h>

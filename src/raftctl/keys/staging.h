@@ -1,19 +1,20 @@
-/* *Stages* data that is too large for one operation: uploads it in pieces to a file without a name. A
- * later operation then refers to that file. */
+/* Uploads data that is too large for one operation. The data goes in pieces into a file without a name, a *staged*
+ * file. A later operation then refers to that file. */
 #ifndef RFS_RAFTCTL_KEYS_STAGING_H
 #define RFS_RAFTCTL_KEYS_STAGING_H
 
 #include "../../model/file_step.h"
 #include "../core/ctl.h"
 
-/* The size of one uploaded piece. It is a multiple of the store's file chunks, so that no chunk is written
- * twice. */
+/* The size of one uploaded piece. It is a multiple of the 16 KiB chunks in which the store keeps files, so that no
+ * chunk is written twice. */
 #define STAGING_PIECE_BYTES (FS_WRITE_BYTES_MAX - (16u << 10))
 
-/* Stage the file of the step `put`, whose data may have any length. The caller needs the right to write
- * its key. *ino is set as soon as the file exists. Errors: those of ctl_wait(). */
+/* Upload put.data, which may have any length, into a new file without a name. The caller needs the right to write the
+ * key in `put`. *ino is set as soon as the file exists. Errors: those of ctl_wait(). */
 int ctl_stage(struct ctl *ctl, struct file_step put, uint64_t *ino);
-/* Free a staged file; 0: none. The end of the session does that too, but a shell keeps its session. */
+/* Free the uploaded file `ino`, unless `ino` is 0. The nodes also free it when the session ends, so this only matters
+ * in `raftctl shell`, which keeps its session. */
 void ctl_unstage(struct ctl *ctl, uint64_t ino);
 
 #endif

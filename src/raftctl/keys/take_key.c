@@ -11,7 +11,8 @@
 #include "mount_path.h"
 #include "point.h"
 
-/* The timeout for checking a prefix. It is short, because a watch must also start without a majority. */
+/* The timeout for the checks of a key prefix. It is short, because a watch must start even if the cluster has no
+ * majority. */
 #define PREFIX_CHECK_MS 1000u
 
 static bool is_dot_path(const char *text)
@@ -34,7 +35,7 @@ static int find_key(struct ctl *ctl, const char *text)
 	return ctl_resolve(ctl, text, n, &attr);
 }
 
-/* Whether `key` has existed just before one of the changes that the history has for it. */
+/* Whether the history shows that `key` once existed. Looks for the key just before each of its recorded changes. */
 static bool is_in_history(struct ctl *ctl, const char *key)
 {
 	struct ctl_pages p = {
@@ -64,8 +65,9 @@ int ctl_find_key_ever(struct ctl *ctl, const char *key)
 	return rc == -ENOENT && is_in_history(ctl, key) ? 0 : -ENOENT;
 }
 
-/* Choose the exit code for a warning that `text` is probably not the key that the user means. The command
- * goes on (CTL_DONE) only if it has --at, or if it accepts former keys and the history has this one. */
+/* Choose the exit code for the message that `text` is probably not the key that the user means. The message is only a
+ * warning (CTL_DONE) if the command has --at, or if it accepts removed keys and the history has this key. Otherwise it
+ * is an error. */
 static enum ctl_exit judge_doubt(struct ctl *ctl, const char *text, enum ctl_key_use use)
 {
 	char key[FS_PATH_BYTES_MAX + 1];
@@ -81,7 +83,7 @@ static enum ctl_exit judge_doubt(struct ctl *ctl, const char *text, enum ctl_key
 
 /* ---- keys ---- */
 
-/* Report a symbolic link in the path `text`. Keys do not follow links, so the history, watches and
+/* Report if a directory in the path `text` is a symbolic link. Keys do not follow links, so the history, watches and
  * listings would silently treat such a key as missing. */
 static int check_links(struct ctl *ctl, const char *text, enum ctl_key_use use)
 {
@@ -113,7 +115,8 @@ static bool has_parent(struct ctl *ctl, const char *key)
 	return slash == NULL || ctl_resolve(ctl, key, (size_t)(slash - key), &attr) == 0;
 }
 
-/* Whether the user more likely means p->key, the file `text` in the current directory, than the key `text`. */
+/* A relative name `text` is a key from the top directory. Returns whether the user more likely means the file of that
+ * name in the current directory, whose key is p->key. */
 static bool is_likely_meant(struct ctl *ctl, const struct mount_path *p, const char *text,
                             enum ctl_key_use use)
 {
@@ -126,7 +129,8 @@ static bool is_likely_meant(struct ctl *ctl, const struct mount_path *p, const c
 
 #define WRITE_INSTEAD "For the file in the current directory, write ./%s or %s"
 
-/* `text` is a key. But the current directory is in a mount, so the user may have meant a file in it. */
+/* Check a relative name that was typed inside a mount. raftctl reads it as a key from the top directory, but the user
+ * may have meant the file in the current directory. If that is likely, warn, ask or refuse. */
 static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *text,
                            enum ctl_key_use use)
 {
@@ -157,8 +161,8 @@ static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *te
 
 /* ---- paths ---- */
 
-/* Replace *text, an absolute or ./ path that leads into a mount, by its key. If the text itself exists as
- * a key, that key wins. */
+/* Replace *text, an absolute or ./ path that leads into a mount, by the key of that file. If a key exists that is
+ * spelled like the path itself, *text stays unchanged. */
 static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, enum ctl_key_use use)
 {
 	const int spelled = find_key(ctl, *text);
@@ -166,7 +170,8 @@ static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, e
 	const bool fails = spelled != 0 && ctl_exit_of(spelled) != CTL_NO && spelled != -EACCES;
 	const int rc = fails ? spelled : mount_path_finish(p, &err);
 	const bool has_slash = strrchr(*text, '\0')[-1] == '/';
-	/* A new key with a slash at its end is refused as invalid. */
+	/* A prefix that names a directory gets a final slash. A new key keeps its final slash, so that it is later
+	 * refused as invalid. */
 	const bool gets_slash =
 	        use == CTL_KEY_PREFIX ? p->is_dir || has_slash : use == CTL_KEY_NEW && has_slash;
 
@@ -187,7 +192,7 @@ static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, e
 	return CTL_DONE;
 }
 
-/* Whether the first name of `text` is a directory of this host, such as /mnt, but no key. */
+/* Whether the first component of the absolute path `text`, such as /mnt, exists on this host but not in the cluster. */
 static bool is_only_on_host(struct ctl *ctl, const char *text)
 {
 	char first[FS_NAME_BYTES_MAX + 3];
@@ -199,7 +204,8 @@ static bool is_only_on_host(struct ctl *ctl, const char *text)
 	return access(first, F_OK) == 0 && find_key(ctl, first) == -ENOENT;
 }
 
-/* Check an absolute or ./ path that leads into no mount. It is used as a key, which may be a mistake. */
+/* Check an absolute or ./ path that does not lead into a raftfs mount. The command would use it as a key, so refuse it
+ * or ask if that looks like a mistake. */
 static int check_outside(struct ctl *ctl, const struct mount_path *p, const char *text,
                          enum ctl_key_use use)
 {
@@ -216,7 +222,8 @@ static int check_outside(struct ctl *ctl, const struct mount_path *p, const char
 	if (use != CTL_KEY_EXISTING && use != CTL_KEY_PREFIX && is_only_on_host(ctl, text))
 		return ctl_confirm(ctl, "%s is not in a mount of raftfs, so it means the key %s",
 		                   text, text + 1);
-	/* "." and ".." alone can be prefixes. */
+	/* A path such as ./a is no valid key, so let ctl_check_key() refuse it. Accept "." and ".." alone, which are
+	 * valid prefixes of keys. */
 	return is_dot_path(text) && strchr(text, '/') != NULL ? ctl_check_key(ctl, text) : CTL_DONE;
 }
 
@@ -266,7 +273,7 @@ int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX 
 		return status;
 	text += text[0] == '/';
 	n = strlen(text);
-	n -= n > 0 && text[n - 1] == '/'; /* app/ means app */
+	n -= n > 0 && text[n - 1] == '/'; /* drop a final slash: app/ means app */
 	(void)snprintf(key, FS_PATH_BYTES_MAX + 1, "%.*s", (int)n, text);
 	return n == 0 ? CTL_DONE : ctl_check_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
 }

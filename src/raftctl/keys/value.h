@@ -14,13 +14,15 @@ struct ctl_value {
 	FILE *file;
 };
 
-/* Read the value of a key. Errors: those of client_cb; -EISDIR; -EAGAIN if the value kept changing.
- * `err` is only set for errors of this machine, such as a full disk. */
+/* Read the value of a key. Errors: those that a client_cb can get, -EISDIR, and -EAGAIN if the value kept changing
+ * during the read. `err` is set only for local errors, such as a full disk. */
 int ctl_value_get(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err);
-/* Like ctl_value_get(), for the file `name` in the directory `dir`, however long its key is. */
+/* Like ctl_value_get(), for the file `name` in the directory with the inode `dir`. This works even if the whole path
+ * would be too long for a key. */
 int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
                      struct rfs_err *err);
-/* Like ctl_value_get(), but `get` already has the answer to FS_OP_GET. Takes get->data. */
+/* Like ctl_value_get(), but continues from the answer to an FS_OP_GET that the caller has sent in `get`. Takes
+ * ownership of get->data. */
 int ctl_value_finish(struct ctl *ctl, struct ctl_call *get, struct ctl_value *v,
                      struct rfs_err *err);
 /* Whether the error of a read means that the file or its directory was removed or replaced meanwhile. */
@@ -34,23 +36,22 @@ void ctl_value_free(struct ctl_value *v);
 /* Where and how a value is stored. */
 struct ctl_put {
 	const char *key;
-	const struct ctl_condition *only_if; /* see ctl_change() */
+	const struct ctl_condition *only_if; /* NULL: store it unconditionally */
 	struct ctl_modes modes;
 };
 
-/* Returns the operation that stores a value as the present user. */
+/* Returns the operation that stores `n` bytes under `key`, on behalf of the user who runs raftctl. */
 struct fs_op ctl_put_op(const char *key, const struct ctl_modes *modes, const void *p, size_t n);
-/* Store everything that can be read from `fd` as the value of a key, in one step. `err` is only set
- * for errors of this machine. */
+/* Store everything that can be read from `fd` as the value of a key, atomically. `err` is set only for local errors. */
 int ctl_value_store_fd(struct ctl *ctl, const struct ctl_put *put, int fd, struct fs_result *result,
                        struct rfs_err *err);
-/* Append the rest of `fd` to the file `ino`, which has `at` bytes, in several steps. Skips holes. `err` is
- * only set for errors of this machine. */
+/* Append the rest of `fd` to the cluster's file `ino`, whose present size is `at`. This takes several operations, and
+ * skips holes. `err` is set only for local errors. */
 int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, uint64_t at, int fd, struct rfs_err *err);
 
 /* Append the rest of `fd` to `text`; a NUL follows it. Errors: -EFBIG, and those of ctl_read(). */
 int ctl_read_text(struct ctl *ctl, int fd, size_t bytes_max, struct buf *text);
-/* A file without a name in $TMPDIR or /tmp. NULL: see errno. */
+/* Create a file without a name in $TMPDIR or /tmp. On failure, returns NULL and sets errno. */
 FILE *ctl_temporary_file(void);
 /* Put `n` bytes into a file in memory that has no name. Returns a descriptor at its beginning, or -errno. */
 int ctl_memory_file(const void *p, size_t n);

@@ -1,4 +1,3 @@
-/* Implements who.h. */
 #include "who.h"
 
 #include <unistd.h>

@@ -30,7 +30,7 @@ int xattrs_each(struct ctl *ctl, uint64_t ino, xattrs_each_fn *each, void *ctx)
 
 		if ((rc = xattrs_get(ctl, ino, name, &value)) == 0)
 			rc = each(ctx, name, value.p, value.len);
-		else if (rc == -ENODATA) /* another client has removed it */
+		else if (rc == -ENODATA) /* another client has removed the attribute meanwhile */
 			rc = 0;
 		at += strlen(name) + 1;
 	}
@@ -72,15 +72,16 @@ static int copy_xattr(void *target, const char *name, const void *value, size_t 
 
 	if (strcmp(name, ACL_XATTR_ACCESS) != 0 || acl_get(&a, value, len) != 0 || a.n == 0)
 		return xattrs_set(to->ctl, to->ino, name, value, len);
-	acl_chmod(&a, to->mode); /* setting an ACL also sets the file's mode */
+	/* Setting an ACL also sets the file's mode, so adjust the ACL to the wanted mode first. */
+	acl_chmod(&a, to->mode);
 	acl_put(&list, &a);
 	rc = xattrs_set(to->ctl, to->ino, name, list.data, list.len);
 	buf_free(&list);
 	return rc;
 }
 
-/* A change of the owner removes capabilities, so it comes first. The mode comes after the access
- * control list, because without the list it would give the group too many rights. */
+/* The order matters. The owner is set first, because that removes file capabilities. The mode is set after the ACL,
+ * because without the ACL it would give the group too many rights. */
 int xattrs_copy_all(struct ctl *ctl, const struct fs_attr *old, uint64_t ino)
 {
 	struct fs_op op = {.kind = FS_OP_SETATTR,
@@ -92,7 +93,8 @@ int xattrs_copy_all(struct ctl *ctl, const struct fs_attr *old, uint64_t ino)
 	char ttl[24];
 	int rc = ctl_ask(ctl, &op, NULL);
 
-	if (rc == 0) /* the file may have inherited an ACL from its directory */
+	/* Remove any ACL that the new file has inherited from its directory. */
+	if (rc == 0)
 		rc = xattrs_remove(ctl, ino, ACL_XATTR_ACCESS);
 	if (rc == 0)
 		rc = xattrs_each(ctl, old->ino, copy_xattr, &(struct target){ctl, ino, old->mode});

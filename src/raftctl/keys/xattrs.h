@@ -4,15 +4,16 @@
 
 #include "../core/ctl.h"
 
-/* *value is valid until the next ctl_ask(). */
+/* Get the value of one extended attribute. *value is valid until the next ctl_ask(). */
 int xattrs_get(struct ctl *ctl, uint64_t ino, const char *name, struct fs_str *value);
-/* Call `each` for every stored extended attribute of the inode, access control lists included. The
- * first result of `each` that is not 0 ends the calls, and is returned. */
+/* xattrs_each() calls `each` for every stored extended attribute of the inode, including ACLs. If `each` returns a
+ * value other than 0, xattrs_each() stops and returns that value. */
 typedef int xattrs_each_fn(void *ctx, const char *name, const void *value, size_t len);
 int xattrs_each(struct ctl *ctl, uint64_t ino, xattrs_each_fn *each, void *ctx);
 
 int xattrs_set(struct ctl *ctl, uint64_t ino, const char *name, const void *value, size_t len);
-int xattrs_remove(struct ctl *ctl, uint64_t ino, const char *name); /* a missing one is no error */
+/* Removing an attribute that does not exist is no error. */
+int xattrs_remove(struct ctl *ctl, uint64_t ino, const char *name);
 
 /* Give the regular file `ino` the owner, mode, extended attributes and time to live of `old`. */
 int xattrs_copy_all(struct ctl *ctl, const struct fs_attr *old, uint64_t ino);
