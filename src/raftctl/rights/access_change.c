@@ -1,5 +1,5 @@
-/* 'raftctl access grant', 'revoke' and 'reset': change the rules of a directory, print what is true
- * afterwards, and warn where that is not what the command seems to say. */
+/* 'raftctl access grant', 'revoke' and 'reset'. They change the access rules of a directory, and print the resulting
+ * rights. They warn if the effect differs from what the command seems to say. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,19 +15,21 @@
 #include "../keys/list_dir.h"
 #include "access_priv.h"
 
-#define SURVEY_GRACE_MS 2000u /* how long to wait for other nodes after the first answer */
-#define WARNINGS_MAX    10u   /* of one kind */
+/* When asking all nodes for their status: how long to wait for the others after the first has answered. */
+#define SURVEY_GRACE_MS 2000u
+/* The most warnings of one kind that are printed. */
+#define WARNINGS_MAX 10u
 
 struct change {
 	enum fs_access_how how;
 	struct subject who;
 	struct subject_text who_text;
-	enum access_level level; /* what `who` should have afterwards */
+	enum access_level level; /* the right that `who` should have afterwards */
 	char path[FS_PATH_BYTES_MAX + 1];
 	bool was_missing, changed;
 };
 
-/* ---- asking before a change with side effects; this predicts what src/store does ---- */
+/* ---- asking before a change with side effects; these functions predict what the nodes will do ---- */
 
 static enum access_level level_of_subject(const struct access_dir *dir, uint64_t id)
 {
@@ -36,8 +38,9 @@ static enum access_level level_of_subject(const struct access_dir *dir, uint64_t
 	return rule != NULL ? rule->level : ACCESS_NONE;
 }
 
-/* After the reset, `next` will be the rule for its subject in `top`. If that raises the subject's right in
- * `top` or below it, append the first such directory to `gains`. */
+/* Check whether resetting the rules of `top` gives somebody more rights. `next` is the rule that will then apply to its
+ * group or certificate in `top`. If it raises their right in `top` or below, append a description of the first such
+ * directory to `gains`. */
 static void put_gain(const struct rights *r, const struct access_dir *top,
                      const struct access_rule *next, struct buf *gains)
 {
@@ -85,7 +88,8 @@ static int confirm_reset(const struct rights *r, const char *path)
 	return status;
 }
 
-/* Granting the right write deletes the subject's read rules further down. Ask the user before that. */
+/* Granting `write` to a group or certificate also deletes its read-only rules in the subdirectories. Ask the user
+ * before doing that. */
 static int confirm_grant(const struct rights *r, const struct subject *s, const char *path)
 {
 	const struct access_table *t = r->own.table;
@@ -111,7 +115,8 @@ static int confirm_grant(const struct rights *r, const struct subject *s, const 
 
 /* ---- making the change ---- */
 
-/* A client without TLS has all rights, so one node that accepts it defeats every rule. */
+/* Fail if any node accepts connections without TLS. A client without TLS has all rights, so one such node would defeat
+ * every rule. */
 static int check_nodes_require_tls(struct rights *r)
 {
 	const struct survey *s = ctl_survey(r->ctl, r->ctl->timeout_ms, SURVEY_GRACE_MS);
@@ -164,7 +169,8 @@ static int confirm_change(const struct rights *r, const struct change *c)
 		return confirm_reset(r, c->path);
 	if (c->level == ACCESS_WRITE)
 		return confirm_grant(r, &c->who, c->path);
-	/* The name may be mistyped, and then the directory that was meant stays open. */
+	/* Ask before a revoke creates a missing directory. Its name may be mistyped, and then the intended directory
+	 * would stay accessible. */
 	if (c->how == FS_ACCESS_REVOKE && c->was_missing && inherited != NULL &&
 	    inherited->level != ACCESS_NONE)
 		return ctl_confirm(r->ctl,
@@ -174,7 +180,7 @@ static int confirm_change(const struct rights *r, const struct change *c)
 	return CTL_DONE;
 }
 
-/* The last operand is the directory. */
+/* Send the change of rules for the directory that the command's last operand names. Returns an exit code. */
 static int make_change(struct rights *r, struct change *c)
 {
 	struct ctl *ctl = r->ctl;
@@ -247,7 +253,8 @@ static void warn_about_unlimited_members(struct rights *r, const struct change *
 	}
 }
 
-/* Warn if the subject `id` still has a higher right than c->level in `dir`. Returns whether it has warned. */
+/* Warn if another rule still gives the group or certificate `id` a higher right than c->level in `dir`. Returns whether
+ * it has warned. */
 static bool warn_about_kept_right(struct rights *r, const struct change *c, uint64_t id,
                                   struct fs_str name, const struct access_dir *dir)
 {
@@ -289,7 +296,7 @@ static void warn_about_other_rules(struct rights *r, const struct change *c,
 			n += warn_about_kept_right(r, c, t->members[i].id, t->members[i].name, dir);
 }
 
-/* A revocation from everyone does not end the rights of groups and single certificates. */
+/* After a revoke for `everyone`, warn about the groups and certificates that keep a right through their own rules. */
 static void warn_about_other_subjects(struct rights *r, const struct change *c,
                                       const struct access_dir *dir)
 {
@@ -319,7 +326,8 @@ static void warn_about_rules_below(struct rights *r, const struct change *c)
 		            n - WARNINGS_MAX);
 }
 
-/* Rules of the subject's groups and of everyone stay, also with --recursive. */
+/* After a revoke, warn about subdirectories where c->who keeps a right through a rule for one of its groups or for
+ * `everyone`. Even --recursive leaves those rules in place. */
 static void warn_about_shared_rules_below(struct rights *r, const struct change *c)
 {
 	const struct access_table *t = r->own.table;

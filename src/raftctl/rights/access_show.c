@@ -1,4 +1,4 @@
-/* 'raftctl access list' and 'check': show the rules, and what follows from them. */
+/* 'raftctl access list' shows the access rules, and 'raftctl access check' shows which right they give to somebody. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
@@ -103,7 +103,8 @@ static int find_checked_subject(struct rights *r, struct subject *s)
 
 	if (status != CTL_DONE)
 		return status;
-	/* The table of a limited certificate has only the rules that apply to it. */
+	/* A certificate that is neither admin nor node receives only the rules that apply to itself. So it cannot check
+	 * the rights of others. */
 	if (ctl_is_limited(r->ctl) && s->id != r->own.id &&
 	    !access_includes(r->own.table, s->id, r->own.id))
 		return ctl_refuse_role(r->ctl, who, CERT_ADMIN);

@@ -6,8 +6,8 @@
 #include "../keys/take_key.h"
 #include "access_priv.h"
 
-/* Refuse a path that contains a symbolic link. Rules apply to the link's target, so the path would seem to
- * have no rules. */
+/* Refuse a path that contains a symbolic link. The rules of the link's target are the ones that apply, so the command's
+ * output for this path would mislead. */
 static int refuse_links(struct ctl *ctl, const char *path)
 {
 	char target[FS_PATH_BYTES_MAX + 1];
@@ -27,7 +27,8 @@ int access_take_path(struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MA
 {
 	int status;
 
-	/* An unset variable in a script must not change the rights of the whole cluster. */
+	/* Refuse an empty path instead of reading it as the top directory. An unset variable in a script must not
+	 * change the rights of the whole cluster. */
 	if (ctl->args.n_operands > operand && ctl->args.operands[operand][0] == '\0')
 		return ctl_usage_error(ctl, "the path is empty. The top directory is /", NULL);
 	status = ctl_take_folder(ctl, operand, path);

@@ -1,4 +1,4 @@
-/* The command 'raftctl group': puts certificates into groups, to which rules give rights. */
+/* The command 'raftctl group': puts certificates into groups, so that one access rule can cover all of them. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
@@ -22,8 +22,8 @@ static int by_group_and_name(const void *left, const void *right)
 	return order != 0 ? order : fs_str_cmp(a->name, b->name);
 }
 
-/* Get the members of all groups, sorted. Each rule for a group adds a member with an empty name, so that
- * groups without members are listed too. */
+/* Get the members of all groups, sorted. For each group that an access rule names, a placeholder with an empty name is
+ * added, so that groups without members are listed too. */
 static struct access_member *sort_members(const struct rights *r, size_t *n)
 {
 	const struct access_table *t = r->own.table;
@@ -56,8 +56,8 @@ static json_t *list_names(const struct access_member *members, size_t n, struct 
 	return names;
 }
 
-/* Append a row for each group to `cells`, and return the groups as a JSON array. `only`: list this
- * group alone, even if it has no members; NULL: all groups. */
+/* Append a table row for each group to `cells`, and return the groups as a JSON array. If `only` is not NULL, list just
+ * that group, even if it has no members. */
 static json_t *list_groups(const struct rights *r, const char *only, struct buf *cells)
 {
 	json_t *list = json_array();
@@ -123,7 +123,8 @@ static int list_run(struct rights *r)
 
 /* ---- add and remove ---- */
 
-/* Send the list `changes`, and print the group. `is_gone`: the changes remove the whole group. */
+/* Send the encoded membership changes in `changes`, and print the resulting group. `is_gone` says that they remove the
+ * whole group. */
 static int change_group(struct rights *r, const char *group, const struct buf *changes,
                         bool is_gone)
 {
@@ -178,7 +179,8 @@ static int add_run(struct rights *r)
 	return status;
 }
 
-/* Let the members with this name leave the group; NULL: all members. Returns whether there is one. */
+/* Append to `changes` the removal of the member `name` from the group, or of all members if `name` is NULL. Returns
+ * whether any member matched. */
 static bool put_leaving(const struct access_table *t, const char *group, const char *name,
                         struct buf *changes)
 {
@@ -209,7 +211,8 @@ static int remove_run(struct rights *r)
 			                   "nothing was changed: the group %s has no member %s. "
 			                   "'raftctl group list' shows the members",
 			                   group.name, args->operands[i]);
-	/* Without a roster, a name without members stands for a certificate, which keeps its rights. */
+	/* Remove the group's rules too. The exception is a cluster without a roster of certificates: there, a name
+	 * without members may be a certificate's name, and that certificate must keep its rules. */
 	if (is_whole && (put_leaving(r->own.table, group.name, NULL, &changes) || r->has_roster))
 		access_change_put(&changes,
 		                  &(struct access_change){ACCESS_FORGET, {.id = group.id}});

@@ -26,7 +26,8 @@ static enum access_level own_level(const struct rights *r, const struct access_d
 	return rights_level_for_role(rights_best_rule(r->own.table, r->own.id, dir), role);
 }
 
-/* List the top directory, and each directory where the right differs from that of its parent. */
+/* List the certificate's right in the top directory, and in each directory where it differs from the right in the
+ * parent. */
 static json_t *list_own_rights(const struct rights *r, enum cert_role role, struct buf *cells)
 {
 	const struct access_table *t = r->own.table;
@@ -65,7 +66,8 @@ static int print_identity(struct rights *r)
 	return CTL_DONE;
 }
 
-/* The nodes do not send the rights to a witness, and it has none. */
+/* Print the identity of a witness, a voter that stores no files. It has no access rights, and the nodes do not send it
+ * the rules. */
 static int print_witness(struct ctl *ctl)
 {
 	const char *name, *none = access_level_name(ACCESS_NONE);

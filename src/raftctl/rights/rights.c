@@ -1,4 +1,5 @@
-/* Gets and changes the rights of a cluster, and prints what the commands have in common. */
+/* Gets and changes the access rights of a cluster, and has the output functions that `access`, `group` and `whoami`
+ * share. */
 #include "rights.h"
 
 #include <errno.h>
@@ -77,7 +78,7 @@ int rights_change(struct rights *r, const struct fs_op *op, const char *what, bo
 	                           what, rfs_strerror(rc));
 }
 
-/* ---- levels ---- */
+/* ---- which right the rules give ---- */
 
 static const struct access_rule *better_rule(const struct access_rule *a,
                                              const struct access_rule *b)

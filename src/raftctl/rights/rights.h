@@ -10,8 +10,9 @@
 struct rights {
 	struct ctl *ctl;
 	struct own_rights own;
-	/* True: the cluster has a roster, and identifies certificates by their public keys. False: it was
-	 * set up by hand, and a certificate has the same id as the group with its name. */
+	/* Whether the cluster has a roster, a list of the certificates that may connect. Rules then identify a
+	 * certificate by its public key. Without a roster, they identify it by its name, so it has the same id as a
+	 * group of that name. */
 	bool has_roster;
 	struct roster roster; /* empty unless the user is an admin or a node */
 	json_t *warnings;     /* the texts that rights_warn() has printed */
@@ -19,17 +20,18 @@ struct rights {
 
 /* Get the rights from the cluster, call `run`, and return its exit code. */
 int rights_run(struct ctl *ctl, int (*run)(struct rights *r));
-/* Make a change, and get the rights again. `what` begins the messages. Prints errors, and returns an
- * exit code. *changed: the rights were different before. */
+/* Send the change `op`, and then reload the rights. Error messages begin with `what`. Sets *changed to whether the
+ * operation has changed anything. Prints errors, and returns an exit code. */
 int rights_change(struct rights *r, const struct fs_op *op, const char *what, bool *changed);
 
-/* ---- levels ---- */
+/* ---- which right the rules give ---- */
 
-/* The rule that gives the subject `id` its highest level in `dir`. It may be a rule of a group or of
- * everyone. NULL: there is none. */
+/* Returns the rule that gives the group or certificate `id` its highest right in `dir`, or NULL if no rule applies.
+ * That may be a rule for one of its groups, or for everyone. */
 const struct access_rule *rights_best_rule(const struct access_table *t, uint64_t id,
                                            const struct access_dir *dir);
-/* The level that a certificate with this role (0: unknown) has by `rule`, which may be NULL. */
+/* Returns the right that `rule` gives to a certificate with this role. Admins and nodes may always write, and readers
+ * never. `rule` may be NULL, and `role` is 0 if it is unknown. */
 enum access_level rights_level_for_role(const struct access_rule *rule, enum cert_role role);
 
 /* ---- output ---- */
@@ -38,7 +40,7 @@ enum access_level rights_level_for_role(const struct access_rule *rule, enum cer
 void rights_warn(struct rights *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Print the object with the additional member "warnings", and free it. */
 void rights_print_json(const struct rights *r, json_t *object);
-/* Append a directory's path for people: with a slash in front, and escaped. */
+/* Append a directory's path for display: with a slash in front, and with special characters escaped. */
 void rights_put_path(struct buf *b, struct fs_str path);
 void rights_json_set_path(json_t *object, const char *name, struct fs_str path);
 

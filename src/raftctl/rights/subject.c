@@ -87,7 +87,8 @@ int rights_find_group(const struct rights *r, const char *who, struct subject *s
 
 /* ---- certificates ---- */
 
-/* The id of the certificate `name` in a cluster with a roster; 0: there is none. */
+/* Returns the id of the certificate `name`, or 0 if there is none. Only for a cluster that has a roster of its
+ * certificates. */
 static uint64_t id_in_roster(const struct rights *r, const char *name)
 {
 	const struct roster_host *h = roster_find_name(&r->roster, name);
@@ -97,8 +98,8 @@ static uint64_t id_in_roster(const struct rights *r, const char *name)
 		return access_id_of_key(h->key);
 	if (strcmp(name, ctl_cert_name(r->ctl)) == 0)
 		return r->own.id;
-	/* Also search the rules, so that an admin can revoke the rule of a certificate that the roster no
-	 * longer lists. */
+	/* Also search the access rules, so that an admin can revoke the rule of a certificate that was removed from the
+	 * roster. */
 	for (size_t i = 0; i < t->n_rules; i++)
 		if (access_id_is_key(t->rules[i].subject) &&
 		    fs_str_cmp(t->rules[i].name, fs_str_of(name)) == 0)
