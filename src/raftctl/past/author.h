@@ -8,7 +8,8 @@
 /* The name of the user who made a change. If the user's host has sent no name, the uid is looked up on
  * this host. The result is empty if that fails too, and is valid until the next call. */
 struct fs_str past_user_name(const struct past_stamp *stamp);
-/* Append "web1 (deploy)", "web1 (uid 1000)", one half of these, or "-". The bytes are not escaped. */
+/* Append the host and user of a change, as in "web1 (deploy)" or "web1 (uid 1000)". An unknown part is left out, and
+ * "-" means that both are unknown. The bytes are not escaped. */
 void past_put_host_and_user(struct buf *b, const struct past_stamp *stamp);
 
 #endif

@@ -1,4 +1,5 @@
-/* Reads pages of changes, and adds the dates of their points for the grouping. */
+/* Reads the history's changes page by page. For groups.h, it also looks up the dates of the points around each
+ * change. */
 #include "changes.h"
 
 #include "../keys/call.h"
@@ -32,7 +33,7 @@ int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_c
 	return read_pages(ctl, q, FS_F_EACH | FS_F_NAMES, cb, ctx);
 }
 
-/* ---- points ---- */
+/* ---- points in the history ---- */
 
 static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_points *out)
 {
@@ -91,7 +92,7 @@ static bool find_step(const struct group_reader *g, const struct past_change *c,
 static int add_change(const struct past_change *c, void *ctx)
 {
 	struct group_reader *g = ctx;
-	/* These dates are used if the history has dropped the change's point meanwhile. */
+	/* Default to the change's own date, in case the history has dropped the point before the change meanwhile. */
 	struct past_step step = {c->stamp.date_ns, c->stamp.date_ns, false};
 
 	if (!find_step(g, c, &step)) {

@@ -23,8 +23,10 @@
 #define WAIT_S_MAX     (7u * 86400)
 #define POLL_MS        100u
 #define SURVEY_MS      1000u
-#define REMOVED_MS     13000u /* a new leader frees removed files only after 12 s */
-#define SHOWN_MAX      20u    /* names in a list */
+/* How long to wait for the leader to free removed files. A new leader begins to free them only after 12 s. */
+#define REMOVED_MS 13000u
+/* The most names that one printed list shows. */
+#define SHOWN_MAX 20u
 
 struct scrubbing_node {
 	raft_id id;
@@ -38,11 +40,12 @@ struct destroy_command {
 	struct ctl *ctl;
 	struct destruction f;
 	char key[FS_PATH_BYTES_MAX + 1];
-	const char *shown; /* the key in messages */
+	const char *shown; /* the key as messages show it: "/" instead of "" */
 	uint64_t wait_ms, removed_end_ms;
-	struct scrubbing_node nodes[WIRE_MEMBERS_MAX]; /* the members */
+	/* All members that store files, and how far they are with erasing their disks. */
+	struct scrubbing_node nodes[WIRE_MEMBERS_MAX];
 	size_t n_nodes;
-	struct kept_backups kept; /* of this host */
+	struct kept_backups kept; /* the directories with earlier backups on this host */
 };
 
 static const char *const beyond_reach[] = {
@@ -52,7 +55,7 @@ static const char *const beyond_reach[] = {
         "blocks of the disks that deleted files have used",
 };
 
-/* ---- the state machine ---- */
+/* ---- callbacks for struct destruction ---- */
 
 static int execute_op(void *ctx, const struct fs_op *op, struct fs_result *res)
 {
@@ -79,7 +82,7 @@ static bool wait_for_leader(void *ctx)
 	return clock_mono_ms() < d->removed_end_ms;
 }
 
-/* ---- the nodes ---- */
+/* ---- waiting for the nodes to erase their disks ---- */
 
 static struct scrubbing_node find_node(const struct destroy_command *d, raft_id id)
 {
@@ -120,8 +123,8 @@ static void update_nodes(struct destroy_command *d, const struct survey *s)
 	memcpy(d->nodes, nodes, d->n_nodes * sizeof(*nodes));
 }
 
-/* Wait until all nodes have scrubbed their disks, but at most for --wait. Give up on a node that has not
- * answered for --timeout. */
+/* Wait until every node has scrubbed its disk, that is, erased the overwritten values from it. Stop when --wait runs
+ * out. Do not wait for a node that has been silent for --timeout. */
 static void wait_for_nodes(struct destroy_command *d)
 {
 	const uint64_t began_ms = clock_mono_ms(), silent_ms = d->ctl->timeout_ms;
@@ -158,7 +161,8 @@ static bool is_complete(const struct destroy_command *d)
 
 /* ---- the report ---- */
 
-/* With `as_commands`, each line is the command that destroys the path. */
+/* Print the heading `meaning` and the paths, if there are any. With `as_commands`, print each path as a
+ * `raftctl destroy` command. */
 static void print_paths(FILE *to, const struct destroy_paths *paths, bool as_commands,
                         const char *meaning)
 {
@@ -312,9 +316,10 @@ static int report_missing_nodes(const struct destroy_command *d)
 	                 d->shown);
 }
 
-/* ---- symbolic links, whose targets remain ---- */
+/* ---- warning about symbolic links, whose targets are not destroyed ---- */
 
-/* `depth`: how many levels the link is below the destroyed key. */
+/* Print a notice if the symbolic link `key` may lead out of the destroyed tree. The link is `depth` levels below the
+ * top of that tree. */
 static int report_link(struct ctl *ctl, const char *key, uint64_t ino, size_t depth)
 {
 	char target[FS_PATH_BYTES_MAX + 1];
@@ -354,7 +359,8 @@ static int report_links_below(struct ctl *ctl, const char *key, uint64_t dir)
 	return rc;
 }
 
-/* Print a notice for each link at or below `key` that can lead out of it. Errors: those of ctl_wait(). */
+/* Print a notice for each symbolic link at or below `key` whose target may be outside `key`. Errors: those of
+ * ctl_wait(). */
 static int report_links(struct ctl *ctl, const char *key)
 {
 	struct fs_attr attr;

@@ -1,4 +1,4 @@
-/* The command 'raftctl diff': shows how the files differ between two points. */
+/* The command 'raftctl diff': shows how the files differ between two points in the history. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@
 struct diff {
 	struct ctl *ctl;
 	char key[FS_PATH_BYTES_MAX + 1];
-	uint64_t from, to; /* `from` may be the later one */
+	uint64_t from, to; /* the compared points; `from` may be later than `to` */
 	bool names_only, counts;
 	struct past_listing listing;
 	uint64_t printed, incomplete, obstacles, added, removed;
@@ -55,7 +55,8 @@ static int path_to_line(const void *path, const void *line)
 	return past_path_cmp(path, ((const struct past_line *)line)->path);
 }
 
-/* A patch can rename only a regular file, and only to a new name. */
+/* Find the renames in the listing. A patch can only rename a regular file to a name that did not exist, so other
+ * renames are shown as a removal plus a creation or change. */
 static void find_renames(struct past_listing *l)
 {
 	past_find_renames(l->at, l->n);
@@ -82,8 +83,8 @@ static int try_listing(struct diff *d, uint64_t point, const struct fs_attr *att
 	return S_ISDIR(attr->mode) ? ctl_ask(d->ctl, &op, NULL) : 0;
 }
 
-/* Check that the key can be read at `point`. The list of changes cannot show that: it is simply empty for
- * a missing key, and for one whose history is not kept. */
+/* Check that the key exists at the history point `point`, and can be read there. The list of changes does not tell: it
+ * is simply empty for a missing key, and for one whose history is not kept. */
 static int check_key_at(struct diff *d, uint64_t point)
 {
 	struct fs_attr attr;
@@ -97,8 +98,9 @@ static int check_key_at(struct diff *d, uint64_t point)
 	return rc == -ENOTDIR || rc == -ELOOP ? -ENOENT : rc;
 }
 
-/* Warn about a directory that cannot be listed at one of the two points, because its files would look
- * unchanged. Stay silent if its present rules or history mode explain that, which is reported elsewhere. */
+/* Warn about a directory that cannot be listed at one of the two compared points, because its files would look
+ * unchanged. No warning is needed if the directory is still unreadable, or its history is still off: other notices
+ * report that. */
 static void check_dir(struct diff *d, const struct own_rights *rights, const struct past_line *line)
 {
 	const bool has_stayed = line->before.ino == line->after.ino;
@@ -139,7 +141,9 @@ static int list_differences(struct diff *d)
 	const struct past_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to)};
 	const int before = check_key_at(d, d->from);
 	int rc = before == 0 || before == -ENOENT ? check_key_at(d, d->to) : before;
-	const bool is_missing = rc == -ENOENT && before != 0; /* the table of keys may have it */
+	/* The key is a file at neither point. That is an error only if no change is found, because it may be an etcd
+	 * key in .raft/keys. */
+	const bool is_missing = rc == -ENOENT && before != 0;
 
 	if (rc == 0 || rc == -ENOENT)
 		rc = q.from != q.to ? past_read_changes(d->ctl, &q, add_change, d) : 0;
@@ -183,7 +187,8 @@ static int print_text(const struct diff *d, const struct past_line *line, struct
 	return past_print(d->ctl, &p->text, isatty(STDOUT_FILENO));
 }
 
-/* patch(1) creates and removes a directory only together with the files in it. */
+/* Warn if patch(1) cannot apply this change. `obstacle` says why, or is NULL. An empty directory is a further obstacle,
+ * because patch(1) creates and removes directories only together with their files. */
 static void warn_of_obstacle(struct diff *d, const struct past_line *line, const char *obstacle)
 {
 	if (d->names_only || d->counts || d->ctl->args.json)
@@ -248,7 +253,8 @@ static int take_group(const struct past_group *g, void *ctx)
 	return 1;
 }
 
-/* Choose the points around the last change up to d->to. Returns an exit code. */
+/* Without --from: set d->from and d->to to the history points just before and after the key's last change up to d->to.
+ * Returns an exit code. */
 static int find_last_change(struct diff *d)
 {
 	const int rc =

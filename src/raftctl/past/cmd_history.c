@@ -20,9 +20,11 @@
 #include "cmd_destroy.h"
 #include "off_dirs.h"
 
-#define SHORT_KEEP_S 86400u /* a shorter --keep is likely a mistaken unit */
+/* Shortening --keep below this needs a confirmation, because the user has probably mistaken the unit. */
+#define SHORT_KEEP_S 86400u
 #define DIRS_SHOWN   10u
-#define USAGE_DEPTH  2u /* deeper directories are added to their ancestor at this depth */
+/* The summary adds the space of deeper directories to their ancestor at this depth. */
+#define USAGE_DEPTH 2u
 
 static const struct {
 	int code;
@@ -54,7 +56,8 @@ static int change_history(struct ctl *ctl, const char *what, const struct fs_op 
 
 /* ---- limits ---- */
 
-/* Whether the history has points that were replaced before `date_ns`. */
+/* Whether the history has old versions that were replaced before `date_ns`. An age limit at that date would delete
+ * them. */
 static bool has_points_before(struct ctl *ctl, const struct past_status *st, int64_t date_ns)
 {
 	struct past_point p;
@@ -65,7 +68,8 @@ static bool has_points_before(struct ctl *ctl, const struct past_status *st, int
 	        p.stamp.index > st->oldest_index);
 }
 
-/* Append to `out` what the new value of --keep would delete. Appends nothing if the user need not be asked. */
+/* Append to `out` a warning that says which old versions the new value of --keep would delete. Appends nothing if the
+ * change is harmless. */
 static void put_loss_by_age(struct ctl *ctl, const struct past_status *st, const char *keep,
                             uint64_t keep_s, struct buf *out)
 {
@@ -99,7 +103,8 @@ static void put_loss_by_size(const struct past_status *st, uint64_t bytes_max, s
 	           st->n_names > 0 ? ", except in snapshots" : "");
 }
 
-/* Ask before new limits delete versions. A limit of 0 is not changed. Returns an exit code. */
+/* Ask the user before new limits delete old versions. A limit that is passed as 0 stays as it is. Returns an exit
+ * code. */
 static int confirm_limits(struct ctl *ctl, const char *keep, uint64_t keep_s, uint64_t bytes_max)
 {
 	struct buf loss = {0};
@@ -175,9 +180,9 @@ static int confirm_deletion(struct ctl *ctl)
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
 
-/* Snapshots share the contents of unchanged files with the present tree. Under a mode that keeps no
- * contents, the next change of such a file also removes its contents from the existing snapshots. Ask the
- * user before setting such a mode. Returns an exit code. */
+/* Ask the user before setting a history mode that keeps no contents. Snapshots share the contents of unchanged files
+ * with the present tree. Under such a mode, the next change of a file therefore removes its contents from the existing
+ * snapshots too. Returns an exit code. */
 static int confirm_loss_in_snapshots(struct ctl *ctl, const char *dir, enum past_mode mode)
 {
 	const char *slash = strrchr(dir, '/');
@@ -204,7 +209,8 @@ static int confirm_loss_in_snapshots(struct ctl *ctl, const char *dir, enum past
 	                   dir[0] != '\0' ? dir : "/", st.n_names);
 }
 
-/* Say so if a directory's new mode has no effect yet. */
+/* Warn if the new history mode of `dir` has no effect yet, because the history is off above it or for the whole
+ * cluster. */
 static void warn_if_overruled(struct ctl *ctl, const char *dir)
 {
 	const struct access_dir *off;
@@ -229,8 +235,8 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 	                         .access = {fs_str_of(dir), FS_ACCESS_HISTORY, mode,
 	                                    .uid = geteuid(), .gid = getegid()}};
 	struct fs_attr attr;
-	/* Find out whether the directory exists, to report its creation. After a typo, the user would
-	 * otherwise believe that the intended directory is protected. */
+	/* Find out whether the directory exists, so that its creation can be reported. After a typo, the user would
+	 * otherwise believe that the intended directory has the new mode. */
 	int rc = ctl_resolve(ctl, dir, strlen(dir), &attr), status;
 	const bool is_new = rc == -ENOENT && mode != PAST_INHERIT;
 
@@ -329,7 +335,7 @@ static void free_usage(struct dir_use *table)
 	}
 }
 
-/* ---- the summary: rows, each as cells and as JSON ---- */
+/* ---- the summary: each function adds its rows to the text table and to the JSON ---- */
 
 static void put_duration(struct buf *b, uint64_t s)
 {

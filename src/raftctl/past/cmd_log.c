@@ -20,13 +20,15 @@
 #include "print.h"
 #include "spans.h"
 
-#define LINES_MAX 3u /* a command with more names gets a summary */
-/* The most names of a new or removed directory that --json and -p list without --all. */
-#define LISTED_MAX  8u
-#define COUNTED_MAX 1000u /* a summary counts at most this many names in a directory */
+/* A command that has changed more names than this gets one summary line. */
+#define LINES_MAX 3u
+/* Without --all, --json and -p list the files of a new or removed directory only up to this many lines. */
+#define LISTED_MAX 8u
+/* A summary line stops counting the files of a directory at this number. */
+#define COUNTED_MAX 1000u
 #define BUSY_JOBS   16u
-/* A job that keeps replacing its own versions is *busy*, and gets only one line in this time. It is a
- * little less than the minute between two samples. */
+/* A job (a script, service or terminal) is *busy* if it overwrites files so often that the history keeps only one
+ * version a minute. The log prints one line for a busy job in this time, which is a little less than that minute. */
 #define BUSY_NS    (50 * (int64_t)NS_PER_S)
 #define RECENT_NS  ((int64_t)NS_PER_S * 300 * 86400) /* older dates are printed with their year */
 #define HAS_ENOUGH 1
@@ -39,20 +41,25 @@ struct log {
 	const char *by;
 	uint64_t groups_max;
 	bool with_patches, lists_all;
-	bool sums_up; /* the output is the short view for people */
+	/* Print the short form, with summaries. It is off with --all, -p and --json. */
+	bool sums_up;
 	struct past_spans *spans;
 
-	const struct past_group *group; /* that is being printed */
-	struct past_stamp stamp; /* of this group, with the index and date of its command's end */
+	const struct past_group *group; /* the changes that are being printed */
+	/* The author of the changes being printed, with the log index and date of their command's last change. */
+	struct past_stamp stamp;
 	uint64_t seen, groups, lines;
-	size_t author_width, program_width; /* the widest so far */
+	/* The widths of these two columns, which grow with the longest text so far. */
+	size_t author_width, program_width;
 	struct {
 		uint64_t job;
 		int64_t date_ns;
-	} busy[BUSY_JOBS]; /* the last lines of busy jobs */
+	} busy[BUSY_JOBS]; /* the busy jobs that were printed last, and when they ran */
 	size_t n_busy;
-	uint64_t omitted;        /* commands of busy jobs skipped since the last line */
-	struct buf omitted_line; /* the first columns for the first skipped command */
+	/* How many commands of busy jobs were skipped since the last printed line. */
+	uint64_t omitted;
+	/* The start of the line "and N more": the number, date and author of the first skipped command. */
+	struct buf omitted_line;
 	struct rfs_err err;
 };
 
@@ -181,7 +188,7 @@ static int print_rename(struct log *l, const struct past_line *line)
 	return print_line(l, &renamed, line->before.ino != 0 ? "  (replaced)" : "");
 }
 
-/* The search for the other name of a file that has been moved from or to the key. */
+/* The search for the other name of a file that was renamed into or out of the key whose log is printed. */
 struct other_name {
 	struct past_line line;
 	char *path;
@@ -208,8 +215,9 @@ static int match_other_name(const struct past_change *c, void *ctx)
 	return HAS_ENOUGH;
 }
 
-/* Print a creation or a removal. In the log of one key, a rename from or to a name outside that key looks
- * the same. But then the inode exists at both points, so search the whole tree for its other name. */
+/* Print a creation or a removal. In the log of one key, a rename from or to a name outside that key looks the same. But
+ * a renamed inode exists both before and after the change. In that case, search the whole tree for its other name, and
+ * print a rename. */
 static int print_new_or_removed(struct log *l, const struct past_line *line)
 {
 	const struct fs_op op = {FS_OP_GETATTR, .ino = past_line_attr(line)->ino,
@@ -227,7 +235,7 @@ static int print_new_or_removed(struct log *l, const struct past_line *line)
 	return rc;
 }
 
-/* ---- groups ---- */
+/* ---- the changes of one command ---- */
 
 static bool is_by(const struct past_stamp *stamp, const char *by)
 {
@@ -247,8 +255,8 @@ static bool is_busy(const struct past_group *g)
 	return false;
 }
 
-/* Whether `g` is busy, and its job already has a line within BUSY_NS. If it has none, remember that `g`
- * gets that line. */
+/* Whether to skip `g`, because its job overwrites files all the time and already has a line within BUSY_NS. If such a
+ * job has no line yet, record that `g` gets one. */
 static bool repeats_busy_job(struct log *l, const struct past_group *g)
 {
 	if (g->stamp.job == 0 || !is_busy(g))
@@ -276,7 +284,7 @@ static int print_omitted(struct log *l)
 	return rc;
 }
 
-/* The length of the path of the deepest directory that contains all names of the group, with its slash. */
+/* Returns the length of the longest directory prefix, including its final slash, that all paths in `g` share. */
 static size_t common_dir_len(const struct past_group *g)
 {
 	const char *first = g->lines[0].path, *last = g->lines[g->n_lines - 1].path;
@@ -344,8 +352,8 @@ static int print_lines(struct log *l, const struct past_group *g)
 	return rc;
 }
 
-/* Make `g` the current group, and look up the number and date of its command's last change. That change
- * may be outside the key, or after --until. */
+/* Make `g` the group of changes that is being printed. Its lines show the log index and date of the last change of its
+ * command, so look these up. That change may be outside the logged key, or after --until. */
 static int take_group(struct log *l, const struct past_group *g)
 {
 	struct past_span span;
@@ -382,16 +390,16 @@ static int print_group(const struct past_group *g, void *ctx)
 	return rc == 0 && ++l->groups == l->groups_max ? HAS_ENOUGH : rc;
 }
 
-/* ---- the command ---- */
+/* ---- options and the main function ---- */
 
-/* Turn --since or --until into a log index. A time before the history is no error for --since. */
+/* Turn --since or --until into a log index. --since may lie before the beginning of the history. */
 static int take_bound(struct log *l, const char *option, bool is_since, uint64_t *index)
 {
 	const char *text = ctl_args_option(&l->ctl->args, option);
 	char age[64];
 	struct past_point found;
 	struct when w;
-	bool is_age; /* "2h" means "2h-ago" here */
+	bool is_age; /* the text is a duration such as "2h", which means "2h-ago" here */
 	int rc;
 
 	if (text == NULL)

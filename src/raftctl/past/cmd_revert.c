@@ -1,4 +1,4 @@
-/* The command 'raftctl revert': makes a directory what it was at a point. */
+/* The command 'raftctl revert': restores a directory as it was at a point in the history. */
 #include <inttypes.h>
 #include <string.h>
 #include "../../base/mem.h"
@@ -14,7 +14,8 @@
 
 static int revert_key(struct undo *u, const char *key, uint64_t point)
 {
-	const bool is_table = strcmp(key, KEY_TABLE_NAME) == 0; /* it is never removed */
+	/* The directory .raft/keys itself is never removed or created, so only the keys in it are reverted. */
+	const bool is_table = strcmp(key, KEY_TABLE_NAME) == 0;
 	struct undo_name *now = is_table ? NULL : undo_add_key(u, key, PAST_NOW, NULL);
 	struct undo_name *old = is_table ? NULL : undo_add_key(u, key, point, NULL);
 	size_t n_table_keys = undo_add_table_keys(u, key, PAST_NOW);
@@ -33,7 +34,8 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 	return undo_run(u, exact_index_of(point));
 }
 
-/* Returns 1 for a change that may have begun before the command. */
+/* Callback for past_read_steps(). Returns 1 if `c` may include a change that was made before the first change of the
+ * command in `ctx`. */
 static int is_earlier_change(const struct past_change *c, void *ctx)
 {
 	const struct past_found *command = ctx;
@@ -44,9 +46,9 @@ static int is_earlier_change(const struct past_change *c, void *ctx)
 	return c->first_index < command->first_index;
 }
 
-/* Find the log index of the state just before a command. The command may have begun with temporary files,
- * which the history does not show. So use the last point before its first known change, unless another
- * command has changed the key after that point. */
+/* Returns the log index of the state just before `command`. The command may have begun with temporary files, which the
+ * history does not show. So use the last history point before its first known change, unless another command has
+ * changed the key after that point. */
 static uint64_t index_before(struct ctl *ctl, const char *key, struct past_found *command)
 {
 	const uint64_t index = command->first_index - 1;
@@ -65,7 +67,8 @@ struct overlap {
 	char key[FS_PATH_BYTES_MAX + 1];
 };
 
-/* Returns 1 for a change that another command has made while this one ran. */
+/* Callback for past_read_steps(). Returns 1, and stores the key, if another command has made `c` while o->command was
+ * running. */
 static int find_overlap(const struct past_change *c, void *ctx)
 {
 	struct overlap *o = ctx;
@@ -97,7 +100,8 @@ static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_f
 	                   o.key, command->number, command->number);
 }
 
-/* Find the point that shows the key as it was just before the first change of a command. */
+/* For --before: find the history point that has the key as it was just before the first change of the command with the
+ * number `text`. */
 static int find_point_before(struct ctl *ctl, const char *key, const char *text, uint64_t *point)
 {
 	struct past_found found = {0};
@@ -130,7 +134,8 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 	return status;
 }
 
-/* Without DIR, a user in a subdirectory of a mount has probably meant only that one. */
+/* Without DIR, the whole tree is reverted. Ask first if the current directory is a subdirectory of a mount, because the
+ * user has probably meant only that directory. */
 static int confirm_whole_tree(struct ctl *ctl)
 {
 	struct rfs_err ignored = {0};

@@ -1,4 +1,4 @@
-/* The command 'raftctl snapshot': gives names to points of the history. */
+/* The command 'raftctl snapshot': creates, lists and deletes snapshots, which are named points in the history. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* The command 'raftctl undo': takes back one command as 'raftctl log' shows it, or its whole job. */
+/* The command 'raftctl undo': takes back the changes of one user command, as 'raftctl log' shows it. With --job, it
+ * takes back all commands of that script or terminal. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,14 +15,15 @@
 #include "undo_marks.h"
 #include "undo_request.h"
 
-/* Limits for name_covered_command(): how far back it searches for a command of another job, whose changes
- * a running program has followed with its own. */
+/* How far back name_covered_command() searches, in time and in commands. It looks for a command that the user may have
+ * meant, but after which a running program has changed the key again. */
 #define COVERED_NS_MAX     (600ll * 1000000000)
 #define COVERED_GROUPS_MAX 10000u
 
 /* ---- finding the command ---- */
 
-/* After an interrupted undo, the same command continues it. Sets r->u.number. */
+/* Look for an interrupted undo at or below `key`, so that repeating `raftctl undo KEY` continues it. If there is one,
+ * set r->u.number to the command that it was taking back. */
 static int find_interrupted(struct undo_request *r, const char *key)
 {
 	bool is_newest;
@@ -63,7 +65,8 @@ static int find_by_key(struct undo_request *r, const char *key)
 	               : status;
 }
 
-/* If others have changed the same files while the command ran, only its later part can be taken back. */
+/* If another command has changed the same files while this command ran, only the changes after that can be undone.
+ * Narrow r->part to these, and set r->cut_index. */
 static int cut_at_other_change(struct undo_request *r, const char *key)
 {
 	uint32_t command = r->part.stamp.command;
@@ -103,7 +106,8 @@ static int widen_to_job(struct undo_request *r)
 	status = rc == 0 ? past_find_choice(ctl, &job, &span, "", &r->part)
 	                 : ctl_past_failed(ctl, "history", rc, false);
 	r->part.number = number;
-	r->part.stamp.job = job.job; /* not set if the job's changes cancel out */
+	/* Set the job here, because the search leaves it 0 if the job's changes cancel each other out. */
+	r->part.stamp.job = job.job;
 	free(job.commands);
 	if (status != CTL_DONE ||
 	    (status = past_find_undos_of_job(ctl, &r->part, &r->undos)) != CTL_DONE)
@@ -115,7 +119,8 @@ static int widen_to_job(struct undo_request *r)
 
 /* ---- what the user may have meant instead ---- */
 
-/* Whether other commands of the job have made changes that the log shows, without a pause in between. */
+/* Whether the command was part of a longer job, such as a script. That is so if the job has run other commands with
+ * visible changes, without a pause in between. */
 static bool is_part_of_job(const struct undo_request *r)
 {
 	const struct past_found *g = &r->part;
@@ -132,8 +137,8 @@ static bool is_part_of_job(const struct undo_request *r)
 		if (job.commands[i] != g->stamp.command)
 			job.commands[n++] = job.commands[i];
 	job.n = n;
-	/* If there are only one or two other commands, check that they have made a visible change. They
-	 * may only have created and removed the swap file of an editor. */
+	/* If there are only one or two other commands, check that they have made a visible change. They may only have
+	 * created and removed a text editor's swap file. */
 	if (n == 1 || n == 2)
 		(void)past_find_choice(r->u.ctl, &job, &span, "", &others);
 	has_others = n > 2 || others.n > 0;
@@ -142,8 +147,8 @@ static bool is_part_of_job(const struct undo_request *r)
 	return has_others;
 }
 
-/* The search for a command that ran in the middle of the job of `newest`: the last command of another job,
- * with changes of that job both before and after it. */
+/* The search for a command that the user may have meant instead of `newest`. It is the last command of another job
+ * (script or terminal) that ran between two changes of the job of `newest`. */
 struct covered_search {
 	const struct past_stamp *newest;
 	struct past_found found;
@@ -208,9 +213,10 @@ static void print_notices(struct undo_request *r, bool is_by_key)
 		name_covered_command(r);
 }
 
-/* ---- the command ---- */
+/* ---- running the undo ---- */
 
-/* Print who has run the command. On a terminal, ask whether to undo only this command or its whole job. */
+/* Print who has run the command that will be undone. If it was part of a script or loop, ask on a terminal whether to
+ * undo all of that. */
 static int choose_extent(struct undo_request *r)
 {
 	const struct past_found *g = &r->part;

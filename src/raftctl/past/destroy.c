@@ -1,6 +1,7 @@
-/* Finds the inodes that have had a key, and erases their values. When the store frees a removed file, it
- * saves the contents in the history, as *images*. So all removed files are freed first, and only then are
- * the images emptied. */
+/* Finds all inodes that a key has ever named, and erases their contents from the history.
+ *
+ * The history stores old contents in records called *images*. Freeing a removed file creates new images of it. So all
+ * removed files are freed first, and only then are the images emptied. */
 #include "destroy.h"
 
 #include <errno.h>
@@ -8,7 +9,7 @@
 #include "destroy_copies.h"
 #include "destroy_steps.h"
 
-/* `set` is sorted afterwards. */
+/* Add the numbers in `more` to `set`, and sort `set`. */
 static void unite_numbers(struct destroy_numbers *set, const struct destroy_numbers *more)
 {
 	for (size_t i = 0; i < more->n; i++)
@@ -35,9 +36,9 @@ static void note_entry(struct destroy_step *step, const struct past_trace *t)
 		destroy_add_number(&step->f->replacements, t->changed_at);
 }
 
-/* Go one level down. Look up `name` ("": all names) in each of step->dirs, now and in the history. The
- * directories found replace step->dirs, and other inodes are added to step->found. The history is read
- * last, because a name that is removed meanwhile moves there. */
+/* Go one directory level down: look up `name` in each of step->dirs, or all names if it is "". The directories found
+ * replace step->dirs, and other inodes are added to step->found. The present tree is searched before the history,
+ * because a name that is removed meanwhile moves into the history. */
 static void descend(struct destroy_step *step, struct fs_str name)
 {
 	struct destroy_numbers dirs = step->dirs;
@@ -65,8 +66,8 @@ static void descend_all(struct destroy_step *step)
 	destroy_free_numbers(&seen);
 }
 
-/* Collect an entry of the table of keys if it matches the destroyed key. For these entries, t->path is the
- * key in etcd's API. */
+/* Collect a file in .raft/keys if it stores the etcd key that is being destroyed. For these files, t->path is the key
+ * as etcd's API shows it. */
 static void note_table_entry(struct destroy_step *step, const struct past_trace *t)
 {
 	struct destruction *f = step->f;
@@ -82,7 +83,8 @@ static void note_table_entry(struct destroy_step *step, const struct past_trace 
 		                 key_table_path(path, etcd_spelling_of(t->path), file));
 }
 
-/* Add the inodes that have had the key, or one below it, in the table of keys. */
+/* Add the inodes in .raft/keys that have ever stored the key or one below it. That directory holds the etcd keys that
+ * cannot be ordinary files. */
 static void find_table_keys(struct destroy_step *step)
 {
 	destroy_free_paths(&step->f->table_files);
@@ -139,7 +141,8 @@ static void note_inode(struct destroy_step *step, const struct past_trace *t)
 		destroy_add_path(paths, t->path);
 }
 
-/* Set f->inodes, f->kept and f->former. Returns their content numbers, which the caller frees. */
+/* Find the key's inodes and their other names: set f->inodes, f->kept and f->former. Returns the numbers under which
+ * the store keeps the contents of these inodes. The caller frees the result. */
 static struct destroy_numbers find_all(struct destruction *f)
 {
 	struct destroy_step step = {{.kind = FS_OP_PAST_TRACE}, note_inode, .f = f};
@@ -165,9 +168,9 @@ int destroy_find(struct destruction *f)
 
 /* ---- freeing ---- */
 
-/* Wait until the leader has freed all files that were removed so far, except those that programs still
- * use. Any of them may have had the key: the history does not show a name that existed only between two
- * points, or while the history was off. */
+/* Wait until the leader has freed all files that were removed so far, except those that programs still have open. Any
+ * of them may once have had the key's name, because the history does not record short-lived names, nor any names while
+ * it is off. */
 static void wait_for_removed_files(struct destroy_step *drain)
 {
 	struct destruction *f = drain->f;
@@ -198,8 +201,8 @@ static void delete_path(struct destruction *f, const char *path)
 		f->error = rc;
 }
 
-/* Delete the key if that is requested, and free its removed files. A PAST_DRAIN comes first, because it
- * fails if the cluster does not support destroying. The key must not be deleted in that case. */
+/* Delete the key if that is requested, and let the leader free its removed files. FS_OP_PAST_DRAIN is also sent before
+ * the deletion, as a test: it fails if the cluster cannot destroy values, and then the key must not be deleted. */
 static void free_files(struct destruction *f)
 {
 	struct destroy_step drain = {{.kind = FS_OP_PAST_DRAIN}, .f = f};
@@ -218,7 +221,7 @@ static void free_files(struct destruction *f)
 	wait_for_removed_files(&drain);
 }
 
-/* ---- emptying images ---- */
+/* ---- erasing the old contents (images) in the history ---- */
 
 static void destroy_images(struct destruction *f, const struct destroy_numbers *inodes,
                            const struct destroy_numbers *contents, uint64_t upto)
@@ -247,8 +250,8 @@ static void destroy_copies(struct destruction *f)
 	destroy_free_numbers(&step.found);
 }
 
-/* Add the inode or content number of an image to step->named if the image shows an inode with a name, and
- * otherwise to step->found. */
+/* Sort one old record of the history by whether its file had a name. The record's inode or content number goes to
+ * step->named if it had one, and otherwise to step->found. */
 static void note_image(struct destroy_step *step, const struct past_trace *t)
 {
 	struct destroy_numbers *set = t->has_name ? &step->named : &step->found;
@@ -259,11 +262,11 @@ static void note_image(struct destroy_step *step, const struct past_trace *t)
 		destroy_add_number(set, t->content);
 }
 
-/* Empty the images of all files that have a name in none of their images. No point shows such files, but
- * any of them may contain the value.
+/* Erase the old contents of all files that have no name anywhere in the history. No user can read such files, but any
+ * of them may contain the destroyed value.
  *
- * The images of inodes are read last, and images made during this search are spared. That protects all
- * visible data: an image that a point shows is never older than the image of its inode, which has a name. */
+ * This must never erase readable data. So the old inodes are read last, and records saved during this search are
+ * spared. That suffices, because readable contents are never saved before their inode, which has a name. */
 static void destroy_nameless_images(struct destruction *f)
 {
 	struct destroy_step step = {{.kind = FS_OP_PAST_TRACE}, note_image, .f = f};

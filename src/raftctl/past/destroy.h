@@ -1,13 +1,14 @@
-/* Destroys the values of a key in the state machine, with the operations PAST_TRACE, PAST_DRAIN,
- * PAST_FORGET and SCRUB (docs/internals/past.md, "Destroying"). Nothing here does I/O. After a
- * failure, all steps may be repeated with a new struct destruction. */
+/* Erases the values of a key from the replicated state, with the operations PAST_TRACE, PAST_DRAIN, PAST_FORGET and
+ * SCRUB (docs/internals/past.md, "Destroying"). This code does no I/O itself: it sends the operations through a
+ * callback. After a failure, everything may be repeated with a new struct destruction. */
 #ifndef RFS_RAFTCTL_PAST_DESTROY_H
 #define RFS_RAFTCTL_PAST_DESTROY_H
 
 #include "destruction.h"
 
-/* These two return 0, or the error of an operation. */
-int destroy_find(struct destruction *f); /* only reads */
+/* destroy_find() finds the files to destroy, and changes nothing. destroy_execute() then destroys their values. Both
+ * return 0, or the error of an operation. */
+int destroy_find(struct destruction *f);
 int destroy_execute(struct destruction *f);
 void destroy_free(struct destruction *f);
 

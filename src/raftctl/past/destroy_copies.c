@@ -1,12 +1,10 @@
-/* Finds two kinds of copies:
+/* Finds files that hold copies of a destroyed key's value. There are two kinds:
  *
- * 1. A temporary file that was renamed to the key, and was replaced again before the next point. The
- * history never shows it under the key. But one log entry has both removed its name and replaced the key's
- * inode.
+ * 1. A temporary file that was renamed to the key, and was replaced again so soon that the history never shows it under
+ *    the key. It is recognized by the rename: one log entry has both removed its name and replaced the key's inode.
  *
- * 2. Other files in the key's directory. They are judged by their names, and by the commands that wrote
- * them. A command may write many unrelated files, so the same command alone is never a reason to destroy a
- * file. */
+ * 2. Other files in the key's directory. They are judged by their names, and by the user commands that wrote them. A
+ *    command may write many unrelated files, so the same command alone is never a reason to destroy a file. */
 #include "destroy_copies.h"
 
 #include <fnmatch.h>
@@ -16,25 +14,31 @@
 #include "../../base/mem.h"
 #include "destroy_steps.h"
 
-/* Copies are also searched for this many other names of the key's files. */
+/* The key's files may have had other names too. Copies are searched for at most this many of those names. */
 #define OTHER_NAMES_MAX 16u
 
-/* An inode that may be a copy. */
+/* A file that may be a copy of the destroyed key. */
 struct candidate {
 	uint64_t ino;
-	uint64_t job, command; /* which have removed one of its names; 0: not known */
-	bool was_renamed;      /* the same log entry has replaced the key's inode */
+	/* The job and the user command that have removed a name of this file, or 0 if they are not known. */
+	uint64_t job, command;
+	/* The file was renamed to the key: one log entry has removed its name and replaced the key's inode. */
+	bool was_renamed;
 	bool exists, has_value;
-	bool is_certain, is_suspect, is_doubtful; /* true if so for any of its names */
-	struct destroy_paths names;               /* the present one first */
+	/* Whether any name of the file shows that it is a copy, suggests that, or does not prove it. */
+	bool is_certain, is_suspect, is_doubtful;
+	/* All names that the file has had. Its present name, if any, comes first. */
+	struct destroy_paths names;
 	UT_hash_handle hh;
 };
 
 struct search {
 	struct destruction *f;
 	struct candidate *by_ino;
-	struct destroy_numbers commands; /* that have written the key: command_id() */
-	struct destroy_numbers versions; /* the log indexes that have changed the key's inodes */
+	/* The command_id() of each user command that has written the key. */
+	struct destroy_numbers commands;
+	/* The log indexes at which the key's inodes were changed. */
+	struct destroy_numbers versions;
 };
 
 static uint64_t command_id(const struct past_trace *t)
@@ -47,22 +51,25 @@ static uint64_t command_id(const struct past_trace *t)
 #define ALNUM "[[:alnum:]_]"
 #define SIX   ALNUM ALNUM ALNUM ALNUM ALNUM ALNUM
 
-/* Patterns of fnmatch(3) for the text before and after the original name. The first match counts. */
+/* How tools name their copies of a file: fnmatch(3) patterns for the text before and after the original name. The first
+ * match counts. */
 static const struct {
 	const char *before, *after;
 	enum copy_sign sign;
 } forms[] = {
-        {"?(.)", ".@(sw[a-p]|swx|swpx|un~|kate-swp)", COPY_CERTAIN}, /* vim, kate */
+        {"?(.)", ".@(sw[a-p]|swx|swpx|un~|kate-swp)", COPY_CERTAIN}, /* vim and kate */
         {"#", "#", COPY_CERTAIN},                                    /* emacs */
-        {"", "?(.~+([0-9]))~", COPY_CERTAIN},                        /* editors, cp --backup */
-        {"", ".@(bak|save?(.+([0-9])))", COPY_CERTAIN},              /* sed -i.bak, nano */
+        {"", "?(.~+([0-9]))~", COPY_CERTAIN},                        /* editors and cp --backup */
+        {"", ".@(bak|save?(.+([0-9])))", COPY_CERTAIN},              /* sed -i.bak and nano */
         {"?(.)", "?(.+([0-9]))[._-]t?(e)mp?(?([._-])+([0-9])|[._-]" SIX ")", COPY_CERTAIN},
-        {".", ".+(" ALNUM ")", COPY_LIKELY}, /* rsync and mktemp, but also .env.stage2 */
+        /* Temporary files of rsync and mktemp. Ordinary names such as .env.stage2 match too. */
+        {".", ".+(" ALNUM ")", COPY_LIKELY},
         {"?(.)", "+([._-]@(+([0-9])|bak|backup|copy|new|old|orig|part|rej|tmp))", COPY_LIKELY},
         {"?(*[![:alnum:]])", "?([![:alnum:]]*)", COPY_CONTAINS},
 };
 
-/* `at`: where `name` has the original name, which has `len` bytes. */
+/* Judge how much `name` looks like the name of a copy. It contains the original name, of `len` bytes, at the offset
+ * `at`. */
 static enum copy_sign find_sign(const char *name, size_t at, size_t len)
 {
 	char before[256] = "";
@@ -91,14 +98,14 @@ enum copy_sign copy_sign_of(const char *name, const char *original)
 	return best;
 }
 
-/* Whether programs give such a name to temporary files. */
+/* Whether `name` looks like one that programs give to temporary files. */
 static bool copy_name_is_temporary(const char *name)
 {
 	return fnmatch("@(*tmp*|*temp?([!l]*)|sed" SIX "|.goutputstream-*)", name,
 	               FNM_EXTMATCH | FNM_CASEFOLD) == 0;
 }
 
-/* ---- collecting ---- */
+/* ---- collecting the files that may be copies ---- */
 
 static void note_own_inode(struct destroy_step *step, const struct past_trace *t)
 {
@@ -118,9 +125,11 @@ static struct candidate *find_candidate(const struct search *s, uint64_t ino)
 	return c;
 }
 
-/* Make a candidate of each file in the key's directories. If the step has no numbers, it reads all
- * directories; then take only files that were renamed to the key. A log entry does not count as such a
- * rename if the history already has the inode that it has put under the key. */
+/* Add the file of one directory entry to the candidates. In the key's own directories, every file is a candidate. In
+ * the search of all directories (numbers_len is 0), only a file that was renamed to the key is.
+ *
+ * A file counts as renamed to the key if one log entry has removed its name and replaced the key's inode, and the key's
+ * new inode is not known already. */
 static void note_name(struct destroy_step *step, const struct past_trace *t)
 {
 	struct search *s = step->ctx;
@@ -144,9 +153,10 @@ static void note_name(struct destroy_step *step, const struct past_trace *t)
 	}
 }
 
-/* ---- judging ---- */
+/* ---- deciding which candidates are copies ---- */
 
-/* The key's files may have been edited under their other names. */
+/* Whether `name` is certainly the name of a copy of one of `others`. These are the other names of the key's files,
+ * under which somebody may have edited them. */
 static bool resembles_other_name(const struct destroy_paths *others, const char *name)
 {
 	for (size_t i = 0; i < others->n && i < OTHER_NAMES_MAX; i++)
@@ -195,8 +205,9 @@ static void note_version(struct destroy_step *step, const struct past_trace *t)
 		free(c->names.at[--c->names.n]);
 }
 
-/* Sort a candidate into f->copies or f->suspects. A file that has also had an ordinary name may have
- * contents of its own, so it is destroyed only if it was renamed to the key. */
+/* Add a candidate to f->copies, which are destroyed, or to f->suspects, which are only reported, or to neither. A file
+ * that has also had an ordinary name may have contents of its own, so it is destroyed only if it was renamed to the
+ * key. */
 static void take_candidate(struct destruction *f, const struct candidate *c)
 {
 	const bool is_copy = !c->exists && c->is_certain && (c->was_renamed || !c->is_doubtful);

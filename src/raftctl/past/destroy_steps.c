@@ -1,4 +1,4 @@
-/* Repeats an operation until the nodes have processed all its records. */
+/* Repeats an operation of `raftctl destroy` until the nodes have processed all its records, a page at a time. */
 #include "destroy_steps.h"
 
 #include <sys/param.h>

@@ -1,4 +1,4 @@
-/* Executes the operations of destroy.h, each of which may take several requests. */
+/* Sends the operations of `raftctl destroy`. Each works on many records, and may take several requests. */
 #ifndef RFS_RAFTCTL_PAST_DESTROY_STEPS_H
 #define RFS_RAFTCTL_PAST_DESTROY_STEPS_H
 
@@ -6,19 +6,21 @@
 
 struct destroy_step {
 	struct fs_op op;
-	void (*on_trace)(struct destroy_step *step,
-	                 const struct past_trace *t); /* for PAST_TRACE */
+	/* Called for each record that an FS_OP_PAST_TRACE returns. */
+	void (*on_trace)(struct destroy_step *step, const struct past_trace *t);
 	struct destruction *f;
-	void *ctx;                                 /* for on_trace() */
-	struct destroy_numbers found, dirs, named; /* what on_trace() collects */
-	struct fs_result res;                      /* of the last request */
+	void *ctx; /* for the use of on_trace() */
+	/* Sets in which on_trace() collects inode and content numbers. */
+	struct destroy_numbers found, dirs, named;
+	struct fs_result res; /* the result of the last request */
 };
 
-/* Send the operation again and again, each time with the cursor of the last reply, until the nodes report
- * its end. A reply has no cursor if a scrub has emptied it; then the previous cursor is sent again. */
+/* Send step->op repeatedly, each time with the cursor from the last reply, until the nodes report that it is complete.
+ * A reply can lack its cursor if the nodes have erased it while scrubbing their disks. Then the previous cursor is sent
+ * again. */
 void destroy_repeat_step(struct destroy_step *step);
-/* Execute the operation on one kind of `records` of all `numbers`, which are sorted. `numbers` NULL: of
- * all inodes. */
+/* Run step->op on the records of the kind `records` that belong to the inodes or contents in `numbers`, which must be
+ * sorted. If `numbers` is NULL, run it on all records of that kind. */
 void destroy_run_step(struct destroy_step *step, enum past_records records,
                       const struct destroy_numbers *numbers);
 

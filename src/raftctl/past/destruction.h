@@ -6,35 +6,43 @@
 
 /* The state of one `raftctl destroy`. The caller sets the members up to `ctx`, and leaves the rest zero. */
 struct destruction {
-	const char *key; /* without slashes at its ends; "": the whole tree */
+	/* The key to destroy, without slashes at its ends. "" is the whole tree. */
+	const char *key;
 	bool is_recursive, deletes_key;
-	/* Execute an operation, and return its outcome. The result is borrowed until the next call. */
+	/* Send an operation to the cluster, and return its error or 0. *res is valid until the next call. */
 	int (*execute)(void *ctx, const struct fs_op *op, struct fs_result *res);
 	/* Wait a moment for the leader to free removed files. Returns false to give up. */
 	bool (*pause)(void *ctx);
 	void *ctx;
 
-	int error; /* of the first operation that has failed; no further one is executed */
-	struct destroy_numbers inodes;  /* all that have ever had the key, or one below it */
-	struct destroy_numbers parents; /* the directories in which the key was a file */
+	/* The error of the first failed operation. No further operation is sent after it. */
+	int error;
+	/* All inodes that have ever had the key's name, or with is_recursive a name below it. */
+	struct destroy_numbers inodes;
+	/* The directories that have contained the key as a file. */
+	struct destroy_numbers parents;
 	/* The indexes of the log entries that have replaced the key's inode by another, as a rename does. */
 	struct destroy_numbers replacements;
 	bool was_dir; /* the key is or was a directory */
 	/* The other names of `inodes`: those that they still have, and former ones. */
 	struct destroy_paths kept, former;
-	struct destroy_paths
-	        table_files; /* those of `inodes` that are in the table of keys; unsorted */
+	/* The paths of those of `inodes` that are in .raft/keys. Unsorted. */
+	struct destroy_paths table_files;
 
-	/* Other files with a value of the key. destroy_find() sets these, and destroy_execute() uses them. */
+	/* Other files that hold a value of the key. destroy_find() sets the next three members, and destroy_execute()
+	 * uses them. */
 
-	/* Removed files that were certainly copies. They are destroyed too. */
+	/* Removed files that were certainly copies of the key. They are destroyed too. */
 	struct destroy_numbers copies;
-	struct destroy_paths copy_names; /* of `copies` */
-	/* Possible copies, and copies that still exist. They are only reported. */
+	struct destroy_paths copy_names; /* the names that these copies had */
+	/* Files that may be copies of the key, and copies that still exist. They are only reported. */
 	struct destroy_paths suspects;
 
-	uint64_t open_files;  /* removed files with unknown names that programs still use */
-	uint64_t scrub_index; /* the nodes must scrub up to this log entry */
+	/* How many removed files are still open in programs. Their names are unknown, so any of them may hold the
+	 * value. */
+	uint64_t open_files;
+	/* The log entry that tells the nodes to scrub their disks, that is, to erase overwritten values. */
+	uint64_t scrub_index;
 };
 
 #endif

@@ -1,4 +1,5 @@
-/* Reads the span of a command first, and then its changes. */
+/* Finds a user command in the history in two steps: first the log indexes at which it begins and ends, and then its
+ * changes. */
 #include "found.h"
 
 #include <inttypes.h>
@@ -8,8 +9,8 @@
 #include "../keys/point.h"
 #include "author.h"
 
-/* A change without a job need not be the last one of its group. So the backward search for the group
- * begins this long after the change. */
+/* Changes from before release 0.3.0 do not record their command, so it is not known where the command of such a change
+ * ends. The backward search for it begins this long after the change. */
 #define GROUP_NS_MAX (600ll * 1000000000)
 #define SEARCH_ENDED 1
 
@@ -93,7 +94,7 @@ int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct pa
 	               : ctl_past_failed(ctl, key, rc, false);
 }
 
-/* ---- by number ---- */
+/* ---- finding a command by its number in `raftctl log` ---- */
 
 struct number_search {
 	uint64_t index;

@@ -1,5 +1,5 @@
-/* A change *covers* the commands whose results it has overwritten before a point kept them. For each
- * change, the nodes first send one item for each covered command, and then the change itself. */
+/* If a command overwrites another command's version of a file before the history has kept it, the later change *covers*
+ * that command. For each change, the nodes first send one item for each covered command, and then the change itself. */
 #include "gaps.h"
 
 #include <stdlib.h>
@@ -12,7 +12,8 @@ struct gap_search {
 	bool is_job;
 	const char *key;
 	struct past_gap *gap;
-	/* Whether the next change covers a searched command, or a command of another job. */
+	/* Whose lost version the next change has overwritten: that of a command being undone, or that of another
+	 * job. */
 	bool covers_own, covers_other_job;
 };
 
@@ -32,8 +33,8 @@ static bool is_own(const struct past_choice *own, const struct past_stamp *stamp
 	               past_command_cmp) != NULL;
 }
 
-/* Whether `c` hides a version that the undo needs. To undo a whole job, only the version before the job's
- * first change is needed, so its commands may cover each other. */
+/* Whether a version that the undo needs was lost in the change `c`. To undo a whole job, only the version before the
+ * job's first change is needed. So versions that were lost between the job's own commands do not matter. */
 static bool is_gap(const struct gap_search *s, const struct past_change *c)
 {
 	if (!is_own(&s->found->choice, &c->stamp))
@@ -63,8 +64,8 @@ static int take_change(const struct past_change *c, void *search)
 	return 0;
 }
 
-/* Whether another command has moved a directory above the line's name. If the command had moved that
- * directory itself, its group would have no line below it. */
+/* Whether another command has renamed a directory above the path of `line`. It cannot have been the undone command,
+ * because that has no lines below a directory that it has renamed itself. */
 static bool is_moved_by_other(const struct past_line *line, const char *key)
 {
 	return strcmp(line->path, line->old_path) != 0 &&

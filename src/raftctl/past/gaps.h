@@ -1,17 +1,20 @@
-/* Finds out whether the history has the versions just before and after a command. Prints nothing. */
+/* Finds out whether the history has kept the versions just before and after a user command, which an undo needs. Prints
+ * nothing. */
 #ifndef RFS_RAFTCTL_PAST_GAPS_H
 #define RFS_RAFTCTL_PAST_GAPS_H
 
 #include "found.h"
 
-/* A *gap*: the command and another one have both changed `key` between two neighbouring points. So the
- * history lacks the version between the two commands. */
+/* A *gap* is a version of `key` that the history lacks. Two commands have changed the key in quick succession, and no
+ * history point lies between them. */
 struct past_gap {
 	char key[FS_PATH_BYTES_MAX + 1];
-	uint64_t from, to; /* from 0: there is no gap. `to` may be PAST_NOW. */
+	/* The history points before and after the gap. `from` is 0 if there is no gap, and `to` may be PAST_NOW. */
+	uint64_t from, to;
 };
 
-/* Find the oldest gap of a command or job, at or below `key`. Errors: those of ctl_wait(). */
+/* Find the oldest missing version at or below `key` that an undo of `found` would need. `is_job` says that `found` is a
+ * whole job instead of one command. Errors: those of ctl_wait(). */
 int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, const char *key,
                   struct past_gap *gap);
 

@@ -1,5 +1,6 @@
-/* Receives changes from new to old, and keeps them until no older change can belong to the same command.
- * Then it sums up that command as a group, with one line for each name. */
+/* Receives the history's changes from new to old, and buffers them until no older change can belong to the same user
+ * command. Then it reports that command as a group, with one line for each name. An *edit* is one buffered change, and
+ * a *step* is the interval between two consecutive history points. */
 #include "groups.h"
 
 #include <stdlib.h>
@@ -9,7 +10,8 @@
 #include "../../model/access.h"
 #include "links.h"
 
-/* If there is no pause, groups end after so many changes, so that the memory is limited. */
+/* The most changes that are buffered. At this number, all groups are reported even if they are incomplete, to limit the
+ * memory. */
 #define EDITS_MAX 500000u
 
 struct edits {
@@ -22,15 +24,19 @@ struct past_grouper {
 	bool has_scratch;
 	past_group_cb *cb;
 	void *ctx;
-	const struct past_choice *choice; /* or NULL */
+	const struct past_choice *choice; /* NULL: report all commands */
 	struct edits edits;
-	struct edits unlinked; /* edits without a job, not yet joined into groups */
-	struct edits others;   /* those that are not in `choice` */
-	/* The date of the oldest edit in `unlinked` that an older edit could join; INT64_MAX: there is none. */
+	/* Changes that do not record their command (before release 0.3.0), and that links.c has not yet grouped. */
+	struct edits unlinked;
+	/* With a `choice`: the changes of all other commands. */
+	struct edits others;
+	/* The date of the oldest change in `unlinked` that may belong to one command with a still older change.
+	 * INT64_MAX if there is none. */
 	int64_t oldest_ns;
-	uint64_t step_from; /* the older point of the edit that was added last */
+	uint64_t step_from; /* the history point before the change that was added last */
 	int64_t step_ns;
-	size_t n_left; /* edits that remained after the last report_groups() */
+	/* The number of edits that the last report_groups() has left in the buffer. */
+	size_t n_left;
 };
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
@@ -69,7 +75,7 @@ int past_path_cmp(const char *a, const char *b)
 	return *a == '/' ? -1 : 1;
 }
 
-/* Sum up the edits of one name, the oldest first. */
+/* Combine the `n` changes of one name, which are sorted from old to new, into one line. */
 static void sum_up_name(struct past_edit **edits, size_t n, struct past_line *line)
 {
 	const struct past_change *first = &edits[0]->c, *last = &edits[n - 1]->c;
@@ -142,8 +148,8 @@ static bool is_in_replaced(const struct past_line *dir, const struct past_line *
 	return dir->is_replaced;
 }
 
-/* Merge each line that `folds` selects into the line of the directory above it. Returns the remaining
- * number of lines. */
+/* Drop each line for which `folds` returns true, and extend the line of the directory above it to cover its changes.
+ * Returns the number of remaining lines. */
 static size_t fold_directories(struct past_line *lines, size_t n,
                                bool (*folds)(const struct past_line *dir,
                                              const struct past_line *line))
@@ -174,7 +180,8 @@ static int by_line_path(const void *path, const void *line)
 	return past_path_cmp(path, ((const struct past_line *)line)->path);
 }
 
-/* Mark the line whose undo would also take back `e`, the change of another command. */
+/* `e` is a change of another command. Record its log index in other_index of each line whose undo would also take back
+ * `e`. */
 static void mark_shared(struct past_line *lines, size_t n, const struct past_edit *e)
 {
 	char *path = mem_strdup(e->c.path.p), *end = path + e->c.path.len;
@@ -210,7 +217,8 @@ static size_t simplify_lines(const struct past_grouper *g, struct past_group *gr
 	return kept;
 }
 
-/* `edits` is sorted by path, and then by time. */
+/* Build the group for the changes of one command, and pass it to the callback. `edits` is sorted by path, and then by
+ * time. */
 static int report_group(const struct past_grouper *g, struct past_edit **edits, size_t n)
 {
 	struct past_line *lines = mem_calloc(n, sizeof(*lines));
@@ -295,7 +303,7 @@ static void free_edits(struct edits *list)
 	free(list->at);
 }
 
-/* Also removes repeated edits, because the nodes may send a change twice. */
+/* Sort the list, and remove duplicates, because the nodes may send a change twice. */
 static void sort_edits(struct edits *list, int (*order)(const void *a, const void *b))
 {
 	size_t kept = 0;
@@ -331,8 +339,8 @@ static void number_unlinked(struct past_grouper *g)
 	g->oldest_ns = INT64_MAX;
 }
 
-/* Whether `e` belongs to the command of `last`. After a long pause, equal ids of job and command mean a
- * new command. */
+/* Whether the change `e` belongs to the same user command as `last`. The ids of job and command must be equal, and
+ * there must be no long pause between the two changes. */
 static bool continues_command(const struct past_edit *last, const struct past_edit *e)
 {
 	return last->c.stamp.job == e->c.stamp.job && last->c.stamp.command == e->c.stamp.command &&
@@ -364,8 +372,8 @@ static void number_commands(struct past_grouper *g)
 	}
 }
 
-/* Pass the newest groups to the callback. Stop at the first group that may be incomplete, because the
- * changes up to the date `unread_ns` have not been read yet. */
+/* Pass the complete groups to the callback, the newest first. The changes up to the date `unread_ns` have not been read
+ * yet, so stop at the first group that may have begun that early. */
 static int report_groups(struct past_grouper *g, int64_t unread_ns)
 {
 	struct past_edit **at = g->edits.at;
@@ -400,8 +408,9 @@ int past_grouper_flush(struct past_grouper *g)
 	return report_groups(g, INT64_MIN);
 }
 
-/* Report the complete groups before the changes of an older step are added. report_groups() sorts all
- * edits. So it runs only when their number has doubled, or when a long pause has completed all groups. */
+/* Called before the changes of the next older pair of history points are added. Reports the groups that are complete by
+ * now. report_groups() sorts all buffered changes, so it runs only when their number has doubled, or when a long pause
+ * has completed all groups. */
 static int begin_step(struct past_grouper *g, const struct past_step *step)
 {
 	if (g->edits.n + g->unlinked.n >= EDITS_MAX)

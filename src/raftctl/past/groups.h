@@ -1,7 +1,8 @@
-/* Joins the changes of the history into groups. A *group* is what one command of a user has done, such as
- * a save in an editor or `rm -r`. `raftctl log` prints groups, and `raftctl undo` undoes one. Since
- * release 0.3.0, each change records its job and its command. For older changes, links.c guesses the
- * command. Nothing here does I/O. */
+/* Joins the changes of the history into groups. A *group* is what one command of a user has done, such as a save in an
+ * editor or `rm -r`. `raftctl log` prints groups, and `raftctl undo` undoes one. Nothing here does I/O.
+ *
+ * Since release 0.3.0, each change records its command and its job, which is the script, service or terminal that ran
+ * the command. For older changes, links.c guesses the command. */
 #ifndef RFS_RAFTCTL_PAST_GROUPS_H
 #define RFS_RAFTCTL_PAST_GROUPS_H
 
@@ -10,76 +11,87 @@
 
 enum past_verb {
 	PAST_CREATED,
-	PAST_CHANGED, /* other contents, or another file with this name */
+	PAST_CHANGED, /* the contents have changed, or another file has taken the name */
 	PAST_REMOVED,
 	PAST_ATTRIBUTES,
-	PAST_RENAMED,    /* the file `other` has got this name, and has replaced `before` */
-	PAST_MOVED_AWAY, /* the other half of a rename: this file now has the name `other` */
+	/* The file with the name `other` was renamed to `path`. It has replaced `before`, if that existed. */
+	PAST_RENAMED,
+	/* The other half of a rename: the file at `path` was renamed to `other`. */
+	PAST_MOVED_AWAY,
 };
 
-/* What a whole group has done to one name. A directory that was created or removed stands for all
- * names in it. */
+/* What one group of changes has done to one name, as a line of `raftctl log`. The line of a created or removed
+ * directory stands for all names in it. */
 struct past_line {
 	enum past_verb verb;
-	/* The path at the point `to`, and at `from`. They differ if a directory above has moved. */
+	/* The path after the change, and before it. They differ if a directory above was renamed. */
 	const char *path, *old_path;
-	const char *other; /* or NULL */
-	/* The points before the group's first change of this name and after its last one. Other authors
-	 * may have changed other names in between. `to` may be PAST_NOW. */
+	const char *other; /* for a rename, the file's other name; otherwise NULL */
+	/* The history points before the group's first change of this name, and after its last one. Other commands may
+	 * have changed other names in between. `to` may be PAST_NOW. */
 	uint64_t from, to;
-	struct fs_attr before, after; /* ino 0: the name does not exist */
+	struct fs_attr before, after; /* ino is 0 if the name did not exist then */
 	bool is_sampled;
-	bool is_replaced; /* the name has not had the same inode all the time */
-	/* Only with a past_choice: the log index of the last change that another command has made to this
-	 * name between `from` and `to`; 0: none. */
+	/* The name was created, removed, or given to another inode. */
+	bool is_replaced;
+	/* The log index of the last change that another command has made to this name between `from` and `to`, or 0.
+	 * Only set if the grouper has a past_choice. */
 	uint64_t other_index;
 };
 
 struct past_group {
-	struct past_stamp stamp;       /* of the last change that was read */
-	uint64_t first_index;          /* the log index of the group's first change */
-	uint64_t from, to;             /* the oldest and the newest point of the lines */
+	/* The author, date and log index of the group's newest change. */
+	struct past_stamp stamp;
+	uint64_t first_index; /* the log index of the group's first change */
+	/* The history points before and after all lines. */
+	uint64_t from, to;
 	const struct past_line *lines; /* at least one; sorted by path */
 	size_t n_lines;
-	const uint64_t *indexes; /* of the changes in the group, in any order */
+	const uint64_t *indexes; /* the log indexes of the group's changes, in any order */
 	size_t n_indexes;
-	/* With a past_choice: changes inside a directory were merged into that directory's line. */
+	/* Whether changes inside a directory were merged into that directory's line. Only set if the grouper has a
+	 * past_choice. */
 	bool has_inner_changes;
 };
 
-/* Some commands of one job. */
+/* A selection of commands that one job (a script, service or terminal) has run. */
 struct past_choice {
 	uint64_t job;
 	uint32_t *commands; /* sorted */
 	size_t n;
 };
 
-int past_command_cmp(const void *a, const void *b); /* of two uint32_t */
+/* Compares two command ids (uint32_t), for qsort() and bsearch(). */
+int past_command_cmp(const void *a, const void *b);
 
 /* Whether the change with this log index is in the group. */
 bool past_group_has(const struct past_group *g, uint64_t index);
 const char *past_verb_name(enum past_verb verb);
-/* Like strcmp(), but the names in a directory follow it directly. */
+/* Compare two paths like strcmp(), but sort '/' first, so that a directory's contents directly follow the directory. */
 int past_path_cmp(const char *a, const char *b);
-/* Turn each removal and creation of the same inode into the two halves of a rename. */
+/* Where one line removes an inode and another line adds it under a new name, turn the two into PAST_MOVED_AWAY and
+ * PAST_RENAMED. */
 void past_find_renames(struct past_line *lines, size_t n);
 
-/* Receives a complete group, which it borrows. past_grouper_add() or past_grouper_flush() returns a result
- * other than 0 to its own caller. */
+/* Called for each complete group. `g` is valid only during the call. A result other than 0 is passed on as the result
+ * of past_grouper_add() or past_grouper_flush(). */
 typedef int past_group_cb(const struct past_group *g, void *ctx);
 
-/* Without `has_scratch`, the swap and probe files of editors are left out, except for `key` itself. Unless
- * `choice` is NULL, the commands in `choice` form a single group, and others are not reported. That group
- * has no lines for names inside a directory that these commands have created, removed or moved. Borrows
- * `key` and `choice`. */
+/* Create a grouper, which passes each complete group to `cb`. It borrows `key` and `choice`.
+ *
+ * Unless `has_scratch` is set, it omits the swap and test files of text editors, except `key` itself.
+ *
+ * If `choice` is not NULL, it reports only the commands in `choice`, as a single group. That group has no lines for the
+ * names inside a directory that these commands have created, removed or renamed. */
 struct past_grouper *past_grouper_new(const char *key, bool has_scratch,
                                       const struct past_choice *choice, past_group_cb *cb,
                                       void *ctx);
-/* Add a change from past_read_steps(). The changes of the newest pair of points must come first. Calls
- * `cb` for each group that is complete. */
+/* Add a change from past_read_steps(), and call `cb` for each group that is complete by now. Changes must be added in
+ * the order of past_read_steps(), which goes backwards in time. */
 int past_grouper_add(struct past_grouper *g, const struct past_change *c,
                      const struct past_step *step);
-int past_grouper_flush(struct past_grouper *g); /* call it after the oldest change */
+/* Report the remaining groups. Call this after adding the oldest change. */
+int past_grouper_flush(struct past_grouper *g);
 void past_grouper_free(struct past_grouper *g);
 
 #endif

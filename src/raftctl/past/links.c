@@ -1,19 +1,19 @@
-/* These rules are only for changes without a job: those of mounts and nodes before release 0.3.0.
+/* Guesses which changes belong to one user command. Mounts and nodes before release 0.3.0 did not record that.
  *
- * Such a mount has one session for all its processes, and a script runs commands as quickly as an editor makes
- * its system calls. So neither the session nor the time tells where a command ends. Two changes belong
- * together only if they have the same session and user, no pause is between them, and the second one
- * completes the first in one of these ways:
+ * Such a mount has one session for all its processes, and a script runs commands as quickly as an editor makes its
+ * system calls. So neither the session nor the time tells where a command ends. Two changes belong together only if
+ * they have the same session and user, no pause is between them, and the second one completes the first in one of these
+ * ways:
  *
- *   - It fills an empty file, or continues a file after whole blocks.
- *   - It sets the times of a written file, or the mode or owner of a new private one (cp -p, install),
- *     or gives a new file those of the file that it replaces.
- *   - It renames a new file over another one, or from a temporary name (sed -i, rsync).
- *   - It gives a name that was just removed or renamed to a new file, or removes the backup (vim).
- *   - It creates something in a new directory (cp -r), or removes the directory of removed files (rm -r).
+ * - It fills an empty file, or appends to a file that ends after whole blocks.
+ * - It sets the times of a written file, or the mode or owner of a new private file (cp -p, install).
+ * - It gives a new file the mode or owner of the file that it replaces.
+ * - It renames a new file over another one, or from a temporary name (sed -i, rsync).
+ * - It creates a file under a name that was just freed, or removes the backup (vim).
+ * - It creates something in a new directory (cp -r), or removes the directory of removed files (rm -r).
  *
- * Changes between the same two points form one group if they have the same author and directory. The
- * samples of one author's busy files form one group in any directory. */
+ * Changes between the same two history points also form one group if they have the same author and directory. For files
+ * that change too often to keep each version, the same author is enough. */
 #include "links.h"
 
 #include <fnmatch.h>
@@ -22,9 +22,10 @@
 #include "../../model/access.h"
 
 #define BLOCK_BYTES 512u
-#define SERIES_MAX  64u /* the most groups that are tracked at once between two points */
+/* The most groups that link_steps() tracks at once among the changes between two history points. */
+#define SERIES_MAX 64u
 
-/* ---- one edit ---- */
+/* ---- classifying one change ---- */
 
 bool past_change_is_scratch(const struct past_change *c)
 {
@@ -32,10 +33,11 @@ bool past_change_is_scratch(const struct past_change *c)
 	const struct fs_attr *a = c->after.ino != 0 ? &c->after : &c->before;
 
 	if (S_ISLNK(a->mode))
-		return fnmatch(".#*", name, 0) == 0; /* the lock of emacs */
+		return fnmatch(".#*", name, 0) == 0; /* emacs's lock file */
 	if (!S_ISREG(a->mode))
 		return false;
-	if (strcmp(name, "4913") == 0) /* vim tests whether it can create a file */
+	/* Vim creates this file to test whether the directory is writable. */
+	if (strcmp(name, "4913") == 0)
 		return c->before.size == 0 && c->after.size == 0;
 	return fnmatch(".*.sw[a-px]", name, 0) == 0 || fnmatch(".*.swpx", name, 0) == 0;
 }
@@ -69,7 +71,7 @@ bool past_edit_is_busy(const struct past_edit *e)
 	return e->c.is_sampled && overwrites(e);
 }
 
-/* ---- two edits ---- */
+/* ---- comparing two changes ---- */
 
 struct past_edit *past_edit_root(struct past_edit *e)
 {
@@ -87,8 +89,9 @@ static void join_edits(struct past_edit *a, struct past_edit *b)
 		b->joined = a;
 }
 
-/* Whether two edits come from the same client. The history may lack the session of a sampled change, which
- * then matches any session. Requests of etcd's API have no session, and each is a command of its own. */
+/* Whether two changes come from the same client. If there were several changes between two history points, the session
+ * may not have been recorded, and then it matches any session. Requests of etcd's API have no session, and each is a
+ * command of its own. */
 static bool has_same_author(const struct past_edit *a, const struct past_edit *b)
 {
 	const struct past_stamp *x = &a->c.stamp, *y = &b->c.stamp;
@@ -111,7 +114,8 @@ static bool ends_with_tilde(struct fs_str path)
 	return path.len > 0 && path.p[path.len - 1] == '~';
 }
 
-/* Whether `e` only sets the mode or owner that the file of the removal `old` had. */
+/* Whether `e` gives a new file the mode or owner of the file that it replaces. `old` is the removal of that file, or
+ * NULL. */
 static bool restores_rights(const struct past_edit *old, const struct past_edit *e)
 {
 	const struct fs_attr *a = &e->c.before, *b = &e->c.after;
@@ -121,7 +125,8 @@ static bool restores_rights(const struct past_edit *old, const struct past_edit 
 	       (a->gid == b->gid || b->gid == old->c.before.gid);
 }
 
-/* Whether `e` completes `last`, the previous change of the same name. */
+/* Whether `e` finishes the work of `last`, the previous change of the same name, in one of the ways listed at the top
+ * of this file. */
 static bool completes(const struct past_edit *last, const struct past_edit *e)
 {
 	const struct fs_attr *a = &e->c.before, *b = &e->c.after;
@@ -140,7 +145,8 @@ static bool completes(const struct past_edit *last, const struct past_edit *e)
 	                               restores_rights(last->birth->replaced, e));
 }
 
-/* Whether the rename `e` of a new file is the last step of writing it. */
+/* Whether the rename `e` moves a newly written file into place: it replaces another file, or its old name looks
+ * temporary. */
 static bool publishes(const struct past_edit *e)
 {
 	const char *old_name = basename(e->source->c.path.p);
@@ -148,9 +154,10 @@ static bool publishes(const struct past_edit *e)
 	return e->c.before.ino != 0 || old_name[0] == '.' || strstr(old_name, "tmp") != NULL;
 }
 
-/* ---- the changes of one step ---- */
+/* ---- the changes between two consecutive history points ---- */
 
-/* A rename is one log entry, so its two edits are neighbours. */
+/* Join two changes of the same log entry. If they are the two halves of a rename, point the new name's `source` to the
+ * old one. */
 static void link_same_entry(struct past_edit *a, struct past_edit *b)
 {
 	join_edits(a, b);
@@ -165,7 +172,7 @@ static struct fs_str dir_of(struct fs_str path)
 	return (struct fs_str){path.p, (uint32_t)(basename(path.p) - path.p)};
 }
 
-/* Whether two changes of one step are probably the work of one program. */
+/* Whether two changes between the same two history points are probably the work of one program. */
 static bool is_same_series(const struct past_edit *a, const struct past_edit *b)
 {
 	return has_same_author(a, b) && overwrites(a) == overwrites(b) &&
@@ -175,7 +182,7 @@ static bool is_same_series(const struct past_edit *a, const struct past_edit *b)
 
 static void link_steps(struct past_edit **edits, size_t n)
 {
-	/* One edit of each group, preferably one that has a session. */
+	/* One change that represents each group found so far, preferably one whose session is known. */
 	struct past_edit *series[SERIES_MAX];
 	size_t n_series = 0;
 
@@ -236,8 +243,8 @@ static void link_names(struct past_edit **edits, size_t n)
 		else if (is_next && (e->c.after.ino == 0 || past_edit_keeps_contents(e) ||
 		                     (is_in_place(e) && e->c.after.size > e->c.before.size)))
 			e->birth = last->birth;
-		/* Chain the edits of a new file back to its creation. If a rename later publishes the
-		 * file, the loop below joins them all. */
+		/* Link the changes of a new file back to its creation. If the file is later renamed into place, the
+		 * loop below joins them all into one group. */
 		if (e->birth != NULL && e->birth != e)
 			e->previous = last;
 		remember_edit(&table, e);
@@ -254,8 +261,9 @@ static void link_names(struct past_edit **edits, size_t n)
 
 /* ---- the changes in one directory ---- */
 
-/* Join `e` to the group of each directory above it in `table`, if `e` continues that directory's creation
- * or removal. Otherwise close the directory, so that no further edit joins it. */
+/* `table` has the directories that were just created, or with `removes` those that are about to be removed. Join `e` to
+ * the group of each such directory above it, if `e` is part of filling or emptying it. Otherwise set that directory's
+ * is_closed, so that no further change joins it. */
 static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool removes)
 {
 	const bool fits =
@@ -277,8 +285,8 @@ static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool remo
 	}
 }
 
-/* If `e` creates, removes or moves a directory, close the entries of `table` with that path, and after a
- * move also those below it. On the other side of `e`, these paths name other directories. */
+/* If `e` creates, removes or renames a directory, let no further change join the entry of `table` with that path. After
+ * a rename, the same goes for the entries below it. Before and after `e`, these paths name different directories. */
 static void close_dirs(struct past_edit *table, const struct past_edit *e)
 {
 	struct past_edit *dir = find_edit(table, e->c.path.p, e->c.path.len);
@@ -293,8 +301,8 @@ static void close_dirs(struct past_edit *table, const struct past_edit *e)
 		dir->is_closed |= access_path_is_below(dir->c.path, e->c.path);
 }
 
-/* Join the edits in a new directory to its creation, going forwards in time. With `removes`, go backwards,
- * and join the removals in a directory to its own removal. */
+/* Group the changes inside a new directory with its creation, as for `cp -r`. With `removes`, go backwards in time
+ * instead, and group the removals inside a directory with its own removal, as for `rm -r`. */
 static void link_dirs(struct past_edit **edits, size_t n, bool removes)
 {
 	struct past_edit *table = NULL;

@@ -1,5 +1,5 @@
-/* Guesses which changes belong to one command of a user, for changes without a job. Only groups.c uses
- * this. */
+/* Guesses which changes belong to one user command, for changes from before release 0.3.0, which do not record that.
+ * Only groups.c uses this. */
 #ifndef RFS_RAFTCTL_PAST_LINKS_H
 #define RFS_RAFTCTL_PAST_LINKS_H
 
@@ -7,42 +7,55 @@
 #include "../../model/past.h"
 #include "step.h"
 
-#define PAST_PAUSE_NS 2000000000ll /* a longer pause ends a command */
+/* Two changes with a longer pause between them belong to different commands. */
+#define PAST_PAUSE_NS 2000000000ll
 
-/* An *edit*: the change of one name between two neighbouring points. */
+/* An *edit* is the change of one name between two consecutive points in the history. */
 struct past_edit {
-	struct past_change c; /* its strings end with a NUL */
+	struct past_change c; /* a copy, whose strings end with a NUL */
 	struct past_step step;
-	/* The parent in the union-find tree of the group; NULL: this edit is the root. */
+	/* The edits of one command form a union-find tree. This is the parent, or NULL for the root. */
 	struct past_edit *joined;
-	/* groups.c sets these: */
-	uint64_t number;  /* of the group */
-	int64_t begin_ns; /* of the oldest step of the group */
-	/* An editor's swap or probe file. It gets no line, but its log index belongs to the group. */
+	/* groups.c sets the next three members. */
+	/* The number of the edit's group, which is the log index of the group's last change. */
+	uint64_t number;
+	/* The date at which the edit's group begins. */
+	int64_t begin_ns;
+	/* The file is a text editor's swap or test file. It gets no line in the log, but its log index belongs to the
+	 * group. */
 	bool is_left_out;
 
-	/* Only for links.c: */
-	struct past_edit *source;   /* a rename: the edit of the old name */
-	bool is_moved;              /* this edit is the `source` of a rename */
-	struct past_edit *birth;    /* the edit that has just created the file */
-	struct past_edit *previous; /* the previous edit of this name, back to `birth` */
-	struct past_edit *replaced; /* a creation: the edit that has just freed the name */
-	/* For a new or removed directory: the date of the edit in it that was examined last. */
+	/* Only links.c uses the remaining members. */
+	/* If this edit is the new name of a rename: the edit that removes the old name. */
+	struct past_edit *source;
+	/* This edit removes the old name of a rename. */
+	bool is_moved;
+	/* If the file was created just before: the edit that created it. */
+	struct past_edit *birth;
+	/* The previous edit of such a new file. This chain ends at `birth`. */
+	struct past_edit *previous;
+	/* If this edit creates a name that was just removed: the edit that removed it. */
+	struct past_edit *replaced;
+	/* If this edit creates or removes a directory: the date of the last examined change inside it. */
 	int64_t edge_ns;
-	/* For a directory: another command has changed something in it, so no further edit joins its group. */
+	/* If this edit creates or removes a directory: no further edit may join its group, because another command has
+	 * changed something in it. */
 	bool is_closed;
 	UT_hash_handle hh;
 	char strings[];
 };
 
-/* Join the edits of each command. `edits` is sorted by the older point, and then by log index. */
+/* Join the edits that seem to belong to one command, so that they have the same past_edit_root(). `edits` must be
+ * sorted by c.from, and then by log index. */
 void past_link_edits(struct past_edit **edits, size_t n);
 struct past_edit *past_edit_root(struct past_edit *e);
 
-/* Whether the edit is a sample of a file that changes all the time. A sample is never joined to edits
- * between other points. */
+/* Whether the file changes so often that the history has kept only this sample of its versions. Such an edit is never
+ * grouped with earlier or later edits. */
 bool past_edit_is_busy(const struct past_edit *e);
-bool past_edit_keeps_contents(const struct past_edit *e); /* only attributes have changed */
-bool past_change_is_scratch(const struct past_change *c); /* an editor's swap or probe file */
+/* Whether the edit changes only attributes of the file. */
+bool past_edit_keeps_contents(const struct past_edit *e);
+/* Whether the changed file is a text editor's swap, lock or test file. */
+bool past_change_is_scratch(const struct past_change *c);
 
 #endif

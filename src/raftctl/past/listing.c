@@ -1,5 +1,5 @@
-/* Reads the directories that exist at only one of two points, and adds their names to the listing. The
- * listing also serves as the queue of directories that are still to be read. */
+/* Reads the directories that exist at only one of two history points, and adds their names to the listing. The listing
+ * also serves as the queue of directories that are still to be read. */
 #include "listing.h"
 
 #include <errno.h>
@@ -65,7 +65,7 @@ void past_listing_free(struct past_listing *l)
 
 /* ---- directories ---- */
 
-/* -E2BIG: the directory has more than `most` names. */
+/* Read only the first page of a directory, and return -E2BIG if that already has more than `most` names. */
 static int check_small(struct ctl *ctl, uint64_t ino, size_t most)
 {
 	const struct fs_op op = {FS_OP_READDIR, .ino = ino, .list.bytes_max = PROBE_BYTES};
@@ -90,7 +90,7 @@ static int list_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point
 	if (rc == 0)
 		rc = ctl_list_dir(ctl, attr->ino, dir);
 	ctl->at = 0;
-	/* A directory of the present may have been removed meanwhile. */
+	/* In the present tree, the directory may have been removed meanwhile. Then treat it as empty. */
 	return point == PAST_NOW && (rc == -ENOENT || rc == -ESTALE) ? 0 : rc;
 }
 
@@ -130,7 +130,8 @@ static int expand_line(struct ctl *ctl, struct past_listing *l, struct past_line
 		add_names(l, &dir, &old, &now);
 	ctl_dir_free(&old);
 	ctl_dir_free(&now);
-	if (rc == -EACCES) /* the list has only what the caller may see */
+	/* Skip an unreadable directory: the listing has only what the certificate may see. */
+	if (rc == -EACCES)
 		return 0;
 	return rc == 0 && l->n > most ? -E2BIG : ctl_skip_unkept(ctl, dir.path, rc, &l->unkept);
 }

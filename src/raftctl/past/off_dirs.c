@@ -1,4 +1,4 @@
-/* Reads the modes of the history from the table of rights. */
+/* Finds the directories whose history is off. Their history modes are stored in the same table as the access rules. */
 #include "off_dirs.h"
 
 #include "../keys/failure.h"

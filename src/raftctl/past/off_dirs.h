@@ -1,4 +1,5 @@
-/* Finds the directories whose history is off. No list of changes can show what happens in them. */
+/* Finds the directories for which the history is turned off. `raftctl log` and `diff` cannot show the changes in
+ * them. */
 #ifndef RFS_RAFTCTL_PAST_OFF_DIRS_H
 #define RFS_RAFTCTL_PAST_OFF_DIRS_H
 

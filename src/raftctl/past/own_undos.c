@@ -1,6 +1,7 @@
-/* The history does not record which command was an undo. So a command of raftctl counts as one if it has
- * only removed files that the job had created, and given the job's other files an mtime from before the
- * job's end. */
+/* The history does not record which commands were undos, so this file guesses. A later command of raftctl counts as an
+ * undo of a job (a script or terminal) if each of its changes does one of two things:
+ * - It removes a file that the job had created.
+ * - It gives a file that the job had changed an mtime from before the job's end. */
 #include "own_undos.h"
 
 #include <stdlib.h>
@@ -10,8 +11,8 @@
 #include "../keys/point.h"
 
 struct job_change {
-	uint64_t from; /* the point before the job's first change of the name */
-	bool was_made; /* one of the job's commands has created the name */
+	uint64_t from; /* the history point before the job first changed the name */
+	bool was_made; /* the job being undone has created the name */
 };
 
 struct job_name {
@@ -23,7 +24,7 @@ struct job_name {
 struct undo_search {
 	const struct past_found *job;
 	struct job_name *names;
-	uint64_t job_end; /* the point after the job */
+	uint64_t job_end; /* the history point after the job's last change */
 	struct past_found *out;
 	size_t cap;
 };
@@ -54,7 +55,8 @@ static int note_command(const struct past_group *g, void *search)
 	return 0;
 }
 
-/* What the job has done to `path` and to the directories above it. from 0: nothing. */
+/* Sum up what the job being undone has done to `path` and to the directories above it. The result's `from` is 0 if it
+ * has changed none of them. */
 static struct job_change find_change(const struct undo_search *s, const char *path)
 {
 	struct job_change all = {0};
@@ -94,8 +96,8 @@ static int take_undo(const struct past_group *g, void *search)
 		return 0;
 	out->lines = mem_grow(out->lines, &s->cap, out->n + g->n_lines, sizeof(*out->lines));
 	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines; line++) {
-		/* An undo that moves a directory back does not restore the names in it. So these are
-		 * compared with the end of the job. */
+		/* An undo that renames a directory back does not restore the files in it. So these files must be
+		 * compared with their state at the end of the job, not after the undo. */
 		const bool is_moved_dir = line->verb == PAST_RENAMED && S_ISDIR(line->after.mode);
 
 		out->lines[out->n++] =

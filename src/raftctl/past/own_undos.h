@@ -1,12 +1,13 @@
-/* Recognizes earlier runs of `raftctl undo` in the history, so that they do not prevent `undo --job`. */
+/* Finds earlier runs of `raftctl undo` that have taken back single commands of a script or other job. Their changes
+ * must not count as conflicts when `undo --job` takes back the rest. */
 #ifndef RFS_RAFTCTL_PAST_OWN_UNDOS_H
 #define RFS_RAFTCTL_PAST_OWN_UNDOS_H
 
 #include "found.h"
 
-/* Find the changes that later undos have made to the names that `job` has changed. `out` gets a line for
- * each, whose `from` is a point before the job. The lines are sorted by strcmp() of their paths, and then
- * from old to new. Returns an exit code. */
+/* Find the changes with which `raftctl undo` has already taken back parts of `job`. `out` gets one line for each such
+ * change, whose `from` is the history point before the job changed that name. The lines are sorted by strcmp() of their
+ * paths, and then from old to new. Returns an exit code. */
 int past_find_undos_of_job(struct ctl *ctl, const struct past_found *job, struct past_found *out);
 
 #endif

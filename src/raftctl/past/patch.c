@@ -12,17 +12,20 @@
 #include "../keys/value.h"
 #include "../keys/xattrs.h"
 
-/* patch(1) recognizes an empty file by this hash of git. */
+/* git's hash of an empty file. patch(1) needs it to create or remove one. */
 #define EMPTY_HASH "e69de29"
 
 struct version {
 	const struct fs_attr *attr;
 	const char *path;
 	uint64_t point;
-	const struct buf *given; /* the contents of a file that is not in the cluster; or NULL */
-	struct buf data;         /* the contents, or the target of a link */
-	const char *lacks;       /* why there are no contents; NULL: there are */
-	json_t *xattrs;          /* a map from names to values, which may be any bytes; or NULL */
+	/* If not NULL, the contents to use instead of reading them from the cluster. */
+	const struct buf *given;
+	struct buf data; /* the contents, or the target of a link */
+	/* Why the contents could not be read, such as "not kept". NULL if they were read. */
+	const char *lacks;
+	/* The extended attributes as a map from names to raw bytes, or NULL if they were not read. */
+	json_t *xattrs;
 };
 
 static bool has_data(const struct version *v)
@@ -32,7 +35,8 @@ static bool has_data(const struct version *v)
 
 /* ---- reading ---- */
 
-/* Returns 0 if the error only means that this version cannot be shown. */
+/* If the error `rc` only means that the contents of this version are unavailable, store the reason in v->lacks, and
+ * return 0. Otherwise return `rc`. */
 static int note_lack(struct version *v, int rc)
 {
 	if (rc == RFS_ENOTKEPT || rc == RFS_EDESTROYED)
@@ -93,7 +97,7 @@ static int read_xattrs(struct ctl *ctl, struct version *v)
 
 /* ---- names ---- */
 
-/* A name with a space or a special character is quoted as in C. */
+/* Append `prefix` and `path`. A path with a space or a special character is quoted like a C string. */
 static void put_name(struct buf *b, const char *prefix, const char *path)
 {
 	const bool is_printable = text_is_printable(path),
@@ -120,7 +124,8 @@ static void put_side(struct buf *b, const char *before, const char *prefix, cons
 		put_name(b, prefix, v->path);
 }
 
-/* Begin a comment about `v`, which patch(1) ignores. */
+/* Begin a '#' line about the file `v`, which patch(1) ignores. `obstacle` is what patch(1) therefore cannot do, or
+ * NULL. */
 static struct buf *begin_note(struct past_patch *p, const struct version *v, const char *obstacle)
 {
 	if (p->obstacle == NULL)
@@ -133,8 +138,8 @@ static struct buf *begin_note(struct past_patch *p, const struct version *v, con
 
 /* ---- attributes ---- */
 
-/* Add a note for each extended attribute that `v` has and `other` lacks. With `lists_changed`, also for
- * each whose value differs. */
+/* Add a '#' line for each extended attribute that `v` has and `other` lacks. With `lists_changed`, also add one for
+ * each attribute whose value differs. */
 static void put_xattrs(struct past_patch *p, const struct version *v, const struct version *other,
                        bool lists_changed)
 {
@@ -199,8 +204,8 @@ static void put_whole(struct buf *out, const struct buf *text, char sign)
 		buf_printf(out, "\n\\ No newline at end of file\n");
 }
 
-/* fds: the old text, the new text, and the output. The texts may be secret, so these files exist only in
- * memory and have no name. */
+/* Run diff(1). `fds` are the old text, the new text, and the output. The texts may be secret, so these files exist only
+ * in memory and have no name. */
 static int run_diff(const int fds[3])
 {
 	char *argv[] = {"diff", "-a", "-u", "/dev/fd/3", "-", NULL}, *env[] = {"LC_ALL=C", NULL};
@@ -267,7 +272,7 @@ static bool has_same_data(const struct version *a, const struct version *b)
 	       (a->data.len == 0 || memcmp(a->data.data, b->data.data, a->data.len) == 0);
 }
 
-/* In git, a symbolic link has no permissions. */
+/* Returns the mode as git prints it, which has no permission bits for a symbolic link. */
 static uint32_t git_mode(const struct fs_attr *attr)
 {
 	return S_ISLNK(attr->mode) ? S_IFLNK : attr->mode;
@@ -315,7 +320,7 @@ static int put_hunks(struct past_patch *p, const struct version *a, const struct
 	return rc;
 }
 
-/* Append the difference of two versions that have the same type of file, or of which only one exists. */
+/* Append the difference between `a` and `b`. Either both have the same file type, or only one of them exists. */
 static int put_file(struct past_patch *p, const struct version *a, const struct version *b,
                     struct rfs_err *err)
 {
@@ -387,7 +392,7 @@ static int read_versions(struct ctl *ctl, struct version *a, struct version *b,
 		return 0;
 	if ((rc = read_data(ctl, a)) != 0 || (rc = read_data(ctl, b)) != 0)
 		return rc;
-	/* If the history lacks the contents, assume that they differ if the inode or the mtime differs. */
+	/* If the history has not kept the contents, assume that they differ if the inode or the mtime differs. */
 	p->has_other_contents =
 	        !has_same_shape(x, y) || (a->lacks != NULL || b->lacks != NULL
 	                                          ? x->ino != y->ino || x->mtime_ns != y->mtime_ns

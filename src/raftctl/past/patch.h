@@ -1,5 +1,5 @@
-/* Compares the two versions of one file, and writes the difference as git does, which patch(1) can apply.
- * What this format cannot express is in lines that begin with '#'. */
+/* Compares two versions of one file, and writes the difference in git's format, which patch(1) can apply. Differences
+ * that this format cannot express go into lines that begin with '#'. */
 #ifndef RFS_RAFTCTL_PAST_PATCH_H
 #define RFS_RAFTCTL_PAST_PATCH_H
 
@@ -7,7 +7,7 @@
 #include "groups.h"
 
 struct past_patch {
-	struct buf text; /* empty: nothing differs */
+	struct buf text; /* the patch; empty if nothing differs */
 	bool has_other_contents;
 	bool is_incomplete; /* the history lacks the contents of a version; `text` says so */
 	/* The part of this difference that patch(1) cannot apply, such as "change the owner"; NULL: none.
@@ -17,11 +17,14 @@ struct past_patch {
 	uint64_t added, removed; /* lines */
 };
 
-/* Compare line->before at line->from with line->after at line->to. For PAST_RENAMED, `before` is the file
- * under its old name. Without `with_contents`, p->text only shows a difference by not being empty, and the contents are
- * read only if the attributes cannot tell whether they differ. The caller frees p->text in any case.
- * `after`: the new contents if they are not in the cluster; or NULL.
- * Errors: those of ctl_wait(); `err` is only set for errors of this machine. */
+/* Make the patch from line->before at the history point line->from to line->after at line->to. For PAST_RENAMED,
+ * `before` is the file under its old name. If `after` is not NULL, it has the new contents, which are then not read
+ * from the cluster. The caller frees p->text in any case.
+ *
+ * Without `with_contents`, the caller only learns whether the versions differ: p->text is empty if they do not. The
+ * contents are then read only if the attributes cannot decide that.
+ *
+ * Errors: those of ctl_wait(). `err` is set only for local errors. */
 int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_contents,
                     const struct buf *after, struct past_patch *p, struct rfs_err *err);
 

@@ -7,8 +7,8 @@
 /* Write lines to standard output. With `escapes`, control characters except tabs become \xNN. Error:
  * -EPIPE, if the output has failed; main() reports why. */
 int past_print(struct ctl *ctl, const struct buf *text, bool escapes);
-/* Write `item` as element `number`, counted from 0, of a JSON array, and free it. The caller prints the
- * closing bracket. Error: as for past_print(). */
+/* Write `item` as the element at index `number` of a JSON array, and free it. The first item also opens the array, and
+ * the caller prints the closing bracket. Returns -EPIPE if the output has failed. */
 int past_print_item(struct ctl *ctl, json_t *item, uint64_t number);
 
 #endif

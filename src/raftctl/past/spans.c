@@ -1,6 +1,7 @@
-/* Reads the list of points, and records when each command has made changes. If there is only one change
- * between two points, the stamp of the newer point names its command. Only for the other steps must the
- * nodes compare the trees, which costs more. */
+/* Reads the points of the history, and records when each user command has made changes.
+ *
+ * A *step* is the interval between two consecutive points. If a step has only one change, the newer point records the
+ * command that made it. Only for other steps must the nodes compare the two trees, which costs more. */
 #include "spans.h"
 
 #include <stdlib.h>
@@ -11,7 +12,8 @@
 #include "../keys/point.h"
 #include "listing.h"
 
-#define EXTRA_NS 5000000000ll /* the cached period grows by at least this much */
+/* Whenever more of the history must be read, this much extra time is read and cached too. */
+#define EXTRA_NS 5000000000ll
 
 struct marks {
 	struct past_span *at;
@@ -24,7 +26,7 @@ struct command_id {
 
 struct known_command {
 	struct command_id id;
-	struct marks marks; /* the periods in which it has made changes */
+	struct marks marks; /* the periods in which the command has made changes */
 	UT_hash_handle hh;
 };
 
@@ -32,13 +34,15 @@ struct past_spans {
 	struct ctl *ctl;
 	struct known_command *commands;
 	bool has_period;
-	int64_t from_ns, to_ns; /* `commands` has all changes of this period */
-	/* The step that is being read: */
+	/* The period of the history that has been read into `commands`. */
+	int64_t from_ns, to_ns;
+	/* The interval between two history points that is being read. */
 	struct past_step step;
-	struct past_stamp last_change; /* index 0: not known */
+	/* The last change in that interval. Its index is 0 if it is not known. */
+	struct past_stamp last_change;
 };
 
-/* ---- marks ---- */
+/* ---- the periods (marks) in which a command has made changes ---- */
 
 static void join_span(struct past_span *all, const struct past_span *part)
 {
@@ -69,7 +73,8 @@ static int by_first_date(const void *a, const void *b)
 	return (x->first_ns > y->first_ns) - (x->first_ns < y->first_ns);
 }
 
-/* Extend `span` by the periods in `m` that it reaches, directly or through others, across pauses below `gap_ns`. */
+/* Extend `span` over all periods in `m` that are connected to it. Two periods are connected if less than `gap_ns` lies
+ * between them, or if other periods bridge the pause. */
 static void grow_span(struct past_span *span, struct marks *m, int64_t gap_ns)
 {
 	if (m->n > 0)
@@ -114,7 +119,7 @@ static void forget_commands(struct past_spans *s)
 	}
 }
 
-/* ---- one step ---- */
+/* ---- the changes between two consecutive history points ---- */
 
 static bool is_moved_here(struct ctl *ctl, const struct past_change *c)
 {
@@ -122,8 +127,8 @@ static bool is_moved_here(struct ctl *ctl, const struct past_change *c)
 	               NULL) == 0;
 }
 
-/* If `c` creates a directory, extend `span` to the last change inside it. The nodes do not list the
- * changes in a new directory, so read the versions of its files. */
+/* If `c` creates a directory, extend `span` to the last change inside it. The nodes do not list the changes in a new
+ * directory, so list its files, and use the log index of each file's last change. */
 static void follow_new_directory(const struct past_spans *s, const struct past_change *c,
                                  struct past_span *span)
 {
@@ -156,7 +161,9 @@ static struct past_span span_of_change(const struct past_spans *s, const struct 
 
 	span.first = past_change_first_index(c);
 	if (S_ISDIR(c->before.mode) && c->after.ino != c->before.ino && s->step.first_ns != 0)
-		span.first_ns = s->step.first_ns; /* the removals in it are not listed */
+		/* The nodes do not list the removals inside a removed directory. So assume that they began with the
+		 * first change after the older point. */
+		span.first_ns = s->step.first_ns;
 	else if (c->first_ns != 0 && !S_ISDIR(c->before.mode))
 		span.first_ns = c->first_ns;
 	span.first_ns = MIN(span.first_ns, span.last_ns);
@@ -184,7 +191,8 @@ static int read_step(struct past_spans *s, const struct past_point *from, past_c
 	return past_read_steps(s->ctl, &(struct past_query){"", index, .to = index + 1}, cb, ctx);
 }
 
-/* `to` NULL: the newer point is not known. */
+/* Make the interval between the history points `from` and `to` the current one. `to` is NULL if the newer point is not
+ * known. */
 static void enter_step(struct past_spans *s, const struct past_point *from,
                        const struct past_point *to)
 {
@@ -205,10 +213,10 @@ static int note_step(struct past_spans *s, const struct past_point *from,
 	return s->step.is_exact && s->last_change.job != 0 ? 0 : read_step(s, from, note_change, s);
 }
 
-/* ---- periods ---- */
+/* ---- reading a period of the history into the cache ---- */
 
-/* Record the changes between two dates. Clocks can jump, so the dates may miss the log index `index`.
- * Unless `index` is 0, the period is widened to include it. */
+/* Read the changes between two dates into the cache. Unless `index` is 0, also read as far as that log index. Clocks
+ * can jump, so the dates alone may miss it. */
 static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uint64_t index)
 {
 	const struct when end = {PAST_BY_DATE, .value = (uint64_t)MAX(to_ns, 1)};
@@ -324,8 +332,9 @@ static void grow_job(const struct past_spans *s, uint64_t job, struct past_span 
 	free(all.at);
 }
 
-/* Choose the commands with a change in `job`. They may have begun earlier, or ended later, through a file
- * that stayed open. */
+/* Add to `choice` each command of its job that has made a change during the period `job`. Returns the period that
+ * covers these commands completely. That can be longer than `job`, because a command may keep writing to a file that it
+ * has opened. */
 static struct past_span choose_commands(const struct past_spans *s, const struct past_span *job,
                                         struct past_choice *choice)
 {

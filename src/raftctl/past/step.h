@@ -1,20 +1,22 @@
-/* A *step* is the time between two neighbouring points of the history. */
+/* The history keeps the state of all files at certain log indexes, its *points*. A *step* is the interval between two
+ * consecutive points. */
 #ifndef RFS_RAFTCTL_PAST_STEP_H
 #define RFS_RAFTCTL_PAST_STEP_H
 
 #include "../../model/past.h"
 
-/* The longest time between two changes of one command. Writes to an open file belong to the command
- * that has opened it, until they pause for 60 s. */
+/* The longest pause between two changes of one user command. Writes to an open file belong to the command that has
+ * opened it until they pause for 60 s, and this adds a margin. */
 #define PAST_COMMAND_GAP_NS 62000000000ll
 
 struct past_step {
-	int64_t first_ns, last_ns; /* the dates of the first and the last change */
-	bool is_exact;             /* there is only one change between the points */
+	/* The dates of the first and the last change between the two points. */
+	int64_t first_ns, last_ns;
+	bool is_exact; /* exactly one change lies between the two points */
 };
 
-/* The log index at which the command of c->stamp first changed the name. If the history does not know
- * that, the index of its last change. */
+/* Returns the log index at which the command that made `c` first changed the name. If the history does not know that,
+ * returns the index of the command's last change of the name. */
 static inline uint64_t past_change_first_index(const struct past_change *c)
 {
 	return c->first_index != 0 && !c->is_sampled ? c->first_index : c->stamp.index;

@@ -1,11 +1,12 @@
-/* What `raftctl undo` and `raftctl revert` share. Both describe a part of the tree twice, as it was and
- * as it is (undo_trees.c). Then they pair the files of the two trees (undo_match.c), list the steps that
- * turn the present tree into the old one (undo_plan.c), check them (undo_check.c), and send them
- * (undo_run.c). The stages before undo_run.c only read and need no client, so the simulator runs them
- * through ctl.read_local.
+/* The shared header of the stages that `raftctl undo` and `raftctl revert` both run.
  *
- * A function that fails prints the error, and sets undo.status. Later ones then send no request, so a
- * caller checks the status only before it prints or changes something. */
+ * Both commands read a part of the file tree twice: the *old* tree from the history, and the *present* one
+ * (undo_trees.c). Then they pair the files of the two trees (undo_match.c), list the steps that turn the present tree
+ * into the old one (undo_plan.c), check them (undo_check.c), and send them (undo_run.c). The stages before undo_run.c
+ * only read and need no client, so the simulator runs them through ctl.read_local.
+ *
+ * A function that fails prints the error, and sets undo.status. Later ones then send no request, so a caller checks the
+ * status only before it prints or changes something. */
 #ifndef RFS_RAFTCTL_PAST_UNDO_H
 #define RFS_RAFTCTL_PAST_UNDO_H
 
@@ -20,52 +21,61 @@
 
 #define UNDO_NOTHING_DONE "Nothing was changed"
 
-/* An inode in one of the trees. */
+/* An inode in the old or in the present tree. */
 struct undo_file {
 	struct fs_attr attr;
-	struct undo_name *names; /* those in this tree; the inode may have more */
+	/* The names of the inode in this tree. It may have further hard links outside. */
+	struct undo_name *names;
 	uint32_t n_names;
-	/* The paired file in the other tree, or NULL. The plan turns the present file of a pair into the
-	 * old one. */
+	/* The paired file in the other tree, or NULL. The undo turns the present file of a pair into the old one. */
 	struct undo_file *counterpart;
-	/* Only in the old tree: */
+	/* The history point from which the file was read, or PAST_NOW. The members from `verdict` to `source` are only
+	 * for files of the old tree. */
 	uint64_t point;
-	struct restore_verdict verdict; /* how the counterpart differs, as the nodes report */
-	bool is_alive; /* the inode is unchanged, but all its present names are outside the tree */
-	/* Not NULL: the file must not be brought back, because somebody has removed this key after the
-	 * undone change. */
+	/* How the paired present file differs from this one, as the nodes report. */
+	struct restore_verdict verdict;
+	/* The inode still exists unchanged, but only under names outside the compared tree. So a hard link can restore
+	 * it. */
+	bool is_alive;
+	/* If not NULL, somebody has removed this key after the change that is being undone. The file must then not be
+	 * brought back. */
 	const char *lost_key;
-	const struct undo_name *source; /* the first name that the plan has restored */
-	/* The nodes refuse a step if the inode has changed after this log index. For an old file, that
-	 * applies to its restored copy. */
+	/* The first name under which the plan restores the file. Its other names become hard links to that one. */
+	const struct undo_name *source;
+	/* The nodes refuse a step on this file if the inode has changed after this log index. For a file of the old
+	 * tree, the check applies to its restored copy. */
 	uint64_t version;
-	struct undo_file *next; /* of all files */
+	struct undo_file *next; /* the next one in the list undo.files */
 	UT_hash_handle hh;
 };
 
 struct undo_name {
 	struct undo_name *parent, *children, *next_name;
 	struct undo_file *file;
-	struct undo_name *match; /* in the other tree */
-	/* For a directory: the number of the innermost of undo.borders that contains its names; 0: none.
-	 * Files can be renamed and linked only within one region. */
+	struct undo_name *match; /* the corresponding name in the other tree, or NULL */
+	/* For a directory: the innermost entry of undo.borders that contains its names, counted from 1, or 0 if none
+	 * does. Files can be renamed and linked only between directories of the same region. */
 	size_t region;
-	/* A *frame* is a directory that only leads to the compared names. Its attributes are not restored. */
+	/* A *frame* is a directory that is in the tree only because compared names lie below it. Its own attributes are
+	 * not restored. */
 	bool is_frame;
 	bool is_listed;  /* `children` has all names of this directory */
 	bool is_touched; /* the plan changes a name in this directory */
-	/* Only in the old tree: the file cannot be restored, so the present file with this name stays. */
+	/* For a name in the old tree: its file cannot be restored, so the present file with this name stays. */
 	bool is_skipped;
-	/* Only in the present tree: */
-	/* It has changed after the undone change, so no step may touch it. */
+
+	/* The members from here to then_ino are for names in the present tree. */
+
+	/* The file has changed again after the change that is being undone, so the undo must not touch it. */
 	bool is_changed;
-	/* An earlier undo of one of the job's commands has renamed it. */
+	/* An earlier `raftctl undo` of one command of the same job has renamed the file back. */
 	bool is_moved_back;
-	/* The steps planned so far give it its old name, or remove it. */
+	/* The steps planned so far have given the file its old name, or have removed it. */
 	bool is_placed;
-	unsigned aside; /* the number in its temporary name; 0: none */
-	/* The point just after the undone change, and the inode that had this name there. Unless then_ino
-	 * is 0, the nodes compare that inode with `file`, which may have been changed back. */
+	/* If not 0, the plan has moved the file out of the way, to a temporary name that ends with this number. */
+	unsigned aside;
+	/* The history point just after the change that is being undone, and the inode that had this name then. Unless
+	 * then_ino is 0, the nodes compare that version with `file`, because later changes may have restored it. */
 	uint64_t then_point, then_ino;
 	UT_hash_handle hh;
 	char text[];
@@ -78,31 +88,41 @@ struct undo_tree {
 
 struct undo_step {
 	enum restore_kind kind;
-	char *key, *from;       /* from: or NULL */
-	struct undo_name *name; /* what the step acts on; in the present tree if possible */
-	struct undo_file *old;  /* or NULL */
-	bool is_link;           /* it counts against RESTORE_LINKS_MAX */
-	bool is_implied;        /* it follows from another step, so the text output omits it */
-	bool replaces;          /* RESTORE_UPDATE: use a new inode, and do not write in place */
-	bool loses_contents;    /* the history will not keep the present contents */
+	char *key, *from; /* `from` is the source of a rename or link, or NULL */
+	/* The name that the step acts on. It is in the present tree if the file exists there. */
+	struct undo_name *name;
+	struct undo_file *old; /* the version to restore, or NULL if the step needs none */
+	/* The step counts against RESTORE_LINKS_MAX, the limit for hard links in one operation. */
+	bool is_link;
+	/* The text output omits this step, because it follows from another one, such as the removal of its
+	 * directory. */
+	bool is_implied;
+	/* For RESTORE_UPDATE: replace the file by a new inode, instead of overwriting it. */
+	bool replaces;
+	/* The step destroys present contents that the history will not keep. */
+	bool loses_contents;
 };
 
 struct undo {
 	struct ctl *ctl;
-	int status;      /* the exit code of the first failure */
-	char *again;     /* the command that continues after an interruption */
-	uint64_t number; /* of the command that an undo takes back; else 0 */
-	/* The author of that command. undo_end() frees `again` and `who`. */
+	int status; /* the exit code of the first failure */
+	/* The command line that the user must type to continue after an interruption. undo_end() frees it. */
+	char *again;
+	/* The number in `raftctl log` of the command that is being undone, or 0 for a revert. */
+	uint64_t number;
+	/* The host, user and program of the command that is being undone. undo_end() frees it. */
 	char *who;
-	const char *reverted_dir; /* NULL: this is an undo, or the revert of a file */
-	uint32_t version;         /* of the protocol */
-	bool touches;             /* --touch */
-	bool needs_revert;        /* the undo has failed because of other commands */
+	/* The directory that `raftctl revert` restores. NULL for an undo, and for the revert of a single file. */
+	const char *reverted_dir;
+	uint32_t version; /* the cluster's protocol version */
+	bool touches;     /* the option --touch is given */
+	/* The undo has failed because of other commands' changes, so `raftctl revert` is suggested instead. */
+	bool needs_revert;
 	struct plan plan;
 	struct own_rights rights;
 	struct past_status history;
-	/* The directories whose border no rename or link can cross: those of quotas and zones, and the
-	 * table of keys. */
+	/* The directories whose border no rename or hard link can cross: those with a quota or their own rules, and
+	 * .raft/keys. */
 	struct ctl_dir borders;
 	struct undo_tree old, now;
 	struct undo_file *files;
@@ -113,36 +133,42 @@ struct undo {
 	size_t n_steps, cap_steps;
 	struct undo_skip {
 		char *key;
-		int why; /* RFS_ENOTKEPT, RFS_EDESTROYED; 0: the file is owned or has a time to live */
+		/* RFS_ENOTKEPT or RFS_EDESTROYED, or 0 if the file belongs to a session or has a time to live. */
+		int why;
 	} * skips;
 	size_t n_skips, cap_skips;
 };
 
 /* ---- undo_trees.c ---- */
 
-/* Read the history's status, the rights and u->borders, and create the roots of both trees. Returns an
- * exit code. Call undo_end() in any case. */
+/* Read the history's status, the access rights and u->borders, and create the roots of the old and the present tree.
+ * Returns an exit code. Call undo_end() in any case. */
 int undo_begin(struct undo *u, struct ctl *ctl);
 void undo_end(struct undo *u);
-/* Add `key` as it was at `point` to the old tree, or with PAST_NOW to the present one. The directories
- * above it are added as frames. Returns NULL if there is no such key. `known` is NULL, or has the key's
- * attributes, which saves a request; ino 0: it does not exist. */
+/* Add `key` as it was at the history point `point` to the old tree, or with PAST_NOW to the present tree. The
+ * directories above it are added with is_frame set. Returns NULL if there is no such key.
+ *
+ * If the caller has the key's attributes, it can pass them in `known` to save a request. known->ino 0 means that the
+ * key does not exist. */
 struct undo_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
                                const struct fs_attr *known);
-/* Call undo_add_key() for each key in the table of keys that is `key` or below it. Returns their number. */
+/* Call undo_add_key() for each etcd key in .raft/keys that is `key` or below it. Returns their number. */
 size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point);
 /* Read the directory `dir` from the cluster, and add its names to its tree. */
 void undo_list_dir(struct undo *u, struct undo_name *dir);
-int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list); /* -errno */
-/* Add all names at and below `name`. An old directory is left out if its present counterpart is not listed. */
+/* List the directory `ino` as it was at the history point `point`. Returns 0 or -errno. */
+int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list);
+/* Read all directories at and below `name`, and add their names to the tree. A directory of the old tree is not read if
+ * it still exists and was not read in the present tree. */
 void undo_list_tree(struct undo *u, struct undo_name *name);
 /* Print why reading `name` has failed, and set u->status. */
 void undo_fail(struct undo *u, const struct undo_name *name, int code);
 
 struct undo_file *undo_find_file(const struct undo_tree *t, uint64_t ino);
-struct undo_name *undo_find_name(const struct undo_name *dir,
-                                 const char *text); /* dir may be NULL */
-char *undo_path(const struct undo_name *name);      /* in its own tree; the caller frees it */
+/* Returns the child `text` of `dir`, or NULL. `dir` may be NULL. */
+struct undo_name *undo_find_name(const struct undo_name *dir, const char *text);
+/* Returns the path of `name` in the tree that it belongs to. The caller frees it. */
+char *undo_path(const struct undo_name *name);
 void undo_skip(struct undo *u, const struct undo_name *name, int why);
 
 static inline bool undo_is_dir(const struct undo_name *name)
@@ -165,12 +191,14 @@ static inline bool undo_vanishes(const struct undo_file *f)
 void undo_match(struct undo *u);
 void undo_plan(struct undo *u);
 void undo_put_step(struct buf *b, const struct undo_step *step);
-/* Match, plan and check. Returns an exit code, also that of an earlier failure. */
+/* Pair the files of the two trees, plan the steps, and check them. Returns an exit code, which is that of an earlier
+ * failure if there was one. */
 int undo_prepare(struct undo *u);
-/* Print that `key` has changed meanwhile. Returns the exit code. */
+/* Print that `key` cannot be restored because somebody has changed it meanwhile. Returns the exit code. */
 int undo_fail_changed(struct undo *u, const char *key);
-/* Prepare, ask the user if necessary, send the steps, and print the result. Uses the options
- * UNDO_OPTIONS. `point`: for --json. Returns an exit code, also that of an earlier failure. */
+/* Call undo_prepare(), ask the user if necessary, send the steps, and print the result. Uses the options in
+ * UNDO_OPTIONS. `point` is the restored history point, which --json prints. Returns an exit code, which is that of an
+ * earlier failure if there was one. */
 int undo_run(struct undo *u, uint64_t point);
 
 /* clang-format off */

@@ -1,4 +1,4 @@
-/* Prints the `raftctl revert` that works where an undo has failed. */
+/* After an undo has failed, prints a `raftctl revert` command that the user can run instead. */
 #include "undo_advice.h"
 
 #include <inttypes.h>
@@ -10,8 +10,8 @@
 #include "../keys/call.h"
 #include "../keys/point.h"
 
-/* Add `key` to the list of paths to revert. Keys below the same top-level name are merged into their
- * common directory. So the advice names the whole tree only if the root itself has changed. */
+/* Add `key` to `places`, the paths for which a revert is suggested. Keys below the same top-level directory are merged
+ * into their common ancestor. So the suggestion covers the whole tree only if the top directory itself has changed. */
 static void add_place(struct ctl_dir *places, const char *key)
 {
 	const bool stands_alone = key_table_has_path(fs_str_of(key), &(struct fs_str){0});
@@ -51,8 +51,8 @@ static bool is_kept_at(struct ctl *ctl, const char *key, uint64_t index)
 
 enum outlook { REVERT_WORKS, REVERT_REMOVES, REVERT_SKIPS_SOME, REVERT_FAILS };
 
-/* Predict the outcome of a revert by planning it. It is not enough that the point has the key, because the
- * history may have kept a file without its contents. */
+/* Predict the outcome of a revert with a dry run. It is not enough that the key existed at `point`, because the history
+ * may have kept a file without its contents. */
 static enum outlook rehearse_revert(struct ctl *ctl, const char *key, uint64_t point)
 {
 	enum outlook outlook = REVERT_WORKS;
@@ -78,8 +78,8 @@ static enum outlook rehearse_revert(struct ctl *ctl, const char *key, uint64_t p
 	return outlook;
 }
 
-/* Print the command that reverts `key` to `point`. If `point` is the state just before a command,
- * `command` is its number, and the advice uses --before. Otherwise `command` is 0. */
+/* Print the `raftctl revert` command that restores `key` to the history point `point`. If that is the state just before
+ * a user command, `command` is that command's number, and the suggestion uses --before. Otherwise `command` is 0. */
 static void print_revert(const struct undo *u, const char *key, uint64_t point, uint64_t command)
 {
 	const enum outlook outlook = rehearse_revert(u->ctl, key, point);

@@ -6,8 +6,8 @@
 
 /* After a failure that has set undo.needs_revert: print the `raftctl revert` commands to use instead. */
 void undo_advise_revert(const struct undo_request *r);
-/* Call this if `raftctl log` has no change with `number`. If later changes may have overwritten that
- * change before a point kept it, print which versions exist. */
+/* Call this if `raftctl log` has no change with `number`. That change may have been overwritten before the history kept
+ * it. If so, print how to revert to the nearest earlier version. */
 void undo_advise_for_lost_number(struct undo_request *r, uint64_t number);
 
 #endif

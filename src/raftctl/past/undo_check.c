@@ -1,4 +1,5 @@
-/* Makes the plan, and decides whether it may be sent. */
+/* Plans an undo or revert, and checks that it may be sent: the user needs the rights, and no later change may be
+ * lost. */
 #include <string.h>
 #include "../core/shell_words.h"
 #include "undo.h"

@@ -1,4 +1,4 @@
-/* A mark is a snapshot with the name unfinished-undo-NUMBER-COMMAND. */
+/* An unfinished undo is marked by a snapshot with the name unfinished-undo-NUMBER-COMMAND (see struct mark). */
 #include "undo_marks.h"
 
 #include <inttypes.h>
@@ -12,8 +12,10 @@
 #define MARK_PREFIX "unfinished-undo-"
 
 struct mark {
-	uint64_t number;  /* of the command that is taken back */
-	uint32_t command; /* the id of the undo's own command */
+	/* The number in `raftctl log` of the command that is being undone. */
+	uint64_t number;
+	/* The command id that the history records for the undo's own changes. */
+	uint32_t command;
 };
 
 static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
@@ -27,7 +29,7 @@ static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
 struct marks {
 	struct mark at[PAST_POINTS_PAGE];
 	size_t n;
-	uint64_t oldest; /* the oldest point of any mark */
+	uint64_t oldest; /* the log index of the oldest of these snapshots */
 
 	uint64_t found;
 	bool is_newest;

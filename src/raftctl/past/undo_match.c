@@ -1,8 +1,8 @@
-/* Decides which present file becomes which old one.
+/* Pairs each file of the old tree with the present file that the undo will turn into it, its *counterpart*.
  *
- * An inode that is in both trees is its own counterpart, wherever it has moved. Otherwise the file with the same
- * name is the counterpart, because editors replace a file at each save, and an earlier revert has made copies.
- * The nodes then compare the counterparts, so that no contents cross the network. */
+ * An inode that is in both trees is its own counterpart, wherever it has moved. Otherwise the file with the same name
+ * is the counterpart, because text editors replace a file at each save, and an earlier revert has made copies. The
+ * nodes then compare the counterparts, so that no contents cross the network. */
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../keys/call.h"
@@ -11,14 +11,14 @@
 
 #define QUESTIONS_PAGE 512u
 
-/* ---- comparing on the nodes ---- */
+/* ---- asking the nodes to compare old and present files ---- */
 
 struct questions {
 	struct question {
 		struct undo_name *name;
 		uint64_t point, old_ino, ino;
 		struct restore_verdict verdict;
-		uint64_t index; /* the log index at which the node has compared */
+		uint64_t index; /* the log index at which the node compared the two files */
 	} * at;
 	size_t n, cap;
 };
@@ -29,7 +29,8 @@ static void add_question(struct questions *all, struct question q)
 	all->at[all->n++] = q;
 }
 
-/* Send one request with the questions from number *i on, and advance *i past those that were answered. */
+/* Ask the nodes to compare the pairs of files from all->at[*i] on, as many as fit into one request. Advances *i past
+ * the answered ones. */
 static int ask_page(struct undo *u, struct questions *all, size_t *i)
 {
 	struct fs_op op = {FS_OP_PAST_COMPARE, .past.from = all->at[*i].point};
@@ -55,7 +56,8 @@ static int ask_page(struct undo *u, struct questions *all, size_t *i)
 	return rc == 0 && *i == first ? RFS_EPROTO : rc;
 }
 
-/* Collect the questions about a tree with `ask`, and pass each answer to `take`. */
+/* Let the nodes compare files of the tree `root`. `ask` collects the pairs of files to compare, and `take` is called
+ * with the result for each pair. */
 static void ask_nodes(struct undo *u, struct undo_name *root,
                       void (*ask)(struct questions *all, struct undo_name *name),
                       void (*take)(struct undo *u, const struct question *q))
@@ -74,9 +76,10 @@ static void ask_nodes(struct undo *u, struct undo_name *root,
 	free(all.at);
 }
 
-/* ---- a file that has changed, and has changed back, is no obstacle to an undo ---- */
+/* ---- finding files that were changed later, and then changed back; they do not prevent an undo ---- */
 
-/* With --touch, the mtime that an earlier --touch has set is no difference. */
+/* Whether --touch is given and the file differs only by a newer mtime. An earlier `undo --touch` leaves that, so it
+ * does not count as a change. */
 static bool is_only_touched(struct undo *u, const struct question *q, const struct undo_file *now)
 {
 	return u->touches && q->verdict.likeness == RESTORE_DIFFERS && q->verdict.err == 0 &&
@@ -98,7 +101,7 @@ static void take_if_changed(struct undo *u, const struct question *q)
 	        q->verdict.likeness != RESTORE_SAME && !is_only_touched(u, q, q->name->file);
 }
 
-/* ---- a removed hard link becomes a link again if its file still has other names ---- */
+/* ---- finding removed hard links whose inode still exists; they are restored as links, not as copies ---- */
 
 static bool has_names_outside(const struct undo_file *f)
 {
@@ -124,7 +127,7 @@ static void take_if_alive(struct undo *u, const struct question *q)
 	q->name->file->version = q->index;
 }
 
-/* ---- counterparts ---- */
+/* ---- pairing old and present files ---- */
 
 static bool may_be_counterparts(const struct undo_file *old, const struct undo_file *now)
 {
@@ -139,7 +142,8 @@ static void match_names(struct undo_name *old, struct undo_name *now)
 	now->match = old;
 }
 
-/* Find the counterparts in a directory, and match the directories. */
+/* In and below the old directory `dir`, pair each unpaired file with the present file of the same name. Also match the
+ * names of paired directories. */
 static void pair_by_name(struct undo_name *dir)
 {
 	UNDO_EACH_CHILD (old, dir) {
@@ -190,7 +194,8 @@ static void take_if_same(struct undo *u, const struct question *q)
 		undo_fail(u, q->name, err);
 	for (struct undo_name *name = f->names; err != 0 && name != NULL; name = name->next_name) {
 		undo_skip(u, name, err);
-		/* The names in a directory are kept even if its extended attributes are not. */
+		/* Skip the name only if it has no present file. A directory whose extended attributes were not kept can
+		 * still get its old files back. */
 		name->is_skipped = f->counterpart == NULL;
 	}
 }
@@ -213,7 +218,8 @@ static void match_in_place(struct undo *u, struct undo_name *dir)
 	}
 }
 
-/* The remaining names of counterparts are renamed. */
+/* Match the remaining old names of `f` with the remaining present names of the paired file. Each such match becomes a
+ * rename. */
 static void match_moved(const struct undo_file *f)
 {
 	struct undo_name *now = f->counterpart->names;

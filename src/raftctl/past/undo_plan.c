@@ -1,17 +1,18 @@
 /* Lists the steps that turn the present tree into the old one, in this order:
  *
- *   1. Update the attributes of directories, while their versions are still those that were read.
- *   2. Remove what is not needed, which makes room in quotas.
- *   3. From the top down, bring each old name back. What is in the way gets a temporary name.
- *   4. Remove the directories that have become empty.
- *   5. Set the times of the directories. */
+ * 1. Restore the attributes of directories. This comes first, because it requires that they are unchanged.
+ * 2. Remove the files that the old tree lacks, which makes room in quotas.
+ * 3. From the top down, bring each old name back. A file that is in the way gets a temporary name.
+ * 4. Remove the directories that have become empty.
+ * 5. Restore the mtimes of the directories. */
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
 #include "../keys/point.h"
 #include "undo.h"
 
-/* The path that a present name has after the steps planned so far. The caller frees it. */
+/* Returns the path that `now`, a name in the present tree, will have after the steps planned so far. The caller frees
+ * it. */
 static char *present_path(const struct undo_name *now)
 {
 	char *dir, *path;
@@ -51,9 +52,8 @@ static void update_dirs(struct undo *u, struct undo_name *old)
 
 /* ---- removing ---- */
 
-/* Remove the names at and below `now` that have no match in the old tree. Returns whether `now` has left
- * its directory. Files that have an owning session or a time to live stay, unless an old file needs their
- * name. */
+/* Plan the removal of the names at and below `now` that the old tree lacks. Returns whether `now` will be gone from its
+ * directory. Files that belong to a session or have a time to live stay, unless an old file needs their name. */
 static bool remove_unmatched(struct undo *u, struct undo_name *now, bool is_in_way, bool is_last)
 {
 	const struct undo_name *rival =
@@ -65,8 +65,8 @@ static bool remove_unmatched(struct undo *u, struct undo_name *now, bool is_in_w
 		return true;
 	if (now->match != NULL ? now->match->is_skipped : rival != NULL && rival->is_skipped)
 		return now->is_placed;
-	/* Leave a symbolic link that another one replaces to place_names(). Watchers see the replacement
-	 * as a rename only if the creation directly follows the removal. */
+	/* If the old tree has another symbolic link under this name, let place_names() remove this one later. Watchers
+	 * see the replacement as a rename only if the creation directly follows the removal. */
 	if (!is_last && now->match == NULL && S_ISLNK(now->file->attr.mode) && rival != NULL &&
 	    S_ISLNK(rival->file->attr.mode))
 		return false;
@@ -88,7 +88,7 @@ static bool remove_unmatched(struct undo *u, struct undo_name *now, bool is_in_w
 
 /* ---- bringing names back ---- */
 
-/* Give `now` its old name, or a temporary one. */
+/* Plan a rename of the present file `now`: with `is_final` to its old name, and otherwise to a temporary name. */
 static void rename_present(struct undo *u, struct undo_name *now, bool is_final)
 {
 	const struct undo_file *f = now->file;
@@ -130,9 +130,9 @@ static void create_name(struct undo *u, struct undo_name *old)
 	add_step(u, step);
 }
 
-/* Whether to restore a file as a new inode instead of overwriting it. If the undone change has replaced
- * the inode, the undo does so too, because a program may be running from the present file. A file with
- * hard links is overwritten, so that its names stay one file. */
+/* Whether to restore a file as a new inode instead of overwriting it. If the change being undone has replaced the
+ * inode, the undo does so too, because a program may be running from the present file. A file with hard links is
+ * overwritten, so that its names stay one file. */
 static bool must_replace(const struct undo *u, const struct undo_name *old, const char *key)
 {
 	const struct fs_attr *then = &old->file->attr, *now = &old->match->file->attr;
@@ -209,7 +209,8 @@ void undo_put_step(struct buf *b, const struct undo_step *step)
 
 	if (f->point == PAST_NOW || (step->kind == RESTORE_LINK && step->from == NULL))
 		t.ino = f->attr.ino;
-	/* Do not require a directory to be unchanged, because other clients may add names to it meanwhile. */
+	/* Skip the version check for a directory, because other clients may add names to it meanwhile. Only a step that
+	 * restores its attributes needs the check. */
 	if (S_ISDIR(f->attr.mode) && step->kind != RESTORE_UPDATE)
 		t.version = UINT64_MAX;
 	if (step->kind == RESTORE_MTIME) {

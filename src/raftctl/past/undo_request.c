@@ -1,4 +1,5 @@
-/* Turns the changes of a command into an old and a present tree, or refuses. */
+/* Builds the old and the present tree for the changes that `raftctl undo` takes back. Refuses the undo if the history
+ * lacks a needed version, or if other commands have changed the same files in between. */
 #include "undo_request.h"
 
 #include <errno.h>
@@ -50,8 +51,8 @@ static int check_unshared(const struct undo_request *r)
 
 /* ---- the two trees ---- */
 
-/* Find out whether `now` has changed since the undone change. `then` is the file that had the name at
- * `point`, just after that change; ino 0: there was none. */
+/* Record whether the present name `now` has changed since the change that is being undone. `point` is the history point
+ * just after that change, and `then` is the file that had the name there. then->ino is 0 if there was none. */
 static void note_then(struct undo_name *now, uint64_t point, const struct fs_attr *then)
 {
 	const struct fs_attr *attr = &now->file->attr;
@@ -64,9 +65,8 @@ static void note_then(struct undo_name *now, uint64_t point, const struct fs_att
 		                  then->gid != attr->gid;
 }
 
-/* Add the name of `line` to both trees. `now` has its present attributes, or is NULL if they are not
- * known. The old attributes of a directory are read again, because those in the line are from a later
- * point. */
+/* Add the name of `line` to the old and the present tree. `now` has its present attributes, or is NULL if they are not
+ * known. A directory's old attributes are read again, because line->before may be from a later time than line->from. */
 static void add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
                      bool is_of_undo)
 {
@@ -96,8 +96,8 @@ static int take_present(void *present_key, struct ctl_call *call)
 	return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
 }
 
-/* Add all lines of `g` to the trees. The present attributes are fetched in a pipeline, to save a round
- * trip for each name. If such a request fails, add_line() repeats it. */
+/* Add all changed names of `g` to the old and the present tree. The present attributes are fetched in a pipeline, to
+ * save a round trip for each name. If such a request fails, add_line() repeats it. */
 static void add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
 {
 	struct present_key *keys = mem_calloc(g->n + 1, sizeof(*keys));
@@ -136,7 +136,8 @@ static int compare_with_line(const void *path, const void *line)
 	return strcmp(path, ((const struct past_line *)line)->path);
 }
 
-/* An undo must not bring back a file that somebody has removed after the change. */
+/* Set lost_key in each old file that somebody has removed after the change that is being undone. The undo must not
+ * bring such a file back. */
 static void note_lost_files(struct undo *u, const struct past_found *g,
                             const struct past_found *undos)
 {
@@ -189,7 +190,8 @@ static void compare_with_then(struct undo *u, struct undo_name *dir)
 		undo_fail(u, dir, rc);
 }
 
-/* For a present name that has a counterpart. */
+/* Whether the file had another path in the old tree than it has now. `name` is in the present tree, and its file must
+ * have a counterpart. */
 static bool is_moved(const struct undo_name *name)
 {
 	char *path = undo_path(name), *old_path = undo_path(name->file->counterpart->names);
@@ -200,9 +202,9 @@ static bool is_moved(const struct undo_name *name)
 	return differs;
 }
 
-/* List the present directories that the old tree lacks. A directory that is only moved back need not be
- * listed, because its names move with it. With `lists_moved` it is, because the command may also have
- * changed files in it. */
+/* Read the present directories that the old tree lacks, because their files must be removed. A directory that is only
+ * renamed back need not be read, because its files move with it. `lists_moved` reads it anyway, for a command that has
+ * also changed files in it. */
 static void list_present(struct undo *u, struct undo_name *name, bool lists_moved)
 {
 	const bool lists = name->file->counterpart == NULL ||
@@ -222,7 +224,8 @@ static bool is_at_or_below(const char *path, const char *dir)
 	return strcmp(path, dir) == 0 || access_path_is_below(fs_str_of(path), fs_str_of(dir));
 }
 
-/* If the command has renamed a file into or out of r->key, add its name outside the key too. Sets r->left_key. */
+/* If the command has renamed a file into or out of r->key, also add the file's name outside that key, so that the whole
+ * rename is undone. Sets r->left_key. */
 static void add_partners(struct undo_request *r)
 {
 	struct undo *u = &r->u;

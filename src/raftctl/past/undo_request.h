@@ -1,4 +1,4 @@
-/* What `raftctl undo` is asked to take back. */
+/* Describes which changes `raftctl undo` is asked to take back. */
 #ifndef RFS_RAFTCTL_PAST_UNDO_REQUEST_H
 #define RFS_RAFTCTL_PAST_UNDO_REQUEST_H
 
@@ -8,18 +8,25 @@
 struct undo_request {
 	struct undo u;
 	struct past_spans *spans;
-	const char *key; /* NULL: undo all of `part` */
+	/* Undo only the changes at or below this key. NULL: undo those of all keys. */
+	const char *key;
 	bool is_job;
-	uint64_t cut_index;      /* take back only the changes after this index; 0: all */
-	struct past_found part;  /* the changes to undo */
-	struct past_found all;   /* with a key: the whole command */
-	struct past_found undos; /* with a job: see past_find_undos_of_job() */
-	bool is_of_job;          /* the command's job has also run other commands */
-	const char *left_key;    /* a key in `all` that is not taken back, or NULL */
+	/* If not 0, undo only the changes after this log index. */
+	uint64_t cut_index;
+	struct past_found part; /* the changes to undo */
+	/* Only if `key` is set: all changes of the command, also those outside `key`. */
+	struct past_found all;
+	/* Only for --job: the changes of earlier undos that have already taken back parts of the job. */
+	struct past_found undos;
+	/* The command was part of a script or loop that has also run other commands. */
+	bool is_of_job;
+	/* An example of a key that the command has changed and that is not undone, or NULL. */
+	const char *left_key;
 	struct past_gap gap;
 };
 
-/* Check that the history has the versions before r->part, and read the two trees. Returns an exit code. */
+/* Check that the history has the versions before the changes in r->part, and read the old and the present tree into
+ * r->u. Returns an exit code. */
 int undo_read_request(struct undo_request *r);
 void undo_request_free(struct undo_request *r);
 

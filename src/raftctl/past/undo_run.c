@@ -1,4 +1,4 @@
-/* Asks the user about a plan, sends the steps, and prints the result. */
+/* Lets the user confirm the plan of an undo or revert, sends its steps, and prints the result. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 #include "undo_marks.h"
 #include "undo_touch.h"
 
-/* What one operation may have. */
+/* The limits for one FS_OP_RESTORE operation. A larger plan is sent in several parts. */
 struct part_limits {
 	size_t steps, old_bytes, encoded_bytes;
 };
@@ -21,7 +21,8 @@ struct part_limits {
 static const struct part_limits direct = {FS_TXN_STEPS_MAX, RESTORE_BYTES_MAX, FS_WRITE_BYTES_MAX};
 static const struct part_limits staged = {RESTORE_STAGED_STEPS_MAX, RESTORE_STAGED_BYTES_MAX,
                                           DEPLOY_PLAN_BYTES_MAX};
-/* A plan that is not atomic anyway is sent in small parts, because other clients wait for each one. */
+/* If a plan cannot be atomic anyway, it is sent in small parts, because other clients wait while each part is
+ * applied. */
 static const struct part_limits small = {64, 1u << 20, FS_WRITE_BYTES_MAX};
 
 struct run {
@@ -30,15 +31,17 @@ struct run {
 	bool is_dry, is_atomic;
 	const struct part_limits *limits;
 	size_t n_done;
-	uint64_t index;                         /* of the last part */
-	char snapshot[PAST_NAME_BYTES_MAX + 1]; /* "": none was made */
+	/* The log index of the part of the plan that was sent last. */
+	uint64_t index;
+	/* The name of the snapshot that was made before the first step, or "". */
+	char snapshot[PAST_NAME_BYTES_MAX + 1];
 };
 
 /* ---- before any change ---- */
 
-/* Returns the bits of enum plan_effect for a step. The nodes do not say whether an update changes the
- * contents or only attributes, so guess from the size and the mtime. If the nodes could not read the old
- * contents, these are the same as the present ones. */
+/* Returns what a step destroys, as bits of enum plan_effect. The nodes do not say whether an update changes the
+ * contents or only attributes, so guess from the size and the mtime. If the nodes have not loaded the old contents
+ * (verdict.bytes), these count as equal to the present ones. */
 static unsigned find_effects(const struct undo_step *step)
 {
 	const struct undo_file *f = step->name->file, *old = step->old;
@@ -68,8 +71,7 @@ static uint64_t count_files(const struct undo_name *name)
 	return n;
 }
 
-/* Warn if a revert removes most files, as `raftctl deploy` does. The user has probably named the wrong
- * directory or time. */
+/* Warn if a revert removes more than half of the files. The user has probably named the wrong directory or time. */
 static void warn_of_removals(struct undo *u)
 {
 	const uint64_t all = count_files(u->now.root);
@@ -83,7 +85,8 @@ static void warn_of_removals(struct undo *u)
 		          removed, all, u->reverted_dir);
 }
 
-/* A script needs --force only for a plan that is not atomic, or that surely loses contents. */
+/* Show the risks of the plan, and ask the user on a terminal. Without a terminal, --force is needed only if the plan is
+ * not atomic, or surely loses contents. */
 static int confirm(const struct run *r)
 {
 	struct undo *u = r->u;
@@ -148,7 +151,7 @@ static int make_snapshot(struct run *r)
 
 /* ---- sending ---- */
 
-/* Encode the next steps, as far as they fit. Returns their number. */
+/* Encode into `b` as many of the remaining steps as fit into one operation. Returns their number. */
 static size_t put_part(const struct run *r, struct buf *b)
 {
 	size_t n = 0, bytes = 0, links = 0;
@@ -220,8 +223,9 @@ static int explain_failure(const struct run *r, const struct undo_step *step, in
 	                 r->n_done, r->u->n_steps, r->u->again);
 }
 
-/* A step that links to an inode outside the compared trees can fail, for example at the border of a quota,
- * or because the inode has changed. Then turn the step into one that creates a copy, and return true. */
+/* A step that creates a hard link to an inode outside the compared trees can fail, for example across the border of a
+ * quota, or because the inode has changed. If `code` is such a failure, turn the step into one that creates a copy, and
+ * return true. */
 static bool falls_back_to_copy(struct undo_step *step, int code)
 {
 	if (step->kind != RESTORE_LINK || step->from != NULL ||
@@ -232,7 +236,8 @@ static bool falls_back_to_copy(struct undo_step *step, int code)
 	return true;
 }
 
-/* Upload the steps in `b` as a staged file (keys/staging.h), and replace them by one step that refers to it. */
+/* Upload the encoded steps in `b` into a file without a name (keys/staging.h). Then replace them in `b` by one step
+ * that refers to that file. */
 static int stage_steps(const struct run *r, struct buf *b, uint64_t *ino)
 {
 	const int rc = ctl_stage(
@@ -277,8 +282,8 @@ static int send_part(struct run *r, struct buf *b)
 static int send_steps(struct run *r, struct buf *b)
 {
 	const bool catches = ctl_catch_interrupts(r->u->ctl);
-	/* Mark even a plan that is sent as one staged operation. If the user interrupts the wait for it,
-	 * the outcome is unknown. */
+	/* Record a large undo as unfinished, so that it can be continued. Do that even if it is one atomic operation:
+	 * if the user interrupts the wait for it, the outcome is unknown. */
 	const bool marks = r->limits != &direct && r->u->number != 0;
 	int status = CTL_DONE;
 

@@ -1,5 +1,5 @@
-/* FS_OP_RESTORE always sets the old mtime. So --touch sets the present time afterwards, with further
- * changes that belong to the same command in the history. */
+/* FS_OP_RESTORE always gives a file its old mtime. So the option --touch sets the present time afterwards, with further
+ * changes. The history counts these as part of the same undo. */
 #include "undo_touch.h"
 
 #include <errno.h>
@@ -71,7 +71,7 @@ bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
 
 /* ---- touching ---- */
 
-/* Another client may have removed the file meanwhile. */
+/* Turn the errors that mean "no such file" into 0, because another client may have removed the file meanwhile. */
 static int unless_gone(int code)
 {
 	return code == -ENOENT || code == -ENOTDIR || code == -ESTALE ? 0 : code;

@@ -4,10 +4,12 @@
 
 #include "undo.h"
 
-/* Whether the present file `now` is the inode `old_ino` of `point`, but with a later mtime. */
+/* Whether the present file `now` differs only by a later mtime from the inode `old_ino` at the history point
+ * `point`. */
 bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
                           const struct fs_attr *now);
-/* Give the restored files the present time, and raise *index to the last change. Returns an exit code. */
+/* Set the mtime of the restored files to the present time, and raise *index to the log index of the last of these
+ * changes. Returns an exit code. */
 int undo_touch_files(struct undo *u, uint64_t *index);
 
 #endif

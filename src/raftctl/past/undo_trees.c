@@ -1,4 +1,4 @@
-/* Reads parts of an old tree and of the present one into memory. */
+/* Reads the files that an undo or revert concerns into memory: as they were in the history, and as they are now. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -84,8 +84,8 @@ static bool is_in_reach(const struct undo_name *a, const struct undo_name *b)
 	return a->parent == NULL || b->parent == NULL || a->parent->region == b->parent->region;
 }
 
-/* Set name->file, and pair that file with the same inode in the other tree. Hard links share one
- * undo_file. A frame gets an undo_file of its own, which is not entered in by_ino. */
+/* Set name->file, and pair that file with the same inode in the other tree. Hard links share one undo_file. A directory
+ * that only leads to the compared names (is_frame) gets an undo_file of its own, which is not entered in by_ino. */
 static void attach_file(struct undo *u, struct undo_name *name, const struct fs_attr *attr,
                         uint64_t point)
 {
@@ -198,8 +198,8 @@ int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *l
 	return rc;
 }
 
-/* Whether a key in the table of keys belongs to a directory whose history is off. The points lack such a
- * key even if it existed then, so it must not be reverted. */
+/* Whether the etcd key that is stored as .raft/keys/`name` lies in a directory whose history is off. The history lacks
+ * such a key even if it existed at the time, so it must not be reverted. */
 static bool is_unkept_key(const struct undo *u, const char *name)
 {
 	char bytes[FS_NAME_BYTES_MAX], key[FS_NAME_BYTES_MAX + 1];
@@ -230,14 +230,15 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
 			continue;
 		(void)snprintf(path, sizeof(path), KEY_TABLE_NAME "/%s", list.at[n].name);
 		(void)undo_add_key(u, path, point, NULL);
-		if (n_added++ == 0) /* the present tree needs the table as a frame */
+		/* Look up the first key in the present tree too, which adds the directory .raft/keys to that tree. */
+		if (n_added++ == 0)
 			(void)undo_add_key(u, path, PAST_NOW, NULL);
 	}
 	ctl_dir_free(&list);
 	return n;
 }
 
-/* Whether the certificate may not read `dir`. The nodes would silently omit names from its listing, and
+/* Whether the certificate lacks the right to read `dir`. The nodes would then silently omit names from its listing, and
  * the plan would be incomplete. */
 static bool is_closed(const struct undo *u, const struct undo_name *dir)
 {
@@ -308,7 +309,8 @@ static int read_borders(struct undo *u)
 	for (r = reader_of(call.data.data, call.data.len); rc == 0 && fs_quota_next(&r, &quota);) {
 		struct fs_attr top = none;
 
-		/* Also store the inode of the quota's directory, because its path may differ in the old tree. */
+		/* Also remember the inode of the directory with the quota, because that directory may have had another
+		 * path in the history. */
 		(void)ctl_resolve(u->ctl, quota.path.p, quota.path.len, &top);
 		ctl_dir_add(&u->borders, quota.path, &top);
 	}
