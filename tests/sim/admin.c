@@ -1,4 +1,4 @@
-/* Makes faults permanent, and lets the administrator examine and repair the cluster. */
+/* Makes the injected faults permanent, and lets the simulated administrator examine and repair the cluster. */
 #include "admin.h"
 
 #include "../../src/base/check.h"
@@ -9,8 +9,8 @@
 #define ROUNDS     2
 #define FOREVER_US 1000000000000u
 
-/* Turn off most other loads, because they would only cost time. Half of the runs keep the rollbacks that
- * their seed has chosen. */
+/* Turn off most other workloads, because they would only cost time. Half of the seeds still roll nodes back to old disk
+ * images, if they have chosen that fault. */
 void admin_adjust_plan(struct sim_plan *p, uint64_t seed)
 {
 	static const unsigned sizes[] = {2, 3, 3, 3, 4, 5, 5};
@@ -59,8 +59,8 @@ static void freeze_node(struct sim_node *v)
 			admin_host_of(v)->cuts |= (1u << to) & ~(1u << v->at);
 }
 
-/* Make the present faults permanent. `raftctl recover` forks the log on purpose, so the checks of watch.h
- * end here. */
+/* Make the faults that are now in effect permanent. Also switch off the invariant checks of watch.h, because `raftctl
+ * recover` forks the Raft log on purpose. */
 static void freeze_faults(struct sim *s)
 {
 	sim_trace(s, "the faults are frozen");
@@ -106,8 +106,8 @@ static void destroy_data(struct sim_node *v, struct rng *r)
 	}
 }
 
-/* Add a random fault. It never destroys the data of `keeper`, because without any data only a backup would
- * help. If `keeper` is NULL, it destroys no node's data. */
+/* Add a random fault. The data of the node `keeper` is never destroyed, because only a backup would help if all data
+ * were lost. If `keeper` is NULL, no node's data is destroyed. */
 static void add_fault(struct sim *s, const struct sim_node *keeper)
 {
 	struct rng *r = &s->admin->rng;
@@ -134,7 +134,7 @@ static void add_fault(struct sim *s, const struct sim_node *keeper)
 	}
 }
 
-/* The writes between the faults leave the nodes with different logs. */
+/* Add a random number of faults. Try a write after each, so that the nodes end up with different logs. */
 static void add_faults(struct sim *s, const struct sim_node *keeper)
 {
 	struct rng *r = &s->admin->rng;
@@ -144,8 +144,9 @@ static void add_faults(struct sim *s, const struct sim_node *keeper)
 		(void)admin_write(s, rng_below(r, 700000), true);
 	}
 	(void)admin_write(s, 500000, true);
+	/* Do not let an idle disk hang: its node could not notice that, and so could not report it. */
 	FOR_EACH_NODE (s, v)
-		if (!v->disk_busy) /* an idle node cannot know that its next write would hang */
+		if (!v->disk_busy)
 			v->hung_until = 0;
 	admin_wait(s, ADMIN_SETTLE_US);
 }
@@ -160,10 +161,11 @@ static struct sim_node *choose_server(struct sim *s)
 	return v;
 }
 
-/* ---- the run ---- */
+/* ---- the rounds of faults and repairs ---- */
 
-/* The first round destroys no data. Later rounds begin with a healthy cluster, so the server that is spared
- * is sure to have data. */
+/* Each round adds faults, checks what raftctl says, and repairs the cluster. The first round destroys no data. Later
+ * rounds destroy data, but spare one server; that server is sure to have data, because the previous round has repaired
+ * the cluster. */
 void admin_run(struct sim *s)
 {
 	sim_run_until(s, s->plan.run_us);

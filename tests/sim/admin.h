@@ -1,7 +1,7 @@
-/* An administrator who acts on what raftctl says, in runs with the setting `admin`.
+/* A simulated administrator who acts on what raftctl says. It exists in simulations with the setting `admin`.
  *
- * At the end of the run's random time, the present faults become permanent, and more are added. The
- * administrator then asks on every host, with the real code of src/client/health/ and of doctor:
+ * After the usual period of random faults, the faults that are in effect become permanent, and more are added. The
+ * administrator then runs the real code of `raftctl status` and `raftctl doctor` on every host, and checks:
  *
  *   1. If a verdict says that the cluster survives N failures, any N voters stop, and the rest must commit.
  *      The same holds for a restart or a removal that raftctl does not refuse.
@@ -24,10 +24,10 @@
 #include "witness.h"
 
 #define ADMIN_WRITES_MAX 4096
-/* `raftctl init` and `join` return only when the node has data. So no fault begins before this time, and no
- * rollback goes back to an earlier one. */
+/* No fault begins before this time, and no node is rolled back to an earlier time. By then all nodes have data, as they
+ * do in reality when `raftctl init` and `raftctl join` return. */
 #define ADMIN_FIRST_FAULT_US 1000000u
-#define ADMIN_SETTLE_US      3000000u /* after this time, the nodes have noticed any fault */
+#define ADMIN_SETTLE_US      3000000u /* how long the nodes need at most to notice a fault */
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): the variable is declared here */
 #define FOR_EACH_NODE(s, v)                                                                        \
@@ -39,17 +39,19 @@ struct report;
 enum machine_state {
 	MACHINE_ON,
 	MACHINE_OFF,
-	MACHINE_LOST,  /* for good */
+	MACHINE_LOST,  /* the machine never comes back */
 	MACHINE_BLANK, /* the machine has left the cluster, and can join again */
 };
 
-/* The host of a node, as if `raftctl join` had set it up. */
+/* The simulated machine on which a node runs, as if `raftctl join` had set it up. */
 struct admin_host {
 	enum machine_state state;
-	unsigned cuts;     /* bit i: this host cannot connect to sim.nodes[i] */
-	bool is_expelled;  /* the cluster no longer accepts this host's certificate */
-	bool is_revoked;   /* a node has refused this host, so the host knows that it is expelled */
-	unsigned left_out; /* bit i: `recover` on this host has left out sim.nodes[i] */
+	unsigned cuts;    /* bit i: this host cannot connect to sim.nodes[i] */
+	bool is_expelled; /* the cluster no longer accepts this host's certificate */
+	/* A node has refused this host's certificate, so the host knows that it is expelled. */
+	bool is_revoked;
+	/* Bit i: `raftctl recover` on this host has dropped sim.nodes[i] from the members. */
+	unsigned left_out;
 };
 
 struct sim_admin {
@@ -69,17 +71,20 @@ static inline struct admin_host *admin_host_of(const struct sim_node *v)
 /* admin.c */
 void admin_adjust_plan(struct sim_plan *p, uint64_t seed); /* call this before plan_settle() */
 void admin_run(struct sim *s);
-/* Whether to drop the event. Once the administrator has begun, no event may end a fault or run a client. */
+/* Whether the simulator must discard the event `e`. Once the simulated administrator has begun, it discards all events
+ * that would end a fault or run a client. */
 bool admin_drops_event(const struct sim *s, const struct sim_event *e);
 
 /* admin_hosts.c */
-/* Let `us` pass. Nodes can connect only as far as admin_host.cuts and their certificates allow. */
+/* Run the simulation for `us` microseconds. Two nodes can connect only if their link is not cut (admin_host.cuts) and
+ * they accept each other's certificates. */
 void admin_wait(struct sim *s, uint64_t us);
 /* Get the status of the nodes in the mask `asked`, as raftctl on the host of `from` would. The result is
  * valid until the next call. */
 const struct survey *admin_ask(struct sim_node *from, unsigned asked);
 void admin_run_doctor(struct sim_node *on, struct report *report);
-struct sim_node *admin_find_leader(struct sim *s); /* of the highest term; NULL: none */
+/* Returns the leader with the highest term, or NULL if no node leads. */
+struct sim_node *admin_find_leader(struct sim *s);
 /* Choose a random host that is switched on. If all are off, start one. */
 struct sim_node *admin_choose_host(struct sim *s);
 
@@ -87,7 +92,7 @@ struct sim_node *admin_choose_host(struct sim *s);
 /* Try one write, and return whether it was acknowledged within `us`. With `needs_room`, a leader refuses
  * the write while the disks are full. */
 bool admin_write(struct sim *s, uint64_t us, bool needs_room);
-/* Allow the loss of each acknowledged write that no running node in the mask `nodes` has. */
+/* Tell admin_check_writes() that an acknowledged write may be lost if no running node in the mask `nodes` has it. */
 void admin_accept_loss(struct sim *s, unsigned nodes);
 void admin_check_writes(struct sim *s);
 
@@ -99,14 +104,15 @@ struct sim_node *admin_find_warning(struct sim *s);
 /* admin_advice.c */
 void admin_follow_advice(struct sim *s);
 
-/* admin_commands.c. A function that returns bool returns false if raftctl would refuse the command, or
- * would get no answer. */
+/* admin_commands.c: the simulated raftctl commands. Those that return bool return false if raftctl would refuse the
+ * command, or would get no answer. */
 void admin_stop_node(struct sim_node *v);
 void admin_start_node(struct sim_node *v);
 bool admin_remove(struct sim_node *on, struct sim_node *v);
 bool admin_rebuild(struct sim_node *v);
 bool admin_leave(struct sim_node *v, bool is_forced);
-bool admin_join(struct sim_node *v); /* a lost machine is first replaced by a new one */
+/* Simulate `raftctl join`. If the node's machine is lost, a new machine first takes its place. */
+bool admin_join(struct sim_node *v);
 bool admin_recover(struct sim_node *v, unsigned kept);
 
 #endif

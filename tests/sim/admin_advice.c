@@ -10,16 +10,17 @@
 #include "admin.h"
 
 #define VISITS_MAX 80
-#define PAUSE_US   2000000u /* between a repair and the next report */
+#define PAUSE_US   2000000u /* how long to wait after a repair before doctor runs again */
 
 /* One run of doctor on one host, and the handling of the first problem that it reports. */
 struct visit {
 	struct sim_node *on;
 	const char *finding, *condition;
-	unsigned missing;   /* the members that have not answered with data */
-	unsigned referrals; /* the hosts on which to run doctor next */
-	unsigned stopped;   /* the nodes to start again at the end */
-	/* The node that an earlier command has removed; a new host replaces it. */
+	unsigned missing;   /* a mask of the members that did not answer, or have no data */
+	unsigned referrals; /* a mask of the hosts on which to run doctor next */
+	/* A mask of the nodes that were stopped for the repair, and are started again after it. */
+	unsigned stopped;
+	/* The node that an earlier `raftctl member remove` has removed. The next `raftctl join` replaces this node. */
 	struct sim_node *removed;
 	bool has_acted, has_chosen_side;
 };
@@ -45,7 +46,7 @@ static unsigned find_listed(const char *text, const char *words)
 	return nodes;
 }
 
-/* ---- conditions ---- */
+/* ---- evaluating the conditions that doctor attaches to its advice ---- */
 
 static bool has_lost_data(const struct sim_node *v)
 {
@@ -126,7 +127,8 @@ static bool has_found_nothing(struct visit *w)
 
 static const struct condition {
 	const char *beginning;
-	bool (*holds)(struct visit *w); /* NULL: the condition never holds */
+	/* Evaluates the condition; NULL if it is never true in a simulation. */
+	bool (*holds)(struct visit *w);
 } conditions[] = {
         {"the data of those nodes is lost for good", is_majority_lost},
         {"the node on host", does_named_node_run},
@@ -141,7 +143,8 @@ static const struct condition {
         {"they elect none", has_no_leader},
         {"the port is open there", has_found_nothing},
         {"that firewall allows them", has_found_nothing},
-        {"that names no cause", NULL}, /* no simulated fault needs a restart on suspicion */
+        /* Doctor then advises a restart as a guess, which no simulated fault needs. */
+        {"that names no cause", NULL},
         {"no log and no other host names a cause", NULL},
         {"the node is still stuck", NULL},
         {"those hosts have new addresses", NULL},
@@ -169,7 +172,7 @@ static bool holds(struct visit *w, const char *text)
 	return false;
 }
 
-/* ---- commands; `v` is the node of the host for which `line` is meant ---- */
+/* ---- executing the advised command `line` on the host of node `v` ---- */
 
 static bool type_doctor(struct visit *w, struct sim_node *v, const char *line)
 {
@@ -228,7 +231,8 @@ static bool stop_for_now(struct visit *w, struct sim_node *v, const char *line)
 	return true;
 }
 
-/* Returns a machine that is no member, and may get a new server or a new witness; NULL: none. */
+/* Returns a machine outside the cluster that can join as a new server or, with `is_witness`, as a new witness. Returns
+ * NULL if there is none. */
 static struct sim_node *find_spare_machine(struct sim *s, bool is_witness)
 {
 	FOR_EACH_NODE (s, v)
@@ -249,7 +253,8 @@ static bool add_second_server(struct visit *w, struct sim_node *v, const char *l
 	struct sim_node *spare = find_spare_machine(v->sim, false);
 
 	(void)line;
-	/* A server that a recovery has left out must first leave the cluster, so run doctor on all hosts. */
+	/* No machine is free. A server that `raftctl recover` has dropped becomes free only when it leaves the cluster,
+	 * so run doctor on all hosts to get that advice. */
 	if (spare == NULL)
 		w->referrals = (1u << v->sim->plan.nodes) - 1;
 	if (!has_two_voters(v->sim) && spare != NULL && admin_join(spare))
@@ -285,8 +290,8 @@ static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
 
 static const struct command {
 	const char *beginning;
-	/* Run the command, and return false if it fails. NULL: the command does not change the cluster, and
-	 * is skipped. */
+	/* Executes the command, and returns false if it fails. NULL for commands that do not change the cluster; those
+	 * are skipped. */
 	bool (*type)(struct visit *w, struct sim_node *v, const char *line);
 } commands[] = {
         {"raftctl doctor", type_doctor},
@@ -321,15 +326,15 @@ static bool type_line(struct visit *w, const char *line)
 	return c->type == NULL || c->type(w, elsewhere != NULL ? elsewhere : w->on, line);
 }
 
-/* ---- reports ---- */
+/* ---- reading doctor's report ---- */
 
 static const char *get_text(const json_t *object, const char *key)
 {
 	return json_string_value(json_object_get(object, key));
 }
 
-/* Find the first finding with this `result`. Some checks are ignored, because simulated hosts have no
- * certificate files, mounts or backups, and their dates are random. */
+/* Returns the first finding of doctor's report that has this `result`. Some of doctor's checks are ignored, because
+ * simulated hosts have no certificate files, mounts or backups, and their dates are random. */
 static const json_t *find_first(const struct report *r, const char *result)
 {
 	for (size_t i = 0; i < json_array_size(r->findings); i++) {
@@ -364,7 +369,8 @@ static void type_steps(struct visit *w, const json_t *steps)
 			admin_start_node(v);
 }
 
-/* The manual says to solve the first problem, and to run doctor again. Returns whether there was one. */
+/* Run doctor, and follow its advice for the first problem only, as the manual tells users to. Returns whether doctor
+ * has reported a problem. */
 static bool solve_first_problem(struct visit *w)
 {
 	const struct survey *answers = &w->on->sim->admin->survey;
@@ -384,10 +390,10 @@ static bool solve_first_problem(struct visit *w)
 	return finding != NULL;
 }
 
-/* ---- from host to host ---- */
+/* ---- choosing the host on which doctor runs next ---- */
 
-/* Remove random hosts from the mask `referrals` until one of them is switched on, and return that one.
- * NULL: there is none. */
+/* Choose a random host of the mask `referrals` that is switched on, or return NULL if there is none. All hosts that
+ * were tried are removed from the mask. */
 static struct sim_node *take_referral(struct sim *s, unsigned *referrals)
 {
 	while (*referrals != 0) {
@@ -401,7 +407,8 @@ static struct sim_node *take_referral(struct sim *s, unsigned *referrals)
 	return NULL;
 }
 
-/* If the cluster is healthy, add one of the hosts that it has lost. Returns whether there was such a host. */
+/* If the cluster is healthy, bring back one of the hosts that were removed from it. Returns whether there was such a
+ * host. */
 static bool add_one_host(struct sim_node *on)
 {
 	struct sim *s = on->sim;

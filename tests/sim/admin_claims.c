@@ -1,28 +1,29 @@
-/* Tests what raftctl claims on each host. For example, if a verdict says that the cluster survives a
- * failure, this file causes the failure and tries a write. */
+/* Tests that raftctl tells the truth about the cluster's health. For example, if raftctl says that the cluster survives
+ * a failure, this file causes the failure and tries a write. */
 #include <errno.h>
 #include "../../src/base/minmax.h"
 #include "../../src/raftctl/core/verdict.h"
 #include "admin.h"
 
-#define WRITE_US 8000000u /* long enough for several elections and a Raft snapshot */
+/* The time allowed for a write: enough for several elections and a Raft snapshot. */
+#define WRITE_US 8000000u
 
-/* The strongest claims that raftctl has made on any host. */
+/* What raftctl has said about the cluster. If the hosts give different answers, the strongest one counts. */
 struct claims {
 	bool takes_writes, has_no_quorum;
 	unsigned failures;
-	unsigned may_restart; /* a mask of nodes */
+	unsigned may_restart; /* a mask of the nodes that raftctl considers safe to restart */
 };
 
-/* ---- what is said about single nodes ---- */
+/* ---- what raftctl says about single nodes ---- */
 
 static bool hears(const struct sim_node *v, const struct sim_node *sender)
 {
 	return v->up && sender->up && !v->sim->blocked[sender->at][v->at];
 }
 
-/* Whether other nodes can get messages from `v`. They refuse a node that has lost its data, and a node
- * sends nothing until its term is on disk. */
+/* Whether other nodes can get messages from `v`. They cannot if `v` has lost its data, because they then refuse it, or
+ * if its term is not on disk yet, because it then sends nothing. */
 static bool is_audible(const struct sim_node *v)
 {
 	return v->up && !v->lost && raft_get_status(v->raft).is_term_durable;
@@ -66,7 +67,7 @@ static void check_recovery_refuses(struct sim_node *on)
 				         on->at + 1, v->at + 1, leader->at + 1);
 }
 
-/* ---- verdicts ---- */
+/* ---- what raftctl says about the whole cluster ---- */
 
 static void take_verdict(struct sim_node *on, const struct survey *answers, struct claims *c)
 {
@@ -92,12 +93,12 @@ static void ask_on_host(struct sim_node *on, struct claims *c)
 	if (on->up && on->sim->plan.nodes > 2 &&
 	    refusal_of_restart(answers, on->id, &(struct rfs_err){0}) == 0)
 		c->may_restart |= 1u << on->at;
-	/* Also test the verdict from only the host's own node, which the metrics use. */
+	/* The metrics judge the cluster's health from the status of the local node alone, so test that verdict too. */
 	take_verdict(on, admin_ask(on, 1u << on->at), c);
 	check_recovery_refuses(on);
 }
 
-/* ---- failures ---- */
+/* ---- causing the failures that raftctl calls harmless ---- */
 
 /* Cut the power of the nodes in the mask `stopped`, and check that the others accept a write. The power
  * fails during an earlier write, so that the remaining logs may differ. */

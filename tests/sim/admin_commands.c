@@ -38,7 +38,7 @@ static bool is_refused(struct sim_node *on, refusal_fn *refusal, raft_id id)
 	return why.code != 0;
 }
 
-/* ---- changes of the members ---- */
+/* ---- adding and removing members ---- */
 
 static void request_change(struct sim_node *leader, const struct sim_node *v, bool adds)
 {
@@ -83,7 +83,8 @@ bool admin_remove(struct sim_node *on, struct sim_node *v)
 	sim_trace(v->sim, "host %u: removes node %u", on->at + 1, v->at + 1);
 	if (is_refused(on, refusal_of_removal, v->id))
 		return false;
-	/* A removal that times out may still be committed. */
+	/* If the machine is lost, count it as expelled already, because a removal that times out may still be
+	 * committed. */
 	admin_host_of(v)->is_expelled |= admin_host_of(v)->state == MACHINE_LOST;
 	if (!change_members(v, false))
 		return false;
@@ -138,7 +139,7 @@ bool admin_join(struct sim_node *v)
 	return add_with_empty_disk(v);
 }
 
-/* ---- recover ---- */
+/* ---- raftctl recover ---- */
 
 static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
                         const struct wal_recovered *log)

@@ -12,7 +12,8 @@
 
 /* ---- connections ---- */
 
-/* Hosts that the cluster has expelled still accept each other. */
+/* Returns 0 if `from` can connect to `to`, or else the error. A host that the cluster has expelled cannot talk to the
+ * members, but it can still talk to other expelled hosts. */
 static int try_to_connect(const struct sim_node *from, const struct sim_node *to)
 {
 	const struct admin_host *a = admin_host_of(from), *b = admin_host_of(to);
@@ -42,12 +43,12 @@ void admin_wait(struct sim *s, uint64_t us)
 {
 	FOR_EACH_NODE (s, v)
 		update_connections(v);
-	/* This event only keeps the queue from becoming empty. admin_drops_event() drops it. */
+	/* Post a dummy event, so that the event queue is never empty. admin_drops_event() discards it. */
 	sim_post(s, us, SIM_OPERATE, 0);
 	sim_run_until(s, s->now_us + us);
 }
 
-/* ---- surveys ---- */
+/* ---- asking all nodes for their status ---- */
 
 static void fetch_status(struct sim_node *v, bool is_for_witness, struct wire_status *st)
 {
@@ -96,7 +97,7 @@ const struct survey *admin_ask(struct sim_node *from, unsigned asked)
 	return s;
 }
 
-/* ---- doctor ---- */
+/* ---- gathering the facts for raftctl doctor ---- */
 
 static void gather_node(const struct sim_node *v, struct node_facts *node)
 {
@@ -149,7 +150,7 @@ void admin_run_doctor(struct sim_node *on, struct report *report)
 	facts_free(f);
 }
 
-/* ---- choosing ---- */
+/* ---- finding a leader or a running host ---- */
 
 struct sim_node *admin_find_leader(struct sim *s)
 {

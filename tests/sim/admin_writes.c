@@ -1,4 +1,5 @@
-/* The administrator's writes. Each one creates a file whose name has its number. */
+/* The test writes of the simulated administrator. Write number N creates the file "write-N", so that a later check can
+ * see whether it was lost. */
 #include <stdio.h>
 #include "../../src/base/check.h"
 #include "../../src/replica/replica_priv.h"

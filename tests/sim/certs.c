@@ -6,8 +6,10 @@
 #include "../../src/base/mem.h"
 
 #define TICK_US 30000u
-#define ASK_US  700000u /* how often a host without a node asks for a newer roster */
-/* After the faults, the clocks jump now and then, so that the slow timers of the nodes are due. */
+/* How often a host without a node asks for a newer roster of certificates. */
+#define ASK_US 700000u
+/* After the simulator has stopped injecting faults, the clocks jump forward at this interval, so that the nodes' long
+ * timers expire. */
 #define CALM_SKIP_EVERY_US 4000000u
 #define CALM_SKIP_S        120
 
@@ -49,7 +51,7 @@ void certs_free(struct sim *s)
 	free(s->certs);
 }
 
-/* ---- the shell ---- */
+/* ---- the replica's callbacks for sending messages and reporting applied entries ---- */
 
 static void send_to_node(void *node, raft_id to, const struct wire_message *m)
 {
@@ -80,8 +82,8 @@ void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell)
 
 /* ---- time passes, and keys get lost ---- */
 
-/* Move all dates forward. The cluster may then remove from the roster a host whose node is not a member
- * yet. */
+/* Move the dates of all hosts forward. If a host has joined but its node is not a Raft member yet, the cluster may then
+ * drop it from the roster of certificates, so allow that. */
 static void skip_time(struct sim *s, int64_t seconds)
 {
 	struct sim_certs *all = s->certs;
@@ -103,7 +105,8 @@ static void skip_time(struct sim *s, int64_t seconds)
 	}
 }
 
-/* Delete the authority's key on one host, or on all. A running node still has it in memory. */
+/* Delete the private key of the certificate authority on one host, or on all. The node is restarted, because it would
+ * otherwise still have the key in memory. */
 static void lose_key(struct sim *s)
 {
 	uint64_t victim = rng_below(&s->rng, 2 * s->plan.nodes);
@@ -119,14 +122,15 @@ static void lose_key(struct sim *s)
 	}
 }
 
-/* Switch a member off, so that it misses joins and new authorities. */
+/* Switch a member off for some seconds, so that it misses the joins of other hosts and changes of the certificate
+ * authority. */
 static void switch_off(struct sim_node *v)
 {
 	node_crash(v, END_POWER);
 	sim_post(v->sim, rng_between(&v->sim->rng, 1000000, 6000000), SIM_RESTART, v->at);
 }
 
-/* Whether a majority of the voters runs without the node of `h`. */
+/* Whether the node of `h` is a running member, and a majority of the voters would still run without it. */
 static bool can_spare(const struct cert_host *h)
 {
 	const struct sim *s = h->sim;
@@ -156,11 +160,11 @@ static void cause_something(struct sim *s)
 		errand_begin(h);
 }
 
-/* ---- after the faults ---- */
+/* ---- cleaning up after the last fault ---- */
 
-/* Whether the member `h` accepts no other member any more. That happens if all members that it knew were
- * removed while it was down, and no certificate chain links its authority to the present one. Its user must
- * then remove it (docs/operate/certificates.md). */
+/* Whether the member `h` no longer trusts any other member. That happens if all members that it knew were removed while
+ * it was down, and no certificate chain links its certificate authority to the present one. An administrator must then
+ * remove it (docs/operate/certificates.md). */
 static bool is_stranded(const struct cert_host *h)
 {
 	const struct sim_certs *all = h->sim->certs;
@@ -184,7 +188,7 @@ static void tidy_up(struct sim *s)
 			errand_remove(h);
 }
 
-/* ---- events ---- */
+/* ---- handling simulator events ---- */
 
 /* Ask the nodes for a newer roster and certificate, as src/client/renewal.c does. Sometimes the next
  * request comes late, as if the host had been switched off. */

@@ -1,7 +1,8 @@
-/* Simulates a cluster that manages its own certificates (docs/operate/certificates.md), in the runs that
- * have `errand_every_us` in their plan. The cluster begins with one node. Hosts then join with
- * tokens, are removed and revoked, and renew their certificates while months pass. A node can only
- * reach nodes that trust it. Such a run has no other load.
+/* Simulates a cluster that manages its own certificates (docs/operate/certificates.md), in simulations with the setting
+ * `errand_every_us`. The cluster begins with one node. Hosts then join with tokens, are removed and revoked, and renew
+ * their certificates while months pass. A node can only reach nodes that trust it. Such a simulation has no other
+ * workload. An *errand* is one simulated raftctl command, and the *roster* is the cluster's list of accepted
+ * certificates.
  *
  *   certs.c          the start, the passing of time, and lost keys
  *   certs_absence.c  a voter that is off for long, and is needed for a majority when it returns
@@ -14,26 +15,30 @@
 
 #include "witness.h"
 
-#define CERT_HOSTS_MAX (SIM_NODES_MAX + 3) /* the first `plan.nodes` hosts have a node */
+/* All simulated hosts. The first sim_plan.nodes of them run a node, and the others only mount. */
+#define CERT_HOSTS_MAX (SIM_NODES_MAX + 3)
 #define IDENTITIES_MAX 128
-#define TOKENS_MAX     24 /* so that a roster is smaller than the largest write of a client */
-#define DAY_S          ((int64_t)86400)
+/* Limits the join tokens, so that the roster, which lists them, stays smaller than the largest write of a client. */
+#define TOKENS_MAX 24
+#define DAY_S      ((int64_t)86400)
 
 /* A token for joining, and what the cluster has acknowledged about it. */
 struct sim_token {
-	char hash[ROSTER_HASH_BYTES]; /* the simulator also uses the hash as the secret */
+	/* The hash of the token's secret, and in the simulator also the secret itself. */
+	char hash[ROSTER_HASH_BYTES];
 	enum cert_role role;
 	bool is_witness;
 	int64_t ttl_s;
-	bool is_created; /* the cluster has acknowledged it */
-	bool is_dead;    /* the cluster has acknowledged its revocation, or it has long expired */
+	bool is_created; /* the cluster has acknowledged the creation of the token */
+	bool is_dead; /* the token's revocation was acknowledged, or the token expired long ago */
 	const struct sim_identity *holder; /* the last host that has joined with this token */
-	uint32_t uses, ephemeral_s;        /* see struct roster_token */
+	/* Copied into the fields of these names in struct roster_token. */
+	uint32_t uses, ephemeral_s;
 };
 
-/* A key with which a host has asked to join. For each join, a host creates a new one. */
+/* One attempt of a host to join the cluster. The host creates a new key pair for each attempt. */
 struct sim_identity {
-	char key[ROSTER_KEY_BYTES]; /* also the name of the host */
+	char key[ROSTER_KEY_BYTES]; /* the public key, which also serves as the host's name */
 	raft_id node_id;            /* 0: the host has no node */
 	struct sim_token *token;
 	bool is_token_dead; /* the token was revoked or expired before the host's first request */
@@ -41,22 +46,27 @@ struct sim_identity {
 	/* What the host has requested, and what the cluster has acknowledged: */
 	bool is_welcomed; /* the cluster has acknowledged the join */
 	bool undoes;      /* the host has asked to undo its join */
-	bool may_go;      /* the cluster has a reason to remove the host from the roster */
-	/* The host must leave the roster: its removal was acknowledged, or it has vanished. */
+	bool may_go; /* the cluster is allowed to remove the host from the roster of certificates */
+	/* The cluster must remove the host from the roster of certificates, because it has acknowledged the removal, or
+	 * the host has vanished. */
 	bool must_go;
-	bool has_vanished; /* the ephemeral host is switched off for ever */
+	/* The host was only temporary (ephemeral), and is now switched off for ever. */
+	bool has_vanished;
 	uint64_t heard_us; /* when the host joined, or last reached a leader */
 
-	/* What the committed entries say about the host: */
+	/* Whether a committed log entry has ever put the host on the roster of certificates, or made its node a
+	 * voter. */
 	bool was_listed, was_voter;
-	raft_index removed_at; /* the entry that has removed the host from the roster; 0: none */
+	/* The log entry that has removed the host from the roster of certificates; 0: none. */
+	raft_index removed_at;
 
-	/* The newest certificate authority whose key the host has got or created. */
+	/* The number of the newest certificate authority whose private key the host has received or created. */
 	uint64_t authority;
 };
 
 struct sim_cert {
-	uint64_t authority; /* the number of the signer; 0: there is no certificate */
+	/* The number of the authority that has signed it; 0: there is no certificate. */
+	uint64_t authority;
 	int64_t expiry_s;
 	char key[ROSTER_KEY_BYTES];
 	struct cert_name name;
@@ -80,10 +90,11 @@ enum errand_step {
 struct cert_host {
 	struct sim *sim;
 	unsigned at;
-	struct sim_node *node;         /* NULL: the host only mounts */
-	struct sim_identity *identity; /* NULL: it has never asked to join */
+	struct sim_node *node; /* NULL if the host runs no node, and only mounts */
+	/* The host's latest attempt to join; NULL if it has made none. */
+	struct sim_identity *identity;
 
-	/* on disk */
+	/* The files on the host's disk: */
 	struct roster roster;
 	struct sim_cert cert;
 	char authority_key[ROSTER_PEM_BYTES];
@@ -91,12 +102,12 @@ struct cert_host {
 	struct cert_renewal renewal;
 	/* bit i: this host must still send the authority's new key to the connected voter sim.nodes[i]. */
 	unsigned owes_key;
-	/* For a host without a node: when it next asks for a newer roster or certificate. */
+	/* For a host without a node: when it next asks the nodes to update its certificate files. */
 	uint64_t ask_at_us;
 
-	/* The raftctl command that runs on the host (an errand, see certs_errands.c): */
-	const enum errand_step *step; /* NULL: none */
-	uint64_t request;             /* the id of the request of this step */
+	/* The simulated raftctl command (errand) that is running on the host: */
+	const enum errand_step *step; /* the command's current step; NULL if no command runs */
+	uint64_t request;             /* the id of the request that the current step has sent */
 	uint64_t repeat_at_us;
 	unsigned contact; /* the index of the node that gets the request */
 };
@@ -108,8 +119,9 @@ static inline bool cert_host_is_witness(const struct cert_host *h)
 
 /* The connection over which one node sends to another. */
 struct sim_link {
-	uint64_t number; /* 0: closed */
-	/* sim_node.life of both ends; the connection closes if one of them changes. */
+	uint64_t number; /* identifies the connection; 0: it is closed */
+	/* The restart counters (sim_node.life) of both nodes when they connected. A restart of either node closes the
+	 * connection. */
 	uint64_t from_life, to_life;
 	bool is_wanted; /* a message could not be sent since the last attempt to connect */
 };
@@ -117,17 +129,22 @@ struct sim_link {
 /* The connection of a client on a host to a node. */
 struct sim_visit {
 	struct cert_host *host;
-	const struct sim_identity *identity; /* NULL: an administrator */
-	struct replica_client *client;       /* NULL: closed */
-	uint64_t life; /* sim_node.life of the node when the client connected */
-	bool is_cut;   /* the node has closed it; `client` is still to be freed */
+	/* The host's key; NULL if the client uses an administrator's certificate. */
+	const struct sim_identity *identity;
+	/* The node's state for this client; NULL: the connection is closed. */
+	struct replica_client *client;
+	uint64_t life; /* the node's restart counter (sim_node.life) when the client connected */
+	bool is_cut;   /* the node has closed the connection, but `client` is not freed yet */
 };
 
 struct sim_absence {
-	struct cert_host *host; /* NULL: no node has been switched off for long */
+	/* The host whose node stays switched off; NULL: none was chosen yet. */
+	struct cert_host *host;
 	const struct sim_identity *identity;
-	unsigned stopped;     /* bit i: sim.nodes[i] is down while the host returns */
-	uint64_t deadline_us; /* for the election; 0: the host has not returned yet */
+	/* Bit i: sim.nodes[i] was stopped so that the majority needs the returning node. */
+	unsigned stopped;
+	/* A leader must be elected by then; 0: the absent host has not returned yet. */
+	uint64_t deadline_us;
 	bool is_over;
 };
 
@@ -147,18 +164,19 @@ struct sim_certs {
 	struct sim_visit admins[SIM_NODES_MAX][CERT_HOSTS_MAX];
 	struct sim_visit mounts[SIM_NODES_MAX][CERT_HOSTS_MAX];
 
-	/* the roster and the members after the last entry that any node has applied */
+	/* The roster of certificates and the Raft configuration after the newest entry that any node has applied. */
 	struct roster roster;
 	struct raft_conf conf;
 	raft_index applied;
 };
 
-/* The `bytes` of a SIM_CERTS_TO_NODE or SIM_CERTS_TO_HOST event. */
+/* A message in transit. It is the payload of a simulator event of kind SIM_CERTS_TO_NODE or SIM_CERTS_TO_HOST. */
 struct sim_parcel {
-	unsigned host, node;                 /* the indexes of both ends */
-	const struct sim_identity *identity; /* of the host */
-	/* Between nodes: sim_link.number. Between a host and a node: the id of the host's request, or 0 for
-	 * the renewal of a certificate. */
+	/* The indexes of the host and the node between which the message travels. */
+	unsigned host, node;
+	const struct sim_identity *identity; /* the key with which the host has connected */
+	/* In a message between nodes, this is the number of the connection (sim_link.number). Between a host and a
+	 * node, it is the id of the host's request, or 0 if the host renews its certificate. */
 	uint64_t number;
 	size_t len;
 	uint8_t frame[];
@@ -169,22 +187,25 @@ struct sim_parcel {
  * node_start(). */
 void certs_start(struct sim *s);
 void certs_free(struct sim *s);
-/* Replace the functions of a node's shell that must handle certificates. Call this each time the node
- * starts. */
+/* Install those callbacks of the replica (`shell`) that handle certificates. Call this each time the node starts. */
 void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell);
-/* Handle SIM_CERTS_TIMER or SIM_CERTS_TO_HOST. */
+/* Handle a simulator event of kind SIM_CERTS_TIMER or SIM_CERTS_TO_HOST. */
 void certs_take(struct sim *s, const struct sim_event *e);
 
 /* certs_absence.c */
-/* Switch the node of `h` off until the faults are over. Returns false if the plan has no `absence`, if a
- * node was already chosen, or if the host is running a command. */
+/* Switch the node of `h` off until the simulator stops injecting faults. Returns false if the simulation lacks the
+ * setting `absence`, if another node was already chosen, or if the host is running a raftctl command. */
 bool absence_begin(struct cert_host *h);
-void absence_work(struct sim *s); /* call this regularly */
+/* Bring the absent node back when it is time, and check that a leader is elected. Call this regularly. */
+void absence_work(struct sim *s);
 
 /* certs_errands.c */
-void errand_begin(struct cert_host *h);  /* start a random raftctl command on the idle host */
-void errand_remove(struct cert_host *h); /* begin to remove the node of the idle host */
-void errand_work(struct cert_host *h);   /* repeat the request if it is time */
+/* Start a random raftctl command on `h`, which must not be running one. */
+void errand_begin(struct cert_host *h);
+/* Start the raftctl command that removes the node of `h`. The host must not be running a command. */
+void errand_remove(struct cert_host *h);
+/* Resend the request of the host's running raftctl command if its retry timer has expired. */
+void errand_work(struct cert_host *h);
 /* Call this when the host's node acknowledges the newest log entry. */
 void errand_note_caught_up(struct cert_host *h);
 void errand_take_answer(struct cert_host *h, const struct wire_message *m);
@@ -193,7 +214,7 @@ void errand_take_answer(struct cert_host *h, const struct wire_message *m);
 /* Let each node connect to the nodes that it needs, as far as both trust each other. */
 void links_dial(struct sim *s);
 bool links_is_open(const struct sim *s, unsigned from, unsigned to);
-/* Whether the roster of `h` lists the certificate of `other`. */
+/* Whether `h` trusts `other`, because its roster of accepted certificates lists that host. */
 bool links_trusts(const struct cert_host *h, const struct cert_host *other);
 /* Whether the node of `h` accepts a connection from the node of `other`. It does if its roster lists
  * `other`, or if `other` proves with the authority's key that it is a voter. */
@@ -202,46 +223,58 @@ void links_close_unlisted(struct sim_node *v);
 void links_disconnect(struct sim_node *v, const struct roster_host *h);
 void links_send(void *node, raft_id to, const struct wire_message *m);   /* replica_shell.send */
 void links_answer(void *node, void *link, const struct wire_message *m); /* replica_shell.answer */
-/* Send a message from a host to a node. `request`: see sim_parcel.number. */
+/* Send a message from a host to a node. `request` is the id that the answer will carry, or 0 if the host renews its
+ * certificate. */
 void links_ask(struct cert_host *h, unsigned node, uint64_t request, const struct wire_message *m);
-void links_deliver(struct sim_node *v, const struct sim_parcel *p); /* in a turn of the node */
-/* Decode a parcel. The caller frees the message's `any`. */
+/* Pass a message to the replica of `v`. Call this between node_begin_turn() and node_end_turn(). */
+void links_deliver(struct sim_node *v, const struct sim_parcel *p);
+/* Decode the message in `p`. The caller frees the `any` field of the result. */
 struct wire_message links_open_parcel(const struct sim_parcel *p);
 
 /* certs_keyring.c */
 extern const struct replica_keyring sim_keyring;
 /* Delete the files of the host, and give it a new key. */
 void keyring_reset(struct cert_host *h);
-void keyring_found_cluster(struct cert_host *h); /* as `raftctl init` does */
-/* Save the roster and the certificate in `m`, which a node has sent to a client on the host. */
+/* Create the first certificate authority and roster on `h`, as `raftctl init` does. */
+void keyring_found_cluster(struct cert_host *h);
+/* Save the roster of certificates and the host's own new certificate from `m`, which a node has sent to a client on the
+ * host. */
 void keyring_take_roster(struct cert_host *h, const struct wire_roster *m);
 bool keyring_needs_cert(const struct cert_host *h);
-/* When the certificate of `h` expires; 0: the authority in its roster has not signed it. */
+/* Returns when the certificate of `h` expires, or 0 if it was not signed by the certificate authority that the host now
+ * trusts. */
 int64_t keyring_expiry_s(const struct cert_host *h);
 int64_t keyring_date_s(const struct cert_host *h);
-/* The number of an authority, from its certificate or its key; 0: `text` is empty. */
+/* Returns the number of the simulated certificate authority whose certificate or key is `text`, or 0 if `text` is
+ * empty. */
 uint64_t keyring_authority(const char *text);
-/* Whether `authority` is `ancestor`, or one of its successors in the certificate chain of the roster `r`. */
+/* Whether the certificate authority `authority` is `ancestor`, or has succeeded it according to the certificate chain
+ * in `r`. */
 bool keyring_descends(const struct roster *r, uint64_t authority, uint64_t ancestor);
 
 /* watch_roster.c */
-/* Whether the newest committed roster lists the host, and whether its node is a member. */
+/* These say whether the host's certificate is on the newest committed roster, whether its node is a Raft member, and
+ * whether it is a temporary host. */
 bool watch_is_listed(const struct cert_host *h);
 bool watch_is_member(const struct cert_host *h);
 bool watch_is_ephemeral(const struct cert_host *h);
-/* Why the member `h` is not up to date, or NULL if it is. */
+/* Returns a text that says what the member `h` still lacks, or NULL if it is up to date. */
 const char *watch_member_work(const struct cert_host *h);
-void watch_absences(struct sim *s); /* call this regularly */
+/* Note which temporary (ephemeral) hosts have been silent for so long that the cluster may remove them. Call this
+ * regularly. */
+void watch_absences(struct sim *s);
 void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res);
-/* Check that `h` may begin to use the roster `r`, and that `signer` may sign for `h`. */
+/* These two fail the simulation if the host may not switch to the roster `r`, or if `signer` may not sign a certificate
+ * for the host. */
 void watch_roster_used(const struct cert_host *h, const struct roster *r);
 void watch_signing(const struct cert_host *signer, const struct roster_host *h);
 void watch_roster_received(const struct cert_host *h, const struct wire_roster *m);
 void watch_authority_key_sent(struct cert_host *to, const char *key);
-/* Call this when the cluster has acknowledged the request h->step. */
+/* Call this when the cluster has acknowledged the current request of the raftctl command that runs on `h`. */
 void watch_acknowledged(struct cert_host *h);
-/* Why the run cannot end yet, or NULL if it can. `*who` gets the index of the host that is not ready. */
+/* Returns what the simulation must still wait for before it can end, or NULL. `*who` gets the index of the host that is
+ * not ready. */
 const char *watch_roster_find_work(const struct sim *s, unsigned *who);
 
 #endif

@@ -1,7 +1,7 @@
-/* With `absence` in the plan, one voter stays off until the faults are over, while the members and the
- * certificate authority change. Then as many other voters go down as a majority allows, first those that
- * the absent voter knows, and the absent voter returns. The running voters must elect a leader in bounded
- * time. */
+/* Tests that a voter can rejoin after a long absence (the setting `absence`). One voter stays off while the members and
+ * the certificate authority change. After the last fault, the largest possible minority of the other voters is stopped,
+ * beginning with those that the absent voter knows. The absent voter then returns, and the running voters must elect a
+ * leader in bounded time. */
 #include "../../src/raft/conf.h"
 #include "certs.h"
 
@@ -30,7 +30,8 @@ static const struct sim_node *find_working_leader(const struct sim *s)
 	return NULL;
 }
 
-/* Whether no errand runs, and all running voters have the whole log and the newest roster. */
+/* Whether the cluster is idle: no raftctl command runs, and all running voters have the whole log and the newest roster
+ * of certificates. */
 static bool is_settled(const struct sim *s)
 {
 	const struct sim_certs *all = s->certs;
@@ -44,7 +45,8 @@ static bool is_settled(const struct sim *s)
 	return all->conf.n_old == 0 && find_working_leader(s) != NULL;
 }
 
-/* Whether another running voter has the data. A witness cannot supply what the absent one lacks. */
+/* Whether a running voter other than `h` stores the files. One must remain, because the absent voter cannot catch up
+ * from a witness. */
 static bool has_other_server(const struct cert_host *h)
 {
 	const struct sim *s = h->sim;
@@ -56,7 +58,7 @@ static bool has_other_server(const struct cert_host *h)
 	return false;
 }
 
-/* Stop a minority of the voters. Begin with those that are in the absent node's roster. */
+/* Stop a minority of the voters. Prefer those whose certificates the absent node knows. */
 static void stop_minority(struct sim *s)
 {
 	struct sim_certs *all = s->certs;
@@ -89,7 +91,7 @@ static void end_absence(struct sim *s)
 	}
 }
 
-/* Start the absent node. No election is demanded if the certificate chain does not reach back to the
+/* Start the absent node again. Skip the test of the election if the certificate chain no longer reaches back to the
  * authority that the node knows, because such a node must leave and join again. */
 static void let_return(struct sim *s)
 {

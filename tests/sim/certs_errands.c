@@ -1,15 +1,17 @@
-/* The commands that users type on the hosts. An errand is a sequence of requests, as raftctl sends
- * them. The host repeats each request until the answer is final. An error ends the errand. */
+/* Simulates the raftctl commands that users type on the hosts. Each command, called an errand here, is the sequence of
+ * requests that raftctl would send. The host repeats each request until the answer is final. An error ends the
+ * command. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include "certs.h"
 
-#define BUSY_US   50000u  /* the pause after "try again" */
+#define BUSY_US   50000u  /* how long a host waits after the answer "busy, try again" */
 #define UNDO_US   300000u /* the longest pause before a host undoes its join */
 #define SILENT_US 150000u /* how long a host waits for an answer */
 
-/* Each errand ends with STEP_END. If it joins without STEP_CREATE_TOKEN, the host tries an earlier token. */
+/* The steps of each simulated raftctl command, up to STEP_END. If STEP_JOIN comes without STEP_CREATE_TOKEN, the host
+ * reuses an earlier token. */
 static const enum errand_step join[] = {STEP_CREATE_TOKEN, STEP_JOIN, STEP_ADD, STEP_END};
 static const enum errand_step join_and_undo[] = {STEP_CREATE_TOKEN, STEP_JOIN, STEP_ADD,
                                                  STEP_UNDO_JOIN, STEP_END};
@@ -93,7 +95,8 @@ static void send_request(struct cert_host *h)
 	}
 }
 
-/* Choose any running node with data, even a removed one. */
+/* Choose the node to which a host sends its next request. Any running node but the witness will do, even a removed
+ * one. */
 static unsigned draw_contact(struct sim *s)
 {
 	unsigned at = 0;
@@ -103,7 +106,8 @@ static unsigned draw_contact(struct sim *s)
 	return node_is_witness(&s->nodes[at]) ? 0 : at;
 }
 
-/* The worst moment to undo a join is when the leader is about to promote the node. */
+/* The node has caught up, so the leader is about to promote it. If the host is waiting to undo its join, send that
+ * request now, at the worst moment. */
 void errand_note_caught_up(struct cert_host *h)
 {
 	if (h->step != NULL && *h->step == STEP_UNDO_JOIN)
@@ -119,10 +123,10 @@ void errand_work(struct cert_host *h)
 	h->contact = draw_contact(h->sim);
 }
 
-/* ---- steps ---- */
+/* ---- the steps of a command ---- */
 
-/* Delete the data of the host's node, if the node is not a member and operator_may_lose() allows it.
- * Returns whether the node now has no data. */
+/* Delete the data of the host's node, if the node is not a member and the cluster can afford to lose that data. Returns
+ * whether the node now has no data. */
 static bool wipe_node(struct cert_host *h)
 {
 	struct sim_node *v = h->node;
@@ -134,7 +138,7 @@ static bool wipe_node(struct cert_host *h)
 	if (v->up)
 		node_crash(v, END_KILL);
 	node_wipe(v);
-	/* The node's last messages do not arrive any more. */
+	/* Discard the node's messages that are still in transit. */
 	for (unsigned i = 0; i < h->sim->plan.nodes; i++)
 		h->sim->nodes[i].connected[v->at] = 0;
 	return true;
@@ -186,7 +190,8 @@ static void finish_step(struct cert_host *h, int code)
 		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;
 	}
 	h->sim->totals.turned_away += *h->step == STEP_JOIN && code != 0;
-	/* ENOENT: a repeated request finds that the first one has removed the node or the token. */
+	/* ENOENT counts as success: the request was a retry, and the first attempt has already removed the node or the
+	 * token. */
 	begin_step(h, code == 0 || code == -ENOENT ? h->step + 1 : &end);
 }
 
@@ -208,7 +213,7 @@ void errand_take_answer(struct cert_host *h, const struct wire_message *m)
 		finish_step(h, code);
 }
 
-/* ---- choosing an errand ---- */
+/* ---- choosing the next raftctl command ---- */
 
 static struct sim_token *new_token(struct sim *s, enum cert_role role)
 {
@@ -224,7 +229,8 @@ static struct sim_token *new_token(struct sim *s, enum cert_role role)
 	return t;
 }
 
-/* Give a host that is outside the cluster a new key and a token. NULL: that is not possible now. */
+/* Prepare a host outside the cluster for joining: give it a new key and a token. Returns the steps of the join, or NULL
+ * if the host cannot join now. */
 static const enum errand_step *prepare_join(struct cert_host *h)
 {
 	static const enum errand_step *const errands[] = {join,
@@ -248,7 +254,8 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 		errand = join_with_old_token;
 		is_token_new = false;
 	}
-	/* The token decides whether a node is a witness, but a simulated node cannot change. */
+	/* A token is either for a witness or for a server. A simulated node cannot change between the two, so it cannot
+	 * reuse a token of the other kind. */
 	if (!is_token_new && h->node != NULL && token->is_witness != cert_host_is_witness(h))
 		return NULL;
 	if (all->n_identities == IDENTITIES_MAX ||
@@ -267,14 +274,15 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 	return errand;
 }
 
-/* NULL: the host stays as it is. */
+/* Choose the next raftctl command for `h`. Returns its steps, or NULL if the host does nothing now. */
 static const enum errand_step *choose_errand(struct cert_host *h)
 {
 	static const enum errand_step *const of_members[] = {remove_node, remove_node, rebuild,
 	                                                     promote,     revoke_host, lead};
 	struct rng *r = &h->sim->rng;
 
-	/* Let a small cluster grow, so that it can go on while a node is down. */
+	/* In a small cluster, mostly transfer the leadership instead of removing a member. The cluster then grows until
+	 * it can survive the failure of a node. */
 	if (watch_is_member(h) && h->sim->certs->conf.n_voters <= 3 && rng_permille(r, 600))
 		return lead;
 	if (watch_is_member(h))

@@ -1,4 +1,5 @@
-/* The files of a simulated host, and certificates without cryptography. Authorities have numbers:
+/* The certificate files of a simulated host. There is no cryptography: each certificate authority has a number, and
+ * keys and certificates are plain texts of these forms:
  *
  *   key of an authority           "AUTHORITY"
  *   certificate of an authority   "AUTHORITY EXPIRY"
@@ -30,7 +31,7 @@ int64_t keyring_date_s(const struct cert_host *h)
 	return (int64_t)(h->sim->now_us / 1000000) + h->sim->certs->skipped_s;
 }
 
-/* ---- authorities ---- */
+/* ---- certificate authorities ---- */
 
 uint64_t keyring_authority(const char *text)
 {
@@ -104,8 +105,8 @@ static void load_authority_key(void *node, char key[ROSTER_PEM_BYTES])
 	memcpy(key, host_of(node)->authority_key, ROSTER_PEM_BYTES);
 }
 
-/* Sometimes the node crashes before it has saved the key. If this node has created the key, no other node
- * has it, so the key is lost. */
+/* Save the private key of the certificate authority. Sometimes crash the node instead. If this node has just created
+ * the key, no other node has it, so the key is then lost. */
 static void save_authority_key(void *node, const char *key)
 {
 	struct sim_node *v = node;
@@ -170,7 +171,7 @@ static void use_cert(void *node, const char *cert)
 	take_cert(host_of(node), cert);
 }
 
-/* ---- the roster and the connections ---- */
+/* ---- the replica's callbacks for the roster of certificates and for connections ---- */
 
 static void save_roster(struct cert_host *h, const struct roster *r)
 {
@@ -222,7 +223,7 @@ const struct replica_keyring sim_keyring = {
         .save_authority_key = save_authority_key,
 };
 
-/* ---- what raftctl and the client do with the files ---- */
+/* ---- how raftctl and the client update a host's certificate files ---- */
 
 void keyring_take_roster(struct cert_host *h, const struct wire_roster *m)
 {

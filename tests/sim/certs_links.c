@@ -1,14 +1,14 @@
 /* The connections in a cluster that manages its certificates, and the messages about certificates. As in
- * src/tls/managed.h, a node accepts the certificates that its roster lists, and nodes that prove that they
- * are voters. A node checks this only when a connection begins. If a host is removed later, the replica
- * must close the connection. */
+ * src/tls/managed.h, a node accepts the certificates on its list (the roster), and nodes that prove that they are
+ * voters. A node checks this only when a connection begins. If a host is removed later, the replica must close the
+ * connection. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "certs.h"
 
-/* ---- parcels ---- */
+/* ---- messages in transit ---- */
 
 static void post_parcel(struct sim *s, uint64_t after_us, enum sim_event_kind kind,
                         const struct sim_parcel *head, const struct buf *frame)
@@ -56,15 +56,15 @@ struct wire_message links_open_parcel(const struct sim_parcel *p)
 	return m;
 }
 
-/* ---- between nodes ---- */
+/* ---- connections between nodes ---- */
 
 bool links_trusts(const struct cert_host *h, const struct cert_host *other)
 {
 	return roster_lists(&h->roster, &other->cert.name, other->cert.key);
 }
 
-/* A voter that the roster does not list yet can prove that it has the authority's key, as in
- * src/tls/voter_proof.h. */
+/* `h` also accepts a voter that its roster of certificates does not list yet, if that voter proves that it has the key
+ * of the certificate authority (src/tls/voter_proof.h). */
 bool links_accepts(const struct cert_host *h, const struct cert_host *other)
 {
 	const uint64_t key = keyring_authority(other->authority_key);
@@ -75,8 +75,8 @@ bool links_accepts(const struct cert_host *h, const struct cert_host *other)
 	        keyring_descends(&other->roster, key, keyring_authority(h->roster.authority)));
 }
 
-/* Close the connections from nodes that the roster of `v` does not list, as use_roster() in
- * src/node/keyring.c does. */
+/* Close the connections from nodes whose certificates `v` no longer accepts, as use_roster() in src/node/keyring.c
+ * does. */
 void links_close_unlisted(struct sim_node *v)
 {
 	struct sim_certs *all = v->sim->certs;
@@ -134,7 +134,8 @@ void links_dial(struct sim *s)
 				dial(&s->nodes[a], &s->nodes[b]);
 }
 
-/* TCP loses a roster only together with the connection. The next connection sends it again. */
+/* Send the roster of certificates to another node. As with TCP, the message can only be lost together with its
+ * connection. The replica sends the roster again on the next connection. */
 static void send_roster(struct sim_node *v, unsigned to, const struct wire_roster *m)
 {
 	struct sim *s = v->sim;
@@ -196,7 +197,7 @@ void links_disconnect(struct sim_node *v, const struct roster_host *h)
 			c->is_cut = true;
 }
 
-/* ---- between clients and nodes ---- */
+/* ---- connections between clients and nodes ---- */
 
 /* Whether the host `h`, which has no node, and the node `v` accept each other. */
 static bool can_visit(const struct cert_host *h, const struct sim_node *v)
@@ -241,7 +242,8 @@ static void deliver_enrollment(struct sim_node *v, const struct sim_parcel *p,
 	buf_free(&answer);
 }
 
-/* Whether the connection `c` is still open, and belongs to `identity`. If not, forget it. */
+/* Returns whether the connection `c` is still open and belongs to `identity`. Otherwise the replica is notified that it
+ * has lost this client. */
 static bool keep_visit(const struct sim_node *v, struct sim_visit *c,
                        const struct sim_identity *identity)
 {
@@ -264,7 +266,8 @@ static void open_visit(struct sim_node *v, struct sim_visit *c, struct cert_host
 		replica_identify_client(c->client, identity->key, "", 0);
 }
 
-/* When a command has its answer, it closes its connections, and its late requests are lost. */
+/* Deliver a request of raftctl to a node. Drop it if the command has already got its answer, because raftctl has then
+ * closed its connections. */
 static void deliver_admin(struct sim_node *v, const struct sim_parcel *p,
                           const struct wire_message *m)
 {

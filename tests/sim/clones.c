@@ -1,4 +1,5 @@
-/* Runs a clone, and simulates how src/node/ opens and closes the connections between nodes. */
+/* Runs a second copy (a clone) of one node, and simulates how src/node/ opens and closes the connections between
+ * nodes. */
 #include "clones.h"
 
 #include <errno.h>
@@ -6,28 +7,31 @@
 #include "../../src/base/mem.h"
 #include "rollbacks.h"
 
-#define TICK_US  20000u
-#define PROBE_US 3000000u /* as in src/node/clone.c */
-/* The original counts as answering for this long after its last message. This is shorter than in
- * src/replica/agreement/runs.c, because clocks drift. */
+#define TICK_US 20000u
+/* How long a clone needs to probe its original's address, as in src/node/clone.c. */
+#define PROBE_US 3000000u
+/* For this long after the last message from the original node, no other node may accept its clone. The real limit in
+ * src/replica/agreement/runs.c is longer; the difference allows for clock drift. */
 #define ANSWER_US 1000000u
 
-/* What one node knows about the process of another node or of the clone. Both indexes of sim_clones.known
- * are indexes in sim.nodes. A node forgets all this when it restarts. */
+/* What one node knows about the process of another node or of the clone. sim_clones.known[i][j] is what sim.nodes[i]
+ * knows about sim.nodes[j]. A node forgets all this when it restarts. */
 struct acquaintance {
 	uint64_t life;
-	/* sim_node.life of the process when this node connected to it; 0: not connected. */
+	/* The other process's restart counter (sim_node.life) when this node connected to it; 0: not connected. */
 	uint64_t reached_life;
-	struct replica_run accepted; /* `conn` NULL: no connection from the process is open */
-	uint64_t heard_us; /* when the last message arrived on that connection; see sim_true_us() */
+	/* The connection that this node has accepted from the other process. accepted.conn is NULL if there is none. */
+	struct replica_run accepted;
+	/* When the last message arrived on the accepted connection, in sim_true_us(). */
+	uint64_t heard_us;
 };
 
 struct sim_clones {
 	struct rng rng;
 	uint64_t start_us;
-	struct sim_node *clone; /* NULL: it has not started yet */
-	/* The run number (replica_run.number) that the clone has copied with the original's memory. 0: the
-	 * clone has its own. */
+	struct sim_node *clone; /* NULL until the clone has been started */
+	/* If the clone has copied the original's memory, this is the random id (replica_run.number) that both processes
+	 * now share. Otherwise it is 0. */
 	uint64_t inherited_run;
 	struct acquaintance known[SIM_NODES_MAX][SIM_NODES_MAX];
 };
@@ -110,7 +114,7 @@ bool clones_admit(struct sim_node *v, const struct sim_message *m)
 	struct acquaintance *a = find_acquaintance(v, from->at);
 
 	if (m->connection > v->greeted[from->at] && is_open && a->accepted.conn != NULL) {
-		/* The sender has closed its previous connection, or has ended. */
+		/* The message comes on a new connection, so the sender's previous connection is closed. */
 		replica_close_run(v->replica, &a->accepted);
 		a->accepted.conn = NULL;
 	}
@@ -184,8 +188,8 @@ static void start_clone(struct sim *s)
 	node_start(clone);
 }
 
-/* A clone with the original's memory has the same run number, so the other nodes cannot tell the two apart.
- * The clone finds out by connecting to the original's address. */
+/* A clone with the original's memory has the same random id as the original's process, so the other nodes cannot tell
+ * the two apart. The clone itself finds out, by connecting to the original's address. */
 static void probe_original(struct sim *s)
 {
 	struct sim_clones *all = s->clones;

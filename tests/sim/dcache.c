@@ -1,4 +1,4 @@
-/* Implements dcache.h. */
+/* Simulates how Linux caches the names and attributes of a FUSE mount, and checks that they are never stale. */
 #include "dcache.h"
 
 #include "../../src/base/check.h"
@@ -69,7 +69,9 @@ void dcache_take_entry(struct dcache *d, struct dentry *e, const struct fuse_ent
 	const struct fuse_attr_out attr = {out->attr_valid, out->attr_valid_nsec, 0, out->attr};
 	struct dentry *old = find_inode(d, out->nodeid);
 
-	if (old != e) { /* a directory has one name */
+	/* The name now leads to another inode. Move that inode from its old name, because a directory has only one
+	 * name. */
+	if (old != e) {
 		dcache_evict(d, e);
 		*e = old != NULL ? *old
 		                 : (struct dentry){.ino = out->nodeid,
@@ -92,7 +94,7 @@ bool dcache_expire(struct dcache *d, uint64_t ino)
 	return true;
 }
 
-/* ---- the check ---- */
+/* ---- checking the cache against the reference store ---- */
 
 static struct fs_result read_newest(const struct dcache *d, const struct fs_op *op)
 {

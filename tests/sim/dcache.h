@@ -15,7 +15,8 @@ extern const char *const dcache_names[DCACHE_NAMES];
 struct dentry {
 	uint64_t ino; /* 0: the kernel has neither the name nor the inode */
 	uint64_t name_until, attr_until;
-	uint64_t attr_version; /* dcache.attr_version when the attributes last changed or expired */
+	/* The value of the cache's counter dcache.attr_version when these attributes last changed or expired. */
+	uint64_t attr_version;
 	struct fuse_attr attr;
 };
 
@@ -23,10 +24,12 @@ struct dcache {
 	struct sim_host *host;
 	uint64_t tick_ms;
 	uint64_t attr_version;
-	/* `attr_version` at the last eviction. A newly cached inode ignores the attributes in replies to
-	 * requests from before it. */
+	/* The value of `attr_version` when an inode was last evicted. A newly cached inode ignores the attributes in
+	 * the replies to requests that are older than this. */
 	uint64_t evicted_version;
-	uint64_t reply_deadline_ms; /* see mount_kernel.set_reply_deadline(); 0: none */
+	/* If the mount writes its next reply after this time, the reply's timeouts are set to 0. 0: there is no
+	 * deadline. */
+	uint64_t reply_deadline_ms;
 	struct dentry names[DCACHE_NAMES], top;
 };
 
@@ -40,7 +43,7 @@ void dcache_take_entry(struct dcache *d, struct dentry *e, const struct fuse_ent
                        uint64_t asked_version);
 void dcache_take_attr(struct dcache *d, const struct fuse_attr_out *out, uint64_t asked_version);
 void dcache_evict(struct dcache *d, struct dentry *e);
-/* See mount_kernel.expire_attributes(). */
+/* Mark the cached attributes of `ino` as expired. Returns false if the inode is not cached. */
 bool dcache_expire(struct dcache *d, uint64_t ino);
 
 #endif

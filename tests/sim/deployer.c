@@ -1,4 +1,5 @@
-/* Deployment n has the files app/a, app/b, app/c and app/d0/a or app/d1/a, and the link app/same. */
+/* Simulates a host that deploys a tree again and again, and a host that reads it. Each deployment has the files app/a,
+ * app/b and app/c, the symbolic link app/same, and in turn app/d0/a or app/d1/a. */
 #include "deployer.h"
 
 #include <errno.h>
@@ -12,17 +13,20 @@
 
 #define TIMEOUT_MS 2000u
 #define N_FILES    4u
-#define N_NAMES    (N_FILES + 4) /* with the root, two directories and the link */
+/* The files, plus the root, two directories and the symbolic link. */
+#define N_NAMES (N_FILES + 4)
 
 struct sim_deployer {
 	struct sim *sim;
 	struct sim_host *writer, *reader;
 	struct tree_copier copier;
-	uint64_t number, fingerprint; /* of the deployment that is under way */
+	/* The number of the running deployment, and the hash of the tree that it expects to replace. */
+	uint64_t number, fingerprint;
 	struct buf steps;
-	struct fs_str unread; /* the rest of the reader's path */
-	bool has_file;        /* the reader has found its file */
-	uint64_t seen;        /* the highest number that the reader has read */
+	struct fs_str unread; /* the part of its path that the reader has not looked up yet */
+	bool has_file;        /* the reader has looked up its whole path, and now reads the file */
+	/* The number of the newest deployment from which the reader has read a file. */
+	uint64_t seen;
 };
 
 static const char *path_of(uint64_t file, uint64_t number)
@@ -40,7 +44,8 @@ static uint64_t number_in(struct sim *s, const char *path)
 	return res.err == 0 && res.data_len >= 8 ? get_le64(res.data) : 0;
 }
 
-/* Compute the fingerprint of the tree for FS_OP_DEPLOY. Returns the number of names in the tree. */
+/* Compute the hash of the tree that FS_OP_DEPLOY uses to detect concurrent changes. Returns the number of names in the
+ * tree. */
 static size_t survey_tree(struct sim_deployer *d, struct store *store, uint64_t *fingerprint)
 {
 	const struct tree_copy t = tree_copy(&d->copier, store, 0, NULL);
@@ -55,7 +60,7 @@ static size_t survey_tree(struct sim_deployer *d, struct store *store, uint64_t 
 	return t.n;
 }
 
-/* ---- the writer ---- */
+/* ---- the host that deploys ---- */
 
 static void stage_files(void *deployer);
 
@@ -151,7 +156,7 @@ static void stage_files(void *deployer)
 		host_cause_fault(d->writer, 300000);
 }
 
-/* ---- the reader ---- */
+/* ---- the host that reads ---- */
 
 static void read_any_file(void *deployer);
 
@@ -213,7 +218,8 @@ void deployer_check(struct sim *s)
 		sim_fail(s, "deployment %llu has a wrong number of names", ull(number));
 }
 
-/* The count of inodes omits removed files that the leader has not freed yet. */
+/* Detects files that an abandoned deployment has left behind, by counting the inodes. Removed files that the leader has
+ * not freed yet are not counted. */
 const char *deployer_find_work(const struct sim_node *v)
 {
 	struct store_counts counts;

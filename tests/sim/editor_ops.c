@@ -1,5 +1,5 @@
-/* Chooses the operations of the editors and their admin. They take names and inode numbers from the
- * newest copy of the tree, so most operations succeed. */
+/* Chooses random operations for the simulated clients that edit files (editors) and that change the history's settings.
+ * Names and inode numbers come from the present tree, so most operations succeed. */
 #include <string.h>
 #include "../../src/model/etcd.h"
 #include "../../src/model/restore.h"
@@ -8,7 +8,8 @@
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define DATA_BYTES_MAX 17000u
-#define FILES_MAX      30u /* if the tree has more files, editors only remove files */
+/* Once the tree has more files than this, the simulated clients only remove files. */
+#define FILES_MAX 30u
 
 static bool happens(struct sim *s, uint64_t permille)
 {
@@ -42,7 +43,8 @@ static struct fs_str choose_name(struct sim *s)
 	return (struct fs_str){&"abcd"[rng_below(&s->rng, 4)], 1};
 }
 
-/* Large data makes a run slow, so most chunks are small, and lie between holes. */
+/* Choose the data of a write. It is mostly short, because much data would slow the simulation down. Large files
+ * therefore consist mostly of holes. */
 static struct fs_str choose_data(struct sim *s)
 {
 	static const uint32_t small[] = {0, 5, 5, 40, 100, 700},
@@ -150,8 +152,8 @@ static struct fs_op remove_name(struct sim *s)
 	                      .entry = {f->dir, fs_str_of(copied_name(f))}};
 }
 
-/* The store first executes a transaction as a trial. If the transaction fails, it must leave no image in
- * the history. */
+/* Make a transaction on several files. The store first executes a transaction on trial, and this tests that a failed
+ * one leaves no old values in the history. */
 static struct fs_op change_several(struct sim *s)
 {
 	struct buf *steps = &s->editors->steps;
@@ -169,8 +171,8 @@ static struct fs_op change_several(struct sim *s)
 	return (struct fs_op){FS_OP_TXN, .txn = {steps->data, (uint32_t)steps->len}};
 }
 
-/* Restore a file as it was at a random point. The step updates the same inode, replaces another file at
- * that path, or creates the path again. */
+/* Restore a file as it was at a random point of the history. Depending on what is at its path now, this updates the
+ * same inode, replaces another file, or creates the path again. */
 static struct fs_op restore_file(struct sim *s)
 {
 	const uint64_t point = watch_past_any_point(s, &s->rng);
@@ -188,8 +190,8 @@ static struct fs_op restore_file(struct sim *s)
 	return (struct fs_op){FS_OP_RESTORE, .txn = {steps->data, (uint32_t)steps->len}};
 }
 
-/* Write a file that vanishes with its session. Programs write such files, so the history keeps only samples
- * of them. */
+/* Write a file that is removed when its client's session ends. The history treats such files as written by programs,
+ * and keeps only some of their versions. */
 static struct fs_op write_heartbeat(struct sim *s)
 {
 	const struct fs_str data = choose_data(s);
@@ -211,7 +213,7 @@ struct fs_op editor_choose_change(struct sim *s)
 	return watch_past_present(s)->n > FILES_MAX ? remove_name(s) : PICK(s, kinds)(s);
 }
 
-/* ---- settings ---- */
+/* ---- the history's settings ---- */
 
 static struct fs_op set_history(struct sim *s)
 {
@@ -222,8 +224,8 @@ static struct fs_op set_history(struct sim *s)
 	                      .settings = {mode, s->plan.keep_s, s->plan.history_bytes}};
 }
 
-/* Set the history mode of a directory. Prefer directories that have files, or that have their own mode
- * already. */
+/* Make an operation that turns a directory's history on or off. Prefer directories that have files, or that already
+ * have their own history mode. */
 static struct fs_op set_dir_mode(struct sim *s)
 {
 	static const enum past_mode modes[] = {PAST_INHERIT, PAST_ON, PAST_METADATA, PAST_OFF,
@@ -244,9 +246,10 @@ struct fs_op editor_choose_setting(struct sim *s)
 {
 	const struct past_watch *w = s->past;
 
+	/* Change no setting yet, so that the leader has to turn the history on by itself. */
 	if (s->plan.history == SIM_HISTORY_NEW && w->modes_at == 0 &&
 	    s->now_us < s->plan.run_us / 4)
-		return (struct fs_op){.kind = FS_OP_NONE}; /* the leader turns the history on */
+		return (struct fs_op){.kind = FS_OP_NONE};
 	if (w->mode == PAST_OFF || w->keep_s != s->plan.keep_s ||
 	    w->bytes_max != s->plan.history_bytes || happens(s, 100))
 		return set_history(s);

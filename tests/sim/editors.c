@@ -1,4 +1,5 @@
-/* What the admin and the editors do, and when. */
+/* Runs the simulated clients that edit files (editors) and that change the history's settings. Also lets long times
+ * pass, and upgrades the nodes. */
 #include "editors.h"
 
 #include <stdlib.h>
@@ -9,8 +10,10 @@
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define TIMEOUT_MS     3000u
 #define US_PER_S       1000000ull
-#define HOG_PAUSE_S    25u /* so short that the leader still counts a flooded file as busy */
-#define DAY_S          86400ull
+/* The pause in simulations that flood the history. It is so short that the leader still treats a flooded file as
+ * constantly changing. */
+#define HOG_PAUSE_S 25u
+#define DAY_S       86400ull
 
 /* ---- requests ---- */
 
@@ -92,9 +95,9 @@ static void set_wrong_date(struct sim *s)
 	          (long long)v->clock.date_us / 1000);
 }
 
-/* ---- the admin ---- */
+/* ---- the simulated administrator ---- */
 
-/* Restart one node that still has the old program. */
+/* Upgrade one node that still runs the old release, by restarting it. */
 static void upgrade_a_node(struct sim *s)
 {
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {

@@ -1,11 +1,12 @@
-/* The load of the runs in which the history is on. An admin changes the history's settings, and creates
- * snapshots. In some runs, editors replace the other loads. An editor is a real client that changes a small
- * tree in every way, between pauses of up to a month. All these clients end when the faults end.
+/* The workload of simulations in which the history is on. A simulated administrator changes the history's settings, and
+ * creates snapshots. In some simulations, *editors* replace the other workloads. An editor is a real client that
+ * changes a small tree in every way, between pauses of up to a month. All these clients end when the simulator stops
+ * injecting faults.
  *
  *   editors.c     starts and stops the clients; the pauses, and the upgrade of the nodes
  *   editor_ops.c  chooses operations
  *   hogs.c        chooses operations that flood one directory
- *   person.c      a few changes that the editors must not displace from the history
+ *   person.c      makes a few changes that a flood must not displace from the history
  *   secrets.c     the admin writes a secret and destroys it; checks that no disk has it then */
 #ifndef RFS_SIM_EDITORS_H
 #define RFS_SIM_EDITORS_H
@@ -13,12 +14,14 @@
 #include "../../src/model/command.h"
 #include "host.h"
 
-#define SECRET_NAME      "secret" /* in the root; editors leave this file alone */
-#define PERSON_FILE      "mine"   /* editors leave this file alone, too */
+/* The file in the root that secrets.c writes and then destroys. No other simulated client touches it. */
+#define SECRET_NAME "secret"
+/* The file whose versions person.c checks. No other simulated client touches it. */
+#define PERSON_FILE      "mine"
 #define PERSON_EDITS_MAX 6u
 #define HOG_DIR          "srv"
 
-/* The values of plan.hog. */
+/* The ways in which the simulated clients can flood the history with changes. sim_plan.hog selects one. */
 enum hog_kind {
 	HOG_ANYTHING = 1,
 	HOG_BUSY_FILE,
@@ -35,7 +38,7 @@ struct sim_editor {
 
 enum secret_step {
 	SECRET_WRITE,
-	SECRET_LABEL, /* with an extended attribute */
+	SECRET_LABEL, /* store the secret in an extended attribute too */
 	SECRET_REPLACE,
 	SECRET_DELETE,
 	SECRET_DRAIN,
@@ -48,46 +51,51 @@ enum secret_step {
 
 struct watch_entry;
 
-/* A run has one secret. */
+/* The progress of writing a secret file and then erasing it from all disks. Each simulation does this once. */
 struct sim_secret {
 	enum secret_step step;
 	uint64_t ino;
 	struct buf numbers;
 	struct past_cursor cursor;
-	bool is_abandoned;   /* a late request has brought the secret back */
-	raft_index scrub_at; /* 0: it is not destroyed yet */
+	/* A delayed write has created the secret again, so the disks are not checked. */
+	bool is_abandoned;
+	/* The index of the entry that erases the secret from the disks; 0: none yet. */
+	raft_index scrub_at;
 	bool is_checked[SIM_NODES_MAX];
-	/* For each node, the last entry with the secret that it has appended to its log; NULL: none. */
+	/* For each node, the last entry in its Raft log that contains the secret, or NULL. */
 	const struct watch_entry *last_appended[SIM_NODES_MAX];
 };
 
 struct sim_editors {
-	/* `owner` writes and destroys the secret. */
+	/* The simulated clients: `admin` changes the settings, `all` edit files, and `owner` writes and destroys the
+	 * secret file. */
 	struct sim_editor admin, all[SIM_EDITORS_MAX], owner;
-	bool only_machines; /* for now, only files that vanish by themselves are changed */
+	/* While this is set, the clients change only files that are removed when their session ends. */
+	bool only_machines;
 	struct sim_secret secret;
 	struct buf steps;
 
 	struct sim_editor person;
 	struct person_edit {
 		uint64_t index;
-		unsigned letter; /* the byte with which this edit has filled the file */
+		/* The byte with which the simulated person has filled the file in this edit. */
+		unsigned letter;
 	} edits[PERSON_EDITS_MAX];
 	unsigned n_edits, n_tries;
 };
 
 /* editors.c */
 void editors_start(struct sim *s);
-void editors_end(struct sim *s); /* call this when the faults end */
+void editors_end(struct sim *s); /* call this when the simulator stops injecting faults */
 void editors_free(struct sim *s);
 
 /* editor_ops.c: the strings in an operation are borrowed until the next call. */
 struct fs_op editor_choose_change(struct sim *s);
-/* Choose an operation that changes the history's settings, or creates or deletes a snapshot. The admin of
- * users.h calls this too. */
+/* Choose an operation that changes the history's settings, or creates or deletes a snapshot. The simulation of access
+ * rights (users.h) calls this too. */
 struct fs_op editor_choose_setting(struct sim *s);
 
-/* hogs.c: like editor_choose_change() */
+/* hogs.c: choose a change that helps to flood the history. Its strings are borrowed until the next call. */
 struct fs_op hog_choose_change(struct sim *s);
 
 /* person.c */
@@ -95,16 +103,18 @@ void person_edit(void *editor);
 void person_check(struct sim *s);
 
 /* secrets.c */
-/* The next request for the secret; FS_OP_NONE: none for now. */
+/* Returns the next operation that writes or destroys the secret file, or FS_OP_NONE if there is nothing to do now. */
 struct fs_op secret_next_op(struct sim *s);
 void secret_take_result(struct sim *s, const struct fs_result *res);
-void secret_applied(struct sim *s, const struct store_cmd *cmd); /* sim.newest has applied `cmd` */
-/* Node `v` appends `e` to its log. `known` is the same entry in sim.watch. */
+/* Call this when the reference store (sim.newest) has applied `cmd`. */
+void secret_applied(struct sim *s, const struct store_cmd *cmd);
+/* Call this when node `v` appends `e` to its log. `known` is the simulator's own record of that entry. */
 void secret_appended(struct sim_node *v, const struct raft_entry *e,
                      const struct watch_entry *known);
-/* Fail the run if a running node has finished the scrub, and its disk still has the secret. */
+/* Fail the simulation if a running node has finished erasing deleted data from its disk, but the secret is still
+ * there. */
 void secret_check_node(struct sim_node *v);
-/* Why node `v` is not ready for the end of the run, or NULL if it is. */
+/* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */
 const char *secret_find_work(const struct sim_node *v);
 
 #endif

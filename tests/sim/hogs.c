@@ -1,12 +1,13 @@
-/* The loads that fill the history from one directory; person.c checks that other files keep their versions.
- * The loads remove their files again, because the tree is copied after each entry and must stay small. */
+/* Workloads that flood the history with changes in one directory. person.c checks that other files keep their versions
+ * meanwhile. The workloads remove their files again, because the simulator copies the whole tree after each log
+ * entry. */
 #include <stdio.h>
 #include <string.h>
 #include "editors.h"
 #include "watch_past.h"
 
-/* The loads stop after this many entries. Simulated nodes trim the history in tiny steps, and must finish
- * in the time that a run has after its faults. */
+/* The flood stops after this many log entries. Simulated nodes trim the history in tiny steps, and would otherwise not
+ * finish before the simulation times out. */
 #define ENTRIES_MAX    500u
 #define FILES_MAX      16u
 #define DATA_BYTES_MAX 6000u

@@ -1,4 +1,5 @@
-/* Each round: wait for the lock, hold it for some time or until the deadline, and release it. */
+/* Simulated hosts that compete for one lock. In each round, a host waits for the lock, holds it for some time or until
+ * its deadline, and releases it. */
 #include "holders.h"
 
 #include <stdlib.h>

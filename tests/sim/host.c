@@ -1,4 +1,4 @@
-/* The shell of a client in the simulator, and the faults of its machine. */
+/* Gives the real client a simulated clock, timers and connections, and injects the faults of its machine. */
 #include "host.h"
 
 #include <stdio.h>
@@ -66,7 +66,7 @@ void host_take(struct sim_event *e)
 		h->after_event(h->ctx);
 }
 
-/* ---- the shell ---- */
+/* ---- the client's callbacks (struct client_shell) ---- */
 
 static uint64_t read_exact_us(void *ctx)
 {
@@ -96,7 +96,7 @@ static void run_timer(void *ctx)
 	struct sim_host *h = ctx;
 
 	if (h->timer_us == 0 || h->timer_us > h->sim->now_us)
-		return; /* an earlier timer has replaced this one */
+		return; /* this timer was cancelled when the client asked for an earlier one */
 	h->timer_us = 0;
 	client_turn(h->client);
 }
@@ -155,7 +155,7 @@ static void exit_soon(void *ctx)
 	host_after(ctx, 1, exit_program, ctx);
 }
 
-/* ---- the program's life ---- */
+/* ---- starting and ending the host's program ---- */
 
 struct config_node host_node(const struct sim *s, unsigned at)
 {
@@ -224,7 +224,8 @@ void host_kill(struct sim_host *h)
 void hosts_kill_all(struct sim *s)
 {
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
-		/* Killing a program that was closing its client starts it again, so repeat. */
+		/* A program that is killed while it closes its client starts again at once, so kill it until it stays
+		 * down. */
 		while (h->client != NULL)
 			host_kill(h);
 }
@@ -238,7 +239,8 @@ void host_jump(struct sim_host *h, uint64_t us)
 		wake_at(h, 0);
 }
 
-/* If only the leader is cut off, the client reaches it through another node. */
+/* Cut the host off from all nodes for `us`, or only from the leader. In the second case, the client can still reach the
+ * leader through another node. */
 static void cut_off(struct sim_host *h, uint64_t us, bool only_leader)
 {
 	struct sim *s = h->sim;

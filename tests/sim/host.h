@@ -1,6 +1,5 @@
-/* A simulated host: a machine without a node, on which one program runs with the real client
- * (src/client/). The host is the shell of this client. It has its own clock, and it freezes, is cut
- * off, and loses connections.
+/* A simulated host: a machine without a node, on which one program runs with the real client (src/client/). The host
+ * provides the client's clock, timers and connections. It can freeze, be cut off from nodes, and lose connections.
  *
  *   host.c  the program's life, its clock and timers, and faults
  *   tcp.c   the connections between hosts and nodes */
@@ -15,21 +14,23 @@
 enum host_direction { TO_NODE, TO_HOST, HOST_DIRECTIONS };
 
 struct sim_command {
-	uint64_t job; /* 0: none yet */
+	uint64_t job; /* the id of the job (a simulated terminal or script); 0: none yet */
 	uint32_t number;
 };
 
 struct sim_host {
 	struct sim *sim;
-	char name[16];         /* for messages: "mount 2" */
-	uint64_t id;           /* of the host's certificate (struct fs_caller) */
-	enum fs_right right;   /* what the role of that certificate allows */
-	struct client *client; /* NULL: the program does not run */
-	uint64_t life;         /* grows whenever the program ends */
+	char name[16];         /* the host's name in traces and errors, such as "mount 2" */
+	uint64_t id;           /* the id of the host's certificate, as in struct fs_caller */
+	enum fs_right right;   /* what the role of the host's certificate allows */
+	struct client *client; /* NULL while the host's program is not running */
+	/* Counts how often the program has ended, so that its old timers can be ignored. */
+	uint64_t life;
 	/* If not NULL, called after each event of the running program, for checks. */
 	void (*after_event)(void *ctx);
 	void *ctx;
-	struct sim_command jobs[SIM_JOBS_MAX]; /* the jobs that share the client (jobs.h) */
+	/* The simulated terminals or scripts (jobs.h) that send changes through this client. */
+	struct sim_command jobs[SIM_JOBS_MAX];
 
 	/* The host's clock is `jumped_us` ahead, and runs at `rate` permille of the simulation's speed. */
 	uint64_t jumped_us, rate;
@@ -39,35 +40,38 @@ struct sim_host {
 	uint64_t cut_until_us[HOST_DIRECTIONS][SIM_NODES_MAX];
 	bool has_turn;     /* a call of client_turn() is already scheduled */
 	uint64_t timer_us; /* time of the earliest timer that the client has asked for; 0: none */
-	struct client_conn *conns; /* its connections, also the closed ones */
+	struct client_conn *conns; /* all connections of the host, including the closed ones */
 	struct sim_host *next;
 };
 
 /* ---- host.c ---- */
 
-/* Add a host that lasts until the end of the run. Its clock runs at `rate` permille of the simulation's
- * speed. Cache leases need a rate of at least 910. */
+/* Add a host that lasts until the end of the simulation. Its clock runs at `rate` permille of the simulation's speed.
+ * Cache leases need a rate of at least 910. */
 struct sim_host *host_new(struct sim *s, const char *kind, unsigned number, uint64_t rate);
 void hosts_kill_all(struct sim *s); /* end the programs that still run */
 void hosts_free(struct sim *s);
 
-/* Start the program's client. This adds the cluster and its nodes to `opts`. After client_close(), the
- * program has ended when the callback is called. */
+/* Start the program's client. This function fills in the cluster's name and nodes in `opts`. To end the program, call
+ * client_close(); the program has ended when that calls its callback. */
 void host_boot(struct sim_host *h, struct client_opts *opts);
 /* End the program at once, like kill -9 or a power failure. No callback is called any more. Must not
  * be called from a callback of the client. */
 void host_kill(struct sim_host *h);
-/* Give the program a new client without a session, as after a handover. Its timers continue. */
+/* Replace the program's client by a new one without a session, as when a mount is handed over to a new process. The
+ * program's timers continue. */
 void host_replace_client(struct sim_host *h);
-/* If the run has handovers: call `run` at a random time. */
+/* If this simulation hands mounts over to new processes, schedule `run` for a random time. Otherwise do nothing. */
 void host_plan_handover(struct sim_host *h, void (*run)(void *ctx), void *ctx);
-struct config_node host_node(const struct sim *s, unsigned at); /* how clients name sim.nodes[at] */
+/* Returns the entry for sim.nodes[at] in a client's cluster file. */
+struct config_node host_node(const struct sim *s, unsigned at);
 
-/* Call `run` after `us` of the simulation's time, or later while the host is frozen. If the program
- * ends first, `run` is not called. */
+/* Call `run` after `us` microseconds of simulated time. If the host is frozen then, the call waits until it thaws. If
+ * the program ends first, `run` is not called. */
 void host_after(struct sim_host *h, uint64_t us, void (*run)(void *ctx), void *ctx);
-void host_take(struct sim_event *e);            /* takes `e` */
-uint64_t host_now_us(const struct sim_host *h); /* on its own clock */
+/* Handle an event that host_after() has scheduled, and free it. */
+void host_take(struct sim_event *e);
+uint64_t host_now_us(const struct sim_host *h); /* the time on the host's own clock */
 void host_jump(struct sim_host *h, uint64_t us);
 
 /* Freeze the host, let its clock jump, cut it off from some nodes, or break its connections. The fault
@@ -93,9 +97,12 @@ void tcp_free_all(struct sim_host *h);
 
 /* Whether an event of kind SIM_FROM_HOST reaches the process of its node. */
 bool tcp_reaches_node(const struct sim_event *e);
-void tcp_take(struct sim_node *v, const struct sim_event *e); /* call this in a turn of the node */
+/* Deliver a host's frame to `v`. Call this between node_begin_turn() and node_end_turn(). */
+void tcp_take(struct sim_node *v, const struct sim_event *e);
 void tcp_answer(void *node, void *conn, const struct wire_message *m); /* replica_shell.answer */
-void tcp_drop_clients(struct sim_node *v); /* the running node loses all its clients */
-void tcp_node_killed(struct sim_node *v);  /* the kernel resets the connections of `v` */
+/* Close all client connections of the running node `v`. */
+void tcp_drop_clients(struct sim_node *v);
+/* Reset the client connections of `v`, as the kernel does when the node's process is killed. */
+void tcp_node_killed(struct sim_node *v);
 
 #endif

@@ -1,4 +1,4 @@
-/* Implements jobs.h. */
+/* Invents the job (the terminal or script) and the command from which each change of a simulated client comes. */
 #include "jobs.h"
 
 #include <stdio.h>
@@ -11,11 +11,12 @@ void jobs_label(struct sim_host *h, struct client_req *r)
 	struct change_source source = {0};
 	uint64_t i;
 
-	if (s->plan.jobs == 0 || rng_permille(rng, 30)) /* send no job, like an older client */
+	/* Sometimes name no job, as the clients of older releases do. */
+	if (s->plan.jobs == 0 || rng_permille(rng, 30))
 		return;
 	i = rng_permille(rng, 500) ? 0 : rng_below(rng, s->plan.jobs);
-	/* Only long jobs get changes without a point, so job 0 never ends. The other jobs are short, unless
-	 * the run has bursts. */
+	/* Start a new job now and then. Job 0 never ends, because the history omits versions only in long jobs, and
+	 * that must be tested. The other jobs are short, unless the setting `burst` is on. */
 	if (h->jobs[i].job == 0 || (i > 0 && rng_permille(rng, s->plan.burst > 0 ? 2 : 100)))
 		h->jobs[i] = (struct sim_command){.job = rng_next(rng) | 1};
 	if (h->jobs[i].number == 0 || rng_permille(rng, i > 0 ? 300 : 50))

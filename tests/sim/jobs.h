@@ -1,19 +1,20 @@
-/* Gives the changes of simulated clients a job and a command, so that several jobs share each client.
- * The processes of workstations get theirs from the real core of the mount instead (kernel.c). */
+/* The history records from which job (a terminal or script) and which command each change comes. These functions invent
+ * both for the changes of simulated clients, so that several jobs share each client. Simulated processes (kernel.c) do
+ * not need them, because the real mount code labels their changes. */
 #ifndef RFS_SIM_JOBS_H
 #define RFS_SIM_JOBS_H
 
 #include "host.h"
 
-/* jobs_label() sets the uid of a change to this number plus the number of its command. watch_jobs.c
- * compares the two, and so notices a log entry that has lost its job and command. */
+/* jobs_label() sets the uid of a change to this value plus the number of its user command. watch_jobs.c compares the
+ * two, and so notices a log entry that has lost that label. */
 #define SIM_JOB_UID 1000000u
 
-/* Give a job and a command to a request that was just submitted. This function does not use sim.rng, so it
- * does not alter the other random choices of a run. */
+/* Label a request that was just submitted with a job (a simulated terminal or script) and a command. This function does
+ * not use sim.rng, so it does not alter the simulation's other random choices. */
 void jobs_label(struct sim_host *h, struct client_req *r);
-/* Like jobs_label(), but the request is a command of its own. Its job is a new one if `has_new_job`, and
- * otherwise the host's first job, which never ends. */
+/* Like jobs_label(), but always starts a new command. With `has_new_job` it also starts a new job; otherwise the
+ * command belongs to the host's first job, which never ends. */
 void jobs_label_new_command(struct sim_host *h, struct client_req *r, bool has_new_job);
 
 #endif

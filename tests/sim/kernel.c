@@ -1,4 +1,4 @@
-/* Runs the core of a mount on a simulated host, and passes it the requests of processes. */
+/* Runs the real mount code (fuse/core/) on a simulated host, and passes it the FUSE requests of simulated processes. */
 #include "kernel.h"
 
 #include <fcntl.h>
@@ -12,7 +12,8 @@
 #include "../../fuse/core/saved_core.h"
 
 #define MESSAGE_BYTES_MAX 512u
-#define NO_DESCRIPTOR     INT_MAX /* libfuse needs a number, but only closes it */
+/* Libfuse wants a descriptor of /dev/fuse, but here it only ever closes it. */
+#define NO_DESCRIPTOR INT_MAX
 
 static struct kernel *kernel_of(const struct mount *m)
 {
@@ -123,7 +124,7 @@ void kernel_signal(struct process *p, uint64_t after_us)
 	host_after(p->kernel->host, after_us, deliver_signal, p);
 }
 
-/* ---- the shell of the mount's core ---- */
+/* ---- the callbacks that the mount code needs (struct mount_shell) ---- */
 
 static uint64_t now_ms(const struct mount *m)
 {
@@ -149,7 +150,7 @@ static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms
 	struct kernel *k = kernel_of(m);
 
 	k->timers_us[timer] = host_now_us(k->host) + after_ms * 1000;
-	/* The host's clock has its own rate. Round up. */
+	/* Convert the delay from the host's clock, which has its own rate, to simulated time. Round up. */
 	host_after(k->host, after_ms * 1000 * 1000 / k->host->rate + 2, run_timers, k);
 }
 
@@ -212,7 +213,8 @@ static enum process_answer never_reads_at_offset(const struct mount *m, pid_t ti
 	return PROCESS_NO;
 }
 
-/* In a run without jobs, the mount cannot see its callers. */
+/* Get the job and program name of a thread. This fails in simulations without the setting `jobs`, as if /proc did not
+ * show the thread. */
 static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)
 {
 	const struct process *p = kernel_find(kernel_of(m), tid);
@@ -240,7 +242,8 @@ static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *par
 	return *parent != 0;
 }
 
-/* No process is a forked worker, or calls open_by_handle_at(2). */
+/* Answers two of the mount's questions with "no": no simulated process is a forked worker, and none calls
+ * open_by_handle_at(2). */
 static bool is_never_called(const struct mount *m, pid_t tid)
 {
 	(void)m;
@@ -263,8 +266,8 @@ static bool cannot_prune(struct mount *m, const struct buf *inos)
 	return false;
 }
 
-/* In Linux, /proc shows only after a while that a computing thread has continued. So for every second
- * thread, the first question after it has handled its reply returns false. */
+/* Whether a thread has run since the mount replied to it. In Linux, /proc shows this only with a delay if the thread
+ * keeps computing. To imitate that, threads with an odd id wrongly answer "no" once. */
 static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
 {
 	if (kernel_find(kernel_of(m), tid)->has_reply)

@@ -1,12 +1,12 @@
-/* The Linux of a simulated host, as far as a mount notices it: processes, descriptors, signals, and
- * the FUSE requests that system calls become. The requests pass through libfuse into the real core
- * of a mount (fuse/core/), which uses the host's client.
+/* The Linux of a simulated host, as far as a mount notices it: processes, descriptors, signals, and the FUSE requests
+ * that system calls become. The requests pass through libfuse into the real mount code (fuse/core/), which uses the
+ * host's client.
  *
- *   kernel.c    the libfuse session, the core's shell, timers and signals
+ *   kernel.c    the libfuse session, the mount's callbacks, timers and signals
  *   syscalls.c  processes and their system calls
  *
- * Each process has one thread, runs as root, and is visible in /proc. All files are in the top
- * directory of the mount. The kernel has no page cache, and never sends FUSE_FORGET. */
+ * Each process has one thread, runs as root, and is visible in /proc. All files are in the top directory of the mount.
+ * The kernel has no page cache, and never sends FUSE_FORGET. */
 #ifndef RFS_SIM_KERNEL_H
 #define RFS_SIM_KERNEL_H
 
@@ -16,11 +16,11 @@
 
 #define KERNEL_PROCESSES_MAX 12
 #define PROCESS_FDS          3
-#define SYSCALL_BYTES_MAX    64 /* of one read(2) or write(2) */
+#define SYSCALL_BYTES_MAX    64 /* the most that one read(2) or write(2) transfers */
 
-/* What open(2) creates, and dup(2) and fork(2) share. */
+/* An open file description: open(2) creates it, and dup(2) and fork(2) share it. */
 struct open_file {
-	uint64_t id; /* also the owner of its flock(2) lock */
+	uint64_t id; /* identifies the open file, and serves as the lock owner for flock(2) */
 	uint64_t ino, fh;
 	int flags;
 	pid_t opener;
@@ -29,14 +29,16 @@ struct open_file {
 };
 
 enum syscall_kind {
-	SYSCALL_OPEN,     /* `name` with the O_* `flags`, as `fd` */
-	SYSCALL_TRUNCATE, /* `name` to size 0 */
-	SYSCALL_READ,     /* `size` bytes at `offset` into `bytes` */
-	SYSCALL_WRITE,    /* `size` of `bytes` at `offset` */
+	SYSCALL_OPEN,     /* open `name` with the O_* `flags` as descriptor `fd` */
+	SYSCALL_TRUNCATE, /* truncate `name` to size 0 */
+	SYSCALL_READ,     /* read `size` bytes at `offset` into `bytes` */
+	SYSCALL_WRITE,    /* write the first `size` of `bytes` at `offset` */
 	SYSCALL_FSYNC,
-	SYSCALL_FLOCK,     /* `flags`: F_RDLCK, F_WRLCK or F_UNLCK, and `waits` */
-	SYSCALL_SETLK,     /* like SYSCALL_FLOCK, but an fcntl(2) lock of the first bytes */
-	SYSCALL_SET_OWNER, /* setxattr(2) of user.raft.owner */
+	/* flock(2) with `flags` F_RDLCK, F_WRLCK or F_UNLCK; blocks if `waits` is set. */
+	SYSCALL_FLOCK,
+	SYSCALL_SETLK, /* like SYSCALL_FLOCK, but an fcntl(2) lock of the first bytes */
+	/* setxattr(2) of user.raft.owner, so that the file is removed when it is closed. */
+	SYSCALL_SET_OWNER,
 	SYSCALL_CLOSE,
 };
 
@@ -60,37 +62,41 @@ typedef void (*process_on_reply)(struct process *p, int err, const void *body, s
 struct process {
 	struct kernel *kernel;
 	pid_t pid, parent; /* pid 0: this entry of the table is free */
-	uint64_t job;      /* its process session */
+	uint64_t job;      /* the id of its session in the sense of setsid(2) */
 	struct open_file *fds[PROCESS_FDS];
-	enum caller_signals signal; /* the effect of the signals that the process has got */
+	/* Whether the signals received so far let the process continue, stop it, or kill it. */
+	enum caller_signals signal;
 	bool is_exiting;
 
-	struct syscall call;       /* the latest system call */
-	process_step on_return;    /* see syscall_start() */
-	bool is_repeated;          /* the call has got ESTALE, and looks its name up again */
+	struct syscall call;    /* the latest system call */
+	process_step on_return; /* called when that system call has its result */
+	/* The call has failed with ESTALE, and is being retried with a new lookup. */
+	bool is_repeated;
 	uint64_t ino;              /* the inode that the lookup of call.name has found */
-	struct open_file *closing; /* during close(2) */
+	struct open_file *closing; /* the file that a running close(2) is closing, or NULL */
 
-	uint64_t unique; /* of its unanswered FUSE request; 0: none */
-	bool has_reply;  /* a reply has arrived, but is not handled yet; only with a dcache */
+	uint64_t unique; /* the id of the process's unanswered FUSE request; 0: none */
+	/* A reply has arrived, but the process has not handled it yet; used only with a dcache. */
+	bool has_reply;
 	process_on_reply on_reply;
-	process_step next; /* see kernel_schedule() */
+	process_step next; /* the function that kernel_schedule() has scheduled */
 	void *ctx;
 };
 
 struct kernel {
-	/* Must be the first member, because the shell's functions cast a pointer to it to `struct kernel
-	 * *`. */
+	/* Must be the first member, because the mount's callbacks cast its address to a pointer to the whole struct. */
 	struct mount mount;
 	struct mount_options options;
 	struct sim_host *host;
-	struct dcache *dcache;            /* NULL: the kernel caches no names and attributes */
-	struct fuse_session *session;     /* NULL: nothing is mounted */
-	uint64_t timers_us[MOUNT_TIMERS]; /* on the host's clock */
+	struct dcache *dcache;        /* NULL: the kernel caches no names and attributes */
+	struct fuse_session *session; /* NULL: nothing is mounted */
+	/* When each timer of the mount expires, on the host's clock. */
+	uint64_t timers_us[MOUNT_TIMERS];
 	struct process processes[KERNEL_PROCESSES_MAX];
-	bool drops_replies; /* the mount's old process is being freed after a handover */
+	/* Discard all replies. This is set while the mount's old process is freed after a handover to a new one. */
+	bool drops_replies;
 	pid_t newest_pid;
-	uint64_t last_id; /* of requests and open files */
+	uint64_t last_id; /* the last id that was given to a FUSE request or an open file */
 };
 
 /* ---- kernel.c ---- */
@@ -100,11 +106,11 @@ void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, ui
                       struct dcache *dcache);
 /* Move the mount and its client to a new process. */
 void kernel_hand_over(struct kernel *k);
-/* The host dies with all its processes. Call this before its client is freed. */
+/* Simulate that the host dies with all its processes. Call this before its client is freed. */
 void kernel_halt(struct kernel *k);
 
-struct process *kernel_find(const struct kernel *k, pid_t pid); /* NULL: it has ended */
-/* Run `next` in `after_us`. */
+struct process *kernel_find(const struct kernel *k, pid_t pid); /* NULL if the process has ended */
+/* Let the process continue with the function `next` after `after_us` microseconds. */
 void kernel_schedule(struct process *p, uint64_t after_us, process_step next);
 /* Send a random signal in `after_us`, if the process then waits for a reply, and is not in close(2). */
 void kernel_signal(struct process *p, uint64_t after_us);
@@ -122,7 +128,7 @@ void kernel_send(struct process *p, const struct kernel_request *r, process_on_r
 /* Create a process. It inherits the descriptors of `parent`, which may be NULL. */
 struct process *process_fork(struct kernel *k, const struct process *parent);
 void process_dup(struct process *p, unsigned from, unsigned to);
-void process_end(struct process *p); /* it must have closed all its descriptors */
+void process_end(struct process *p); /* the process must have closed all its descriptors */
 
 /* Execute p->call. `on_return` is called once, as soon as the result is known. That call may come from the
  * mount's code, so `on_return` must use kernel_schedule() to start the next system call. */

@@ -1,4 +1,5 @@
-/* The model keeps each lock as a set of bytes, so it need not split and merge ranges as the store does. */
+/* A reference model of Linux's file locks. It keeps each lock as a set of bytes, so it need not split and merge ranges
+ * as the store does. */
 #include "lock_model.h"
 
 #include <errno.h>
@@ -8,7 +9,7 @@
 #include "tree_copy.h"
 
 #define ALL_BYTES ((1u << LOCK_MODEL_BYTES) - 1)
-/* A flock(2) lock is a lock of one extra byte, so it conflicts with no byte-range lock. */
+/* The model represents a flock(2) lock as a lock on one extra byte, so that it conflicts with no byte-range lock. */
 #define FLOCK_BIT (1u << LOCK_MODEL_BYTES)
 
 struct model_lock {
@@ -64,7 +65,7 @@ static bool is_blocked(const struct lock_model *m, const struct model_lock *ask)
 	return false;
 }
 
-/* Whether `list` has all bytes of `ask`, with its owner and mode. */
+/* Whether the locks in `list` already cover all bytes of `ask`, with the same owner and mode. */
 static bool is_covered(const struct model_lock *list, const struct model_lock *ask)
 {
 	unsigned missing = ask->bytes;

@@ -12,8 +12,8 @@ struct lock_model {
 	struct model_lock *held, *waiting;
 };
 
-/* Apply to the model a command that sim.newest has just executed. Fail the run if the model and the store
- * differ in the result or in their locks. */
+/* Apply to the model of Linux's locks a command that the reference store (sim.newest) has just executed. Fail the
+ * simulation if the two differ in the result or in their locks. */
 void lock_model_follow(struct sim *s, struct lock_model *m, const struct store_cmd *cmd,
                        const struct fs_result *res);
 void lock_model_free(struct lock_model *m);

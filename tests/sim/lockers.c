@@ -1,4 +1,5 @@
-/* Each round: ask for a lock, and perhaps for more; work; unlock everything. */
+/* Simulated processes that lock one file. In each round, a process asks for one or more locks, waits a moment, and
+ * unlocks everything. */
 #include "lockers.h"
 
 #include <stdlib.h>
@@ -13,7 +14,8 @@
 struct locker {
 	struct sim_host *host;
 	uint64_t ino, owner;
-	uint32_t space; /* FS_F_LOCK_BYTES or 0 */
+	/* FS_F_LOCK_BYTES if the process uses fcntl(2) locks; 0 if it uses flock(2). */
+	uint32_t space;
 };
 
 struct sim_lockers {
@@ -69,8 +71,8 @@ static void ask_for_lock(void *locker)
 	(void)client_submit(l->host->client, &op, TIMEOUT_MS, on_locked, l);
 }
 
-/* Before protocol version 6, locks behave differently from those of Linux. So the rounds begin only when
- * the cluster has that version. */
+/* Before protocol version 6, locks behave differently from those of Linux. So the processes begin to lock only when the
+ * cluster has that version. */
 static void on_created(void *locker, const struct fs_result *res)
 {
 	struct locker *l = locker;

@@ -1,4 +1,5 @@
-/* Each round: try an exclusive lock, or else wait for a shared one; map the file; work; unlock. */
+/* Simulated hosts that open a database as LMDB does. In each round, a host tries to get an exclusive lock, or else
+ * waits for a shared one. It then maps the file, waits a moment, and unlocks. */
 #include "mappers.h"
 
 #include <errno.h>
@@ -12,7 +13,7 @@
 struct sim_mapper {
 	struct sim_host *host;
 	uint64_t ino;
-	/* The session in which the host uses the mapping; 0: it does not use it. */
+	/* The client session in which the host has mapped the file; 0 while it has not mapped it. */
 	uint64_t session;
 };
 

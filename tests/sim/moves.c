@@ -12,14 +12,16 @@
 /* The connection that one node has opened to another. */
 struct connection {
 	bool is_up;
-	/* sim_node.life of the other node; the connection is dead if that has changed. */
+	/* The other node's restart counter (sim_node.life) when the connection was opened. The connection is dead if
+	 * that node has restarted since. */
 	uint64_t life;
-	uint64_t dial_at_us; /* the next attempt */
+	uint64_t dial_at_us; /* when the node next tries to connect */
 };
 
 struct cluster_file {
 	uint16_t ports[SIM_NODES_MAX];
-	uint16_t contact; /* 0: none */
+	/* The port of the one node whose new address the others were told; 0: none. */
+	uint16_t contact;
 };
 
 struct sim_moves {
@@ -96,7 +98,7 @@ const char *moves_find_work(const struct sim_node *v)
 {
 	const struct raft_conf *conf = raft_get_conf(v->raft);
 
-	/* Before the first change of the members, the log has no addresses. */
+	/* Skip the check while the log has no configuration entry, because the log then contains no addresses. */
 	if (v->sim->moves == NULL || raft_get_status(v->raft).conf_index == 0)
 		return NULL;
 	for (const struct raft_member *m = conf->members; m < conf->members + conf->n_members; m++)
@@ -121,7 +123,8 @@ void moves_close_connection(const struct sim_node *from, unsigned to)
 		from->sim->moves->connections[from->at][to] = (struct connection){0};
 }
 
-/* Call this within a turn of `v`. */
+/* Close the connection from `v` to `to`, and notify the replica of `v`. Call this between node_begin_turn() and
+ * node_end_turn(). */
 static void lose_connection(struct sim_node *v, const struct sim_node *to)
 {
 	struct connection *c = &v->sim->moves->connections[v->at][to->at];
@@ -131,7 +134,7 @@ static void lose_connection(struct sim_node *v, const struct sim_node *to)
 	*c = (struct connection){0};
 }
 
-/* Returns whether `to` accepts the hello of `v`. */
+/* Simulate the handshake of a new connection from `v` to `to`. Returns whether `to` accepts it. */
 static bool send_hello(const struct sim_node *v, struct sim_node *to)
 {
 	struct rfs_err err = {0};
@@ -181,7 +184,7 @@ static void maintain_connection(struct sim_node *v, struct sim_node *to)
 	node_end_turn(v);
 }
 
-/* ---- moves ---- */
+/* ---- moving nodes to new addresses ---- */
 
 static void move_node(struct sim_node *v, uint16_t port)
 {
@@ -195,7 +198,7 @@ static void move_node(struct sim_node *v, uint16_t port)
 	sim_post(s, rng_below(&s->moves->rng, 500000), SIM_RESTART, v->at);
 }
 
-/* Half of the nodes take the old address of another one. */
+/* Move all nodes at once. About half of them take over the old address of another node. */
 static void move_all(struct sim *s, const struct sim_node *contact)
 {
 	struct sim_moves *ms = s->moves;

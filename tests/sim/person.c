@@ -1,19 +1,21 @@
 /* Checks that many changes to some files do not remove the versions of another file from the history.
  *
- * With plan.hog, the editors fill the history. Meanwhile a simulated person makes a few small changes to
- * one file, far below that file's share of the history. The person has the same user and program as the
- * editors. With the loads of hogs.c, the person also has their host, and sometimes their job. The file is
- * in the root, or in the directory that the editors flood. The check uses only reads that any client can
- * make. */
+ * With the setting `hog`, simulated clients flood the history with changes. Meanwhile a simulated person makes a few
+ * small changes to one file, and the history must keep all of them. The person is hard to tell from the flood: both
+ * have the same user and program. With the workloads of hogs.c, they also have the same host, and sometimes the same
+ * job (terminal or script). The file is in the root, or in the flooded directory. The check uses only reads that any
+ * client can make. */
 #include <string.h>
 #include "../../src/store/past.h"
 #include "editors.h"
 #include "jobs.h"
 #include "watch_past.h"
 
-#define TIMEOUT_MS       3000u
-#define DISK_SHARE_BYTES (4u << 20) /* a sixteenth of a simulated disk */
-/* Large enough that the leader could gain space by removing a version. */
+#define TIMEOUT_MS 3000u
+/* The most that the history may use: a sixteenth of a simulated disk. */
+#define DISK_SHARE_BYTES (4u << 20)
+/* The size of the simulated person's file. It is large enough that the leader could gain space by removing one of its
+ * versions. */
 #define TEXT_BYTES 520u
 
 static struct fs_str path_of_file(const struct sim *s)
@@ -52,7 +54,8 @@ void person_edit(void *editor)
 	                       s->plan.hog == HOG_ANYTHING || rng_permille(&s->rng, 500));
 }
 
-/* The first point at or after an edit must show the contents that this edit wrote. */
+/* Check that the history has kept an edit: the first point of the history at or after it must show the contents that it
+ * wrote. */
 static void check_edit(struct sim *s, const struct person_edit *edit)
 {
 	const struct past_watch *w = s->past;
@@ -69,8 +72,8 @@ static void check_edit(struct sim *s, const struct person_edit *edit)
 	s->totals.versions_defended++;
 }
 
-/* Check the person's edits, except in two cases in which the history may drop its oldest points and keep no
- * contents: a disk has been full, or snapshots take all the disk space that the history may use. */
+/* Check that the history has kept each edit of the simulated person. Skip the check if a disk has been full, or if
+ * snapshots take all the space that the history may use, because the history may then drop old versions of any file. */
 void person_check(struct sim *s)
 {
 	const struct past_status status = store_past_status(s->newest);

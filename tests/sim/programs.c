@@ -1,5 +1,5 @@
-/* Simulated programs. Each has a real client on a host of its own, and one or two workers that share
- * it. A worker has one request at a time: it writes, appends, reads and locks the keys. */
+/* Simulated programs. Each has a real client on a host of its own, and one or two workers that share this client. A
+ * worker sends one request at a time, to write, append to, read or lock one of a few files (the keys). */
 #include "programs.h"
 
 #include <errno.h>
@@ -17,7 +17,7 @@ const char *const sim_key_paths[SIM_KEYS] = {SIM_KEY_DIR "/0", SIM_KEY_DIR "/1",
 static void go_on(void *ctx);
 static void on_result(void *ctx, const struct fs_result *r);
 
-/* ---- the program's life ---- */
+/* ---- starting and ending a program ---- */
 
 static bool has_clock_faults(const struct sim_plan *p)
 {
@@ -74,7 +74,8 @@ static void boot_program(void *ctx)
 void programs_start(struct sim *s)
 {
 	for (unsigned i = 0; i < s->plan.clients; i++) {
-		/* The timeouts of a client are long, compared with a run. A fast clock shortens them. */
+		/* Often let the host's clock run up to five times too fast. The client's timeouts are long, and would
+		 * otherwise rarely expire within a simulation. */
 		uint64_t rate =
 		        rng_permille(&s->rng, 600) ? rng_between(&s->rng, 1000, 5000) : 1000;
 
@@ -106,7 +107,7 @@ static void cause_fault(struct sim *s, struct sim_program *p)
 	}
 }
 
-/* ---- what to do next ---- */
+/* ---- choosing the next request ---- */
 
 /* Make a request that replaces a whole file. Sometimes add the condition that nobody has changed
  * the file since this worker read or wrote it last. */
@@ -122,9 +123,8 @@ static struct fs_op put(struct sim *s, struct sim_worker *c)
 	        .version = version};
 }
 
-/* Make a request that appends numbers to a file, or replaces its contents. With `many`, the numbers
- * are too many for the file's inode record. If the worker has locked the file, the request contains
- * the token of the lock. */
+/* Make a request that appends numbers to a file, or replaces its contents. With `many`, the data is too large to be
+ * stored in the inode. If the worker has locked the file, the request contains the token of the lock. */
 static struct fs_op write_numbers(struct sim *s, struct sim_worker *c, bool many)
 {
 	bool append = !many || rng_permille(&s->rng, 800);
@@ -178,7 +178,8 @@ static void stop_waiting(void *ctx)
 	host_after(c->program->host, 1, go_on, c);
 }
 
-/* A program has one lock at a time, which belongs to its first worker. */
+/* Make a request that locks a file, or releases the worker's lock. Only the first worker of a program locks, and it has
+ * one lock at a time. */
 static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 {
 	bool unlock = c->may_hold, waits = !unlock && rng_permille(&s->rng, 700);
@@ -186,12 +187,13 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 	if (unlock)
 		c->key = c->locked_key;
 	c->locked_key = c->key;
-	c->may_hold = true; /* an answer can set this to false */
+	c->may_hold = true; /* assume so until an answer shows that the worker has no lock */
 	c->token = 0;
 	if (waits && rng_permille(&s->rng, 400))
 		host_after(c->program->host, rng_below(&s->rng, 5 * s->plan.client_think_us),
 		           stop_waiting, c);
-	/* If the logs fork, a lock can come back that its holder has released. So do not wait for ever. */
+	/* If the Raft logs fork, a lock that was already released can be held again, and would never be released. So
+	 * limit the wait. */
 	else if (waits && s->plan.fork > 0)
 		host_after(c->program->host, FORKED_LOCK_WAIT_US, stop_waiting, c);
 	return (struct fs_op){.kind = unlock ? FS_OP_UNLOCK : FS_OP_LOCK,
@@ -200,7 +202,7 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 	                      .lock_owner = c->at};
 }
 
-/* Create the directory of the keys, or the file of a key. */
+/* Make a request that creates the directory of the test files or, if that exists, the file for c->key. */
 static struct fs_op create_key(const struct sim *s, const struct sim_worker *c)
 {
 	const char *name = sim_key_paths[c->key] + sizeof(SIM_KEY_DIR);
@@ -217,7 +219,8 @@ static struct fs_op choose_operation(struct sim *s, struct sim_worker *c)
 
 	c->key = (unsigned)rng_below(&s->rng, SIM_KEYS);
 	put_le64(c->bytes, ++s->next_value);
-	if (s->calm && s->is_forked) /* the keys may be lost */
+	/* A fork of the logs may have lost the usual test files, so the final write goes to a new file. */
+	if (s->calm && s->is_forked)
 		return (struct fs_op){
 		        FS_OP_PUT,
 		        .put = {.path = FS_STR("last"), .data = c->bytes, .data_len = 8}};
@@ -234,8 +237,8 @@ static struct fs_op choose_operation(struct sim *s, struct sim_worker *c)
 	return read_key(s, c);
 }
 
-/* After the faults, a worker releases its lock and makes one more change. The last worker closes the
- * client. */
+/* Send the worker's next request. After the last fault, a worker releases its lock, makes one more change, and stops.
+ * The last worker to stop closes the client. */
 static void go_on(void *ctx)
 {
 	struct sim_worker *c = ctx;
@@ -266,8 +269,8 @@ static void go_on(void *ctx)
 
 /* ---- answers ---- */
 
-/* Whether an error promises that the request was not executed, and never will be. RFS_ENOQUORUM is
- * EROFS in a mount. */
+/* Whether an error guarantees that the request was not executed, and never will be. (A mount reports RFS_ENOQUORUM as
+ * EROFS.) */
 static bool is_refusal(const struct sim_worker *c, int err)
 {
 	return err == RFS_ENOQUORUM || err == -ENOSPC || err == -EDQUOT ||
@@ -292,9 +295,9 @@ static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)
 	c->may_hold = !is_refusal(c, r->err);
 }
 
-/* The answer to a change shows that a leader has received the change, which keeps the client's session
- * alive. An answer after the timeout proves nothing: the leader may already have decided to end the
- * session. That entry can be delayed, so a later change may still succeed. */
+/* Record when the session was last known to be renewed; on_session_lost() checks that it does not end too soon after
+ * that. An answered change counts, because a leader has received it. An answer after the session timeout does not
+ * count: the leader may already have proposed to end the session, and that entry may merely be delayed. */
 static void note_heard(struct sim *s, const struct sim_worker *c)
 {
 	struct sim_program *p = c->program;
@@ -315,7 +318,7 @@ static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_res
 	struct sim_program *p = c->program;
 
 	if (r->err == -ESTALE && c->op.kind == FS_OP_READ && p->reads_local)
-		return; /* the node has not created the file yet */
+		return; /* the node has not applied the file's creation yet */
 	if (r->err == 0 && c->op.kind == FS_OP_READ && r->index < c->least_index)
 		sim_fail(s, "%s: a read shows the state after entry %llu, but must show entry %llu",
 		         p->host->name, ull(r->index), ull(c->least_index));
@@ -339,8 +342,8 @@ static void on_result(void *ctx, const struct fs_result *r)
 	/* Rarely, a worker is idle for so long that only keep-alives preserve its session. */
 	uint64_t think_us = sim_chance(s, 3) ? 3000000 : s->plan.client_think_us;
 
-	/* After ENOSPC, a late copy of the refused change must not be applied. The client's next change
-	 * makes the nodes ignore such copies, and would hide that bug. So the worker often waits. */
+	/* After ENOSPC, often pause for long. This tests that a delayed duplicate of the refused change is not applied.
+	 * The client's next change would make the nodes ignore such duplicates, and so hide a bug. */
 	if (r->err == -ENOSPC && sim_chance(s, 500))
 		think_us = 2000000;
 	sim_trace(s, "%s: worker %u: result %d", h->name, c->at, r->err);

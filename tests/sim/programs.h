@@ -1,4 +1,5 @@
-/* Simulated programs (programs.c), and the history of their requests (history.c). */
+/* Simulated programs (programs.c), and the record of their requests and answers, which is checked for linearizability
+ * (history.c). */
 #ifndef RFS_SIM_PROGRAMS_H
 #define RFS_SIM_PROGRAMS_H
 
@@ -13,22 +14,22 @@ extern const char *const sim_key_paths[SIM_KEYS];
 struct sim_worker {
 	struct sim_program *program;
 	unsigned at;
-	bool is_done; /* the worker has made a change after the end of the faults */
+	bool is_done; /* the worker has made its final change, after the last fault */
 
 	struct client_req *req; /* the request to which the worker has no answer yet, or NULL */
 	struct fs_op op;
 	uint64_t asked_us, asked_session;
-	raft_index least_index; /* a read must show at least this log entry */
+	raft_index least_index; /* the log index that the answer to a read must have reached */
 	unsigned key;
 	uint8_t bytes[SIM_NUMBERS * 8];
-	bool recorded;  /* the answer will be recorded in the key's history … */
-	size_t history; /* … at this index */
+	bool recorded;  /* the request is in the record that is checked for linearizability */
+	size_t history; /* the position of the request in that record */
 
 	struct { /* version and hash of the key's data when the worker last read or wrote it */
-		uint64_t version; /* 0: nothing */
+		uint64_t version; /* 0: the worker knows no version */
 		uint64_t hash;
 	} known[SIM_KEYS];
-	uint64_t token;      /* the fence of the worker's lock; 0: none */
+	uint64_t token;      /* the fencing token of the worker's lock; 0: none */
 	unsigned locked_key; /* the key that the worker asked to lock last */
 	bool may_hold; /* the worker may hold a lock, so its next lock operation is an unlock */
 };
@@ -42,7 +43,8 @@ struct sim_program {
 	/* When the program sent the latest change that a leader has answered, and the session of that
 	 * change. */
 	uint64_t heard_us, heard_session;
-	raft_index watched; /* its watch has reported the entries before this one; 0: none yet */
+	/* The program's watch has reported the changes of all log entries before this index; 0: none yet. */
+	raft_index watched;
 	unsigned n_working;
 	struct sim_worker workers[SIM_WORKERS_MAX];
 };
@@ -52,14 +54,16 @@ void programs_start(struct sim *s);
 bool programs_done(const struct sim *s);
 
 /* history.c */
-/* Add a request of a worker to the history of its key. A write request writes the number `value`,
- * followed by `more` numbers that linear_number() derives from it. */
+/* Record a worker's request for the linearizability check of its file. A write stores the number `value`, followed by
+ * `more` numbers that linear_number() derives from it. */
 void history_asked(struct sim *s, struct sim_worker *c, enum linear_kind kind, uint64_t value,
                    uint64_t more);
 void history_answered(struct sim *s, struct sim_worker *c, const struct fs_result *r);
-/* The worker's last request has failed with `err`, which promises that the request is never executed. */
+/* Record that the worker's last request has failed with `err`, an error which guarantees that the request is never
+ * executed. */
 void history_refused(struct sim *s, struct sim_worker *c, int err);
-/* The first node has executed a command. Compare this with what the clients have answered. */
+/* Call this when an entry is applied for the first time on any node. It compares the result with the answers that the
+ * clients have got. */
 void history_executed(struct sim *s, raft_index index, const struct fs_op *op,
                       const struct fs_result *r);
 /* Used instead of history_executed() after the nodes' logs may have forked. It only records the inodes of
@@ -68,7 +72,8 @@ void history_note_created(struct sim *s, const struct store_cmd *cmd, const stru
 /* The callback of a program's watch. It checks that the watch reports each change of the keys once, or
  * reports that events were lost. */
 void history_check_events(void *program, const struct wire_events *ev);
-/* Add an answered read of a mount, if it has read the contents of a key. */
+/* Record a mount's completed read for the linearizability check. Reads of anything but the contents of the test files
+ * are ignored. */
 void history_add_read(struct sim *s, const struct fs_op *op, uint64_t called_us,
                       const struct fs_result *r);
 void history_judge(struct sim *s);

@@ -1,9 +1,9 @@
-/* Runs `raftctl recover --keep` on one node, and keeps all other nodes as members. These kept nodes may be
- * a majority with newer data.
+/* Simulates `raftctl recover --keep` on one node, with all other nodes kept as members. These other nodes may be a
+ * majority with newer data.
  *
- * Kept nodes that have never heard the recovered one may elect one of themselves, and acknowledge changes that are
- * lost later. The manual says so. These promises are checked:
- *   - A kept node that has heard the recovered one supports no candidate with the old data.
+ * Until they hear from the recovered node, they may elect a leader among themselves, and acknowledge changes that are
+ * lost later. The manual warns of that. This file checks two promises:
+ *   - A node that has heard from the recovered one supports no candidate with the old data.
  *   - In the end, all nodes have the state of the recovered one. */
 #include "../../src/base/check.h"
 #include "../../src/datadir/new_epoch.h"
@@ -13,8 +13,8 @@
 #include "rollbacks.h"
 #include "witness.h"
 
-/* Whether the log continues the state at `applied`. It may not if the node has crashed while it installed a
- * Raft snapshot. src/datadir/recover.c refuses such a node, too. */
+/* Whether the Raft log matches the store's last applied entry, so that it can be replayed. It may not match if the node
+ * has crashed while installing a Raft snapshot. The real `raftctl recover` refuses such a node, too. */
 static bool continues_state(struct wal *wal, const struct wal_recovered *log,
                             struct raft_pos applied)
 {

@@ -1,12 +1,14 @@
-/* Gives nodes the disk and the memory that they had earlier. Nothing has to be copied in advance: a second
- * simulation repeats the run up to that moment, and the two simulations exchange the nodes. */
+/* Rolls nodes back to the disk and memory that they had at an earlier moment. Nothing has to be copied in advance: the
+ * simulator is deterministic, so a second simulation repeats the first up to that moment, and the two then exchange the
+ * nodes. */
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
 #include "host.h"
 #include "rollbacks.h"
 #include "watch.h"
 
-/* Reduce the node `old` to what a snapshot of its virtual machine contains. */
+/* Discard everything of the node `old` that a snapshot of its virtual machine would not contain: its connections, its
+ * pending events and, without `with_memory`, its process. */
 static void take_snapshot(struct sim_node *old, bool with_memory, struct rng *r)
 {
 	static const enum node_end ends[] = {END_KILL, END_POWER, END_POWER_ALL};
@@ -44,8 +46,8 @@ static void exchange_nodes(struct sim_node *v, struct sim_node *old)
 		watch_restored(v, &now.seen);
 }
 
-/* Resume a node that has got its memory back. The events of its disk and its background jobs were in the
- * other simulation, so post them again. */
+/* Resume a node that was rolled back together with its memory. The events for its disk and its background work stayed
+ * in the second simulation, so schedule them again. */
 static void thaw_node(struct sim_node *v)
 {
 	((struct replica_shell *)core_shell(v->replica->core))->ctx = v;
@@ -80,13 +82,16 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		struct sim_node *v = &s->nodes[i];
 
+		/* Do not roll a node back to a time when it was the only voter, because it would fork the log. */
 		if ((nodes >> i & 1) == 0 ||
-		    (s->plan.rollback != 0 && is_only_voter(&past->nodes[i]))) /* see rollbacks.h */
+		    (s->plan.rollback != 0 && is_only_voter(&past->nodes[i])))
 			continue;
 		if (v->up)
 			node_crash(v, END_POWER);
+		/* Do not restore the memory of a leader, because it would append entries at once, and so fork the
+		 * log. */
 		if (s->plan.rollback != 0 && past->nodes[i].role == RAFT_LEADER)
-			with_memory &= ~(1u << i); /* see rollbacks.h */
+			with_memory &= ~(1u << i);
 		take_snapshot(&past->nodes[i], (with_memory >> i & 1) != 0, &s->rollbacks->rng);
 		exchange_nodes(v, &past->nodes[i]);
 		sim_trace(s, "node %u: goes back to its %s at %.3f", i + 1,

@@ -1,5 +1,5 @@
-/* Implements rights_history.h. It also checks that no rename or link takes a file into a directory with
- * other rules. */
+/* Updates the model of access rights after each log entry, and tracks which files contain which markers (see
+ * rights_history.h). It also checks that no rename or link takes a file into a directory with other access rules. */
 #include "rights_history.h"
 
 #include <stdio.h>
@@ -11,11 +11,11 @@
 #include "../../src/model/etcd.h"
 #include "../../src/store/store.h"
 
-/* ---- levels at a point (docs/internals/rights.md, "The past") ---- */
+/* ---- access levels for reading old versions (docs/internals/rights.md, "The past") ---- */
 
-/* The access level of `user` for a file in the earlier state `then`. A removed file is readable if one of
- * its names in `then` would be readable now. That does not apply to a file that still has a name, or that
- * came under other rules before its removal. */
+/* Returns the access level of `user` for the old version of a file in the earlier state `then`. A removed file is
+ * readable if one of its paths in `then` would be readable now. That does not apply if the file still has a name, or
+ * came under other access rules before its removal. */
 static enum access_level level_by_old_names(const struct rights_history *h,
                                             const struct model_state *m, unsigned user,
                                             uint64_t ino, const struct model_state *then)
@@ -55,7 +55,7 @@ enum access_level past_file_level(const struct rights_history *h, const struct m
 	return level;
 }
 
-/* ---- markers ---- */
+/* ---- markers: unique texts that show where data has come from ---- */
 
 void past_new_marker(struct rights_history *h, char text[MARKER_BYTES + 1])
 {
@@ -109,7 +109,7 @@ static void note_markers(struct rights_history *h, uint64_t ino, struct fs_str t
 	}
 }
 
-/* Returns the bytes of the result, which are borrowed until the next read. */
+/* Read from the reference store. Returns the bytes of the result, which are borrowed until the next read. */
 static struct fs_str read_newest(const struct rights_history *h, struct fs_op op)
 {
 	struct fs_result res;
@@ -139,7 +139,7 @@ static void search_file(struct rights_history *h, uint64_t ino)
 	free(names);
 }
 
-/* ---- files ---- */
+/* ---- tracking files and their names ---- */
 
 static struct model_file *add_file(struct model_state *m, uint64_t ino)
 {
@@ -210,7 +210,8 @@ static void find_names(struct rights_history *h, struct model_state *m)
 	}
 }
 
-/* Only an admin's RMDIR or DELETE may remove a directory with rules. The rules go with it. */
+/* Notice if a directory with access rules at or below it is gone from its path, and remove those rules from the model.
+ * Fail the simulation unless an administrator's RMDIR or DELETE was the cause. */
 static void follow_pinned(const struct rights_history *h, struct model_state *m,
                           const struct store_cmd *cmd, uint64_t ino)
 {
@@ -267,7 +268,7 @@ static void follow_sessions(const struct rights_history *h, struct model_state *
 	m->n_sessions = n;
 }
 
-/* ---- entries ---- */
+/* ---- the model's state after each log entry ---- */
 
 const struct model_state *past_state(const struct rights_history *h, raft_index index)
 {

@@ -1,4 +1,5 @@
-/* Implements rights_model.h. */
+/* The reference model of access rights: computes what each simulated user may do from the rules and the path of a
+ * file. */
 #include "rights_model.h"
 
 #include <string.h>
@@ -76,7 +77,7 @@ bool model_is_pinned(const struct model_rules *r, unsigned dir)
 	return false;
 }
 
-/* ---- rules ---- */
+/* ---- changing access rules and groups ---- */
 
 static enum access_level subject_level(const struct model_rules *r, unsigned dir, unsigned subject)
 {
@@ -210,9 +211,10 @@ void model_change_rules(struct model_rules *r, const struct fs_op *op, uint64_t 
 		r->changed_at = index;
 }
 
-/* ---- levels ---- */
+/* ---- computing a user's access level ---- */
 
-/* The level for the files in a directory. */
+/* Returns the access level of `user` for the files in `dir`: the highest that the rules give to the user, to its
+ * groups, or to everyone. */
 static enum access_level inner_level(const struct model_rules *r, unsigned user, unsigned dir)
 {
 	enum access_level level =
@@ -255,8 +257,8 @@ enum access_level model_file_level(const struct model_state *m, unsigned user, u
 	return f.kind != MODEL_UNKNOWN ? place_level(&m->rules, user, f.place) : ACCESS_NONE;
 }
 
-/* Where a name of the earlier state `then` would be now. If its directory was removed, follow the old names
- * up to the nearest directory that still has a name. */
+/* Returns where a name from the earlier state `then` would be in the tree now, given that its directory may have moved.
+ * If that directory was removed, go up through its old parents to the nearest one that still exists. */
 static struct model_place place_of_old_name(const struct model_state *m,
                                             const struct model_state *then,
                                             const struct model_name *name)
@@ -299,7 +301,7 @@ bool model_may_use_lease(const struct model_state *m, unsigned user, uint64_t le
 	return true;
 }
 
-/* ---- operations ---- */
+/* ---- deciding whether a user may execute an operation ---- */
 
 struct trial {
 	const struct model_state *m;
@@ -331,8 +333,8 @@ static void need_file(struct trial *t, uint64_t ino, enum access_level level)
 		t->verdict = MAX(t->verdict, MODEL_EITHER);
 }
 
-/* Looking up a name needs ACCESS_READ for the directory. Without that, a user still sees the subdirectories
- * that it may pass or read. */
+/* Looking up a name needs ACCESS_READ for the directory. Without that level, a user can still look up the
+ * subdirectories that it may read, or that lead to something that it may read. */
 static void need_name(struct trial *t, uint64_t dir, struct fs_str name)
 {
 	const struct model_place place = model_file(t->m, dir).place;
@@ -392,8 +394,8 @@ static void need_etcd(struct trial *t, struct reader steps)
 	}
 }
 
-/* A comparison of two points may fail with EACCES if it would have to omit a change. That can only happen
- * if the rules have changed after the older point. */
+/* Listing the changes between two points of the history may fail with EACCES if the list would have to omit a change.
+ * That can happen only if the access rules have changed since the older point. */
 static void need_comparison(struct trial *t, const struct fs_op *op)
 {
 	if ((op->flags & FS_F_EACH) == 0 && t->m->rules.changed_at > op->past.from)
@@ -406,8 +408,8 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 {
 	struct trial trial = {m, user, MODEL_ALLOWED}, *t = &trial;
 
-	/* At a point of the history, a file may have been in another directory. So only watch_leaks.c
-	 * checks such reads. */
+	/* Accept any result for a read of the history, because the file may have been in another directory then.
+	 * watch_leaks.c still checks that the reply reveals nothing forbidden. */
 	if (op->at != 0)
 		return MODEL_EITHER;
 	switch (op->kind) {
@@ -446,11 +448,13 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_RESOLVE: need_path(t, op->path, ACCESS_STAT); break;
 	case FS_OP_PAST_CHANGES: need_comparison(t, op); break;
 	case FS_OP_RESTORE:
-	case FS_OP_PAST_COMPARE: return MODEL_EITHER; /* these also read files of the history */
+	/* These two also read old versions of files, so any result is accepted. */
+	case FS_OP_PAST_COMPARE: return MODEL_EITHER;
 	case FS_OP_GET: need_path(t, op->path, ACCESS_READ); break;
 	case FS_OP_DELETE: need_path(t, op->path, ACCESS_WRITE); break;
 	case FS_OP_PUT: need_path(t, op->put.path, ACCESS_WRITE); break;
-	case FS_OP_DEPLOY: return MODEL_EITHER; /* no user sends it; see test_store_deploy.c */
+	/* No simulated user sends this operation; test_store_deploy.c tests its rights. */
+	case FS_OP_DEPLOY: return MODEL_EITHER;
 	case FS_OP_IMPORT:
 	case FS_OP_STAGE:
 	case FS_OP_TXN: need_txn(t, reader_of(op->txn.steps, op->txn.steps_len)); break;
@@ -459,7 +463,8 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_ETCD_REVOKE:
 	case FS_OP_ETCD_LEASE:
 	case FS_OP_ETCD_KEEP_ALIVE: require(t, model_may_use_lease(m, user, op->lease.id)); break;
-	/* These concern only what the caller owns, or return only what it may see. */
+	/* These operations need no right: they affect only what the caller owns, or return only what the caller may
+	 * see. */
 	case FS_OP_SESSION_OPEN:
 	case FS_OP_SESSION_CLOSE:
 	case FS_OP_RENEW:

@@ -1,4 +1,5 @@
-/* Chooses when nodes go back in time or get a forged state, and what happens around that. */
+/* Chooses when nodes are rolled back to an old disk image, or get a silently altered state, and which other faults
+ * accompany that. */
 #include "rollbacks.h"
 
 #include <stdlib.h>
@@ -12,8 +13,9 @@
 #include "watch.h"
 #include "witness.h"
 
-#define TICK_US    2000u
-#define FAULTS_MAX 3u /* each rollback repeats the run, with all earlier rollbacks */
+#define TICK_US 2000u
+/* Keep this small: each rollback replays the whole simulation, including all earlier rollbacks. */
+#define FAULTS_MAX 3u
 
 static uint64_t first_fault_us(const struct sim *s)
 {
@@ -47,8 +49,9 @@ bool rollbacks_pauses_faults(const struct sim *s)
 	return s->rollbacks != NULL && (s->rollbacks->leader != NULL || s->rollbacks->is_saving);
 }
 
-/* Keep rolled-back followers away from other followers until their leader has reached them, because
- * otherwise they could fork the log. Also separate the nodes that are away from the others. */
+/* Whether a rollback blocks the traffic between two nodes. Rolled-back followers are cut off from other followers until
+ * their leader has reached them, because they could otherwise fork the log. Nodes that are meant to miss a rollback are
+ * cut off from those that are not. */
 bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to)
 {
 	const struct sim_rollbacks *all = s->rollbacks;
@@ -67,17 +70,17 @@ bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m
 
 	if (all == NULL)
 		return false;
-	/* Messages from before the sender's rollback can still arrive, until the receiver gets the sender's
-	 * next hello. */
+	/* A message that was sent before the sender's rollback can still arrive, until the receiver has accepted the
+	 * sender's next connection. */
 	senders = all->nodes[m->from - 1].first_connection;
 	return m->connection < all->nodes[v->at].first_connection ||
 	       (m->connection < senders && v->greeted[m->from - 1] >= senders);
 }
 
-/* ---- rollbacks ---- */
+/* ---- rolling nodes back to an earlier moment ---- */
 
-/* Choose the moment to which nodes go back. Short steps stay within one term; long ones cross elections and
- * Raft snapshots. */
+/* Choose the moment to which nodes are rolled back. A recent moment is mostly in the same term, and an old one lies
+ * before elections and Raft snapshots. */
 static uint64_t choose_moment(const struct sim *s, struct rng *r)
 {
 	const uint64_t most_us = rng_permille(r, 400) ? 300000 : s->now_us;
@@ -233,7 +236,7 @@ static void roll_back_any(struct sim *s)
 	roll_back(s, nodes, 500000);
 }
 
-/* Returns whether a node is still away. */
+/* Bring back the nodes whose time of being stopped or cut off is over. Returns whether any node was still absent. */
 static bool end_absences(struct sim *s)
 {
 	bool is_any_away = false;
@@ -252,7 +255,7 @@ static bool end_absences(struct sim *s)
 	return is_any_away;
 }
 
-/* ---- forged states ---- */
+/* ---- altering a node's state without a log entry ---- */
 
 /* Add a file to the store of a random node, as if the last applied entry had created it. Returns false if
  * that is not possible now, for example because the node has applied no entry. */

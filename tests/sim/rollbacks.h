@@ -1,18 +1,18 @@
-/* Rolls nodes back to an earlier moment, as the snapshot of a virtual machine does: only their disks, or
- * also their memory. A run has one of these settings (struct sim_plan):
+/* Rolls nodes back to an earlier moment, as the snapshot of a virtual machine does: only their disks, or also their
+ * memory. A simulation has one of these settings (struct sim_plan):
  *
  *   rollback  Followers go back while their leader runs and reaches them. All invariants must hold.
  *             No node gets the memory of a leader, or goes back to being the only voter. Such a node
  *             would append entries before a message could reveal the rollback, and so cause a fork.
  *   fork      Any nodes go back, and the others may be away for long. The logs can then fork. So the
  *             checks of watch.h end, and the nodes must agree or report their difference.
- *   forge     A node's state changes without a log entry, together with its digest. The checks are
+ *   forge     A node's state changes without a log entry, and so does its checksum. The checks are
  *             those of `fork`.
  *
  *   rollbacks.c        chooses the nodes and the moments
  *   recoveries.c       `raftctl recover` instead of a rollback, if `fork` and `recover` are set
- *   replay.c           gets the earlier state of a node by repeating the run
- *   watch_rollbacks.c  checks the votes of rolled-back nodes, and that no run has a false alarm
+ *   replay.c           gets the earlier state of a node by repeating the simulation
+ *   watch_rollbacks.c  checks the votes of rolled-back nodes, and that no node raises a false alarm
  *   watch_forks.c      the checks after a fork */
 #ifndef RFS_SIM_ROLLBACKS_H
 #define RFS_SIM_ROLLBACKS_H
@@ -21,53 +21,62 @@
 
 struct fork_state;
 
-/* What the simulator knows of a node. Unlike struct sim_node, this does not go back in time. */
+/* What the simulator tracks about a node across rollbacks. Unlike struct sim_node, this is not rolled back with the
+ * node. */
 struct rollback_node {
-	/* Connections with lower numbers have ended with the node's last rollback. */
+	/* The node's last rollback has closed all its connections with numbers below this one. */
 	uint64_t first_connection;
 
-	/* Only in runs with the setting `rollback`: */
+	/* Only in simulations with the setting `rollback`: */
 	bool has_gone_back;
 	bool is_unreached; /* the leader has not reached the node since its rollback */
-	/* The last wire_comparison.challenge that the node has sent to the leader; 0: none. */
+	/* The last challenge (wire_comparison.challenge) that the node has sent to the leader to compare their states;
+	 * 0: none. */
 	uint64_t challenge;
-	/* The last committed entry that the node had acknowledged before its rollback. NULL: the node has
-	 * that entry again. */
+	/* The last committed entry that the node had acknowledged before it was rolled back. It becomes NULL once the
+	 * node has that entry again. */
 	const struct watch_entry *forgotten;
-	/* bit i: sim.nodes[i] has sent this node a wire_comparison since the rollback. */
+	/* bit i: since this node's rollback, sim.nodes[i] has sent it a message that compares their states
+	 * (wire_comparison). */
 	unsigned heard;
 
-	/* Only in runs with the setting `fork` or `forge`: */
-	uint64_t away_until_us; /* the node is stopped or cut off until then; 0: it is not */
-	const struct fork_state *state; /* the present state of its store */
-	/* The newest state that it has reached; a restart can put `state` behind it. */
+	/* Only in simulations with the setting `fork` or `forge`: */
+	/* The node stays stopped or cut off until this time; 0: it is not absent. */
+	uint64_t away_until_us;
+	const struct fork_state *state; /* the present state of the node's store */
+	/* The newest state that the node's store has ever reached. After a restart, `state` can be older than this. */
 	const struct fork_state *best;
-	bool has_changed_side; /* a restart has undone a forged state, or a fork */
+	/* A restart has undone the state in which the node differed from other nodes. */
+	bool has_changed_side;
 
-	/* Only in runs with the setting `recover`: */
-	uint64_t heard_life;     /* its sim_node.life when it last heard from the recovered node */
-	raft_term campaign_term; /* of its last campaign */
+	/* Only in simulations with the setting `recover`: */
+	/* The node's restart counter (sim_node.life) when it last heard from the recovered node. */
+	uint64_t heard_life;
+	raft_term campaign_term; /* the last term in which the node was a candidate */
 };
 
 struct sim_rollbacks {
 	struct rng rng;
-	uint64_t next_us; /* of the next fault */
+	uint64_t next_us; /* when the next rollback or similar fault is due */
 	unsigned n_faults;
 	struct sim_node *leader; /* the node that must reach the rolled-back followers */
-	/* The leader's last entry at the rollback. The leader must not crash before this entry is on its
-	 * disk, because no other disk may have it any more. */
+	/* The leader's last log index when the followers were rolled back. The leader must not crash before that entry
+	 * is on its own disk, because no other disk may have it any more. */
 	raft_index leaders_last;
 	bool is_saving;
-	bool kills_leader; /* crash the leader as soon as it has reached those followers */
+	/* Crash the leader as soon as it has reached the rolled-back followers. */
+	bool kills_leader;
 	struct rollback_node nodes[SIM_NODES_MAX];
 
 	raft_term epoch_term; /* the first term of the recovered node; 0: no node was recovered */
 
 	struct fork_state *states; /* a hash table of all states that any node has had */
 	uint64_t quiet_since_us;   /* when the last fault has ended */
-	uint64_t reported_us;      /* when all differences were last seen reported */
-	bool is_judged;            /* the nodes have agreed, or have reported their difference */
-	bool is_split;             /* no majority agrees, so the run ends without a leader */
+	/* The last time at which the nodes were reporting every difference between their states. */
+	uint64_t reported_us;
+	/* The final check is done: the nodes agree, or have reported that their states differ. */
+	bool is_judged;
+	bool is_split; /* no majority has the same state, so the simulation ends without a leader */
 };
 
 /* rollbacks.c */
@@ -78,7 +87,7 @@ void rollbacks_work(struct sim *s); /* handles the event SIM_ROLLBACKS */
  * these have written to disk what they have learned from it. */
 bool rollbacks_pauses_faults(const struct sim *s);
 bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to);
-/* Whether a rollback has ended the connection of a message to `v`. */
+/* Whether the message `m` to `v` is lost because a rollback has closed its connection. */
 bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m);
 
 /* recoveries.c */
@@ -89,9 +98,10 @@ bool recoveries_cause(struct sim *s);
 bool recoveries_recover(struct sim_node *chosen, bool is_late);
 void recoveries_watch_received(const struct sim_node *v, const struct wire_comparison *m);
 void recoveries_watch_turn(struct sim_node *v);
-void recoveries_judge(struct sim *s); /* call this instead of watch_forks_judge() */
-/* Do to the data of `v` what `raftctl recover` does: begin an epoch with the members `conf`. Call this from
- * a node_change_fn. Returns false if the command would refuse. */
+/* Check that all nodes have adopted the recovered node's state. After a recovery, this replaces watch_forks_judge(). */
+void recoveries_judge(struct sim *s);
+/* Change the data of `v` as `raftctl recover` does, so that it continues with the members `conf`. Call this from a
+ * node_change_fn. Returns false if raftctl would refuse. */
 bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal *wal,
                             const struct wal_recovered *log, const struct raft_conf *conf);
 
@@ -105,22 +115,22 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 void replay_clone_node(struct sim_node *clone, const struct sim_node *original, bool with_memory,
                        struct rng *r);
 
-/* watch_rollbacks.c; for all runs */
+/* watch_rollbacks.c: these checks run in every simulation, also without rollbacks. */
 void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wire_message *m);
 void watch_rollbacks_received(const struct sim_node *v, const struct sim_message *m);
 void watch_rollbacks_turn(struct sim_node *v);
-/* Why node `v` is not ready for the end of the run, or NULL if it is. */
+/* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */
 const char *watch_rollbacks_find_work(const struct sim_node *v);
 void watch_rollbacks_end(struct sim *s);
 
-/* watch_forks.c; the first three do nothing without `fork` and `forge` */
+/* watch_forks.c: the first three functions do nothing unless the setting `fork` or `forge` is on. */
 void watch_forks_started(struct sim_node *v);
 void watch_forks_applied(struct sim_node *v);
 void watch_forks_installed(struct sim_node *v);
-void watch_forks_restored(struct sim_node *v); /* called by replay_restore_nodes() */
+void watch_forks_restored(struct sim_node *v); /* call this when `v` has been rolled back */
 void watch_forks_forged(struct sim_node *v);
-/* After the faults: wait until the nodes agree or report their difference, and then rebuild the
- * diverged ones. */
+/* Call this regularly after the last fault. It waits until the nodes agree or report that their states differ, and then
+ * rebuilds the diverged nodes. */
 void watch_forks_judge(struct sim *s);
 void watch_forks_end(struct sim *s);
 void watch_forks_free(struct sim_rollbacks *all);

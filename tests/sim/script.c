@@ -1,4 +1,5 @@
-/* The scripts of the workstations. Their names are the shell commands that they resemble. */
+/* The scripts of system calls that simulated processes run on a mount. Each is named after the shell command that it
+ * resembles. */
 #include "script.h"
 
 #include <fcntl.h>

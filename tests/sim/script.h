@@ -1,20 +1,20 @@
-/* What the processes of a workstation do: short scripts of system calls, each for one file. */
+/* Short scripts of system calls, which simulated processes run on a mount. Each script uses one file. */
 #ifndef RFS_SIM_SCRIPT_H
 #define RFS_SIM_SCRIPT_H
 
 #include "kernel.h"
 
-/* The files that scripts use. All scripts of a file use it in the way given here, and watch_files.c checks
- * the results. */
+/* The files that the scripts use. Each file is used in one way, described below, so that watch_files.c knows which
+ * results to expect. */
 enum script_file {
-	FILE_CONF,    /* is replaced without a lock, as by `echo x > file` */
+	FILE_CONF,    /* a file that is replaced without a lock, as by `echo x > file` */
 	FILE_FLOCKED, /* a counter that is changed only under an exclusive flock(2) lock */
-	FILE_RANGED,  /* the same with fcntl(2) locks */
-	FILE_RACED,   /* a child writes while its parent unlocks */
-	FILE_OWNED,   /* is removed when its script ends; each mount has its own */
+	FILE_RANGED,  /* a counter that is changed only under an exclusive fcntl(2) lock */
+	FILE_RACED,   /* a file that a child writes while its parent releases the lock */
+	FILE_OWNED,   /* a file that is removed when its script ends; each mount has its own */
 };
 #define SHARED_FILES FILE_OWNED /* the number of files that all mounts share */
-#define SCRIPT_DIR   "work"     /* the directory that the workstations mount */
+#define SCRIPT_DIR   "work"     /* the directory that the simulated hosts mount */
 
 extern const char *const script_file_paths[SHARED_FILES];
 
@@ -25,15 +25,16 @@ static inline const char *script_file_name(enum script_file file)
 
 enum step_kind {
 	STEP_EXIT,
-	/* A READ continues to the end of the file. A WRITE stores a new record at offset 0. */
+	/* Make a system call. A read is repeated up to the end of the file. A write stores new, unique data at offset
+	 * 0. */
 	STEP_SYSCALL,
 	STEP_DUP,  /* `fd` becomes a copy of descriptor 0 */
-	STEP_FORK, /* the child runs `child` */
-	STEP_WAIT, /* for the child */
+	STEP_FORK, /* fork a child that runs the steps in step.child */
+	STEP_WAIT, /* wait until the child has exited */
 	STEP_SLEEP,
 };
 
-/* After a step has failed, or a signal has asked for it, all processes of the script exit. */
+/* One step of a script. If a step fails, or a process gets a terminating signal, all processes of the script exit. */
 struct step {
 	enum step_kind kind;
 	enum syscall_kind call;
@@ -50,8 +51,8 @@ struct script {
 	const struct step *steps;
 };
 
-/* Choose the scripts of a run; bit i stands for script i. A run gets few scripts, mostly for the same
- * files, so that they often run at the same time as each other and as themselves. */
+/* Choose which scripts a simulation uses; bit i stands for script i. It gets only a few, mostly for the same files, so
+ * that the same scripts often run concurrently. */
 uint64_t script_draw_mask(struct rng *r);
 /* Choose one of the scripts in `mask`. Scripts for FILE_OWNED are chosen only if `may_own`. Returns NULL if
  * there is none. */

@@ -1,11 +1,12 @@
-/* Implements script_run.h. */
+/* Executes the steps of a script in a simulated process and its child, and sends them random signals. */
 #include "script_run.h"
 
 #include <errno.h>
 #include <fcntl.h>
 
-#define STEP_US_MAX   300u    /* between two steps of a process */
-#define SIGNAL_US_MAX 300000u /* from the start of a system call to its signal */
+#define STEP_US_MAX 300u /* the longest pause between two steps of a process */
+/* Limits the random delay between the start of a system call and a signal. */
+#define SIGNAL_US_MAX 300000u
 
 static void run_step(struct process *p);
 
@@ -99,7 +100,7 @@ static void start_syscall_step(struct script_process *sp)
 
 /* ---- steps ---- */
 
-/* Close the next descriptor, or end the process. */
+/* Continue the exit of a process: close its next descriptor or, if none is left, end the process. */
 static void continue_exit(struct script_process *sp)
 {
 	struct script_run *r = sp->run;
@@ -124,8 +125,8 @@ static void continue_exit(struct script_process *sp)
 	}
 }
 
-/* Whether the process must exit instead of running its next step. Now and then this function kills it at
- * random. */
+/* Whether the process must exit instead of running its next step, because a step has failed or a signal has arrived.
+ * Sometimes it also exits at random, as if it had been killed. */
 static bool must_exit(struct script_process *sp)
 {
 	struct sim *s = sim_of(sp->process);

@@ -6,11 +6,10 @@
 
 struct script_run;
 
-/* One of the processes of a script. */
 struct script_process {
 	struct script_run *run;
-	struct process *process; /* NULL: it does not run */
-	const struct step *step; /* the present one */
+	struct process *process; /* NULL if the process is not running */
+	const struct step *step; /* the step that the process is executing */
 	bool waits_for_child, step_has_failed;
 };
 

@@ -1,5 +1,5 @@
-/* Destroys a file with the operations that `raftctl destroy` uses, and then searches all files and
- * records of each node for its contents. */
+/* Tests `raftctl destroy`: writes a secret file, erases it with the operations of that command, and then searches each
+ * node's database and log for its contents. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 
 #define MARKER "<the secret>"
 
-/* ---- the requests ---- */
+/* ---- the requests that write and destroy the secret ---- */
 
 static struct fs_str make_secret(uint64_t len)
 {
@@ -59,10 +59,9 @@ static bool is_named(struct sim *s, uint64_t content)
 	return false;
 }
 
-/* Add to `numbers` the content numbers of the secret that no old inode refers to. Such contents were
- * replaced before any point showed them. `raftctl destroy` empties the images whose content number is the
- * inode's own number, and those of all files without a name. This function adds those of them that contain
- * the secret. */
+/* Find versions of the secret whose chunks are in the history although no old inode refers to them, because they were
+ * replaced between two points. Add their content numbers (the keys of their chunks) to `numbers`. Only those count that
+ * `raftctl destroy` would erase: chunks under the secret's inode number, and chunks of files without a name. */
 static void add_nameless_contents(struct sim *s)
 {
 	struct sim_secret *k = &s->editors->secret;
@@ -77,7 +76,8 @@ static void add_nameless_contents(struct sim *s)
 	store_walk_close(&w);
 }
 
-/* Add to `numbers` the content numbers that the secret's inode has in the history. */
+/* The chunks of a file are stored under a content number, which can change. Add to `numbers` all that the secret file
+ * has had in the history. */
 static void trace_contents(struct sim *s)
 {
 	struct sim_secret *k = &s->editors->secret;
@@ -164,10 +164,10 @@ void secret_take_result(struct sim *s, const struct fs_result *res)
 	k->step++;
 }
 
-/* ---- the check ---- */
+/* ---- checking that no disk has the secret ---- */
 
-/* A write of the secret that the client has given up, or a copy of one, can reach the log after the
- * deletion. The secret is then back for a good reason, so it is not checked. */
+/* A delayed or duplicated write of the secret can reach the log after the deletion. The secret is then legitimately
+ * back on the disks, so give up the check. */
 void secret_applied(struct sim *s, const struct store_cmd *cmd)
 {
 	struct sim_secret *k = s->editors != NULL ? &s->editors->secret : NULL;
@@ -190,8 +190,8 @@ void secret_appended(struct sim_node *v, const struct raft_entry *e,
 		all->secret.last_appended[v->at] = known;
 }
 
-/* Whether the log of `v` has got a late write of the secret after the SCRUB entry. That write may not be
- * committed yet, and a scrub deletes no entries that follow its own. */
+/* Whether the Raft log of `v` has a delayed write of the secret after the SCRUB entry, which erases deleted data from
+ * the disk. That write may not be committed yet, and SCRUB erases only the entries before itself. */
 static bool has_secret_after_scrub_entry(const struct sim_node *v, const struct sim_secret *k)
 {
 	return watch_contains(k->last_appended[v->at], v->sim->watch->committed[k->scrub_at]);

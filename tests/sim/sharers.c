@@ -1,4 +1,5 @@
-/* The file has two numbers. A writer sets each to the number of its round. The reader reads the file twice. */
+/* Tests shared locks with two writers and a reader. The file holds two numbers. In each round, a writer sets first one
+ * and then the other to the number of that round. The reader reads the file twice under one lock. */
 #include "sharers.h"
 
 #include <errno.h>
@@ -9,7 +10,7 @@
 #include "../../src/base/mem.h"
 #include "kernel.h"
 
-#define N_SHARERS  3u /* the first one is the reader */
+#define N_SHARERS  3u /* the number of simulated hosts; the first one reads, and the others write */
 #define ROUNDS_MAX 65536u
 #define FILE_BYTES 16u
 
@@ -28,7 +29,7 @@ struct sim_sharers {
 	struct sharer all[N_SHARERS];
 	enum syscall_kind lock_call;
 	uint64_t n_rounds;
-	uint8_t facts[ROUNDS_MAX]; /* enum round_fact */
+	uint8_t facts[ROUNDS_MAX]; /* for each round of a writer, a mask of enum round_fact */
 };
 
 static void take_step(struct process *p);
@@ -38,8 +39,9 @@ static bool only_reads(const struct sharer *x)
 	return x->host->right == FS_RIGHT_READ;
 }
 
-/* Record a fact about a writer's round. A reader may see half of a round only if the writer never finishes
- * it: a writer that fails may leave half of its work, as on a local disk. */
+/* Record that a writer has finished a round of two writes, or that the reader has seen only the first of them. Fail the
+ * simulation if both happen. Seeing half of an unfinished round is fine: a writer that fails may leave half of its
+ * work, as on a local disk. */
 static void add_fact(struct sim *s, uint64_t round, enum round_fact fact)
 {
 	rfs_check(round < ROUNDS_MAX);
@@ -166,8 +168,8 @@ static void boot(struct sim *s, struct sharer *x)
 	kernel_schedule(p, 1000, take_step);
 }
 
-/* In half of the runs, the second writer makes long pauses. The lock then stays with the first writer's
- * mount between its rounds. */
+/* In half of the simulations, the second writer makes long pauses. The first writer's mount then keeps the lock cached
+ * between its rounds. */
 void sharers_start(struct sim *s)
 {
 	if (s->plan.shares == 0)

@@ -1,4 +1,5 @@
-/* Decides how long each entry takes, and checks that slow entries harm nobody. */
+/* Decides how long a node needs to apply each log entry, and checks that slow entries cause no election, timeout or
+ * lost lock. */
 #include "slices.h"
 
 #include <stdlib.h>
@@ -7,17 +8,18 @@
 #include "../../src/client/holder.h"
 #include "mount.h"
 
-/* The slowest entry lasts for several election timeouts, cache leases, and session timeouts of the holder. */
+/* The longest time that applying one entry takes. It is several times as long as an election timeout, a cache lease, or
+ * SESSION_MS. */
 #define SLOW_US_MAX 2500000u
-#define SESSION_MS  600u /* of the holder */
+#define SESSION_MS  600u /* the session timeout of the client that holds a lock */
 #define TIMEOUT_MS  1500u
-#define PAUSE_US    100000u /* between two writes */
+#define PAUSE_US    100000u /* the pause between two writes of that client */
 #define LOCK_PATH   "slices.lock"
 
 struct sim_slices {
 	struct sim_host *host;
 	struct holder holder;
-	raft_term term; /* the term in which the holder got its lock; 0: it has none yet */
+	raft_term term; /* the Raft term in which the client got its lock; 0: it has none yet */
 	bool has_transferred;
 	bool must_keep_lease[SIM_MOUNTS_MAX];
 };
@@ -41,9 +43,9 @@ uint32_t slices_choose_records(const struct sim *s)
 	return s->plan.slices == SLICES_NONE ? UINT32_MAX : (uint32_t)(1 + s->seed % 7);
 }
 
-/* Choose how long applying an entry takes. The time depends only on the seed and the index, so an entry is
- * slow on all nodes, as a large one is. Some other entries take a few milliseconds, so that turns end in
- * the middle of them too. */
+/* Choose how long applying an entry takes. The time depends only on the seed and the index, so an entry is slow on all
+ * nodes, as a large one is. Some other entries take a few milliseconds, so that the event loop also runs in the middle
+ * of small entries. */
 static uint64_t choose_entry_us(const struct sim *s, raft_index index)
 {
 	struct rng r = {s->seed << 24 ^ index};
@@ -56,7 +58,8 @@ static uint64_t choose_entry_us(const struct sim *s, raft_index index)
 	return rng_permille(&r, 200) ? rng_below(&r, 5000) : 0;
 }
 
-/* A node spends the whole time of an entry in one pause, before a random one of the first slices. */
+/* A node applies an entry in several slices. Simulate the entry's whole duration as a single pause, before a random one
+ * of its first slices. */
 bool slices_must_wait(struct sim_node *v)
 {
 	struct sim *s = v->sim;
@@ -73,7 +76,7 @@ bool slices_must_wait(struct sim_node *v)
 	return v->slow_entry.index == next && s->now_us < v->slow_entry.until_us;
 }
 
-/* ---- the holder ---- */
+/* ---- a client that holds a lock and keeps writing ---- */
 
 static raft_term find_newest_term(const struct sim *s)
 {
@@ -171,9 +174,9 @@ static bool is_checked(const struct sim *s)
 	return s->slices != NULL && s->slices->term != 0 && !s->calm;
 }
 
-/* Check that no mount loses its cache lease during a slow entry. Mounts with locks from their cache are
- * exempt: if such a lock is revoked, the mount may not renew its cache lease until the leader has answered
- * its claim. */
+/* Check that no mount loses its cache lease during a slow entry. Skip mounts that have granted a lock from their cache.
+ * When the leader revokes such a lock, the mount must first register it in the log, and may not renew its lease until
+ * that is answered. */
 static void check_cache_leases(struct sim *s, bool is_mid_entry)
 {
 	for (unsigned i = 0; i < s->plan.mounts; i++) {
@@ -190,8 +193,8 @@ static void check_cache_leases(struct sim *s, bool is_mid_entry)
 	}
 }
 
-/* Transfer the leadership in the middle of a slow entry, but only if no node is behind the leader. A client
- * would wait for a new leader that has not applied what the client has seen (src/client/seen.h). */
+/* Whether to transfer the leadership now, in the middle of a slow entry. No node may be behind the leader, because a
+ * client would have to wait for a new leader that has not yet applied what the client has seen. */
 static bool is_time_to_transfer(const struct sim_node *v)
 {
 	const struct sim *s = v->sim;

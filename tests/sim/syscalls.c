@@ -9,7 +9,7 @@
 #include "kernel.h"
 
 #define INIT_PID      1
-#define SWITCH_US_MAX 200u /* until a process runs again after a reply */
+#define SWITCH_US_MAX 200u /* the longest delay until a process runs again after a reply */
 #define LOCKED_BYTES  16u
 
 /* ---- processes ---- */
@@ -84,7 +84,7 @@ static void send_struct(struct process *p, uint32_t opcode, uint64_t ino, const 
 	            on_reply);
 }
 
-/* ---- names: open(2) and truncate(2) ---- */
+/* ---- system calls that take a path: open(2) and truncate(2) ---- */
 
 static void send_lookup(struct process *p);
 
@@ -262,7 +262,8 @@ static void send_set_owner(struct process *p, const struct open_file *f)
 
 /* ---- close(2) ---- */
 
-/* Linux does not wait for this reply, but the mount sends it at once. */
+/* Linux does not wait for the reply to FUSE_RELEASE. The simulated close(2) does, which is harmless because the mount
+ * replies at once. */
 static void on_released(struct process *p, int err, const void *body, size_t len)
 {
 	(void)body;

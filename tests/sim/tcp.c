@@ -12,33 +12,36 @@
 
 #define CONNECT_US 2000000u /* net_limits.connect_timeout_ms */
 
-/* One direction of a connection. Each of its events delivers the next of these: the hello, a frame,
- * or the end. */
+/* One direction of a connection. Each simulator event for it delivers the next item: first the handshake, then the
+ * frames, and finally the end of the stream. */
 struct stream {
 	struct buf bytes;
 	size_t delivered;   /* bytes */
-	uint64_t latest_us; /* time of its last event */
-	bool greeted;       /* the hello has arrived */
-	bool shut;          /* the sender has sent the end */
+	uint64_t latest_us; /* when its last scheduled item is delivered */
+	bool greeted;       /* the handshake has arrived */
+	bool shut;          /* the sender has closed its side */
 	bool ended;         /* the receiver accepts nothing more */
 };
 
 struct client_conn {
 	struct sim_host *host;
-	struct sim_node *dialed, *node; /* `node` answers; it differs if `dialed` forwards */
+	/* The node that the client has connected to, and the node that answers. They differ if `dialed` forwards the
+	 * connection to its leader. */
+	struct sim_node *dialed, *node;
 	uint64_t host_life, dialed_life, node_life;
 	bool forward;
-	/* The connection's client in `node`; NULL until the first frame. */
+	/* The state that the replica of `node` keeps for this client; NULL until the first frame arrives. */
 	struct replica_client *client;
 	struct stream streams[HOST_DIRECTIONS];
-	bool closed;      /* the client has closed the connection */
-	struct buf grant; /* a frame that repeat_grant() will repeat */
+	bool closed; /* the client has closed the connection */
+	/* A saved reply that grants caching; repeat_grant() delivers it a second time. */
+	struct buf grant;
 	struct client_conn *next;
 };
 
 static void deliver_to_host(void *ctx);
 
-/* ---- streams ---- */
+/* ---- the two directions of a connection ---- */
 
 static void post_delivery(struct client_conn *c, enum host_direction d)
 {
@@ -47,7 +50,7 @@ static void post_delivery(struct client_conn *c, enum host_direction d)
 	uint64_t at_us = c->host->cut_until_us[d][c->dialed->at];
 
 	at_us = (at_us > s->now_us ? at_us : s->now_us) + net_delay(s);
-	/* A late frame delays all later ones, so it is rarer than between nodes. */
+	/* Delay frames less often than messages between nodes, because a late frame also delays all later ones. */
 	if (sim_chance(s, s->plan.slow_message / 2))
 		at_us += rng_below(&s->rng, 500000);
 	if (sim_chance(s, s->plan.old_message / 4))
@@ -69,7 +72,8 @@ static void shut_stream(struct client_conn *c, enum host_direction d)
 	st->shut = true;
 }
 
-/* Returns false at the end of the stream. The frame is borrowed until the stream grows. */
+/* Take the next frame from the stream. Returns false if there is none. The frame is borrowed until more is added to the
+ * stream. */
 static bool take_frame(struct stream *st, struct frame *f)
 {
 	size_t used;
@@ -100,8 +104,8 @@ static void put_frame(struct client_conn *c, enum host_direction d, enum frame_t
 {
 	struct sim *s = c->host->sim;
 	struct stream *st = &c->streams[d];
-	/* Break more connections in runs whose disks become full. Full disks only show bugs together with
-	 * late copies of requests. */
+	/* Break connections more often if the simulation fills the disks. The bugs around full disks only show when
+	 * duplicates of requests arrive late. */
 	bool breaks = sim_chance(s, s->plan.drop / (s->plan.short_us != 0 ? 4 : 16));
 
 	if (st->shut || st->ended)
@@ -116,7 +120,7 @@ static void put_frame(struct client_conn *c, enum host_direction d, enum frame_t
 		break_conn(c);
 }
 
-/* ---- the host's end ---- */
+/* ---- the host's side of a connection ---- */
 
 static void report_end(struct client_conn *c, int code, const char *why)
 {
@@ -198,7 +202,7 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
 	const struct wire_request *q = message;
 
 	if (c->host->client == NULL)
-		return; /* host_kill() frees the client */
+		return; /* the client is being freed, so nothing is sent any more */
 	rfs_check(c->streams[TO_HOST].greeted && !c->streams[TO_HOST].ended);
 	if (type == FRAME_REQUEST)
 		sim_trace(c->host->sim,
@@ -265,7 +269,7 @@ void tcp_free_all(struct sim_host *h)
 	}
 }
 
-/* ---- the node's end ---- */
+/* ---- the node's side of a connection ---- */
 
 static void reset_by_node(struct client_conn *c)
 {
@@ -303,7 +307,8 @@ bool tcp_reaches_node(const struct sim_event *e)
 		return false;
 	if (v->up && (!st->greeted || v->life == c->node_life))
 		return true;
-	if (v->up || v->end == END_KILL) /* a machine without power is silent */
+	/* A running kernel resets the connection; a machine without power does not answer. */
+	if (v->up || v->end == END_KILL)
 		reset_by_node(c);
 	return false;
 }
@@ -378,8 +383,8 @@ void tcp_take(struct sim_node *v, const struct sim_event *e)
 	}
 }
 
-/* Cache leases must also work if messages are duplicated, although TCP never does that. So a reply with a
- * grant sometimes arrives once more, at the worst moment: after the next revocation. */
+/* Cache leases must also work if messages are duplicated, although TCP never does that. So a reply that permits caching
+ * sometimes arrives once more, at the worst moment: after the next revocation. */
 static void repeat_grant(struct client_conn *c, const struct wire_message *m)
 {
 	struct sim *s = c->host->sim;

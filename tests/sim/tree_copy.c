@@ -1,4 +1,4 @@
-/* Implements tree_copy.h. */
+/* Copies the whole tree of a store into memory, and searches such copies. */
 #include "tree_copy.h"
 
 #include <stdio.h>
@@ -10,7 +10,8 @@
 #include "../../src/base/mem.h"
 #include "../../src/model/key_table.h"
 
-#define PAGE_BYTES 600u /* so that most listings have several pages */
+/* A small page size for listing the history's directories, so that most listings need several pages. */
+#define PAGE_BYTES 600u
 
 struct copied_path {
 	UT_hash_handle hh;
@@ -77,7 +78,8 @@ static struct fs_result read_source(const struct source *from, struct fs_op op)
 	return tree_read(from->copier->sim, from->store, &op);
 }
 
-/* Returns whether the read has succeeded. */
+/* Hash the result of a read into the contents or the extended attributes (`part`) of `f`. Returns whether the read has
+ * succeeded. */
 static bool add_to_part(struct copied_file *f, enum copied_part part, struct fs_result res)
 {
 	f->parts[part].err = res.err;
@@ -146,7 +148,8 @@ static void copy_names(const struct source *from, struct tree_copy *t, size_t di
 	} while (res.err == 0 && res.value == 0);
 }
 
-/* Add the hidden table of keys to the copy, because the listing of the root omits it. */
+/* Add the hidden directory .raft/keys to the copy, because the listing of the root omits it. It holds the etcd keys
+ * that are not valid paths. */
 static void add_key_table(const struct source *from, struct tree_copy *t)
 {
 	const struct fs_str name = FS_STR(KEY_TABLE_NAME);

@@ -8,35 +8,38 @@
 
 enum copied_part { COPIED_CONTENT, COPIED_XATTRS, COPIED_PARTS };
 
-/* A name, and the file that has it. */
+/* One directory entry, with the attributes and hashes of its file. A file with several hard links appears several
+ * times. */
 struct copied_file {
-	const char *path;     /* "": the root. Equal paths are the same pointer. */
-	uint64_t dir, cookie; /* 0 for the root */
+	/* The path; "" for the root. Paths are interned, so equal paths are the same pointer. */
+	const char *path;
+	/* The parent's inode number and the name's readdir cookie; both are 0 for the root. */
+	uint64_t dir, cookie;
 	struct fs_attr attr;
 	struct {
 		int err;
 		uint64_t hash;
 	} parts[COPIED_PARTS];
 	int list_err; /* the error from listing this directory, or 0 */
-	/* The caller may set these. */
+	/* tree_copy() leaves the next two fields zero. The caller may store the file's history mode in them. */
 	enum past_mode mode;
-	bool is_below_off; /* the history of a directory above it is off */
+	bool is_below_off; /* the file is below a directory whose history is off */
 };
 
 struct tree_copy {
-	struct copied_file *files; /* each directory is before its files */
+	struct copied_file *files; /* each directory comes before the files in it */
 	size_t n, cap;
 };
 
-/* Owns the paths of all copies. Initialize it with zeros and `sim`. */
+/* Owns the path strings of all copies. Set `sim`, and leave the rest zero. */
 struct tree_copier {
 	struct sim *sim;
 	struct copied_path *paths;
 };
 void tree_copier_free(struct tree_copier *c);
 
-/* Copy the tree of the point `at`; 0: the present. The contents of a file that has the same version in
- * `earlier` are not read again. `earlier` may be NULL. Free the copy with free(copy.files). */
+/* Copy the tree as it was at the point `at` of the history, or the present tree if `at` is 0. A file that has the same
+ * version in the copy `earlier` is not read again; `earlier` may be NULL. Free the result with free(copy.files). */
 struct tree_copy tree_copy(struct tree_copier *c, struct store *store, uint64_t at,
                            const struct tree_copy *earlier);
 

@@ -1,5 +1,6 @@
-/* Chooses the operations of users. The table of operations says which arguments each one has. A user takes
- * names and inode numbers from the model, so it also finds files that its rights hide. */
+/* Chooses random operations for the simulated users. The table of operations (src/model/op_table.c) says which
+ * arguments each one has. Names and inode numbers come from the reference model, so a user also tries files that it has
+ * no right to see. */
 #include <stdio.h>
 #include <string.h>
 #include "../../src/base/check.h"
@@ -12,7 +13,7 @@
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define LEASES         4u
-#define DEPTH_BYTES    24u /* nothing is created below a longer path */
+#define DEPTH_BYTES    24u /* nothing is created in a directory whose path is longer than this */
 
 /* ---- arguments ---- */
 
@@ -39,8 +40,8 @@ static struct fs_str make_marked(struct sim *s, const char *prefix, const char *
 	return join_texts(s, prefix, prefix[0] != '\0' ? separator : "", marker);
 }
 
-/* Choose a name. Bugs show at the borders between access levels, so first choose a level, and then look for
- * a file for which the user has that level. */
+/* Choose a random file or directory for `user`. Bugs show at the borders between access levels, so first choose a
+ * level, and then look for a file for which the user has that level. */
 static const struct past_name *guess_name(struct sim *s, unsigned user, bool is_dir)
 {
 	static const enum access_level levels[] = {ACCESS_WRITE, ACCESS_WRITE, ACCESS_WRITE,
@@ -75,8 +76,8 @@ static uint64_t guess_inode(struct sim *s, unsigned user, bool is_dir)
 	return ino;
 }
 
-/* Choose a file that vanishes with a session. Prefer the user's own, even if the user has lost the right
- * for it since. */
+/* Choose a file that is removed when a client session ends. Prefer one of the user's own session, even if the user has
+ * since lost the right to write it. Returns `otherwise` if none is chosen. */
 static uint64_t guess_owned(struct sim *s, unsigned user, uint64_t otherwise)
 {
 	const struct model_state *m = past_newest(&s->users->history);
@@ -130,7 +131,7 @@ static uint64_t guess_lease(struct sim *s)
 	               : rng_between(&s->rng, 1, LEASES);
 }
 
-/* ---- steps ---- */
+/* ---- the steps of transactions and etcd requests ---- */
 
 static struct etcd_range guess_range(struct sim *s, unsigned user, bool deletes)
 {
@@ -162,7 +163,8 @@ static void add_etcd_step(struct sim *s, unsigned user, enum etcd_step_kind kind
 	etcd_step_put(&s->users->steps, &step);
 }
 
-/* A request executes at most one change, so the model sees every file that is created. */
+/* Build a random request of etcd's API. It has at most one change, so that the reference model, which looks at the tree
+ * after each log entry, sees every file that is created. */
 static void add_etcd_request(struct sim *s, unsigned user, bool changes, unsigned depth)
 {
 	static const enum etcd_step_kind kinds[] = {ETCD_PUT, ETCD_PUT, ETCD_PUT, ETCD_DELETE};
@@ -204,7 +206,7 @@ static struct fs_str make_steps(struct sim *s, unsigned user, enum fs_op_kind ki
 	return (struct fs_str){(const char *)steps->data, (uint32_t)steps->len};
 }
 
-/* ---- rules and groups ---- */
+/* ---- changes of access rules and groups ---- */
 
 static unsigned guess_subject(struct sim *s, enum fs_access_how how)
 {
@@ -215,8 +217,8 @@ static unsigned guess_subject(struct sim *s, enum fs_access_how how)
 	return subject == USER_ADMIN || subject == USER_API ? MODEL_USERS : subject;
 }
 
-/* Make a random change of rules. While everyone may write in the root, the change often restricts that. A
- * reset mostly goes to a directory with rules, so that it ends a zone. */
+/* Make a random change of the access rules. While everyone may write in the root, the change often restricts that. A
+ * reset mostly targets a directory that has rules, so that it has an effect. */
 static struct fs_op make_access_set(struct sim *s)
 {
 	static const enum fs_access_how hows[] = {
@@ -243,8 +245,8 @@ static struct fs_op make_access_set(struct sim *s)
 	return op;
 }
 
-/* Make a change of groups. FS_OP_ROSTER_SET only removes a user from all groups here, because a roster adds
- * only new hosts to groups. */
+/* Make a random change of a user's groups. With FS_OP_ROSTER_SET, the user is removed from all groups, because a real
+ * change of the roster of certificates never adds an existing host to a group. */
 static struct fs_op make_groups_change(struct sim *s, enum fs_op_kind kind)
 {
 	const unsigned user = (unsigned)rng_below(&s->rng, USER_READER + 1);
@@ -341,8 +343,8 @@ static void fill_numbers(struct sim *s, struct fs_op *op)
 		op->linger.mount = rng_between(&s->rng, 1, MODEL_USERS);
 }
 
-/* The model has rules only at fixed paths, whose names are "a" and "b". An admin's rename would move the
- * rules with their directory. So an admin renames no file with these names. */
+/* Keep an administrator from renaming the directories "a" and "b". The real rules would move with the directory, but
+ * the reference model knows rules only at fixed paths. */
 static void keep_rules_in_place(struct fs_op *op)
 {
 	if (op->entry.name.len == 1 && op->entry.name.p[0] <= 'b')
@@ -374,7 +376,7 @@ static bool is_about_past(enum fs_op_kind kind)
 	return kind >= (fs_op_is_write(kind) ? FS_OP_PAST_SET : FS_OP_PAST_LIST);
 }
 
-/* Whether a user may choose this operation. Those for sessions and cache leases are excluded, because the
+/* Whether a simulated user may send this operation. Those for sessions and cache leases are excluded, because the
  * client library sends them itself. */
 static bool is_choosable(enum fs_op_kind kind, bool changes)
 {

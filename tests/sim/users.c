@@ -1,4 +1,4 @@
-/* Starts the users, sends their requests and forged messages, and causes the faults of their hosts. */
+/* Starts the simulated users, sends their requests and their forged messages, and injects the faults of their hosts. */
 #include "users.h"
 
 #include <stdlib.h>
@@ -11,11 +11,11 @@
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define TIMEOUT_MS     3000u
-#define SLOW_US        400000u /* the longest time for which a user loses its replies */
+#define SLOW_US        400000u /* the longest time for which a user's host receives no replies */
 
 static void work(void *ctx);
 
-/* ---- a user's life ---- */
+/* ---- starting and stopping the simulated users ---- */
 
 static void boot_user(struct sim *s, struct sim_user *u)
 {
@@ -46,7 +46,8 @@ static bool names_callers(const struct sim *s)
 	return false;
 }
 
-/* The users begin when a leader has the protocol version for rights. Earlier sessions have no owner. */
+/* Start the simulated user once a leader has the protocol version that supports access rights. A session that was
+ * opened earlier would not be tied to a certificate. */
 static void await_version(void *ctx)
 {
 	struct sim_user *u = ctx;
@@ -107,13 +108,12 @@ void users_free(struct sim *s)
 
 static void on_result(void *ctx, const struct fs_result *res)
 {
-	(void)res; /* it was checked when the node sent it */
+	(void)res; /* watch_rights.c has checked the result when the node sent it */
 	((struct user_request *)ctx)->is_busy = false;
 }
 
-/* Whether `op` looks up a name in a directory that may not exist yet. The answer must not be cached,
- * because the leader does not revoke it when the directory is created. A real mount only asks about
- * directories that it has seen. */
+/* Whether `op` looks up a name in a directory that may not exist yet. The answer must not be cached, because the leader
+ * would not invalidate it when the directory is created. A real mount only asks about directories that it has seen. */
 static bool is_in_future_dir(const struct sim_users *us, const struct fs_op *op)
 {
 	return op->kind == FS_OP_LOOKUP &&
@@ -137,8 +137,8 @@ static void submit_op(struct sim_user *u, struct user_request *r, const struct f
 	client_set_uid(req, 1000 + u->at);
 	if (u->caches && !is_in_future_dir(s->users, op))
 		client_allow_caching(req);
-	/* USER_API acts for a limited user, as etcd's API does. That API sends neither operations of an
-	 * admin nor FS_OP_IN_USE. */
+	/* The user USER_API sends its requests on behalf of a restricted user, as a node does for clients of etcd's
+	 * API. That API never sends an administrator's operations or FS_OP_IN_USE. */
 	if (u->at == USER_API && fs_op_right(op->kind) < FS_RIGHT_ADMIN && op->kind != FS_OP_IN_USE)
 		act_for(req, (unsigned)rng_below(&s->rng, USER_READER));
 	else if (u->at != USER_API && rng_permille(&s->rng, 10))
@@ -166,8 +166,8 @@ static void read_something(struct sim *s, struct sim_user *u)
 		submit_op(u, &u->read, *op);
 }
 
-/* A user locks the same file for a while, so that the lock stays with its client between an unlock and the
- * next lock. */
+/* Lock a file, or unlock it again. A user mostly locks the same file as before, so that its client gets to keep the
+ * lock cached between an unlock and the next lock. */
 static void lock_or_unlock(struct sim *s, struct sim_user *u)
 {
 	struct fs_op op = user_make_op(s, u->at, u->is_locking ? FS_OP_UNLOCK : FS_OP_LOCK);
@@ -191,7 +191,8 @@ static void change_something(struct sim *s, struct sim_user *u)
 		lock_or_unlock(s, u);
 	else
 		submit_op(u, &u->change, &op);
-	/* The user then repeats the change, perhaps after it has lost the right. */
+	/* Sometimes lose the reply. The client then resends the change, perhaps after the user has lost the right to
+	 * make it. */
 	if (sim_chance(s, s->plan.host_fault))
 		host_lose_replies(u->host, rng_below(&s->rng, SLOW_US));
 }
@@ -223,7 +224,7 @@ static void change_history(struct sim *s, struct sim_user *admin)
 static void on_events(void *ctx, const struct wire_events *ev)
 {
 	(void)ctx;
-	(void)ev; /* they were checked when the node sent them */
+	(void)ev; /* watch_leaks.c has checked the events when the node sent them */
 }
 
 static void restart_watch(struct sim *s, struct sim_user *u)
@@ -247,7 +248,8 @@ static void forge_request(struct sim_user *u, uint64_t session, struct fs_op op)
 	          &(struct wire_request){number, session, session != 0 ? number : 0, .op = op});
 }
 
-/* Send a request with the fence of a lock that stays with the victim's client after an unlock. */
+/* Try to misuse a lock that the victim's client still has cached after an unlock: send a request with that lock's
+ * fencing token. */
 static void forge_token(struct sim *s, struct sim_user *u, const struct sim_user *victim)
 {
 	struct fs_op op = user_make_op(s, u->at, FS_OP_SETATTR);
@@ -266,9 +268,10 @@ static void forge_token(struct sim *s, struct sim_user *u, const struct sim_user
 	forge_request(u, session, op);
 }
 
-/* Send requests in the sessions that the next log entries may open. The leader does not know the owner of a
- * session before it has applied that entry. The claim of a lock does not wait for that, and goes into the
- * log at once. */
+/* Send requests in sessions that another user may be about to open. A session's id is the index of the entry that opens
+ * it, so guess the leader's last index and the next three. The leader does not know a session's owner before it has
+ * applied that entry, so only the state machine can refuse such a request. The request is FS_OP_RELEASE, because that
+ * needs no right and revokes no cached data. */
 static void forge_new_sessions(struct sim *s, struct sim_user *u)
 {
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
@@ -280,8 +283,8 @@ static void forge_new_sessions(struct sim *s, struct sim_user *u)
 	}
 }
 
-/* Report in the victim's session that its cache has dropped everything. If the leader believed this, it
- * would stop revoking objects from the victim's cache. */
+/* Pretend to be the victim, and report that its cache has dropped everything. If the leader believed this, it would
+ * stop revoking the victim's cached data. */
 static void forge_report(struct sim *s, struct sim_user *u, uint64_t session)
 {
 	const struct wire_lease report = {session, store_applied(s->newest).term,
@@ -322,7 +325,7 @@ static void forge_something(struct sim *s, struct sim_user *u)
 		forge_token(s, u, victim);
 }
 
-/* ---- steps ---- */
+/* ---- a user's main loop ---- */
 
 static void work(void *ctx)
 {

@@ -1,4 +1,5 @@
-/* Implements walkers.h. */
+/* Simulated threads that call stat(2) and change directories through a mount, to test the kernel's cache of names and
+ * attributes. */
 #include "walkers.h"
 
 #include <stdlib.h>
@@ -9,7 +10,8 @@
 
 #define THREADS      3u
 #define THINK_US_MAX 700u
-/* The longest time until a thread handles its reply. The mount assumes at most 300 ms. */
+/* The longest delay between a reply and the moment at which its thread handles it. The mount assumes that this is at
+ * most 300 ms. */
 #define LATE_US_MAX    290000u
 #define FAULT_US_MAX   2500000u
 #define FAULT_EVERY_US 100000u
@@ -17,10 +19,11 @@
 struct thread {
 	struct sim_walker *walker;
 	struct process *process;
-	unsigned name;   /* of the current system call */
-	uint32_t opcode; /* of its current request */
+	unsigned name; /* the name that the current system call uses, as an index in dcache_names */
+	uint32_t opcode; /* the FUSE opcode of the thread's current request */
 	uint64_t ino, asked_version, deadline_ms;
-	uint64_t jumped_us; /* sim_host.jumped_us when the reply was written */
+	/* How far the host's clock had jumped (sim_host.jumped_us) when the reply was written. */
+	uint64_t jumped_us;
 	int err;
 	union {
 		struct fuse_entry_out entry;
@@ -30,7 +33,9 @@ struct thread {
 
 struct sim_walker {
 	struct sim_host *host;
-	struct sim_host *threads_host; /* only for timers, which run while `host` is frozen */
+	/* A dummy host that runs the threads' timers, so that the threads continue while the mount's `host` is
+	 * frozen. */
+	struct sim_host *threads_host;
 	struct kernel kernel;
 	struct dcache dcache;
 	struct thread threads[THREADS];
@@ -63,7 +68,8 @@ static void move_name(struct dcache *d, const struct thread *t)
 		return;
 	dcache_evict(d, to);
 	*to = *from;
-	if (t->jumped_us != t->walker->host->jumped_us) /* see handle_reply() */
+	/* The host was suspended since the reply, so the cached name has expired. */
+	if (t->jumped_us != t->walker->host->jumped_us)
 		to->name_until = 0;
 	*from = (struct dentry){0};
 }
@@ -76,8 +82,8 @@ static void clear_timeouts(struct thread *t)
 		t->reply.attr.attr_valid_nsec = 0;
 }
 
-/* A jump of the host's clock stands for a suspend. Linux lets each thread handle its reply before a
- * suspend, so the reply's timeouts have expired after a jump. */
+/* Let a thread handle its reply, and cache the result. A jump of the host's clock stands for a suspend. Linux lets each
+ * thread handle its reply before it suspends, so after a jump, treat the reply's timeouts as expired. */
 static void handle_reply(void *ctx)
 {
 	struct thread *t = ctx;
@@ -109,7 +115,8 @@ static void write_reply(void *ctx)
 	           handle_reply, t);
 }
 
-/* The mount may be stopped just before it writes a reply. */
+/* Receive the mount's reply. Sometimes first freeze the mount, as if its process were stopped just before it writes the
+ * reply. */
 static void on_reply(struct process *p, int err, const void *body, size_t len)
 {
 	struct thread *t = p->ctx;
@@ -169,8 +176,8 @@ static void send_request(struct thread *t, uint32_t opcode, uint64_t ino)
 	host_after(t->walker->host, 1, deliver_request, t);
 }
 
-/* Start a random system call. A stat(2) sends only the first request that its path needs. So any reply can
- * be the last one that a thread handles for a while. */
+/* Start a random system call. A simulated stat(2) ends after the first FUSE request that it needs, so that any kind of
+ * reply can be the last one that a thread handles for a while. */
 static void start_call(void *ctx)
 {
 	static const uint32_t changes[] = {FUSE_MKDIR,  FUSE_RMDIR,  FUSE_RENAME,

@@ -1,4 +1,4 @@
-/* Implements watch_files.h. */
+/* Checks what simulated processes read, write and lock through their mounts against the log and the reference store. */
 #include "watch_files.h"
 
 #include <errno.h>
@@ -12,34 +12,37 @@
 #define RECORD_BYTES_MIN 16u
 #define ANY_VERSION      SIZE_MAX
 
-/* The data of one write(2). Record 0 stands for an empty file, and record 1 is the first in each. */
+/* The data of one write(2), identified by a unique number. Record 0 stands for an empty file, and record 1 is the
+ * initial contents of every file. */
 struct record {
 	uint32_t size;
 	uint64_t counter;
-	uint64_t script;    /* script_watch.id */
-	bool has_lost_lock; /* the session of its lock had ended before the write began */
+	uint64_t script; /* script_watch.id */
+	/* The writer's session, and with it its lock, had ended before the write began. */
+	bool has_lost_lock;
 	bool is_applied;
-	/* The -errno with which write(2) has failed, so the record must never be applied; or 0. */
+	/* If write(2) has failed, its -errno; the data must then never appear in the file. Otherwise 0. */
 	int refusal;
 };
 
 struct shared_file {
-	uint64_t ino;       /* 0: it does not exist yet */
-	uint64_t *versions; /* the numbers of the records that it has contained */
+	uint64_t ino;       /* 0 until the file is created */
+	uint64_t *versions; /* the file's successive contents, as indexes in files_watch.records */
 	size_t n_versions, cap_versions;
-	/* A script has closed the file without a write after O_TRUNC. That may empty the file while it
-	 * has this many versions. */
+	/* The file may become empty as long as it has at most this many versions, because a script has opened it with
+	 * O_TRUNC and closed it without writing. */
 	size_t may_empty_at;
-	uint64_t n_breaks; /* how often its locks were broken */
+	uint64_t n_breaks; /* how often an administrator has broken the file's locks */
 };
 
 struct owned_file {
 	uint64_t ino;
-	bool must_vanish; /* the latest attempt to set its owner has succeeded */
+	/* The file is known to be tied to a session, so it must be gone in the end. */
+	bool must_vanish;
 };
 
 struct files_watch {
-	struct record *records; /* by number */
+	struct record *records; /* the data of all writes so far, indexed by their number */
 	size_t n_records, cap_records;
 	struct shared_file shared[SHARED_FILES];
 	struct owned_file *owned;
@@ -48,7 +51,7 @@ struct files_watch {
 	uint64_t last_script;
 };
 
-/* ---- records ---- */
+/* ---- the unique data (record) of each write ---- */
 
 static uint64_t add_record(struct files_watch *w, struct record r)
 {
@@ -57,8 +60,8 @@ static uint64_t add_record(struct files_watch *w, struct record r)
 	return w->n_records++;
 }
 
-/* A record begins with its number. Each later byte depends on that number, so a mixture of two records is
- * detected. */
+/* Generate the data of write `number`. It begins with that number, and each later byte depends on it, so that a mixture
+ * of two writes is detected. */
 static void fill_record(uint8_t *bytes, uint64_t number, uint32_t size)
 {
 	struct rng r = {number};
@@ -68,7 +71,7 @@ static void fill_record(uint8_t *bytes, uint64_t number, uint32_t size)
 		bytes[i] = (uint8_t)rng_next(&r);
 }
 
-/* Check that `bytes` are exactly one record, and get its number. Returns false if they are not. */
+/* Returns whether `bytes` are exactly the data of one write, and sets *number to the number of that write. */
 static bool parse_record(const struct files_watch *w, const void *bytes, size_t len,
                          uint64_t *number)
 {
@@ -134,7 +137,7 @@ void watch_script_end(struct script_watch *sw)
 	DL_DELETE(sw->sim->files->scripts, sw);
 }
 
-/* ---- the reference store ---- */
+/* ---- reading the reference store (sim.newest) ---- */
 
 static struct fs_result read_reference(struct sim *s, struct fs_op op)
 {
@@ -144,8 +147,8 @@ static struct fs_result read_reference(struct sim *s, struct fs_op op)
 	return res;
 }
 
-/* Whether `session` holds an exclusive lock of the file. Session 0: whether there is any lock or
- * waiting request. */
+/* Whether `session` holds an exclusive lock on the file. If `session` is 0: whether anybody holds or waits for any lock
+ * on it. */
 static bool has_lock(struct sim *s, uint64_t ino, uint64_t session)
 {
 	const struct fs_result res =
@@ -193,7 +196,7 @@ const char *watch_files_find_leftover(struct sim *s)
 	return NULL;
 }
 
-/* ---- log entries ---- */
+/* ---- checks of applied log entries ---- */
 
 static void add_version(struct shared_file *f, uint64_t number)
 {
@@ -219,7 +222,8 @@ static void check_write_applied(struct sim *s, const struct fs_op *op)
 	r->is_applied = true;
 }
 
-/* A script that repeats a write after ETIMEDOUT stores the same counter twice. */
+/* Check that a counter file is changed only under its lock, and grows by exactly 1. The same script may also store the
+ * same value again, because it repeats a write after ETIMEDOUT. */
 static void check_counter(struct sim *s, enum script_file file, uint64_t session, uint64_t number)
 {
 	const struct shared_file *f = &s->files->shared[file];
@@ -313,7 +317,7 @@ static bool has_lost_lock(const struct script_watch *sw)
 	                                 !store_session_known(sw->sim->newest, sw->lock.session));
 }
 
-/* Count the lock as released during any lock call, because converting a lock may also release it first. */
+/* Count the script's lock as released while a lock call runs, because converting a lock may release it first. */
 static void begin_lock(struct script_watch *sw, const struct process *p)
 {
 	bool is_flock = p->call.kind == SYSCALL_FLOCK;
@@ -383,9 +387,9 @@ static bool shows_other_descriptor(const struct process *p, bool or_similar)
 	return false;
 }
 
-/* The last close(2) after O_TRUNC without a write may empty the file. Before protocol version 3, it does so
- * even if others have changed the file since open(2). If /proc shows a similar descriptor, the mount may
- * truncate a moment after close(2). */
+/* Note that the file may now become empty, because its last descriptor is closed after O_TRUNC without a write. Before
+ * protocol version 3, that happens even if others have changed the file since open(2). The truncation may come a moment
+ * after close(2) if /proc shows another descriptor that the mount cannot tell from this one. */
 static void allow_emptying(struct script_watch *sw, const struct process *p)
 {
 	struct shared_file *f = file_of_script(sw);
@@ -448,7 +452,8 @@ static void end_read(struct script_watch *sw, const struct syscall *call)
 	sw->read.counter = sw->sim->files->records[number].counter;
 }
 
-/* Only the records of FILE_CONF differ in size, because the other files are overwritten in place. */
+/* Generate the data for a write(2). Its size varies only for FILE_CONF, because the other files are overwritten in
+ * place without truncation. */
 static void begin_write(struct script_watch *sw, struct syscall *call)
 {
 	struct record r = {
@@ -482,7 +487,7 @@ static void end_write(struct script_watch *sw, const struct process *p)
 	r->refusal = result < 0 ? result : 0;
 }
 
-/* ---- system calls ---- */
+/* ---- entry points for all system calls ---- */
 
 void watch_syscall_begin(struct script_watch *sw, struct process *p)
 {

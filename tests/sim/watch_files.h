@@ -1,8 +1,7 @@
-/* Checks README's promises for the files of the scripts (script.h). It compares the results of system
- * calls with the log, and with the reference store after each entry.
+/* Checks that the files of the simulated scripts (script.h) behave as README promises. The results of system calls are
+ * compared with the Raft log, and with the reference store after each entry.
  *
- * Every write(2) stores a record with a new number, so a file must always be one whole record, or
- * empty. */
+ * Every write(2) stores unique, numbered data (a *record*), so a file must always be one whole record, or empty. */
 #ifndef RFS_SIM_WATCH_FILES_H
 #define RFS_SIM_WATCH_FILES_H
 
@@ -18,44 +17,49 @@ struct script_watch {
 
 	struct { /* the script's latest lock */
 		bool is_held, is_exclusive;
-		uint64_t file_id; /* the open file that has an flock(2) lock; or 0 */
+		uint64_t file_id; /* the id of the open file that holds the flock(2) lock, or 0 */
 		pid_t pid;        /* the process that has an fcntl(2) lock; or 0 */
 		uint64_t session; /* the session in which the lock was granted */
-		/* How often the file's locks had been broken when the script asked for this one. */
+		/* How often an administrator had broken the file's locks when the script asked for this lock. */
 		uint64_t n_breaks;
 	} lock;
 	struct {
 		size_t first_version; /* the file's newest version when the script began to read */
 		uint8_t bytes[2 * SYSCALL_BYTES_MAX];
-		uint64_t counter; /* in the record that it has read */
+		/* The value of the counter that the script has read from the file. */
+		uint64_t counter;
 	} read;
 	struct {
-		uint64_t file_id; /* opened with O_TRUNC, and not written yet; or 0 */
-		/* The number of the file's versions before and after that open(2). */
+		/* The id of an open file that has O_TRUNC and no write yet, or 0. */
+		uint64_t file_id;
+		/* How many versions the file had just before and just after it was opened with O_TRUNC. */
 		size_t version_before, version_after;
-		bool has_failed; /* a close(2) has reported an error, so the contents may stay */
+		bool has_failed; /* a close(2) has failed, so the file need not be truncated */
 		bool is_due;     /* the running close(2) must truncate the file */
 	} truncation;
-	uint64_t owned_ino; /* the script's FILE_OWNED while it is open; otherwise 0 */
+	/* The inode of the script's FILE_OWNED while the script has it open; otherwise 0. */
+	uint64_t owned_ino;
 	struct script_watch *prev, *next;
 };
 
 struct files_watch *watch_files_new(void);
 void watch_files_free(struct files_watch *w);
 
-/* The operation that creates a shared file, unless it exists. `bytes` gets its data. */
+/* Returns the operation that creates one of the scripts' shared files if it does not exist. The operation's data is
+ * stored in `bytes`. */
 struct fs_op watch_files_creation(enum script_file file, uint8_t bytes[SYSCALL_BYTES_MAX]);
 bool watch_files_exist(const struct sim *s);
 
-/* The reference store has applied a command for the first time, with the result `res`. */
+/* Call this when the reference store has executed a command with the result `res`, but not for a resent duplicate. */
 void watch_files_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res);
-/* Call this when all scripts have ended. Returns a message if a lock or an owned file is left in the
- * cluster, and otherwise NULL. */
+/* Call this when all scripts have ended. Returns a message if the cluster still has a lock, or a file that should have
+ * been removed with its script. Otherwise returns NULL. */
 const char *watch_files_find_leftover(struct sim *s);
 
 void watch_script_begin(struct script_watch *sw, const struct sim_host *h, enum script_file file);
-void watch_script_end(struct script_watch *sw); /* call this also if its host dies */
-/* Process `p` is about to execute p->call. This function fills in the data of a write. */
+/* Call this when a script ends, also if that is because its host dies. */
+void watch_script_end(struct script_watch *sw);
+/* Call this just before process `p` executes p->call. For a write, this function also generates the data. */
 void watch_syscall_begin(struct script_watch *sw, struct process *p);
 void watch_syscall_end(struct script_watch *sw, const struct process *p);
 

@@ -1,8 +1,8 @@
-/* Checks a cluster whose logs may have forked. The states that the nodes have had form a tree. Two nodes are
- * on the same *side* if the state of one leads to the state of the other. Otherwise they differ.
+/* Checks a cluster whose Raft logs may have forked. All states that the nodes have had form a tree. Two nodes are on
+ * the same *side* (branch) if the state of one leads to the state of the other. Otherwise they differ.
  *
- * A witness has no state, and so is on no side. If a majority goes on, the witness must follow it, or report
- * that it has diverged. */
+ * A witness has no state, and so is on no side. If a majority goes on, the witness must follow it, or report that it
+ * has diverged. */
 #include <stdlib.h>
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
@@ -12,11 +12,13 @@
 #include "rollbacks.h"
 #include "witness.h"
 
-#define REPORT_US 3000000u /* after the faults, each difference must be reported within this time */
+/* After the last fault, diverging nodes must report that within this time. */
+#define REPORT_US 3000000u
 
 struct fork_state {
 	struct store_digest key;
-	const struct fork_state *before; /* NULL at index 0 */
+	/* The state before the last entry; NULL for the initial state. */
+	const struct fork_state *before;
 	UT_hash_handle hh;
 };
 
@@ -30,7 +32,8 @@ static bool can_fork(const struct sim *s)
 	return s->plan.fork + s->plan.forge != 0;
 }
 
-/* The node with data after `v`, or NULL. The first node is never the witness. */
+/* Returns the next node after `v` that is not the witness, or NULL. Loops can begin at the first node, which is never
+ * the witness. */
 static const struct sim_node *next_server(const struct sim_node *v)
 {
 	const struct sim_node *end = v->sim->nodes + v->sim->plan.nodes;
@@ -41,7 +44,7 @@ static const struct sim_node *next_server(const struct sim_node *v)
 	return NULL;
 }
 
-/* ---- the tree ---- */
+/* ---- the tree of all states that the nodes have had ---- */
 
 static const struct fork_state *find_ancestor(const struct fork_state *st, raft_index index)
 {
@@ -50,8 +53,8 @@ static const struct fork_state *find_ancestor(const struct fork_state *st, raft_
 	return st;
 }
 
-/* Whether the state `later` descends from a state with the data of `earlier`. Only the digests are
- * compared, so entries without an effect do not count. */
+/* Whether `later` is a continuation of the state `earlier`. Only checksums of the data are compared, so the logs may
+ * differ in entries that had no effect. */
 static bool has_data_of(const struct fork_state *later, const struct fork_state *earlier)
 {
 	const struct fork_state *st = find_ancestor(later, earlier->key.pos.index);
@@ -135,7 +138,7 @@ void watch_forks_forged(struct sim_node *v)
 	record_state(v, find_record(v)->state->before);
 }
 
-/* ---- the outcome ---- */
+/* ---- checking that the nodes detect and report a fork ---- */
 
 static bool reports_difference(const struct sim_node *v, const struct sim_node *other)
 {
@@ -148,8 +151,8 @@ static bool reports_difference(const struct sim_node *v, const struct sim_node *
 	return false;
 }
 
-/* Whether two nodes cannot see their difference. If both have the same term at the position of `behind`,
- * only the digests differ, and `ahead` may no longer have its digest of that position. */
+/* Whether two diverged nodes are unable to notice that they differ. That is so if their logs have the same term at the
+ * last applied index of `behind`, and `ahead` no longer remembers its checksum of the data at that index. */
 static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behind)
 {
 	const struct raft_pos pos = find_record(behind)->state->key.pos;
@@ -160,7 +163,8 @@ static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behin
 	       !replica_find_digest(ahead->replica, pos.index, &digest);
 }
 
-/* Whether `v` reports each difference that the nodes are able to detect. */
+/* Whether `v` has reported every node whose state differs from its own, as far as the nodes can detect that. If it
+ * agrees with no majority, it must report itself as diverged. */
 static bool has_reported(const struct sim_node *v)
 {
 	const struct sim *s = v->sim;
@@ -177,8 +181,9 @@ static bool has_reported(const struct sim_node *v)
 	return n_same > s->plan.nodes / 2;
 }
 
-/* Whether `v` can show the others which side of a fork it is on. It cannot if it has no entries, or if a
- * restart has undone some. A difference that the nodes have found before such a restart remains. */
+/* Whether the state of `v` shows the other nodes which branch of a fork it is on. It does not if `v` has applied no
+ * entries, or if a restart has undone some. The other nodes still remember a difference that they found before such a
+ * restart. */
 static bool shows_side(const struct sim_node *v)
 {
 	const struct rollback_node *n = find_record(v);
@@ -196,9 +201,9 @@ static raft_index find_known_difference(const struct sim_node *v, const struct s
 	return 0;
 }
 
-/* Whether `v` can recognize the state of `other` as one that it has had. After a Raft snapshot or a power
- * cut, a node may remember too little for that. If `v` has recorded a difference, from their logs or from
- * before another rollback, only equal digests at or after that index refute it. */
+/* Whether `v` can recognize the state of `other` as one of its own earlier states. After a Raft snapshot or a power
+ * cut, it may remember too little for that. If `v` has recorded that it differs from `other` at some index, it needs
+ * equal checksums of the data at or after that index. */
 static bool remembers_state_of(const struct sim_node *v, const struct sim_node *other)
 {
 	const raft_index differs_at = find_known_difference(v, other);
@@ -225,8 +230,9 @@ static bool has_majority(const struct sim_node *v)
 	for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o)) {
 		const bool sees_agreement = can_see_agreement(v, o);
 
-		/* If neither node can refute a recorded difference, it extends to all nodes with the state
-		 * of `o`. */
+		/* `v` may once have recorded that it differs from `o`, and the two may be unable to prove that they now
+		 * agree. `v` then also distrusts all other nodes with the state of `o`, so do not expect it to find a
+		 * majority. */
 		if (!sees_agreement && find_known_difference(v, o) != 0 &&
 		    is_same_side(find_record(v)->state, find_record(o)->state))
 			return false;
@@ -240,8 +246,8 @@ static bool is_serving(const struct sim_node *v)
 	return !replica_is_diverged(v->replica);
 }
 
-/* Whether a majority of the nodes is on one side of the fork, and counts() is true for each of them. A node
- * whose state is from before the fork is on both sides, unless its log has shown a difference. */
+/* Whether a majority of the nodes is on one branch of the fork, counting only nodes for which counts() is true. A node
+ * whose state is from before the fork is on both branches, unless its log has shown a difference. */
 static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_node *v))
 {
 	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v)) {
@@ -257,7 +263,8 @@ static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_nod
 	return false;
 }
 
-/* Returns whether all nodes run and have reported their differences. */
+/* Returns whether all nodes are running and have reported with which nodes they disagree. Fails the simulation if that
+ * takes too long. */
 static bool await_reports(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
@@ -285,8 +292,9 @@ static void rebuild_node(struct sim_node *v)
 	node_start(v);
 }
 
-/* If all servers have lost entries that the witness knows of, the cluster may wait. `raftctl status` then
- * advises to recover the server with the newest log. Returns that server, or NULL. */
+/* If all servers have lost entries that the witness (the voter without data) knows of, the cluster may be unable to
+ * elect a leader. `raftctl status` then advises to recover the server with the newest log. Returns that server, or
+ * NULL. */
 static struct sim_node *find_server_to_recover(struct sim *s)
 {
 	const struct sim_node *witness = &s->nodes[SIM_WITNESS - 1], *best = s->nodes;
@@ -337,13 +345,15 @@ void watch_forks_judge(struct sim *s)
 		(void)recoveries_recover(find_server_to_recover(s), false);
 		return;
 	}
+	/* Wait for the clients to finish: the majority must serve them before any diverged node is rebuilt. */
 	if (!all->is_split && !programs_done(s))
-		return; /* the majority must work without the diverged nodes */
+		return;
 	all->is_judged = true;
 	s->totals.splits += all->is_split;
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		/* Skip healthy nodes. Also never rebuild a node twice, because it must not diverge again. */
 		if (!replica_is_diverged(v->replica) || v->incarnation != v->id)
-			continue; /* a rebuilt node must stay healthy */
+			continue;
 		s->totals.diverged++;
 		if (!all->is_split)
 			rebuild_node(v);

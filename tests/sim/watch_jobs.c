@@ -1,18 +1,18 @@
-/* Checks which versions of files the history omits. It may omit a version only if the same job has replaced
- * it, or if the leader has marked the replacing change as busy (PAST_KEEP_NOTHING). A version is what a
- * name shows: a file with its contents and attributes, or nothing after a removal. The check uses only the
- * copies of the tree and the jobs in the log entries, and not the store's own records. */
+/* Checks that the history omits a version of a file only for a good reason. Either the same job (terminal or script)
+ * has both written and replaced it, or the leader has decided that the file changes too often (PAST_KEEP_NOTHING). A
+ * removal counts as a version, too. The check uses only the simulator's copies of the tree and the jobs in the log
+ * entries, and not the store's own records. */
 #include "jobs.h"
 #include "watch.h"
 #include "watch_past.h"
 
-/* Before protocol version 5, a job may cause JOB_POINTS points, and a host HOST_POINTS. Each POINT_BYTES of
- * images count as one more point. */
+/* Before protocol version 5, one job (terminal or script) may add JOB_POINTS points to the history, and one host
+ * HOST_POINTS. Every POINT_BYTES of saved old data count as one more point. */
 #define JOB_POINTS  500u
 #define HOST_POINTS 2000u
 #define POINT_BYTES 16384u
 
-/* A NULL file is a name that does not exist. */
+/* Whether two versions of a name are equal. NULL means that the name does not exist. */
 static bool is_same_version(const struct copied_file *a, const struct copied_file *b)
 {
 	return a != NULL && b != NULL ? copied_is_same(a, b) : a == b;
@@ -24,8 +24,8 @@ static const struct copied_file *find_version(const struct past_watch *w, raft_i
 	return tree_find_name(&w->entries[index].tree, name);
 }
 
-/* Whether the budget for points may be used up. A point is charged to the replacing job. It is charged to
- * the job of the replaced version only if the replacing job has no budget left. */
+/* Whether the store may have stopped adding points to the history because a budget is used up. It charges a point to
+ * the job that replaces a version, and to the job that wrote the version only if the first has no budget left. */
 static bool may_have_reached_limit(const struct past_watch *w, uint64_t replacing_job)
 {
 	uint64_t of_job = 0, of_all = 0;
@@ -38,8 +38,8 @@ static bool may_have_reached_limit(const struct past_watch *w, uint64_t replacin
 	return of_job >= JOB_POINTS * POINT_BYTES || of_all >= HOST_POINTS * POINT_BYTES;
 }
 
-/* Fail the run if the newest entry replaces a version of `name` that needs a point and has none. `point` is
- * the last point before that entry. */
+/* Fail the simulation if the newest entry replaces a version of `name` that the history should have kept, but has not.
+ * `point` is the history's last point before that entry. */
 static void check_name(struct past_watch *w, raft_index point, const struct copied_file *name)
 {
 	const raft_index index = w->n_entries - 1;
@@ -57,8 +57,8 @@ static void check_name(struct past_watch *w, raft_index point, const struct copi
 		made--;
 	job = w->entries[made].job;
 	w->sim->totals.versions_left_out++;
-	/* The store records a removal under the name's readdir cookie. If the hashes of names collide, the
-	 * name can be created again with another cookie. */
+	/* Tolerate an omitted removal if the name was created again with another readdir cookie. That happens when the
+	 * hashes of names collide, and the store records removals by cookie. */
 	if (old == NULL && w->sim->plan.name_hashes != 0 &&
 	    find_version(w, made - 1, name)->cookie != name->cookie)
 		return;
@@ -91,8 +91,8 @@ static void check_versions(struct past_watch *w)
 			check_name(w, point, f);
 }
 
-/* Check that an entry has kept the job and command that jobs_label() gave it. An entry may have only the
- * uid if the cluster is being upgraded from protocol version 3. */
+/* Check that a log entry still names the job and command with which jobs_label() has labelled its request. They may be
+ * missing while the cluster is being upgraded from protocol version 3. */
 static void check_source(const struct past_watch *w, const struct store_origin *origin)
 {
 	if (origin->source.job != 0 && store_version(w->sim->newest) < FS_VERSION_0_3)

@@ -1,6 +1,6 @@
-/* Checks that replies and events show a limited user nothing of the files for which it has no right. A
- * reply is checked against the rules in the state that has produced it. A grant for a cache and an event
- * are checked against the node's present state. */
+/* Checks that replies and watch events reveal nothing to a user about files that it may not read. A reply is checked
+ * against the access rules in the state that has produced it. Events, and data that a client gets for its cache, are
+ * checked against the node's present state. */
 #include <errno.h>
 #include "../../src/model/etcd.h"
 #include "../../src/model/object.h"
@@ -11,9 +11,10 @@
 struct viewer {
 	struct sim *sim;
 	unsigned user;
-	const char *what;                         /* names the message in errors */
-	const struct model_state *before, *after; /* they differ only for a change */
-	uint64_t point;                           /* the point that is read; 0: the present */
+	const char *what; /* what is being checked, for error messages */
+	/* The model's states before and after the operation. They are the same for a read. */
+	const struct model_state *before, *after;
+	uint64_t point; /* the point of the history that is read; 0: the present */
 };
 
 static struct viewer view_at(const struct sim_node *v, unsigned user, const char *what,
@@ -81,8 +82,8 @@ static void check_table(const struct viewer *w, const struct fs_result *res)
 	access_free(t);
 }
 
-/* A listed change may use the path of one point for both of its points. So the user must be allowed to see
- * each name at one of the two. */
+/* Check a path in a list of changes between two points of the history. The list may use the path from either point, so
+ * the user must be allowed to see each name at one of the two. */
 static void check_changed_path(const struct viewer *w, const struct past_change *c,
                                struct fs_str path)
 {
@@ -141,7 +142,8 @@ static void check_lists(const struct viewer *w, enum fs_op_kind kind, const stru
 		check_table(w, res);
 }
 
-/* A mount refuses open(2) by the level in the attributes, so that level must be exact. */
+/* Check the access level that a node reports in a file's attributes. It must be exact, because a mount uses it to
+ * refuse open(2). */
 static void check_limit(const struct viewer *w, const struct fs_attr *attr)
 {
 	enum access_level level = model_file_level(w->after, w->user, attr->ino);
@@ -178,7 +180,8 @@ static void check_grant(const struct viewer *w, const struct fs_op *op, const st
 		check_file(w, op->ino, ACCESS_WRITE);
 }
 
-/* A reply with EACCES may contain a marker only if the request had that marker in its arguments. */
+/* Check that a reply with EACCES reveals nothing new: it may contain a marker (a unique text from some file or name)
+ * only if the request contained the same one. */
 static void check_refusal(const struct viewer *w, const struct fs_op *op, struct fs_str bytes)
 {
 	const struct rights_history *h = &w->sim->users->history;
@@ -224,7 +227,7 @@ void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_
 	check_grant(&granted, op, &reply->grant);
 }
 
-/* ---- events ---- */
+/* ---- watch events ---- */
 
 void watch_event_leaks(const struct sim_node *v, unsigned user, const struct wire_events *ev)
 {

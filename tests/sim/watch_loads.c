@@ -1,6 +1,7 @@
-/* Tracks which old contents the history may lose when it is too large. From protocol version 5 on, a
- * PAST_DROP entry names them. Before that, the store counts the images of each job (a *load*, struct
- * record_load). This file reads those counts from the store, and repeats the store's rules for them. */
+/* Tracks which old file contents the history is allowed to discard when it is too large. From protocol version 5 on, a
+ * PAST_DROP entry lists them. Before that, the store decides by how many bytes each job (terminal or script) has added
+ * to the history: its *load*, struct record_load. This file reads those counts from the store, and repeats the store's
+ * rules. */
 #include <string.h>
 #include <sys/param.h>
 #include "../../src/base/units.h"
@@ -20,8 +21,8 @@ static bool may_grow(const struct record_load *l, uint64_t now_ns)
 	       (l->removes != 0 && is_within(l->grown_ns, 30, now_ns));
 }
 
-/* By how many bytes the history may exceed its limit because of large jobs, before the leader drops
- * points. */
+/* Before protocol version 5, the history may exceed its size limit for the sake of large jobs (terminals or scripts).
+ * Returns by how many bytes. */
 static uint64_t spared_bytes(const struct past_watch *w, const struct record_load *loads)
 {
 	const uint64_t limit = w->bytes_max, now_ns = store_timer_ns(w->sim->newest);
@@ -61,7 +62,8 @@ static void note_emptied(struct past_watch *w, const struct fs_op *op)
 		sim_fail(w->sim, "contents are removed, although the limits allow them to stay");
 	while (reader_left(&r) > 0) {
 		const struct past_cursor at = past_cursor_get(&r);
-		const uint64_t number = at.first >> 3; /* see store_journal_key() */
+		/* The inode or content number, as store_journal_key() has encoded it. */
+		const uint64_t number = at.first >> 3;
 		raft_index *emptied_at = tree_find_inode(&w->entries[at.point].tree, number) != NULL
 		                                 ? &w->inodes[number].emptied_at
 		                                 : &w->emptied_at;
@@ -104,8 +106,8 @@ static bool is_snapshot(const struct store *store, uint64_t point)
 	return false;
 }
 
-/* A read at a point takes each chunk from the chunk's next image. Any later change of the file can have
- * saved that image, even a change after the file has lost its last name. So check all later entries. */
+/* The history saves the old value of a file chunk only when the chunk changes. Any later entry may therefore have saved
+ * a chunk that this point needs, even after the file has lost its last name. So check all later entries. */
 bool watch_loads_may_lack(const struct past_watch *w, const struct store *store, uint64_t point,
                           uint64_t ino)
 {

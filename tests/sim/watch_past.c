@@ -19,7 +19,7 @@ static struct watched_inode *add_inode(struct past_watch *w, uint64_t ino)
 	return &w->inodes[ino];
 }
 
-/* ---- modes ---- */
+/* ---- tracking the history mode (on, off, metadata) of each directory ---- */
 
 static size_t find_dir(const struct past_watch *w, uint64_t ino)
 {
@@ -78,9 +78,10 @@ static void note_modes(struct past_watch *w, struct tree_copy *t, raft_index ind
 	}
 }
 
-/* ---- entries ---- */
+/* ---- following the log entries ---- */
 
-/* Check that a restored file equals the file at its point. An editor's RESTORE has only one step. */
+/* Check that a restored file equals the file at the point of the history from which it was restored. The simulated
+ * clients restore only one file in each operation. */
 static void check_restored(struct past_watch *w, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->txn.steps, op->txn.steps_len);
@@ -90,7 +91,8 @@ static void check_restored(struct past_watch *w, const struct fs_op *op)
 	rfs_check(restore_step_next(&r, &step));
 	old = tree_find_inode(&w->entries[step.point].tree, step.old_ino);
 	now = tree_find_path(watch_past_present(w->sim), step.key);
-	if (old->mode == PAST_OFF) /* no client can find this inode at the point */
+	/* The history was off for this file, so there is no old version to compare with. */
+	if (old->mode == PAST_OFF)
 		return;
 	if (now == NULL || now->attr.mode != old->attr.mode || now->attr.uid != old->attr.uid ||
 	    now->parts[COPIED_CONTENT].hash != old->parts[COPIED_CONTENT].hash ||

@@ -1,4 +1,5 @@
-/* Reads points, and the changes between them, from a store, and compares them with the copies. */
+/* Reads old trees, and the changes between them, from a node's history. Compares them with the copies of the tree that
+ * the simulator has made after each log entry. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +11,14 @@
 #include "watch_times.h"
 #include "witness.h"
 
-#define TURN_PERMILLE 4u /* the share of a node's turns that end with a check */
+/* The chance, in permille, of a check after a pass of a node's event loop. */
+#define TURN_PERMILLE 4u
 #define CHECKS_AT_END 12u
 
 struct check {
 	struct past_watch *w;
 	struct store *store;
-	unsigned node; /* for messages; 0: the reference store */
+	unsigned node; /* the node's number, for error messages; 0: the reference store */
 };
 
 static struct fs_result read_store(const struct check *c, struct fs_op op)
@@ -24,9 +26,10 @@ static struct fs_result read_store(const struct check *c, struct fs_op op)
 	return tree_read(c->w->sim, c->store, &op);
 }
 
-/* ---- one point ---- */
+/* ---- checking the tree at one point of the history ---- */
 
-/* Whether a part of a file may be missing at a point. */
+/* Whether the history is allowed to answer with `err` for the contents or extended attributes (`part`) of `f` at
+ * `point`. */
 static bool may_lack(const struct check *c, uint64_t point, const struct copied_file *f,
                      enum copied_part part, int err)
 {
@@ -45,9 +48,9 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX);
 }
 
-/* Whether `found` has the attributes that its inode had at `point`. Later entries free the chunks of a
- * truncated file and the names in a removed tree. So the attributes after any entry before the next change
- * are right, too. */
+/* Whether `found` has the attributes that its inode had at `point` of the history. The store frees truncated chunks and
+ * removed trees in the background, which can change attributes. So also accept the attributes after any later entry, up
+ * to the next change by a client. */
 static bool has_attr_of_point(const struct check *c, uint64_t point,
                               const struct copied_file *found)
 {
@@ -100,7 +103,8 @@ static void check_file(const struct check *c, uint64_t point, const struct copie
 	}
 }
 
-/* A name or an inode of a later tree must not appear. */
+/* Check that files which were created after `point` cannot be found at that point of the history, by path or by inode
+ * number. */
 static void check_absent(const struct check *c, uint64_t point)
 {
 	struct past_watch *w = c->w;
@@ -109,7 +113,7 @@ static void check_absent(const struct check *c, uint64_t point)
 	                                         .tree;
 	uint64_t last_ino = w->entries[point].last_ino;
 
-	/* Entries before the next change may create inodes that no path of the point leads to. These may be
+	/* Between the point and the next recorded change, entries may create inodes without a path. Allow those to be
 	 * visible at the point. */
 	for (raft_index i = point + 1; i < w->n_entries && !w->entries[i].is_in_history; i++)
 		last_ino = w->entries[i].last_ino;
@@ -150,11 +154,11 @@ static void check_point(const struct check *c, uint64_t point)
 	c->w->sim->totals.points_read++;
 }
 
-/* ---- the changes between two points ---- */
+/* ---- checking the list of changes between two points of the history ---- */
 
 struct difference {
 	const struct check *c;
-	uint64_t from, to; /* log indexes */
+	uint64_t from, to; /* the log indexes of the two trees that are compared */
 	struct fs_str filter;
 	bool are_neighbours, is_log;
 	const struct tree_copy *trees[2];
@@ -167,7 +171,8 @@ static const struct copied_file *mark_listed(struct difference *d, int side, str
 	const struct copied_file *f = tree_find_path(d->trees[side], path);
 	const bool is_present = side == 1 && d->to == store_applied(d->c->store).index;
 
-	/* A name that has come back with another cookie is listed as removed and as created. */
+	/* If the hashes of names collide, a name can be created again with another readdir cookie. It is then listed
+	 * both as removed and as created, so accept that. */
 	if (ino == 0 && d->c->w->sim->plan.name_hashes != 0)
 		return NULL;
 	if ((f != NULL ? f->attr.ino : 0) != ino || (f != NULL && f->is_below_off && !is_present))
@@ -179,8 +184,8 @@ static const struct copied_file *mark_listed(struct difference *d, int side, str
 	return f;
 }
 
-/* Returns the entry that has removed the name `f`. Returns 0 if the name has come back in between, or if
- * its directory was removed or had its history off. */
+/* Returns the index of the log entry that has removed the name `f`. Returns 0 if that is ambiguous: the name was
+ * created again, or its directory was removed or had its history off. */
 static raft_index find_only_removal(const struct difference *d, const struct copied_file *f)
 {
 	raft_index removal = 0;
@@ -198,9 +203,9 @@ static raft_index find_only_removal(const struct difference *d, const struct cop
 	return removal;
 }
 
-/* Whether `change` is listed only because it is a directory whose history is off. A comparison lists each
- * such directory, because its files may differ. If the history has no change since the older point, the
- * listed change has the index of that point. */
+/* Whether `change` is listed only because it is a directory whose history is off. `raftctl diff` lists each such
+ * directory, because its files may differ. If nothing was recorded since the older tree, the listed change carries that
+ * tree's index. */
 static bool is_only_unkept(const struct difference *d, const struct copied_file *old,
                            const struct past_change *change)
 {
@@ -262,15 +267,16 @@ static void list_changes(struct difference *d, uint64_t to)
 	} while (res.value == 0);
 }
 
-/* Whether the list of changes must contain `f`. With a filter, that is demanded only if the directory of
- * `f` has the filter's path at both points. */
+/* Whether the list of changes between the two trees must contain `f`. If the list is limited to a path (d->filter),
+ * this is demanded only for files directly in that directory, and only if it has not moved. */
 static bool must_be_listed(const struct difference *d, int side, const struct copied_file *f)
 {
 	const struct copied_file *dir = tree_find_inode(d->trees[side], f->dir),
 	                         *other_dir = tree_find_inode(d->trees[!side], f->dir),
 	                         *other = tree_find_name(d->trees[!side], f);
 
-	if (strcmp(f->path, KEY_TABLE_NAME) == 0) /* only its keys are listed */
+	/* The hidden directory for etcd's keys is never listed itself; only its files are. */
+	if (strcmp(f->path, KEY_TABLE_NAME) == 0)
 		return false;
 	if (other_dir == NULL || other_dir->mode == PAST_OFF || f->mode == PAST_OFF ||
 	    (other != NULL && copied_is_same(f, other)))
@@ -279,7 +285,7 @@ static bool must_be_listed(const struct difference *d, int side, const struct co
 	       (dir->path == other_dir->path && fs_str_cmp(fs_str_of(dir->path), d->filter) == 0);
 }
 
-/* `to` may be PAST_NOW. */
+/* Check the list of changes between two points of the history. `to` may be PAST_NOW, for the present. */
 static void check_changes(const struct check *c, uint64_t from, uint64_t to, bool are_neighbours)
 {
 	struct past_watch *w = c->w;
@@ -305,7 +311,7 @@ static void check_changes(const struct check *c, uint64_t from, uint64_t to, boo
 	}
 }
 
-/* ---- a node ---- */
+/* ---- checking the history of one node ---- */
 
 static uint64_t point_or_now(const struct check *c, size_t i)
 {
@@ -371,7 +377,7 @@ void watch_past_end(struct sim *s)
 			check_node(&s->nodes[i], 1 + CHECKS_AT_END / (unsigned)s->plan.nodes);
 }
 
-/* ---- what must not be saved ---- */
+/* ---- checking that the history saves nothing that it should not ---- */
 
 static void check_no_content(const struct check *c, uint64_t point, const struct copied_file *f)
 {
@@ -384,8 +390,8 @@ static void check_no_content(const struct check *c, uint64_t point, const struct
 		         ull(point), f->path);
 }
 
-/* Check that the store has saved no needless image for `f`. No read would show such an image, but it costs
- * space. `point` is the newest point, so only changes of the present can have saved images for it. */
+/* Check that the history has saved no needless old record (image) for `f`. No read would show such a record, but it
+ * costs space. `point` is the newest point, so any image for it comes from the changes since then. */
 static void check_no_image(const struct check *c, uint64_t point, const struct copied_file *f,
                            const struct copied_file *now)
 {

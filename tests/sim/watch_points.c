@@ -1,5 +1,5 @@
-/* Checks the table of points after each log entry: which points are made, and which are dropped. Ages
- * are judged by the time that has really passed, so no date and no clock of a node counts. */
+/* Checks after each log entry that the history has made and dropped the right points (moments at which it keeps the
+ * tree). The age of a point is judged by the simulator's true time, and not by any node's clock. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,16 +10,17 @@
 #include "watch.h"
 #include "watch_past.h"
 
-#define MINUTE_NS    (60 * NS_PER_S)
-#define NEWEST_BYTES 1024u /* a smaller newest point may stay in a history that is too large */
+#define MINUTE_NS (60 * NS_PER_S)
+/* The leader need not drop the newest point of a history that is too large if that point is smaller than this. */
+#define NEWEST_BYTES 1024u
 /* A change may wait this long in the leader before it is appended to the log. */
 #define WAIT_S 3u
-/* Before protocol version 5, the store may stop making a point for each change after this many pauses
- * between changes, or after the history has grown by this many bytes. */
+/* Before protocol version 5, the store may stop making a history point for each change once there have been PAUSES_MAX
+ * pauses between changes, or the history has grown by SAVED_BYTES_MAX. */
 #define PAUSES_MAX      90u
 #define SAVED_BYTES_MAX (900u << 10)
-/* From protocol version 5 on, the leader limits points with a leaky bucket for each file and directory. A
- * change adds at most CHANGE_COST_S seconds to a bucket, which holds PLACE_CAPACITY_S. */
+/* From protocol version 5 on, the leader rate-limits new history points with a leaky bucket for each file and
+ * directory. A change adds at most CHANGE_COST_S seconds to a bucket, which holds PLACE_CAPACITY_S. */
 #define CHANGE_COST_S    160u
 #define PLACE_CAPACITY_S 8192u
 
@@ -38,7 +39,8 @@ uint64_t watch_points_hash(const struct store *store)
 	return hash;
 }
 
-/* The newest point before `index`, which may be the pending one. Its index is 0 if there is none. */
+/* Returns the history's newest point before `index`, even if that point is still provisional. The result's index is 0
+ * if there is none. */
 static struct past_point read_point_before(const struct past_watch *w, uint64_t index)
 {
 	const struct fs_result res =
@@ -51,7 +53,8 @@ static struct past_point read_point_before(const struct past_watch *w, uint64_t 
 	return past_status_next(&r, &st) && past_point_next(&r, &p) ? p : (struct past_point){0};
 }
 
-/* The first change after a point, or else the newest entry. */
+/* Returns the index of the first change that the history has recorded after `point`, or the newest index if there is
+ * none. */
 static raft_index find_end(const struct past_watch *w, uint64_t point)
 {
 	raft_index end = point + 1;
@@ -61,12 +64,12 @@ static raft_index find_end(const struct past_watch *w, uint64_t point)
 	return end;
 }
 
-/* ---- making points ---- */
+/* ---- checking that changes get their points in the history ---- */
 
 enum difference { NO_DIFFERENCE, BY_PROGRAMS, BY_ANYONE };
 
-/* Whether a file of `a` whose history is on differs in `b`. Returns BY_PROGRAMS if such a file has an owner
- * or a time to live, because programs write these files, and not people. */
+/* Whether any file of the tree `a` differs in `b`, ignoring files whose history is off. Returns BY_PROGRAMS if such a
+ * file is tied to a session or has a time to live, because programs write these files, and not people. */
 static enum difference find_difference(const struct tree_copy *a, const struct tree_copy *b)
 {
 	enum difference found = NO_DIFFERENCE;
@@ -85,8 +88,8 @@ static enum difference find_difference(const struct tree_copy *a, const struct t
 	return found;
 }
 
-/* Whether a change must get its own point. It must if it follows a pause of the whole cluster, and no
- * budget for points can be used up. */
+/* Whether a change comes as slowly as a person's, so that it must get its own point in the history. That is so if
+ * nothing has changed for two seconds, and no rate limit for points can have been reached. */
 static bool is_at_human_pace(const struct past_watch *w, const struct store_cmd *cmd)
 {
 	return cmd != NULL && cmd->session != 0 && w->last_change.index != 0 &&
@@ -156,7 +159,7 @@ static void follow_changes(struct past_watch *w, const struct store_cmd *cmd)
 	w->last_change.steady_ns = store_steady_ns(w->sim->newest);
 }
 
-/* ---- names ---- */
+/* ---- snapshots: points with a name ---- */
 
 static size_t find_name(const struct past_watch *w, struct fs_str text)
 {
@@ -202,11 +205,11 @@ static void check_names(struct past_watch *w)
 	}
 }
 
-/* ---- dropping points ---- */
+/* ---- checking which points the leader drops from the history ---- */
 
-/* Estimate when the leader accepted the change of entry `index`. The simulator can skip days between
- * accepting a change and appending it to the log. So this function also computes the time from the first
- * change that the leader accepted in the second before, and returns the earlier result. */
+/* Estimate when the leader accepted the change of entry `index`. The time of appending it to the log is not enough,
+ * because the simulator can skip days in between. So also extrapolate from the first change that the leader accepted in
+ * the second before, and return the earlier of the two times. */
 static uint64_t find_accepted_us(const struct past_watch *w, raft_index index)
 {
 	const uint64_t accepted_ns = w->entries[index].accepted_ns;
@@ -220,7 +223,7 @@ static uint64_t find_accepted_us(const struct past_watch *w, raft_index index)
 	                   (accepted_ns - w->entries[first].accepted_ns) / 1000);
 }
 
-/* Whether `age_s` can have passed since an entry on a clock that runs a tenth too fast. */
+/* Whether a node may believe that entry `index` is `age_s` seconds old. Its clock may run 10% too fast. */
 static bool may_be_older(const struct past_watch *w, raft_index index, uint64_t age_s)
 {
 	const uint64_t us = sim_true_us(w->sim) - find_accepted_us(w, index);
@@ -241,8 +244,8 @@ static void check_dropped(const struct past_watch *w, size_t i)
 	         ull(old->p.index));
 }
 
-/* Allow the oldest points to be dropped, until their bytes cover what the history has above its limit.
- * Returns whether there is such a point. */
+/* If the history is too large, allow the leader to drop its oldest points, as many as are needed to get below the
+ * limit. Returns whether any point may be dropped. */
 static bool mark_excess(struct past_watch *w, bool only_samples)
 {
 	uint64_t bytes = 0;
@@ -268,9 +271,9 @@ static bool add_contents(void *watch, const struct store_listed *image)
 	return true;
 }
 
-/* If the history is too large, allow any point to be dropped; person.c checks that the right ones are.
- * Returns whether the leader must still remove contents. The test has a margin, because old names and
- * attributes may exceed the limit, and the leader measures the history again only after a while. */
+/* If the history is too large, allow the leader to drop any point; person.c checks that it picks the right ones.
+ * Returns whether the leader must still discard old contents. That test has a margin, because old names and attributes
+ * may exceed the limit, and the leader measures the history only now and then. */
 static bool mark_any_point(struct past_watch *w)
 {
 	w->removable_bytes = 0;
@@ -345,7 +348,7 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 		                watch_loads_is_too_large(w);
 }
 
-/* ---- the end of the run ---- */
+/* ---- the end of the simulation ---- */
 
 const char *watch_points_find_work(const struct sim *s)
 {

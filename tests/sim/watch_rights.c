@@ -1,5 +1,5 @@
-/* Follows each request of a user to its log entries and replies, and checks that the nodes allow and
- * refuse what the model does. */
+/* Follows each request of a simulated user to its log entries and replies. Checks that the nodes allow and refuse
+ * exactly what the reference model of access rights does. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,19 +17,23 @@ struct request_key {
 	uint64_t user, life, id;
 };
 
-/* A request with all its copies. */
+/* A request that a simulated user has sent. One struct covers all retries in the same session. */
 struct sent_request {
 	struct request_key key;
 	uint64_t number[2]; /* session and sequence number */
 	struct fs_op *op;
-	struct store_origin origin; /* as it was when the request was first sent */
-	unsigned sender, user;      /* they differ if the sender acts for another user */
+	struct store_origin origin; /* the request's origin when it was first sent */
+	/* The user that has sent the request, and the one whose rights apply. They differ if the sender acts on behalf
+	 * of another user. */
+	unsigned sender, user;
 	bool exceeds_role, is_local;
-	/* The newest entry and the newest acknowledged one when the request was first sent. */
+	/* When the request was first sent: the index of the newest applied entry, and of the newest one acknowledged to
+	 * a user. */
 	raft_index newest, acknowledged;
 	raft_index made_at;
 	bool was_executed, was_refused;
-	struct sent_request *earlier; /* the same request in an earlier session */
+	/* An earlier attempt of this request in a session that has ended, or NULL. */
+	struct sent_request *earlier;
 	UT_hash_handle hh, hh_seq;
 };
 
@@ -65,7 +69,7 @@ static enum model_verdict judge_at(const struct sim *s, const struct sent_reques
 	               : MODEL_ALLOWED;
 }
 
-/* The id under which the log has the sessions of a user. */
+/* Returns the owner id that the log records for the sessions of `user`. */
 static uint64_t session_owner_id(unsigned user)
 {
 	return user == USER_READER ? ~model_subject_id(user) : model_subject_id(user);
@@ -80,8 +84,8 @@ static bool is_foreign(const struct sim *s, raft_index index, uint64_t session, 
 
 /* ---- requests ---- */
 
-/* A node can send a reply after the program has ended, and the next program reuses its ids. So the key
- * includes the host's `life`. */
+/* Find a sent request by its id. A restarted program reuses ids while replies to the old one can still arrive, so the
+ * key includes the program's restart counter (`life`). */
 static struct sent_request *find_request(const struct sim_host *h, uint64_t life, uint64_t id)
 {
 	const struct request_key key = {user_of_host(h), life, id};
@@ -139,8 +143,8 @@ void watch_rights_sent(const struct sim_host *h, const struct wire_request *q)
 		HASH_ADD(hh_seq, us->by_seq, number, sizeof(r->number), r);
 }
 
-/* Whether `r` unlocks a file that its user may not write, or removes such a file that another session owns.
- * These operations need no right, but they must not revoke anything from the caches of others. */
+/* Whether `r` tries to unlock a file that its user may not write, or to remove such a file that is tied to another
+ * session. These operations need no right, but they must not make the leader revoke other clients' cached data. */
 static bool meddles(const struct model_state *m, const struct sent_request *r)
 {
 	const struct model_file f = model_file(m, r->op->ino);
@@ -174,11 +178,11 @@ void watch_rights_received(const struct sim_node *v, const struct sim_host *h, u
 		s->users->idle = r;
 }
 
-/* ---- verdicts ---- */
+/* ---- comparing a result with what the model allows ---- */
 
-/* Check the result `err` of `r` against the model's state after entry `index`. EACCES is also right if the
- * model forbids `r` after any entry from `first` on, because the leader can refuse a change before it
- * enters the log. */
+/* Check the result `err` of request `r` against the model of rights after entry `index`. EACCES is also right if the
+ * model forbids `r` after any entry from `first` to `index`, because the leader can refuse a change before it enters
+ * the log. */
 static void check_verdict(struct sim *s, const struct sent_request *r, int err, raft_index first,
                           raft_index index)
 {
@@ -285,9 +289,9 @@ bool watch_rights_answered(const struct sim_node *v, const struct sim_host *h, u
 	       !(m->type == FRAME_EVENTS && m->events->id >= USER_FORGED);
 }
 
-/* ---- caches ---- */
+/* ---- checking the clients' caches ---- */
 
-/* The store does not set fs_attr.limit. */
+/* Whether a cached result equals the store's. Ignore fs_attr.limit, which the store does not fill in. */
 static bool is_same_result(const struct fs_result *cached, const struct fs_result *truth)
 {
 	struct fs_attr attr = cached->attr;
@@ -300,8 +304,8 @@ static bool is_same_result(const struct fs_result *cached, const struct fs_resul
 	       (truth->data_len == 0 || memcmp(cached->data, truth->data, truth->data_len) == 0);
 }
 
-/* Check each answer in the user's cache against sim.newest. That store is never too old for this, because a
- * change of rights is acknowledged only after a node has applied it. */
+/* Check each answer in the user's cache against the reference store (sim.newest). That store has every acknowledged
+ * change of rights, because it applies an entry as soon as any node does. */
 void watch_rights_cache(void *user)
 {
 	const struct sim_user *u = user;
@@ -329,7 +333,7 @@ void watch_rights_cache(void *user)
 	}
 }
 
-/* ---- log entries ---- */
+/* ---- checking applied log entries ---- */
 
 static void check_origin(struct sim *s, const struct sent_request *r, const struct store_origin *o,
                          raft_index index)
@@ -345,8 +349,9 @@ static void check_origin(struct sim *s, const struct sent_request *r, const stru
 		         model_subjects[r->user]);
 }
 
-/* Whatever the arguments are, a change alters only files that its caller may write. The exceptions
- * are owned files, and links that vanish while the store frees a removed tree. */
+/* Check that an entry has altered only files that its caller may write, whatever its arguments were. There are two
+ * exceptions: files that are removed with their session, and links that disappear while the store frees a removed
+ * tree. */
 static void check_effects(struct sim *s, const struct sent_request *r, raft_index index)
 {
 	const struct model_state *before = past_state(&s->users->history, index - 1);

@@ -1,5 +1,5 @@
-/* Checks that rolled-back and diverged nodes do not vote, and that no node reports a rollback or a
- * difference without a cause. */
+/* Checks that nodes do not vote after they were rolled back to an old disk image, or have diverged. Also checks that no
+ * node reports either without a cause. */
 #include "rollbacks.h"
 #include "watch.h"
 
@@ -12,7 +12,8 @@ static void check_alarms(const struct sim_node *v, bool differs, bool is_rolled_
 {
 	if (v->sim->is_forked)
 		return;
-	/* A damaged store can look like a difference until the node has found the damage. */
+	/* Skip this check if the simulation has damaged a store: until its node finds the damage, it looks like a
+	 * diverged state. */
 	if (differs && v->sim->totals.spoiled == 0)
 		sim_fail(v->sim, "node %u reports a difference, but the history has not forked",
 		         v->at + 1);
@@ -72,7 +73,7 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 	n = &all->nodes[v->at];
 	if (all->leader != NULL && all->leader->id == m->from &&
 	    m->connection > v->greeted[m->from - 1])
-		n->challenge = 0; /* a new connection gets a new challenge */
+		n->challenge = 0; /* the node sends a new challenge on each connection */
 	if (m->wire.type != FRAME_COMPARISON)
 		return;
 	recoveries_watch_received(v, m->wire.comparison);

@@ -1,10 +1,10 @@
-/* Checks the rules of docs/operate/certificates.md: who gets into the roster, who leaves it, who gets
- * certificates and the authority's key, and that all hosts agree after the faults. */
+/* Checks the rules of docs/operate/certificates.md: which hosts get onto the roster of certificates, which are removed
+ * from it, and which get certificates and the authority's key. After the last fault, all hosts must agree. */
 #include <string.h>
 #include "../../src/base/check.h"
 #include "certs.h"
 
-#define DATES_DIFFER_S 3600 /* the dates of two hosts differ by much less */
+#define DATES_DIFFER_S 3600 /* a generous bound for the difference between the dates of two hosts */
 
 static struct sim_identity *find_identity(struct sim *s, const char *key)
 {
@@ -39,8 +39,8 @@ bool watch_is_ephemeral(const struct cert_host *h)
 	return is_ephemeral(h->identity);
 }
 
-/* Allow the cluster to remove an ephemeral host that has been silent for half of its token's `ephemeral_s`.
- * Half is enough, because the clocks of the nodes jump and drift. */
+/* A temporary (ephemeral) host may be removed after it has been silent for its token's `ephemeral_s`. Allow that after
+ * half of the time already, because the clocks of the nodes jump and drift. */
 void watch_absences(struct sim *s)
 {
 	for (unsigned i = 0; i < s->certs->n_identities; i++) {
@@ -54,7 +54,8 @@ void watch_absences(struct sim *s)
 
 /* ---- committed entries ---- */
 
-/* Check that the token of `id` had a use left. A token gets a use back only if a host undoes its join. */
+/* Check that the join token of `id` was not used more often than it allows. A use does not count if the host has undone
+ * its join. */
 static void check_uses(struct sim *s, const struct sim_identity *id)
 {
 	unsigned used = 0;
@@ -73,7 +74,7 @@ static void check_admitted(struct sim *s, struct sim_identity *id, const struct 
 {
 	const struct sim_identity *before = id->token->holder;
 
-	/* A token with several uses may admit a removed host again. That costs another use. */
+	/* A removed host may join again only with a token for several uses, and that counts as another use. */
 	if (id->token->uses != 0)
 		check_uses(s, id);
 	else if (id->was_listed && !id->undoes)
@@ -138,7 +139,8 @@ static void take_roster(struct sim *s, const struct fs_op *op, raft_index index)
 	*old = next;
 }
 
-/* The other nodes refuse a voter that the roster does not list, and may then lack a majority. */
+/* Check that every voter is on the roster of certificates. Otherwise the other nodes would refuse it, and might lack a
+ * majority. */
 static void check_voters(struct sim *s)
 {
 	struct sim_certs *all = s->certs;
@@ -184,8 +186,8 @@ void watch_roster_used(const struct cert_host *h, const struct roster *r)
 		sim_fail(h->sim, "host %u uses a roster that is not committed", h->at + 1);
 }
 
-/* A node must use a newer roster as soon as another node sends it. It cannot wait for that roster in the
- * log, because it may refuse the leader until it has the roster. */
+/* Check that a node uses a newer roster of certificates as soon as another node sends it. It cannot wait for that
+ * roster in the log, because it may refuse the leader's connection until it has the roster. */
 void watch_roster_received(const struct cert_host *h, const struct wire_roster *m)
 {
 	struct roster r;
@@ -243,7 +245,7 @@ void watch_acknowledged(struct cert_host *h)
 	}
 }
 
-/* ---- the end of the run ---- */
+/* ---- the end of the simulation ---- */
 
 static const char *find_file_work(const struct cert_host *h)
 {
@@ -258,7 +260,7 @@ static const char *find_file_work(const struct cert_host *h)
 	return NULL;
 }
 
-/* Whether the member `v` still has a connection to the host `h`, which is not listed. */
+/* Whether the member `v` still has a connection to `h`, a host that is not on the roster of certificates. */
 static bool is_still_connected(const struct sim_node *v, const struct cert_host *h)
 {
 	const struct sim_visit *c = &v->sim->certs->mounts[v->at][h->at];
@@ -289,7 +291,8 @@ const char *watch_member_work(const struct cert_host *h)
 	return find_file_work(h);
 }
 
-/* A host without a node that trusts none of the members cannot learn anything from them. */
+/* Whether `h`, a host without a node, still trusts the certificate of any member. If not, it cannot be expected to get
+ * updates. */
 static bool knows_a_member(const struct cert_host *h)
 {
 	const struct sim_certs *all = h->sim->certs;

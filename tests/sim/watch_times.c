@@ -1,20 +1,21 @@
-/* Implements watch_times.h. A read at a moment between two points is answered from one of the points.
- * watch_past_reads.c checks that each point equals its copy of the tree. So this file only compares copies:
- * at and below the key, the copy of the chosen point must equal the copy of the moment. */
+/* Checks reads of the history at a moment between two of its points. Such a read is answered from one of the two
+ * points, and watch_past_reads.c already checks the points. So this file only compares the simulator's own copies of
+ * the tree: at and below the path that is read, the chosen point must equal the moment. */
 #include "watch_times.h"
 
 #include <sys/param.h>
 #include <sys/stat.h>
 #include "../../src/model/exact.h"
 
-#define AHEAD_NS     (100ull * 1000 * 1000) /* a ctime can be this much later than its change */
+/* A file's ctime can be this much later than the real time of its change. */
+#define AHEAD_NS     (100ull * 1000 * 1000)
 #define KEYS_CHECKED 4u
 
 struct moment {
 	struct past_watch *w;
 	struct store *store;
-	uint64_t before, index,
-	        after; /* `before` is a point, and `after` the next one or the present */
+	/* Log indexes: a history point, the moment to read, and the next point or the present. */
+	uint64_t before, index, after;
 	struct when when;
 };
 
@@ -39,7 +40,8 @@ static struct exact_search run_search(const struct moment *m, struct exact_searc
 
 /* ---- choosing a moment ---- */
 
-/* The date of an entry, from the ctime of the files that it has changed; 0: it has changed none. */
+/* Returns the date of a log entry, taken from the ctime of the files that it has changed. Returns 0 if it has changed
+ * none. */
 static uint64_t date_of_entry(const struct moment *m, uint64_t index)
 {
 	const struct tree_copy *t = copy_at(m, index);
@@ -51,8 +53,8 @@ static uint64_t date_of_entry(const struct moment *m, uint64_t index)
 	return date_ns;
 }
 
-/* Specify the moment by a date instead of a log index, if the dates of the changes around it are far enough
- * apart. */
+/* Try to address the moment by a date instead of a log index. That needs the changes before and after it to have dates
+ * that are far enough apart. */
 static void try_date(struct moment *m)
 {
 	struct when w = {.by = PAST_BY_DATE};
@@ -71,7 +73,7 @@ static void try_date(struct moment *m)
 		m->when = w;
 }
 
-/* ---- one key ---- */
+/* ---- reading a whole subtree at the moment ---- */
 
 static bool is_covered(const struct copied_file *f, struct fs_str key)
 {
@@ -81,7 +83,7 @@ static bool is_covered(const struct copied_file *f, struct fs_str key)
 	       (fs_str_cmp(path, key) == 0 || access_path_is_below(path, key));
 }
 
-/* Whether the nearest directory that the tree has above the path has its history off. */
+/* Whether the history is off in the nearest ancestor of `path` that exists in the tree `t`. */
 static bool is_in_unkept_dir(const struct tree_copy *t, const char *path)
 {
 	struct fs_str above = fs_str_of(path);
@@ -93,9 +95,9 @@ static bool is_in_unkept_dir(const struct tree_copy *t, const char *path)
 	return dir != NULL && dir->mode == PAST_OFF;
 }
 
-/* Find a file at or below `key` in `a` that is missing or different in `b`; NULL: none. `is_b_shown` says
- * that `b` is the tree that the read returns. A name may then be missing in a directory whose history is
- * off, because a read there fails with "not kept". */
+/* Returns a file at or below `key` in the tree `a` that is missing or different in `b`, or NULL. Set `is_b_shown` if
+ * `b` is the tree that the history returns. A name may then be missing in a directory whose history is off, because a
+ * read there fails with "not kept". */
 static const struct copied_file *find_other(const struct tree_copy *a, const struct tree_copy *b,
                                             struct fs_str key, bool is_b_shown)
 {
@@ -142,15 +144,17 @@ static void check_key(const struct moment *m, const char *path)
 		         ull(m->index), ull(exact_index_of(at)), f->path);
 }
 
-/* ---- each file on its own ---- */
+/* ---- reading single files at the moment ---- */
 
-/* The history cannot see a change of a directory's mode that was undone before the next point. */
+/* Whether `attr` has the permissions that a directory had at the history points both before and after the moment. Those
+ * are acceptable, because the history cannot see a chmod that was undone between two points. */
 static bool is_mode_of_both_points(const struct moment *m, const struct fs_attr *attr)
 {
 	const struct copied_file *before = tree_find_inode(copy_at(m, m->before), attr->ino),
 	                         *after = NULL;
 
-	/* A removed directory keeps its last mode until it is freed. */
+	/* If the directory was removed before the later point, use its last permissions, which it keeps until it is
+	 * freed. */
 	for (uint64_t i = m->after; after == NULL && i > m->index; i--)
 		after = tree_find_inode(copy_at(m, i), attr->ino);
 	return S_ISDIR(attr->mode) && before != NULL && after != NULL &&

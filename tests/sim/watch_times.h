@@ -5,8 +5,8 @@
 
 #include "watch_past.h"
 
-/* Read random keys from `store` at a random moment between `point` and the next point. The store must have
- * `point`. */
+/* Check reads of random paths from the history of `store`, at a random moment between `point` and the next point. The
+ * history must still have `point`. */
 void watch_times_check(struct past_watch *w, struct store *store, uint64_t point);
 
 #endif

@@ -1,7 +1,7 @@
-/* Tests `raftctl undo` in the runs with plan.hog. The real code of undo plans how to take back a command,
- * and this file applies the plan to a copy of the store. An undo must give exactly the files before that
- * command, or fail and change nothing. The expected files come from the copies of the tree, and not from
- * the history. */
+/* Tests `raftctl undo` in simulations with the setting `hog`. The real code of undo plans how to take back a user's
+ * command, and this file applies the plan to a copy of the store. An undo must restore exactly the files from before
+ * that command, or fail and change nothing. The expected files come from the simulator's copies of the tree, and not
+ * from the history. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
@@ -15,14 +15,15 @@
 
 struct trial {
 	struct past_watch *w;
-	raft_index first, last; /* the first and the last entry of the command */
+	raft_index first, last; /* the first and last log entry of the command that is undone */
 	struct buf steps;
-	raft_index from, to; /* the points before and after the command; `to` may be the present */
-	bool lacks_version;  /* undo has reported that the history lacks a version */
+	/* The history points before and after the command; `to` may be the present. */
+	raft_index from, to;
+	bool lacks_version; /* undo has refused because the history lacks a version that it needs */
 	char said[400];
 };
 
-/* ---- files ---- */
+/* ---- comparing files ---- */
 
 static const struct copied_file *find_at(const struct past_watch *w, raft_index index,
                                          const char *path)
@@ -69,11 +70,11 @@ static bool vanishes(const struct copied_file *f)
 	return f != NULL && f->attr.owner != 0;
 }
 
-/* ---- the command ---- */
+/* ---- finding the log entries of a user's command ---- */
 
-/* Find the command of entry `index`, and set t->first and t->last to its first and last entry. Returns
- * false if its undo cannot be checked. For example, if others have changed files between its entries, no
- * copy shows the tree without the command. A jump of the clock splits a command in two. */
+/* Find the user's command to which log entry `index` belongs, and set t->first and t->last to its first and last entry.
+ * Returns false if its undo cannot be checked. That is so if other changes lie between its entries, because no copy of
+ * the tree then lacks just this command. It is also so if a jump of the clock has split the command. */
 static bool find_command(struct trial *t, raft_index index)
 {
 	const struct watched_entry *all = t->w->entries, *own = &all[index];
@@ -104,7 +105,7 @@ static bool find_command(struct trial *t, raft_index index)
 	return t->from != 0;
 }
 
-/* ---- the undo ---- */
+/* ---- running the undo ---- */
 
 static void read_newest(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
 {
@@ -113,7 +114,7 @@ static void read_newest(struct ctl *ctl, const struct fs_op *op, struct fs_resul
 	*res = tree_read(s, s->newest, op);
 }
 
-/* Returns false if the undo is refused. */
+/* Let the real code of `raftctl undo` plan its steps, and store them in t->steps. Returns false if it refuses. */
 static bool plan_undo(struct trial *t)
 {
 	static const struct ctl_command command = {.name = "undo"};
@@ -167,7 +168,8 @@ static struct store_engine *copy_records(struct store *from)
 	return copy;
 }
 
-/* Returns whether the store has accepted the steps. */
+/* Apply the planned undo to a copy of the store, and put the resulting tree into `result`. Returns whether the store
+ * has accepted the undo. */
 static bool apply_to_copy(struct trial *t, struct tree_copy *result)
 {
 	struct sim *s = t->w->sim;
@@ -196,7 +198,7 @@ static bool apply_to_copy(struct trial *t, struct tree_copy *result)
 
 /* ---- checks ---- */
 
-/* Whether the path is in a directory that the command has moved, and others have changed it there since. */
+/* Whether `path` is in a directory that the undone command had moved, and was changed in its new place afterwards. */
 static bool is_changed_after_move(const struct trial *t, const char *path)
 {
 	const struct tree_copy *before = &t->w->entries[t->first - 1].tree;
@@ -229,8 +231,8 @@ static bool holds_vanishing_file(const struct tree_copy *tree, const char *dir)
 	return false;
 }
 
-/* Whether `path` may differ from its state before the command, by an exception that docs/use/undo.md
- * names. */
+/* Whether the undo need not restore `path` to its state before the command, because of an exception in
+ * docs/use/undo.md. */
 static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
 {
 	const struct past_watch *w = t->w;
@@ -241,21 +243,22 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 	if (is_changed_after_move(t, path) ||
 	    (is_alike(got, now) && holds_vanishing_file(watch_past_present(w->sim), path)))
 		return true;
-	/* Two exceptions for paths that have changed later: a hard link shows the restored contents of its
-	 * file, and a removed directory comes back if a restored file needs it. */
+	/* A path that was changed after the command can still be affected by the undo in two ways. A hard link shows
+	 * the restored contents of its file, and a removed directory comes back if a restored file needs it. */
 	if (is_changed_later && got != NULL &&
 	    (now != NULL ? !S_ISDIR(now->attr.mode) && now->attr.nlink > 1
 	                 : S_ISDIR(got->attr.mode)))
 		return true;
-	/* The history has no trace of the command's change: others have overwritten it before the next
-	 * point, or it has reverted their change since the previous point. */
+	/* The undo may also leave a path alone if the history has no trace of the command's change. Either others have
+	 * overwritten it before the next point, or it has just reverted what others had changed since the previous
+	 * point. */
 	return is_alike(got, now) &&
 	       (is_changed_in(w, t->last + 1, t->to, path) ||
 	        (is_changed_in(w, t->from + 1, t->first - 1, path) &&
 	         is_alike(find_at(w, t->from, path), find_at(w, t->to, path))));
 }
 
-/* Whether no other entry between the points has changed the inodes that the command has changed. */
+/* Whether the command is the only one that has changed its files between the two surrounding points of the history. */
 static bool is_alone(const struct trial *t)
 {
 	const struct watched_entry *all = t->w->entries;
@@ -302,13 +305,15 @@ static void check_path(const struct trial *t, const struct tree_copy *result, co
 	const struct copied_file *before = find_at(w, t->first - 1, path),
 	                         *now = find_at(w, newest, path),
 	                         *got = tree_find_path(result, fs_str_of(path));
-	/* If the command has created and removed a name, a later file with that name must stay. */
+	/* Whether the undo should revert this path. It should not if the command has both created and removed the name,
+	 * because a later file with that name must stay. */
 	const bool is_own = is_done && is_changed_in(w, t->first, t->last, path) &&
 	                    (before != NULL || find_at(w, t->last, path) != NULL);
 
 	if (vanishes(before) || vanishes(now) || is_alike(got, is_own ? before : now))
 		return;
-	/* A file that vanishes stays in its directory, also if the undo moves that directory back. */
+	/* Undo does not touch a file that is tied to a session, but the file moves along if the undo moves its
+	 * directory back. */
 	if (vanishes(got) && tree_find_inode(watch_past_present(w->sim), got->attr.ino) != NULL)
 		return;
 	if (is_done && is_excused(t, path, got))
@@ -346,8 +351,9 @@ static void try_undo(struct past_watch *w, raft_index index)
 	buf_free(&t.steps);
 }
 
-/* Choose a change that follows another command with no point between them; 0: there is none. Only there can
- * the history lack a version, and a uniform choice would rarely find such a change. */
+/* Choose a random change that follows one of another command, with no history point between them. Returns 0 if there is
+ * none. Only there can the history lack a version that undo needs, and a uniform choice would rarely hit such a
+ * change. */
 static raft_index draw_merged_change(const struct past_watch *w, struct rng *rng)
 {
 	raft_index drawn = 0, previous = 0;

@@ -1,11 +1,13 @@
-/* Checks that a witness gets no data or secrets, and that it lets the cluster survive any one failure. */
+/* Checks that a witness (a voter that stores no files) gets no data or secrets, and that it lets the cluster survive
+ * any one failure. */
 #include "witness.h"
 
 #include "../../src/base/check.h"
 #include "certs.h"
 #include "watch.h"
 
-#define SETTLE_US   1000000u /* a node must have kept up for an election timeout */
+/* Wait this long before the failure, so that every node has kept up with the leader for an election timeout. */
+#define SETTLE_US   1000000u
 #define FAILOVER_US 3000000u
 
 void witness_check_roster(struct sim *s, const struct wire_roster *m)
@@ -60,8 +62,8 @@ bool witness_is_full(const struct sim *s)
 	return s->plan.full_witness != 0 && !s->calm && s->now_us > s->plan.run_us / 2;
 }
 
-/* Give the servers small disks, too. While a disk is full, the history may keep 1/512 of the disk's size,
- * so with large disks the leader would never have to drop points. */
+/* Report the size and free space of a node's disk. The servers get small disks, too: while a disk is full, the history
+ * may keep 1/512 of the disk's size, so with large disks the leader would never have to trim it. */
 void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes)
 {
 	*total_bytes = node_is_witness(v) ? 64u << 10 : 2u << 20;

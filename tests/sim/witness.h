@@ -1,30 +1,32 @@
-/* The witness of a run with the setting `witness`. */
+/* Checks for simulations with the setting `witness`, in which one voter (the witness) stores no files. */
 #ifndef RFS_SIM_WITNESS_H
 #define RFS_SIM_WITNESS_H
 
 #include "node.h"
 
-#define SIM_WITNESS 3 /* its id */
+#define SIM_WITNESS 3 /* the node id of the witness */
 
 static inline bool node_is_witness(const struct sim_node *v)
 {
 	return v->sim->plan.witness != 0 && v->id == SIM_WITNESS;
 }
 
-/* Check a message before it is sent. */
+/* Check that the witness is sent no file data or secrets, and sends only what a witness may. Call this before any
+ * message is sent. */
 void witness_check_message(const struct sim_node *from, const struct sim_node *to,
                            const struct wire_message *m);
-/* Check a roster for the witness. */
+/* Check that a roster of certificates for the witness has no secrets, and lists only nodes. */
 void witness_check_roster(struct sim *s, const struct wire_roster *m);
 void witness_check_store(const struct sim_node *v);
-/* With `full_witness`: the witness has a tiny disk, which fills up. The other disks always have room. */
+/* Whether the witness's disk is full now. With the setting `full_witness`, it fills up halfway through the faults. The
+ * other disks always have room. */
 bool witness_is_full(const struct sim *s);
 void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes);
-/* Whether the witness can do without the log of `v`. That is so if another node leads, and has on disk
- * every entry of earlier terms that the witness has or will get. */
+/* Whether the cluster can go on if the log of `v` is lost. The witness keeps no entry data, so another node must lead,
+ * and must have on disk every entry of earlier terms that the witness knows of or will learn of. */
 bool witness_is_covered_without(const struct sim_node *v);
-/* After a run has settled: let any node fail during writes, and check that the others go on, even
- * after their leader has restarted. */
+/* Call this when the cluster is healthy at the end of a simulation. It crashes a random node during writes, and checks
+ * that the others go on, even after their leader has restarted. */
 void witness_try_failure(struct sim *s);
 
 #endif

@@ -1,4 +1,5 @@
-/* Implements workstation.h. */
+/* Starts simulated hosts with a mount, runs scripts of system calls on them, and injects faults while the scripts
+ * sleep. */
 #include "workstation.h"
 
 #include <stdio.h>
@@ -8,11 +9,11 @@
 #include "../../src/store/store.h"
 #include "script_run.h"
 
-#define TERMINALS         3u /* scripts that run at the same time on one workstation */
+#define TERMINALS         3u /* how many scripts run at the same time on one simulated host */
 #define TICK_US           50000u
 #define MOUNT_CACHE_BYTES (1u << 20)
 #define SLEEP_US_MAX      20000u
-#define PAUSE_US_MAX      150000u /* between two scripts */
+#define PAUSE_US_MAX      150000u /* the longest pause between two scripts */
 
 struct workstation {
 	struct sim_host *host;
@@ -25,7 +26,8 @@ struct workstation {
 
 struct workstations {
 	struct workstation all[SIM_WORKSTATIONS_MAX];
-	const char *work; /* see workstations_find_work() */
+	/* What the hosts must still finish before the simulation can end, or NULL. */
+	const char *work;
 };
 
 /* ---- faults ---- */
@@ -39,9 +41,9 @@ static void set_quota(struct sim *s)
 	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), bytes}});
 }
 
-/* Cause a fault while a script sleeps. Returns for how long the script should sleep at most. This function
- * ends no session of a mount that caches: only the leader may do that, because it must first wait until the
- * cache lease has expired. */
+/* Inject a fault while a script sleeps. Returns the longest time for which the script should sleep. The session of a
+ * mount that caches is never ended here: only the leader may do that, because it must first wait until the cache lease
+ * has expired. */
 static uint64_t disturb_script(struct workstation *w, enum script_file file)
 {
 	uint64_t session = client_session(w->host->client);
@@ -74,7 +76,8 @@ static uint64_t on_script_sleeps(struct script_run *r)
 
 /* ---- scripts ---- */
 
-/* Only the first terminal uses the owned file, like a service that restarts. */
+/* Start a random script. Only a host's first terminal runs scripts for FILE_OWNED, one after another, like a service
+ * that restarts. */
 static void start_script(void *ctx)
 {
 	struct script_run *r = ctx;
@@ -116,8 +119,8 @@ static void hand_over(void *ctx)
 	host_plan_handover(w->host, hand_over, w);
 }
 
-/* Start the workstation's mount and scripts. Before protocol version 3, the mount gets no cache, because a
- * lock that stays with a caching mount can then have two holders. */
+/* Start the simulated host's mount and scripts. Before protocol version 3, the mount gets no cache, because a lock that
+ * a mount keeps cached could then have two holders. */
 static void boot(struct workstation *w, uint64_t root)
 {
 	struct sim *s = w->host->sim;
@@ -141,7 +144,8 @@ static void boot(struct workstation *w, uint64_t root)
 	}
 }
 
-/* Create the shared files, and boot when they exist and the cluster has its protocol version. */
+/* Create the scripts' shared files. Start the mount once they exist, and the cluster has raised its protocol
+ * version. */
 static void try_to_boot(struct workstation *w)
 {
 	const struct fs_op resolve = {FS_OP_RESOLVE, .path = FS_STR(SCRIPT_DIR)};
@@ -171,7 +175,7 @@ static void power_off(struct workstation *w)
 	host_kill(w->host);
 }
 
-/* ---- the end ---- */
+/* ---- shutting down at the end of the simulation ---- */
 
 static const char *find_own_work(const struct workstation *w)
 {

@@ -1,5 +1,5 @@
-/* Workstations: simulated hosts on which processes open, lock, write and close files through the
- * real core of a mount.
+/* Workstations: simulated hosts on which processes open, lock, write and close files through the real mount code
+ * (fuse/core/).
  *
  *   workstation.c  starts scripts, and causes the faults that concern them
  *   script.h       the scripts; script_run.h executes one
@@ -11,8 +11,8 @@
 #include "sim.h"
 
 void workstations_start(struct sim *s);
-/* After the faults, the workstations start no more scripts, and shut down when everything has ended.
- * Returns what they still wait for, or NULL. */
+/* After the last fault, the simulated hosts start no more scripts, and shut down when all have ended. Returns what they
+ * still wait for, or NULL. */
 const char *workstations_find_work(const struct sim *s);
 void workstations_free(struct sim *s);
 
