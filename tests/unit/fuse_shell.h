@@ -1,5 +1,5 @@
-/* The shell of a mount for tests of fuse/core/. Time passes only in run_timer(). The shell cannot see
- * signals. */
+/* Stubs for the callbacks that fuse/core/ needs (struct mount_shell). Time passes only in run_timer(), and the stubs
+ * cannot see signals. */
 #ifndef RFS_TESTS_FUSE_SHELL_H
 #define RFS_TESTS_FUSE_SHELL_H
 
@@ -7,8 +7,9 @@
 #include "../../fuse/core/core.h"
 
 static uint64_t shell_ms = 1000000, timer_due_ms[MOUNT_TIMERS];
-static pid_t child_pid, parent_pid; /* no other process has a parent or child */
-static enum process_answer descriptor_answer = PROCESS_UNKNOWN; /* for every descriptor */
+static pid_t child_pid, parent_pid; /* the only two processes that are parent and child */
+/* The answer whenever the mount asks whether a process has a file open. */
+static enum process_answer descriptor_answer = PROCESS_UNKNOWN;
 
 static uint64_t now_ms(const struct mount *m)
 {

@@ -1,4 +1,4 @@
-/* Builds the largest keys, requests and trees, for tests of the state machine's work. */
+/* Helpers that build very large keys, requests and trees, to test how much work they cause in the state machine. */
 #ifndef RFS_TESTS_LARGE_KIT_H
 #define RFS_TESTS_LARGE_KIT_H
 
@@ -8,7 +8,7 @@
 
 #define KIT_LEASE 7u
 
-/* "TOP/a/a/…/a", with `depth` times "/a". The caller frees it. */
+/* Returns the path `top` followed by `depth` times "/a". The caller frees it. */
 static inline char *kit_deep_path(const char *top, unsigned depth)
 {
 	struct buf b = {0};
@@ -30,7 +30,8 @@ static inline int kit_etcd(struct kit *k, struct buf *steps)
 	return rc;
 }
 
-/* Put `n` keys through etcd's API, 128 in each request. A key is `before`, a number and `after`. */
+/* Put `n` keys through etcd's API, 128 in each request. Each key consists of the text `before`, a number, and the text
+ * `after`. */
 static inline void kit_put_keys(struct kit *k, const char *before, const char *after, unsigned n,
                                 uint64_t lease)
 {
@@ -61,7 +62,7 @@ static inline int kit_delete_range(struct kit *k, const char *key, const char *e
 	return kit_etcd(k, &steps);
 }
 
-/* One transaction that sets or deletes the keys DIR/0 to DIR/(n-1). */
+/* Apply one transaction that sets or deletes the keys DIR/0 to DIR/(n-1). */
 static inline int kit_change_keys(struct kit *k, enum fs_txn_kind kind, const char *dir, unsigned n)
 {
 	struct buf steps = {0};

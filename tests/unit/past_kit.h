@@ -18,14 +18,14 @@ static inline void wait_s(uint64_t seconds)
 	k.time_ns += seconds * SECOND_NS;
 }
 
-/* The newest point, which may be pending. */
+/* Returns the history's newest point, even if that is still provisional. */
 static inline uint64_t last_point(void)
 {
 	OK(RUN(FS_OP_PAST_FIND, .past = {.by = PAST_BY_INDEX, .from = PAST_NOW}));
 	return k.res.value;
 }
 
-/* Change a file as a person does: after a pause. Returns the point of the change. */
+/* Change a file as a person does: after a pause. Returns the history point that the change gets. */
 static inline uint64_t edit(const char *path, const char *text)
 {
 	wait_s(5);
@@ -43,7 +43,7 @@ static inline bool was(uint64_t point, const char *path, const char *text)
 	return get_at(point, path) == 0 && kit_data_is(&k, text);
 }
 
-/* Begin to drop a point. If `point` is 0, only continue with the points that are being dropped. */
+/* Apply one step of dropping `point` from the history. If `point` is 0, only continue the drops that are under way. */
 static inline void drop_some(uint64_t point)
 {
 	struct buf b = {0};
@@ -62,7 +62,7 @@ static inline void drop(uint64_t point)
 		drop_some(0);
 }
 
-/* Drop points and contents as the leader does, until it finds none. */
+/* Trim the history to these limits as the leader does, until there is nothing more to drop. */
 static inline void trim_to(uint64_t keep_s, uint64_t bytes_max)
 {
 	static struct thinning *thinning;
@@ -96,7 +96,8 @@ static inline int set_history(const char *dir, enum past_mode mode)
 
 typedef void change_fn(void *ctx, const struct past_change *c);
 
-/* Call `fn` for each change that PAST_CHANGES lists. Returns the number of pages. */
+/* List changes in the history with FS_OP_PAST_CHANGES, and call `fn` for each. Returns the number of requests that this
+ * took. */
 static inline size_t list_changes(struct fs_op op, change_fn *fn, void *ctx)
 {
 	size_t pages = 0;

@@ -1,4 +1,5 @@
-/* Helps to test rights in the state machine. Commands and reads have the origin `as`. */
+/* Helpers for tests of access rights in the state machine. The variable `as` says on whose behalf commands and reads
+ * are executed. */
 #ifndef RFS_TESTS_RIGHTS_KIT_H
 #define RFS_TESTS_RIGHTS_KIT_H
 
@@ -19,7 +20,7 @@ static inline uint64_t id_of(const char *name)
 	return access_id_of_name(kit_str(name));
 }
 
-/* Apply `cmd`, and choose its points in the history as the leader does. */
+/* Apply `cmd`. First decide, as the leader does, whether it gets its own point in the history. */
 static inline int apply_as_leader(struct store_cmd *cmd)
 {
 	if (store_version(k.s) < FS_VERSION_0_4)
@@ -50,7 +51,8 @@ static inline int run(const struct fs_op *op)
 
 #define RUN(...) run(&(struct fs_op){__VA_ARGS__})
 
-/* Continue in a new session of the certificate `name`. The rules apply to every name except "admin". */
+/* Open a new session with the certificate `name`, and use it from now on. The access rules apply to every name except
+ * "admin". */
 static inline void become(const char *name)
 {
 	as = (struct store_origin){.caller = {id_of(name), strcmp(name, "admin") != 0}};

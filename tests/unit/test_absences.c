@@ -1,4 +1,4 @@
-/* Tests of the decision that an ephemeral host is gone. */
+/* Tests when the leader decides that a temporary (ephemeral) host is gone for good. */
 #include <check.h>
 #include "../../src/roster/absences.h"
 

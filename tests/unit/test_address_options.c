@@ -5,10 +5,12 @@
 #include "../../src/config/address_options.h"
 #include "../../src/config/page_address.h"
 
-/* A node is written "ANNOUNCED" or "ANNOUNCED LISTENER". No machine has an address in 192.0.2.0/24. */
+/* `before` and `after` have a node's announced address, and then its listening address if that differs. No machine has
+ * an address in 192.0.2.0/24. */
 static const struct {
 	const char *before, *listen, *advertise;
-	const char *after; /* the new addresses, or the option that the error must name */
+	/* The expected addresses or, if the options are invalid, the one that the error names. */
+	const char *after;
 } cases[] = {
         {"", "10.0.0.1", NULL, "10.0.0.1:7001"},
         {"", NULL, "192.0.2.7", "192.0.2.7:7001 0.0.0.0:7001"},

@@ -19,7 +19,7 @@ static void free_steps(void)
 	buf_free(&steps);
 }
 
-/* Parse a request. Returns its first step, unless it sets `error`. */
+/* Parse a request, and return its first step. If parsing fails, `error` is set. */
 static struct etcd_step parse(enum api_format format, enum etcd_step_kind kind, const void *p,
                               size_t n)
 {
@@ -42,7 +42,7 @@ static bool is_text(struct fs_str bytes, const char *text)
 	return fs_str_cmp(bytes, (struct fs_str){text, (uint32_t)strlen(text)}) == 0;
 }
 
-/* Make the contents of `b` the value of a field. */
+/* Wrap the contents of `b` in a length-delimited protobuf field with this tag. */
 static void wrap(struct buf *b, uint8_t tag)
 {
 	struct buf outer = {0};
@@ -100,7 +100,8 @@ START_TEST(test_the_last_field_of_a_oneof_wins)
 	ck_assert(etcd_step_next(&r, &step) && etcd_step_next(&r, &step));
 	ck_assert(step.kind == ETCD_PUT && is_text(step.range.key, "p") && reader_left(&r) == 0);
 
-	/* The target is VERSION. */
+	/* Of two fields of a protobuf oneof, the last one counts. The comparison's target is VERSION, which is field
+	 * 4. */
 	ck_assert_int_eq(PARSE(ETCD_COMPARE, "\032\001k\050\002\040\007").number, 7);
 	ck_assert_int_eq(PARSE(ETCD_COMPARE, "\032\001k\040\007\050\002").number, 0);
 }
@@ -120,22 +121,22 @@ START_TEST(test_lists_of_enums_may_be_packed)
 	for (size_t n = 0; n < sizeof(found) - 1 && body_next_enum(&list, &letters, &value); n++)
 		found[n] = letters.names[value][0];
 	ck_assert_str_eq(found, "CBAB");
-	ck_assert_int_eq(error.code, API_INTERNAL); /* the last number is cut off */
+	ck_assert_int_eq(error.code, API_INTERNAL); /* the last varint of the input is truncated */
 }
 END_TEST
 
 START_TEST(test_bad_protobuf_is_refused)
 {
 	const struct fs_str bad[] = {
-	        FS_STR("\012\002a"),                                     /* too short */
-	        FS_STR("\012\001a\030\200"),                             /* half a number */
+	        FS_STR("\012\002a"),         /* a key that is shorter than its declared length */
+	        FS_STR("\012\001a\030\200"), /* a truncated varint */
 	        FS_STR("\012\377\377\377\377\377\377\377\377\377\001a"), /* a negative length */
 	        FS_STR("\012\001a\000\000"),                             /* field number 0 */
 	        FS_STR("\012\001a\212\200\200\200\200\001\001b"),        /* field number 2^32 + 1 */
-	        FS_STR("\012\001a\176"),                                 /* no such wire type */
-	        FS_STR("\012\001a\173"),                                 /* a group without end */
-	        FS_STR("\012\001a\174"),                                 /* an end without group */
-	        FS_STR("\010\001\012\001a"),                             /* a number as the key */
+	        FS_STR("\012\001a\176"),     /* the invalid wire type 6 */
+	        FS_STR("\012\001a\173"),     /* a protobuf group that is never ended */
+	        FS_STR("\012\001a\174"),     /* the end of a protobuf group that was never begun */
+	        FS_STR("\010\001\012\001a"), /* a varint in the field of the key */
 	};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
@@ -195,7 +196,7 @@ END_TEST
 
 #define N_KEYS 3u
 
-/* Write a ResponseOp with the keys, as a whole. */
+/* Encode etcd's ResponseOp for a range of N_KEYS copies of `key`, all in one buffer. */
 static void emit_range_response(struct emitter *e, const struct etcd_key *key)
 {
 	const size_t op = emit_begin(e, 3, NULL), range = emit_begin(e, 1, "response_range");
@@ -209,7 +210,8 @@ static void emit_range_response(struct emitter *e, const struct etcd_key *key)
 	emit_end(e, op);
 }
 
-/* The request is a transaction with two ranges. */
+/* Check that an answer which is encoded piece by piece equals the one that is encoded at once. The request is a
+ * transaction with two ranges. */
 static void check_answer_in_pieces(enum api_format format, const struct etcd_key *key)
 {
 	struct answer a = {.text.format = format};

@@ -1,5 +1,4 @@
-/* HTTP/2 and gRPC's framing in etcd's API, with their limits. The clock moves only when a test
- * moves it. */
+/* Tests HTTP/2 and gRPC's framing in etcd's API, and their limits. The clock moves only when a test moves it. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +20,7 @@ static struct grpc_client *clients[CLIENTS_MAX], *client;
 static unsigned n_clients;
 static uint64_t now_ms = 1000000;
 
-/* Replaces the function of the C library. src/base/clock.c reads CLOCK_BOOTTIME. */
+/* Replace clock_gettime(3), so that the tests control CLOCK_BOOTTIME, which src/base/clock.c reads. */
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
 int clock_gettime(clockid_t id, struct timespec *t)
 {
@@ -40,7 +39,7 @@ static bool turn(void)
 	return echo_api_turn(server) || is_busy;
 }
 
-/* Run until nothing happens any more. */
+/* Run the server and the clients until they have nothing more to do. */
 static void settle(void)
 {
 	for (unsigned quiet = 0; quiet < 3;)
@@ -340,7 +339,7 @@ START_TEST(test_many_large_requests_take_turns_in_bounded_memory)
 		assert_ended(calls[i], "grpc-status: 0");
 		assert_echoed(calls[i]);
 	}
-	/* Five requests arrive while the five before them are answered. */
+	/* At most ten requests of 1 MiB are in memory: five arrive while the five before them are answered. */
 	ck_assert_uint_lt(peak, 11ull * MIB);
 }
 END_TEST
@@ -564,7 +563,7 @@ START_TEST(test_pings_are_answered_but_floods_of_frames_end_the_connection)
 }
 END_TEST
 
-/* nghttp2 1.71 ends the connection at the next input if more frames are queued. */
+/* If more frames than this are queued for sending, nghttp2 1.71 ends the connection when it next receives data. */
 START_TEST(test_fewer_than_5000_frames_are_queued_for_a_client_that_pauses)
 {
 	const struct grpc_call *large, *last;
@@ -573,7 +572,8 @@ START_TEST(test_fewer_than_5000_frames_are_queued_for_a_client_that_pauses)
 	client->is_deaf = true;
 	large = open_call("/size/9000000");
 	settle();
-	for (int i = 0; i < 4000; i++) /* each gets HEADERS, and RST_STREAM at its deadline */
+	/* For each call, the server queues a HEADERS frame, and RST_STREAM when the call times out. */
+	for (int i = 0; i < 4000; i++)
 		(void)grpc_call_new(client, "/size/10", "grpc-timeout", "1S");
 	pass_time(2000);
 	ck_assert_uint_eq(server->n_open, 1);
@@ -630,7 +630,8 @@ START_TEST(test_a_reset_of_a_stream_that_is_not_open_yet_is_ignored_however_it_i
 		send_frames(client, frames + i, 1, 1);
 	ck_assert_uint_eq(client->pongs, sizeof(frames) + 1);
 	grpc_call_send_raw(stream, "\0\0\0\0\15", GRPC_PREFIX_BYTES);
-	grpc_call_send_raw(stream, frames, 13); /* within a message, these bytes are no frame */
+	/* Inside a gRPC message, these bytes must not be parsed as a frame. */
+	grpc_call_send_raw(stream, frames, 13);
 	assert_usable(client);
 	assert_echoed(stream);
 	ck_assert(!stream->is_closed && !client->got_goaway);

@@ -21,8 +21,8 @@ static void put_number_record(struct buf *chunk, uint8_t kind, uint64_t number)
 	                 (struct engine_bytes){value, sizeof(value)});
 }
 
-/* Make a chunk of a backup. A record that this program rejects comes before the record with the protocol
- * version, and another one after it. */
+/* Make chunk number `seq` of a backup. In the backup, the record with the protocol version lies between two records
+ * that this release rejects. */
 static void make_chunk(struct buf *chunk, enum release release, uint64_t seq, uint32_t link)
 {
 	const struct record_meta meta = {.version = STORE_FORMAT + (release == NEWER_FORMAT),

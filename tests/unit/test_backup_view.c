@@ -1,4 +1,4 @@
-/* Tests that a forged backup with right checksums is refused before any of its files is read. */
+/* Tests that a backup with correct checksums but an invalid tree is refused before any of its files is read. */
 #include "store_kit.h"
 #include "../../src/datadir/backup_view.h"
 #include "../../src/store/names/dentry.h"
@@ -7,8 +7,8 @@
 /* Each case changes or adds one name in the directory "top". */
 static const struct {
 	const char *name;
-	bool is_parent;   /* the name leads to the top directory of the backup */
-	uint64_t ordinal; /* 1: the name exists twice */
+	bool is_parent;   /* the name refers to the backup's root directory, and so makes a cycle */
+	uint64_t ordinal; /* 1: add a second entry with this name */
 	const char *error;
 } cases[] = {
         {"inner", false, 0, NULL},

@@ -1,5 +1,5 @@
-/* Tests client_opts.likely_leader. To see what the client does at once, the tests call client_turn()
- * themselves: the client's clock only advances when the event loop runs. */
+/* Tests a client that is told which node probably leads (client_opts.likely_leader). To see what the client does at
+ * once, the tests call client_turn() themselves: the client's clock only advances when the event loop runs. */
 #include "client_kit.h"
 #include "../../src/client/client_priv.h"
 #include "../../src/client/shell.h"

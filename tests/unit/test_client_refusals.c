@@ -54,7 +54,8 @@ START_TEST(test_enospc_does_not_count_while_another_node_may_still_answer)
 	fake_elect(f, 2);
 	RUN_UNTIL(g.calls == 1);
 	ck_assert_uint_eq(fake_node(f, 2)->refusals, 0);
-	ck_assert_int_eq(g.err, 0); /* the client has asked again */
+	/* The client has retried, and the new leader has made the change. */
+	ck_assert_int_eq(g.err, 0);
 }
 END_TEST
 
@@ -81,8 +82,8 @@ START_TEST(test_a_node_remembers_a_refusal_until_the_session_ends)
 	ck_assert(refusals_has(&t, request(7, 5, 4)));
 	ck_assert(!refusals_has(&t, request(7, 4, 4)));
 	ck_assert(!refusals_has(&t, request(7, 6, 6)));
-	/* This request acknowledges the earlier ones. It is refused too, so the store never learns that,
-	 * and the node must still remember the refusal of request 5. */
+	/* Request 9 acknowledges all earlier ones. But it is refused too, so the store never learns that, and the node
+	 * must still remember that it has refused request 5. */
 	ck_assert(refusals_add(&t, request(7, 9, 9)));
 	refusals_forget(&t, is_session_7, NULL);
 	ck_assert(refusals_has(&t, request(7, 5, 4)));

@@ -1,4 +1,5 @@
-/* Tests what a client does when a node lacks a state that the client has seen (src/client/seen.h). */
+/* Tests what a client does when a node's state is older than one that the client has already seen
+ * (src/client/seen.h). */
 #include "../../src/client/handover.h"
 #include "client_kit.h"
 

@@ -61,7 +61,7 @@ static void set_mount_status(const char *lines)
 	free(status);
 }
 
-/* A healthy host from `raftctl init`, with services. */
+/* Set up the facts of a healthy host that `raftctl init` has created with systemd services. */
 static void set_up(void)
 {
 	f = mem_zalloc(sizeof(*f));
@@ -98,8 +98,8 @@ static void tear_down(void)
 	buf_free(&text);
 }
 
-/* Each problem must come with steps, and no step may be `raftctl status`. That command advises doctor, so
- * the user would go in a circle. */
+/* Each problem must come with steps that solve it. No step may be `raftctl status`, because that command advises
+ * doctor, and the user would go in a circle. */
 static void check_each_finding_has_a_way_out(void)
 {
 	const json_t *finding, *step;
@@ -177,7 +177,8 @@ START_TEST(test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exist
 	ASSERT(says("raftctl rebuild") && !insists_on("rebuild"));
 	own->lock.failure.code = RFS_ECORRUPT;
 	expect_one_problem("is damaged", "next: raftctl rebuild");
-	own->starts = 0; /* the node is starting, perhaps with repaired files */
+	/* Now the node is still starting, perhaps with repaired files, so doctor must not insist on a rebuild. */
+	own->starts = 0;
 	expect_one_problem("has failed", "raftctl rebuild");
 	ASSERT(!insists_on("rebuild"));
 	own->busy_port = 2379;
@@ -260,7 +261,7 @@ START_TEST(test_only_the_newest_survivor_is_recovered)
 	set_nodes("+--");
 	set_mount_status("stale: since 1\n");
 	expect_one_problem("no quorum", "runuser -u raftfs -- raftctl recover /data");
-	/* Two of five survive. */
+	/* Now the cluster has five nodes, of which two are running. */
 	set_nodes("++-");
 	for (size_t i = 0; i < 2; i++) {
 		survey.nodes[survey.n++] =
@@ -283,7 +284,7 @@ static void let_node_diverge(size_t i)
 	survey.nodes[i].status.last_change = (struct wire_change){1, "a\033b", "web1"};
 	for (size_t k = 0; k < NODES; k++) {
 		survey.nodes[k].status.members[i].differs = k != i;
-		/* A leader gets no answers from a diverged node. */
+		/* A leader gets no answers from a diverged node, and so reports it as down. */
 		survey.nodes[k].status.members[i].up = survey.nodes[k].status.leader_id != k + 1;
 	}
 }
@@ -389,7 +390,8 @@ START_TEST(test_an_overdue_backup_is_a_problem_unless_another_host_has_one)
 	ASSERT(report.n_problems == 0 && report.n_warnings == 1);
 	survey.nodes[1].status.date_ms = survey.nodes[1].asked_date_ms =
 	        survey.nodes[1].answered_date_ms = survey.nodes[0].status.date_ms;
-	survey.nodes[1].status.backup.good_s = 365 * 86400; /* in the future */
+	/* The last good backup has a date in the future. */
+	survey.nodes[1].status.backup.good_s = 365 * 86400;
 	run();
 	ASSERT(report.n_problems > 0 && says("date in the future"));
 }
@@ -412,7 +414,7 @@ START_TEST(test_an_old_copy_is_a_problem_unless_another_host_has_one)
 }
 END_TEST
 
-/* Survey the cluster for three seconds. `step` changes it in between. */
+/* Let doctor observe the cluster for three seconds. `step` changes the nodes' status before each observation. */
 static void watch(void (*step)(struct wire_status *own, struct wire_status *leader))
 {
 	f->n_progress = 0;
@@ -490,7 +492,7 @@ START_TEST(test_any_missing_connections_are_a_problem)
 {
 	for (unsigned down = 1; down < 1u << (NODES * NODES); down++) {
 		if ((down & 0x111) != 0)
-			continue; /* a node always reaches itself */
+			continue; /* skip the cases in which a node cannot reach itself */
 		set_nodes("+L+");
 		for (unsigned i = 0; i < NODES * NODES; i++)
 			survey.nodes[i / NODES].status.members[i % NODES].up = (down >> i & 1) == 0;
@@ -509,7 +511,8 @@ START_TEST(test_the_host_with_blocked_outgoing_connections_is_named)
 	f->heard_node = 2;
 	expect_one_problem("this host (node 1", "nft list ruleset");
 	ASSERT(!says("recover") && says("other nodes may have one") && !says("1 of 3 voters"));
-	/* The traffic from host 2 may come from its mount, while its node is stopped. */
+	/* Traffic from host 2 does not prove a firewall problem: it may come from that host's mount while its node is
+	 * stopped. */
 	set_nodes("+c-");
 	expect_one_problem("no quorum", "on host2");
 	set_nodes("+cc");

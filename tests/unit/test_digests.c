@@ -1,8 +1,8 @@
-/* Tests the ring with the digests of the latest entries. */
+/* Tests the ring buffer that keeps the store's checksum after each of the latest log entries. */
 #include "store_kit.h"
 #include "../../src/replica/agreement/digests.h"
 
-static struct digests ring; /* each test runs in its own process */
+static struct digests ring; /* needs no reset, because each test runs in its own process */
 
 static uint64_t change_and_record(struct kit *k, const char *name)
 {

@@ -19,9 +19,11 @@
 
 /* ---- faults ---- */
 
-static atomic_int calls_left; /* the call that brings this to 0 fails */
+/* Counts down with each system call; the call that brings it to 0 fails. */
+static atomic_int calls_left;
 static atomic_int fault_errno;
-static atomic_bool in_background; /* count the calls of RocksDB's threads, not those of the test */
+/* Inject faults into RocksDB's background threads, and not into the test's thread. */
+static atomic_bool in_background;
 
 static enum { FAIL_WRITE, FAIL_READ, CORRUPT_READ, CORRUPT_WRITE, ABORT_IN_READ } fault;
 static bool has_corrupted_manifest;
@@ -40,7 +42,8 @@ static bool must_fail(void)
 	return true;
 }
 
-/* The test library writes to files too. */
+/* Whether the path of `fd` contains `part_of_path`. Faults must spare other files, because the Check library writes to
+ * files too. */
 static bool is_file(int fd, const char *part_of_path)
 {
 	char link[64], path[512] = "";
@@ -54,7 +57,7 @@ static bool is_file(int fd, const char *part_of_path)
 
 int fsync(int fd)
 {
-	(void)fd; /* the test never cuts the power */
+	(void)fd; /* no real sync is needed, because the test never cuts the power */
 	return must_fail() ? -1 : 0;
 }
 
@@ -75,7 +78,7 @@ ssize_t write(int fd, const void *bytes, size_t n)
 		return syscall(SYS_write, fd, bytes, n);
 	has_corrupted_manifest = is_file(fd, "/MANIFEST");
 	copy = mem_dup(bytes, n);
-	copy[n > 8 ? 8 : 0] ^= 1; /* in a table, this is in the first block */
+	copy[n > 8 ? 8 : 0] ^= 1; /* in an SST file, this corrupts the first block */
 	done = syscall(SYS_write, fd, copy, n);
 	free(copy);
 	return done;
@@ -113,7 +116,7 @@ int link(const char *from, const char *to)
 
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
 
-/* ---- a database whose two keys have the number of the latest flush ---- */
+/* ---- a test database: two keys, whose value is the number of the latest flush ---- */
 
 struct database {
 	struct store_engine *e;
@@ -122,7 +125,7 @@ struct database {
 };
 
 static const int errnos[] = {EIO, ENOSPC, EDQUOT};
-/* With different first bytes, a compaction would write two tables. */
+/* Both keys begin with the same byte, so that a compaction writes only one SST file. */
 static const struct engine_bytes keys[] = {{(const uint8_t *)"ka", 2}, {(const uint8_t *)"kz", 2}};
 
 static void open_database(struct database *d)
@@ -172,7 +175,8 @@ static size_t count_tables(const struct database *d)
 
 static void check_that_it_goes_on(struct database *d)
 {
-	for (int tick = 0; flush_next(d) == -ENOSPC; tick++) { /* RocksDB 9 resumes in a thread */
+	/* RocksDB 9 recovers from ENOSPC in a background thread, so retry until it has. */
+	for (int tick = 0; flush_next(d) == -ENOSPC; tick++) {
 		ck_assert_msg(tick < WAIT_TICKS, "flushes do not resume");
 		(void)usleep(TICK_US);
 	}
@@ -202,7 +206,7 @@ static void check_restart_and_remove(struct database *d)
 	kit_remove_dir(d->top);
 }
 
-/* Flush, and let call number `nth` fail. False: the flush has fewer calls. */
+/* Flush, and let its system call number `nth` fail. Returns false if the flush makes fewer calls. */
 static bool flush_with_fault(struct database *d, int nth)
 {
 	int rc;

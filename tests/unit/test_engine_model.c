@@ -1,6 +1,6 @@
-/* Drives the engine on the real RocksDB against a map. A seed chooses how the database begins, and
- * then the steps: changes, flushes, views that stay open, compactions, scrubs and restarts. RocksDB's
- * own compactions run beside these steps, so a failure may need several runs of its seed.
+/* Tests the storage engine on the real RocksDB against a simple in-memory map. A seed chooses the initial database, and
+ * then the steps: changes, flushes, read-only views that stay open, compactions, erasing of overwritten values, and
+ * restarts. RocksDB's own compactions run beside these steps, so a failure may need several runs of its seed.
  *
  * ENGINE_SEEDS=FIRST..LAST runs other seeds. */
 #include "store_kit.h"
@@ -15,19 +15,19 @@
 #define SEEDS_DEFAULT 12
 #define STEPS         150u
 #define VIEWS         3u
-#define KEYS          400u /* of each of the KINDS */
+#define KEYS          400u /* the number of keys of each of the KINDS kinds of record */
 #define KINDS         4u
 #define LARGE_BYTES   40000u
 
 enum beginning {
 	BEGIN_EMPTY,
-	BEGIN_IMPORTED, /* as after a snapshot or a restore: flushes in the order of the keys */
-	BEGIN_RELEASED, /* the same, but in the layout of releases up to 0.2.0 */
+	BEGIN_IMPORTED, /* filled by flushes in key order, as after a Raft snapshot or a restore */
+	BEGIN_RELEASED, /* filled in key order, in the file layout of releases up to 0.2.0 */
 	BEGINNINGS,
 };
 
 struct open_view {
-	struct store_engine *reader; /* NULL: none */
+	struct store_engine *reader; /* a read-only view of the database; NULL: none is open */
 	struct kvmap expected;
 };
 
@@ -55,7 +55,8 @@ static struct engine_bytes make_key(char text[8], uint64_t kind, uint64_t number
 	return (struct engine_bytes){(const uint8_t *)text, 5};
 }
 
-/* The first kind has large values, like the chunks of files, so that a flush can write two tables. */
+/* Returns a random value. Records of kind 0 get large ones, like the chunks of files, so that a flush can write two SST
+ * files. */
 static struct engine_bytes make_value(struct model *m, uint64_t kind)
 {
 	static uint64_t words[LARGE_BYTES / 8];
@@ -145,7 +146,8 @@ static void toggle_some_view(struct model *m)
 	toggle_view(m, &m->views[rng_below(&m->rng, VIEWS)]);
 }
 
-/* A node opens and closes views while another thread writes the layers. */
+/* Write the unflushed records to RocksDB. With `with_views`, open and close read-only views in the middle of that, as a
+ * node does while another thread flushes. */
 static void flush_layers(struct model *m, bool with_views)
 {
 	struct engine_layers layers = engine_freeze(m->e);
@@ -161,7 +163,8 @@ static void flush_layers(struct model *m, bool with_views)
 	m->flushed = kvmap_copy(&m->now);
 }
 
-/* A scrub may have to be repeated, because RocksDB deletes files and compacts in the background. */
+/* Erase overwritten values from the database's files. "Try again" is no failure, because RocksDB deletes files and
+ * compacts in the background. */
 static void scrub_database(struct model *m)
 {
 	struct rfs_err err = {0};
@@ -216,7 +219,7 @@ static void take_step(struct model *m)
 	compare_gets(m);
 }
 
-/* ---- beginnings ---- */
+/* ---- creating the initial database ---- */
 
 static void ingest_kind(struct model *m, rocksdb_t *db, const rocksdb_options_t *options,
                         uint64_t kind)

@@ -1,4 +1,5 @@
-/* Tests to which commands a mount assigns changes. Processes and time are made up, and nothing is sent. */
+/* Tests how a mount groups changes into user commands, the units of `raftctl log` and `undo`. Processes and time are
+ * simulated, and nothing is sent. */
 #include <check.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -10,7 +11,7 @@
 #include "../../src/model/op_table.h"
 
 #define DIR      1u
-#define TERMINAL 1 /* the shell that every other process descends from */
+#define TERMINAL 1 /* the pid of the shell from which every other simulated process descends */
 
 static struct mount m;
 static uint64_t shell_ms, last_ino;
@@ -96,9 +97,9 @@ static const struct mount_processes process_questions = {
 
 static const struct mount_shell shell = {.now_ms = now_ms, .processes = &process_questions};
 
-/* ---- system calls. They return the number of their command. ---- */
+/* ---- simulated system calls; each returns the number of the user command to which the mount assigns it ---- */
 
-static struct request r; /* the latest one */
+static struct request r; /* the latest request */
 static uid_t caller_uid;
 
 static uint32_t change(pid_t tid, struct file *f, struct fs_op op)

@@ -1,5 +1,5 @@
-/* Tests the saved copy of read=available: a patch of a directory must give the same result as a whole new
- * listing, in memory and on disk. */
+/* With read=available, a mount saves a copy of the files for outages. Tests that patching a directory in that copy
+ * gives the same result as saving its whole new listing, in memory and on disk. */
 #include <check.h>
 #include <errno.h>
 #include <stdio.h>
@@ -10,14 +10,15 @@
 
 #define GROUPS    600u
 #define ORDINALS  3u
-#define FILES     900u /* their inodes begin at FIRST_INO */
+#define FILES     900u /* the number of test files; their inode numbers begin at FIRST_INO */
 #define FIRST_INO 10u
 
 static char dir[] = "/tmp/raftfs-patches-XXXXXX";
 static struct copy copy;
 static struct copy_file *file;
 static struct rfs_err err;
-static uint64_t model[GROUPS][ORDINALS]; /* the inodes of the root's entries; 0: no entry */
+/* The inode that each entry of the root must have; 0: no entry. */
+static uint64_t model[GROUPS][ORDINALS];
 
 static void set_up(void)
 {
@@ -73,8 +74,8 @@ static void merge_and_store(struct copy_update *update)
 	ck_assert_int_eq(copy_file_store(file, &copy, changed, n, &err), 0);
 }
 
-/* Give every `step`th group of names up to `most` new entries. Files with odd inode numbers are never
- * saved. */
+/* Patch the root of the saved copy: replace every `step`th group of names by up to `most` new entries. Files with odd
+ * inode numbers are listed, but never saved. */
 static void change_groups(unsigned first, unsigned step, unsigned most)
 {
 	static unsigned serial;
@@ -206,7 +207,8 @@ START_TEST(test_a_bad_patch_is_not_used)
 	copy_inode_free(root);
 	buf_free(&entries);
 
-	change_groups(0, GROUPS, 1); /* the copy has no listing to patch */
+	/* A patch does not help if the saved copy has no listing to apply it to, so the read must fail. */
+	change_groups(0, GROUPS, 1);
 	copy_read(&copy, &(struct fs_op){FS_OP_READDIR, .ino = FS_ROOT_INO}, &res);
 	ck_assert_int_eq(res.err, RFS_ENOQUORUM);
 }

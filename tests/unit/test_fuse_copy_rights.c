@@ -1,4 +1,5 @@
-/* Tests what rights remove from the saved copy of read=available, in memory and in its file. */
+/* With read=available, a mount saves a copy of the files for outages. Tests that files which the mount may no longer
+ * read are removed from that copy, in memory and on disk. */
 #include <check.h>
 #include <errno.h>
 #include <signal.h>
@@ -70,7 +71,8 @@ static void tear_down(void)
 	free(path);
 }
 
-/* Give everyone these levels. Returns whether that matters for the copy. */
+/* Give everyone these access levels for the three directories. Returns whether that changes what the mount's saved copy
+ * of the files may contain. */
 static bool set_levels(enum access_level root, enum access_level web, enum access_level private)
 {
 	const struct fs_str name = FS_STR(ACCESS_EVERYONE);
@@ -177,8 +179,8 @@ START_TEST(test_a_full_disk_does_not_keep_the_old_file)
 	int rc;
 
 	ck_assert(getrlimit(RLIMIT_FSIZE, &before) == 0 && signal(SIGXFSZ, SIG_IGN) != SIG_ERR);
-	/* No assertion may run while the size of files is limited, because the test library writes to a
-	 * file in each one. */
+	/* No assertion may run while RLIMIT_FSIZE is lowered, because the Check library writes to a file at each
+	 * one. */
 	(void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){1, before.rlim_max});
 	rc = copy_file_replace(file, &copy, &err);
 	(void)setrlimit(RLIMIT_FSIZE, &before);

@@ -1,5 +1,5 @@
-/* Which inodes the kernel holds, which removed files a mount reports as used, and its answers for
- * removed directories. */
+/* Tests how a mount tracks the inodes that the kernel holds, which removed files it reports as still in use, and what
+ * it answers for removed directories. */
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Tests which options libfuse gets for the kernel. */
+/* Tests which mount options raftfs passes to the kernel through libfuse. */
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>

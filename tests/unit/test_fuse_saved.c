@@ -22,7 +22,7 @@
 #define INO     12u
 #define SESSION 77u
 
-/* What fill_mount() has saved in the first release with handovers. Never change it. */
+/* The state of fill_mount() as the first release with handovers has saved it, in hex. Never change it. */
 static const char first_format[] =
         "010d000000080110d00f18f60320e807580102030000000a010003070000000a056572726f72040a0000000a"
         "086e616d656c65737305130000000803100c18092001800205a802ed8301d00201060800000008041001180c"
@@ -80,7 +80,7 @@ static void fill_tables(struct mount *m)
 	inode_add_name(&m->inodes, &dir, FS_ROOT_INO, FS_STR("dir"));
 }
 
-/* Makes a record of each kind, except a clean page, which is large. */
+/* Fill a mount so that its saved state has a record of each kind, except one for a clean page, which is large. */
 static void fill_mount(struct mount *m)
 {
 	const struct fs_op unlock = {FS_OP_UNLOCK, .ino = INO, .lock_owner = 8};
@@ -120,7 +120,8 @@ static struct buf decode_hex(const char *hex)
 	return bytes;
 }
 
-/* The copy has exactly `n` bytes, so that a sanitizer sees a read beyond them. */
+/* Try to load the first `n` bytes of `state`. They are copied to a buffer of exactly that size, so that a sanitizer
+ * sees any read beyond them. */
 static int try_to_load(const uint8_t *state, size_t n)
 {
 	uint8_t *copy = mem_dup(state, n);
@@ -152,7 +153,8 @@ START_TEST(test_a_loaded_core_saves_the_same_state)
 	ck_assert_uint_eq(m.reading_bytes, strlen("kept"));
 	saved_core_write(&m, &again);
 	ck_assert_uint_eq(again.len, expected.len);
-	/* The last record differs, because the epoch of the lease has grown. */
+	/* Compare all records but the last. That one differs, because the handover has raised the epoch of the cache
+	 * lease. */
 	for (struct reader r = reader_of(expected.data, expected.len);
 	     reader_u8(&r) != RECORD_CLIENT;) {
 		const uint32_t len = reader_u32(&r);
@@ -173,7 +175,8 @@ START_TEST(test_a_core_that_is_cut_or_from_a_later_release_is_refused)
 
 	for (size_t n = 1; n < state.len; n++)
 		ck_assert_int_eq(try_to_load(state.data, n), RFS_ECORRUPT);
-	state.data[1 + 4 + get_le32(state.data + 1)] = UINT8_MAX; /* the second kind */
+	/* Give the second record an unknown kind. */
+	state.data[1 + 4 + get_le32(state.data + 1)] = UINT8_MAX;
 	ck_assert_int_eq(try_to_load(state.data, state.len), RFS_EVERSION);
 	buf_free(&state);
 }
@@ -200,7 +203,7 @@ static uint64_t read_real_clock(const struct mount *m)
 	return clock_mono_ms();
 }
 
-/* The state of release 0.2.0 with read=local, while it delays these replies. */
+/* Returns the state that a mount of release 0.2.0 with read=local saves while it is delaying these FUSE replies. */
 static struct buf save_with_replies(const void *replies, uint32_t len)
 {
 	struct buf plain = decode_hex(first_format), state = {0};

@@ -1,5 +1,5 @@
-/* The shell's part of the kernel's cache: replies that are written too late, and what /proc shows of
- * a thread. The simulator checks the decisions. */
+/* Tests the I/O code that lets the kernel cache names and attributes: replies that are written too late, and what /proc
+ * shows of a thread. The simulator tests the decisions about caching. */
 #include <check.h>
 #include <linux/fuse.h>
 #include <signal.h>

@@ -1,9 +1,10 @@
-/* Tests whether a node finds the state of another node in its own past. */
+/* Tests whether a node recognizes the state of another node as one of its own earlier states, and so can tell a lagging
+ * node from a diverged one. */
 #include "store_kit.h"
 #include "../../src/replica/agreement/digests.h"
 #include "../../src/replica/agreement/lineage.h"
 
-/* This file replaces core.c by a node whose log is empty, as after a compaction. */
+/* A stub for the replica's core.c: a node whose log is empty, as after a compaction. */
 struct core {
 	struct kit kit;
 	struct lineage_records records;
@@ -40,7 +41,8 @@ struct raft *core_raft(const struct core *c)
 
 static struct core one, other;
 
-/* Simulate a restart: the node keeps its lineage file, and loses the digests of its latest entries. */
+/* Simulate a restart: the node keeps what it has saved about its earlier states, and loses the checksums of the latest
+ * ones. */
 static void restart(struct core *c)
 {
 	free(c->lineage);
@@ -48,7 +50,7 @@ static void restart(struct core *c)
 	lineage_note_store(c->lineage);
 }
 
-/* Apply `n` entries of `term`. `command` has the bytes of each, and does not change the state. */
+/* Apply `n` entries of `term`, each with the payload `command`. They do not change any file. */
 static void apply(struct core *c, raft_term term, unsigned n, const char *command)
 {
 	for (unsigned i = 0; i < n; i++) {
@@ -161,8 +163,8 @@ START_TEST(test_two_terms_with_one_number_are_told_apart)
 }
 END_TEST
 
-/* A node that has installed a Raft snapshot is in this situation: the first command that it sees is not the
- * first one of the term. */
+/* Nodes identify a term by its first command. A node that has installed a Raft snapshot may have missed that
+ * command. */
 START_TEST(test_a_node_that_has_missed_the_start_of_a_term_has_no_id_for_it)
 {
 	apply(&one, 2, 1, "first");

@@ -1,4 +1,5 @@
-/* Files without a name: how the store keeps and frees them, and when the leader may free them. */
+/* Tests files that linger after their last name is removed, in case a mount has them open: how the store keeps and
+ * frees them, and when the leader may free them. */
 #include "store_kit.h"
 
 #include "../../src/replica/expiry/linger_table.h"
@@ -109,7 +110,7 @@ static void count_file(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes)
 	++*(unsigned *)ctx;
 }
 
-/* List a page of about one file after *index, which advances. Returns the number of files. */
+/* List about one lingering file after the log index *index, and advance *index. Returns the number of listed files. */
 static unsigned list_page(uint64_t *index)
 {
 	unsigned n = 0;
@@ -133,7 +134,7 @@ START_TEST(test_pages_of_lingering_files_end_with_a_log_entry)
 }
 END_TEST
 
-/* ---- the leader's table. Each file began to linger at the log index that equals its number. ---- */
+/* ---- the leader's table of lingering files; in these tests, inode N has lost its name at log index N ---- */
 
 static void add_file(uint64_t ino, uint64_t bytes)
 {
@@ -149,7 +150,7 @@ static void report(uint64_t mount, uint64_t seen, uint64_t used_ino)
 	linger_table_report(&t, &op, now_ms);
 }
 
-/* Let `ms` pass. Returns the number of files that the leader may then free. */
+/* Let `ms` pass. Returns the number of removed files that the leader may then free. */
 static size_t due_after(uint64_t ms, bool disks_full)
 {
 	now_ms += ms;

@@ -1,5 +1,5 @@
-/* The cache of read=local (src/client/local_cache.h), with replies that a node makes from a real store
- * (src/replica/clients/changed_objects.h). */
+/* Tests the client's cache for the mount option read=local (src/client/local_cache.h). The replies come from the real
+ * node code (src/replica/clients/changed_objects.h) and a real store. */
 #include "../../src/client/cache.h"
 #include "../../src/client/local_cache.h"
 #include "../../src/replica/clients/changed_objects.h"
@@ -13,7 +13,7 @@ static struct nearest nearest;
 static struct local_cache lc;
 static struct fs_caller caller;
 static uint64_t clock_us, reply_delay_us;
-static uint64_t dropped[64]; /* what the last reply has listed */
+static uint64_t dropped[64]; /* the cached objects that the last reply has invalidated */
 static size_t n_dropped;
 
 static uint64_t exact_us(void *ctx)
@@ -69,7 +69,8 @@ static void overwrite(const char *path)
 	OK(change(&(struct fs_op){FS_OP_PUT, .put = {kit_str(path), "new", 3}}));
 }
 
-/* The reply to `op`, if the node believes that the client knows the state at `after`. */
+/* Returns the node's reply to `op`. It lists what has changed after the log index `after`, so that the client can
+ * invalidate it. */
 static struct wire_reply reply_to(const struct fs_op *op, uint64_t after)
 {
 	struct wire_reply reply = {0};
@@ -121,7 +122,8 @@ static void ask_node(void)
 
 static void fill(struct fs_op op)
 {
-	/* The node does not record the entries of the other helpers, so give it a new one. */
+	/* Make a change first. The node has not recorded the entries that other test helpers have applied, and needs a
+	 * recent one. */
 	overwrite("other");
 	read_from_node(op);
 	ck_assert(hits(op));
@@ -134,7 +136,7 @@ static uint64_t name_object(const char *dir, const char *name)
 	return object_of_name(op.entry.parent, op.entry.name);
 }
 
-/* ---- one state ---- */
+/* ---- the cache always shows a single state ---- */
 
 START_TEST(test_any_reply_drops_exactly_what_has_changed)
 {
@@ -174,8 +176,8 @@ START_TEST(test_a_reply_after_a_gap_drops_everything)
 	fill(lookup("dir", "a"));
 	overwrite("dir/a");
 	overwrite("other");
-	/* _i 0: an earlier reply was lost. Otherwise: the node's list of changes does not reach back far
-	 * enough. */
+	/* Two kinds of gap: with _i == 0, an earlier reply was lost. Otherwise the node's list of changes does not
+	 * reach back far enough. */
 	reply = reply_to(&op, _i == 0 ? lc.index + 1 : 1);
 	receive(op, &reply);
 	ck_assert(was_dropped(OBJECT_ALL) && !hits(lookup("dir", "a")) && hits(op));
@@ -207,7 +209,8 @@ START_TEST(test_a_reported_change_stops_the_cache_until_it_has_the_change)
 	ck_assert(!hits(lookup("dir", "a")));
 	ask_node();
 	ck_assert(hits(lookup("dir", "a")));
-	nearest.index_seen = lc.index + 1; /* as after a handover */
+	/* The client knows of a newer state than its cache has, as after a mount was handed over to a new process. */
+	nearest.index_seen = lc.index + 1;
 	ck_assert(!hits(lookup("dir", "a")));
 }
 END_TEST
@@ -230,7 +233,7 @@ START_TEST(test_the_reply_to_a_change_grants_its_inode_unless_it_is_a_repetition
 }
 END_TEST
 
-/* ---- age ---- */
+/* ---- expiry of the cache ---- */
 
 START_TEST(test_the_cache_answers_only_for_a_moment_after_a_reply_and_keeps_its_contents)
 {
@@ -312,7 +315,8 @@ START_TEST(test_a_list_has_nothing_of_closed_directories)
 	overwrite("dir/new");
 	ask_node();
 	ck_assert(was_dropped(name_object("dir", "new")) && hits(lookup("dir", "a")));
-	/* A new name in the root, of which the mount may see only some names. */
+	/* Create a name in the root that the mount may not see. The node must not reveal it, so it invalidates the
+	 * whole cache. */
 	overwrite("hidden");
 	ask_node();
 	ck_assert(n_dropped == 1 && was_dropped(OBJECT_ALL));

@@ -22,7 +22,8 @@ START_TEST(test_the_memory_follows_the_files_between_its_limits)
 }
 END_TEST
 
-/* The layers of the engine may use half of its memory. */
+/* Flush the store, and return the memory limit that its engine then uses. That is twice the limit for unflushed
+ * records, which may take half of the memory. */
 static uint64_t memory_after_flush(struct kit *k)
 {
 	struct raft_pos durable;

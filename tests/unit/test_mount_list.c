@@ -12,7 +12,7 @@ static struct mount_table nodes[2];
 static struct roster roster;
 static struct mount_list list;
 static struct buf text;
-static char conns[2 * MOUNT_TABLE_MAX]; /* their addresses stand for connections */
+static char conns[2 * MOUNT_TABLE_MAX]; /* dummies whose pointers serve as the ids of connections */
 
 static void setup(void)
 {
@@ -92,7 +92,8 @@ END_TEST
 
 START_TEST(test_an_unmounted_mount_is_shown_only_if_its_host_should_have_one)
 {
-	report(0, 0, "web", "/mnt", WIRE_MOUNT_OK, 0); /* this node does not hear of the unmount */
+	/* The first node only hears that the mount works; only the second one hears of the unmount. */
+	report(0, 0, "web", "/mnt", WIRE_MOUNT_OK, 0);
 	report(1, 0, "web", "/mnt", WIRE_MOUNT_UNMOUNTED, 5000);
 	ck_assert_uint_eq(fetch(NULL, 60000), 0);
 	roster_add_host(&roster, &(struct roster_host){.name = "web", .key = "web"});
@@ -175,7 +176,8 @@ START_TEST(test_the_roster_adds_silent_hosts_and_removes_those_that_have_left)
 	ck_assert_str_eq(only_state(9000), "unknown");
 	assert_shown("no report for at least 9 s");
 	ck_assert_uint_eq(fetch("other", 9000), 0);
-	report(0, 1, "web", "/mnt", WIRE_MOUNT_OK, 0); /* the other node has restarted since */
+	/* The mount has reported to one node; the other has restarted since, and knows nothing of it. */
+	report(0, 1, "web", "/mnt", WIRE_MOUNT_OK, 0);
 	ck_assert_str_eq(only_state(9000), "lost");
 	ck_assert_str_eq(list.at[0].host, "name");
 	ck_assert_uint_eq(fetch("other", 9000), 0);

@@ -1,4 +1,5 @@
-/* Tests the hello of a connection (src/net/hello.c): what each side learns, and what it refuses. */
+/* Tests the handshake (hello) that begins each connection (src/net/hello.c): what each side learns, and what it
+ * refuses. */
 #include <check.h>
 #include <errno.h>
 #include <stdio.h>
@@ -134,7 +135,7 @@ START_TEST(test_a_second_node_of_the_same_id_is_refused)
 }
 END_TEST
 
-/* The answer to a hello in `f`. */
+/* Decode the frame `f`, which must be the reply to a connection's hello. */
 static struct wire_hello_reply decode_reply(const struct frame *f)
 {
 	struct rfs_err err = {0};
@@ -231,7 +232,8 @@ START_TEST(test_a_node_that_does_not_support_the_clusters_version_is_refused)
 	expect_version(3);
 	bed.dialler.hello.version_max = 1;
 	bed.dialler.hello.node_id = 0;
-	expect_version(1); /* a client need not support the cluster's version */
+	/* Unlike a node, a client need not support the cluster's protocol version. */
+	expect_version(1);
 }
 END_TEST
 

@@ -16,8 +16,8 @@
 /* ---- the resolver ---- */
 
 static atomic_int queries;
-static atomic_int error;    /* the result for the name "node" */
-static atomic_bool is_down; /* the name "node" hangs */
+static atomic_int error;    /* the error with which a lookup of the host name "node" fails, or 0 */
+static atomic_bool is_down; /* while this is set, a lookup of the host name "node" hangs */
 
 struct address {
 	struct addrinfo info;
@@ -27,7 +27,7 @@ struct address {
 /* The C library's declarations use reserved names for the parameters.
  * NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 
-/* Each name has the address 127.0.0.1. The name "two" has 127.0.0.2 before it. */
+/* The test's resolver. Every host name resolves to 127.0.0.1; the name "two" resolves to 127.0.0.2 first. */
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                 struct addrinfo **result)
 {
@@ -117,7 +117,8 @@ START_TEST(test_the_last_addresses_are_used_until_a_lookup_gives_others)
 	ck_assert_int_eq(connect_to("node"), 0);
 	error = EAI_NONAME;
 	is_down = false;
-	/* A query begins only when the one before it has ended. */
+	/* Keep connecting until two more lookups have begun. They run one at a time, so at least one has then
+	 * failed. */
 	for (const int before = queries; queries < before + 2; (void)usleep(100000))
 		ck_assert_int_eq(connect_to("node"), 0);
 	ck_assert_int_eq(connect_to("node"), 0);

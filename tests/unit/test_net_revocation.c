@@ -1,4 +1,5 @@
-/* Tests which answers to a hello prove that a certificate is revoked, and how long that lasts. */
+/* Tests which answers of a node to a connection's handshake prove that this host's certificate is revoked, and how long
+ * the host then believes that. */
 #include <check.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -77,7 +78,7 @@ static bool is_revoked(void)
 
 enum answer { ACCEPTS, LACKS_KEY, REFUSES_OTHERWISE };
 
-/* Returns whether the certificate counts as revoked after this answer of a node. */
+/* Simulate a node's answer to this host's hello. Returns whether the host then considers its certificate revoked. */
 static bool hear(enum answer answer, uint64_t roster_generation, uint64_t roster_version)
 {
 	const struct wire_hello_reply reply = {.code = answer == ACCEPTS ? 0 : RFS_EIDENTITY,
@@ -91,12 +92,14 @@ static bool hear(enum answer answer, uint64_t roster_generation, uint64_t roster
 
 START_TEST(test_only_a_later_roster_without_the_key_is_a_proof)
 {
-	ck_assert(!hear(REFUSES_OTHERWISE, 0, 0)); /* a node of an older release */
+	/* An older release refuses without naming its roster of certificates, which proves nothing. */
+	ck_assert(!hear(REFUSES_OTHERWISE, 0, 0));
 	ck_assert(!hear(REFUSES_OTHERWISE, generation, OWN_VERSION + 1));
-	/* The node has missed this host's join. */
+	/* An older roster of certificates proves nothing: the node has only missed this host's join. */
 	ck_assert(!hear(LACKS_KEY, generation, OWN_VERSION - 1));
 	ck_assert(!hear(LACKS_KEY, generation - 1, OWN_VERSION + 1));
-	/* The node's cluster was restored. */
+	/* Nor does the same version of the roster in a later generation: the node's cluster was restored from a
+	 * backup. */
 	ck_assert(!hear(LACKS_KEY, generation + 1, OWN_VERSION));
 	ck_assert(!hear(ACCEPTS, generation, OWN_VERSION + 2));
 	ck_assert(!hear(LACKS_KEY, generation, OWN_VERSION + 1));

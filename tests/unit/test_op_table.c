@@ -30,8 +30,8 @@ static bool is_sent(const struct fields *all, size_t at)
 	return at < all->common || (at >= all->begin && at < all->end);
 }
 
-/* Set the flags and fields that the row of `op` does not name: to 0, or to values that could have
- * an effect. */
+/* Set the flags and fields that the table of operations does not list for `op`. With `are_set`, they get values that
+ * could have an effect, and otherwise 0. */
 static struct fs_op with_others(struct fs_op op, bool are_set)
 {
 	const struct fields all = fs_op_fields(op.kind);
@@ -91,7 +91,7 @@ static bool have_same_outcome(const struct kit *a, const struct kit *b)
 	       (a->res.data_len == 0 || memcmp(a->res.data, b->res.data, a->res.data_len) == 0);
 }
 
-/* If this holds, code that checks the inodes, names and paths in an operation's row has checked everything
+/* If this test passes, checking the inodes, names and paths that the table lists for an operation covers everything
  * that a client can name. */
 START_TEST(test_an_operation_ignores_the_flags_and_fields_that_its_row_does_not_name)
 {
@@ -106,7 +106,7 @@ START_TEST(test_an_operation_ignores_the_flags_and_fields_that_its_row_does_not_
 		struct fs_op op = any_random_op(&known, kind, &rng);
 
 		if (kind ==
-		    FS_OP_QUOTA_SET) /* with a small limit, hardly any later change would fit */
+		    FS_OP_QUOTA_SET) /* raise the quota, or hardly any later change would fit */
 			op.quota.bytes_max = op.quota.inodes_max = op.quota.bytes_max << 20;
 		execute(&plain, with_others(op, false));
 		execute(&noisy, with_others(op, true));

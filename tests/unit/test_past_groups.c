@@ -1,16 +1,19 @@
-/* Which changes `raftctl log` joins into groups. test_history_log.py tries real programs; these tests have
- * the pauses, sessions and samples that those cannot produce reliably. */
+/* Tests which changes `raftctl log` joins into one line of its output. test_history_log.py tries real programs; these
+ * tests cover the pauses, sessions and omitted versions that those cannot produce reliably. */
 #include <check.h>
 #include <stdlib.h>
 #include "../../src/raftctl/past/groups.h"
 
 #define MS 1000000ll
 
-/* A change of a file, or of a directory if the path has one letter. Sizes: -1 if it does not exist. */
+/* One change in the test's input. A path of one letter stands for a directory. `before` and `after` are the file's
+ * sizes, or -1 if it does not exist. */
 struct row {
 	uint64_t from, index;
-	uint64_t session; /* a value from 100 on stands for 100 * job + command */
-	/* Times of the first and last change since `from`; begin_ms 0: only one change. */
+	/* The client's session; a value from 100 on instead means 100 * job + command. */
+	uint64_t session;
+	/* The times of the file's first and last change after the index `from`. begin_ms is 0 if there was only one
+	 * change. */
 	int64_t begin_ms, ms;
 	const char *path;
 	int before, after;

@@ -1,4 +1,4 @@
-/* Text that is not UTF-8 in the JSON of raftctl. */
+/* Tests how raftctl's JSON output handles text that is not UTF-8. */
 #include <check.h>
 #include "../../src/raftctl/core/confirm.h"
 #include "../../src/raftctl/core/json_text.h"
@@ -18,7 +18,8 @@ START_TEST(test_a_command_that_cannot_print_its_json_fails)
 	static struct ctl ctl = {.args = {.command = &command, .json = true}};
 
 	ck_assert_int_eq(ctl_confirm_and_run(&ctl), CTL_NO);
-	ck_assert(!ctl_json_take_failure()); /* the next command of a shell is not affected */
+	/* The failure is cleared, so it does not affect the next command in `raftctl shell`. */
+	ck_assert(!ctl_json_take_failure());
 }
 END_TEST
 

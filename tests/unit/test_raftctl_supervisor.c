@@ -1,4 +1,4 @@
-/* Tests how raftctl collects, restarts and stops child processes. */
+/* Tests how raftctl reaps, restarts and stops child processes. */
 #include <check.h>
 #include <errno.h>
 #include <signal.h>
@@ -17,7 +17,8 @@ static pid_t start_process(int code)
 {
 	pid_t pid;
 
-	/* The test library's handler would pass the signal on to the whole test. */
+	/* Reset SIGTERM, because the child would inherit Check's handler, which passes the signal on to the whole
+	 * test. */
 	(void)signal(SIGTERM, SIG_DFL);
 	pid = fork();
 	ck_assert_int_ge(pid, 0);
@@ -29,7 +30,7 @@ static pid_t start_process(int code)
 	_exit(code);
 }
 
-/* Wait for an event of a process, such as WEXITED, without collecting the process. */
+/* Wait for an event of a process, such as WEXITED, without reaping the process. */
 static void wait_for(pid_t pid, int event)
 {
 	siginfo_t info;
@@ -49,7 +50,8 @@ START_TEST(test_the_pause_doubles_up_to_its_limit_and_shrinks_after_a_steady_run
 		ck_assert_uint_eq(s.children[1].pause_ms, pauses[i]);
 		ck_assert(s.children[1].waits && !supervisor_is_due(&s, 1));
 	}
-	s.rule.steady_ms = 0; /* now every run is long enough */
+	/* Every child now counts as having run long enough, which resets the pause. */
+	s.rule.steady_ms = 0;
 	supervisor_plan_restart(&s, 1);
 	ck_assert_uint_eq(s.children[1].pause_ms, HOUR_MS);
 	supervisor_plan_start_now(&s, 1);

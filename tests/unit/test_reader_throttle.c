@@ -14,7 +14,7 @@ static bool is_paused(void)
 	return now_ms < throttle.pause_until_ms;
 }
 
-/* A change waits for `delay_ms`. */
+/* Simulate a change that a read-only mount delays by `delay_ms`. */
 static void delay_change(uint64_t delay_ms)
 {
 	now_ms += delay_ms;
@@ -27,14 +27,14 @@ static void pass_time(uint64_t ms)
 	ck_assert(!reader_throttle_add(&throttle, LEASE_MS, 0, 0, now_ms));
 }
 
-/* Let the reader stall a change. Returns for how long the reader then gets no cache lease. */
+/* Let a read-only mount stall a change. Returns for how long that mount then gets no cache lease. */
 static uint64_t stall_change_and_wait(void)
 {
 	uint64_t pause_ms;
 
 	delay_change(800);
 	pause_ms = throttle.pause_until_ms - now_ms;
-	delay_change(800); /* another change that has waited at the same time */
+	delay_change(800); /* a second change that the same stall has delayed */
 	pass_time(throttle.pause_until_ms - now_ms);
 	return pause_ms;
 }

@@ -1,10 +1,10 @@
-/* Applies logs of random commands that the releases have recorded, and compares the states.
- * tests/samples/README.md says how they were made. RELEASED_LOG=FILE tests another log.
+/* Applies logs of random commands that the releases have recorded, and compares the states. tests/samples/README.md
+ * says how they were made. RELEASED_LOG=FILE tests another log.
  *
  * A log is a sequence of items: a letter, a length of 4 bytes, and this many bytes.
  *
  *   C  a command, the next entry of the log
- *   D  since the second 0.1.0: the digest of the store after the last entry
+ *   D  since the second 0.1.0: the checksum of the store after the last entry
  *   P  since 0.2.0: the next entry of the log, which raises the protocol version
  *   B  only the first 0.1.0: a backup after the last entry
  *   V  only the first 0.1.0: the next entry raises the protocol version to 2 */
@@ -55,7 +55,7 @@ static struct buf read_log(const char *path)
 	return all;
 }
 
-/* Returns the letter of the next item; 0 at the end. */
+/* Read the next item of a recorded log. Returns the letter that gives its type, or 0 at the end. */
 static uint8_t next_item(struct reader *log, struct engine_bytes *item)
 {
 	uint8_t letter = reader_u8(log);
@@ -90,7 +90,7 @@ static void expect_digest(struct store *s, uint64_t wanted)
 	              (unsigned long long)d.pos.index);
 }
 
-/* How many entries of a log use what protocol versions 4 and 5 have added. */
+/* Counts the entries of a log that use each feature of protocol versions 4 and 5. */
 struct replayed {
 	unsigned with_job, deployments, sorting_steps;
 	unsigned with_policy, drops_of_contents, mappings, staged_restores;
@@ -107,8 +107,9 @@ static bool is_staged_restore(const struct fs_op *op)
 	return restore_step_next(&steps, &first) && first.kind == RESTORE_STAGED;
 }
 
-/* If this fails, nodes of two releases would reach different states. Make the change depend on the
- * cluster's protocol version. */
+/* Apply a log that an earlier release has recorded, and compare the store's checksums with the recorded ones. If this
+ * fails, nodes of two releases would reach different states. To fix that, make your change depend on the cluster's
+ * protocol version. */
 static struct replayed replay_and_compare_digests(const char *path)
 {
 	struct buf all = read_log(path);
@@ -230,7 +231,8 @@ static void apply_old_command(struct store *s, uint8_t version, struct engine_by
 	buf_free(&payload);
 }
 
-/* One node has flushed before these commands, and another one after them. */
+/* Two nodes must agree after an upgrade, although one had flushed its store before these commands and replays them, and
+ * the other after them. */
 START_TEST(test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result)
 {
 	struct buf all = read_log("tests/samples/5a7681b/log.xz");

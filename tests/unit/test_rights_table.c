@@ -1,25 +1,27 @@
-/* Every operation, with each argument that names files, for a caller with no right, with the right
- * read and with the right write. The table `needs` is deliberately independent of the one in op_table.c.
+/* Tests which access right each operation needs. Each argument that names files is tried for a caller with no right,
+ * with the right to read, and with the right to write. The table `needs` is deliberately independent of the one in
+ * op_table.c.
  *
- * The directories `own` and `other` have the same contents. The caller may write in `own`. One argument
- * at a time points into `other`. */
+ * The directories `own` and `other` have the same contents. The caller may write in `own`. One argument at a time
+ * points into `other`. */
 #include "../../src/model/file_step.h"
 #include "../../src/model/restore.h"
 #include "../support/any_op.h"
 #include "rights_kit.h"
 
-/* An argument, and what it needs. The inode or path is `name`, in one of the two directories. */
+/* The access level that one argument of an operation requires. The test sets the argument to the inode or path of the
+ * file `name`. */
 struct need {
 	enum fs_op_kind kind;
-	const char *arg; /* NULL: the operation names no file */
+	const char *arg; /* the argument's name in op_table.c; NULL: the operation names no file */
 	const char *name;
 	enum access_level level;
-	unsigned step; /* for a list of steps: enum fs_txn_kind or enum etcd_step_kind */
+	unsigned step; /* if the argument is a list of steps: the kind of step to put into it */
 };
 
-static enum etcd_dialect dialect; /* of etcd's steps */
+static enum etcd_dialect dialect; /* how the steps of etcd's API map keys to paths */
 
-#define TOP "" /* the directory itself */
+#define TOP "" /* as need.name: the directory "own" or "other" itself */
 
 static const struct need needs[] = {
         {FS_OP_SESSION_OPEN, .arg = NULL},
@@ -68,12 +70,15 @@ static const struct need needs[] = {
         {FS_OP_LOCK_RESERVE, "ino", "file", .level = ACCESS_WRITE},
         {FS_OP_LOCK_TEST, "ino", "file", .level = ACCESS_READ},
         {FS_OP_LOCK_AWAIT, "ino", "file", .level = ACCESS_NONE},
-        {FS_OP_LOCK_LIST, "ino", "file", .level = ACCESS_NONE}, /* the list is filtered */
+        /* Needs no right, because the result omits forbidden files. */
+        {FS_OP_LOCK_LIST, "ino", "file", .level = ACCESS_NONE},
         {FS_OP_REMOVE_OWNED, "ino", "file", .level = ACCESS_NONE},
         {FS_OP_REMOVE_EXPIRED, "ino", "file", .level = ACCESS_WRITE},
         {FS_OP_RELEASE, "ino", "file", .level = ACCESS_NONE},
-        {FS_OP_IN_USE, "linger.inos", "file", .level = ACCESS_NONE}, /* the leader filters them */
-        {FS_OP_FREE, "linger.inos", "file", .level = ACCESS_NONE},   /* no client may send it */
+        /* The leader ignores forbidden inodes. */
+        {FS_OP_IN_USE, "linger.inos", "file", .level = ACCESS_NONE},
+        /* Only the leader may send this operation. */
+        {FS_OP_FREE, "linger.inos", "file", .level = ACCESS_NONE},
         {FS_OP_TRIM, .arg = NULL},
         {FS_OP_STATFS, .arg = NULL},
         {FS_OP_QUOTA_LIST, .arg = NULL},
@@ -96,7 +101,7 @@ static const struct need needs[] = {
         {FS_OP_PAST_FIND, "past.path", "dir", .level = ACCESS_READ},
         {FS_OP_PAST_USAGE, .arg = NULL},
         {FS_OP_PAST_CHANGES, "past.path", "dir", .level = ACCESS_READ},
-        /* test_store_restore.c tests the rights for old inodes, and for the second path of a step */
+        /* test_store_restore.c tests the rights for inodes in the history, and for the second path of a step. */
         {FS_OP_PAST_COMPARE, .arg = NULL},
         {FS_OP_RESTORE, "txn.steps", "missing", ACCESS_WRITE, RESTORE_CREATE},
         {FS_OP_RESTORE, "txn.steps", "file", ACCESS_WRITE, RESTORE_UPDATE},
@@ -106,7 +111,7 @@ static const struct need needs[] = {
         {FS_OP_RESTORE, "txn.steps", "dir", ACCESS_WRITE, RESTORE_MTIME},
         {FS_OP_IMPORT, "txn.steps", "file", ACCESS_WRITE, FILE_STEP_PUT},
         {FS_OP_STAGE, "txn.steps", "file", ACCESS_WRITE, FILE_STEP_PUT},
-        /* test_store_deploy.c tests the steps of a plan */
+        /* test_store_deploy.c tests the rights for the single steps of a deployment. */
         {FS_OP_DEPLOY, "deploy.path", "dir", .level = ACCESS_WRITE},
         {FS_OP_DEPLOY, "ino", "file", .level = ACCESS_NONE},
         {FS_OP_CHECKSUM, "ino", "file", .level = ACCESS_READ},
@@ -117,7 +122,7 @@ static const struct need needs[] = {
         {FS_OP_ETCD_CHANGE, "etcd.steps", "file", ACCESS_WRITE, ETCD_PUT},
         {FS_OP_ETCD_CHANGE, "etcd.steps", "file", ACCESS_WRITE, ETCD_DELETE},
         {FS_OP_ETCD_COMPACT, .arg = NULL},
-        /* test_store_rights.c tests the owners of leases */
+        /* Leases name no files. test_store_rights.c tests who may use a lease. */
         {FS_OP_ETCD_GRANT, .arg = NULL},
         {FS_OP_ETCD_REVOKE, .arg = NULL},
         {FS_OP_ETCD_LEASE, .arg = NULL},
@@ -159,7 +164,7 @@ START_TEST(test_the_table_has_every_operation_and_every_argument_that_names_file
 }
 END_TEST
 
-/* ---- the two directories ---- */
+/* ---- the directories "own" and "other" ---- */
 
 static void fill_dir(const char *name)
 {
@@ -196,7 +201,7 @@ static void set_up(enum access_level level_in_other)
 	OK(revoke_from("everyone", "/"));
 }
 
-/* The sum of the versions of all files, plus their number. No refused operation may change it. */
+/* Returns a number that changes whenever a file changes: the sum of the versions of all files, plus their count. */
 static uint64_t sum_up_files(void)
 {
 	struct store_counts counts;
@@ -210,7 +215,7 @@ static uint64_t sum_up_files(void)
 
 /* ---- operations ---- */
 
-/* Arguments with which an operation succeeds, apart from those that name files. */
+/* Returns an operation of this kind with valid arguments. The caller fills in those that name files. */
 static struct fs_op plausible_op(enum fs_op_kind kind)
 {
 	const char *name = kind == FS_OP_LINK ? "new" : kind == FS_OP_RMDIR ? "dir" : "file";
@@ -233,7 +238,8 @@ static struct fs_op plausible_op(enum fs_op_kind kind)
 	};
 }
 
-/* The step is in a nested transaction, so that no check depends on the shape of the request. */
+/* Encode an etcd request with one step for `key`. Nest the step in two transactions, so that the test fails if only the
+ * top level is checked. */
 static void put_etcd_steps(struct buf *b, enum etcd_step_kind kind, struct fs_str key)
 {
 	etcd_step_put(b, &(struct etcd_step){ETCD_TXN, .n_success = 1});
@@ -242,7 +248,8 @@ static void put_etcd_steps(struct buf *b, enum etcd_step_kind kind, struct fs_st
 	etcd_step_put(b, &(struct etcd_step){kind, {key, .dialect = dialect}, .prev_kv = true});
 }
 
-/* Let an argument point into the directory `dir`. `bytes` holds its text. */
+/* Set the argument `arg` of `op` to the file need->name in the directory `dir`. If the argument is a string, `bytes`
+ * holds it. */
 static void aim_arg(struct fs_op *op, const struct fs_arg *arg, const struct need *need,
                     const char *dir, struct buf *bytes)
 {
@@ -270,7 +277,8 @@ static void aim_arg(struct fs_op *op, const struct fs_arg *arg, const struct nee
 	any_set_string(op, arg, (struct fs_str){(const char *)bytes->data, (uint32_t)bytes->len});
 }
 
-/* Run the operation of a row in a new store, and return its outcome. */
+/* Run the operation of `need` in a new store, with the tested argument in the directory "other", for which the caller
+ * has `level_in_other`. Returns the result. */
 static int try_need(const struct need *need, const char *caller, enum access_level level_in_other)
 {
 	struct buf bytes = {0};
@@ -303,7 +311,8 @@ static int try_need(const struct need *need, const char *caller, enum access_lev
 	return rc;
 }
 
-/* An operation that is allowed has the same outcome as for an administrator. */
+/* Try one row of `needs` with each access level. Below the needed level, the result must be EACCES, and otherwise the
+ * same as for an administrator. */
 static void check_need(const struct need *need)
 {
 	const int unlimited = try_need(need, "admin", ACCESS_NONE);
@@ -327,7 +336,7 @@ START_TEST(test_an_argument_needs_its_right_and_no_more)
 }
 END_TEST
 
-/* The second and third key are in the table of keys. */
+/* The second and third key are no valid paths, so they are stored in the hidden directory .raft/keys. */
 START_TEST(test_any_key_needs_the_right_for_its_directory)
 {
 	static const char *const keys[] = {"file", "file/", "/dir/../file"};

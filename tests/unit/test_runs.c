@@ -1,10 +1,11 @@
-/* Tests which process a node accepts as another node. */
+/* Tests which process a node accepts if several claim the same node id, as after a restart or the cloning of a
+ * machine. */
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>
 #include "../../src/replica/agreement/runs.h"
 
-/* This file replaces core.c by a node 1 with a clock. */
+/* A stub for the replica's core.c: node 1, with only a clock and a leader. */
 struct core {
 	uint64_t now_ms;
 	raft_id leader;
@@ -28,7 +29,7 @@ struct raft_status core_status(const struct core *c)
 
 static struct core core;
 static struct runs *runs;
-static char conns[4]; /* their addresses stand for connections */
+static char conns[4]; /* dummies whose pointers serve as the ids of connections */
 static const struct replica_run original = {2, 7, 100, &conns[0]}, other = {2, 7, 200, &conns[1]},
                                 same_memory = {2, 7, 100, &conns[2]},
                                 rebuilt = {2, 8, 300, &conns[3]};
@@ -92,7 +93,7 @@ START_TEST(test_a_restart_and_a_new_incarnation_do_not_wait)
 }
 END_TEST
 
-/* The connections of the old process are still open. */
+/* After a power loss, the peers have not noticed that the connections of the node's old process are dead. */
 START_TEST(test_after_a_power_loss_the_process_at_the_address_counts_at_once)
 {
 	ck_assert(runs_reach(runs, &other));

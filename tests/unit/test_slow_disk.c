@@ -9,16 +9,17 @@
 #define FAST_US 300u
 #define NEVER   UINT64_MAX
 
-/* Each test runs in its own process. */
+/* These globals need no reset, because each test runs in its own process. */
 static struct sim *sim;
 static struct {
 	uint64_t min_us, max_us, busy_until_us;
 } disks[SIM_NODES_MAX];
-static uint64_t leader_penalty_us; /* added to each sync of the node that leads */
+static uint64_t leader_penalty_us; /* extra time for each sync on whichever node is the leader */
 static struct {
-	uint64_t pause_us; /* between two writes */
+	uint64_t pause_us; /* the pause between two writes of the test's client */
 	uint64_t ended_us, began_us, took_us;
-	struct sim_node *at; /* NULL: no write is in progress */
+	/* The node that handles the running write; NULL: no write is in progress. */
+	struct sim_node *at;
 	raft_index index;
 } writer;
 
@@ -55,7 +56,8 @@ static void set_all_disks(uint64_t min_us, uint64_t max_us)
 		set_disk(&sim->nodes[i], min_us, max_us);
 }
 
-/* The log is written at once, and the node learns of it when the syncs would have ended. */
+/* Simulate a node's disk: write the log at once, but report completion only after the sync time that the test has
+ * chosen. */
 static void run_disk(struct sim_node *v)
 {
 	uint64_t us;
@@ -109,7 +111,7 @@ static void run_for(uint64_t us)
 
 		sim->now_us = sim->heap[0].at_us;
 		sim->heap[0] = sim->heap[--sim->n_heap];
-		/* A sorted array is a valid heap. */
+		/* Restore the event queue by sorting it: a sorted array is a valid heap. */
 		qsort(sim->heap, sim->n_heap, sizeof(*sim->heap), compare_slots);
 		if (e->kind == SIM_DISK)
 			sim_event_free(e);

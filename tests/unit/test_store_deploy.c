@@ -1,4 +1,4 @@
-/* Tests the patterns of a deployment, and that the store executes a whole plan or nothing. */
+/* Tests the path patterns of `raftctl deploy`, and that the store executes all steps of a deployment or none. */
 #include "../../src/model/deploy.h"
 #include "../../src/store/names/dentry.h"
 #include "past_kit.h"
@@ -35,7 +35,8 @@ static uint64_t stage(const char *path, const char *text)
 	return k.res.attr.ino;
 }
 
-/* The fingerprint is that of a missing directory, so only the steps are checked. */
+/* Deploy to a directory that does not exist. The check for concurrent changes then passes, so only the steps are
+ * tested. */
 static int deploy(const struct file_step *steps, size_t n)
 {
 	struct buf b = {0};

@@ -1,4 +1,4 @@
-/* After the steps of `raftctl destroy`, no record has a value of the key, and all other values stay. */
+/* Tests that `raftctl destroy` erases every old value of a key from the store, and keeps all other values. */
 #include "../../src/raftctl/past/destroy.h"
 #include "../../src/raftctl/past/destroy_copies.h"
 #include "../../src/store/watch_backlog.h"
@@ -8,10 +8,10 @@
 
 #define MARKER "marker-5f1c9e"
 
-static char large[40000]; /* three chunks, with the marker in the last one */
+static char large[40000]; /* file contents of three chunks, with the text MARKER in the last one */
 static struct destruction f;
 static unsigned requests;
-static void (*meanwhile)(void); /* runs before each request */
+static void (*meanwhile)(void); /* if set, called before each request that destroy sends */
 
 static int execute_op(void *ctx, const struct fs_op *op, struct fs_result *res)
 {
@@ -50,7 +50,7 @@ static bool give_up(void *ctx)
 	return false;
 }
 
-/* The number of records that have the marker after a flush. */
+/* Flush the store, and return how many of its records contain the text MARKER. */
 static unsigned count_marked(void)
 {
 	struct store_flush *flush = store_flush_begin(k.s);
@@ -83,7 +83,8 @@ static void find_and_destroy(struct destruction how)
 	kit_verify(&k);
 }
 
-/* Also check that no later freeing brings the marker back. */
+/* Destroy a key, and check that no record contains MARKER any more, not even after the store has freed its removed
+ * files. */
 static void destroy(struct destruction how)
 {
 	how.deletes_key = true;
@@ -183,7 +184,8 @@ START_TEST(test_an_open_file_and_queued_chunks_do_not_return)
 	k.s->limits.freed_at_once = k.s->limits.freed_beside = 0;
 	(void)edit("key", large);
 	(void)edit("key", "");
-	(void)edit("key", large); /* with a new content number, because the old chunks are queued */
+	/* The old chunks still wait to be freed, so the new ones are stored under another content number. */
+	(void)edit("key", large);
 	(void)edit("key", "");
 	(void)edit("key", large);
 	ino = ino_of("key");
@@ -228,7 +230,7 @@ START_TEST(test_a_large_tree_is_destroyed_with_or_without_a_history)
 }
 END_TEST
 
-/* The file has its name only between two points, and is freed after the second one. */
+/* The file is created and removed between two points of the history, and is freed only after the second one. */
 START_TEST(test_a_file_that_no_point_shows_is_destroyed)
 {
 	for (int i = 0; i < 200; i++) {
@@ -245,7 +247,8 @@ START_TEST(test_a_file_that_no_point_shows_is_destroyed)
 }
 END_TEST
 
-/* Returns the work of destroying a tree with so many files, and sets *seeks. */
+/* Destroy a tree of `n_files` files. Returns the store's count of work for that, and sets *seeks to the number of
+ * database seeks. */
 static uint64_t measure_tree(unsigned n_files, uint64_t *seeks)
 {
 	uint64_t work;
@@ -281,7 +284,7 @@ START_TEST(test_the_work_is_linear_and_has_few_seeks)
 }
 END_TEST
 
-/* ---- copies ---- */
+/* ---- copies of a destroyed file under other names ---- */
 
 static void begin_command(void)
 {
@@ -314,7 +317,8 @@ static void check_paths(const struct destroy_paths *paths, const char *expected)
 	buf_free(&text);
 }
 
-/* One program replaces two files again and again, and a point shows a temporary file of each. */
+/* One program replaces two files again and again, each by renaming a temporary file. The history keeps a moment at
+ * which both temporary files exist. */
 START_TEST(test_a_temporary_file_that_no_point_shows_as_the_key_is_destroyed)
 {
 	uint64_t point = 0;

@@ -1,11 +1,12 @@
-/* Tests the epochs that a restore or a recovery begins in the state machine. */
+/* Tests that after `raftctl restore` or `recover`, log indexes and inode numbers continue above all earlier ones (a new
+ * *epoch*). */
 #include "../../src/model/etcd.h"
 #include "../../src/store/names/names.h"
 #include "../../src/store/records/steady.h"
 #include "store_kit.h"
 
 #define DATE_US 1800000000000000ull
-#define EPOCH   10000000000000ull /* of that date */
+#define EPOCH   10000000000000ull /* the first log index after a restore on the date DATE_US */
 #define DAY_US  86400000000ull
 #define LUA_END 100000000000000ull
 
@@ -72,13 +73,14 @@ START_TEST(test_hard_links_work_with_the_large_indexes_of_an_epoch)
 	ck_assert_int_eq(kit_link(&k, n.attr.ino, FS_ROOT_INO, "link"), 0);
 	ck_assert_int_eq(store_commit(k.s, &k.err), 0);
 	ck_assert_msg(store_verify(k.s, NULL, NULL, &k.err) == 0, "%s", k.err.msg);
-	/* One undo can create this many names. */
+	/* Add as many names in one entry as the largest undo can create. */
 	for (uint64_t i = 0; i < STORE_NEW_NAMES_MAX; i++)
 		store_name_link(
 		        k.s, &n,
 		        &(struct store_name){.dir = FS_ROOT_INO, .cookie = i, .since = EPOCH + 9});
 	ck_assert_msg(k.s->fail.code == 0, "%s", k.s->fail.msg);
-	store_close(k.s); /* kit_close() would miss the directory's entries for these names */
+	/* kit_close() would verify the store, and find no directory entries for these names. */
+	store_close(k.s);
 }
 END_TEST
 
@@ -101,7 +103,8 @@ START_TEST(test_a_wrong_date_gives_a_random_epoch_far_above_the_used_numbers)
 }
 END_TEST
 
-/* The last epoch had the right date, a date in the future, or the 16 digits of release 0.2.0. */
+/* Three cases: the previous restore had the right date, had a date in the future, or was made by release 0.2.0, which
+ * chose indexes of 16 digits. */
 START_TEST(test_a_later_restore_gets_a_higher_epoch)
 {
 	const uint64_t last[] = {EPOCH, 5 * EPOCH, DATE_US};

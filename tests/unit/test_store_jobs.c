@@ -1,15 +1,19 @@
-/* Which versions the history keeps if it knows the job of each change, and what that costs. */
+/* Tests which versions the history keeps if it knows from which job (terminal or script) each change comes, and what
+ * that costs. */
 #include <xxhash.h>
 #include "../../src/store/snapshot.h"
 #include "past_kit.h"
 
-#define MS_NS        1000000ull
-#define DAY_S        86400ull
-#define FILES        500u
-#define FILE_POINTS  128u  /* points that a file gets before it counts as busy */
-#define DIR_POINTS   1366u /* the same for a directory */
-#define GUEST_POINTS 32u   /* points that each job still gets for a busy file */
-#define STORM_POINTS 72u   /* points that many short jobs of one program share */
+#define MS_NS 1000000ull
+#define DAY_S 86400ull
+#define FILES 500u
+/* History points that one file gets before it counts as busy (constantly changing). */
+#define FILE_POINTS 128u
+#define DIR_POINTS  1366u /* history points that one directory gets before it counts as busy */
+/* Further history points that each job (terminal or script) gets for a busy file. */
+#define GUEST_POINTS 32u
+/* History points that a fast series of short jobs of one program gets in total. */
+#define STORM_POINTS 72u
 
 enum { PERSON = 1, SCRIPT, BUSY, RIVAL, FIRST_NEW_JOB };
 
@@ -17,7 +21,7 @@ static uint64_t next_job = FIRST_NEW_JOB;
 
 /* ---- changes ---- */
 
-/* The next changes belong to a new command, which is returned. */
+/* Attribute the following changes to a new user command of this host, job and program. Returns that origin. */
 static struct store_origin start(const char *host, uint64_t job, const char *program)
 {
 	static uint32_t n_commands;
@@ -59,7 +63,7 @@ static const char *app_file(unsigned i)
 	return path;
 }
 
-/* Make so many changes in the job SCRIPT that its next ones no longer get a point each. */
+/* Make so many changes in the job SCRIPT that its further changes no longer get a history point each. */
 static void make_script_long(void)
 {
 	(void)start("web1", SCRIPT, "cp");
@@ -71,7 +75,8 @@ static void make_script_long(void)
 	}
 }
 
-/* One command writes all files of app/, or removes them if `text` is NULL. `beside` may be NULL. */
+/* Write all files of app/ in one user command, or remove them if `text` is NULL. If `beside` is not NULL, call it after
+ * each file. */
 static void deploy(const char *program, const char *text, void (*beside)(void))
 {
 	const struct store_origin command = start("web1", SCRIPT, program);
@@ -150,7 +155,7 @@ static void add_to_log(void *log, const struct past_change *c)
 	           (int)c->path.len, c->path.p, c->is_sampled ? " (sampled)" : "");
 }
 
-/* `expected` has the changes of `path`, the newest first. */
+/* Check that the history lists the changes `expected` for `path`, the newest first. */
 static void check_log(const char *path, const char *expected)
 {
 	struct buf log = {0};
@@ -163,7 +168,7 @@ static void check_log(const char *path, const char *expected)
 	buf_free(&log);
 }
 
-/* ---- versions ---- */
+/* ---- which versions are kept ---- */
 
 START_TEST(test_a_deployment_keeps_its_versions_beside_each_load)
 {
@@ -231,7 +236,8 @@ START_TEST(test_a_storm_of_jobs_on_new_files_takes_no_version_of_another_program
 {
 	make_dir("app");
 	for (unsigned i = 0; i < 10000; i++) {
-		/* Each write comes from a new client, so its file does not count as busy. */
+		/* Open a new session for each write, so that the history does not treat the file as constantly
+		 * changing. */
 		k.session = k.seq = 0;
 		OK(RUN(FS_OP_SESSION_OPEN, .timeout_ms = 10000));
 		k.session = k.res.value;
@@ -324,7 +330,7 @@ START_TEST(test_small_versions_of_protocol_4_outlast_large_ones)
 }
 END_TEST
 
-/* ---- one command for each change ---- */
+/* ---- attributing each change to the right user command ---- */
 
 START_TEST(test_a_name_that_is_removed_and_made_again_has_both_changes)
 {
@@ -382,7 +388,7 @@ START_TEST(test_a_recursive_delete_keeps_the_versions_in_the_tree)
 }
 END_TEST
 
-/* The entry of the other job first frees the file's name in a removed tree. */
+/* The log entry that overwrites "f" first does background cleanup, which frees a hard link of "f" in a removed tree. */
 START_TEST(test_a_version_is_kept_if_cleanup_changes_its_file_in_the_same_entry)
 {
 	struct store_origin replacing;
@@ -421,7 +427,7 @@ START_TEST(test_jobs_and_older_clients_keep_each_others_versions)
 }
 END_TEST
 
-/* ---- bounds ---- */
+/* ---- limits on the growth of the history ---- */
 
 START_TEST(test_a_fight_of_five_minutes_is_bounded)
 {
@@ -446,8 +452,8 @@ START_TEST(test_a_producer_and_a_consumer_are_bounded)
 }
 END_TEST
 
-/* A storm is a fast series of new jobs. The second storm begins when the jobs of the first one have filled
- * the table of the jobs' budgets. */
+/* A storm is a fast series of new jobs (terminals or scripts). There are two, on different hosts. The second begins
+ * when the first has filled the table in which the leader tracks each job's budget of history points. */
 START_TEST(test_storms_of_new_jobs_are_bounded)
 {
 	for (unsigned i = 0; i < 10000; i++) {
@@ -503,7 +509,7 @@ START_TEST(test_a_cron_job_does_not_displace_the_versions_of_people)
 }
 END_TEST
 
-/* ---- records ---- */
+/* ---- what the store writes to disk ---- */
 
 static void open_on_disk(void)
 {
@@ -532,7 +538,8 @@ static struct store *copy_by_snapshot(const char *dir)
 	return copy;
 }
 
-/* After each entry, the kit compares the digests of the restarted store and of its copy. */
+/* k.twin is a copy of the store from a Raft snapshot. After each entry, the test kit compares its checksum with that of
+ * the restarted store. */
 START_TEST(test_stamps_survive_a_restart_and_a_snapshot)
 {
 	char base[256], dir[300];
@@ -563,8 +570,8 @@ START_TEST(test_stamps_survive_a_restart_and_a_snapshot)
 }
 END_TEST
 
-/* The two expected hashes come from the code before protocol version 4. The digest covers the inodes,
- * points and images. */
+/* The two expected hashes come from the code before protocol version 4. The first is the store's checksum, which covers
+ * the inodes and the whole history. */
 START_TEST(test_protocol_3_writes_the_records_that_it_always_has)
 {
 	const struct record_key key = record_past_key(RECORD_PAST, 0, 0, 0);

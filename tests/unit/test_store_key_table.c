@@ -1,5 +1,6 @@
-/* Keys that no ordinary file can have, spellings, and stray files. test_store_keys_model.c mixes them
- * at random; here are rights, quotas, limits, and what a mount sees. */
+/* Tests etcd keys that do not map simply to files: keys that are no valid paths, keys with and without a leading slash,
+ * and files that are no keys. test_store_keys_model.c mixes these at random. This file tests rights, quotas, limits,
+ * and what a mount sees. */
 #include "../../src/base/check.h"
 #include "../../src/model/key_table.h"
 #include "../../src/store/snapshot.h"
@@ -37,7 +38,7 @@ static int delete_keys(const char *key, const char *end)
 	return send_step((struct etcd_step){ETCD_DELETE, .range = exact(key, end)});
 }
 
-/* The keys of a range, each as "key=value ". */
+/* Returns the keys of a range as one text, with "key=value " for each. */
 static const char *list(const char *from, const char *end)
 {
 	const struct etcd_range range = exact(from, end);
@@ -76,7 +77,7 @@ static void write_file(uint64_t dir, const char *name, const char *value)
 	OK(kit_write(&k, kit_file(&k, dir, name), 0, value, strlen(value)));
 }
 
-/* ---- places ---- */
+/* ---- in which file a key is stored ---- */
 
 START_TEST(test_a_key_makes_room_for_a_directory_and_keeps_its_file)
 {
@@ -180,7 +181,7 @@ START_TEST(test_a_large_tree_is_deleted_together_with_its_keys_in_the_table)
 }
 END_TEST
 
-/* ---- stray files ---- */
+/* ---- files that are no keys ---- */
 
 START_TEST(test_a_stray_file_among_the_keys_of_kubernetes_is_no_key)
 {
@@ -293,7 +294,8 @@ START_TEST(test_a_key_of_the_table_counts_for_the_quota_of_its_prefix)
 	OK(RUN(FS_OP_QUOTA_SET, .quota = {FS_STR("app"), 6, 0}));
 	ck_assert_int_eq(put_key("app//", "67"), -EDQUOT);
 	OK(put_key("app//", "6"));
-	k.session = 0; /* so that no reply is stored */
+	/* Without a session, no reply is stored, so a refused change alters nothing. */
+	k.session = 0;
 	digest = kit_digest(&k);
 	ck_assert_int_eq(put_key("app/a/b", "7"), -EDQUOT);
 	ck_assert_uint_eq(kit_digest(&k), digest);

@@ -1,6 +1,6 @@
-/* Compares the store with a sorted dictionary. Random requests of etcd's API use any keys in both
- * spellings, and are mixed with the changes of a mount, with rules and with quotas. Some runs sort all
- * directories, and some begin with the protocol version of 0.2.0, which sorts nothing. */
+/* Tests etcd's API against a sorted dictionary. Random requests use arbitrary keys, with and without a leading slash.
+ * They are mixed with the changes of a mount, with access rules and with quotas. Some seeds give all directories a
+ * sorted index, and some begin with the protocol version of 0.2.0, which has none. */
 #include "../../src/base/check.h"
 #include "../../src/model/key_table.h"
 #include "../../src/store/footprint.h"
@@ -10,15 +10,16 @@
 
 #define KEY_BYTES_MAX 16384u
 #define NAMES_MAX     512u
-#define SEEDS         6 /* unless the variable KEYS_SEEDS asks for more */
+#define SEEDS         6 /* the number of random seeds, unless $KEYS_SEEDS asks for more */
 #define LEASE         7u
 
-/* A name of a file. Its key is `path`, or `path` with a slash in front, or both. */
+/* An entry of the test's dictionary: one file. Its etcd key is `path` with or without a leading slash, or both, as
+ * `spelling` says. */
 struct name {
 	struct fs_str path; /* owned */
 	enum etcd_spelling spelling;
 	uint64_t ino, value, lease;
-	uint64_t created; /* 0: not known */
+	uint64_t created; /* the key's create_revision; 0: not known */
 };
 
 struct dictionary {
@@ -26,7 +27,8 @@ struct dictionary {
 	size_t n;
 };
 
-static struct dictionary model, watched; /* `watched` is built only from watch events */
+/* The expected keys. `model` follows the test's own requests, and `watched` is built only from watch events. */
+static struct dictionary model, watched;
 static struct rng rng;
 static struct buf steps;
 static uint64_t next_value, next_event;
@@ -43,7 +45,7 @@ static struct fs_str copy_of(struct fs_str text)
 	return (struct fs_str){memcpy(copy, text.p, text.len), text.len};
 }
 
-/* The result is valid until 64 further calls. */
+/* Concatenate two strings. The result stays valid during the next 63 calls. */
 static struct fs_str join(struct fs_str a, struct fs_str b)
 {
 	static char texts[64][KEY_BYTES_MAX];
@@ -126,7 +128,8 @@ static struct fs_str random_key(void)
 	memset(filler, 'x', sizeof(filler));
 	if (rng_permille(&rng, 250))
 		key = join(key, PICK(ends));
-	/* Vary the length, so that long keys diverge at each byte of a digit of the trie. */
+	/* Vary the length of long keys, so that they differ from each other at every possible offset within a node of
+	 * the trie. */
 	if (key.len > 200)
 		key.len -= (uint32_t)(next_value % 16);
 	return rng_permille(&rng, 500) ? join(FS_STR("/"), key) : key;
@@ -195,7 +198,7 @@ static uint64_t value_of(struct fs_str bytes)
 	return value;
 }
 
-/* ---- changes, with a check of their footprints ---- */
+/* ---- applying changes, and checking that the store has predicted which inodes they touch ---- */
 
 static uint64_t resolve(struct fs_str path)
 {
@@ -226,7 +229,8 @@ static int change(const struct fs_op *op)
 	for (size_t i = 0; i < model.n; i++)
 		inos[n++] = model.at[i].ino;
 	store_add_footprint(k.s, k.session, op, &f);
-	while (run(op) == RFS_EBUSYLIMIT) /* a directory is being sorted */
+	/* Retry while the store is building the sorted index of a directory. */
+	while (run(op) == RFS_EBUSYLIMIT)
 		;
 	for (size_t i = 0; i < n; i++)
 		rfs_check(touches(&f, inos[i]) || (store_get_cacheable(k.s, inos[i], &now) &&
@@ -249,7 +253,7 @@ static int compare_shown(const void *left, const void *right, void *range)
 	return slash ? -compare_with(b, true, a->path) : compare_with(a, true, b->path);
 }
 
-/* Check the next result, which must list the keys of the range. */
+/* Read the next result from `r`, and check that it lists exactly the dictionary's keys in `range`. */
 static void expect_keys(struct reader *r, struct etcd_range range, int64_t limit, bool counts)
 {
 	static struct name keys[NAMES_MAX];
@@ -307,8 +311,8 @@ static enum etcd_spelling read_spelling(struct fs_str key)
 	return etcd_key_next(&r, &found) ? found.spelling : ETCD_NO_KEY;
 }
 
-/* Find the inode of a new key. A key of JSON answers to both spellings if it is an ordinary file and
- * the other spelling is free. */
+/* Find the inode of a new key. If the key was put through the JSON API and is an ordinary file, it is found both with
+ * and without a leading slash, unless the other form is taken. */
 static void locate(struct name *n, enum etcd_dialect dialect)
 {
 	char text[KEY_TABLE_PATH_BYTES_MAX];
@@ -378,8 +382,9 @@ static void renew_lease(void)
 
 struct place {
 	struct fs_str path, name;
-	uint64_t dir;      /* 0: it does not exist */
-	struct name *file; /* NULL: no regular file is there */
+	uint64_t dir; /* the inode of the parent directory; 0: it does not exist */
+	/* The dictionary's entry for this path; NULL if no regular file is there. */
+	struct name *file;
 };
 
 static bool is_in_tree(const struct name *n)
@@ -403,7 +408,8 @@ static struct place random_place(void)
 	return p;
 }
 
-/* A new file answers to both spellings, unless another key has one of them. */
+/* Add to the dictionary a file that a mount has created. Its key works both with and without a leading slash, unless
+ * another key already has one of these forms. */
 static void add_file(struct fs_str path, struct name n)
 {
 	const struct fs_str with_slash = join(FS_STR("/"), path);
@@ -470,7 +476,8 @@ static void rename_place(struct place from, struct place to)
 		return;
 	}
 	moved = *from.file;
-	if (to.file != NULL) /* the key continues with its spelling */
+	/* A rename onto an existing key does not change whether that key has a leading slash. */
+	if (to.file != NULL)
 		*to.file = (struct name){to.file->path, to.file->spelling, moved.ino, moved.value,
 		                         .lease = moved.lease};
 	remove_name(&model, from.file);
@@ -489,7 +496,7 @@ static void delete_tree(struct place at)
 			remove_name(&model, &model.at[i]);
 }
 
-/* Write to any key's file, or remove it from the table. */
+/* Change a key as a mount would: write to its file or, if that is in .raft/keys, sometimes unlink it. */
 static void edit_key(struct name *n)
 {
 	char text[FS_NAME_BYTES_MAX];
@@ -595,7 +602,8 @@ START_TEST(test_any_keys_behave_like_a_sorted_dictionary)
 	n_in_table = n_refused = 0;
 	kit_open_memory(&twin);
 	kit_open_memory(&k);
-	/* The second store gets no reads, so its caches differ. */
+	/* A second store applies the same entries, and must reach the same state. It gets no reads, so its caches
+	 * differ. */
 	k.twin = twin.s;
 	set_version(_i % 3 == 2 ? FS_VERSION_0_2 : FS_VERSION_MAX);
 	become("admin");
@@ -624,7 +632,7 @@ START_TEST(test_any_keys_behave_like_a_sorted_dictionary)
 			kit_verify(&k);
 	}
 	ck_assert_uint_gt(n_in_table, 100);
-	/* Some of the seeds from KEYS_SEEDS have no rename that fails with EEXIST. */
+	/* Each default seed must have had a rename that fails with EEXIST. Further seeds from $KEYS_SEEDS need not. */
 	ck_assert(n_refused > 0 || _i >= SEEDS);
 	while (model.n > 0)
 		remove_name(&model, model.at);

@@ -1,10 +1,10 @@
-/* When the history is too large, the files and directories that exceed their shares of it lose versions,
- * and the others lose nothing. */
+/* Tests which versions the history discards when it is too large: only those of the files and directories that use more
+ * than their fair share of its space. */
 #include "past_kit.h"
 
 #define LIMIT (256u << 10)
 
-static uint64_t old_conf; /* a point at which app/conf was "old" */
+static uint64_t old_conf; /* a point of the history at which the file app/conf contained "old" */
 
 static void begin_job(void)
 {
@@ -48,7 +48,7 @@ static void note_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t by
 		buf_put_u64(inos, ino);
 }
 
-/* Free the removed trees and files in small steps, with the leader's trimming in between. */
+/* Free the removed trees and files in small steps. Between the steps, trim the history as the leader does. */
 static void finish_removals(void)
 {
 	struct buf inos = {0};
@@ -57,7 +57,8 @@ static void finish_removals(void)
 		OK(administer(&(struct fs_op){.kind = FS_OP_TRIM}));
 		trim();
 	}
-	wait_s(31); /* a mount can keep a removed file for longer than 30 s */
+	/* A mount that has a removed file open can delay its freeing for more than 30 s. */
+	wait_s(31);
 	trim();
 	for (; store_lingering(k.s) > 0; buf_clear(&inos)) {
 		(void)store_each_lingering(k.s, 0, count_freed_at_once(), note_lingering, &inos);
@@ -71,7 +72,7 @@ static void finish_removals(void)
 	trim();
 }
 
-/* Returns the point that has the files. */
+/* Create `files` files of `size` bytes in `dir`. Returns a point of the history at which they all exist. */
 static uint64_t fill(const char *dir, unsigned files, size_t size)
 {
 	begin_job();
@@ -91,7 +92,7 @@ static void replace_all(const char *dir, unsigned files, enum way way)
 		as.source.command += way == BY_LOOP;
 		OK(way == BY_OVERWRITING ? put(path_of(dir, i), "x")
 		                         : RUN(FS_OP_DELETE, .path = kit_str(path_of(dir, i))));
-		/* Trim only now and then, because each trim() reads all images. */
+		/* Trim the history only now and then, because each trim() reads all its old records. */
 		if (i < 200 || i % 200 == 0)
 			trim();
 	}
@@ -141,7 +142,8 @@ START_TEST(test_a_large_job_loses_only_its_own_contents)
 }
 END_TEST
 
-/* Both trees are freed by later entries. The large job is the newer one, or the only one. */
+/* Two trees are removed, and later log entries free both. The large tree is removed last; in the second case, only its
+ * removal names a job (a terminal or script). */
 START_TEST(test_a_large_job_does_not_lose_the_tree_of_another)
 {
 	const uint64_t other = fill("other/below", 200, 1);
@@ -161,7 +163,8 @@ START_TEST(test_a_large_job_does_not_lose_the_tree_of_another)
 }
 END_TEST
 
-/* Fill the history. Returns a point whose later versions take a little less than half of it. */
+/* Fill the history up to its limit. Returns a point such that the versions after it take a little less than half of the
+ * space. */
 static uint64_t fill_history(void)
 {
 	uint64_t middle = 0;
@@ -176,7 +179,7 @@ static uint64_t fill_history(void)
 	return middle;
 }
 
-/* ---- a busy program ---- */
+/* ---- a program that changes its files constantly ---- */
 
 enum mix { ONE_JOB, CONNECTIONS, NEW_JOBS, OLD_SESSIONS, RENAMES, MIXES };
 
@@ -204,7 +207,8 @@ static void overwrite_busily(enum mix mix, unsigned count, size_t size)
 	as = before;
 }
 
-/* Each edit makes a point. After it, the busy program's next writes save new images of all its files. */
+/* Each edit of "notes" adds a point to the history. After each point, a constantly writing program makes the history
+ * save all its files again. */
 START_TEST(test_a_busy_program_displaces_no_small_change)
 {
 	uint64_t edits[30];
@@ -256,7 +260,8 @@ START_TEST(test_many_slow_programs_lose_their_points_first)
 }
 END_TEST
 
-/* The same program writes all of it, and the person's file lies beside the flood. */
+/* One program both edits srv/mine now and then, and floods the same directory with changes. All versions of srv/mine
+ * must stay. */
 START_TEST(test_a_flood_costs_its_neighbour_no_version)
 {
 	uint64_t edits[5];
@@ -282,7 +287,7 @@ START_TEST(test_a_flood_costs_its_neighbour_no_version)
 }
 END_TEST
 
-/* ---- a large job in a full history ---- */
+/* ---- a script that replaces many files while the history is full ---- */
 
 START_TEST(test_a_job_that_fits_is_kept_if_another_place_uses_more)
 {

@@ -1,4 +1,4 @@
-/* Tests what a store still knows about events that have left its watch backlog. */
+/* Tests what a store can still tell an etcd watch about events that are too old for its in-memory backlog. */
 #include "../../src/store/watch_backlog/backlog.h"
 #include "../../src/store/snapshot.h"
 #include "store_kit.h"
@@ -64,8 +64,8 @@ static void replace_by_snapshot(void)
 	open_store();
 }
 
-/* Change so many keys in busy/ that the earlier events leave the watch backlog, and the store's summary of
- * the lost events no longer names single keys there. */
+/* Change so many keys in busy/ that the earlier events drop out of the in-memory backlog for watches. The store's
+ * summary of the dropped events then no longer names single keys in busy/. */
 static void lose_events(enum loss how)
 {
 	const raft_index before = k.pos.index;
@@ -106,7 +106,8 @@ START_TEST(test_only_changes_of_its_own_keys_count_for_a_watch)
 	(void)change(ETCD_PUT, "brief/a");
 	(void)change(ETCD_DELETE, "brief/a");
 	lose_events((enum loss)_i);
-	(void)change(ETCD_DELETE, "busy/1000y"); /* the watch backlog keeps these three */
+	/* The events of the next three changes are still in the backlog for watches. */
+	(void)change(ETCD_DELETE, "busy/1000y");
 	(void)change(ETCD_DELETE, "quiet/a");
 	(void)change(ETCD_PUT, "changed/a");
 

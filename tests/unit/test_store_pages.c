@@ -1,4 +1,4 @@
-/* Tests pages of large ranges, and results that are too large for memory. */
+/* Tests how etcd's API reads large key ranges page by page, and results that are too large for memory. */
 #include "../../src/store/watch_backlog.h"
 #include "../../src/store/keys/key_tree.h"
 #include "../support/rng.h"
@@ -8,7 +8,7 @@
 
 static struct rng rng;
 static struct buf request, answer;
-static uint64_t reader_work; /* of all readers so far */
+static uint64_t reader_work; /* the work that all read-only views of the store have done so far */
 
 static struct fs_op op_of(enum fs_op_kind kind, const struct etcd_step *step)
 {
@@ -34,8 +34,8 @@ static void put_key(const char *key, struct fs_str value)
 	OK(change((struct etcd_step){ETCD_PUT, range_of(key, ""), .value = value}));
 }
 
-/* Read as a replica does: in the store, and in a reader if that takes too long. The result is in
- * `answer`. */
+/* Read a range as a replica does: directly in the store or, if that would take too long, in a read-only view of it. The
+ * result is in `answer`. */
 static int read_range(const struct etcd_step *step)
 {
 	const struct fs_op op = op_of(FS_OP_ETCD_READ, step);
@@ -57,7 +57,7 @@ static int read_range(const struct etcd_step *step)
 	return k.res.err;
 }
 
-/* ---- the tree ---- */
+/* ---- the balanced tree that keeps keys sorted ---- */
 
 static unsigned height_of(const struct key_node *n)
 {
@@ -75,7 +75,8 @@ START_TEST(test_the_tree_keeps_order_and_balance)
 	size_t position = 0;
 	char key[8];
 
-	for (unsigned i = 0; i < 4 * N; i++) { /* first in order, then at random */
+	/* First insert all keys in order, then insert and remove keys at random. */
+	for (unsigned i = 0; i < 4 * N; i++) {
 		const unsigned number = i < N ? i : (unsigned)rng_below(&rng, N);
 
 		(void)snprintf(key, sizeof(key), "%04u", number);
@@ -114,7 +115,7 @@ static const char *random_name(char text[KEY_BYTES])
 	return text;
 }
 
-/* Some keys have no first slash, and no file can have the path of some others. */
+/* Returns a random key. Some keys lack the leading slash, and some are no valid paths. */
 static const char *random_key(char text[KEY_BYTES])
 {
 	static const char *const endings[] = {"/", "/sub", "//x", ".x"};
@@ -206,8 +207,8 @@ static void change_as_admin(uint64_t n)
 	k.seq = seq;
 }
 
-/* The expected page comes from a log entry with the same step, which lists and sorts the whole range.
- * Odd seeds read as a caller whose rights change. */
+/* The expected page comes from executing the same range in a log entry, which lists and sorts the whole range. Odd
+ * seeds read as a user whose rights change. */
 START_TEST(test_pages_equal_a_plain_sorted_listing)
 {
 	unsigned from_listings = 0;
@@ -269,7 +270,7 @@ START_TEST(test_a_listing_ends_when_events_are_missing)
 		if (round == 0) {
 			put_key("/p/forgotten", FS_STR(""));
 			store_history_forget(k.s, k.pos.index);
-		} else if (round == 1) { /* too many keys for events */
+		} else if (round == 1) { /* move too many keys for single watch events */
 			OK(kit_rename(&k, ino_of("p"), "d", FS_ROOT_INO, "elsewhere", 0));
 		}
 	}
@@ -286,7 +287,8 @@ static void put_numbered_key(unsigned number, unsigned n_dirs)
 	put_key(key, FS_STR("value"));
 }
 
-/* The work for one page of each kind after the first page, while other keys change. */
+/* Returns the work of reading one page of each kind (at a revision, descending, keys only, count only), while other
+ * keys change. The first page is not counted. */
 static uint64_t work_of_pages(unsigned n_keys, unsigned n_dirs)
 {
 	struct etcd_step step = {ETCD_RANGE, range_of("/p/", "/p0"), .limit = 50};

@@ -1,4 +1,5 @@
-/* Which points the state machine makes, what they keep, and which of them the leader drops. */
+/* Tests the history in the state machine: at which points it keeps the tree, what it keeps, and which points the leader
+ * drops. */
 #include "past_kit.h"
 
 #define HOUR_S 3600ull
@@ -43,7 +44,7 @@ static void teardown(void)
 	kit_close(&k);
 }
 
-/* ---- points ---- */
+/* ---- when the history makes a point ---- */
 
 START_TEST(test_each_change_at_human_pace_is_kept_with_its_author)
 {
@@ -78,7 +79,8 @@ START_TEST(test_a_busy_file_is_sampled_and_hides_no_other_change)
 		edited = k.pos.index;
 	}
 	ck_assert(was(edited, "conf", "mine"));
-	/* 128 before the file is busy, 32 more for the job, and the samples. */
+	/* The file gets 128 history points before it counts as constantly changing, 32 more for its writer's job, and
+	 * then one a minute. */
 	ck_assert_uint_lt(n_points(), 128 + 32 + 20);
 	ck_assert_uint_gt(log_of("heartbeat").n, 128 + 8);
 	ck_assert_uint_eq(log_of("conf").n, 1);
@@ -190,7 +192,7 @@ START_TEST(test_the_past_follows_the_present_rights)
 }
 END_TEST
 
-/* ---- dropping ---- */
+/* ---- dropping old points ---- */
 
 START_TEST(test_a_point_is_too_old_when_its_successor_is)
 {
@@ -266,7 +268,8 @@ START_TEST(test_a_busy_file_loses_first_and_names_stay)
 	trim_to(30 * DAY_S, 40000);
 	ck_assert_uint_le(store_past_status(k.s).bytes, 40000);
 	ck_assert(was(named, "conf", "named"));
-	wait_s(2 * DAY_S); /* the last version of a file keeps its point for a day */
+	/* Wait, because the history protects the last version of a file for a day. */
+	wait_s(2 * DAY_S);
 	trim_to(30 * DAY_S, 0);
 	ck_assert_int_eq(get_at(named, "conf"), -ESTALE);
 	ck_assert(was(edited, "conf", "named") && was(edited, "other", "mine"));

@@ -1,5 +1,5 @@
-/* What the reads behind `raftctl log`, `diff` and `history` cost. $PAST_COST_FILES sets the size of the
- * smaller tree, and prints the figures. */
+/* Tests what the reads behind `raftctl log`, `diff` and `history` cost. Set $PAST_COST_FILES to choose the number of
+ * files in the smaller of the two test trees, and to print the figures. */
 #include "../../src/store/past/past_tree.h"
 #include "past_kit.h"
 
@@ -19,7 +19,8 @@ static void count_change(void *n, const struct past_change *c)
 	(*(size_t *)n)++;
 }
 
-/* Make five changes of files from number `first` on, and measure the work of a log and of a diff. */
+/* Change five files, from number `first` on. Store the work of listing these changes as `raftctl log` does in work[0],
+ * and as `raftctl diff` does in work[1]. */
 static void measure_work(unsigned first, uint64_t work[2])
 {
 	const uint64_t from = edit("mark", "x");
@@ -64,7 +65,7 @@ START_TEST(test_log_and_diff_cost_no_more_in_a_larger_tree)
 }
 END_TEST
 
-/* The bytes that PAST_USAGE counts below `dir`. */
+/* Returns the bytes of history that FS_OP_PAST_USAGE attributes to files below `dir`. */
 static uint64_t usage_of(const char *dir, size_t *pages)
 {
 	struct fs_op op = {.kind = FS_OP_PAST_USAGE};

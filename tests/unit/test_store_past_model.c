@@ -1,5 +1,5 @@
-/* Applies random operations, and copies the whole tree after each. Every point must then show its copy,
- * and the changes between two points must be the difference of their copies. */
+/* Tests the history with random operations, and copies the whole tree after each. Reading any point of the history must
+ * give the copy from that moment, and the changes between two points must be the difference of their copies. */
 #include "../support/rng.h"
 #include "past_kit.h"
 
@@ -10,7 +10,7 @@ struct file {
 	char path[200];
 	uint64_t dir;
 	struct fs_attr attr;
-	uint64_t hash; /* of the content and the extended attributes */
+	uint64_t hash; /* a hash of the contents and the extended attributes */
 };
 
 struct tree {
@@ -23,7 +23,7 @@ static struct rng rng;
 static struct tree copies[8 * STEPS];
 static size_t n_copies;
 
-/* ---- copies ---- */
+/* ---- copying the tree ---- */
 
 static uint64_t add_result(uint64_t hash)
 {
@@ -81,7 +81,8 @@ static struct tree copy_tree(uint64_t at)
 		if (S_ISDIR(t.at[i].attr.mode))
 			add_names(&t, at, &t.at[i]);
 		t.at[i].hash = hash_file(at, &t.at[i].attr);
-		t.at[i].attr.blocks = 0; /* the chunks of a truncated file are freed later */
+		/* Not compared, because the chunks of a truncated file are freed only later. */
+		t.at[i].attr.blocks = 0;
 	}
 	return t;
 }
@@ -120,7 +121,8 @@ static const char *name_of(const struct file *f)
 	return strrchr(f->path, '/') != NULL ? strrchr(f->path, '/') + 1 : f->path;
 }
 
-/* The file with the name and directory of `f`; NULL: none. */
+/* Returns the file in the tree `t` that has the same name and directory as `f`, or NULL. *has_dir says whether `t` has
+ * that directory. */
 static const struct file *find_peer(const struct tree *t, const struct file *f, bool *has_dir)
 {
 	const struct file *found = NULL;
@@ -271,7 +273,9 @@ static void take_step(void)
 START_TEST(test_each_point_shows_the_tree_that_it_had)
 {
 	static const uint64_t pauses_s[] = {0, 0, 2, 70, 5000};
-	const uint64_t pause_in = _i % 3 == 0 ? 2 : 40; /* few pauses make files busy */
+	/* Pause at about one in this many steps. With few pauses, files count as constantly changing, and the history
+	 * omits versions. */
+	const uint64_t pause_in = _i % 3 == 0 ? 2 : 40;
 	struct store_point p;
 
 	rng.s = (uint64_t)_i;

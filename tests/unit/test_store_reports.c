@@ -5,7 +5,9 @@
 #define OK(x) ck_assert_int_eq((x), 0)
 
 static struct kit k;
-static struct buf modified; /* the paths of the MODIFY events; "?": unknown; "-": silent */
+/* The paths of the MODIFY events so far. "?" stands for an event with an unknown path, and "-" for one that is marked
+ * as silent. */
+static struct buf modified;
 static unsigned n_modified;
 
 static void on_change(void *ctx, const struct store_change *c)

@@ -1,4 +1,5 @@
-/* Tests the reservation of a flock(2) lock for the mount with which the lock stays. */
+/* A mount can keep a flock(2) lock cached after an unlock. Tests how the state machine reserves such a lock for a mount
+ * that does not answer. */
 #include "lock_kit.h"
 #include "../../src/store/footprint.h"
 #include "../../src/store/sessions/lock_table.h"

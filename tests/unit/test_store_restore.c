@@ -1,4 +1,5 @@
-/* The operations RESTORE and PAST_COMPARE. tests/e2e/history/test_undo.py reverts random trees with them. */
+/* Tests the operations behind `raftctl undo`: FS_OP_RESTORE and FS_OP_PAST_COMPARE. tests/e2e/history/test_undo.py
+ * reverts random trees with them. */
 #include "../../src/model/restore.h"
 #include "../../src/store/footprint.h"
 #include "past_kit.h"
@@ -99,7 +100,8 @@ START_TEST(test_a_failed_step_leaves_everything_as_it_was)
 }
 END_TEST
 
-/* Each log entry first frees a few chunks, and saves their images only at its end. */
+/* Each log entry first frees a few old chunks, and adds them to the history only when it ends. A restore in that entry
+ * must still find them. */
 START_TEST(test_a_file_is_restored_while_its_chunks_are_being_freed)
 {
 	const char *text = text_of(PAST_CONTENT_BYTES_MAX);

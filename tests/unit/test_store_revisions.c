@@ -1,5 +1,5 @@
-/* Tests reads at a past revision and Compact. The model is the store's own answer at the time when
- * the revision was the present one. */
+/* Tests etcd's reads at a past revision, and its Compact call. The expected answer is the one that the store itself
+ * gave when that revision was the present one. */
 #include "../../src/base/check.h"
 #include "../../src/store/watch_backlog.h"
 #include "../support/any_op.h"
@@ -68,11 +68,11 @@ static void put_many(const char *dir, unsigned count)
 	}
 }
 
-/* ---- the model ---- */
+/* ---- recording answers, and asking again later ---- */
 
 #define QUESTIONS 64u
 
-/* A range, and its answer at the time of step.revision. */
+/* A range request, and the answer that it got when step.revision was the present revision. */
 struct question {
 	struct etcd_step step;
 	char bounds[2][6];
@@ -143,7 +143,8 @@ static bool lacks_values_since(int64_t revision)
 	return false;
 }
 
-/* Returns whether the answer differs from that of the present. */
+/* Repeat an earlier range request at its revision, and check that it gets the same answer. Returns whether that answer
+ * differs from the present one. */
 static bool repeat_question(const struct question *q, bool in_reader)
 {
 	struct store *s = in_reader ? open_reader(&q->step) : k.s;
@@ -268,8 +269,8 @@ START_TEST(test_an_evicted_value_fails_only_the_reads_that_need_it)
 }
 END_TEST
 
-/* The transaction writes two different values of the same length, so the next event of "b" must not share
- * the value of "a". */
+/* Watch events share the memory of equal values. The transaction writes two different values of the same length, so the
+ * previous value in the next event of "b" must not be that of "a". */
 START_TEST(test_an_event_shares_its_previous_value_only_with_an_equal_one)
 {
 	const uint32_t len = _i == 0 ? 2000 : 8000;
@@ -332,7 +333,8 @@ END_TEST
 START_TEST(test_the_history_stays_small_until_a_client_uses_keys)
 {
 	large[STORE_INLINE_BYTES] = '\0';
-	OK(READ({.kind = ETCD_TXN})); /* a health check */
+	/* An empty transaction, as health checks send it, does not count as using keys. */
+	OK(READ({.kind = ETCD_TXN}));
 	for (int i = 0; i < 1500; i++)
 		rfs_check(put("a", large) == 0);
 	ck_assert_uint_le(store_history_reach(k.s).bytes, 8u << 20);

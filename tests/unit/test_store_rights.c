@@ -1,5 +1,5 @@
-/* Rights in the state machine: how rules combine, what zones forbid, what lists leave out, and to whom
- * sessions and leases belong. test_rights_table.c tests the arguments of all operations. */
+/* Tests access rights in the state machine: how rules combine, which renames and links they forbid, what listings hide,
+ * and to whom sessions and leases belong. test_rights_table.c tests the arguments of all operations. */
 #include "rights_kit.h"
 
 static void close_kit(void)
@@ -15,7 +15,7 @@ static enum access_level level_of(const char *who, const char *path)
 
 #define HAS(who, level, path) ck_assert_int_eq(level_of(who, path), ACCESS_##level)
 
-/* The example of docs/operate/rights.md. */
+/* Create the files, groups and access rules of the example in docs/operate/rights.md. */
 static void restrict_as_in_manual(void)
 {
 	OK(put("web/index", "hello"));
@@ -185,7 +185,8 @@ START_TEST(test_only_an_admin_sets_the_policy_for_backups)
 	ck_assert_int_eq(RUN(FS_OP_BACKUP_POLICY_SET, .write = {0, large, sizeof(large)}), -E2BIG);
 	OK(RUN(.kind = FS_OP_BACKUP_POLICY_GET));
 	ck_assert_uint_eq(k.res.data_len, FS_BACKUP_POLICY_BYTES_MAX);
-	/* The replica checks the role before it proposes the change. */
+	/* The state machine does not check the role. The replica does, with this value, before it proposes the
+	 * change. */
 	ck_assert_int_eq(fs_op_right(FS_OP_BACKUP_POLICY_SET), FS_RIGHT_ADMIN);
 }
 END_TEST
@@ -215,7 +216,7 @@ START_TEST(test_a_damaged_table_is_refused_or_usable)
 }
 END_TEST
 
-/* ---- zones ---- */
+/* ---- moving and removing files across directories with different rules (zones) ---- */
 
 START_TEST(test_a_file_gets_no_name_in_another_zone)
 {
@@ -236,8 +237,10 @@ START_TEST(test_a_zone_and_the_directories_above_it_cannot_be_replaced)
 	OK(ETCD(FS_OP_ETCD_CHANGE, {ETCD_PUT, .range = {.key = FS_STR("a/b/key")}}));
 	(void)kit_mkdir(&k, ino_of("a"), "empty");
 	OK(grant("x", ACCESS_READ, "a/b"));
-	OK(RUN(FS_OP_DELETE, .path = FS_STR("a/b/key"))); /* a/b would otherwise vanish */
-	become("x"); /* test_store_zone_moves.c has the exceptions for admins */
+	/* Without its access rule, the directory a/b would vanish with its last key. */
+	OK(RUN(FS_OP_DELETE, .path = FS_STR("a/b/key")));
+	/* Continue as an ordinary user. test_store_zone_moves.c tests what administrators may do. */
+	become("x");
 	ck_assert_int_eq(RUN(FS_OP_RMDIR, .entry = {ino_of("a"), FS_STR("b")}), -EBUSY);
 	ck_assert_int_eq(RUN(FS_OP_DELETE, FS_F_RECURSIVE, .path = FS_STR("a")), -EBUSY);
 	ck_assert_int_eq(rename_path("/", "a", "/", "c", 0), -EBUSY);
@@ -316,7 +319,7 @@ static unsigned count_listed(uint64_t dir)
 	struct fs_dirent d = {0};
 	unsigned n = 0;
 
-	for (;; n++) { /* one name on each page */
+	for (;; n++) { /* each READDIR returns one name */
 		struct reader r;
 
 		OK(RUN(FS_OP_READDIR, .ino = dir, .list = {d.cookie, 1}));
@@ -431,7 +434,7 @@ START_TEST(test_a_session_belongs_to_its_certificate)
 {
 	become("x");
 	OK(put("a", "1"));
-	k.seq--; /* ask for the stored reply */
+	k.seq--; /* reuse the last sequence number, to try to get the reply stored for "x" */
 	as.caller = (struct fs_caller){id_of("admin"), false};
 	ck_assert_int_eq(put("a", "1"), RFS_ESESSION);
 	ck_assert_int_eq(RUN(.kind = FS_OP_SESSION_CLOSE), RFS_ESESSION);

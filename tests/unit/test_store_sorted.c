@@ -1,13 +1,15 @@
-/* Sorted directories: what a range costs, and the steps that sort a directory or the table of keys of
- * 0.2.0. test_store_keys_model.c compares their results with a dictionary. */
+/* Tests directories that also index their names in sorted order, for etcd's ranges: what a range costs, and how a
+ * directory of release 0.2.0 gets that index. test_store_keys_model.c compares the results of ranges with a
+ * dictionary. */
 #include "../../src/base/check.h"
 #include "../../src/model/key_table.h"
 #include "../../src/store/names/sorted.h"
 #include "../../src/store/snapshot.h"
 #include "rights_kit.h"
 
-#define KEYS        6000u
-#define NARROW_WORK 400u /* in the unit of store_work(); listing the keys costs more than KEYS */
+#define KEYS 6000u
+/* The most that a small range may cost, in the unit of store_work(). Listing all keys would cost more than KEYS. */
+#define NARROW_WORK 400u
 #define BATCH       100u
 
 static struct buf steps;
@@ -40,7 +42,7 @@ static void add_step(struct etcd_step step, const char *key, const char *end)
 	etcd_step_put(&steps, &step);
 }
 
-/* The keys are `before`, five digits and `after`. */
+/* Put `n` keys, numbered from `first`. Each consists of the text `before`, five digits, and the text `after`. */
 static void put_keys(const char *before, unsigned first, unsigned n, const char *after)
 {
 	for (unsigned i = 0; i < n; i++) {
@@ -58,7 +60,8 @@ static void put_keys(const char *before, unsigned first, unsigned n, const char 
 	kit_commit(&k);
 }
 
-/* Send one step for the keys with the numbers from `first` up to `end`. Returns its count, or an error. */
+/* Send one etcd step for the range of keys with the numbers from `first` up to `end`. Returns the count in its result,
+ * or an error. */
 static int64_t count_keys(enum fs_op_kind kind, struct etcd_step step, const char *before,
                           unsigned first, unsigned end)
 {
@@ -105,7 +108,7 @@ static uint64_t table(void)
 	return k.res.attr.ino;
 }
 
-/* The work since the last call. */
+/* Returns how much store_work() has grown since the last call. */
 static uint64_t take_work(void)
 {
 	static uint64_t before;
@@ -189,7 +192,8 @@ START_TEST(test_a_reader_and_a_rename_pass_no_other_keys_of_the_table)
 }
 END_TEST
 
-/* Each of the 65 steps lists the whole directory, so together they exceed ETCD_SEARCHED_MAX. */
+/* Without a sorted index, each of the 65 deletions lists the whole directory, so together they exceed
+ * ETCD_SEARCHED_MAX. */
 START_TEST(test_a_change_that_searches_too_much_is_repeated_until_the_directory_is_sorted)
 {
 	struct store_cmd cmd = {.session = k.session};
@@ -242,7 +246,8 @@ static unsigned count_sorted_records(void)
 	return n;
 }
 
-/* Each short key shares one more digit of the trie with the long key than the previous one. */
+/* Each short key has a longer prefix in common with the long key than the previous one, so each splits another node of
+ * the trie. */
 START_TEST(test_short_keys_rewrite_little_of_a_long_key)
 {
 	const size_t long_bytes = 1u << 20;
@@ -260,13 +265,13 @@ START_TEST(test_short_keys_rewrite_little_of_a_long_key)
 	for (size_t i = 0; i < k.s->e->n_batch; i++)
 		written += k.s->e->batch[i].record->value_len;
 	ck_assert_uint_lt(written, long_bytes);
-	/* Only the record of how far the table is sorted. */
+	/* The only record that is left says how far the directory of keys is sorted. */
 	ck_assert_uint_eq(count_sorted_records(), 1);
 	free(key);
 }
 END_TEST
 
-/* ---- the table of 0.2.0 ---- */
+/* ---- sorting the directory .raft/keys of release 0.2.0 ---- */
 
 static struct store *copy_by_snapshot(const struct store_opts *opts)
 {
@@ -295,7 +300,8 @@ START_TEST(test_the_released_table_is_sorted_in_steps_across_restarts_and_snapsh
 	put_keys("k", 0, KEYS, "");
 	ck_assert_int_eq(delete_keys("k", 0, 1), 1);
 	trim();
-	ck_assert_uint_eq(count_sorted_records(), 0); /* nodes of 0.2.0 may still be members */
+	/* Nothing is sorted before the protocol version rises, because nodes of 0.2.0 may still be members. */
+	ck_assert_uint_eq(count_sorted_records(), 0);
 	raise_version();
 	k.twin = copy_by_snapshot(&opts);
 	for (; !store_sorted_is_ready(k.s, table()); round++) {
@@ -320,7 +326,8 @@ START_TEST(test_the_released_table_is_sorted_in_steps_across_restarts_and_snapsh
 		kit_reopen_disk(&k);
 	}
 	ck_assert_uint_gt(round, 2);
-	while (count_in_change("t", 0, 99999) != KEYS) /* this sorts the root directory */
+	/* Each refused attempt sorts another part of the root directory. */
+	while (count_in_change("t", 0, 99999) != KEYS)
 		ck_assert_int_eq(k.res.err, RFS_EBUSYLIMIT);
 	finish_sorting();
 	expect_cheap_ranges("t");
@@ -331,7 +338,7 @@ START_TEST(test_the_released_table_is_sorted_in_steps_across_restarts_and_snapsh
 }
 END_TEST
 
-/* ---- damage ---- */
+/* ---- detecting a damaged index ---- */
 
 START_TEST(test_the_check_finds_a_trie_that_differs_from_its_directory)
 {

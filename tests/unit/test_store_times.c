@@ -1,5 +1,5 @@
-/* Tests reads of the history at times between two points, how later rules restrict reads of the history,
- * and what the log of one file costs. */
+/* Tests reads of the history at times between two of its points, how later access rules restrict such reads, and what
+ * `raftctl log` costs for one file. */
 #include "../../src/model/exact.h"
 #include "../../src/store/past/past_tree.h"
 #include "past_kit.h"
@@ -43,7 +43,7 @@ static void move_key(const char *from, const char *name, const char *to)
 	OK(RUN(FS_OP_RENAME, .entry = {parent, kit_str(name), new_parent, kit_str(name)}));
 }
 
-/* ---- times ---- */
+/* ---- reading the history at a time between two points ---- */
 
 START_TEST(test_only_the_changes_of_the_key_decide_which_point_is_exact)
 {
@@ -66,8 +66,8 @@ START_TEST(test_only_the_changes_of_the_key_decide_which_point_is_exact)
 	ck_assert_uint_eq(find_at(then, "both/f", false), 0);
 	ck_assert_uint_eq(find_at(then, "bo", true), 0);
 	ck_assert_uint_eq(find_at(then, "", false), 0);
-	ck_assert_uint_eq(find_at(before + 1, "early", false),
-	                  0); /* a new file has changed later */
+	/* No point fits, because a new file below "early" has changed later. */
+	ck_assert_uint_eq(find_at(before + 1, "early", false), 0);
 
 	ck_assert(was(EXACT_BETWEEN | then, "late/f", "1"));
 	ck_assert(was(EXACT_BETWEEN | then, "early/new/f", "2"));
@@ -158,7 +158,7 @@ START_TEST(test_the_times_in_the_error_are_exact)
 }
 END_TEST
 
-/* ---- later rules ---- */
+/* ---- access rules that were set after a point of the history ---- */
 
 static bool lists(uint64_t point, uint64_t dir, const char *name)
 {
@@ -223,8 +223,8 @@ static void count_change(void *n, const struct past_change *c)
 	(*(size_t *)n)++;
 }
 
-/* Returns the work of listing the changes of one file. The file has four changes, and `others` points
- * follow each. */
+/* Returns the work of listing the changes of one file. The file has four changes, and each is followed by `others`
+ * changes of other files. */
 static uint64_t measure_log(const char *path, unsigned others)
 {
 	const struct fs_op op = {.flags = FS_F_EACH,

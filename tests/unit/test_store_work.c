@@ -1,4 +1,4 @@
-/* How many records the common writes read and write, with the history on. */
+/* Tests how many database records the common kinds of write read and write, with the history on. */
 #include "../../src/base/log.h"
 #include "past_kit.h"
 
@@ -8,7 +8,8 @@ static const struct write_case {
 	const char *name;
 	unsigned n_keys;
 	size_t size;
-	uint64_t gets_max, puts_max; /* for ten writes */
+	/* The most record reads and record writes that ten writes may cost. */
+	uint64_t gets_max, puts_max;
 } cases[] = {
         {"small values", 100, 16, 27, 25},
         {"new keys", ROUNDS, 16, 58, 77},

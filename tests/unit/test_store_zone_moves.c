@@ -1,5 +1,5 @@
-/* An admin renames and removes directories with rules. Their files must stay unreadable for users without
- * the right: in the present, in the history, and at the old revisions of etcd's API. */
+/* Tests that an administrator can rename and remove directories with access rules. Their files must stay unreadable for
+ * users without the right: in the present, in the history, and at the old revisions of etcd's API. */
 #include "../../src/model/restore.h"
 #include "../../src/store/footprint.h"
 #include "../../src/store/watch_backlog.h"
@@ -8,9 +8,11 @@
 #define FAILS(call, code) ck_assert_int_eq((call), code)
 
 static uint64_t before_rules, after_rules; /* points */
-static uint64_t early, late;               /* files in app/keys, older and newer than its rules */
+/* Two inodes in app/keys: one created before that directory got its access rule, and one after. */
+static uint64_t early, late;
 
-/* `web` may read app except app/keys, and `db` may write both. */
+/* Create the test's files and rules. The user "web" may read everything except app/keys, and "db" may write
+ * everything. */
 static void fill_store(void)
 {
 	before_rules = edit("app/keys/early", "secret");
@@ -145,7 +147,8 @@ START_TEST(test_the_rules_follow_a_rename)
 	OK(move("other/deep/moved", "private", "/", "top", 0));
 	check_closed("top/early");
 	become("db");
-	OK(remove_tree("other")); /* it is no longer above a zone */
+	/* Allowed now, because no directory with rules is left below it. */
+	OK(remove_tree("other"));
 	check_past_is_closed();
 }
 END_TEST
@@ -221,7 +224,7 @@ START_TEST(test_the_past_of_a_removed_directory_stays_closed)
 	ck_assert_uint_eq(store_access_table(k.s)->n_dirs, 1);
 	OK(put("app/keys/late", "new"));
 	check_past_is_closed();
-	OK(reset("/")); /* no rule is left that restricts anybody */
+	OK(reset("/")); /* even with all rules gone, the removed files must stay unreadable */
 	check_past_is_closed();
 }
 END_TEST

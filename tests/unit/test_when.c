@@ -1,4 +1,4 @@
-/* The texts that name a point of the history. */
+/* Tests the parsing of texts such as "2h-ago" that name a moment in the history. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,7 +29,7 @@ START_TEST(test_dates_are_local_unless_they_end_with_z)
 	        {"2w-ago", NOW_S - 14 * 86400ull},  {"9999999999w-ago", 0},
 	        {"2026-12-26T10:00Z", NOW_S},       {"2026-12-26T11:00", NOW_S},
 	        {"2026-12-26 11:00:07", NOW_S + 7}, {"2026-12-26", NOW_S - 11 * 3600ull},
-	        {"2026-07-01T12:00", 1782900000}, /* summer time */
+	        {"2026-07-01T12:00", 1782900000}, /* a date in daylight saving time */
 	        {"12-26 11:00:00", NOW_S},          {"12-31 11:00", NOW_S - 360 * 86400ull},
 	        {"02-29 00:00Z", 1709164800},       {"1969-01-01", 0},
 	};

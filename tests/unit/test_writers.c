@@ -1,5 +1,5 @@
-/* Tests when a mount raises IN_CLOSE_WRITE for a file that another mount has written. It asks the leader's
- * table of writers. */
+/* Tests when a mount raises IN_CLOSE_WRITE for a file that another mount has written. To decide that, the mount asks
+ * the leader which files are open for writing. */
 #include "rights_kit.h"
 
 #include "../../fuse/notify/closes.h"
@@ -9,9 +9,11 @@
 
 static struct writers table;
 static struct closes closes;
-static struct buf raised; /* the paths of the events, each followed by a space */
+/* The paths for which IN_CLOSE_WRITE was raised, each followed by a space. */
+static struct buf raised;
 static uint64_t now_ms, ino, writer;
-static uint64_t received = 100; /* the watching mount has all changes up to this index */
+/* The watching mount has received all changes up to this log index. */
+static uint64_t received = 100;
 
 static void setup(void)
 {
@@ -31,7 +33,8 @@ static void teardown(void)
 	buf_free(&raised);
 }
 
-/* Send `message` as the caller `as`, and free it. */
+/* Pass a mount's `message` to the leader's table of files that are open for writing, and free it. The global `as` is
+ * the sender. */
 static int send_message(struct buf *message, uint64_t seen, struct buf *answer)
 {
 	const struct writers_context c = {k.s, now_ms, as.caller, true};
@@ -115,7 +118,8 @@ START_TEST(test_one_event_follows_the_close)
 {
 	OK(report_closed(9));
 	change("f", 10);
-	ck_assert_str_eq(events_after(1000), ""); /* the report is older than the change */
+	/* No event yet, because the writer has reported the close before this change. */
+	ck_assert_str_eq(events_after(1000), "");
 	report_open(10, 9);
 	change("f", 11);
 	ck_assert_str_eq(events_after(1000), "");
