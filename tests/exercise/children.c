@@ -11,7 +11,7 @@
 #include "model.h"
 #include "report.h"
 
-static int observer = -1; /* in a script: its socket to the main process */
+static int observer = -1; /* in a child of child_run_observed(): its socket to the main process */
 
 pid_t child_start(void)
 {

@@ -13,13 +13,12 @@ void child_wait(pid_t pid);
 /* Run a program until it ends, and discard its standard output. `argv` ends with NULL. */
 void child_run_program(const char *const *argv);
 
-/* Call script(name) in a child. Wait until the child and all its descendants have ended, and then
- * compare the name with the model. */
+/* Call script(name) in a child process. Wait until the child and all its descendants have ended, and then check that
+ * the file with this name has the expected contents. */
 void child_run_observed(void (*script)(int name), int name);
 
-/* Call this in the script of child_run_observed(), or in one of its descendants. It waits while the main
- * process compares the name with the model. The main process has none of the script's descriptors and
- * locks. */
+/* Pause while the main process checks the script's file; that process has none of the script's descriptors and locks.
+ * Call this in the script of child_run_observed(), or in one of its descendants. */
 void child_let_observe(void);
 
 #endif

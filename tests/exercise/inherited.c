@@ -79,7 +79,8 @@ static void run_redirected(int name)
 	}
 	count(INHERITED_THEN_CLOSE);
 	model_resize(f, 0);
-	if (below(2) == 0) { /* otherwise the end of the process closes it */
+	/* Either close the descriptor, or leave that to the exit of the process. */
+	if (below(2) == 0) {
 		note("close");
 		expect("close", close(fd), 0);
 		child_let_observe();

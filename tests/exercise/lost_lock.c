@@ -16,7 +16,7 @@
 struct holder {
 	int mount, name;
 	int locked_fd; /* the descriptor that took the lock */
-	int early_fd;  /* another one, opened before the lock was lost */
+	int early_fd;  /* a second descriptor of the file, opened before the lock was lost */
 };
 
 static void lock_file(int fd, bool by_fcntl)
@@ -46,7 +46,8 @@ static int any_descriptor(const struct holder *h)
 	}
 }
 
-/* `echo x > file`, or `: > file`. The open(2) may already fail. */
+/* Check that `echo x > file` fails with ESTALE, at open(2) or at write(2). Without `writes`, only open the file, as `:
+ * > file` does. */
 static void redirect(const struct holder *h, bool writes)
 {
 	int fd = open(any_path(h), O_WRONLY | O_CREAT | O_TRUNC, 0644);

@@ -1,7 +1,8 @@
-/* The model: what each file must contain, and which names it has. Also the random choices.
+/* The reference model of this file system test: what each file must contain, and which names it has. This header also
+ * has the test's random choices.
  *
- * The files and the state of the random numbers are in shared memory, so child processes update
- * them too. Only one process acts at a time, so a seed always gives the same calls. */
+ * The files and the state of the random numbers are in shared memory, so child processes update them too. Only one
+ * process acts at a time, so a seed always gives the same calls. */
 #ifndef RFS_EXERCISE_MODEL_H
 #define RFS_EXERCISE_MODEL_H
 
@@ -18,11 +19,12 @@ struct file {
 	bool used;
 	uint32_t size;
 	unsigned links;
-	int fd[2]; /* a descriptor of the main process on each mount, or -1 */
+	int fd[2]; /* for each mount, the main process's descriptor of this file, or -1 */
 	bool appends[2];
-	uint32_t known_size[2]; /* the kernel of each mount knows at least this size */
+	/* For each mount, a size that its kernel is sure to know the file has reached. */
+	uint32_t known_size[2];
 	bool has_value;
-	uint32_t value; /* of the extended attribute user.x */
+	uint32_t value; /* the value of the extended attribute user.x */
 	uint8_t data[BYTES_MAX];
 };
 
@@ -32,13 +34,13 @@ extern struct file *names[NAMES];
 extern bool moved[DIRS];
 extern const char *tops[2];
 extern int mounts;
-extern uint8_t scratch[BYTES_MAX + PAGE]; /* any function may overwrite it */
+extern uint8_t scratch[BYTES_MAX + PAGE]; /* a buffer that any function may overwrite */
 
 void model_start(uint64_t seed);
 int file_number(const struct file *f);
-/* The result stays valid during the next three calls. */
+/* Returns the path of the name with this number on a mount. The result stays valid during the next three calls. */
 const char *path_of(int mount, int name);
-/* The path of a name that is not in the model. An operation that creates this name must remove it again. */
+/* Returns a path that the model does not track. An operation that creates a file there must remove it again. */
 const char *spare_path(int mount);
 
 static inline int other_mount(int mount)
@@ -46,7 +48,7 @@ static inline int other_mount(int mount)
 	return mounts - 1 - mount;
 }
 
-/* ---- random choices; -1 or NULL if they find nothing ---- */
+/* ---- random choices; those that choose a file or name return NULL or -1 if there is none ---- */
 
 uint32_t below(uint32_t n);
 int any_mount(void);
@@ -66,7 +68,7 @@ void fill(uint8_t *p, uint32_t n);
 
 /* ---- changing the model ---- */
 
-/* Add a file without a name to the model. free_file() must not be NULL. */
+/* Add to the model a file that has no name yet. The model must have a free slot; check that with free_file(). */
 struct file *model_new(int mount, int fd, bool appends);
 void model_write(struct file *f, uint32_t at, const uint8_t *p, uint32_t n);
 void model_resize(struct file *f, uint32_t size);
@@ -79,7 +81,7 @@ void lose_link(struct file *f);
 void expect_bytes(const char *what, const uint8_t *got, const struct file *f, uint32_t at,
                   uint32_t n);
 void expect_contents(int fd, const struct file *f);
-/* Open the name on each mount, and compare the contents. */
+/* Open the file with this name on each mount, and compare its contents with the model. */
 void check_name(int name);
 
 /* ---- calls that must succeed; they update the model ---- */
@@ -88,7 +90,7 @@ int open_path(const char *path, int flags);
 int open_name(int mount, int name, int flags);
 /* Create a file with `n` random bytes and no name. It is not in the model. */
 int open_nameless(int mount, uint32_t n);
-/* Write random bytes. `truncates`: this is the first write after open(O_TRUNC). */
+/* Write random bytes to `fd`, and update the model. Set `truncates` for the first write after open(2) with O_TRUNC. */
 void write_some(int fd, struct file *f, bool truncates);
 /* Open the name, make one change that leaves the file not empty, and close it. */
 void change_somehow(int mount, int name);

@@ -1,8 +1,8 @@
-/* sendfile(2), splice(2) and mappings read the kernel's pages of a file. They must follow a change
+/* sendfile(2), splice(2) and mappings read a file through the kernel's page cache. They must see a change that is made
  * through the other mount at once, however long the descriptor has been open.
  *
- * They may follow a moment later if the file has no name, or if it was empty when it was opened. A
- * program must call fstat(2) before it reads only beyond the former end of a file. */
+ * They may follow a moment later if the file has no name, or if it was empty when it was opened. A program must call
+ * fstat(2) before it reads only beyond the former end of a file. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -14,8 +14,8 @@
 #include "report.h"
 #include "scenarios.h"
 
-/* How long the pages may lag where a delay is allowed. They need about a second; the rest is a margin for a
- * busy machine. */
+/* How long the page cache may stay stale in the cases where a delay is allowed. It needs about a second; the rest is a
+ * margin for a busy machine. */
 #define DELAY_MAX_MS 5000
 #define RETRY_MS     10
 
@@ -23,7 +23,8 @@ struct reader {
 	enum variant way;
 	struct file *file;
 	int mount;
-	uint8_t *mapping; /* of BYTES_MAX bytes, with PAGES_MAPPING */
+	/* A mapping of the first BYTES_MAX bytes; only used if `way` is PAGES_MAPPING. */
+	uint8_t *mapping;
 };
 
 /* Copy the file from offset `at` to its end into `scratch`. Returns the number of bytes. */
@@ -49,8 +50,8 @@ static uint32_t read_by_pipe(const struct reader *r, off_t at)
 	return total;
 }
 
-/* Like read_by_pipe(). A page beyond the size that the kernel knows gives a short result here, where
- * a direct access would raise SIGBUS. */
+/* Copy the file from offset `at` into `scratch` through its mapping. The copy uses write(2), so that a page beyond the
+ * size that the kernel knows gives a short result instead of SIGBUS. */
 static uint32_t read_by_mapping(const struct reader *r, uint32_t at)
 {
 	int copy = memfd_create("copy", 0);
@@ -130,7 +131,7 @@ void do_read_pages(void)
 	struct reader r = {.way = PAGES_SENDFILE + below(3)};
 	struct file *f = any_open(&r.mount);
 
-	/* The variants that may have to wait are rare, because they take long. */
+	/* Mostly skip files without a name, because the test may have to wait a second for their pages. */
 	if (f == NULL || (f->links == 0 && below(8) != 0))
 		return;
 	r.file = f;

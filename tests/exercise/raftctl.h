@@ -7,7 +7,8 @@
 /* The usual quota of the directory. Only the writes that must be refused reach it. */
 #define QUOTA_BYTES ((int64_t)1 << 30)
 
-/* The program, and the key of the directory. Both are NULL if the directory is not in raftfs. */
+/* The path of raftctl, and the test directory's path within raftfs. Both are NULL if that directory is on another file
+ * system. */
 extern const char *raftctl_program, *raftctl_key;
 
 void raftctl_set_quota(int64_t bytes);

@@ -8,7 +8,8 @@
 #include "report.h"
 #include "scenarios.h"
 
-/* Try to make the file `at + n` bytes long. `source` has at least `n` bytes. */
+/* Try to make the file `at + n` bytes long, and expect EDQUOT. `source` is a file of at least `n` bytes to copy
+ * from. */
 static void expect_refusal(int fd, int source, off_t at, uint32_t n)
 {
 	off_t from = 0;
@@ -43,8 +44,9 @@ void do_refused_write(void)
 	if (name < 0)
 		return;
 	f = names[name];
-	/* At a full quota, the change begins at offset 0, as that of `echo x > file` does. Otherwise
-	 * it begins beyond the quota, which needs no raftctl and so is faster. */
+	/* With `is_full`, the quota is lowered until it is used up, and the change begins at offset 0, as with `echo x
+	 * > file`. Otherwise the change begins at an offset beyond the quota, which needs no raftctl and so is
+	 * faster. */
 	if (is_full)
 		n += f->size;
 	source = open_nameless(m, n);

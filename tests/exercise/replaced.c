@@ -1,5 +1,5 @@
-/* A file that is open on one mount loses all its names through the other mount. The descriptor
- * keeps working. It stays in the model, so the other operations continue to use it. */
+/* A file that is open on one mount loses all its names through the other mount. The descriptor must keep working. The
+ * file stays in the test's model, so that later operations continue to use it. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 #include "report.h"
 #include "scenarios.h"
 
-/* The nodes keep removed files that nobody uses only up to a total size. This size is above that limit. */
+/* Larger than the total size up to which the nodes keep removed files that nobody has open. */
 #define LARGE_BYTES ((off_t)512 << 20)
 
 static void replace_name(int mount, int name)
@@ -52,7 +52,7 @@ void do_replace_in_use(void)
 	if (f == NULL || f->links == 0)
 		return;
 	if (other_mount(m) != m)
-		close_fd(f, other_mount(m)); /* otherwise that mount would keep the file */
+		close_fd(f, other_mount(m)); /* an open descriptor there would keep the file */
 	for (int name = 0; name < NAMES; name++)
 		if (names[name] == f)
 			replace_name(other_mount(m), name);
@@ -60,7 +60,7 @@ void do_replace_in_use(void)
 		remove_a_large_file(other_mount(m));
 	note("read file %d mount %d", file_number(f), m);
 	expect_contents(f->fd[m], f);
-	/* A bind mount also opens a file without looking up a name. */
+	/* Open the nameless file without looking up a name, as a bind mount of the file would. */
 	note("open it again through /proc");
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", f->fd[m]);
 	fd = open_path(path, O_RDWR);

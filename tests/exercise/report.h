@@ -1,6 +1,5 @@
-/* What the program prints. If a file differs from the model, it prints the difference and the calls that
- * led to it. Otherwise it prints how often each variant of the scenarios ran. Child processes may use all
- * functions. */
+/* The output of this file system test. If a file differs from the model, it prints the difference and the calls that
+ * led to it. Otherwise it prints how often each variant of the scenarios ran. Child processes may use all functions. */
 #ifndef RFS_EXERCISE_REPORT_H
 #define RFS_EXERCISE_REPORT_H
 
@@ -63,10 +62,10 @@ void exit_if_failed(void);
 /* Compare the result of a system call with the expected one, which can be a negative errno. */
 void expect(const char *what, int64_t got, int64_t wanted);
 
-/* Count a variant that begins now, and add its name to the list of recent calls. */
+/* Count that the variant `v` of a scenario begins, and add its name to the list of recent calls. */
 void count(enum variant v);
 
-/* Print a line "NAME: COUNT" for each variant, also if it never ran. */
+/* Print a line "NAME: COUNT" for each variant of the scenarios, also if it never ran. */
 void print_counts(void);
 
 #endif

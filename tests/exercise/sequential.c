@@ -16,7 +16,7 @@ static struct file versions[1 + CHANGES_MAX];
 static unsigned changes;
 static uint8_t got[2 * BYTES_MAX];
 
-/* Change the file in another process: always after the first piece, and later sometimes. */
+/* Let another process change the file: always after the reader's first read, and sometimes after later ones. */
 static void maybe_change(int name)
 {
 	pid_t pid;

@@ -1,4 +1,4 @@
-/* The methods and the loop behind echo_api.h. */
+/* The methods and the event loop of the test server for etcd's API (echo_api.h). */
 #include "echo_api.h"
 
 #include <stdlib.h>
@@ -21,7 +21,7 @@ struct echo {
 	struct echo_api *all;
 	struct exchange *x;
 	bool is_once, is_ready;
-	struct echo *prev, *next; /* in all->ready */
+	struct echo *prev, *next; /* links of the list echo_api.ready */
 };
 
 /* ---- methods ---- */

@@ -1,4 +1,5 @@
-/* The transports of etcd's API on socket pairs, with simple methods and without a node.
+/* A test server for the transports of etcd's API (HTTP/1 and HTTP/2). It runs on socket pairs without a node, and has
+ * only these simple methods:
  *
  *   /echo      a stream that sends each message back
  *   /once      sends the first message back, and ends
@@ -15,23 +16,26 @@
 #define ECHO_API_ERROR " 100% \xc3\xa4\n"
 
 struct echo_api {
-	struct api api; /* must be first */
+	/* Must be first, because the handlers cast its address to the whole struct. */
+	struct api api;
 	uv_loop_t loop;
 	struct echo *ready;
-	unsigned n_begun, n_open; /* exchanges with a handler */
+	/* How many requests have reached a handler, and how many of them are not finished. */
+	unsigned n_begun, n_open;
 };
 
 struct echo_api *echo_api_new(unsigned files_max);
-/* Closes all connections. Aborts if an exchange or any counted memory is left. */
+/* Close all connections, and free the server. Aborts if a request is still open, or if memory is still charged to the
+ * API's limits. */
 void echo_api_free(struct echo_api *e);
 /* Returns the client's end of a new connection, which does not block. Returns -1 if the server has no room
  * for another connection. */
 int echo_api_connect(struct echo_api *e);
-/* One turn of the loop, without waiting. Returns whether more work is due at once. */
+/* Run the event loop once, without waiting. Returns whether more work is due at once. */
 bool echo_api_turn(struct echo_api *e);
 
-/* Send arbitrary bytes on one connection. The first byte chooses how they are split, and whether the client
- * reads. Aborts if an exchange or counted memory is left afterwards. */
+/* Send arbitrary bytes to a new server on one connection. The first byte chooses how they are split, and whether the
+ * client reads. Aborts if the server leaks a request or memory. */
 void echo_api_run_bytes(const uint8_t *data, size_t size);
 
 #endif

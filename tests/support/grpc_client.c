@@ -1,4 +1,4 @@
-/* The client of grpc_client.h, with nghttp2. */
+/* A gRPC client for tests, built on nghttp2. */
 #include "grpc_client.h"
 
 #include <errno.h>
@@ -10,7 +10,8 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 
-#define AUTHORITY "unix:///run/api.sock" /* invalid in HTTP, but etcd's clients send it */
+/* An :authority header that is invalid in HTTP, but that etcd's clients send. */
+#define AUTHORITY "unix:///run/api.sock"
 
 /* ---- callbacks ---- */
 
@@ -188,7 +189,8 @@ void grpc_call_send_prefix(struct grpc_call *call, uint8_t flag, uint32_t bytes)
 
 void grpc_call_send_filler(struct grpc_call *call, uint32_t bytes)
 {
-	uint8_t pattern[4093]; /* a prime, so that bytes in a wrong place differ */
+	/* The length is prime, so that misplaced data does not match by accident. */
+	uint8_t pattern[4093];
 
 	for (size_t i = 0; i < MIN(bytes, sizeof(pattern)); i++)
 		pattern[i] = (uint8_t)(i + bytes);

@@ -1,4 +1,5 @@
-/* A client of gRPC for echo_api.h that can also behave badly. It records what each stream gets. */
+/* A gRPC client for tests against the server of echo_api.h. It can also violate the protocol, and it records what each
+ * stream receives. */
 #ifndef RFS_TESTS_GRPC_CLIENT_H
 #define RFS_TESTS_GRPC_CLIENT_H
 
@@ -30,7 +31,8 @@ struct grpc_client {
 	unsigned pongs;
 };
 
-/* Takes the socket. `window`: the bytes that the server may send on a stream before an update. */
+/* Create a client that takes ownership of the socket `fd`. `window` is the initial HTTP/2 flow-control window of each
+ * stream, in bytes. */
 struct grpc_client *grpc_client_new(int fd, uint32_t window);
 void grpc_client_free(struct grpc_client *c); /* also frees its calls */
 /* Send and receive without waiting. Returns whether any bytes have moved. */
@@ -42,7 +44,8 @@ struct grpc_call *grpc_call_new(struct grpc_client *c, const char *path, const c
 void grpc_call_send_raw(struct grpc_call *call, const void *p, size_t n);
 void grpc_call_send_prefix(struct grpc_call *call, uint8_t flag, uint32_t bytes);
 void grpc_call_send_filler(struct grpc_call *call, uint32_t bytes);
-void grpc_call_send_message(struct grpc_call *call, uint32_t bytes); /* a prefix, and then filler */
+/* Send a gRPC message with `bytes` bytes of filler as its payload. */
+void grpc_call_send_message(struct grpc_call *call, uint32_t bytes);
 void grpc_call_end(struct grpc_call *call);
 void grpc_call_cancel(struct grpc_call *call);
 bool grpc_call_has_header(const struct grpc_call *call, const char *line);

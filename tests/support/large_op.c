@@ -1,4 +1,4 @@
-/* Makes the operations of large_op.h. */
+/* Builds very large changes from a few bytes of a fuzzer's input (see large_op.h). */
 #include "large_op.h"
 
 #include "../../src/model/etcd.h"
@@ -25,7 +25,7 @@ static struct fs_str text_of(const struct buf *b)
 	return (struct fs_str){(const char *)b->data, (uint32_t)b->len};
 }
 
-/* The directory of the keys, with a slash at its end. */
+/* Write the path of the directory that contains the change's keys, with a slash at its end. */
 static void make_dir_path(struct buf *b, const struct large_change *c)
 {
 	buf_clear(b);

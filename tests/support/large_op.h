@@ -7,14 +7,14 @@
 #include "any_op.h"
 
 enum large_kind {
-	/* one operation */
+	/* Changes that are a single operation: */
 	LARGE_PUT,
 	LARGE_DELETE,
 	LARGE_TXN_SET,
 	LARGE_TXN_DELETE,
 	LARGE_ETCD_PUT,
 	LARGE_ETCD_DELETE,
-	/* a series of operations */
+	/* Changes that are a series of operations: */
 	LARGE_OWNED,
 	LARGE_LINKS,
 	LARGE_UNLINKS,

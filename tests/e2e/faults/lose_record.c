@@ -13,7 +13,7 @@
 #include <rocksdb/c.h>
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static rocksdb_t *store; /* NULL: it is not open */
+static rocksdb_t *store; /* the node's database; NULL while it is not open */
 static char request_path[PATH_MAX];
 
 static void delete_last_record(char kind)
