@@ -22,6 +22,8 @@ store_op_fn store_op_past_scan, store_op_past_drain, store_op_scrub;
 /* op_past.c */
 store_op_fn store_op_past_set, store_op_past_name, store_op_past_unname, store_op_past_drop,
         store_op_past_list, store_op_past_find, store_op_past_changes;
+/* op_past_compare.c */
+store_op_fn store_op_past_compare;
 /* op_past_read.c: executes an operation with FS_READS_PAST at the point fs_op.at. It checks the rights itself. */
 store_op_fn store_op_read_past;
 /* op_quota.c */
@@ -34,7 +36,7 @@ store_op_fn store_op_remove, store_op_remove_vanishing;
 /* op_rename.c */
 store_op_fn store_op_rename;
 /* op_restore.c */
-store_op_fn store_op_restore, store_op_past_compare;
+store_op_fn store_op_restore;
 /* op_session.c */
 store_op_fn store_op_session_open, store_op_session_close, store_op_session_expire,
         store_op_release, store_op_etcd_grant, store_op_etcd_revoke, store_op_etcd_leases;
