@@ -93,7 +93,7 @@ enum history_missed store_history_missed(struct store *s, const struct etcd_rang
                                          const struct access_view *view, raft_index from,
                                          struct history_event *put)
 {
-	const struct summary_indexes last = summary_find(store_history_summary(s), range);
+	const struct summary_indexes last = summary_find(store_backlog_summary(s), range);
 	const bool may_be_deleted = last.deleted >= from;
 	struct old_keys keys = {from, store_history_start(s), .put = put};
 

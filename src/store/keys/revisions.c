@@ -70,7 +70,7 @@ struct store_key_name store_key_name_of(struct store *s, const struct store_name
 static bool read_value(struct store *s, const struct store_inode *n, struct buf *b,
                        struct etcd_key *key)
 {
-	if (!store_history_wants(s, n->attr.size))
+	if (!store_backlog_wants(s, n->attr.size))
 		return false;
 	buf_clear(b);
 	store_file_read(s, n, 0, n->attr.size, b);
@@ -82,13 +82,13 @@ static void add_event(struct store *s, struct history_event *e, const struct sto
 {
 	e->zone = n->zone;
 	e->last_zone = store_access_table(s)->last_zone;
-	store_history_add(s, e);
+	store_backlog_add(s, e);
 }
 
 /* `has_zones`: the zones below the prefix have changed too. */
 static void add_gap(struct store *s, struct fs_str prefix, bool has_zones)
 {
-	store_history_add(
+	store_backlog_add(
 	        s, &(struct history_event){
 	                   HISTORY_GAP,
 	                   .key = {prefix, .mod_revision = s->pos.index,

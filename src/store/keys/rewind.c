@@ -83,7 +83,7 @@ static void add_old_state(struct store *s, struct store_rewind *rw, const struct
  * backlog has the destroyed values until store_scrub_begin(). */
 static bool can_reach(struct store *s, raft_index revision)
 {
-	return s->history != NULL && revision + 1 >= store_history_start(s) &&
+	return s->backlog != NULL && revision + 1 >= store_history_start(s) &&
 	       revision >= s->settings.scrub_index &&
 	       revision >= store_history_compacted(s, s->origin.caller);
 }
@@ -150,10 +150,10 @@ void store_reader_borrow_history(struct store *reader, struct store *s, const st
 		if (step.kind == ETCD_RANGE && step.revision > 0)
 			oldest = MIN(oldest, (raft_index)step.revision);
 	if (oldest < s->m.applied.index)
-		store_history_lend(s, reader, MAX(oldest, s->settings.scrub_index) + 1);
+		store_backlog_lend(s, reader, MAX(oldest, s->settings.scrub_index) + 1);
 }
 
 void store_reader_return_history(struct store *reader)
 {
-	store_history_free(reader);
+	store_backlog_free(reader);
 }

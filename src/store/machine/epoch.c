@@ -94,6 +94,6 @@ int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, 
 		return rc;
 	s->m.installed = s->m.applied;
 	/* A watch must learn that it has missed changes, so the watch backlog begins anew. */
-	store_history_free(s);
-	return store_history_load(s) == 0 ? 0 : store_give_failure(s, err);
+	store_backlog_free(s);
+	return store_backlog_load(s) == 0 ? 0 : store_give_failure(s, err);
 }

@@ -54,7 +54,7 @@ struct store_flush *store_flush_begin(struct store *s)
 	    s->committed.index == s->flusher->durable.index)
 		return NULL;
 	if (f == NULL) {
-		store_history_save(s, false);
+		store_backlog_save(s, false);
 		f = s->flusher->flush = mem_zalloc(sizeof(*f));
 		f->s = s;
 		f->layers = engine_freeze(s->e);
@@ -68,7 +68,7 @@ struct store_flush *store_flush_begin(struct store *s)
 void store_save_events(struct store *s)
 {
 	if (store_commit(s, NULL) == 0)
-		store_history_save(s, false);
+		store_backlog_save(s, false);
 }
 
 void store_flush_work(struct store_flush *f)

@@ -181,7 +181,7 @@ static int load_state(struct store *s)
 	int rc = load_meta(s);
 
 	if (rc < 0 || load_tables(s) != 0 || store_sorted_load(s) != 0 ||
-	    store_history_load(s) != 0)
+	    store_backlog_load(s) != 0)
 		return STORE_FAILED;
 	return rc == 0 ? create_state(s) : 0;
 }
@@ -223,7 +223,7 @@ static void free_store(struct store *s)
 	store_authors_free(s);
 	free(s->notes->at);
 	free(s->points->at);
-	store_history_free(s);
+	store_backlog_free(s);
 	store_listings_free(s);
 	store_paths_free(s);
 	buf_free(&s->old->value);
@@ -276,7 +276,7 @@ void store_close(struct store *s)
 	rfs_check(!s->flusher->flushing && s->snapshots == 0);
 	store_flush_drop(s);
 	engine_rollback(s->e, 0);
-	store_history_save(s, true);
+	store_backlog_save(s, true);
 	if (!is_engine_borrowed(s))
 		engine_close(s->e);
 	else

@@ -99,7 +99,7 @@ struct store {
 	struct store_linger_queue *lingering;
 	struct store_pending_unlinks *pending_unlinks;
 	struct store_trees *trees;
-	struct store_history *history;  /* NULL: this is a reader */
+	struct store_history *backlog;  /* NULL: this is a reader */
 	struct store_listing *listings; /* a list; NULL: none */
 	struct store_old_key *old;
 	struct store_roster_copy *roster;

@@ -341,15 +341,15 @@ static void evict_forgotten(struct store_history *h)
 
 void store_history_forget(struct store *s, raft_index upto)
 {
-	s->history->start = MAX(s->history->start, upto + 1);
-	s->history->has_unsaved = true;
-	summary_forget(&s->history->summary, upto);
-	evict_forgotten(s->history);
+	s->backlog->start = MAX(s->backlog->start, upto + 1);
+	s->backlog->has_unsaved = true;
+	summary_forget(&s->backlog->summary, upto);
+	evict_forgotten(s->backlog);
 }
 
-void store_history_free(struct store *s)
+void store_backlog_free(struct store *s)
 {
-	struct store_history *h = s->history;
+	struct store_history *h = s->backlog;
 
 	if (h == NULL)
 		return;
@@ -365,20 +365,20 @@ void store_history_free(struct store *s)
 	buf_free(&h->encoded);
 	free(h->events);
 	free(h);
-	s->history = NULL;
+	s->backlog = NULL;
 }
 
 /* ---- adding ---- */
 
 void store_history_enlarge(struct store *s)
 {
-	if (s->history != NULL)
-		s->history->is_enlarged = true;
+	if (s->backlog != NULL)
+		s->backlog->is_enlarged = true;
 }
 
-bool store_history_wants(struct store *s, uint64_t value_bytes)
+bool store_backlog_wants(struct store *s, uint64_t value_bytes)
 {
-	struct store_history *h = s->history;
+	struct store_history *h = s->backlog;
 
 	if (s->trial || !is_large(value_bytes))
 		return !s->trial;
@@ -389,9 +389,9 @@ bool store_history_wants(struct store *s, uint64_t value_bytes)
 	return h->entry_bytes <= h->bytes_max;
 }
 
-void store_history_add(struct store *s, const struct history_event *e)
+void store_backlog_add(struct store *s, const struct history_event *e)
 {
-	struct store_history *h = s->history;
+	struct store_history *h = s->backlog;
 
 	if (s->trial)
 		return;
@@ -407,38 +407,38 @@ void store_history_add(struct store *s, const struct history_event *e)
 
 void store_history_note_move(struct store *s)
 {
-	s->history->moved_at = s->pos.index;
+	s->backlog->moved_at = s->pos.index;
 }
 
 void store_history_note_new_zones(struct store *s)
 {
-	s->history->rezoned_move_at = s->history->moved_at;
+	s->backlog->rezoned_move_at = s->backlog->moved_at;
 }
 
 /* ---- reading ---- */
 
 raft_index store_history_start(const struct store *s)
 {
-	return s->history->start;
+	return s->backlog->start;
 }
 
 uint64_t store_history_find(const struct store *s, raft_index index)
 {
-	return find_event(s->history, index);
+	return find_event(s->backlog, index);
 }
 
 bool store_history_get(const struct store *s, uint64_t number, struct history_event *e)
 {
-	if (number < s->history->first || number >= s->history->end)
+	if (number < s->backlog->first || number >= s->backlog->end)
 		return false;
-	*e = decode_event(s->history->events[number]);
+	*e = decode_event(s->backlog->events[number]);
 	return true;
 }
 
-const struct summary *store_history_summary(struct store *s)
+const struct summary *store_backlog_summary(struct store *s)
 {
-	summarize_events(s->history, store_history_find(s, s->history->start));
-	return &s->history->summary;
+	summarize_events(s->backlog, store_history_find(s, s->backlog->start));
+	return &s->backlog->summary;
 }
 
 /* A gap in a closed directory matters only if a part of that directory has become a readable zone
@@ -475,7 +475,7 @@ enum history_sight store_history_sight(const struct store *s, const struct histo
 	    access_level_of_key(view, e->key.path) < ACCESS_READ)
 		return HISTORY_UNRELATED;
 	if (view == NULL ||
-	    (e->key.mod_revision > s->history->rezoned_move_at &&
+	    (e->key.mod_revision > s->backlog->rezoned_move_at &&
 	     access_find_zone(store_access_table(s), e->zone) != NULL) ||
 	    access_level_of_inode(view, &file) >= ACCESS_READ)
 		return HISTORY_VISIBLE;
@@ -485,24 +485,24 @@ enum history_sight store_history_sight(const struct store *s, const struct histo
 
 struct store_history_reach store_history_reach(const struct store *s)
 {
-	const struct store_history *h = s->history;
+	const struct store_history *h = s->backlog;
 
 	return (struct store_history_reach){h->start, h->start_date_s, h->bytes + h->large_bytes};
 }
 
-void store_history_lend(struct store *s, struct store *reader, raft_index from)
+void store_backlog_lend(struct store *s, struct store *reader, raft_index from)
 {
-	struct store_history *h = s->history;
+	struct store_history *h = s->backlog;
 	const raft_index start = MAX(from, h->start);
 	const size_t first = store_history_find(s, start), n = h->end - first;
 
-	reader->history = mem_zalloc(sizeof(*h));
-	reader->history->lender = h;
-	reader->history->start = start;
-	reader->history->end = n;
-	reader->history->rezoned_move_at = h->rezoned_move_at;
+	reader->backlog = mem_zalloc(sizeof(*h));
+	reader->backlog->lender = h;
+	reader->backlog->start = start;
+	reader->backlog->end = n;
+	reader->backlog->rezoned_move_at = h->rezoned_move_at;
 	if (n > 0)
-		reader->history->events = mem_dup(h->events + first, n * sizeof(*h->events));
+		reader->backlog->events = mem_dup(h->events + first, n * sizeof(*h->events));
 	h->lent_from = h->n_readers++ == 0 ? start : MIN(h->lent_from, start);
 }
 
@@ -610,7 +610,7 @@ static bool saves_scrubbed_events(const struct store *s)
 	const raft_index scrub = s->settings.scrub_index;
 
 	return scrub != 0 && scrub <= s->committed.index &&
-	       (s->history->saved.start <= scrub || s->history->summary.unknown < scrub);
+	       (s->backlog->saved.start <= scrub || s->backlog->summary.unknown < scrub);
 }
 
 static void save_events(struct store *s, struct store_history *h, size_t bytes_max)
@@ -638,9 +638,9 @@ static void save_events(struct store *s, struct store_history *h, size_t bytes_m
 	buf_free(&b);
 }
 
-void store_history_save(struct store *s, bool is_stopping)
+void store_backlog_save(struct store *s, bool is_stopping)
 {
-	struct store_history *h = s->history;
+	struct store_history *h = s->backlog;
 	const bool saves_more = is_stopping && h->is_enlarged && h->saved.start > h->start;
 
 	if (s->opts.read_only || (h->saved.applied == s->committed.index && !saves_more))
@@ -659,7 +659,7 @@ void store_history_save(struct store *s, bool is_stopping)
 static const char *load_part(struct store *s, const struct store_walk *w, void *bytes)
 {
 	if (w->key.second == 0)
-		return record_get_numbers(w->value, &s->history->saved, sizeof(struct saved));
+		return record_get_numbers(w->value, &s->backlog->saved, sizeof(struct saved));
 	buf_put(bytes, w->value.p, w->value.len);
 	return NULL;
 }
@@ -669,27 +669,27 @@ static int load_events(struct store *s, const struct buf *bytes)
 	struct reader r = reader_of(bytes->data, bytes->len);
 	struct history_event e;
 
-	s->history->start = s->history->saved.start;
-	s->history->summary.unknown =
-	        s->history->start - 1; /* if an earlier release has saved them */
+	s->backlog->start = s->backlog->saved.start;
+	s->backlog->summary.unknown =
+	        s->backlog->start - 1; /* if an earlier release has saved them */
 	while (reader_left(&r) > 0) {
 		if (!get_event(&r, &e))
 			return store_fail(s, RFS_ECORRUPT,
 			                  "the saved history of key changes is damaged");
-		if (e.key.mod_revision < s->history->saved.start) {
-			load_summary_entry(&s->history->summary, &e);
+		if (e.key.mod_revision < s->backlog->saved.start) {
+			load_summary_entry(&s->backlog->summary, &e);
 			continue;
 		}
 		get_zones(s, &e);
-		store_history_add(s, &e);
+		store_backlog_add(s, &e);
 	}
 	return 0;
 }
 
-int store_history_load(struct store *s)
+int store_backlog_load(struct store *s)
 {
 	const struct record_key prefix = record_prefix(RECORD_HISTORY);
-	struct store_history *h = s->history = mem_zalloc(sizeof(*h));
+	struct store_history *h = s->backlog = mem_zalloc(sizeof(*h));
 	struct buf bytes = {0};
 	int rc = store_each_record(s, &prefix, load_part, &bytes);
 

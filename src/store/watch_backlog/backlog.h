@@ -8,17 +8,17 @@
 
 /* Whether the watch backlog would keep a value of this size. If so, the caller must include the value in the
  * event. */
-bool store_history_wants(struct store *s, uint64_t value_bytes);
-void store_history_add(struct store *s, const struct history_event *e);
+bool store_backlog_wants(struct store *s, uint64_t value_bytes);
+void store_backlog_add(struct store *s, const struct history_event *e);
 /* Let a new reader of `s` see the events from the log index `from` on, without copying them. They
- * are not evicted until store_history_free(reader), so the watch backlog may exceed its limit meanwhile. */
-void store_history_lend(struct store *s, struct store *reader, raft_index from);
+ * are not evicted until store_backlog_free(reader), so the watch backlog may exceed its limit meanwhile. */
+void store_backlog_lend(struct store *s, struct store *reader, raft_index from);
 /* A summary of the keys that the events before store_history_start() have changed. It may also cover some later
  * events. */
-const struct summary *store_history_summary(struct store *s);
-int store_history_load(struct store *s);
+const struct summary *store_backlog_summary(struct store *s);
+int store_backlog_load(struct store *s);
 /* Write the watch backlog to the engine. The engine must have no uncommitted changes. */
-void store_history_save(struct store *s, bool is_stopping);
-void store_history_free(struct store *s);
+void store_backlog_save(struct store *s, bool is_stopping);
+void store_backlog_free(struct store *s);
 
 #endif
