@@ -1,4 +1,4 @@
-/* The order of keys. */
+/* Compares the keys of the storage engine. */
 #include "bytes.h"
 
 #include "../base/buf.h"
@@ -7,7 +7,8 @@ int engine_bytes_cmp(struct engine_bytes a, struct engine_bytes b)
 {
 	size_t n = a.len < b.len ? a.len : b.len, i = 0;
 
-	for (; i + 8 <= n; i += 8) /* faster than memcmp() for short keys */
+	/* Compare eight bytes at a time. For short keys, this is faster than memcmp(). */
+	for (; i + 8 <= n; i += 8)
 		if (get_be64(a.p + i) != get_be64(b.p + i))
 			return get_be64(a.p + i) < get_be64(b.p + i) ? -1 : 1;
 	for (; i < n; i++)

@@ -28,7 +28,8 @@ static struct engine_cursor *empty_cursor_open(struct store_engine *e,
                                                struct engine_bytes from, struct engine_bytes end)
 {
 	(void)v, (void)from, (void)end;
-	return (struct engine_cursor *)e; /* any pointer but NULL */
+	/* This cursor has no state, so any pointer other than NULL will do. */
+	return (struct engine_cursor *)e;
 }
 
 static int empty_cursor_next(struct engine_cursor *c, struct engine_bytes *key,

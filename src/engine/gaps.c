@@ -1,4 +1,4 @@
-/* Keeps the ranges without records (gaps.h) in a sorted array. */
+/* Keeps the key ranges that are known to have no records (the gaps) in a sorted array. */
 #include "gaps.h"
 
 #include <stdlib.h>
@@ -17,7 +17,7 @@ static struct engine_bytes end_of(const struct gap *g)
 	return (struct engine_bytes){g->end, g->end_len};
 }
 
-/* The number of gaps that end at or below `key`. */
+/* The number of known empty key ranges (gaps) that end at or below `key`. */
 static size_t count_ended(const struct gaps *all, struct engine_bytes key)
 {
 	size_t low = 0, high = all->n;

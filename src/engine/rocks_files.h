@@ -6,7 +6,7 @@
 #include <rocksdb/c.h>
 #include "../base/err.h"
 
-/* See engine_vtable.check_files(). */
+/* Returns RFS_ECORRUPT if a file of the open database in `dir` is missing. Any thread may call this. */
 int rocks_files_check(rocksdb_t *db, const char *dir, struct rfs_err *err);
 
 #endif

@@ -1,5 +1,6 @@
-/* A scrub compacts all levels, and waits until the replaced tables are deleted. RocksDB's C interface does
- * not say whether a compaction has failed, so the numbers of the table files must show its success. */
+/* Erases overwritten values from the disk (a scrub): compacts all levels of RocksDB, and waits until the replaced table
+ * files are deleted. RocksDB's C interface does not say whether a compaction has failed. So this code checks by the
+ * file numbers that no table from before the compaction is still in use. */
 #include "rocks_scrub.h"
 
 #include <dirent.h>
@@ -12,8 +13,10 @@
 #include "../base/fsdir.h"
 #include "../base/mem.h"
 
-#define MARK_FILE "SCRUBBED" /* contains the mark as a decimal number */
-/* rocksdb::BottommostLevelCompaction::kForceOptimized: also rewrite the last level, but only once. */
+/* This file contains the number (mark) of the last completed scrub, in decimal. */
+#define MARK_FILE "SCRUBBED"
+/* The value of RocksDB's option BottommostLevelCompaction::kForceOptimized. With it, a manual compaction also rewrites
+ * the tables of the last level, except those that it has just written itself. */
 #define BOTTOMMOST_FORCE 3
 
 /* The number in a name such as "000123.sst" or "/000123.sst"; 0: this is no table. */
@@ -79,8 +82,8 @@ uint64_t rocks_scrub_read_mark(const char *dir)
 	return *end == '\n' ? mark : 0;
 }
 
-/* Record that the scrub `mark` is complete. Sync the directory first, so that the old tables cannot reappear
- * after a crash. */
+/* Write to disk that the scrub with the number `mark` is complete. Sync the directory first, so that the deleted table
+ * files cannot reappear after a crash. */
 static int write_mark(const char *dir, uint64_t mark, struct rfs_err *err)
 {
 	char *path = mem_printf("%s/" MARK_FILE, dir), temporary[PATH_MAX];

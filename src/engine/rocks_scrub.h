@@ -7,16 +7,20 @@
 #include <stdint.h>
 #include "../base/err.h"
 
-/* The progress of a scrub. Initialize it with zeros. */
+/* How far a scrub has got, so that a retry need not rewrite the database again. Initialize it with zeros. */
 struct rocks_scrub {
-	uint64_t compacted;  /* the mark of the last scrub that has rewritten all tables */
-	uint64_t last_table; /* the highest number of a table file after that rewrite */
+	/* The number (mark) of the last scrub that has rewritten all table files. */
+	uint64_t compacted;
+	/* The highest number of a table file right after that rewrite. The replaced files are among those up to this
+	 * number. */
+	uint64_t last_table;
 };
 
-/* See engine_vtable.scrub(). */
+/* Erase all overwritten and deleted values from the files, except those that open RocksDB snapshots still show. Then
+ * store `mark`. After an error, call this again later. -EAGAIN means that a cursor still uses an old file. */
 int rocks_scrub_run(struct rocks_scrub *sc, rocksdb_t *db, const char *dir, uint64_t mark,
                     struct rfs_err *err);
-/* The mark of the last scrub; 0 if there was none, or if it cannot be read. */
+/* Read the number (mark) of the last completed scrub. Returns 0 if there was none, or if it cannot be read. */
 uint64_t rocks_scrub_read_mark(const char *dir);
 
 #endif
