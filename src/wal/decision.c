@@ -1,4 +1,4 @@
-/* Encodes decisions, and finds them in the log. */
+/* Encodes the log entries that declare an earlier, tentative entry valid or void, and finds them in the log. */
 #include "decision.h"
 
 #include <inttypes.h>
@@ -9,7 +9,8 @@ void decision_put(struct buf *b, raft_index index, enum decision decision)
 	buf_put_u8(b, decision == DECISION_VALID);
 }
 
-/* Set `decision` if entry `at` is about entry `index`. */
+/* Read the decision entry at the log index `at`. If it decides on the tentative entry at `index`, store its verdict in
+ * *decision. */
 static int read_decision(struct wal *w, raft_index at, raft_index index, enum decision *decision,
                          struct rfs_err *err)
 {

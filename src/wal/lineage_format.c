@@ -1,4 +1,5 @@
-/* Encodes and decodes the file `lineage`. */
+/* Encodes and decodes the file `lineage`, in which a node remembers its own recent terms and the progress of its
+ * peers. */
 #include "lineage_format.h"
 
 #include "../base/crc.h"

@@ -1,4 +1,6 @@
-/* The bytes of the file `lineage` (replica/agreement/lineage_file.h). Tools use this without a replica. */
+/* The format of the file `lineage`. In it, a node remembers its own recent terms and the progress of its peers, to
+ * detect a node whose disk was rolled back to an old image. A node uses the file through
+ * replica/agreement/lineage_file.h; the offline tools use these functions directly. */
 #ifndef RFS_WAL_LINEAGE_FORMAT_H
 #define RFS_WAL_LINEAGE_FORMAT_H
 
@@ -13,42 +15,59 @@
 struct term_span {
 	raft_term term;
 	raft_index first, last;
-	uint64_t id;   /* index and checksum of the term's first command; 0: not known */
-	bool is_whole; /* this node has applied each entry of the term up to `last` */
+	/* Tells this term from another one with the same number. It is made of the index and the checksum of the term's
+	 * first command, or is 0 if these are not known. */
+	uint64_t id;
+	/* This node has itself applied all entries of the term up to `last`, and has skipped none through a Raft
+	 * snapshot. */
+	bool is_whole;
 };
 
-/* The term and the log position that a node has reached. Both values only grow, unless the node is rolled back. */
+/* The term and the log position that a node has reached. Both values only grow, unless the node's disk is rolled back
+ * to an old image. */
 struct progress {
 	raft_term term;
-	struct raft_pos held; /* a committed entry on the node's disk */
+	/* The position of a committed entry that the node has on its disk. */
+	struct raft_pos held;
 };
 
 struct peer_record {
 	raft_id id;
 	uint64_t incarnation;
-	struct progress theirs; /* what this node remembers of the peer */
-	struct progress ours;   /* what the peer remembers of this node, if that shows a rollback */
-	raft_index differs_at;  /* not 0: the states of the two nodes differ after this entry */
-	bool agrees;            /* the peer has agreed since the latest difference was found */
-	bool was_member;        /* this node has known the peer as a member */
+	/* The term and the log position that this node has seen the peer reach. */
+	struct progress theirs;
+	/* The term and the log position that the peer has seen this node reach. Only set if they prove that this node
+	 * has lost data since. */
+	struct progress ours;
+	/* The index of a log entry after which the peer's state differed from this node's; 0 if no difference is
+	 * known. */
+	raft_index differs_at;
+	/* The peer has confirmed this node's state since this node last found a difference from any peer. */
+	bool agrees;
+	bool was_member; /* this node has seen the peer in a Raft configuration */
 };
 
 struct lineage_records {
-	uint64_t incarnation;                      /* of this node */
-	struct term_span terms[LINEAGE_TERMS_MAX]; /* the oldest first */
+	/* The random number that this node chose when it created its data directory. */
+	uint64_t incarnation;
+	struct term_span terms[LINEAGE_TERMS_MAX]; /* this node's latest terms, the oldest first */
 	size_t n_terms;
 	struct peer_record peers[LINEAGE_PEERS_MAX];
 	size_t n_peers;
-	raft_index repaired; /* the applied index after the last repair of the store */
-	/* A node whose joining this node has forgotten, because it was rolled back to a time when it was the only
-	 * voter; 0: none. */
+	/* The applied index after this node last replaced its damaged store by a Raft snapshot. */
+	raft_index repaired;
+	/* The id of a node that has joined the cluster, but that this node does not know, because this node's disk was
+	 * rolled back to a time when it was the only voter. 0 if there is no such node. */
 	raft_id forgotten;
-	bool is_diverged; /* only for tools: see datadir_is_diverged() */
+	/* This node's data conflicts with a peer's, and no majority agrees with it. The flag is stored only for the
+	 * tools, which read it with datadir_is_diverged(). */
+	bool is_diverged;
 };
 
 /* Read the file into the empty buffer `saved`, and decode it. Errors: RFS_ECORRUPT, RFS_EPROTO, -errno. */
 int lineage_format_read(const struct file_ops *f, const char *path, struct buf *saved,
                         struct lineage_records *out);
-void lineage_format_encode(const struct lineage_records *rs, struct buf *out); /* replaces `out` */
+/* Encode the whole file into `out`, replacing what `out` contained. */
+void lineage_format_encode(const struct lineage_records *rs, struct buf *out);
 
 #endif
