@@ -1,28 +1,30 @@
-/* Finds the file or directory (the *place*) to which each image of the history belongs, so that the leader can
- * divide the history's space among the places. Only the leader's choices depend on this. Thread: the store's
- * owner. */
+/* Finds the file or directory (the *place*) to which each old value in the history belongs, so that the leader can
+ * divide the history's space fairly among them. The state machine does not depend on the results. Call these functions
+ * on the thread that owns the store. */
 #ifndef RFS_STORE_PLACES_H
 #define RFS_STORE_PLACES_H
 
 #include "past.h"
 
-#define STORE_PLACE_DEPTH_MAX 16u /* a deeper file counts as its ancestor at this depth */
+/* A file that lies deeper in the tree is attributed to its ancestor at this depth. */
+#define STORE_PLACE_DEPTH_MAX 16u
 
 /* A path from the root. Each component is given as its cookie, the number that identifies a name in its directory. */
 struct store_place {
 	uint64_t names[STORE_PLACE_DEPTH_MAX];
 	unsigned depth;
-	bool is_unnamed; /* the image belongs to a file that no point shows, so `depth` is 0 */
+	/* The old value belongs to a file that has no path in any kept tree. `depth` is then 0. */
+	bool is_unnamed;
 };
 
-/* The state of a search for places. It remembers the names of directories and large files, because their
- * records can be freed long after their names were removed. */
+/* Holds the state between calls of store_locator_find(). It remembers the names of directories and large files, because
+ * their records can be freed long after their names were removed. */
 struct store_locator;
 
 struct store_locator *store_locator_new(void);
-void store_locator_free(struct store_locator *l); /* may be NULL */
-/* Find the place of an image. Pass the images point by point, beginning with the oldest point; the point of the
- * previous call may be repeated. The result is borrowed until the next call. */
+void store_locator_free(struct store_locator *l); /* `l` may be NULL */
+/* Find the path of the file to which the saved old value `image` belongs. Pass the values in the order of their history
+ * points, the oldest first; several may have the same point. The result is borrowed until the next call. */
 const struct store_place *store_locator_find(struct store_locator *l, struct store *s,
                                              struct past_cursor image);
 

@@ -1,17 +1,19 @@
-/* Lists the changes between points (FS_OP_PAST_CHANGES).
+/* Lists the changes of files between two points of the history (FS_OP_PAST_CHANGES).
  *
- * Two trees differ only in the records that have images at the points between them, and j records list these
- * images. So the cost of a comparison depends on what has changed, and not on the size of the tree.
+ * Two trees differ only in the records that have before-images (saved old values) at the points between them, and the
+ * journal (the j records) lists these images. So the cost of a comparison depends on what has changed, and not on the
+ * size of the tree.
  *
- * The points are read from the newest to the oldest. Dropping a point moves its images to an older one, so a
- * client that reads page by page misses none of them.
+ * The points are read from the newest to the oldest. Dropping a point moves its images to an older one, so a client
+ * that reads page by page misses none of them.
  *
- * The *filter* is the path whose changes the client wants. It also selects the keys in the table of keys that
- * are at or below this path. Creating the table is not reported: before the table existed, it counts as empty.
+ * The *filter* is the path whose changes the client wants. It also selects the etcd keys at or below this path that are
+ * stored in the hidden table of keys. Creating that table is not reported: before it existed, it counts as empty.
  *
- * A reported change may *cover* changes of earlier commands (covered.h). With FS_F_EACH and FS_F_NAMES, each
- * covered command gets an item without attributes, which precedes the change. Changes that cancel each other
- * out are then listed too, without attributes and with is_sampled. */
+ * If several user commands have changed a file between two points, the reported change is that of the last one, and
+ * *covers* the others (covered.h). With FS_F_EACH and FS_F_NAMES, each covered command gets an item without attributes,
+ * which precedes the change. Changes that cancel each other out are then listed too, without attributes and with
+ * is_sampled. */
 #include "pages.h"
 #include "past_rights.h"
 
@@ -23,10 +25,11 @@
 #include "../records/authors.h"
 #include "covered.h"
 
-/* Special values of past_cursor.first, which no record has. With them, past_cursor.point is the older of the
- * two compared points. */
+/* These two special values of past_cursor.first occur in no record. With either, past_cursor.point is the older of the
+ * two compared history points. AFTER_POINT means that their comparison is complete. */
 #define AFTER_POINT PAST_CURSOR_MAX
-/* The table of keys is being listed, and past_cursor.second is the cookie of its next name. */
+/* The cursor is in a newly created table of keys (.raft/keys), and past_cursor.second is the position of the next name
+ * to list. */
 #define IN_NEW_TABLE (AFTER_POINT - 1)
 
 struct comparison {
@@ -34,21 +37,29 @@ struct comparison {
 	struct fs_str filter;
 	uint64_t work_end;
 	struct past_cursor next;
-	bool is_log; /* each pair of neighbouring points is compared */
+	/* Compare each history point with the next one, as for `raftctl log`, and not only the first with the last. */
+	bool is_log;
 	bool lists_covered;
-	bool may_cover;    /* there is more than one change between the two points */
-	bool hides_change; /* a change was left out although the caller may read its path */
+	/* Several log entries have changed files between the two history points, so a later change may hide an earlier
+	 * one. */
+	bool may_cover;
+	/* A change was left out for lack of rights to its inode, although the caller may read its path. */
+	bool hides_change;
 	struct past_tree from, to;
-	struct record_stamp last_change; /* the last change that `to` contains */
-	bool compares_tree;              /* the filter is the same directory at both points */
-	uint64_t table; /* inode of the table of keys; 0: the filter selects none of its keys */
-	/* The inode and the path of the name that is being compared, at both points. */
+	/* The index, the time and the author of the last change that the newer tree contains. */
+	struct record_stamp last_change;
+	/* The requested path is the same directory in both trees, so the files below it must be compared. */
+	bool compares_tree;
+	/* The inode number of the hidden directory .raft/keys, or 0 if none of its keys can be at or below the
+	 * requested path. */
+	uint64_t table;
+	/* The inode and the path of the name that is being compared, in the older and in the newer tree. */
 	struct past_inode before, after;
 	struct store_full_path old_path, path;
 	struct buf xattrs;
 };
 
-/* ---- one change ---- */
+/* ---- reporting one change ---- */
 
 static bool has_other_xattrs(struct comparison *c)
 {
@@ -62,13 +73,14 @@ static bool has_other_xattrs(struct comparison *c)
 	       engine_bytes_cmp(record, (struct engine_bytes){c->xattrs.data, c->xattrs.len}) != 0;
 }
 
-/* Whether the inode differs between c->before and c->after. New hard links and the times of directories do not
- * count. */
+/* Whether a file has changed between its older version c->before and its newer one c->after. New hard links and the
+ * times of directories do not count. */
 static bool has_changed(struct comparison *c)
 {
 	const struct store_inode *a = &c->before.n, *b = &c->after.n;
 
-	/* If a directory's history is off, its files may differ. The client then fails to list them. */
+	/* If the history was off for a directory, its files may differ without a trace. So report it as changed. The
+	 * client finds out the reason when it tries to list the directory. */
 	if (!c->is_log && (a->is_unkept || b->is_unkept))
 		return true;
 	if (a->attr.version == b->attr.version)
@@ -87,8 +99,9 @@ static bool is_between(const struct comparison *c, uint64_t index)
 	return index > c->from.point && index <= c->to.point;
 }
 
-/* Find the log entry to report as the cause of a change. `image` is the image of the changed record. If a name
- * has changed only because a directory above it has, the result is c->last_change. */
+/* Find the log entry to report as the cause of a change. `image` is the saved old value of the changed record. If a
+ * path has changed only because a directory above it has, the exact entry is not known, and the last one of the newer
+ * tree is reported. */
 static struct record_stamp find_stamp(const struct comparison *c, const struct record_image *image)
 {
 	const struct store_inode *n = &c->after.n;
@@ -106,8 +119,8 @@ static bool is_hidden(const struct past_tree *t, const struct past_inode *file, 
 	                                 access_level_of_path(t->s->view, path) < ACCESS_STAT);
 }
 
-/* If earlier commands have changed the same file between the two points, set out->is_sampled. Also list these
- * commands if the client has asked for them. */
+/* Earlier user commands may have changed the same file between the two history points, and the history lacks their
+ * results. If so, set out->is_sampled, and list these commands if the client has asked for them. */
 static void put_covered(struct comparison *c, const struct record_image *image,
                         const struct record_stamp *last, struct past_change *out)
 {
@@ -130,9 +143,9 @@ static void put_covered(struct comparison *c, const struct record_image *image,
 		                              .stamp = store_stamp_export(c->s, &covered.at[i])});
 }
 
-/* Report that several commands have changed a record in `dir` and have left it as it was. Call compares_dir()
- * for `dir` first. The item has the path of `dir`, because the history does not know a name that was created
- * and removed between two points. */
+/* Report that several user commands have changed something in `dir`, but have left it as it was. The item gets the path
+ * of `dir`, because the history does not know a name that was created and removed between two of its points. Call
+ * compares_dir() for `dir` first. */
 static void put_cancelled(struct comparison *c, uint64_t dir, const struct record_image *image,
                           struct record_stamp last)
 {
@@ -180,14 +193,16 @@ static void put_change(struct comparison *c, const struct record_image *image)
 	if (c->may_cover)
 		put_covered(c, image, &stamp, &out);
 	else if (c->is_log)
-		out.is_sampled = false; /* the first change may have been only a lock operation */
+		/* Only one visible change lies between the two points, so no version is missing. An earlier write of
+		 * the record was internal, such as a lock operation. */
+		out.is_sampled = false;
 	out.is_written = out.before.ino == out.after.ino && !S_ISDIR(out.after.mode) &&
 	                 (out.before.size != out.after.size ||
 	                  c->before.n.rewritten_at != c->after.n.rewritten_at);
 	past_change_put(&c->s->out, &out);
 }
 
-/* ---- the records that a point lists ---- */
+/* ---- comparing the records that have changed after a history point ---- */
 
 static bool is_in_filter(const struct comparison *c, struct fs_str path)
 {
@@ -199,8 +214,8 @@ static bool is_table_path(struct fs_str path)
 	return fs_str_cmp(path, FS_STR(KEY_TABLE_NAME)) == 0;
 }
 
-/* Whether the names in `dir` must be compared. That is so for the table of keys, and for a directory that
- * exists at both points and is within the filter at one of them. In the second case, this also sets dir_path in
+/* Whether the names in `dir` must be compared. That is so for the hidden table of keys, and for a directory that exists
+ * in both trees and lies within the requested path in at least one. For such a directory, this also sets dir_path in
  * both trees. */
 static bool compares_dir(struct comparison *c, uint64_t dir)
 {
@@ -260,8 +275,8 @@ static bool copy_dentry(struct past_tree *t, struct past_subject of, struct reco
 	return true;
 }
 
-/* Compare a directory entry at both points. Its cookie may belong to different names at the two points, if
- * these have the same hash. */
+/* Compare the directory entry at one position (cookie) in the older and the newer tree. The position may hold two
+ * different names, if these have the same hash. */
 static void compare_name(struct comparison *c, struct past_subject of,
                          const struct record_image *image)
 {
@@ -281,7 +296,7 @@ static void compare_name(struct comparison *c, struct past_subject of,
 	put_name_change(c, of.first, now.name, 0, now.ino, image);
 }
 
-/* Report the changed inode under the name `at`, if the inode has that name at both points. */
+/* Report the changed file under its hard link `at`, if it has that name in both the older and the newer tree. */
 static void put_under_name(struct comparison *c, struct record_name at,
                            const struct record_image *image)
 {
@@ -332,8 +347,9 @@ static void compare_inode(struct comparison *c, uint64_t ino, const struct recor
 		put_under_further_names(c, image);
 }
 
-/* Compare a record that has an image at the point c->next.point. Only the record's first image from c->from on
- * triggers this, so that each record is compared once. */
+/* Compare one record in the two trees. It is called for each record whose old value is saved at the history point
+ * c->next.point. A record may have old values at several points between the trees. Only the earliest one leads to a
+ * comparison, so that the record is compared once. */
 static void compare_listed(void *comparison, struct past_subject of)
 {
 	struct comparison *c = comparison;
@@ -355,8 +371,9 @@ static void compare_listed(void *comparison, struct past_subject of)
 		compare_name(c, of, &image);
 }
 
-/* Report all keys of a table of keys that was created after c->from. Records that are newer than a point have
- * no images there, so the j records do not list them. Returns false if the page is full. */
+/* The hidden table of keys (.raft/keys) did not exist in the older tree, so report all its keys as new. The usual
+ * comparison misses them, because the history saves no old values for the names in a new directory. Returns false if
+ * the page is full. */
 static bool list_new_table(struct comparison *c)
 {
 	const bool continues = c->next.first == IN_NEW_TABLE;
@@ -377,7 +394,7 @@ static bool list_new_table(struct comparison *c)
 	return rc == 0;
 }
 
-/* ---- two points ---- */
+/* ---- comparing the trees of two history points ---- */
 
 static uint64_t find_table(struct comparison *c)
 {
@@ -389,8 +406,8 @@ static uint64_t find_table(struct comparison *c)
 	return c->after.n.attr.ino;
 }
 
-/* Read the inode at the filter's path in the tree `t`; ino 0: there is none. Returns false if the history has
- * not kept it, or the store has failed. */
+/* Read the inode at the requested path (c->filter) in the tree `t`. Its inode number is 0 if there is none. Returns
+ * false if the history has not kept it, or if the store has failed. */
 static bool load_filter(struct comparison *c, struct past_tree *t, struct past_inode *out)
 {
 	const int rc = store_past_resolve(t, c->filter, out);
@@ -400,7 +417,8 @@ static bool load_filter(struct comparison *c, struct past_tree *t, struct past_i
 	return rc != RFS_ENOTKEPT && rc != STORE_FAILED;
 }
 
-/* Read the image of the first name on the filter's path that differs between the points. */
+/* Follow the requested path in both trees up to the first component that differs, and read the saved old value of that
+ * directory entry. */
 static void load_differing_name(struct comparison *c, struct record_image *image)
 {
 	struct fs_str rest = c->filter, name;
@@ -423,8 +441,8 @@ static void load_differing_name(struct comparison *c, struct record_image *image
 	}
 }
 
-/* Read the image that records the change of the filter's own file. That file may also have been created or
- * removed together with a directory above it. */
+/* Read the saved old value that tells when the file at the requested path has changed. If the file was created or
+ * removed together with a directory above it, that is the old value of this directory's name. */
 static void load_filter_image(struct comparison *c, struct record_image *image)
 {
 	const struct store_inode *a = &c->before.n;
@@ -442,8 +460,8 @@ static void load_filter_image(struct comparison *c, struct record_image *image)
 		load_differing_name(c, image);
 }
 
-/* With `reports`, report a change of the file or directory at the filter's path. Returns whether that path is
- * the same directory at both points. */
+/* Compare the file or directory at the requested path itself, and report a change of it if `reports` is set. Returns
+ * whether the path is the same directory in both trees. */
 static bool compare_filter(struct comparison *c, bool reports)
 {
 	const struct store_inode *a = &c->before.n, *b = &c->after.n;
@@ -479,8 +497,8 @@ static int open_trees(struct comparison *c, uint64_t from, uint64_t to)
 	return rc;
 }
 
-/* Compare the trees c->from and c->to. Continue at the cursor c->next if its point is between them. Returns
- * false if the page is full. */
+/* Report the differences between the trees c->from and c->to. If an earlier page has ended within this comparison,
+ * continue at the cursor c->next. Returns false if the page is full. */
 static bool compare_trees(struct comparison *c)
 {
 	const bool begins = c->next.point == 0 || c->next.point >= c->to.point;
@@ -508,8 +526,9 @@ static bool compare_trees(struct comparison *c)
 	return c->table < c->from.next_ino || list_new_table(c);
 }
 
-/* Returns `index`, or a higher one that is after each point before c->from at which the name in `dir` has an
- * image. */
+/* `name` does not exist in `dir` in the older tree. Find a log index from which on it has been missing: the one after
+ * the last earlier history point that has an old value of the name. Returns that index, or `index` if this is
+ * higher. */
 static uint64_t find_name_change(struct comparison *c, uint64_t dir, struct fs_str name,
                                  uint64_t index)
 {
@@ -527,9 +546,9 @@ static uint64_t find_name_change(struct comparison *c, uint64_t dir, struct fs_s
 	return index;
 }
 
-/* Returns a log index from which on nothing within the filter has changed up to c->from, so that the caller can
- * skip the points in between. Only the names on the filter's path are examined. So nothing can be skipped if
- * the filter is a directory, or may select keys in the table of keys. */
+/* Returns a log index since which the requested file has not changed, up to the older tree c->from. The caller can then
+ * skip the history points in between. Only the names on the file's path are examined. So nothing can be skipped if the
+ * path is a directory, or if keys in the hidden table of keys may match it. */
 static uint64_t find_earlier_change(struct comparison *c)
 {
 	struct past_inode *at = &c->before;
@@ -607,7 +626,8 @@ int store_past_changes(struct store *s, const struct fs_op *op)
 	else if ((rc = open_trees(&c, op->past.from, op->past.to)) == 0)
 		rc = compare_trees(&c);
 	past_cursor_put(s->out.data, &c.next);
-	/* Without the hidden change, the path would look unchanged. So refuse the request. */
+	/* The result lacks a change that the caller may not see, so the path would wrongly look unchanged. Refuse the
+	 * request instead. */
 	if (c.hides_change && !c.is_log)
 		rc = -EACCES;
 	store_past_close(&c.from);

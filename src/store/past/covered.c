@@ -1,5 +1,6 @@
-/* An image names the first command that has changed its record, and an inode names the last one. A command
- * between these two leaves no trace in that record. */
+/* Finds the user commands whose results were overwritten before the history kept them. The saved old value of a record
+ * tells the first command that has changed it after a history point, and an inode tells the last one. A command between
+ * these two leaves no trace in that record. */
 #include "covered.h"
 
 #include <sys/stat.h>
@@ -36,7 +37,7 @@ static void add_stamp(struct covered_commands *c, struct record_stamp stamp)
 		c->at[c->n++] = stamp;
 }
 
-/* Entries after c->last are ignored, because they only free what the last command has removed. */
+/* Ignore the log entries after the reported change (c->last), because they only free what that change has removed. */
 void store_covered_add_image(struct covered_commands *c, const struct record_image *image)
 {
 	if (image->first_change < c->last.index)
@@ -76,7 +77,7 @@ static void visit_file(struct file_search *f, uint64_t ino)
 		queue_names(f, ino);
 }
 
-/* Open separate copies of both trees, because the search would overwrite dir_path, which the caller still uses. */
+/* The search uses its own handles on both trees, because it overwrites their dir_path, which the caller still needs. */
 void store_covered_add_file(struct covered_commands *c, const struct past_tree *t, uint64_t ino)
 {
 	struct file_search f = {c, .inos = {ino}, .n_inos = ino != 0};

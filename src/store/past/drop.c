@@ -1,14 +1,16 @@
-/* Drops points. Earlier points may need the images of a dropped point. So each image moves to the previous
- * point, unless that point has its own image of the record, or is older than the record. All other points stay
- * correct after each step.
+/* Drops points from the history. A point keeps before-images: the old values of the records that changed after it.
+ * Earlier points may rely on these images too. So each image of a dropped point moves to the previous point, unless
+ * that point has its own image of the record, or is older than the record. All other points stay correct after each
+ * step.
  *
- * The oldest dropped point is processed first, so the previous point is never a dropped one. The next step
- * follows from the records alone. */
+ * The oldest dropped point is processed first, so the previous point is never a dropped one. The next step follows from
+ * the records alone. */
 #include "drop.h"
 
 #include <sys/param.h>
 
-#define CHUNK_STEPS 16u /* moving the image of a chunk counts as this many steps */
+/* Moving the old value of a file chunk to another history point counts as this many steps of work. */
+#define CHUNK_STEPS 16u
 
 void store_point_drop(struct store *s, struct record_point *p)
 {
@@ -19,8 +21,9 @@ void store_point_drop(struct store *s, struct record_point *p)
 	store_point_save(s, p);
 }
 
-/* Both the dropped point and the previous one have an image of a name. The previous point keeps its image, but
- * takes over the stamp of the name's removal, because it now covers the dropped point's time. */
+/* Both the dropped history point and the previous one have an old value of the same name. The previous point keeps its
+ * own value. But it takes over the note of when and by whom the name was removed, because its period now includes that
+ * of the dropped point. */
 static void pass_on_removal(struct store *s, struct past_subject of,
                             const struct record_point *dropped, struct record_point *previous)
 {
@@ -36,8 +39,8 @@ static void pass_on_removal(struct store *s, struct past_subject of,
 	store_image_replace(s, of, previous, &image);
 }
 
-/* Remove one image of a dropped point, and move it to the previous point if that needs it. Returns the cost in
- * steps. */
+/* Remove the old value of one record from a dropped history point. If the previous point relies on that value, move it
+ * there. Returns the work done, in steps. */
 static uint64_t drop_image(struct store *s, struct past_subject of, struct record_point *dropped,
                            struct record_point *previous)
 {
@@ -57,8 +60,8 @@ static uint64_t drop_image(struct store *s, struct past_subject of, struct recor
 	return steps;
 }
 
-/* Process the images of a dropped point until *steps reaches the limit of one log entry. dropped->bytes is 0
- * when no image is left. */
+/* Remove or move the old values of a dropped history point, until *steps reaches the limit for one log entry.
+ * dropped->bytes is 0 when none is left. */
 static void drop_images(struct store *s, struct record_point *dropped,
                         struct record_point *previous, uint64_t *steps)
 {
@@ -105,7 +108,7 @@ void store_past_drop_some(struct store *s)
 	store_points_remove_dropped(s, emptied);
 }
 
-/* ---- removing the contents from an image. It gets the state IMAGE_NOT_KEPT, so reading the contents fails. ---- */
+/* ---- discarding the file contents in a before-image. Reading them then fails with RFS_ENOTKEPT. ---- */
 
 size_t store_image_bare_bytes(struct past_subject of, const struct record_image *image)
 {
@@ -120,8 +123,8 @@ size_t store_image_bare_bytes(struct past_subject of, const struct record_image 
 	               : image->value.len;
 }
 
-/* Whether a snapshot needs the image of this record at `point`. A snapshot uses the record's first image at or
- * after its own point. */
+/* Whether a user's snapshot needs the old value that this record has at the history point `point`. A snapshot reads the
+ * record's first saved value at or after its own point. */
 static bool is_in_snapshot(struct store *s, struct past_subject of, uint64_t point)
 {
 	uint64_t named = 0, first = 0;
@@ -148,8 +151,8 @@ bool store_image_empty(struct store *s, struct past_subject of, struct record_po
 		image.value.len = store_image_bare_bytes(of, &image);
 		image.state = IMAGE_NOT_KEPT;
 	}
-	/* Clear the bit that means "has contents". Avoid the value 0, which means that the image may have
-	 * contents. */
+	/* The lowest bit of `load` says that the image has contents to discard, so clear it. The result must not be 0,
+	 * because 0 marks an image that may have such contents. */
 	image.load = MAX(image.load & ~1ull, 2);
 	store_image_replace(s, of, point, &image);
 	return loses;

@@ -1,19 +1,22 @@
-/* Makes room in the history: drops points in small steps, or removes only the contents from images. */
+/* Makes room in the history: drops whole points in small steps, or discards only the old file contents and keeps names
+ * and attributes. */
 #ifndef RFS_STORE_PAST_DROP_H
 #define RFS_STORE_PAST_DROP_H
 
 #include "images.h"
 
-/* Make a point unreadable. Its images stay until store_past_drop_some() has reached them. */
+/* Drop a point from the history. It is unreadable at once, but its old values stay until store_past_drop_some() has
+ * reached them. */
 void store_point_drop(struct store *s, struct record_point *p);
 void store_past_drop_some(struct store *s);
 
-/* The size that the value of an image has after its file contents or extended attributes are removed. */
+/* The size that the saved old value `image` would have without its file contents or extended attributes. */
 size_t store_image_bare_bytes(struct past_subject of, const struct record_image *image);
-/* Remove the contents from an image, unless a snapshot needs them. Returns whether contents were removed. The
- * caller saves the point. */
+/* Discard the file contents in the old value that a record has at a history point, unless a user's snapshot needs them.
+ * Returns whether contents were discarded. The caller saves `point`. */
 bool store_image_empty(struct store *s, struct past_subject of, struct record_point *point);
-/* Like store_image_empty(), for the image at the position `at` of a PAST_DROP entry, if that image still exists. */
+/* Call store_image_empty() for one of the old values that the leader has listed in a PAST_DROP entry, if it still
+ * exists. `at` is its position in the history's journal. */
 void store_image_empty_listed(struct store *s, struct past_cursor at);
 
 #endif

@@ -1,12 +1,14 @@
-/* Finds out when a key has changed between two neighbouring points (model/exact.h).
+/* A read at a time between two neighbouring history points can use the older point if the key changed only later, and
+ * the newer one if it changed only earlier (model/exact.h). This file finds the key's first and last change between the
+ * two points.
  *
  * Every change at or below a key updates an inode there, even if a name is created and removed again. So the
- * image of an inode at the older point records the first change, and the version of an inode at the newer point
- * is the last change. Only the inodes that have images, and new inodes, can differ. Above the key, only the
+ * before-image (saved old value) of an inode at the older point tells the first change, and the inode's version at the
+ * newer point is the last change. Only the inodes that have images, and new inodes, can differ. Above the key, only the
  * names on its path matter.
  *
- * If a date is not known, the search errs on the safe side: it takes an earlier date for a first change, and a
- * later date for a last change. */
+ * If a date is not known, the search errs on the safe side: it takes an earlier date for a first change, and a later
+ * date for a last change. */
 #include "pages.h"
 
 #include <errno.h>
@@ -18,25 +20,27 @@
 #include "past_rights.h"
 #include "past_tree.h"
 
-/* A special value of past_cursor.point: the new inodes are being visited, and past_cursor.first is an inode
- * number. */
+/* This value of past_cursor.point means that the search has reached its last phase, which visits the inodes created
+ * between the two history points. past_cursor.first is then an inode number. */
 #define IN_NEW_INODES PAST_CURSOR_MAX
 
 struct gap_search {
 	struct store *s;
 	const struct fs_op *op;
 	struct fs_str key;
-	/* Only paths with this prefix are searched; empty: the key and all paths below it. */
+	/* If this is not empty, only paths with this prefix are examined. Otherwise `key` and all paths below it
+	 * are. */
 	struct buf prefix;
 	const struct record_point *before;
 	struct past_tree from, to;
 	struct past_inode old, now;
 	uint64_t work_end;
-	bool has_wrong_dates; /* the leader's date has jumped back between the points */
+	/* The leader's clock was set back between the two history points, so their dates cannot be trusted. */
+	bool has_wrong_dates;
 	struct exact_gap gap;
 };
 
-/* ---- dates ---- */
+/* ---- the log indexes and dates of changes ---- */
 
 static struct exact_moment first_change_of(const struct gap_search *g,
                                            const struct record_image *image)
@@ -51,8 +55,9 @@ static struct exact_moment first_change_of(const struct gap_search *g,
 	                             MAX(image->first_date_ns, g->before->until_date_ns)};
 }
 
-/* The index and the date of a last change that the entry `index` has made. The date comes from the ctime of
- * `n`, which that entry or a later one has set. */
+/* Returns the log index and the date of the change that the entry `index` has made, or all 0 if the older history point
+ * already contains it. The date is an upper bound. It comes from the ctime of `n`, which that entry or a later one has
+ * set. */
 static struct exact_moment last_change_of(const struct gap_search *g, uint64_t index,
                                           const struct store_inode *n)
 {
@@ -71,7 +76,7 @@ static void note_if_later(struct gap_search *g, struct exact_moment m)
 		g->gap.next_index = MIN(g->gap.next_index, m.index);
 }
 
-/* ---- one inode ---- */
+/* ---- examining one inode ---- */
 
 static bool covers_name(struct gap_search *g, struct past_tree *t, struct record_name at)
 {
@@ -96,7 +101,7 @@ static bool covers_name(struct gap_search *g, struct past_tree *t, struct record
 	       fs_str_has_prefix(d.name, g->op->past.name);
 }
 
-/* Whether the file has a name below the key, and the caller may see it. */
+/* Whether one of the file's hard links lies below the requested key, and the caller may see the file. */
 static bool covers_file(struct gap_search *g, struct past_tree *t, const struct past_inode *file)
 {
 	const struct store_inode *n = &file->n;
@@ -120,8 +125,9 @@ static bool load_linked(struct past_tree *t, uint64_t ino, struct past_inode *ou
 	return store_past_inode(t, ino, out) == 0 && out->n.attr.nlink > 0;
 }
 
-/* Add the first and the last change of an inode to the result. With `counts_at`, the inode is known to be on
- * the key's path in that tree. With NULL, the inode counts in each tree in which it is below the key. */
+/* Add to the result when an inode first and last changed between the two history points. If `counts_at` is not NULL,
+ * the caller has found the inode on the requested path in that tree. Otherwise this function checks for each tree
+ * whether the inode lies below the requested key. */
 static void visit_inode(struct gap_search *g, uint64_t ino, const struct past_tree *counts_at)
 {
 	const struct store_inode *a = &g->old.n, *b = &g->now.n;
@@ -136,7 +142,8 @@ static void visit_inode(struct gap_search *g, uint64_t ino, const struct past_tr
 	if (was &&
 	    store_past_record(&g->from, (struct past_subject){RECORD_INODE, ino, 0}, &image) == 0)
 		first = first_change_of(g, &image);
-	/* Changes in a directory whose history was off have left no images, so assume the latest possible time. */
+	/* While the history was off for a directory, its changes left no trace. So assume that it last changed at the
+	 * latest possible time. */
 	if (is)
 		last = was && a->is_unkept && !b->is_unkept ? g->gap.after
 		                                            : last_change_of(g, b->attr.version, b);
@@ -150,7 +157,7 @@ static void visit_inode(struct gap_search *g, uint64_t ino, const struct past_tr
 		exact_add_last(&g->gap, last);
 }
 
-/* ---- the path ---- */
+/* ---- following the requested path ---- */
 
 static void visit_name(struct gap_search *g, struct past_tree *t, const struct past_inode *dir,
                        uint64_t cookie, const struct past_inode *file)
@@ -167,9 +174,9 @@ static void visit_name(struct gap_search *g, struct past_tree *t, const struct p
 		exact_add_last(&g->gap, last_change_of(g, d.since, older));
 }
 
-/* Visit each name of a path, and the inode at its end. If a name is missing, visit its directory instead,
- * because the name may have been created and removed between the points. Returns whether the path exists and is
- * no directory. */
+/* Add the changes of each component of a path, and of the inode at its end, to the result. If a component is missing,
+ * add the changes of its directory instead, because the name may have been created and removed between the two history
+ * points. Returns whether the path exists and is no directory. */
 static bool visit_path(struct gap_search *g, struct past_tree *t, struct fs_str path)
 {
 	struct fs_str rest = path, name;
@@ -189,8 +196,8 @@ static bool visit_path(struct gap_search *g, struct past_tree *t, struct fs_str 
 	return rc == 0 && !S_ISDIR(at.n.attr.mode);
 }
 
-/* Visit the key's path at both points. Returns true if the key is a file at both, so that no other inode needs
- * a visit. */
+/* Examine the requested path at both history points. Returns true if it is a file at both, so that nothing lies below
+ * it and no other inode must be examined. */
 static bool visit_key(struct gap_search *g)
 {
 	const bool was_file = visit_path(g, &g->from, g->key),
@@ -198,7 +205,8 @@ static bool visit_key(struct gap_search *g)
 
 	if (was_file && is_file)
 		return true;
-	/* Keys below this key may have been created and removed again in the table of keys. */
+	/* Between the two history points, etcd keys below the requested one may have come and gone in the hidden table
+	 * of keys. So the changes of that directory count too. */
 	if (store_past_resolve(&g->to, FS_STR(KEY_TABLE_NAME), &g->now) == 0) {
 		(void)visit_path(g, &g->from, FS_STR(KEY_TABLE_NAME));
 		(void)visit_path(g, &g->to, FS_STR(KEY_TABLE_NAME));
@@ -206,7 +214,7 @@ static bool visit_key(struct gap_search *g)
 	return false;
 }
 
-/* ---- visiting all changed inodes; the functions that return bool return false if the page is full ---- */
+/* ---- examining all changed inodes. A function here returns false if it must stop because the page is full. ---- */
 
 static void visit_listed(void *gap_search, struct past_subject of)
 {
@@ -220,8 +228,9 @@ static void visit_listed(void *gap_search, struct past_subject of)
 		note_if_later(g, first_change_of(g, &image));
 }
 
-/* Visit the images of the older point, and of dropped points between the two points. Begin with the newest
- * point, because dropping moves images to older points, and none may be missed between two pages. */
+/* Examine the records whose old values are saved at the older history point, or at dropped points between the two.
+ * Begin with the newest point, because dropping moves these values to older points, and none may be missed between two
+ * pages. */
 static bool visit_lists(struct gap_search *g)
 {
 	struct past_cursor *next = &g->gap.cursor;
@@ -270,8 +279,8 @@ static struct exact_moment moment_of(const struct record_stamp *stamp)
 	return (struct exact_moment){stamp->index, stamp->date_ns};
 }
 
-/* Prepare the search. Returns false if none is needed, because the older point shows all keys exactly as they
- * were at the requested time. */
+/* Prepare the search between the two history points. Returns false if none is needed, because the older point shows all
+ * keys exactly as they were at the requested time. */
 static bool open_gap(struct gap_search *g)
 {
 	const struct record_point *before = g->before,

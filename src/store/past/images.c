@@ -1,17 +1,20 @@
-/* Reads and writes images together with their j records. */
+/* Reads and writes before-images (the old values of records), together with the journal records that list them for each
+ * history point. */
 #include "images.h"
 
 #include <string.h>
 #include <sys/param.h>
 #include "../older/history.h"
 
-/* The key of a j record encodes the kind of the listed record as its position in this string. The position is
- * in the KIND_BITS bits below past_subject.first. */
+/* The kinds of records whose old values the history keeps. In the key of a journal record, a kind is encoded as its
+ * position in this string. That position fills the lowest KIND_BITS bits of a number whose other bits are
+ * past_subject.first. */
 static const char journal_kinds[] = "CDINX";
 #define KIND_BITS 3u
 
-#define JOURNAL_VALUE_BYTES 10u   /* approximate size of a j record's value */
-#define LARGE_IMAGE_BYTES   1024u /* far more than an image without a value has */
+#define JOURNAL_VALUE_BYTES 10u /* approximate size of a journal record's value */
+/* A before-image of more bytes than this certainly contains a value, and not only its header. */
+#define LARGE_IMAGE_BYTES 1024u
 
 static struct record_key key_of_image(struct past_subject of, uint64_t point)
 {
@@ -102,8 +105,8 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 	return rc;
 }
 
-/* Describe an image for store_list_point(). Images from before FS_VERSION_0_4 have no owner, so they get the
- * owner of the next point. */
+/* Describe a saved old value for store_list_point(), from its journal record `j`. A value from before FS_VERSION_0_4
+ * does not say which job has overwritten it, so it counts for the job that has caused the next history point. */
 static struct store_listed describe_image(const struct store *s, const struct record_point *p,
                                           struct past_cursor at, const struct record_journal *j)
 {
@@ -145,8 +148,8 @@ bool store_list_point(struct store *s, struct past_cursor *next, store_listed_fn
 
 /* ---- writing ---- */
 
-/* Add (`sign` 1) or subtract (`sign` -1) the size of an image in the sums of its point, its load and the whole
- * history. */
+/* Add (`sign` 1) or subtract (`sign` -1) the size of a before-image in three totals: that of its history point, that of
+ * the job that has caused it, and that of the whole history. */
 static void count_bytes(struct store *s, struct record_point *point, const struct record_journal *j,
                         int sign)
 {

@@ -1,12 +1,13 @@
-/* An *image* is the old value of a record. It belongs to the newest point at which the record had this value,
- * and a j record lists it under that point. So the value of a record at a point is its first image at or after
- * that point. If there is no such image, it is the present record. */
+/* A *before-image*, or *image* for short, is the old value of a record. It belongs to the newest history point at which
+ * the record had this value, and a journal record (j) lists it under that point. So the value of a record at a point is
+ * its first image at or after that point. If there is no such image, it is the present record. */
 #ifndef RFS_STORE_PAST_IMAGES_H
 #define RFS_STORE_PAST_IMAGES_H
 
 #include "points.h"
 
-/* A record that can have images. `kind` is that of the present record. */
+/* The key of a record whose old values the history keeps. `kind` is the kind of the present record, not of its
+ * before-images. */
 struct past_subject {
 	enum record_kind kind;
 	uint64_t first, second;
@@ -17,34 +18,38 @@ static inline enum record_kind store_image_kind(enum record_kind kind)
 	return (enum record_kind)(kind - 'A' + 'a');
 }
 
-/* Read the image at exactly this point. 1: it exists, and its value is borrowed until the next record
- * is read; 0: there is none. */
+/* Read the old value (image) that is saved for the record `of` at exactly this history point. Returns 1 if there is
+ * one, otherwise 0. The value is borrowed until the next record is read. */
 int store_image_get(struct store *s, struct past_subject of, uint64_t point,
                     struct record_image *image);
-/* Whether the engine has this image in memory. If not, the current log entry has not written the image. */
+/* Whether the engine has this before-image in memory. If not, the current log entry cannot have written it. */
 bool store_image_is_in_memory(struct store *s, struct past_subject of, uint64_t point);
-/* Whether `point` has an image with a large value. This reads only its j record, which the cache keeps. */
+/* Whether a large old value is saved for the record at this history point. This is cheap: it reads only the small
+ * journal record, which the cache keeps. */
 bool store_image_is_large(struct store *s, struct past_subject of, uint64_t point);
-/* Like store_image_get(), but read the record's first image at or after `point`. *found is the point of that
- * image, and its value is stored in `copy`. With `image` NULL, only set *found. */
+/* Read the first old value (image) that is saved for the record at or after the history point `point`. Returns 1 if
+ * there is one, and sets *found to its point. The value is stored in `copy`. If `image` is NULL, only *found is set. */
 int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
                      struct record_image *image, uint64_t *found, struct buf *copy);
 
-/* Add an image that does not exist, or remove one that does, and count its bytes. The caller saves the
- * point. image->value must not be in s->rec. */
+/* Add a new before-image to a history point, or remove an existing one, and update the sizes. The caller saves `point`.
+ * image->value must not point into s->rec. */
 void store_image_add(struct store *s, struct past_subject of, struct record_point *point,
                      const struct record_image *image);
 void store_image_remove(struct store *s, struct past_subject of, struct record_point *point);
-/* Replace an existing image. image->value may point to the value that was just read. The caller saves the point. */
+/* Replace an existing before-image of a history point. image->value may point to the value that was just read. The
+ * caller saves `point`. */
 void store_image_replace(struct store *s, struct past_subject of, struct record_point *point,
                          const struct record_image *image);
 
-/* ---- j records: each lists one image. Those of a point are sorted by past_subject.first. ---- */
+/* ---- the journal: one j record for each before-image, sorted by history point and then by past_subject.first ---- */
 
 struct record_key store_journal_key(struct past_subject of, uint64_t point);
-/* Open a walk over the j records of the point at.point, from that position on. */
+/* Open a walk over the journal records that list the old values of the history point at.point, beginning at the cursor
+ * `at`. */
 void store_journal_open(struct store *s, struct store_walk *w, struct past_cursor at);
-/* Decode from the key of a j record which record the listed image belongs to. Returns false if the key is damaged. */
+/* Each journal record lists the old value of one record. Decode from the journal record's `key` which record that is.
+ * Returns false if the key is damaged. */
 bool store_journal_subject(const struct record_key_parts *key, struct past_subject *of);
 
 #endif

@@ -1,5 +1,5 @@
-/* Creates the points that the leader has asked for in a log entry, and saves the old values of the records that
- * the entry has changed as images. */
+/* Updates the history at the end of a log entry. Creates the points (kept states of the tree) that the leader has asked
+ * for, and saves the old values of the records that the entry has changed as before-images. */
 #include "keep.h"
 
 #include <sys/param.h>
@@ -10,11 +10,11 @@
 #include "../records/notes.h"
 #include "drop.h"
 
-/* ---- images ---- */
+/* ---- saving the old values of records ---- */
 
-/* Whether a point after `point` has an image of the record. Reads at `point` then use that image, and a new
- * image at `point` would hide it. This happens in a zone whose history is off, for chunks that were queued for
- * deletion before the zone was created. */
+/* Whether a later history point than `point` already has an old value of the record. Reads at `point` then use that
+ * value, so saving a newer one at `point` would make them wrong. This happens in a directory whose history is off, for
+ * chunks that were queued for deletion before the directory got settings of its own (became a zone). */
 static bool has_later_image(struct store *s, struct past_subject of,
                             const struct record_point *point)
 {
@@ -27,8 +27,9 @@ static bool has_later_image(struct store *s, struct past_subject of,
 	return store_image_seek(s, of, point->stamp.index, NULL, &found, NULL) != 0;
 }
 
-/* Prepare the value of a new image. With `omits`, leave out what the mode PAST_METADATA does not keep. Returns
- * false if no image is needed, which is so for a deleted inode that had no name: no point shows it. */
+/* Prepare the old value of a record for saving. If `omits` is set, leave out file contents and extended attributes.
+ * Returns false if nothing must be saved. That is so for a deleted inode that had no name, because no old tree contains
+ * it. */
 static bool shape_image(struct store *s, struct past_subject of, bool omits, bool is_deleted,
                         struct record_image *image)
 {
@@ -49,8 +50,9 @@ static bool shape_image(struct store *s, struct past_subject of, bool omits, boo
 	return true;
 }
 
-/* Whether an image must be saved without contents because the disks are full. Copies of removed files would use
- * up the space that deleting them needs. Files that a snapshot may contain are exempt. */
+/* Whether the history must omit the old file contents of this record, because the disks are full. Copies of removed
+ * files would use up the space that deleting them is meant to free. Files that a user's snapshot may contain are
+ * exempt. */
 static bool must_omit_contents(const struct store *s, const struct store_note *note)
 {
 	for (size_t i = 0; s->origin.lacks_room && i < PAST_NAMES_MAX; i++) {
@@ -71,8 +73,8 @@ static bool removes_name(const struct store_note *note, const struct engine_reco
 	        (record_get_dentry(engine_record_value(now), &d) == NULL && d.ino == 0));
 }
 
-/* Whether the noted name existed before the current entry. If not, a transaction has created and removed it,
- * and the image must keep the stamp of the name's earlier removal. */
+/* Whether the name that the current log entry has removed existed before this entry. If not, one transaction has both
+ * created and removed it, and the history must keep its note of the name's earlier removal. */
 static bool had_name_before_entry(struct store *s, const struct store_note *note)
 {
 	const struct store_note *first = s->notes->at;
@@ -86,7 +88,7 @@ static bool had_name_before_entry(struct store *s, const struct store_note *note
 	       record_get_dentry(old, &d) == NULL && d.ino != 0;
 }
 
-/* Whether the noted record is a new name, which certainly has no image at the newest point. */
+/* Whether the changed record is a new name for which the newest history point certainly has no old value yet. */
 static bool is_new_name(const struct store *s, const struct store_note *note)
 {
 	const struct engine_record *old = s->e->batch[note->change].old;
@@ -95,9 +97,9 @@ static bool is_new_name(const struct store *s, const struct store_note *note)
 	       !old->exists;
 }
 
-/* Save the old value of a noted record as an image of `point`, if necessary. Returns whether the images of
- * `point` have changed. `was_empty`: the point had no image of this record before this entry, so the database
- * need not be searched. */
+/* Save the old value of the changed record `note` at the history point `point`, if necessary. Returns whether the
+ * point's before-images have changed. The caller sets `was_empty` if it knows that the point had no image of this
+ * record before this entry, which saves a search in the database. */
 static bool save_image(struct store *s, const struct store_note *note, enum past_mode mode,
                        struct record_point *point, bool was_empty)
 {
@@ -115,14 +117,15 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	rc = may_exist ? store_image_get(s, of, point->stamp.index, &image) : 0;
 	s->past.has_removal |= is_stamped && s->source.job != 0;
 	if (rc > 0 && !now->exists && image.state == IMAGE_ABSENT && mode != PAST_OFF) {
-		/* The record was created and removed again since the point. */
+		/* The record did not exist at the history point, and is gone again now. So the history needs no entry
+		 * for it. */
 		store_image_remove(s, of, point);
 		return true;
 	}
 	if (rc > 0 && is_stamped && mode != PAST_OFF) {
 		if (store_has(s, FEATURE_EXACT_IMAGES) && !had_name_before_entry(s, note))
 			return false;
-		/* Read the image again, because had_name_before_entry() has invalidated image.value. */
+		/* Read the before-image again, because had_name_before_entry() has invalidated image.value. */
 		if (store_image_get(s, of, point->stamp.index, &image) <= 0)
 			return false;
 		image.removal = store_stamp_now(s);
@@ -152,8 +155,9 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	return true;
 }
 
-/* Whether an earlier entry has changed the record after `point`, and so has already saved its image there. A
- * cleanup that ran before `point` was created does not count, because it saved the image at an older point. */
+/* Whether an earlier log entry has changed the record after the history point `point`, and so has already saved its old
+ * value there. Background cleanup that ran before the point was created does not count, because it saved the value at
+ * an older point. */
 static bool has_changed_since(const struct store *s, const struct store_note *note,
                               const struct record_point *point)
 {
@@ -163,8 +167,9 @@ static bool has_changed_since(const struct store *s, const struct store_note *no
 	return note->changed_at > point->stamp.index;
 }
 
-/* Save the images of all records that the entry has changed. A zone whose history is off saves images only at
- * the last point that contains the zone, and without contents. */
+/* Save the old values of all records that the log entry has changed, normally at the newest history point. In a
+ * directory whose history is off, they are saved without contents, and at the last point from before it was turned
+ * off. */
 static void save_images(struct store *s, struct record_point *newest, bool must_save_newest)
 {
 	const bool was_empty = newest->bytes == 0;
@@ -178,7 +183,7 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 
 		if (note->kind == RECORD_DENTRY && !s->e->batch[note->change].record->exists)
 			s->points->lacks_removal = false;
-		/* Skip a record whose image is saved already, so that a busy file needs no search. */
+		/* Skip a record whose old value is saved already, so that a frequently written file needs no search. */
 		if (point != NULL && has_changed_since(s, note, point))
 			continue;
 		if (point == NULL || note->first >= point->next_ino ||
@@ -194,10 +199,11 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 		store_point_save(s, newest);
 }
 
-/* ---- a log entry ---- */
+/* ---- updating the history for one log entry ---- */
 
-/* If the entry creates a name that another command has removed, it replaces that command's result. No inode
- * records the removal, so find it in the name's image, and note it as a replaced version. */
+/* Creating a name that another user command has removed overwrites that command's result, which the history may want to
+ * keep. No inode records the removal. So look for it in the saved old value of each new name, and pass it to
+ * store_note_replaced(). */
 static void note_reused_names(struct store *s, const struct record_point *newest)
 {
 	struct record_image image;

@@ -1,4 +1,5 @@
-/* Makes points, and saves the old values of the records that a log entry has changed. */
+/* Updates the history at the end of a log entry: adds points to it, and saves the old values of the records that the
+ * entry has changed. */
 #ifndef RFS_STORE_PAST_KEEP_H
 #define RFS_STORE_PAST_KEEP_H
 

@@ -1,4 +1,4 @@
-/* Applies today's rights to the inodes of a point (docs/internals/rights.md, "The past"). */
+/* Applies today's access rules to the old inodes in the history (docs/internals/rights.md, "The past"). */
 #include "past_rights.h"
 
 #include <errno.h>
@@ -14,8 +14,8 @@ struct access_inode store_past_access(const struct past_tree *t, const struct pa
 	                             n->attr.nlink == 0 ? n->last_zone : t->last_zone};
 }
 
-/* A lower bound for the caller's access level to an old inode. It holds wherever the inode has moved since the
- * point. */
+/* A lower bound for the caller's access level to an old inode in the history. The bound is safe wherever the inode has
+ * been moved since. */
 static enum access_level lowest_level(const struct past_tree *t, const struct past_inode *file)
 {
 	const struct access_inode described = store_past_access(t, file);
@@ -28,9 +28,9 @@ static enum access_level level_of_zone(const struct store *s, uint64_t zone)
 	return access_level_of_inode(s->view, &(struct access_inode){.zone = zone});
 }
 
-/* An upper bound for the caller's access level to an old inode, from the zone that the inode is in now, or was
- * in last. An inode that still has a name may have moved to another directory, so its present zone always
- * counts. */
+/* An upper bound for the caller's access level to an old inode, from the access rules (the zone) that apply to it now,
+ * or did when it was removed. A removed inode whose zone has not changed gives no limit. An inode that still has a name
+ * may have moved to another directory, so its present zone always counts. */
 static enum access_level level_since(struct past_tree *t, const struct store_inode *then)
 {
 	const struct past_subject of = {RECORD_INODE, then->attr.ino, 0};
@@ -50,7 +50,8 @@ static enum access_level level_since(struct past_tree *t, const struct store_ino
 	return zone != then->zone ? level_of_zone(t->s, zone) : ACCESS_WRITE;
 }
 
-/* The zone whose top directory was `ino`, if that zone has been removed or moved; 0: none. */
+/* If the directory `ino` once had its own access rules, and was then removed or moved, return the zone number that it
+ * had. Otherwise return 0. */
 static uint64_t find_former_zone(const struct access_table *table, uint64_t ino)
 {
 	for (size_t i = table->n_formers; i-- > 0;)
@@ -69,9 +70,9 @@ static bool put_in_front(const char *begin, char **at, struct fs_str name)
 	return true;
 }
 
-/* The caller's access level for the path that a file had at the point. The path is built upwards, to the
- * nearest directory that is in the table of rights. The level is lower if the file, or a directory on the way,
- * is now in a more restricted zone, or was when it was removed. Overwrites *file. */
+/* The caller's access level under today's rules for the path that a file had in the old tree `t`. The path is built
+ * upwards, to the nearest directory that is in the table of access rules. The level is lowered if the file, or a
+ * directory on the way, is now under stricter rules, or was when it was removed. Overwrites *file. */
 static enum access_level level_of_place(struct past_tree *t, struct past_inode *file)
 {
 	const struct access_table *table = store_access_table(t->s);
@@ -102,8 +103,9 @@ static enum access_level level_of_place(struct past_tree *t, struct past_inode *
 	                                       (struct fs_str){at + 1, (uint32_t)(end - at - 1)}));
 }
 
-/* Whether zones were created after the point, and the table of rights still describes all of them and the zone
- * of `n`. */
+/* Whether the rights for the old inode `n` can be derived from its path. That is needed if directories have got their
+ * own access rules (zones) since the time of the tree `t`. It is possible if the table of rules still describes all
+ * these zones, and that of `n`. */
 static bool knows_later_zones(const struct past_tree *t, const struct store_inode *n)
 {
 	const struct access_table *table = store_access_table(t->s);
@@ -120,7 +122,8 @@ static bool knows_later_zones(const struct past_tree *t, const struct store_inod
 	return true;
 }
 
-/* The caller's access level for an old inode, without regard to rights on its directory. Overwrites *file. */
+/* The caller's access level for an old inode itself. Unlike store_past_level(), this grants nothing for being allowed
+ * to read the inode's directory. Overwrites *file. */
 static enum access_level find_level(struct past_tree *t, struct past_inode *file)
 {
 	const enum access_level lowest = lowest_level(t, file);
@@ -133,7 +136,7 @@ static enum access_level find_level(struct past_tree *t, struct past_inode *file
 	return level >= ACCESS_READ ? level : lowest;
 }
 
-/* Whether the caller may read the directory that contained `n` at the point. The caller then sees at least the
+/* Whether the caller may read the directory that contained `n` in the old tree `t`. The caller then sees at least the
  * attributes of `n`, so that no file seems to be missing from the directory. */
 static bool is_in_readable_dir(struct past_tree *t, const struct store_inode *n,
                                struct past_inode *dir)
@@ -151,7 +154,8 @@ enum access_level store_past_level(const struct past_tree *t, const struct past_
 {
 	enum access_level level = lowest_level(t, file);
 	struct past_inode other;
-	/* Use a copy of `t`, because the caller may still use a record that it has read through `t`. */
+	/* Read through a second handle on the old tree. Reading through `t` would invalidate a record that the caller
+	 * may still use. */
 	struct past_tree own;
 
 	if (level >= ACCESS_READ || file->n.attr.nlink == 0)

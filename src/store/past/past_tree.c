@@ -1,8 +1,8 @@
-/* Finds inodes, names and contents at a point.
+/* Finds inodes, names and contents as they were at a point in the history.
  *
- * Not every record of a point is part of its tree: there are removed files and directories that were not
- * freed yet, and the records of zones whose history was off. A path leads to none of them. So these
- * functions answer "not found" where the present code would report damage. */
+ * Not every record of that time is part of the tree: there are removed files and directories that were not freed yet,
+ * and the records of directories whose history was off. No path leads to them. So these functions answer "not found"
+ * for inconsistencies that the code for the present tree would report as damage. */
 #include "past_tree.h"
 
 #include <errno.h>
@@ -15,10 +15,10 @@
 #include "../inodes/zones.h"
 #include "../records/notes.h"
 
-/* After skipping this many images, a walk seeks to the next record instead. */
+/* After stepping over this many old values of one record, a walk seeks to the next record instead. */
 #define SKIPPED_MAX 8u
 
-/* Make `t` show the point `p`; NULL: the present. */
+/* Make `t` show the tree at the history point `p`, or the present tree if `p` is NULL. */
 static void move_to_point(struct past_tree *t, const struct record_point *p)
 {
 	t->dir = 0;
@@ -97,8 +97,8 @@ bool store_past_visit_list(struct store *s, struct past_cursor *next, uint64_t w
 
 /* ---- records ---- */
 
-/* Find the note of a record that the current log entry has changed; NULL: none. Such a record has no image yet,
- * because an entry saves its images at its end. */
+/* If the current log entry has changed the record `of`, return its note of that change, otherwise NULL. The history
+ * lacks the old value of such a record, because an entry saves old values only at its end. */
 static const struct store_note *find_unsaved(const struct store *s, struct past_subject of)
 {
 	for (size_t i = 0; s->pos.index > s->m.applied.index && i < s->notes->n; i++) {
@@ -163,8 +163,8 @@ int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 	return bad != NULL ? fail_record(t, of, bad) : 0;
 }
 
-/* Move `t` to the point before t->between. Returns whether the record exists there, and has not changed up to
- * t->between. */
+/* Move `t` to the last history point before the requested log index t->between. Returns whether the record exists
+ * there, and has not changed up to that index. */
 static bool is_changed_later(struct past_tree *t, struct past_subject of)
 {
 	struct record_image image;
@@ -174,19 +174,20 @@ static bool is_changed_later(struct past_tree *t, struct past_subject of)
 	       (image.first_change == 0 || image.first_change > t->between);
 }
 
-/* Whether an inode is removed at the point. For a directory, check its path too, because the directories in a
- * removed tree get no new version. */
+/* Whether the inode is already removed in the tree `t`. For a directory, also check that a path leads to it, because
+ * removing a tree does not update the inodes of its subdirectories. */
 static bool is_removed(struct past_tree *t, const struct fs_attr *attr)
 {
 	return attr->nlink == 0 ||
 	       (S_ISDIR(attr->mode) && store_past_dir_path(t, attr->ino) == -ENOENT);
 }
 
-/* A directory whose names have changed both before and after the index is exact at neither point. It is still
- * returned, with is_busy, because paths must lead through it.
+/* If a directory's names have changed both before and after the requested log index, neither neighbouring history point
+ * shows it exactly. It is still returned, with is_busy set, because paths must lead through it.
  *
- * Changes leave no images while a directory's history is off. So the older point may give a later version of an
- * inode. And a directory whose history is off at the older point counts as not kept up to the next point. */
+ * While the history is off for a directory, changes there save no old values. So the older point may give a later
+ * version of an inode, which is why the version is checked. And a directory whose history is off at the older point
+ * counts as not kept up to the next point. */
 int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 {
 	struct fs_attr old = {0};
@@ -218,7 +219,7 @@ int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode
 
 /* ---- names ---- */
 
-/* Read a directory entry at the point. Returns 1 if the record exists, even as the placeholder of a removed
+/* Read a directory entry in the old tree `t`. Returns 1 if the record exists, even as the placeholder of a removed
  * name; otherwise 0 or an error. */
 static int read_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d)
 {
@@ -270,9 +271,10 @@ static int find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
 	return rc < 0 ? rc : -ENOENT;
 }
 
-/* Find a name in a directory that is exact at neither point. If both points lack the name, it may still have
- * existed in between, so the result is RFS_ENOTKEPT. A name that only the newer point has counts only if its
- * inode's version is old enough too, because d.since has no date. */
+/* Find a name at a log index between two history points, in a directory that has changed both before and after that
+ * index. If both points lack the name, it may still have existed in between, so the result is RFS_ENOTKEPT. A name that
+ * only the newer point has counts only if its inode has not changed after the index either, because the name's own log
+ * index (d.since) comes without a date. */
 static int look_up_in_busy_dir(struct past_tree *t, uint64_t dir, struct fs_str name,
                                struct past_inode *out, uint64_t *cookie)
 {
@@ -364,8 +366,8 @@ static int check_kept(enum image_state state)
 	return state == IMAGE_NOT_KEPT ? RFS_ENOTKEPT : 0;
 }
 
-/* Check whether a file that is too large for the history can be read at the point. It can if it has not changed
- * since, because the present chunks are then still right. */
+/* Check whether the old version `then` of a file can be read although the file is too large for the history. It can if
+ * the file has not changed since, because its present chunks are then still right. */
 static int check_large_file(struct past_tree *t, const struct store_inode *then)
 {
 	struct past_inode now;
@@ -430,7 +432,7 @@ int store_past_xattrs(struct past_tree *t, const struct past_inode *file,
 	return rc != 0 ? rc : check_kept(image.state);
 }
 
-/* ---- walks ---- */
+/* ---- walking over the records of an old tree ---- */
 
 static void open_images(struct past_walk *w, uint64_t second, uint64_t point)
 {
@@ -449,8 +451,9 @@ void store_past_walk_open(struct past_tree *t, struct past_walk *w, struct past_
 	open_images(w, from.second, 0);
 }
 
-/* Advance the walk over the images to the first record from w->of.second on. Also stop at a record that has
- * only images from before the point, so that the caller gets a chance to end a long search. */
+/* Advance the walk over the saved old values to the next record, the first one from w->of.second on. The walk also
+ * stops at a record whose old values are all too old for this tree, so that the caller gets a chance to end a long
+ * search. */
 static int find_image(struct past_walk *w)
 {
 	const struct record_key_parts *key = &w->images.key;

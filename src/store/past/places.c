@@ -1,4 +1,5 @@
-/* Follows the parents of an image's inode up to the root, as they were at the image's point. */
+/* Finds the path of the file to which a saved old value belongs. It follows the file's parent directories up to the
+ * root, as they were at that point in the history. */
 #include "../places.h"
 
 #include <errno.h>
@@ -10,24 +11,28 @@
 #include "../inodes/inode.h"
 #include "past_tree.h"
 
-/* Limits the walk to the root, because names from different points could form a cycle. */
+/* Follow at most this many parents towards the root, because names from different times could form a cycle. */
 #define PARENTS_MAX (FS_PATH_BYTES_MAX / 2)
 
 struct name {
-	uint64_t dir, cookie; /* dir 0: not known */
+	/* Identifies a directory entry. `dir` is 0 if the file's name is not known. */
+	uint64_t dir, cookie;
 };
 
 struct known_number {
-	uint64_t number;      /* an inode number or a content number */
-	struct name name;     /* the last known name of the file */
-	uint64_t valid_until; /* at later points, the inode must be read again */
+	/* The number of an inode, or the number under which a file's chunks are stored. */
+	uint64_t number;
+	struct name name; /* the last known name of the file */
+	/* `name` is valid up to this history point. For a later one, the inode must be read again. */
+	uint64_t valid_until;
 	UT_hash_handle hh;
 };
 
 struct store_locator {
 	struct known_number *known;
 	struct buf copy;
-	/* The image of the previous call. `first` is only the inode or content number, without the kind. */
+	/* The history point, and in `first` the inode or content number, that store_locator_find() was last called for.
+	 * Its result is still in `place`. */
 	struct past_cursor last;
 	struct store_place place;
 };
@@ -75,8 +80,8 @@ static void remember(struct store_locator *l, uint64_t number, struct name name,
 	k->valid_until = valid_until;
 }
 
-/* Read the attributes of an inode at *point. Then set *point to the last point at which the inode has the same
- * record. */
+/* Read the attributes that an inode had at the history point *point. Then set *point to the last history point at which
+ * the inode was still the same. */
 static bool read_inode(struct store_locator *l, struct store *s, uint64_t ino, uint64_t *point,
                        struct store_inode *n)
 {
@@ -135,8 +140,9 @@ static void find_place(struct store_locator *l, struct store *s, struct name nam
 	*p = (struct store_place){.is_unnamed = true};
 }
 
-/* All images of one file have the same place. The inode of a directory changes whenever one of its names does,
- * and a point lists it after these names. So its image gets the place of the last of these names. */
+/* Consecutive old values of one file belong to the same path, so the previous result is reused. This also holds for the
+ * inode of a directory, which changes whenever one of its names does, and is listed after these names. So its old value
+ * counts for the last of these names. */
 const struct store_place *store_locator_find(struct store_locator *l, struct store *s,
                                              struct past_cursor image)
 {

@@ -1,4 +1,4 @@
-/* Keeps the points in memory and in their records. */
+/* Keeps the points of the history (the states of the tree that can be read) in memory and in their records. */
 #include "points.h"
 
 #include <string.h>
@@ -14,7 +14,7 @@
 
 #define LOSS_REPORT_NS (86400 * NS_PER_S)
 
-/* ---- searching ---- */
+/* ---- finding history points ---- */
 
 size_t store_points_before(const struct store *s, uint64_t index)
 {
@@ -69,7 +69,7 @@ uint64_t store_past_owner_at(const struct store *s, uint64_t index)
 	return i < s->points->n ? s->points->at[i].owner : s->past.owner;
 }
 
-/* ---- changing ---- */
+/* ---- adding and removing history points ---- */
 
 static struct record_key key_of_point(const struct record_point *p)
 {
@@ -160,8 +160,8 @@ bool store_has_too_many_points(const struct store *s)
 	return s->points->n > PAST_POINTS_MAX + PAST_POINTS_MAX / 4;
 }
 
-/* Add to the status that a large job has lost old contents. This is reported for a day, or until the history's
- * size limit is raised. */
+/* Report in the history's status that old file contents were discarded because one job had changed too much. This is
+ * reported for a day, or until the history's size limit is raised. */
 static void report_loss(const struct store *s, struct past_status *st)
 {
 	const struct record_loss *loss = &s->past.loss;
@@ -264,7 +264,7 @@ void store_past_note_value(struct store *s, uint64_t bytes)
 	store_settings_save(s);
 }
 
-/* ---- at open ---- */
+/* ---- loading the records when the store opens ---- */
 
 const char *store_settings_load(struct store *s, const struct store_walk *w, void *ctx)
 {

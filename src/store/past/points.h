@@ -1,68 +1,76 @@
-/* The table of points, with their names. */
+/* The table of history points. A *point* is the state of all files after one log entry, and has the index of that
+ * entry. A point with a name is a user's snapshot. */
 #ifndef RFS_STORE_PAST_POINTS_H
 #define RFS_STORE_PAST_POINTS_H
 
 #include "../past.h"
 #include "../records/state.h"
 
-/* A copy of all p and s records. */
+/* An in-memory copy of the records of all history points (p) and of their names (s). */
 struct store_points {
-	struct record_point *at; /* sorted by index; a pointer is valid until the table changes */
+	/* The points, sorted by log index. A pointer to one is valid until the table changes. */
+	struct record_point *at;
 	size_t n, cap;
 	size_t n_dropped;
-	/* True if no name has been removed that may have an image at the newest point; false: not known. */
+	/* True if it is certain that no name was removed since the newest history point. A new name then has no old
+	 * value there, which saves a search. */
 	bool lacks_removal;
-	/* The snapshots, indexed by the number in the keys of their s records. */
+	/* The users' snapshots. The position in this array is also the number in the key of a snapshot's record. */
 	struct record_point_name names[PAST_NAMES_MAX];
 };
 
-/* The ids of the three accounts (older/jobs.c) that are charged for a point. All 0: the change has no job. */
+/* The ids of the three rate limits (older/jobs.c) that are charged for a history point. All are 0 if the change does
+ * not say which job (terminal or script) has made it. */
 struct job_payer {
 	uint64_t job, host, program;
 };
 
-/* Whether the current entry gets a point before it and after it. Before FS_VERSION_0_4, also the accounts that
- * are charged for these points. */
+/* Whether the history keeps the tree before the current log entry, and the tree after it. Before FS_VERSION_0_4, this
+ * also says which rate limits are charged for these points. */
 struct job_points {
 	bool before, after;
-	bool is_precious;   /* the point that shows this change must not be a sample */
-	uint64_t sample_ns; /* see point_policy.sample_s */
+	/* The change is worth keeping. The next history point, which contains it, does not count as a mere periodic
+	 * sample. */
+	bool is_precious;
+	/* Also make a point before the change if the newest history point is at least this old; 0: never. */
+	uint64_t sample_ns;
 	struct job_payer payer;
 	bool charges_program;
 };
 
-/* The number of points before the log index. */
+/* The number of history points before the log index `index`, including dropped ones. */
 size_t store_points_before(const struct store *s, uint64_t index);
-/* The newest point at or before the log index that is not dropped; NULL: none. */
+/* The newest readable history point at or before the log index `index`, or NULL if there is none. */
 struct record_point *store_point_at(const struct store *s, uint64_t index);
-/* The oldest point after the log index that is not dropped; NULL: none. */
+/* The oldest readable history point after the log index `index`, or NULL if there is none. */
 struct record_point *store_point_after(const struct store *s, uint64_t index);
 bool store_point_has_name(const struct store *s, uint64_t index);
-/* The owner (model/past.h) of the change at the log index. If that change has no point, the owner of a later
- * change. */
+/* The id of the job (an *owner*, model/past.h) that has made the change at the log index `index`. If no history point
+ * directly follows that change, the result is the job of a later change. */
 uint64_t store_past_owner_at(const struct store *s, uint64_t index);
 
-/* Add a point after all others. It contains the inodes with numbers below `next_ino`. */
+/* Add a new point at the end of the history. Its tree contains the inodes with numbers below `next_ino`. */
 void store_point_add(struct store *s, enum past_point_kind kind, struct record_stamp stamp,
                      uint64_t next_ino);
-/* Make sure that the newest point shows the tree before the present log entry, and return its index.
- * The history must be on, and the entry must not have changed a file yet. */
+/* Make sure that the newest history point shows the tree as it was before the current log entry, and return the point's
+ * index. The history must be on, and the entry must not have changed a file yet. */
 uint64_t store_point_make_current(struct store *s);
 void store_point_save(struct store *s, const struct record_point *p);
-/* Remove the first `n` dropped points, which must have no images. */
+/* Delete the records of the `n` oldest dropped history points. They must hold no old values any more. */
 void store_points_remove_dropped(struct store *s, size_t n);
-/* Write the record of s->points->names[i], or delete the record if that slot is empty. */
+/* Write the record of the snapshot s->points->names[i], or delete the record if that slot is empty. */
 void store_point_name_save(struct store *s, size_t i);
 
 void store_settings_save(struct store *s);
-/* Call this after etcd's API has stored a value of this size, but not in a trial run. If the value is too large
- * for the history, this permanently raises the history's limit for a file to PAST_LARGE_BYTES_MAX. */
+/* Call this after etcd's API has stored a value of `bytes` bytes, but not in the trial run of a transaction. If the
+ * history would not keep so large a file, this raises its limit for one file to PAST_LARGE_BYTES_MAX, for good. */
 void store_past_note_value(struct store *s, uint64_t bytes);
 
 store_record_fn store_settings_load, store_past_load, store_point_load, store_point_name_load;
 
-/* The owner (model/past.h) of a point's last change. A point from before FS_VERSION_0_4 stores none, so it is
- * derived from the stamp. Only the leader's choices may depend on such a derived owner. */
+/* The id of the job (an *owner*, model/past.h) that has made the last change in a history point. A point from before
+ * FS_VERSION_0_4 stores none, so the id is derived from the change's author and session. The state machine must not
+ * depend on a derived id; only the leader may use it, to choose what to drop. */
 uint64_t store_point_owner(const struct record_point *p);
 
 #endif

@@ -1,9 +1,9 @@
-/* The scans of `raftctl destroy`: PAST_TRACE finds the records that may contain the values of a key, and
- * PAST_FORGET removes these values from the images.
+/* The scans of `raftctl destroy`: PAST_TRACE finds the records that may contain the values of a key, and PAST_FORGET
+ * removes these values from the before-images, the old values that the history keeps.
  *
- * Both operations visit records in the order of their keys, page by page. Between two pages, dropping a point
- * may move an image to an older point, which the cursor has already passed. But an image never moves past a
- * point that is not dropped. So each page begins again at the last such point before the cursor. */
+ * Both operations visit records in the order of their keys, page by page. Between two pages, dropping a history point
+ * may move an image to an older point, which the cursor has already passed. But an image never moves past a point that
+ * is not dropped. So each page begins again at the last such point before the cursor. */
 #include "pages.h"
 
 #include <errno.h>
@@ -12,26 +12,32 @@
 
 #define BYTES_A_STEP 1024u
 #define SEEK_STEPS   2u
-/* After skipping this many records, the walk seeks instead. */
+/* To reach a later key, the walk steps over at most this many records, and then seeks instead. */
 #define SKIPPED_MAX 8u
 
 struct scan {
 	struct store *s;
 	const struct fs_op *op;
-	enum record_kind kind;   /* the kind of the present record, even if images are visited */
-	bool is_old;             /* visit the images instead of the present records */
-	uint64_t second, last;   /* lowest and highest second number of the keys to visit */
+	/* The kind of record to scan. This is the kind of the present records, even if their old values are scanned. */
+	enum record_kind kind;
+	/* Scan the old values in the history instead of the present records. */
+	bool is_old;
+	/* Visit only the keys whose second number is in this range. That selects one name in a directory. */
+	uint64_t second, last;
 	struct past_cursor next; /* the first record that is not visited yet */
 	/* The work done, and its limit for one page. Both depend only on the records, so all nodes stop at the
 	 * same record. */
 	uint64_t steps, steps_max;
-	/* Called for each record that exists. `image` has its value, also for a present record. */
+	/* This is called for each scanned record or old value. In both cases, `image` contains the value. */
 	void (*visit)(struct scan *sc, const struct record_key_parts *key,
 	              struct record_image *image);
 	struct store_walk walk;
-	struct record_key range; /* the prefix of the walk; empty: it is not open */
-	bool has_record;         /* the walk is at a record that is not visited yet */
-	uint64_t traced;         /* the inode or content number that was last added to the result */
+	/* The key prefix for which `walk` is open. It is empty if the walk is not open. */
+	struct record_key range;
+	bool has_record; /* the walk is at a record that is not visited yet */
+	/* The inode or content number that was last added to the result, so that it is not added for each further
+	 * chunk. */
+	uint64_t traced;
 	struct past_tree tree;
 	struct store_inode inode;
 	struct buf path;
@@ -79,7 +85,7 @@ static bool is_walk_before(const struct scan *sc, const struct record_key *key)
 	return sc->has_record && engine_bytes_cmp(sc->walk.key_bytes, record_key_bytes(key)) < 0;
 }
 
-/* Go forward to the first record from `from` on that has the prefix `range`. */
+/* Move the walk forward to the first record whose key has the prefix `range` and is at least `from`. */
 static void seek_record(struct scan *sc, struct record_key range, struct record_key from)
 {
 	if (engine_bytes_cmp(record_key_bytes(&range), record_key_bytes(&sc->range)) == 0) {
@@ -94,7 +100,8 @@ static void seek_record(struct scan *sc, struct record_key range, struct record_
 	next_record(sc);
 }
 
-/* Visit the records with the numbers `first` to `last`. Returns false if the page is full. */
+/* Visit the records whose inode or content numbers are from `first` to `last`. Returns false if it has stopped because
+ * the page of results is full. */
 static bool scan_records(struct scan *sc, struct record_key range, uint64_t first, uint64_t last)
 {
 	const struct store_walk *w = &sc->walk;
@@ -114,9 +121,9 @@ static bool scan_records(struct scan *sc, struct record_key range, uint64_t firs
 	return true;
 }
 
-/* Visit the records of the inodes or contents in op->forget.numbers, or all records if the list is empty. A
- * seek costs as much as reading dozens of records, so numbers that differ only in their last byte share one
- * walk. */
+/* Visit the records of the inodes or file contents that op->forget.numbers lists, or all records if the list is empty.
+ * A seek costs as much as reading dozens of records. So numbers that differ only in their last byte are read with one
+ * database iterator. */
 static bool scan_numbers(struct scan *sc)
 {
 	const enum record_kind kind = sc->is_old ? store_image_kind(sc->kind) : sc->kind;
@@ -189,9 +196,10 @@ static int run_scan(struct scan *sc)
 	return s->fail.code != 0 ? STORE_FAILED : has_ended;
 }
 
-/* ---- PAST_TRACE ---- */
+/* ---- PAST_TRACE: finds the records that may contain a file's old values ---- */
 
-/* The path of the name `at` at the point of an image, or in the present. */
+/* Build the path of the directory entry `at`, as it was at the time of the scanned record `key`. Returns "" if it is
+ * not known. */
 static struct fs_str find_path(struct scan *sc, const struct record_key_parts *key,
                                struct record_name at)
 {
@@ -271,10 +279,10 @@ static void trace_record(struct scan *sc, const struct record_key_parts *key,
 	past_trace_put(&sc->s->out, &t);
 }
 
-/* ---- PAST_FORGET ---- */
+/* ---- PAST_FORGET: erases old values from the history ---- */
 
-/* Remove the contents from an image. The image of an inode keeps its attributes, such as the size, the times
- * and the author. */
+/* Erase the file contents from one old value in the history. An old inode keeps its attributes, such as the size, the
+ * times and the author. */
 static void destroy_image(struct scan *sc, const struct record_key_parts *key,
                           struct record_image *image)
 {

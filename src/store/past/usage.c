@@ -1,8 +1,9 @@
 /* Estimates which directories use the space of the history.
  *
- * The j records have the size of each image, and are cheap to walk. Finding the directory of an image is
- * expensive. So the history is divided into SAMPLES parts of equal size. Only one image of each part is looked
- * up, and its directory is charged for the whole part. In a small history, every image is looked up. */
+ * The journal records have the size of each before-image (saved old value), and are cheap to walk. Finding the
+ * directory of an image is expensive. So the history is divided into SAMPLES parts of equal size. Only one image of
+ * each part is looked up, and its directory is charged for the whole part. In a small history, every image is looked
+ * up. */
 #include "pages.h"
 
 #include <errno.h>
@@ -15,13 +16,14 @@
 struct usage {
 	struct store *s;
 	uint64_t work_end;
-	uint64_t bytes; /* size of the images since the last one that was looked up */
+	/* The size of the old values that were passed since the last sample, and are not charged to a directory yet. */
+	uint64_t bytes;
 	struct past_cursor next;
 	struct past_tree tree;
 };
 
-/* Set u->tree.dir_path to the directory that contains the inode at `point`, or to the inode itself if it is a
- * directory. Returns false if there is no such path, or the caller may not read it. */
+/* Set u->tree.dir_path to the directory that contained the inode at the history point `point`, or to the inode itself
+ * if it is a directory. Returns false if there is no such path, or the caller may not read it. */
 static bool find_dir_at(struct usage *u, uint64_t point, uint64_t ino)
 {
 	struct past_inode file;
@@ -35,8 +37,9 @@ static bool find_dir_at(struct usage *u, uint64_t point, uint64_t ino)
 	       access_level_of_path(u->s->view, u->tree.dir_path.text) >= ACCESS_READ;
 }
 
-/* Charge u->bytes to the directory of an inode. Also try the previous point, because a recursive delete frees
- * its files only after its own point, when they no longer have a path. */
+/* Add to the result that the directory of the inode `ino` uses u->bytes of the history. If the inode has no path at the
+ * current history point, try the previous point, because a recursive delete frees its files only later, when they no
+ * longer have a path. */
 static void put_sample(struct usage *u, uint64_t ino)
 {
 	const struct record_point *before = store_point_at(u->s, u->next.point - 1);
@@ -48,7 +51,8 @@ static void put_sample(struct usage *u, uint64_t ino)
 	u->bytes = 0;
 }
 
-/* Add up the images of the point u->next.point, beginning at the cursor. Returns false if the page is full. */
+/* Add up the sizes of the old values at the history point u->next.point, beginning at the cursor u->next. Returns false
+ * if it has stopped because the page of results is full. */
 static bool sum_point(struct usage *u)
 {
 	struct store *s = u->s;
@@ -65,7 +69,9 @@ static bool sum_point(struct usage *u)
 		if (record_get_journal(w.value, &j) != NULL || !store_journal_subject(&w.key, &of))
 			continue;
 		u->bytes += j.bytes;
-		u->work_end--; /* the engine does not count each step of a walk */
+		/* Count this step against the page's limit here, because store_past_work() does not count each step of
+		 * a walk. */
+		u->work_end--;
 		is_full = store_past_work(s) >= u->work_end || s->out.len >= PAST_PAGE_BYTES_MAX;
 		if (is_full || u->bytes >= s->past.bytes / SAMPLES)
 			put_sample(u, of.first);
