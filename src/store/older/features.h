@@ -9,53 +9,70 @@
 /* The value of a feature is the first protocol version that has it. Each comment says how the store behaved
  * before that version. */
 enum store_feature {
-	/* before: times to live were measured with the dates in the commands, not with the steady clock */
+	/* Earlier protocol versions measure times to live with the leader's date, and not with the cluster's steady
+	 * clock. */
 	FEATURE_STEADY_CLOCK = FS_VERSION_0_2,
-	/* before: only regular files lingered, and they were freed by their age (linger_age.h) */
+	/* In earlier protocol versions, only regular files are kept for a while after their removal. The store frees
+	 * them by their age (linger_age.h), and not when the leader says so. */
 	FEATURE_FREE = FS_VERSION_0_2,
-	/* before: a removal changed the records of all its files at once */
+	/* In earlier protocol versions, a removal updates the inodes of all its files at once, however many they
+	 * are. */
 	FEATURE_PENDING_UNLINKS = FS_VERSION_0_2,
-	/* before: the store did not record who had made a change */
+	/* Earlier protocol versions do not record who has made a change. */
 	FEATURE_AUTHORS = FS_VERSION_0_2,
-	/* before: an inode did not distinguish appends from other changes */
+	/* In earlier protocol versions, an inode does not record when its data was last overwritten, as opposed to
+	 * appended to. */
 	FEATURE_REWRITTEN_AT = FS_VERSION_0_2,
-	/* before: if a file's time was far in the future, a change did not reset it to the present */
+	/* In earlier protocol versions, a change does not reset a file's time to the present if that time is far in the
+	 * future. */
 	FEATURE_TIME_CORRECTION = FS_VERSION_0_2,
-	/* before: writing an ACL overwrote the result of a request of etcd's API */
+	/* In earlier protocol versions, an access control list is encoded in the buffer for results, where it
+	 * overwrites the result of a request of etcd's API. */
 	FEATURE_ACL_BUFFER = FS_VERSION_0_2,
-	/* before: only WRITE obeyed FS_F_TRUNC */
+	/* In earlier protocol versions, only the operation WRITE obeys the flag FS_F_TRUNC. */
 	FEATURE_TRUNCATE_FIRST = FS_VERSION_0_2,
-	/* before: a released lock had no keeper, so any mount could claim it, and the limits on locks applied
-	 * to claims */
+	/* Earlier protocol versions do not record which mount has last released a lock. So any mount may declare that
+	 * it has taken the lock again locally, and such a declaration can fail at the limits on the number of locks. */
 	FEATURE_LOCK_KEEPER = FS_VERSION_0_2,
-	/* before: no lease ids were reserved for the sessions of a new epoch */
+	/* In earlier protocol versions, a client can choose an etcd lease id that a session will need after a
+	 * restore. */
 	FEATURE_EPOCH_LEASES = FS_VERSION_0_2,
-	/* before: a change was reported for only one of a file's names */
+	/* In earlier protocol versions, a change of a file with several hard links is reported under only one of its
+	 * names. */
 	FEATURE_ALL_NAMES = FS_VERSION_0_2,
 
-	/* before: changes and locks had no job, program and user */
+	/* In earlier protocol versions, changes and locks do not record the program, the user and the job (a terminal
+	 * or script) that they come from. */
 	FEATURE_SOURCES = FS_VERSION_0_3,
-	/* before: no directory was sorted */
+	/* In earlier protocol versions, no directory has a sorted index of its names. */
 	FEATURE_SORTED = FS_VERSION_0_3,
-	/* before: directories with rules could not be moved or removed */
+	/* In earlier protocol versions, a directory with access rules cannot be renamed or removed. */
 	FEATURE_ZONE_MOVES = FS_VERSION_0_3,
-	/* before: the history had some wrong images, after a cleanup, or if one entry created and removed a name */
+	/* In earlier protocol versions, the history sometimes saves a wrong old value of a record: when removed files
+	 * are freed, or when one log entry both creates and removes a name. */
 	FEATURE_EXACT_IMAGES = FS_VERSION_0_3,
-	/* before: a Raft snapshot did not contain the watch backlog (Z records) */
+	/* In earlier protocol versions, a Raft snapshot does not contain the recent events for watches (the Z
+	 * records). */
 	FEATURE_SENT_EVENTS = FS_VERSION_0_3,
 
-	/* before: the store, not the leader, chose the points of the history (history.h) */
+	/* In earlier protocol versions, the store and not the leader decides which states of the tree the history
+	 * keeps. history.h has those rules. */
 	FEATURE_POINT_POLICY = FS_VERSION_0_4,
-	/* before: RESTORE could not read its steps from a staged file, and could not replace a file */
+	/* In earlier protocol versions, RESTORE cannot read its steps from a file that was uploaded beforehand, and
+	 * cannot replace a file. */
 	FEATURE_LARGE_RESTORE = FS_VERSION_0_4,
-	/* before: each step of RESTORE had to fit into the quotas, not only the result */
+	/* In earlier protocol versions, each step of a RESTORE must fit into the quotas, and not only its final
+	 * result. */
 	FEATURE_RESULT_QUOTA = FS_VERSION_0_4,
-	/* before: DEPLOY ignored the spelling of a step */
+	/* In earlier protocol versions, DEPLOY ignores whether a step asks for an etcd key with or without a leading
+	 * slash. */
 	FEATURE_PLAN_SPELLING = FS_VERSION_0_4,
-	/* before: a request for a lock was not checked again after its wait */
+	/* In earlier protocol versions, a lock request that has waited is granted without a new check against the
+	 * limits and against other mounts' memory mappings. */
 	FEATURE_WAITING_MAPS = FS_VERSION_0_4,
 
-	/* before: a request for a lock also waited for earlier requests, unless its owner held a lock */
+	/* In earlier protocol versions, a lock request also waits for earlier requests that conflict with it, unless
+	 * its owner already holds a lock. */
 	FEATURE_LOCKS_PASS = FS_VERSION_1_0,
 };
 

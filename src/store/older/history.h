@@ -1,5 +1,8 @@
-/* The rules by which the store itself chooses the points of the history, in protocol versions before
- * FS_VERSION_0_4. Old logs still run through these rules, so their effect must never change. */
+/* The rules by which the store itself decides which states of the tree the history keeps (its *points*), in protocol
+ * versions before FS_VERSION_0_4. Old logs still run through these rules, so their effect must never change.
+ *
+ * This header is shared by the files that implement the rules. A *job* is what one terminal, script or service runs
+ * without a pause. */
 #ifndef RFS_STORE_OLDER_HISTORY_H
 #define RFS_STORE_OLDER_HISTORY_H
 
@@ -10,72 +13,84 @@ struct past_subject;
 
 /* ---- pace.c: distinguishes the changes of people from those of programs, by how often an inode changes ---- */
 
-#define STORE_PAUSE_NS 1000000000ull /* changes with less time between them are one series */
+/* Changes with less time than this between them count as one series. */
+#define STORE_PAUSE_NS 1000000000ull
 
-/* Count a change of `n`, and note in s->notes->pace how often `n` changes. Call this before `n` gets its new
+/* Count a change of the inode `n`, and note in s->notes->pace how often it changes. Call this before `n` gets its new
  * times, and only while the history is on. */
 void store_pace_count(struct store *s, struct store_inode *n);
-/* The initial value of store_inode.pace for a new inode in `dir`. */
+/* The initial value of store_inode.pace, which measures how often an inode changes. A new inode inherits part of it
+ * from its directory `dir`. */
 uint64_t store_pace_inherit(const struct store *s, const struct store_inode *dir);
 
-/* ---- runs.c: chooses the points for changes without a job ---- */
+/* ---- runs.c: chooses the history points for changes that do not say which terminal or script has made them ---- */
 
-/* Choose the points for the current entry. Call this once for each change that users see, before its images are
- * saved. */
+/* Decide whether the history gets a point before the current log entry, and one after it. Call this once for each
+ * change that users see, before the old values of its records are saved. */
 struct job_points store_former_choose(struct store *s, const struct fs_op *op);
-/* Charge the cluster's credit or the job's accounts for the chosen points, and for the `bytes` of the entry's
- * images. */
+/* Charge the rate limits for the history points that were chosen, and for the `bytes` of old values that the entry has
+ * saved. A user's job pays from its own accounts; other changes pay from the cluster's credit. */
 void store_former_charge(struct store *s, const struct job_points *points, uint64_t bytes);
 uint64_t store_past_credit_max(const struct store *s);
-/* Clear the state of these rules in s->past. Call this when the leader begins to choose the points. */
+/* Clear the rate limits and counters of the old rules in s->past. Call this when the cluster reaches the protocol
+ * version in which the leader chooses the history points. */
 void store_former_forget(struct store *s);
 
-/* ---- jobs.c: chooses the points for changes with a job. Each job and each host has an account (a rate limit),
- * so a program that causes too many points uses up only its own credit. ---- */
+/* ---- jobs.c: chooses the history points for the changes of a job (a terminal or script). Each job and each host has a
+ * rate limit, so a program that causes too many points uses up only its own. ---- */
 
-/* Choose the points for the current entry. An entry without a job gets at most a point before it, to keep a
- * version that a job has written. */
+/* Decide whether the history gets a point before the current log entry, and one after it. An entry that comes from no
+ * job (terminal or script) gets at most the point before it, to keep a file version that a job has written. */
 struct job_points store_jobs_choose(struct store *s, const struct record_point *newest);
 void store_jobs_charge(struct store *s, const struct job_points *points, uint64_t bytes);
 
-/* ---- loads.c: the images that one job causes are its *load*. A job that fills most of the history loses the
- * contents of its own images, and other jobs lose nothing. ---- */
+/* ---- loads.c: the old values that one job adds to the history are its *load*. If one job fills most of the history,
+ * the file contents in its own load are discarded, and other jobs lose nothing. ---- */
 
-/* Update the load of the current job. Call this once for each change that users see, before its images are saved. */
+/* Note the current change in the statistics (the load) of the user's job that has made it. Call this once for each
+ * change that users see, before the old values of its records are saved. */
 void store_loads_note_change(struct store *s, const struct fs_op *op);
-/* The load that has caused the change of a noted record; NULL: not known. This reads records. */
+/* Find the job that has changed the record in `note`, and return its load: the account of what that job has added to
+ * the history. Returns NULL if the job is not known. This reads records. */
 struct record_load *store_loads_find(struct store *s, const struct store_note *note);
-/* Assign a new image to the load `l`. Call this before store_image_add(). */
+/* Count a new before-image (the old value of a record) for the job whose load is `l`, and mark the image with that
+ * load. Call this before store_image_add(). */
 void store_loads_assign(struct store *s, struct record_load *l, struct past_subject of,
                         struct record_image *image);
-/* Remove some contents from the images of a large load, if store_past_must_shed(). */
+/* If the history is too large because of one job (store_past_must_shed()), discard some of the old file contents that
+ * this job has added. */
 void store_loads_shed(struct store *s);
-/* Whether a dropped point after `point` has an image of the record, which has yet to move to `point`. */
+/* Whether a dropped history point after `point` still holds an old value of the record. That value will later move to
+ * `point`. */
 bool store_image_is_on_its_way(struct store *s, struct past_subject of,
                                const struct record_point *point);
 
-/* ---- load_limits.c: compares the loads with the history's size limit, and reads no records ---- */
+/* ---- load_limits.c: compares what each job has added to the history with its size limit, and reads no records ---- */
 
-/* A load below 1/16 of the size limit gets no grace: the leader drops old points for it at once. */
+/* A running job may let the history exceed its size limit for a while, but only if the job has added at least 1/16 of
+ * that limit. For a smaller job, the leader discards old history at once. */
 #define LOAD_SMALL_PART 16u
 
-/* The load that record_image.load refers to; NULL: none, or its slot was reused for another load. */
+/* Find the load (one job's part of the history) that a before-image is marked with. `mark` is record_image.load.
+ * Returns NULL if the image has no load, or if the load's slot was reused. */
 struct record_load *store_load_of(struct store *s, uint64_t mark);
-/* Add `bytes`, modulo 2^64, to the load of an image. */
+/* Add `bytes` to the size of the load (one job's part of the history) that `mark` refers to. To subtract, pass the
+ * negated number. */
 void store_loads_count(struct store *s, uint64_t mark, uint64_t bytes);
 bool store_time_is_within(uint64_t then_ns, uint64_t span_ns, uint64_t now_ns);
-/* Whether the load has filled most of the history's size limit. After the limit is raised, the load no longer
- * counts as large. */
+/* Whether the old values that one job has added (its load) have filled most of the history's size limit. After the
+ * limit is raised, the load no longer counts as large. */
 bool store_load_is_large(const struct store *s, const struct record_load *l);
-/* Whether the load has grown so lately that it may still get images, when the files that its job has removed
+/* Whether the job of `l` has added to the history so recently that more may follow, when the files that it has removed
  * are freed. */
 bool store_load_is_recent(const struct record_load *l, uint64_t now_ns);
-/* The index in s->past.loads of the newest large load that has contents to remove; RECORD_LOADS: none. */
+/* Find the newest job that has filled most of the history and still has file contents there to discard. Returns its
+ * index in s->past.loads, or RECORD_LOADS if there is none. */
 size_t store_loads_find_sheddable(const struct store *s);
-/* Whether the history has so many bytes that it gets no more points. */
+/* Whether the history is so far above its size limit that no further states of the tree (points) are added to it. */
 bool store_past_is_full(const struct store *s);
-/* Add to `st` whether a job has lost contents, whether the credit for points is used up, and whether the
- * history is full. */
+/* Fill in three parts of the history's status: whether old contents of a large job were discarded, whether the rate
+ * limit for new points is used up, and whether the history is full. */
 void store_loads_report(const struct store *s, struct past_status *st);
 
 #endif

@@ -1,13 +1,14 @@
-/* Chooses the points for changes with a job. Three kinds of accounts limit how many points are made:
+/* Chooses the history points for the changes of a *job*: what one terminal, script or service runs without a pause.
+ * Three kinds of accounts limit how many points are made:
  *
- *   job      ends with its job, so a job loses only its own versions
- *   host     limits many short jobs. A more important point may fill the account higher.
- *   program  of one user on one host. It is charged for points in files that change too often to get
- *            any otherwise. So the rare changes of an editor are all kept, and those of a cron job only
- *            as samples.
+ *   job      Each job has an account until it ends. So a job that causes too many points loses only its own versions.
+ *   host     This account limits a host that runs many short jobs. A more important point may fill it higher.
+ *   program  This account is for one program of one user on one host. It pays for points in files that change too often
+ *            to get any otherwise. So a person's rare edits are all kept, and the changes of a cron job only now and
+ *            then.
  *
  * An account is a leaky bucket. It stores when it will be empty, so it needs no timer. The accounts are in the
- * record m. All constants here are part of the protocol, and must not change. */
+ * history's main record (m). All constants here are part of the protocol, and must not change. */
 #include "history.h"
 
 #include <sys/param.h>
@@ -15,31 +16,42 @@
 #include "../past/points.h"
 #include "../records/steady.h"
 
-#define FIRST_CHANGES 8u  /* a job with more changes is probably no single edit */
-#define EARLY_CHANGES 64u /* only the first so many changes of a job get a point each */
-#define LARGE_COMMAND 32u /* the tree after a command with so many changes gets a point */
-/* After this many changes of a job, its changes of busy files are kept only as samples. */
+/* A job (terminal or script) that makes more changes than this is probably not a person editing one file. */
+#define FIRST_CHANGES 8u
+/* Only the first EARLY_CHANGES changes of a job (terminal or script) can each be kept as a point in the history. */
+#define EARLY_CHANGES 64u
+/* After a user's command with this many changes, the history keeps the tree before the job's next command changes
+ * it. */
+#define LARGE_COMMAND 32u
+/* After a job (terminal or script) has made this many changes, the history keeps its changes of frequently written
+ * files only once a minute. */
 #define LONG_JOB 20000u
-/* An account is charged one unit for a point, and one for this many bytes of images. */
-#define UNIT_BYTES    16384u
-#define OVERDRAFT     64u /* units by which an account's level may exceed its limit */
-#define YOUNG_SEQ_MAX 64u /* a session with fewer commands is probably no mount */
-/* If the clock goes back by more than this, all accounts are reset. */
+/* The rate limits count in units. A history point costs one unit, and so do this many bytes of saved old values. */
+#define UNIT_BYTES 16384u
+/* A leaky bucket may be filled beyond its limit by this many units. */
+#define OVERDRAFT 64u
+/* A session that has sent no more commands than this is probably a short-lived client, and not a mount. */
+#define YOUNG_SEQ_MAX 64u
+/* If the clock goes back by more than this, all rate limits (accounts) are reset. */
 #define SETBACK_NS (60 * NS_PER_S)
 
 enum account_kind { OF_JOB = 1, OF_HOST, OF_PROGRAM, ACCOUNT_KINDS };
 
-/* Why a point is made. A reason further down in this list may fill an account to a higher level. */
+/* Why a history point is wanted, from the least to the most important reason. A more important reason is allowed a
+ * higher rate limit. */
 enum job_need {
-	NEED_NONE,          /* no special reason; for instance, the file is busy */
-	NEED_FIRST_CHANGE,  /* one of the first changes of a job, in a file that rarely changes */
-	NEED_OWN_VERSION,   /* the point keeps a version of another command of the job */
-	NEED_OTHER_VERSION, /* the point keeps a version of another job */
+	NEED_NONE, /* no special reason, as for a file that changes all the time */
+	/* The change is one of the first of a job (terminal or script), in a file that rarely changes. */
+	NEED_FIRST_CHANGE,
+	/* The change overwrites a file version that an earlier command of the same job has written. */
+	NEED_OWN_VERSION,
+	/* The change overwrites a file version that another job (terminal or script) has written. */
+	NEED_OTHER_VERSION,
 	JOB_NEEDS,
 };
 
 static const struct tariff {
-	uint64_t unit_ns; /* the time in which the account drains by one unit */
+	uint64_t unit_ns; /* the leaky bucket drains by one unit in this time */
 	uint64_t units_max[JOB_NEEDS];
 	size_t places_max;
 } tariffs[ACCOUNT_KINDS] = {
@@ -48,7 +60,7 @@ static const struct tariff {
         [OF_PROGRAM] = {10800 * NS_PER_S, {32, 32, 32, 32}, 24},
 };
 
-/* ---- accounts ---- */
+/* ---- accounts: the leaky buckets that limit the rate of history points ---- */
 
 static uint64_t make_id(enum account_kind kind, uint64_t number)
 {
@@ -63,8 +75,9 @@ static bool is_open(const struct record_account *a, uint64_t now_ns)
 	       now_ns < (is_job ? a->last_ns + SOURCE_PAUSE_NS : a->paid_ns);
 }
 
-/* Return the account `id`, or else a slot for it. If its kind has no free slot, return the account of that kind
- * with the lowest level, which the two ids then share. So many hosts or programs together have a limit too. */
+/* Find the rate limit (account) with this `id`, or else a free slot for it. If all slots for its kind are taken, return
+ * the emptiest account of that kind, which the two ids then share. So many hosts or programs together have a limit
+ * too. */
 static struct record_account *find_place(struct store *s, uint64_t id, uint64_t now_ns)
 {
 	struct record_account *least[ACCOUNT_KINDS] = {0}, *unused = NULL;
@@ -92,8 +105,8 @@ static struct record_account *find_place(struct store *s, uint64_t id, uint64_t 
 	return unused != NULL ? unused : least[OF_JOB];
 }
 
-/* Whether the level of the account `a` counts for `id`. Hosts and programs may share a level, but a job never
- * inherits that of another job. */
+/* Whether what is already in the leaky bucket `a` counts against `id`. Hosts and programs may share a bucket, but a job
+ * always begins with an empty one. */
 static bool is_filled_by(const struct record_account *a, uint64_t id, uint64_t now_ns)
 {
 	return is_open(a, now_ns) && (a->id == id || a->id % ACCOUNT_KINDS != OF_JOB);
@@ -131,14 +144,16 @@ static void charge_account(struct store *s, uint64_t id, uint64_t bytes)
 	a->paid_ns = MIN(MAX(a->paid_ns, now_ns) + cost_ns, most_ns);
 }
 
-/* The parts of a job's record_account.changes. */
+/* The counters of a job (terminal or script), unpacked from record_account.changes. */
 struct progress {
 	uint64_t changes;
-	uint64_t command;  /* the job's last command */
-	uint64_t in_a_row; /* consecutive changes of that command */
+	/* The id of the user's command that has made the job's last change. */
+	uint64_t command;
+	uint64_t in_a_row; /* how many changes that command has made in a row */
 };
 
-/* Count a change of the job with the account `id`. Returns the job's counters before this change. */
+/* Count one more change for the job (terminal or script) whose account is `id`. Returns the job's counters before this
+ * change. */
 static struct progress count_change(struct store *s, uint64_t id)
 {
 	const uint64_t now_ns = store_timer_ns(s), command = s->source.command;
@@ -154,8 +169,8 @@ static struct progress count_change(struct store *s, uint64_t id)
 
 /* ---- choosing the accounts to charge ---- */
 
-/* The ids of the accounts for a change. Without TLS, hosts have no names. Each mount then counts as a host, and
- * all other sessions share one account. */
+/* The ids of the three rate limits that a change is charged to: those of its job, its host and its program. Without
+ * TLS, hosts have no names. Each mount then counts as a host, and all other sessions share one account. */
 static struct job_payer make_payer(const struct record_source *source, uint64_t author,
                                    uint64_t mount)
 {
@@ -178,10 +193,10 @@ static bool is_rare(struct store *s, const struct job_payer *payer)
 	       can_pay(s, payer, NEED_OTHER_VERSION);
 }
 
-/* ---- points ---- */
+/* ---- choosing the history points ---- */
 
-/* The current job has no credit for a point before its change. Try to charge that point to the job whose
- * version the point would keep. */
+/* The current change overwrites another job's file version, and its own job has no credit left for a history point that
+ * would keep that version. Try to charge the point to the other job. */
 static void ask_replaced_job(struct store *s, enum job_need need, struct job_points *points)
 {
 	const struct store_replaced *replaced = &s->notes->of_other_job;
@@ -195,9 +210,9 @@ static void ask_replaced_job(struct store *s, enum job_need need, struct job_poi
 	points->charges_program = !pays;
 }
 
-/* Whether the change deserves more than a sample, judging by how often its files change. Many changes of files
- * with PACE_QUICK count as a deployment and deserve that, unless the job replaces versions or has used up its
- * credit. */
+/* Whether the history should keep the result of this change, or only an occasional sample of such changes. That depends
+ * on how often the files change. A long burst of changes (PACE_QUICK) is probably a deployment, and is kept unless its
+ * job overwrites versions that are in no point, or has used up its credit. */
 static bool is_precious(struct store *s, const struct job_payer *own, uint64_t number,
                         bool replaces)
 {
@@ -243,8 +258,9 @@ struct job_points store_jobs_choose(struct store *s, const struct record_point *
 	return points;
 }
 
-/* After each new point, a job saves new images of all files that it changes. So a job is also charged a little
- * for the images of an entry that gets no point. */
+/* Charge a job's rate limits for the history points and the `bytes` of old values that one log entry has caused. An
+ * entry without a point is charged a little too, because every new point makes a busy job save its files' old values
+ * again. */
 void store_jobs_charge(struct store *s, const struct job_points *points, uint64_t bytes)
 {
 	const struct job_payer *payer = &points->payer;

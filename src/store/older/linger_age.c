@@ -1,4 +1,4 @@
-/* Frees lingering files by their age and their number. */
+/* Frees removed files that were kept for programs that may still read them, once they are too old or too many. */
 #include "linger_age.h"
 
 #include "../lifetime/linger.h"

@@ -1,16 +1,17 @@
-/* Before FEATURE_FREE, applying any command frees the oldest lingering files: those that are too old by
- * the time in the command, and some if there are too many. */
+/* A removed file lingers for a while, because programs may still read it. Before FEATURE_FREE, applying any command
+ * frees the oldest of these files: those that are too old by the time in the command, and some if there are too
+ * many. */
 #ifndef RFS_STORE_OLDER_LINGER_AGE_H
 #define RFS_STORE_OLDER_LINGER_AGE_H
 
 #include "../records/state.h"
 
-/* Whether the oldest lingering file has lingered for `age_ns` at the time `now_ns`. */
+/* Whether, at the time `now_ns`, the oldest removed file has waited `age_ns` or longer to be freed. */
 bool store_linger_has_aged(const struct store *s, int64_t now_ns, uint64_t age_ns);
-/* Whether the oldest lingering file must be freed, because it has lingered for `age_ns` or too many files
- * linger. Always false with FEATURE_FREE. */
+/* Whether the oldest removed file must be freed now, because it has waited for `age_ns`, or because too many files
+ * wait. Always false from FEATURE_FREE on, where the leader decides that. */
 bool store_linger_is_due(const struct store *s, int64_t now_ns, uint64_t age_ns);
-/* Free up to `most` lingering files that are due. */
+/* Free up to `most` of the oldest removed files, as long as store_linger_is_due() says so. */
 void store_linger_trim(struct store *s, uint64_t age_ns, unsigned most);
 
 #endif

@@ -1,7 +1,7 @@
-/* Compares the loads (loads.c) with the history's size limit.
+/* Compares the history's size limit with the *loads*: the old values that each job has added to the history (loads.c).
  *
- * The size of a job is known only at its end. The contents of the files that it removes get their images even
- * later, when the files are freed. So the leader drops no points for a load that is still growing. All
+ * The size of a job is known only at its end. The contents of the files that it removes enter the history even later,
+ * when the files are freed. So the leader drops no old points to make room for a load that is still growing. All
  * constants here are part of the protocol, and must not change. */
 #include "history.h"
 
@@ -10,8 +10,9 @@
 #include "../large_jobs.h"
 #include "../records/steady.h"
 
-#define FREEING_NS         (30 * NS_PER_S)  /* removed files are usually freed within this time */
-#define RECENT_NS          (600 * NS_PER_S) /* removed files that a mount has used linger longer */
+#define FREEING_NS (30 * NS_PER_S) /* removed files are usually freed within this time */
+/* Removed files that a mount has used are freed later, usually within this time. */
+#define RECENT_NS          (600 * NS_PER_S)
 #define REPORT_NS          (86400 * NS_PER_S)
 #define SPARED_BYTES_LEAST (32ull << 20)
 
@@ -67,8 +68,9 @@ static uint64_t growing_bytes(const struct store *s, uint64_t now_ns)
 	return MIN(bytes, s->settings.bytes_max / 4 * 3);
 }
 
-/* Growing loads are allowed to exceed the limit. So are the names and attributes in large loads, because those
- * of very many files can exceed the limit even without contents. */
+/* Two things may take the history beyond its size limit. One is what jobs that are still running have added. The other
+ * is the names and attributes that very large jobs have added, because those of very many files can exceed the limit
+ * even without contents. */
 uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
 {
 	const struct record_load *l;
@@ -84,8 +86,8 @@ uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
 	return growing_bytes(s, now_ns) + MIN(rest, MAX(s->settings.bytes_max, SPARED_BYTES_LEAST));
 }
 
-/* The bytes that store_past_is_full() ignores: store_past_spared_bytes(), and the contents that can be removed
- * from large loads. */
+/* The bytes that do not count when store_past_is_full() compares the history with its limit. They are
+ * store_past_spared_bytes(), and the file contents of very large jobs, which can be discarded. */
 static uint64_t excused_bytes(const struct store *s)
 {
 	const struct record_load *l;

@@ -1,5 +1,6 @@
-/* A *load* is the set of images that one job has caused. Each image has the number of its load, and the record
- * m has the sizes of a few loads. All constants here are part of the protocol, and must not change. */
+/* A *load* is the set of before-images (saved old values of records) that one job, such as a terminal or a script, has
+ * added to the history. Each image has the number of its load, and the history's main record has the sizes of a few
+ * loads. All constants here are part of the protocol, and must not change. */
 #include "history.h"
 
 #include <sys/param.h>
@@ -9,12 +10,14 @@
 #include "../past/images.h"
 #include "../records/steady.h"
 
-/* After this time, a job gets a new load. So a service that writes slowly never has a large load. */
+/* What a job adds to the history is counted anew after this time. So a service that writes slowly never counts as a
+ * large job. */
 #define LIFE_NS (600 * NS_PER_S)
-/* The cost of emptying an image. Skipping an image of another load costs one step. */
+/* Discarding the contents of one before-image costs this many steps of work. Skipping the image of another job costs
+ * one step. */
 #define STEPS_PER_IMAGE 8u
 
-/* ---- the load of an image ---- */
+/* ---- finding the job for which a before-image counts ---- */
 
 static struct record_load *find_own_load(struct store *s)
 {
@@ -28,8 +31,8 @@ static struct record_load *find_own_load(struct store *s)
 	return NULL;
 }
 
-/* How important it is to keep track of a load. When a new load needs a slot, it replaces the load with the
- * lowest rank. */
+/* Only a few jobs can have their additions to the history (their loads) tracked at a time. This ranks how important it
+ * is to go on tracking `l`. A new load replaces the one with the lowest rank. */
 static uint64_t rank_load(const struct store *s, const struct record_load *l)
 {
 	if (store_load_is_large(s, l))
@@ -82,7 +85,8 @@ static bool has_name(struct engine_bytes inode, uint64_t ino)
 	return record_get_inode_head(inode, ino, &n, &head) == NULL && n.attr.nlink > 0;
 }
 
-/* Find the load that has saved the newest image of an inode with a name; NULL: none that is recent. */
+/* Find the job that has last changed the inode `ino` while it had a name, from the inode's saved old values. Returns
+ * that job's load, or NULL if no recent job has. */
 static struct record_load *find_load_of_inode(struct store *s, uint64_t ino)
 {
 	const struct record_key prefix = record_key(RECORD_INODE_IMAGE, ino, 0);
@@ -111,7 +115,8 @@ static struct record_load *find_load_of_inode(struct store *s, uint64_t ino)
 	return found;
 }
 
-/* The newest recent load in which `job` has removed a tree; NULL: none. */
+/* Find the newest load (a job's recent additions to the history) in which `job` has removed a directory tree. Returns
+ * NULL if there is none. */
 static struct record_load *find_tree_remover(struct store *s, uint64_t job)
 {
 	struct record_load *found = NULL, *l;
@@ -129,8 +134,8 @@ static bool is_file_with_name(const struct engine_record *now, uint64_t ino)
 	return now->exists && has_name(engine_record_value(now), ino);
 }
 
-/* Find the load of the deployment whose pending unlinks are being finished. The point after the deployment
- * names its job. */
+/* Files that an earlier deployment has removed are being freed. Find the load of that deployment's job, so that their
+ * old values count for it. The history point after the deployment says which job it was. */
 static struct record_load *find_load_of_pending_unlinks(struct store *s)
 {
 	const struct record_point *p = store_point_at(s, s->notes->unlinked_at);
@@ -140,9 +145,9 @@ static struct record_load *find_load_of_pending_unlinks(struct store *s)
 	               : NULL;
 }
 
-/* Find the load for a change made by cleanup, which removes the names of a large tree and frees the contents of
- * files. A content is assigned only if its number is that of its inode, as it usually is. A wrong guess could
- * remove old contents of another job. */
+/* Find the job that is responsible for a change by the background cleanup, which empties large removed trees and frees
+ * the contents of files, and return its load. Chunks are assigned to a job only if they are stored under their file's
+ * inode number, as they usually are. A wrong guess could discard old contents of another job. */
 static struct record_load *find_load_of_cleanup(struct store *s, const struct store_note *note)
 {
 	if (note->tree_job == 0 && note->kind == RECORD_INODE && s->notes->unlinked_at != 0)
@@ -174,10 +179,10 @@ void store_loads_assign(struct store *s, struct record_load *l, struct past_subj
 		l->large_for = MAX(l->large_for, s->settings.bytes_max);
 }
 
-/* ---- shedding: removing the contents from the images of a large load ---- */
+/* ---- shedding: discarding the old file contents that a very large job has added to the history ---- */
 
-/* Remove contents from the images that the load has at one point, beginning at l->next. Returns false if this
- * log entry must stop. */
+/* Discard file contents that the job of `l` has saved at one history point, beginning at the cursor l->next. Returns
+ * false if this log entry must stop, because it has done enough work or no more must be discarded. */
 static bool shed_at_point(struct store *s, struct record_load *l, struct record_point *point,
                           uint64_t *steps)
 {
@@ -208,8 +213,8 @@ static bool shed_at_point(struct store *s, struct record_load *l, struct record_
 	return continues && *steps < (uint64_t)s->limits.past_steps * STEPS_PER_IMAGE;
 }
 
-/* Remove the oldest contents first. After the newest point, the cursor returns to the beginning, because new
- * and moved images may be at positions that it has passed. */
+/* Discard the oldest contents first. After the newest history point, the cursor returns to the beginning, because old
+ * values may have been added or moved to positions that it has passed. */
 void store_loads_shed(struct store *s)
 {
 	const struct record_point *first;
@@ -233,7 +238,7 @@ void store_loads_shed(struct store *s)
 	l->next = (struct past_cursor){0};
 }
 
-/* ---- before FEATURE_EXACT_IMAGES ---- */
+/* ---- only for protocol versions before FEATURE_EXACT_IMAGES ---- */
 
 bool store_image_is_on_its_way(struct store *s, struct past_subject of,
                                const struct record_point *point)

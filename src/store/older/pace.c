@@ -1,12 +1,13 @@
-/* Measures how often an inode changes, with two numbers: its *run* and its *heat*.
+/* Measures how often an inode changes, to tell the changes of people from those of programs. Each inode has two numbers
+ * for this: its *run* and its *heat*.
  *
- * The run counts changes without a pause. After RUN_MAX of them the inode has PACE_QUICK, until it is left
- * alone for a second. The heat grows by ten minutes with each series of changes, and falls as time passes. So a
- * file that is written every few seconds gets PACE_HOT after a hundred times, and keeps it until it is left
- * alone for an hour.
+ * The run counts changes without a pause. After RUN_MAX of them the inode has PACE_QUICK, until it is left alone for a
+ * second. The heat is a time that grows by ten minutes with each series of changes, and falls as time passes. So a file
+ * that is written every few seconds gets PACE_HOT after a hundred times, and keeps it until it is left alone for an
+ * hour.
  *
- * Programs also replace files, or use new names. So a new inode inherits PACE_QUICK from its directory, and
- * inherits PACE_HOT for its first minute. */
+ * Programs also replace files, or use new names. So a new inode inherits PACE_QUICK from its directory, and inherits
+ * PACE_HOT for its first minute. */
 #include "history.h"
 
 #include <sys/param.h>
@@ -23,7 +24,7 @@
 /* A session with at most this many commands probably belongs to a command that a person has typed. */
 #define FRESH_SEQ_MAX 4u
 
-/* The parts of store_inode.pace. */
+/* The counters that measure how often an inode changes, unpacked from store_inode.pace. */
 struct pace {
 	uint64_t run, heat_s;
 	bool is_born_hot;
@@ -34,7 +35,8 @@ static uint64_t pack_pace(struct pace p)
 	return p.heat_s << 7 | (uint64_t)p.is_born_hot << 6 | p.run;
 }
 
-/* The pace of `n` now. A date that has jumped back counts as a pause. */
+/* Unpack the counters that measure how often `n` changes, and let them decay by the time since its last change. If the
+ * date has jumped back, that counts as a pause. */
 static struct pace present_pace(const struct store *s, const struct store_inode *n)
 {
 	const uint64_t gap_ns =

@@ -1,7 +1,8 @@
-/* Chooses the points for changes without a job. Such a change gets a point before and after it if a person has
- * probably made it. Three limits keep programs from causing such points: how often each inode changes, the
- * *run* of each session (its changes without a pause), and the credit of the cluster. Any change gets a point
- * before it if the newest point is a minute old. */
+/* Chooses the history points for changes that do not say which job (terminal or script) has made them. The history
+ * keeps the tree before and after such a change if a person has probably made it. Three limits keep programs from
+ * causing such points: how often each inode changes, the length of each session's *run* (its changes without a pause),
+ * and a rate limit for the whole cluster, the *credit*. Any change gets a point before it if the newest point is a
+ * minute old. */
 #include "history.h"
 
 #include <sys/param.h>
@@ -11,18 +12,22 @@
 #include "../sessions/session.h"
 
 #define SAMPLE_NS (60 * NS_PER_S)
-/* At most this many changes of a session without a pause get points. */
+/* If a session makes changes without a pause, only the first RUN_MAX of them get history points. */
 #define RUN_MAX 64u
-/* The first so many changes of a run may use up all the credit. */
+/* This many changes after a session's pause may use all of the cluster's credit for history points. Later ones must
+ * leave a reserve. */
 #define SHORT_RUN 8u
-/* A switch between removals and other changes begins a new run only this many commands after the previous switch. */
-#define TURN_SEQS_MIN    32u
-#define POINT_CREDIT     512u /* what a point costs, apart from its images */
+/* When a session switches between removing and writing, its changes are counted anew, as after a pause. But that needs
+ * at least this many commands since the previous switch. */
+#define TURN_SEQS_MIN 32u
+/* Each history point costs this much credit, plus the bytes of the old values that it saves. */
+#define POINT_CREDIT     512u
 #define CREDIT_PER_S_MIN 100u
 
 uint64_t store_past_credit_max(const struct store *s)
 {
-	/* Even a small history needs enough credit for a point at each change. */
+	/* Even if the history's size limit is small, the credit must be large enough to keep each of a person's
+	 * changes. */
 	const uint64_t least = 4u << 20;
 
 	return s->settings.bytes_max / 16 > least ? s->settings.bytes_max / 16 : least;
@@ -40,8 +45,9 @@ static void add_credit(struct store *s, uint64_t now_ns)
 	        passed_s > most / per_s ? most : MIN(s->past.credit + passed_s * per_s, most);
 }
 
-/* Count a change in its session's run. Returns its number in the run; RUN_MAX: the change gets no point. A
- * switch between removals and other changes begins a new run, so that the tree before `rm -r` is kept. */
+/* Count a change in its session's run, the series of its changes without a pause. Returns the number of the change in
+ * the run, or RUN_MAX if the change gets no history point. A switch between removals and other changes begins a new
+ * run, so that the history keeps the tree before `rm -r`. */
 static uint64_t count_in_run(struct store *s, bool removes, uint64_t now_ns)
 {
 	struct record_session *r = store_session_record(s, s->session);
@@ -59,7 +65,9 @@ static uint64_t count_in_run(struct store *s, bool removes, uint64_t now_ns)
 		r->run = 0;
 	number = is_calm || r->run == 0 ? r->run : RUN_MAX;
 	if (number == RUN_MAX && !turns && now_ns - r->run_ns < STORE_PAUSE_NS / 4)
-		return number; /* most changes of a long run need not write the record */
+		/* Avoid a write. In a long series of changes, the session's record is updated only four times a
+		 * second. */
+		return number;
 	r->run += number < RUN_MAX;
 	r->run_ns = now_ns;
 	r->removes = removes;
@@ -68,8 +76,8 @@ static uint64_t count_in_run(struct store *s, bool removes, uint64_t now_ns)
 	return number;
 }
 
-/* Whether a change without a job gets points. Three quarters of the credit are reserved for the changes that
- * people have most likely made. */
+/* Whether the history keeps the tree before and after a change whose job is unknown. Three quarters of the rate limit
+ * (the credit) are reserved for the changes that people have most likely made. */
 static bool is_at_human_pace(struct store *s, const struct fs_op *op, uint64_t now_ns)
 {
 	uint64_t number;
