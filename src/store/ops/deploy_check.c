@@ -1,5 +1,5 @@
-/* Checks a deployment without changing a record. A trial (trial.h) would write each record twice, while
- * all other clients wait. */
+/* Checks that a deployment will succeed, without changing a record. A trial run (trial.h) would write each record
+ * twice, while all other clients wait. */
 #include "deploy_check.h"
 
 #include <errno.h>
@@ -21,28 +21,29 @@ struct checking {
 	struct buf path; /* path of the name that is being checked */
 
 	struct fs_str excluded;
-	size_t top_len; /* length of the deployed directory's path, with a slash */
+	size_t top_len; /* length of the deployed directory's path, including a final slash */
 	uint64_t fingerprint, n_names, match_work;
 
 	struct reader plan;
 	uint64_t n_changes, last_staged;
-	/* Growth of the number of inodes in the whole cluster. Staged files are not included, because they are
-	 * counted already. */
+	/* By how much the deployment raises the number of inodes in the whole cluster. The files that the client has
+	 * uploaded beforehand are not included, because they are counted already. */
 	int64_t more_inodes;
 	struct {
 		int64_t inodes, bytes;
 	} more[STORE_QUOTAS_MAX + 1];
 };
 
-/* A directory of the plan. */
+/* A directory whose steps in the deployment's plan are being checked. */
 struct checked_dir {
-	uint64_t ino; /* 0: the plan creates it */
+	uint64_t ino; /* 0 if the directory does not exist yet, and the plan creates it */
 	uint64_t zone, depth;
 	uint32_t quota;
 	enum etcd_spelling spelling;
 	bool is_removed;
-	uint64_t n_left; /* existing names that the plan has not removed */
-	/* The cookies of the names that the plan adds, without their ordinals. */
+	/* How many of the directory's present names are left after the steps so far. */
+	uint64_t n_left;
+	/* The hashes of the names that the plan adds to the directory, each as store_dir_cookie() returns it. */
 	struct buf cookies;
 };
 
@@ -62,7 +63,7 @@ static int check_right(struct checking *c, enum access_level needs)
 	return store_refuse(c->s, (struct access_refusal){needs, .path = path}, c->res);
 }
 
-/* ---- the fingerprint ---- */
+/* ---- checking by a hash (the fingerprint) that the directory has not changed since the client read it ---- */
 
 static int hash_dir(struct checking *c, uint64_t dir, unsigned depth);
 
@@ -124,7 +125,7 @@ static int check_fingerprint(struct checking *c, const struct fs_op *op)
 	return c->fingerprint == op->deploy.fingerprint ? 0 : RFS_EPRECONDITION;
 }
 
-/* ---- the steps ---- */
+/* ---- checking the steps of the plan ---- */
 
 bool store_plan_next(struct reader *plan, uint64_t depth, struct file_step *t)
 {
@@ -252,8 +253,8 @@ static int check_step(struct checking *c, struct checked_dir *dir, const struct 
 	return slot.found ? check_existing_name(c, dir, t, &slot) : check_new_name(c, dir, t);
 }
 
-/* Check that the directory has enough free ordinals if the plan adds several names with the same hash. The used
- * ordinals of a hash are consecutive, so one lookup is enough. */
+/* A directory can hold only STORE_DENTRY_ORDINALS names with the same hash. If the plan adds several such names, check
+ * that they all fit. They fill consecutive slots, so one lookup tells whether enough slots are free. */
 static int check_ordinals(struct store *s, const struct checked_dir *dir)
 {
 	const struct buf *all = &dir->cookies;

@@ -1,8 +1,9 @@
-/* The step PUT of etcd's API, and the choice of a place for a new key.
+/* Executes a PUT of etcd's API, and decides where a new key is stored.
  *
- * A key whose path is valid and free becomes an ordinary file. Two kinds of obstacles are cleared away: a
- * directory without keys is removed, and a file with an exact spelling moves to the table of keys if the new
- * key needs a directory there. In all other cases the new key goes to the table of keys. */
+ * A key whose path is valid and free becomes an ordinary file. Any other key goes to the *table of keys*, the hidden
+ * directory .raft/keys. But two kinds of obstacles are cleared away first. A directory without keys is removed. And if
+ * the new key needs a directory where a file is, that file moves to the table of keys, provided that it is only one key
+ * (`a` or `/a`, but not both). */
 #include "etcd_steps.h"
 
 #include <errno.h>
@@ -13,7 +14,8 @@
 #include "op_path.h"
 #include "trial.h"
 
-/* The directory of Kubernetes, whose lists fail if they contain a single foreign key. */
+/* Kubernetes keeps its keys below this directory, and its lists fail if they contain a single foreign key. So files
+ * that mounts create there are not shown as keys. */
 #define RESERVED_DIR        "/registry"
 #define KEYLESS_TREE_BUDGET 4096u
 
@@ -23,7 +25,8 @@ struct put {
 	struct fs_str key, path;
 	struct fs_op op;
 	struct store_put how;
-	struct store_path at; /* the search for `path` in the tree */
+	/* The result of looking up `path` among the ordinary files. */
+	struct store_path at;
 };
 
 static int put_at(struct store *s, const struct put *put, struct store_path *p)
@@ -46,7 +49,7 @@ static int put_in_table(struct store *s, struct put *put)
 	return put_at(s, put, &p);
 }
 
-/* ---- making room ---- */
+/* ---- removing what is in the way of a new key ---- */
 
 /* Remove a directory without keys that has the path of the new key. Such directories remain after unlink(2),
  * which must not remove empty parents, because `rm -r` would then fail. */
@@ -61,8 +64,8 @@ static int remove_dir_in_way(struct store *s, const struct put *put)
 	return rc;
 }
 
-/* Move a file to the table of keys, because the new key needs a directory at its path. A file that is both the
- * key `a` and the key `/a` cannot move, because a key in the table has only one spelling. */
+/* The new key needs a directory where a file is. Move that file into the hidden table of keys, where it keeps its own
+ * key. A file that is both the key `a` and the key `/a` cannot move, because a file in the table has only one key. */
 static int move_file_in_way(struct store *s, const struct put *put)
 {
 	const struct store_path *at = &put->at;
@@ -82,7 +85,8 @@ static int move_file_in_way(struct store *s, const struct put *put)
 	return store_status(s);
 }
 
-/* -EISDIR, -ENOTDIR: the directory or file stays in the way, and nothing has changed. */
+/* Remove the directory or move the file that is in the way of the new key, and then store the key. Returns -EISDIR or
+ * -ENOTDIR if the obstacle must stay; nothing has changed then. */
 static int make_room_and_put(struct store *s, void *ctx)
 {
 	const struct put *put = ctx;
@@ -132,7 +136,8 @@ static int put_in_tree(struct store *s, struct put *put)
 	rc = store_tree_walk(s, takes_any ? put->path : put->key, &put->at);
 	if ((rc == 0 && S_ISDIR(put->at.slot.type)) || (rc == -ENOTDIR && takes_any))
 		return put_in_taken_place(s, put);
-	/* A regular file at this path is another spelling of the key, or is no key at all. */
+	/* The key does not exist, yet a regular file has its path. That file is the key with the leading slash added or
+	 * removed, or is no key at all. It must not be overwritten. */
 	if (rc == 0 && S_ISREG(put->at.slot.type))
 		return -EEXIST;
 	return rc != 0 ? rc : put_at(s, put, &put->at);
@@ -150,7 +155,7 @@ static int put_new_key(struct store *s, struct put *put)
 	return rc;
 }
 
-/* ---- the step ---- */
+/* ---- executing the PUT ---- */
 
 static int answer_put(struct store *s, struct store_request *rq, const struct etcd_step *step)
 {

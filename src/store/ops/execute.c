@@ -1,4 +1,4 @@
-/* Calls the function of an operation. */
+/* Checks that an operation is allowed, and calls the function that executes it. */
 #include "execute.h"
 
 #include <errno.h>
@@ -94,7 +94,8 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_PAST_FIND: return store_op_past_find(s, op, res);
 	case FS_OP_PAST_USAGE:
 	case FS_OP_PAST_CHANGES: return store_op_past_changes(s, op, res);
-	/* Cache leases and the reports of mounts are not part of the state machine. */
+	/* These two only renew a mount's cache lease and report its open files. The leader handles them outside the
+	 * state machine. */
 	case FS_OP_RENEW:
 	case FS_OP_IN_USE: return 0;
 	case FS_OP_NONE: break;

@@ -4,7 +4,7 @@
 
 #include "../records/state.h"
 
-/* Execute a change or a read, and return its outcome. -EINVAL: the operation is unknown, or newer
+/* Execute a change or a read, and return 0 or its error. The error is -EINVAL if the operation is unknown, or newer
  * than the cluster's protocol version. */
 int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res);
 

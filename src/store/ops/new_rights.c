@@ -1,4 +1,4 @@
-/* Checks and installs a new table of rights. */
+/* Checks and installs a new table of access rules. */
 #include "new_rights.h"
 
 #include <errno.h>

@@ -109,7 +109,8 @@ enum restore_likeness store_old_file_compare(struct store *s, const struct store
 	        ((n->attr.mode ^ old->attr.mode) & S_IFMT) == 0 && n->attr.rdev == old->attr.rdev;
 
 	*has_content = is_alike && has_old_content(s, old, n);
-	/* Kernels assume that the target of a symbolic link never changes. */
+	/* A symbolic link with another target cannot be updated in place, because kernels assume that the target never
+	 * changes. */
 	if (!is_alike || (!*has_content && !S_ISREG(n->attr.mode)))
 		return RESTORE_UNLIKE;
 	return *has_content && has_old_attributes(s, old, n) ? RESTORE_SAME : RESTORE_DIFFERS;
@@ -142,8 +143,8 @@ void store_old_file_put_content(struct store *s, const struct store_old_file *ol
 	}
 }
 
-/* Whether the old access control list agrees with the old mode. They can disagree if the zone's history was
- * off, because the two records may then have been saved at different times. */
+/* Whether the old access control list agrees with the old permission bits. They can disagree if the history was turned
+ * off for the file's directory, because the two may then have been saved at different times. */
 static bool acl_fits_mode(const struct store_old_file *old)
 {
 	struct reader r = reader_of(old->xattrs.data, old->xattrs.len);

@@ -9,20 +9,23 @@ struct store_old_file {
 	struct fs_attr attr;
 	uint64_t rewritten_at, zone;
 	bool vanishes_if_empty, put_with_slash;
-	/* For a directory: the spelling that new files in it get. */
+	/* Only for a directory: whether new files in it become etcd keys with a leading slash, without one, both or
+	 * neither. */
 	enum etcd_spelling new_spelling;
-	/* The oldest name of a regular file. `key` is empty unless this name is in the table of keys. */
+	/* The oldest name of a regular file, and its form as an etcd key. `key` is empty unless the file is in the
+	 * hidden table of keys (.raft/keys). */
 	struct record_name name;
 	enum etcd_spelling spelling;
 	struct buf key;
 	struct buf content, xattrs;
-	/* The error from reading `content`; 0: none. The present inode may still have the old content. */
+	/* Why `content` could not be read from the history, or 0. This is no error yet, because the present file may
+	 * still have the old content. */
 	int content_err;
 };
 
-/* Copy the inode `ino` of a point into `old`. `old` must be all zero, and the caller frees it even after an
- * error. A log entry must call this before its operation changes a record. -ESTALE: there is no such point;
- * other errors: see struct restore_verdict. */
+/* Copy the inode `ino`, as it was at a history point, into `old`. `old` must be all zero, and the caller frees it even
+ * after an error. A log entry must call this before its operation changes a record. Returns -ESTALE if there is no such
+ * point; struct restore_verdict lists the other errors. */
 int store_old_file_load(struct store *s, uint64_t point, uint64_t ino, struct store_old_file *old);
 void store_old_file_free(struct store_old_file *old);
 
@@ -31,15 +34,15 @@ static inline size_t store_old_file_bytes(const struct store_old_file *old)
 	return old->content.len + old->xattrs.len + old->key.len;
 }
 
-/* Compare the old file with the present inode `n`. *has_content: `n` has the same content as the old file. */
+/* Compare the old file with the present inode `n`. Sets *has_content if both have the same content. */
 enum restore_likeness store_old_file_compare(struct store *s, const struct store_old_file *old,
                                              const struct store_inode *n, bool *has_content);
-/* Whether the regular file `n` can get its old key back only by being replaced with a new copy. A rename does
- * not restore the key, because it chooses the spelling anew. */
+/* Whether the regular file `n` is now another etcd key than the old file was, so that only a new copy can restore it.
+ * Renaming it back would not do, because a rename decides anew whether the key has a leading slash. */
 bool store_old_file_is_other_key(struct store *s, const struct store_old_file *old,
                                  const struct store_inode *n);
-/* Give `n` the content of the old file, or its attributes and extended attributes. `n` must have the same file
- * type. The caller saves `n`. */
+/* The first function gives `n` the content of the old file. The second gives it the old attributes and extended
+ * attributes. `n` must have the same file type as the old file. The caller saves `n`. */
 void store_old_file_put_content(struct store *s, const struct store_old_file *old,
                                 struct store_inode *n);
 void store_old_file_put_attributes(struct store *s, const struct store_old_file *old,

@@ -1,5 +1,6 @@
-/* The operations ACCESS_SET, GROUPS_SET and ACCESS_GET. A change computes the new rules and group members in a
- * *draft*, a working copy of the table of rights. rezone.c then creates or ends zones to match the draft. */
+/* The operations ACCESS_SET, GROUPS_SET and ACCESS_GET. A change computes the new rules and group members in a *draft*,
+ * a working copy of the table of access rules. rezone.c then marks the inodes of the directory trees that have gained
+ * or lost their rules, and installs the draft. */
 #include "op_access.h"
 
 #include <errno.h>
@@ -16,7 +17,7 @@ static bool is_same_text(struct fs_str a, struct fs_str b)
 	return fs_str_cmp(a, b) == 0;
 }
 
-/* Copy a list into memory that has room for `more` items. */
+/* Copy an array of `n` items into new memory that has room for `more` further items. */
 static void *copy_list(const void *list, size_t n, size_t more, size_t size)
 {
 	return memcpy(mem_calloc(n + more + 1, size), list, n * size);
@@ -48,7 +49,8 @@ static enum access_level level_of_subject(const struct access_dir *dir, uint64_t
 	return rule != NULL ? rule->level : ACCESS_NONE;
 }
 
-/* The level that a subject would have in the directory `path` without a rule there. */
+/* The access level that `subject` (a group or a certificate) would inherit in the directory `path` if it had no rule
+ * there. */
 static enum access_level inherited_level(const struct access_table *t, struct fs_str path,
                                          uint64_t subject)
 {
@@ -85,7 +87,8 @@ static bool has_rule(const struct access_table *draft, struct fs_str path, uint6
 	return false;
 }
 
-/* Get the rule that the operation adds to the new table `draft`. Returns false if it adds none. */
+/* Fill in *rule with the access rule that the ACCESS_SET `op` adds to `draft`, the working copy of the table `t`.
+ * Returns false if the operation adds no rule. */
 static bool get_new_rule(const struct access_table *t, const struct access_table *draft,
                          const struct fs_op *op, struct access_rule *rule)
 {

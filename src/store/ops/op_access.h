@@ -1,4 +1,4 @@
-/* The operations that change and return the table of rights. */
+/* The operations that change and return the table of access rules. */
 #ifndef RFS_STORE_OPS_OP_ACCESS_H
 #define RFS_STORE_OPS_OP_ACCESS_H
 
@@ -6,7 +6,8 @@
 
 store_op_fn store_op_access_set, store_op_access_get;
 
-/* Whether an ACCESS_SET may give a directory its first rule. */
+/* Whether the ACCESS_SET `op` could give a directory its first access rule, so that all inodes below it must be
+ * marked. */
 bool store_may_begin_zone(const struct store *s, const struct fs_op *op);
 /* Apply an encoded list of changes of groups (struct access_change). The results are those of FS_OP_GROUPS_SET. */
 int store_change_groups(struct store *s, const void *changes, size_t len, struct fs_result *res);

@@ -23,8 +23,8 @@ struct deploying {
 	struct store_removal removal;
 };
 
-/* Give the staged file t->ino its name in `dir`. If slot->found, it replaces the file `old`, and the key gets
- * its next version, as after a rename. */
+/* Link the file t->ino, which the client has uploaded without a name, into `dir`. If slot->found, it replaces the file
+ * `old`, and the etcd key gets its next version, as after a rename. */
 static void name_staged(struct store *s, struct deploying *d, struct store_inode *dir,
                         const struct store_slot *slot, const struct file_step *t,
                         struct store_inode *old)
@@ -49,7 +49,8 @@ static void name_staged(struct store *s, struct deploying *d, struct store_inode
 		store_dir_add(s, dir, slot, t->key, &n);
 		store_keys_report(s, HISTORY_PUT, &n, &name);
 	}
-	/* The inode needs no image, because no point shows the file without its name. */
+	/* The history need not keep the inode's old value, because the file had no name then, and so was in no old
+	 * tree. */
 	store_inode_save_quietly(s, &n);
 	store_report(s, STORE_CHANGE_CREATE, &n, &name);
 }
@@ -120,7 +121,9 @@ int store_op_deploy(struct store *s, const struct fs_op *op, struct fs_result *r
 		deploy_dir(s, &d, &root, 0);
 		store_removal_end(s, &d.removal);
 	}
-	/* A deployment gets points in the history even if programs change its directories all the time. */
+	/* Treat the deployment as a rare change, so that the history keeps the tree before and after it even if
+	 * programs change its directories all the time. This matters only before FS_VERSION_0_4, where the store
+	 * decides that. */
 	if (s->notes->pace != PACE_NONE)
 		s->notes->pace = PACE_CALM;
 	buf_free(&bytes);

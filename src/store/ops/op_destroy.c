@@ -1,4 +1,5 @@
-/* The operations PAST_TRACE, PAST_DRAIN, PAST_FORGET and SCRUB (docs/internals/past.md, "Destroying"). */
+/* The operations with which `raftctl destroy` erases all old values of a file: PAST_TRACE, PAST_DRAIN, PAST_FORGET and
+ * SCRUB (docs/internals/past.md, "Destroying"). */
 #include "op_fn.h"
 
 #include <errno.h>
@@ -14,7 +15,8 @@
 #include "../past/points.h"
 #include "../sessions/session.h"
 
-/* Put the outcome of one page into `res`. `rc` is 1 if the work has ended, 0 if not, or an error. */
+/* Put the page of results in s->out into `res`. `rc` is 1 if this is the last page, 0 if the client must ask for more,
+ * or an error. */
 static int return_progress(struct store *s, int rc, struct fs_result *res)
 {
 	if (rc < 0)
@@ -30,7 +32,7 @@ int store_op_past_scan(struct store *s, const struct fs_op *op, struct fs_result
 	return return_progress(s, store_past_scan(s, op), res);
 }
 
-/* ---- PAST_DRAIN ---- */
+/* ---- PAST_DRAIN: frees removed files now, so that their data can be erased ---- */
 
 static bool is_listed(const struct fs_op *op, uint64_t ino)
 {
@@ -42,7 +44,8 @@ static bool is_listed(const struct fs_op *op, uint64_t ino)
 	return false;
 }
 
-/* Turn the orphans in op->forget.numbers into lingering files. Returns the number of other orphans. */
+/* Take the unlinked files in op->forget.numbers away from the sessions that still hold them open, so that they can be
+ * freed. Returns how many other unlinked files are still held open. */
 static uint64_t take_orphans(struct store *s, const struct fs_op *op)
 {
 	const struct record_key prefix = record_prefix(RECORD_ORPHAN);
@@ -60,8 +63,8 @@ static uint64_t take_orphans(struct store *s, const struct fs_op *op)
 	return others;
 }
 
-/* Continue the removal of large trees and the pending unlinks. Returns true if none are left. This comes first,
- * because such files still seem to have names. */
+/* Continue the large removals that earlier log entries have left unfinished. Returns true if none is left. This must
+ * come before files are freed, because until then the inodes of these files still count their names. */
 static bool finish_removals(struct store *s)
 {
 	store_tree_free_some(s, s->limits.tree_freed_max);
@@ -69,8 +72,8 @@ static bool finish_removals(struct store *s)
 	return s->trees->aside.n == 0 && s->pending_unlinks->parts == NULL;
 }
 
-/* Free the lingering files in op->forget.numbers, and delete queued chunks. Returns false if work is left,
- * because one entry may delete only a limited number of chunks. */
+/* Free the removed files in op->forget.numbers, and delete the chunks that are queued for deletion. Returns false if
+ * work is left, because one log entry may delete only a limited number of chunks. */
 static bool free_listed(struct store *s, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->forget.numbers, op->forget.numbers_len);
@@ -99,7 +102,7 @@ int store_op_past_drain(struct store *s, const struct fs_op *op, struct fs_resul
 	return return_progress(s, has_ended, res);
 }
 
-/* ---- SCRUB ---- */
+/* ---- SCRUB: makes all nodes erase overwritten values from their disks ---- */
 
 static void order_scrub(struct store *s)
 {

@@ -139,7 +139,7 @@ int store_op_import(struct store *s, const struct fs_op *op, struct fs_result *r
 	return store_status(s);
 }
 
-/* ---- STAGE ---- */
+/* ---- STAGE: uploads files that get their names only later ---- */
 
 int store_load_staged(struct store *s, uint64_t ino, struct store_inode *n)
 {
@@ -177,9 +177,9 @@ static int append_to_staged(struct store *s, const struct file_step *t, struct s
 	return 0;
 }
 
-/* Create a staged file, or append to one. A new file gets the zone of the last existing directory in its path.
- * It counts for that directory's quota only when it gets its name, so that a tree can be replaced although it
- * uses most of its quota. */
+/* Create a staged file (an upload that has no name yet), or append to one. A new file gets the access rules of the
+ * deepest existing directory on its future path. It counts for that directory's quota only when it gets its name, so
+ * that a tree can be replaced although it uses most of its quota. */
 static int stage_step(struct store *s, const struct file_step *t, struct store_inode *n)
 {
 	struct store_inode dir;

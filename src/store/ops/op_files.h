@@ -15,7 +15,8 @@ void store_step_set_rights(struct store *s, const struct file_step *t, struct st
 /* Read the inode of a staged file: a file without a name that the command's session has uploaded with STAGE.
  * RFS_EPRECONDITION: `ino` is no such file. */
 int store_load_staged(struct store *s, uint64_t ino, struct store_inode *n);
-/* Append the contents of the staged file `ino` to `plan`. -E2BIG: it has more than DEPLOY_PLAN_BYTES_MAX. */
+/* Append the contents of the uploaded (staged) file `ino` to `plan`. Returns -E2BIG if it has more than
+ * DEPLOY_PLAN_BYTES_MAX bytes. */
 int store_read_staged_plan(struct store *s, uint64_t ino, struct buf *plan);
 
 #endif

@@ -1,12 +1,12 @@
-/* The functions that execute the operations of model/op.h. A file that also offers helpers declares its
- * operations in its own header. */
+/* The shared header of the op_….c files, which execute the operations of model/op.h. A file that also offers helpers
+ * declares its operations in a header of its own. */
 #ifndef RFS_STORE_OPS_OP_FN_H
 #define RFS_STORE_OPS_OP_FN_H
 
 #include "../records/state.h"
 
-/* Returns the outcome (records/state.h). An operation that only reads appends the data of its result
- * to s->out. */
+/* Executes one operation. Returns 0, the operation's error, or STORE_FAILED. An operation that only reads appends the
+ * data of its result to s->out. */
 typedef int store_op_fn(struct store *s, const struct fs_op *op, struct fs_result *res);
 
 /* op_backup_policy.c */
@@ -24,7 +24,8 @@ store_op_fn store_op_past_set, store_op_past_name, store_op_past_unname, store_o
         store_op_past_list, store_op_past_find, store_op_past_changes;
 /* op_past_compare.c */
 store_op_fn store_op_past_compare;
-/* op_past_read.c: executes an operation with FS_READS_PAST at the point fs_op.at. It checks the rights itself. */
+/* op_past_read.c: executes a read at the history point fs_op.at instead of in the present. It checks the rights
+ * itself. */
 store_op_fn store_op_read_past;
 /* op_quota.c */
 store_op_fn store_op_quota_set, store_op_quota_list;

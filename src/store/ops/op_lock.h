@@ -8,8 +8,8 @@ store_op_fn store_op_lock_reserve, store_op_lock, store_op_unlock, store_op_lock
         store_op_lock_cancel, store_op_lock_break, store_op_lock_test, store_op_lock_await,
         store_op_lock_list;
 
-/* For a command with the flag FS_F_FENCED: whether its session still has the lock that the command
- * names; if it names none, whether its session is op->lock_session. */
+/* Whether a command that depends on a lock (FS_F_FENCED) may still be executed. Its session must still hold the lock
+ * whose fencing token the command carries. A command without a token must come from the session op->lock_session. */
 bool store_lock_stands(struct store *s, const struct fs_op *op);
 
 #endif

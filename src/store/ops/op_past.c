@@ -1,4 +1,5 @@
-/* The operations PAST_SET, PAST_NAME, PAST_UNNAME, PAST_DROP, PAST_LIST, PAST_FIND and PAST_CHANGES. */
+/* The operations that configure the history, name and drop its points, and list them and their changes: PAST_SET,
+ * PAST_NAME, PAST_UNNAME, PAST_DROP, PAST_LIST, PAST_FIND and PAST_CHANGES. */
 #include "op_fn.h"
 
 #include <errno.h>
@@ -14,7 +15,7 @@
 
 #define LISTED_MAX 4096u
 
-/* ---- settings ---- */
+/* ---- the settings of the history ---- */
 
 static void remove_name(struct store *s, size_t i)
 {
@@ -54,10 +55,10 @@ int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result 
 	return 0;
 }
 
-/* ---- snapshots: the names of points ---- */
+/* ---- users' snapshots, which are history points with a name ---- */
 
-/* The index of a snapshot's name in s->points->names; for "", the index of a free slot. PAST_NAMES_MAX: there
- * is none. */
+/* Returns the position of the snapshot `name` in s->points->names, or PAST_NAMES_MAX if there is none. The name ""
+ * finds a free slot. */
 static size_t find_name(const struct store *s, struct fs_str name)
 {
 	size_t i = 0;
@@ -104,10 +105,10 @@ int store_op_past_unname(struct store *s, const struct fs_op *op, struct fs_resu
 	return 0;
 }
 
-/* ---- dropping ---- */
+/* ---- dropping history points ---- */
 
-/* Drop the point at `index`, unless it is a snapshot. If it is the newest point, first add a newer one, because
- * new images need a point. */
+/* Drop the history point at the log index `index`, unless a user has named it as a snapshot. If it is the newest point,
+ * first add a newer one, because later changes save their old values at the newest point. */
 static void drop_listed(struct store *s, uint64_t index)
 {
 	const struct record_point *p = store_point_at(s, index);
@@ -143,8 +144,8 @@ int store_op_past_drop(struct store *s, const struct fs_op *op, struct fs_result
 
 /* ---- reading ---- */
 
-/* Append a point to the result. A caller with limited rights does not learn its author, because the change may
- * be in a directory that the caller may not read. */
+/* Append the description of a history point to the result. A caller with limited rights does not learn who has made the
+ * point's change, because that change may be in a directory that the caller may not read. */
 static void put_point(struct store *s, const struct record_point *p,
                       const struct record_point_name *name)
 {
@@ -208,8 +209,9 @@ int store_op_past_list(struct store *s, const struct fs_op *op, struct fs_result
 	return 0;
 }
 
-/* Correct the date of a stamp, because the date of a leader can be wrong. If it is after the date of `later`,
- * or before `first_ns`, compute it from `later` and the steady time between the two. */
+/* Returns `stamp` with a plausible date, because the leader that wrote it may have had a wrong clock. `later` describes
+ * a later log entry. A date after that of `later`, or before `first_ns`, is replaced: by the date of `later`, minus the
+ * time that the steady clock has measured between the two entries. */
 static struct record_stamp with_likely_date(struct record_stamp stamp,
                                             const struct record_stamp *later, uint64_t first_ns)
 {
@@ -225,7 +227,8 @@ static const struct record_point *find_by_date(const struct store *s,
                                                const struct record_point *pending, uint64_t date_ns)
 {
 	const struct record_point *oldest = store_point_after(s, 0);
-	/* Begin with the stamp of the last command. Its date is 0 after a restart. */
+	/* Go backwards in time, and check each point's date against the next later one. The first reference is the last
+	 * applied command, whose date is 0 (not known) after a restart. */
 	struct record_stamp later = store_stamp_now(s);
 
 	for (size_t i = s->points->n + 1; oldest != NULL && i-- > 0;) {

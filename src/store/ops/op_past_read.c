@@ -1,5 +1,5 @@
-/* Reads the files and directories of a point. Each operation first finds its inode at the point, and
- * checks the caller's present rights for it. */
+/* Reads files and directories as they were at a point in the history. Each operation first finds its inode at that
+ * point, and checks the caller's present rights for it. */
 #include "op_fn.h"
 
 #include <errno.h>
@@ -25,9 +25,9 @@ static int check_level(struct past_tree *t, const struct past_inode *file, enum 
 	        res);
 }
 
-/* Whether the caller may see a name in `dir`. `level` is the caller's access level for `dir`. A name in the
- * table of keys has the rights of its key. The name of a long key has only the key's beginning, so its inode
- * must be checked too. */
+/* Whether the caller may see a name in `dir`. `level` is the caller's access level for `dir`. A name in the hidden
+ * table of keys (.raft/keys) has the rights of the etcd key that it stands for. The name of a long key contains only
+ * the key's beginning, so its inode must be checked too. */
 static bool sees_name(struct past_tree *t, const struct past_inode *dir, enum access_level level,
                       struct fs_str name)
 {
@@ -49,8 +49,8 @@ static int find_by_path(struct past_tree *t, const struct fs_op *op, const struc
 		return rc;
 	out->n = (struct store_inode){0};
 	rc = store_past_resolve(t, op->path, out);
-	/* At that point, the path may have led into a directory that the caller may not read. Do not reveal
-	 * which names it had. */
+	/* The path was not found. But at that time, it may have led into a directory that the caller may not read. In
+	 * that case refuse the access, so as not to reveal which names the directory had. */
 	if ((rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP) &&
 	    access_closed_zone_has_left(t->s->view, out->n.zone, op->path) &&
 	    store_past_level(t, out) < ACCESS_PASS)
@@ -99,13 +99,13 @@ static int find_inode(struct past_tree *t, const struct fs_op *op, struct past_i
 struct listing {
 	const struct past_inode *dir;
 	enum access_level level; /* the caller's access level for `dir` */
-	/* A separate tree for the files, because in a read between two points each file may come from either
-	 * point. */
+	/* A second handle on the old tree, for reading the listed files. A read at a log index between two history
+	 * points moves this handle to whichever point has the right version of each file. */
 	struct past_tree files;
 };
 
-/* Get the attributes for a directory entry. A file that the caller may not see, or that the history has not
- * kept, is listed with only its type, so that it does not look absent. Returns false if the entry must be left
+/* Get the old attributes for a directory entry. If the caller may not see the file, or the history has not kept it, the
+ * entry has only the file's type, so that the file does not look absent. Returns false if the entry must be left
  * out. */
 static bool fill_entry(struct listing *l, const struct record_dentry *d, struct fs_attr *attr)
 {
@@ -124,7 +124,8 @@ static bool fill_entry(struct listing *l, const struct record_dentry *d, struct 
 	return true;
 }
 
-/* Returns false if there is no room for the name. */
+/* Append the directory entry at the walk `w` to the result, unless it must be left out. Returns false if the result has
+ * no room for it. */
 static bool put_entry(struct past_tree *t, const struct fs_op *op, struct listing *l,
                       const struct past_walk *w)
 {
@@ -149,7 +150,8 @@ static bool put_entry(struct past_tree *t, const struct fs_op *op, struct listin
 	return false;
 }
 
-/* Many names may have been added since the point, so the work for one page is limited. */
+/* List one page of an old directory. The walk must skip all names that were added later, which may be many. So a page
+ * also ends after a limited amount of work, even if it is empty. */
 static int list_dir(struct past_tree *t, const struct fs_op *op, const struct past_inode *dir,
                     struct fs_result *res)
 {
@@ -199,7 +201,7 @@ static int seek_in_file(const struct fs_op *op, const struct store_inode *n, str
 	return rc == 0 && op->range.offset >= n->attr.size ? -ENXIO : rc;
 }
 
-/* Append the value of the attribute that GETXATTR names, or all names. */
+/* For GETXATTR, append the old value of the extended attribute to the result. For LISTXATTR, append all names. */
 static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct past_inode *file)
 {
 	const bool is_readable = store_past_level(t, file) >= ACCESS_READ,
@@ -215,7 +217,8 @@ static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct
 	if (!lists &&
 	    (rc = store_get_computed_xattr(t->s, &file->n, op->xattr.name, is_readable)) != 1)
 		return rc;
-	/* The directory's history is off, so its record of extended attributes may be newer than the point. */
+	/* The history was turned off for this directory, so its stored extended attributes may be newer than the
+	 * requested time. Do not return them. */
 	if (file->n.is_unkept)
 		return RFS_ENOTKEPT;
 	rc = store_past_xattrs(t, file, &record);

@@ -7,22 +7,26 @@
 #include "op_fn.h"
 
 store_op_fn store_op_put, store_op_delete;
-/* Like store_op_delete(), but an admin may delete directories with rules. Not for a step of a
- * transaction, because a trial cannot undo a change of the table of rights. */
+/* Like store_op_delete(), but an admin may also delete directories with access rules. A transaction must not use this,
+ * because its trial run could not undo the change of the rules. */
 store_op_fn store_op_delete_with_rules;
 
 /* Options of store_put_at(). */
 struct store_put {
-	bool from_api; /* new parent directories will be removed with their last key */
+	/* The PUT comes from etcd's API. Parent directories that it creates are removed again with their last key. */
+	bool from_api;
 	bool keeps_value;
 	bool sets_owner;
 	uint64_t owner;
-	/* The following fields apply only to a new file. */
-	bool has_spelling; /* use `spelling`; otherwise the directory chooses it */
+	/* This and the following fields apply only to a new file. If it is set, `spelling` and not the directory's
+	 * default decides whether the file's etcd key has a leading slash. */
+	bool has_spelling;
 	enum etcd_spelling spelling;
-	/* Reserve the file's directories for etcd's API: files that mounts create there later are no keys. */
+	/* Reserve the file's directories for etcd's API, so that files which mounts create there later are not shown as
+	 * keys. */
 	bool reserves;
-	/* The file goes to the table of keys, with the zone and the quota of p->dir. */
+	/* Store the file in the hidden table of keys (.raft/keys), but with the access rules and the quota of
+	 * p->dir. */
 	bool in_table;
 };
 /* Execute a PUT. `p` is the result of the search for its path. */
@@ -30,8 +34,9 @@ int store_put_at(struct store *s, const struct fs_op *op, const struct store_put
                  struct store_path *p, struct fs_result *res);
 /* Create a directory and those above it, as far as they are missing. Errors: those of PUT. */
 int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t gid);
-/* Execute a DELETE as a part of the removal `r`. `table`: see store_zone_plan_moves(); NULL: no directory
- * with rules may be removed. */
+/* Execute a DELETE as a part of the removal `r`. If it removes a directory with access rules, `table` receives the new
+ * encoded table of rules, which the caller passes to store_zone_finish_moves(). With `table` NULL, no such directory
+ * may be removed. */
 int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
                      struct buf *table, struct fs_result *res);
 

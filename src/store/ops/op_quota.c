@@ -59,8 +59,9 @@ static int make_tree(struct store *s, uint64_t top, uint32_t *id)
 	return rc;
 }
 
-/* Remove the quota of a tree. It remains, but without limits, if the tree has too many inodes for
- * one command, or if some of its inodes were removed but are not freed yet. */
+/* Remove the quota of a directory tree, and its number from all inodes of the tree. That is impossible if the tree has
+ * too many inodes for one log entry, or if some were removed but are not freed yet. The quota then remains, but without
+ * limits. */
 static int unmake_tree(struct store *s, uint32_t id)
 {
 	struct record_quota *q = &s->quotas->at[id];

@@ -1,7 +1,8 @@
-/* The operation RESTORE (model/restore.h).
+/* The operation RESTORE (model/restore.h), which brings files back from the history.
  *
- * RESTORE first reads all old files, because the past is read through present records that its steps
- * change. Then it runs the steps as a trial, and runs them again if all were possible. */
+ * RESTORE first reads all old files into memory. Reading the history also uses present records, so it would go wrong
+ * once a step has changed them. Then RESTORE runs the steps as a trial, undoes them, and runs them for real if all were
+ * possible. */
 #include "op_fn.h"
 
 #include <errno.h>
@@ -36,13 +37,14 @@ struct restoring {
 	struct loaded_step *steps;
 	size_t n, cap;
 	unsigned n_links;
-	struct record_quota *quotas_after; /* the quotas at the end of the trial run */
+	struct record_quota *quotas_after; /* the use of each quota after the trial run */
 	bool is_staged;
-	struct buf staged; /* the contents of the staged file; `steps` points into it */
+	/* Holds the encoded steps, if the client has uploaded them as a file. `steps` then points into it. */
+	struct buf staged;
 	struct fs_result *res;
 };
 
-/* ---- conditions ---- */
+/* ---- the preconditions of steps ---- */
 
 static int as_condition(int rc)
 {
@@ -66,8 +68,8 @@ static int load_unchanged(struct store *s, const struct restore_step *t, struct 
 	return rc != 0 ? as_condition(rc) : check_unchanged(s, t, n);
 }
 
-/* Search for a path whose directory must exist. Its last name must exist if `exists` is set, and otherwise be
- * free. RFS_EPRECONDITION: that is not so. */
+/* Look up `path`, whose directory must exist. If `exists` is set, the last component must exist too; otherwise it must
+ * not. Returns RFS_EPRECONDITION if one of these conditions fails. */
 static int find_name(struct store *s, struct fs_str path, bool exists, struct store_path *p)
 {
 	const int rc = store_path_walk(s, path, p);
@@ -88,7 +90,8 @@ static int check_quota(const struct store *s, uint32_t id, uint64_t inodes, uint
 
 /* ---- steps ---- */
 
-/* Make `n` a copy of the old file, with the zone and the quota of `dir`. The caller gives it a name. */
+/* Make the new inode `n` a copy of the old file, with the access rules and the quota of `dir`. The caller gives it a
+ * name. */
 static int copy_file(struct store *s, const struct store_old_file *old,
                      const struct store_inode *dir, struct store_inode *n)
 {
@@ -105,8 +108,8 @@ static int copy_file(struct store *s, const struct store_old_file *old,
 	return 0;
 }
 
-/* Restore a file in the table of keys. Take the key from the old file, because the name `wanted` has only the
- * beginning of a long key. */
+/* Restore a file of the hidden table of keys (.raft/keys). Take the etcd key from the old file, because the file name
+ * `wanted` contains only the beginning of a long key. */
 static int create_in_table(struct store *s, struct restoring *r, const struct loaded_step *step,
                            struct fs_str wanted)
 {
@@ -249,7 +252,9 @@ static int rename_file(struct store *s, struct restoring *r, const struct restor
 	    (rc = store_inode_load_entry(s, &from.slot, &n)) != 0 ||
 	    (rc = check_unchanged(s, t, &n)) != 0 || (rc = find_name(s, t->key, false, &to)) != 0)
 		return rc;
-	if (store_zone_may_move(s, &n)) /* a trial cannot undo a change of the table of rights */
+	/* Refuse to move a directory that has access rules, or is above one. The trial run could not undo the change of
+	 * the rules. */
+	if (store_zone_may_move(s, &n))
 		return -EBUSY;
 	if (n.attr.nlink > 1 && ++r->n_links > RESTORE_LINKS_MAX)
 		return -E2BIG;

@@ -1,5 +1,5 @@
-/* The operations that open and end sessions and the leases of etcd's API, and RELEASE, which ends a
- * session's use of an orphan. */
+/* The operations that open and end sessions and the leases of etcd's API. Also RELEASE, with which a session closes a
+ * file that it has unlinked while it was open. */
 #include "op_fn.h"
 
 #include <errno.h>
@@ -40,7 +40,8 @@ static int end_with_files(struct store *s, uint64_t id)
 	return 0;
 }
 
-/* Replace a session by a lease of etcd's API, so that its files stay for one more timeout. */
+/* End a client's session, but keep the files that it owns for one more session timeout. For that time, an etcd lease
+ * with the same session id owns them. */
 static int end_but_keep_files(struct store *s, uint64_t id)
 {
 	const struct record_session r = {store_session_timeout_ms(s, id),

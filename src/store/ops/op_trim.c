@@ -14,7 +14,8 @@
 
 int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	/* With a history, do less in one entry, because each file is copied to the history before it is freed. */
+	/* If the history is on, do less work in one log entry, because each file is copied to the history before it is
+	 * freed. */
 	const uint32_t slower = store_keeps_past(s) ? 4 : 1;
 
 	(void)res;

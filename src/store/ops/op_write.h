@@ -6,9 +6,8 @@
 
 store_op_fn store_op_setattr, store_op_write, store_op_fallocate, store_op_copy;
 
-/* Call this after a change of a file's content. It removes capabilities, and set-id bits if `op`
- * says so, updates ctime, and if `content` is set also mtime, saves the inode and calls
- * opts.on_change. */
+/* Call this after a change of a file's content. It removes the file's capabilities, and its set-id bits if `op` says
+ * so. It updates ctime, and also mtime if `content` is set. Then it saves the inode and calls opts.on_change. */
 void store_end_write(struct store *s, const struct fs_op *op, struct store_inode *n, bool content);
 
 #endif

@@ -108,7 +108,8 @@ static int get_owner_xattr(struct store *s, const struct store_inode *n, struct 
 static int end_change(struct store *s, struct store_inode *n, struct fs_result *res)
 {
 	store_inode_touch(s, n, false);
-	/* Keep the directory even when empty, or its extended attributes would be lost. */
+	/* A directory that etcd's API has created is removed with its last key. Prevent that, or its extended
+	 * attributes would be lost. */
 	n->vanishes_if_empty = false;
 	store_end_change(s, n, false);
 	return store_result_attr(res, n);

@@ -29,8 +29,9 @@ int store_refuse(struct store *s, struct access_refusal why, struct fs_result *r
 
 /* ---- inodes, names and paths ---- */
 
-/* Check the rights for a name in the table of keys, which are those of its key. Use the stored key if it
- * exists: the name of a long key has only the key's beginning, and the whole key may be in a deeper zone. */
+/* Check the rights for a name in the hidden table of keys (.raft/keys). They are those of the etcd key that the name
+ * stands for. Use the stored key if it exists: the name of a long key contains only the key's beginning, and the whole
+ * key may lie in a deeper directory with other rules. */
 static int permit_table_name(struct store *s, struct fs_str name, enum access_level needs)
 {
 	const uint64_t table = store_paths_table(s);
@@ -54,7 +55,8 @@ static int permit_inode(struct store *s, uint64_t ino, const struct fs_str *name
 	struct store_inode n;
 	int rc = needs != ACCESS_NONE ? store_inode_read(s, ino, -ENOENT, &n) : -ENOENT;
 
-	if (rc != 0) /* the operation itself reports a missing inode */
+	/* Allow an operation on a missing inode, because the operation reports that error itself. */
+	if (rc != 0)
 		return rc == STORE_FAILED ? rc : 0;
 	if (ino == store_paths_table(s) && (name != NULL || needs <= ACCESS_PASS))
 		return name != NULL ? permit_table_name(s, *name, needs) : 0;
@@ -92,8 +94,8 @@ static int permit_key(struct store *s, struct fs_str key, enum access_level need
 
 /* ---- leases of etcd's API ---- */
 
-/* A lease from before FS_VERSION_0_2 belongs to no known certificate. Every caller may keep it alive,
- * but none may revoke it, because it may own keys anywhere. */
+/* Whether `caller` may use the etcd lease of `session`. A lease from before FS_VERSION_0_2 belongs to no known
+ * certificate. Every caller may keep it alive, but none may revoke it, because it may own keys anywhere. */
 static bool may_use_lease(const struct store *s, uint64_t session, struct fs_caller caller,
                           bool revokes)
 {
@@ -115,7 +117,9 @@ static int permit_lease(struct store *s, uint64_t lease, bool revokes)
 	uint64_t session = store_session_of_lease(s, lease);
 
 	if (session == 0)
-		session = lease - ETCD_SESSION_LEASES; /* the lease may be a mount's session */
+		/* No such lease was granted, but etcd's API also shows each mount's session as a lease, with an id at
+		 * this offset. */
+		session = lease - ETCD_SESSION_LEASES;
 	if (lease == 0 || !store_session_known(s, session) ||
 	    may_use_lease(s, session, s->origin.caller, revokes))
 		return 0;
@@ -138,8 +142,8 @@ static int permit_txn(struct store *s, struct fs_str steps, struct fs_result *re
 	return 0;
 }
 
-/* Check the paths in the steps of a RESTORE. op_restore.c checks the rights for old inodes, and for inodes that
- * get another name. */
+/* Check the rights for the paths in the steps of a RESTORE. The rights for inodes that a step names by number (an old
+ * file to copy, or a file to link) are checked in op_restore.c. */
 static int permit_restore(struct store *s, struct fs_str steps, struct fs_result *res)
 {
 	struct reader r = reader_of(steps.p, steps.len);
@@ -223,7 +227,7 @@ static int permit_arg(struct store *s, const struct fs_op *op, const struct fs_a
 		return op->kind == FS_OP_RESTORE ? permit_restore(s, fs_arg_string(arg, op), res)
 		                                 : permit_txn(s, fs_arg_string(arg, op), res);
 	case FS_ARG_ETCD_STEPS: return permit_etcd(s, fs_arg_string(arg, op), res);
-	/* The leader ignores the inodes in such a list that the caller may not read. */
+	/* A list of inodes needs no check here, because the leader ignores those that the caller may not read. */
 	case FS_ARG_INODES:
 	case FS_ARG_NAME:
 	case FS_ARG_NUMBER:

@@ -4,10 +4,11 @@
 
 #include "op_fn.h"
 
-/* Returns 0 or -EACCES. For -EACCES, s->out contains the refusal (model/access.h), and res->value is
- * the number of the refused step, if the operation has steps. Changes no record. */
+/* Check the current caller's rights for an operation, without changing a record. Returns 0 or -EACCES. After -EACCES,
+ * s->out says which right is missing (model/access.h). If the operation has steps, res->value is the number of the
+ * refused one. */
 store_op_fn store_permit;
-/* Make `why` the result of the operation. Returns -EACCES. */
+/* Refuse the operation: encode the reason `why` as its result in `res`, and return -EACCES. */
 int store_refuse(struct store *s, struct access_refusal why, struct fs_result *res);
 
 #endif

@@ -1,9 +1,10 @@
-/* A directory becomes the top of a zone when it gets its first rule or its own history mode. All inodes below
- * it then get the zone's number. When the directory has neither any more, the zone ends, and its inodes get the
- * number of the zone above. If the zone has too many inodes for that, it remains without rules, which gives the
- * same rights.
+/* Creates and ends *zones*: the directory trees that have their own access rules or history mode.
  *
- * A `draft` is the new table of rights while it is being built. */
+ * A directory becomes the top of a zone when it gets its first rule or its own history mode. All inodes below it then
+ * get the zone's number. When the directory has neither any more, the zone ends, and its inodes get the number of the
+ * zone above. If the zone has too many inodes for that, it remains without rules, which gives the same rights.
+ *
+ * A `draft` is the new table of access rules while it is being built. */
 #include "rezone.h"
 
 #include <errno.h>
@@ -36,7 +37,8 @@ static int tag_subtree(struct store *s, const struct store_subtree *all, uint64_
 	return 0;
 }
 
-/* Create the directory if it is missing, and give its inodes the number `zone`. */
+/* Create the directory at->path if it is missing. Then mark it and the inodes below it with the number `zone`, which
+ * selects their access rules. */
 static int begin_zone(struct store *s, const struct store_rezoning *at, uint64_t zone)
 {
 	struct store_subtree all = {.within_zone = true};
@@ -54,8 +56,9 @@ static int begin_zone(struct store *s, const struct store_rezoning *at, uint64_t
 	return rc;
 }
 
-/* Move the inodes of a zone to the zone above, and subtract their number from *budget. Returns false if there
- * are too many. */
+/* Dissolve the zone of the directory `top`, which has no access rules any more: give its inodes the zone number of the
+ * parent directory. Subtracts the number of inodes from *budget. Returns false, and leaves the zone, if they exceed the
+ * budget. */
 static bool end_zone(struct store *s, const struct access_dir *top, uint64_t *budget)
 {
 	struct store_subtree all = {.within_zone = true};
@@ -69,7 +72,7 @@ static bool end_zone(struct store *s, const struct access_dir *top, uint64_t *bu
 	return ends;
 }
 
-/* ---- the directories in the new table ---- */
+/* ---- the directories in the new table of access rules ---- */
 
 static bool has_rules(const struct access_table *draft, struct fs_str path)
 {
@@ -79,8 +82,9 @@ static bool has_rules(const struct access_table *draft, struct fs_str path)
 	return false;
 }
 
-/* Add to `draft` the directories of `path` that are below `known`, the deepest one that the old table `t` has.
- * They get no inode numbers yet. Returns the last directory of `path`. */
+/* The table of access rules lists each directory above one with rules. Add the missing directories of `path` to the new
+ * table `draft`. `known` is the deepest one that the old table `t` has. The added ones get no inode numbers yet.
+ * Returns the entry for `path` itself. */
 static struct access_dir *add_dirs(struct access_table *draft, const struct access_table *t,
                                    const struct access_dir *known, struct fs_str path)
 {
@@ -94,8 +98,8 @@ static struct access_dir *add_dirs(struct access_table *draft, const struct acce
 	return last;
 }
 
-/* Fill in the inode numbers of the directories that add_dirs() has added. Also keep these directories from
- * being removed with their last key. */
+/* Fill in the inode numbers of the directories that add_dirs() has added to the table of access rules. Also mark these
+ * directories so that they are not removed automatically when they become empty. */
 static int pin_added_dirs(struct store *s, struct access_table *draft)
 {
 	struct store_inode n;
@@ -122,8 +126,8 @@ static void set_history(struct store *s, struct access_dir *top, enum past_mode 
 	top->history = mode;
 }
 
-/* Record in the directory's inode whether its history is off. Each point has its version of the inode, so a
- * read can tell whether the point contains the directory's files. */
+/* Record in the directory's inode whether the history is turned off for it. The history keeps the old versions of this
+ * inode, so a read at an old time can tell whether the directory's files were kept then. */
 static void mark_unkept(struct store *s, const struct store_rezoning *at)
 {
 	struct store_inode top;
@@ -159,8 +163,8 @@ static int add_zone(struct store *s, struct access_table *draft, const struct st
 	return pin_added_dirs(s, draft);
 }
 
-/* End the zones that have just lost their last rule. Also end the zone at `path` if it was already without
- * rules. The directories and rules of `draft` must be sorted. */
+/* Dissolve the zones of the directories that have just lost their last access rule. If an earlier attempt has left a
+ * zone without rules at `path`, try that one again. The directories and rules of `draft` must be sorted. */
 static void end_empty_zones(struct store *s, struct access_table *draft, struct fs_str path)
 {
 	uint64_t budget = STORE_QUOTA_TAGGED_MAX;
@@ -204,9 +208,10 @@ static void drop_needless_dirs(const struct access_table *t, struct access_table
 	free(is_needed);
 }
 
-/* ---- the table ---- */
+/* ---- installing the new table ---- */
 
-/* Replace the table of rights by `draft`, unless they are equal. Returns whether they differed. */
+/* Replace the store's table of access rules by the new table `draft`, unless they are equal. Returns whether they
+ * differed. */
 static bool install_draft(struct store *s, struct access_table *draft)
 {
 	struct buf before = {0}, after = {0};

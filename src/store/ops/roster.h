@@ -1,10 +1,10 @@
-/* Keep the roster of the cluster. */
+/* Stores the roster: the list of the hosts and services that may connect to the cluster. */
 #ifndef RFS_STORE_OPS_ROSTER_H
 #define RFS_STORE_OPS_ROSTER_H
 
 #include "op_fn.h"
 
-/* The encoded roster: an in-memory copy of all H records. */
+/* An in-memory copy of the encoded roster of certificates, which is stored in the H records. */
 struct store_roster_copy {
 	struct buf bytes;
 	uint64_t hash;

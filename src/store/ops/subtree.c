@@ -69,8 +69,8 @@ struct table_members {
 	struct store_full_path path; /* the path of `top` */
 };
 
-/* Whether to select the keys in the table of keys by their quota instead of their path. Such a key stays in its
- * quota when the quota's directory is renamed, but keeps its old path. */
+/* Whether the keys in the hidden table of keys (.raft/keys) belong to the tree by their quota number instead of their
+ * path. When a directory with a quota is renamed, such a key stays in the quota but keeps its old path. */
 static bool is_by_quota(const struct table_members *t)
 {
 	return !t->all->within_zone && t->top.quota != 0;
@@ -114,8 +114,8 @@ static void read_members_ahead(struct store *s, const struct store_subtree *all)
 	store_read_ahead_inodes(s, lowest, highest, all->n - 1);
 }
 
-/* The link count of a directory gives the number of its subdirectories. So most trees with too many directories
- * are refused before these directories are listed. */
+/* The link count of a directory gives the number of its subdirectories. This function uses it to refuse most trees with
+ * too many directories early, without listing them. */
 int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all)
 {
 	struct store_inode dir;

@@ -1,4 +1,5 @@
-/* Undoes a trial. The engine rolls the records back, and a copy restores the tables in memory. */
+/* Runs changes on trial, and undoes them. The engine rolls back the records, and the state in memory is restored from a
+ * copy. */
 #include "trial.h"
 
 #include <string.h>
@@ -18,8 +19,8 @@ struct before {
 	uint64_t n_lingering, freed;
 };
 
-/* Copy only the quotas that have been in use, because the table is large and mostly unused. A trial run creates
- * no quota. */
+/* Copy only the quotas that have been in use, because the table is large and mostly unused. That is enough, because a
+ * transaction creates no quota. */
 static void copy_quotas(struct store_quotas *to, const struct store_quotas *from)
 {
 	to->id_max = from->id_max;

@@ -1,8 +1,8 @@
-/* Computes the table of rights after the rename or removal of some of its directories.
+/* Computes the new table of access rules when a directory that it lists is renamed or removed.
  *
- * No inode changes its zone here. So a directory can move into another zone only if it is the top of a zone
- * itself. Every refusal is -EBUSY, because after -EXDEV mv(1) would copy the files, and the copy would have no
- * rules. */
+ * Each inode contains the number of its *zone*, the nearest directory tree with its own rules, and no inode is
+ * renumbered here. So a directory can move into another zone only if it is the top of a zone itself. Every refusal is
+ * -EBUSY, because after -EXDEV mv(1) would copy the files, and the copy would have no rules. */
 #include "zone_move.h"
 
 #include <errno.h>
@@ -23,7 +23,8 @@
 
 struct dir_move {
 	const struct access_dir *top;
-	struct store_full_path to; /* empty: the directory is removed */
+	/* The directory's new path, which is empty if the directory is removed. */
+	struct store_full_path to;
 	uint64_t new_parent;
 	bool leaves_zone;
 };
@@ -34,7 +35,8 @@ struct plan {
 	struct access_table draft;
 	size_t cap_dirs;
 	struct buf formers;
-	char **paths; /* the paths that were allocated for moved directories in `draft` */
+	/* The new paths of the moved directories. `draft` points to them, and they are freed with the plan. */
+	char **paths;
 	size_t n_paths;
 };
 
@@ -58,8 +60,8 @@ static const struct access_dir *zone_top_of(const struct access_dir *dir)
 
 /* ---- checks ---- */
 
-/* Refuse the move if the table of keys has a key below the directory. Such a key keeps its path, so it would
- * end up in another zone. */
+/* Refuse the move if the hidden table of keys (.raft/keys) has an etcd key below the directory. Such a key would not
+ * move with the directory, so other access rules would then apply to it. */
 static int refuse_table_key(struct store *s, const struct record_dentry *d, void *dir)
 {
 	(void)s;
@@ -71,8 +73,8 @@ static int refuse_table_keys(struct store *s, struct fs_str dir)
 	return store_table_each_below(s, dir, refuse_table_key, &dir);
 }
 
-/* Whether the zone `top` may move below the zone `parent`. The rules that it would inherit must give no further
- * rights, and the inherited history mode must stay the same. */
+/* Whether the directory `top`, which must have its own rules, may move into the tree of `parent`. The access rules that
+ * it would inherit there must give no further rights, and the inherited history mode must stay the same. */
 static bool may_adopt(const struct store *s, const struct access_dir *top,
                       const struct access_dir *parent)
 {
@@ -112,7 +114,7 @@ static int begin_move(struct store *s, const struct store_zone_move *from, struc
 	return rc == 0 && m->to.text.len > 0 ? refuse_table_keys(s, m->to.text) : rc;
 }
 
-/* ---- building the new table of rights ---- */
+/* ---- building the new table of access rules ---- */
 
 static void add_former(const struct store *s, struct plan *p, const struct access_dir *dir,
                        const struct access_dir *above)
@@ -128,7 +130,7 @@ static void add_former(const struct store *s, struct plan *p, const struct acces
 	buf_free(&levels);
 }
 
-/* Add a directory to the new table, unless it is there already. */
+/* Add a directory to the new table of access rules, unless it is there already. */
 static void add_dir(struct plan *p, struct access_dir dir)
 {
 	struct access_table *draft = &p->draft;
@@ -157,7 +159,8 @@ static const struct dir_move *find_move(const struct plan *p, const struct acces
 	return NULL;
 }
 
-/* Mark the directories that stay in the table: the tops of zones, and those that are still above one. */
+/* Find the directories that must stay in the table of access rules after the moves: those with rules or a history mode
+ * of their own, and those that are still above one. Returns a flag for each directory of `t`. */
 static bool *find_needed_dirs(const struct access_table *t, const struct plan *p)
 {
 	bool *is_needed = mem_calloc(t->n_dirs, sizeof(*is_needed));
@@ -270,7 +273,8 @@ void store_zone_finish_moves(struct store *s, struct buf *table)
 	store_history_note_move(s);
 	store_rights_install(s, table);
 	buf_free(table);
-	/* The directories that are now above a zone must stay when they are empty. */
+	/* The directories that are now above one with access rules must not be removed automatically when they become
+	 * empty. */
 	t = store_access_table(s);
 	for (size_t i = 0; i < t->n_dirs && s->fail.code == 0; i++) {
 		if (t->dirs[i].zone != 0 ||
@@ -282,7 +286,7 @@ void store_zone_finish_moves(struct store *s, struct buf *table)
 	}
 }
 
-/* ---- copies of old files ---- */
+/* ---- the rights for files that are restored from the history ---- */
 
 bool store_zone_copy_opens(const struct store *s, uint64_t ino, uint64_t zone, uint64_t to)
 {
