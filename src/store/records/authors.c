@@ -14,7 +14,8 @@ struct store_author {
 	uint64_t number;
 	UT_hash_handle hh;
 	uint32_t len;
-	uint8_t record[]; /* the id of the certificate, and the name */
+	/* The stored record: the id of the author's certificate, followed by the name. */
+	uint8_t record[];
 };
 
 static const struct store_author *add_author(struct store *s, const uint8_t *record, size_t len)

@@ -1,4 +1,5 @@
-/* Collects the changed records of a log entry. */
+/* Collects the records that a log entry changes, so that the history can save their old values at the end of the
+ * entry. */
 #include "notes.h"
 
 #include "../../base/mem.h"
@@ -19,11 +20,13 @@ void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t
 	struct store_notes *notes = s->notes;
 	const bool is_touched = kind == RECORD_INODE && first == notes->touched_ino;
 
-	/* No point contains an inode that this entry has created, so it needs no image. */
+	/* An inode that this log entry has created is in no old tree, so the history needs no old values of its
+	 * records. */
 	if (!store_keeps_past(s) || s->trial || first >= notes->next_ino)
 		return;
 	if (!is_touched && !is_last_change(s->e, kind, first, second))
-		return; /* a record that did not exist was deleted */
+		/* The engine has made no change, because the caller has deleted a record that did not exist. */
+		return;
 	notes->at = mem_grow(notes->at, &notes->cap, notes->n + 1, sizeof(*notes->at));
 	notes->at[notes->n++] = (struct store_note){s->e->n_batch - 1,
 	                                            kind,
@@ -49,8 +52,8 @@ void store_note_replaced(struct store *s, uint64_t version, const struct record_
 		notes->of_other_job = (struct store_replaced){version, *source, author};
 }
 
-/* The version that `n` had before the current entry. n->attr.version may be newer, because the cleanup at the
- * start of an entry gives an inode a new version when it frees one of the inode's names. */
+/* The version that `n` had before the current log entry. n->attr.version may be newer: each entry first continues
+ * earlier removals, and that gives an inode a new version when it deletes one of the inode's names. */
 static uint64_t version_before_cleanup(const struct store *s, const struct store_inode *n)
 {
 	const struct store_notes *notes = s->notes;

@@ -1,15 +1,15 @@
-/* While a log entry is applied, the parts of the store note here which records they change. At the end of the
- * entry, past/keep.c decides about new points, and saves the old values of the noted records in the history. */
+/* While a log entry is applied, the parts of the store note here which records they change. At the end of the entry,
+ * past/keep.c decides whether the history gets new points, and saves the old values of the noted records there. */
 #ifndef RFS_STORE_RECORDS_NOTES_H
 #define RFS_STORE_RECORDS_NOTES_H
 
 #include "state.h"
 
-/* Pass this as the zone of a record that the history must save, whatever the history mode of its directory is. */
+/* Pass this to store_note() as `zone` if the history must save the record's old value even where it is turned off. */
 #define STORE_ZONE_ALWAYS UINT64_MAX
 
-/* How often the inodes of a change have changed lately (older/pace.c). If an entry changes several inodes, the
- * highest value counts. */
+/* How often the inodes that a log entry changes have changed lately (older/pace.c). This tells the changes of people
+ * from those of programs. If an entry changes several inodes, the highest value counts. */
 enum store_pace {
 	PACE_NONE,  /* the entry has changed nothing that users see */
 	PACE_HOT,   /* a program changes the inode again and again */
@@ -19,15 +19,21 @@ enum store_pace {
 };
 
 struct store_note {
-	size_t change; /* position of the change in the engine's open batch */
+	/* The position of this change among the engine's uncommitted changes, where the record's old value can be
+	 * read. */
+	size_t change;
 	enum record_kind kind;
 	uint64_t first, second, zone;
-	uint64_t changed_at;      /* an earlier entry that has changed the record; 0: not known */
-	bool is_cleanup;          /* the change completes an earlier one, or users do not see it */
-	uint64_t tree_job, owner; /* as in struct store_notes */
+	/* The index of an earlier log entry that has changed the record; 0 if none is known. */
+	uint64_t changed_at;
+	/* Users do not see this change, for instance because it only frees what an earlier entry has removed. */
+	bool is_cleanup;
+	/* The values that these fields of struct store_notes had when the record was changed. */
+	uint64_t tree_job, owner;
 };
 
-/* The newest file version that the current entry has replaced, among those that other jobs have written. */
+/* The newest file version that the current log entry has overwritten, among those that another job (terminal or script)
+ * has written. */
 struct store_replaced {
 	uint64_t version; /* log index of the entry that wrote this version; 0: none */
 	struct record_source source;
@@ -38,18 +44,24 @@ struct store_notes {
 	struct store_note *at;
 	size_t n, cap;
 	enum store_pace pace;
-	bool is_visible; /* users see the current changes; false during cleanup */
-	/* The owner (model/past.h) of the entry's images. While the entry completes an earlier removal, this is
-	 * the owner of that removal. */
+	/* Users see the changes that are being made now. This is false while removed files are being freed. */
+	bool is_visible;
+	/* The id of the job (an *owner*, model/past.h) for which the saved old values count. While the log entry
+	 * completes an earlier removal, this is the job that has made that removal. */
 	uint64_t owner;
-	uint64_t tree_job; /* the job whose removed tree is being freed just now; 0: none */
-	/* Index of the entry whose pending unlinks are being finished; 0: none. */
+	/* While a large removed tree is being freed, the id of the job (terminal or script) that has removed it;
+	 * otherwise 0. */
+	uint64_t tree_job;
+	/* While the inodes of a large removal are being updated, the index of the log entry that has removed them;
+	 * otherwise 0. */
 	uint64_t unlinked_at;
-	uint64_t next_ino;                     /* the next free inode number before the entry */
-	uint64_t touched_ino, touched_version; /* the last changed inode, and its version before */
+	/* The next free inode number, as it was before the current log entry. */
+	uint64_t next_ino;
+	/* The inode that was changed last, and the version that it had before that change. */
+	uint64_t touched_ino, touched_version;
 	struct store_replaced of_other_job;
-	/* The newest replaced version that another command of the entry's own job has written, as a log index;
-	 * 0: none. */
+	/* The newest file version that the current log entry has overwritten, among those that earlier commands of the
+	 * same terminal or script have written. It is a log index, or 0 if there is none. */
 	uint64_t own_version;
 };
 
@@ -58,7 +70,8 @@ static inline bool store_keeps_past(const struct store *s)
 	return s->settings.mode == PAST_ON || s->settings.mode == PAST_METADATA;
 }
 
-/* The size of the largest file whose contents the history keeps at `point`. `point` may be PAST_NOW. */
+/* The size of the largest file whose contents the history keeps for the tree at the log index `point`, which may be
+ * PAST_NOW. */
 static inline uint64_t store_past_content_max(const struct store *s, uint64_t point)
 {
 	return s->settings.large_from != 0 && point >= s->settings.large_from
@@ -66,14 +79,14 @@ static inline uint64_t store_past_content_max(const struct store *s, uint64_t po
 	               : PAST_CONTENT_BYTES_MAX;
 }
 
-/* Tell the history that a record has changed. Call this directly after the record with the key (kind, first,
- * second) was written or deleted. `zone` is that of the record's inode. Only for the kinds of records that have
- * images. */
+/* Tell the history that a record has changed, so that it saves the old value. Call this directly after the record with
+ * the key (kind, first, second) was written or deleted. `zone` is that of the record's inode, and selects the history
+ * mode. Call this only for inodes, names, hard links, chunks and extended attributes. */
 void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t second,
                 uint64_t zone);
 
-/* Note that the current entry replaces a file version, which the command `source` has written at the log index
- * `version`. */
+/* Note that the current log entry overwrites a file version, which the history may want to keep. The user command
+ * `source` has written that version at the log index `version`. */
 void store_note_replaced(struct store *s, uint64_t version, const struct record_source *source,
                          uint64_t author);
 /* Like store_note_replaced(), for the version that the inode `n` had before the current entry. */

@@ -1,5 +1,5 @@
-/* A long string of bytes, divided into records that fit into a snapshot chunk. The second number of
- * each key is the offset of the part. The store keeps a copy of the whole string in memory. */
+/* Stores a long string of bytes as several records, each of which fits into one chunk of a Raft snapshot. The second
+ * number of each record's key is the offset of its part. The store keeps a copy of the whole string in memory. */
 #ifndef RFS_STORE_RECORDS_PARTS_H
 #define RFS_STORE_RECORDS_PARTS_H
 
@@ -11,9 +11,10 @@
  * not point into `copy`. */
 void store_parts_put(struct store *s, enum record_kind kind, struct buf *copy, const void *p,
                      size_t len);
-/* Append the record at which the walk `w` stands to `copy`. Returns false if that record is not the next part. */
+/* Append the current record of the walk `w` to `copy`. Returns false if that record is not the next part of the
+ * string. */
 bool store_parts_load(struct buf *copy, const struct store_walk *w);
-/* Whether the record at which the walk `w` stands equals the corresponding part of `copy`. */
+/* Whether the current record of the walk `w` equals the corresponding part of the in-memory string `copy`. */
 bool store_parts_match(const struct buf *copy, const struct store_walk *w);
 
 #endif

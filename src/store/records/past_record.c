@@ -9,7 +9,8 @@
 
 /* ---- record m: the main record of the history ---- */
 
-/* Record m is stored without the zeros at its end, but always has the fields that FS_VERSION_0_2 had. */
+/* The history's main record is stored without the zeros at its end. But it has at least this many bytes, which are the
+ * fields of FS_VERSION_0_2. */
 #define PAST_BYTES_LEAST offsetof(struct record_past, pending.source)
 
 void record_put_past(struct buf *b, const struct record_past *m)
@@ -39,10 +40,10 @@ const char *record_get_past(struct engine_bytes v, struct record_past *m)
 	return record_get_numbers((struct engine_bytes){v.p, len}, m, len);
 }
 
-/* ---- records p and s: points and their names ---- */
+/* ---- records p and s: history points and their names ---- */
 
-/* A point's record orders the fields differently from struct record_point: stamp.source comes last but one, and
- * `owner` last. */
+/* A history point is stored as a list of numbers, in the order of struct record_point with one exception: stamp.source
+ * is moved to the end, just before `owner`. */
 #define POINT_NUMBERS     NUMBERS_OF(struct record_point)
 #define POINT_STAMP_BYTES offsetof(struct record_stamp, source)
 #define POINT_REST_BYTES  (offsetof(struct record_point, owner) - sizeof(struct record_stamp))
@@ -57,7 +58,7 @@ void record_put_point(struct buf *b, const struct record_point *p)
 	memcpy(bytes + POINT_STAMP_BYTES + POINT_REST_BYTES, &p->stamp.source,
 	       sizeof(p->stamp.source));
 	v[POINT_NUMBERS - 1] = p->owner;
-	v[0] = 0; /* the index is in the key */
+	v[0] = 0; /* the log index is not stored here, because it is in the record's key */
 	sparse_put(b, v, POINT_NUMBERS);
 }
 
@@ -100,7 +101,7 @@ const char *record_get_point_name(struct engine_bytes v, struct record_point_nam
 	return NULL;
 }
 
-/* ---- images, and the j records that list them ---- */
+/* ---- before-images, and the journal records (j) that list them ---- */
 
 enum {
 	IMAGE_STATE,

@@ -6,87 +6,105 @@
 #include "../../model/past.h"
 #include "record.h"
 
-/* A *stamp*: the index and the time of a log entry, and who has caused the entry. */
+/* A *stamp* says when and by whom a change was made: it has the index, the time and the author of a log entry. */
 struct record_stamp {
 	uint64_t index;
 	uint64_t date_ns, steady_ns;
 	uint64_t session;
-	uint64_t author, author_uid; /* as in struct store_inode */
+	/* The number of the author's name (authors.h), and the uid plus 1. Each is 0 if it is not known. */
+	uint64_t author, author_uid;
 	struct record_source source;
 };
 
-/* Record B: the settings of the history. It counts as a record of the present, so that even a backup without
- * the history contains it. */
+/* The settings of the history (record B). They are stored with the present files and not with the history, so that even
+ * a backup without the history contains them. */
 struct record_settings {
-	uint64_t mode; /* enum past_mode of the root directory; 0: never set, which is off */
+	/* What the history keeps by default, as an enum past_mode. 0 means that it was never configured, and is off. */
+	uint64_t mode;
 	uint64_t keep_s, bytes_max;
-	uint64_t scrub_index; /* index of the entry that completed the last FS_OP_SCRUB; 0: none */
-	/* The points from this log index on keep files of up to PAST_LARGE_BYTES_MAX. 0: no point does, and the
-	 * record omits this field. */
+	/* The index of the last log entry that has told all nodes to erase overwritten values from their disks
+	 * (FS_OP_SCRUB); 0 if there was none. */
+	uint64_t scrub_index;
+	/* From this log index on, the history keeps the contents of files of up to PAST_LARGE_BYTES_MAX. If this is 0,
+	 * the usual lower limit applies, and the stored record omits the field. */
 	uint64_t large_from;
 };
 
-/* A rate limit for the points that one job, host or program causes (older/jobs.c). The times are on the steady
- * clock. */
+/* A leaky bucket that limits how many history points one job (terminal or script), host or program may cause
+ * (older/jobs.c). The times are on the cluster's steady clock. */
 struct record_account {
-	uint64_t id; /* 0: this slot and all later slots are unused */
-	/* For a job: the time of its last change, and its counters of changes since a pause. */
+	uint64_t id; /* 0 marks this slot of the array, and all later ones, as unused */
+	/* Only in the account of a job: the time of its last change, and its packed counters of changes. */
 	uint64_t last_ns, changes;
-	uint64_t paid_ns; /* when this leaky bucket will be empty */
+	uint64_t paid_ns; /* the time at which this leaky bucket will have drained */
 };
 #define RECORD_ACCOUNTS 64u
 
 enum load_removal { LOAD_REMOVES_NAME = 1, LOAD_REMOVES_TREE = 2 };
 
-/* A *load*: the images that one job has caused, with their sizes (older/loads.c). */
+/* A *load* accounts for the old values that one job (a terminal or script) has added to the history (older/loads.c). */
 struct record_load {
-	uint64_t id; /* log index of the load's first change; 0: this slot is free */
+	uint64_t id; /* the log index of the job's first counted change; 0 if this slot is free */
 	uint64_t job, date_ns;
-	/* On the steady clock: when the load began, when its job last made a change, and when it last got an
-	 * image. */
+	/* Three times on the cluster's steady clock: when the counting began, when the job last made a change, and when
+	 * it last added an old value to the history. */
 	uint64_t begun_ns, changed_ns, grown_ns;
-	uint64_t removes; /* 0, or enum load_removal */
-	/* The size of the load's images, and of those among them whose contents may be removed. */
+	uint64_t removes; /* an enum load_removal if the job has removed something, otherwise 0 */
+	/* The size of the old values that the job has in the history, and of those among them whose file contents may
+	 * be discarded. */
 	uint64_t bytes, sheddable_bytes;
-	uint64_t total_bytes; /* size of all values that the load has ever saved */
-	/* The highest size limit of the history of which this load has filled more than three quarters; 0: none. */
+	/* The size of all old values that the job has ever added, including discarded ones. */
+	uint64_t total_bytes;
+	/* If the job has filled more than three quarters of the history's size limit, this is that limit (the highest
+	 * one, if it has changed). Otherwise it is 0. */
 	uint64_t large_for;
-	uint64_t has_lost;       /* 1: contents were removed from the load's images */
-	struct past_cursor next; /* the j record at which the removal of contents continues */
+	uint64_t has_lost; /* 1 if some of the job's old file contents were discarded */
+	/* The position in the history's journal at which discarding the job's old contents continues. */
+	struct past_cursor next;
 };
 #define RECORD_LOADS 8u
 
-/* The value of record_image.load for an image of the load `l`. `is_sheddable`: the image has contents that may
- * be removed. */
+/* The value of record_image.load that marks an old value as part of the load `l`. `is_sheddable` says that the value
+ * has file contents which may be discarded. */
 static inline uint64_t record_load_mark(const struct record_load *l, bool is_sheddable)
 {
 	return l->id << 1 | is_sheddable;
 }
 
-/* Describes the last job that was so large that the history has removed the old contents that it had saved. */
+/* Describes the last job (a terminal or script) that changed so much that the history had to discard old contents of
+ * its files. */
 struct record_loss {
 	uint64_t date_ns, bytes;
-	/* When contents were last removed, and the history's size limit at that time. */
+	/* When old contents were last discarded, on the cluster's steady clock, and the history's size limit at that
+	 * time. */
 	uint64_t steady_ns, bytes_max;
 };
 
-/* Record m: the main record of the history. Like the store's main record M, it is written at each commit, and
- * is in no digest. */
+/* The main record of the history (m). Like the store's main record (M), it is written at each commit, and is not part
+ * of any digest. */
 struct record_past {
 	uint64_t digest, bytes; /* digest and size of all other records of the history */
-	uint64_t credit;        /* only for older/runs.c: bytes that new points may use */
+	/* Before FS_VERSION_0_4: how many bytes new history points may still use. This is the rate limit of
+	 * older/runs.c. */
+	uint64_t credit;
 	union {
-		uint64_t owner;     /* owner (model/past.h) of the last change */
-		uint64_t credit_ns; /* only for older/runs.c: when `credit` last grew */
+		/* The id of the job (model/past.h) that has made the last change. */
+		uint64_t owner;
+		/* Before FS_VERSION_0_4: when the rate limit `credit` was last refilled. */
+		uint64_t credit_ns;
 	};
-	uint64_t point_ns;           /* when the newest point was made, on the steady clock */
-	struct record_stamp pending; /* the last change, if it is in no point yet; else all 0 */
-	/* Two flags (0 or 1) about the changes that are in no point yet. has_precious: the point that will show
-	 * them must not be a mere sample. has_removal: a job has removed a name. */
+	/* When the newest history point was made, on the cluster's steady clock. */
+	uint64_t point_ns;
+	/* The last change, if it was made after the newest history point. Otherwise all 0. */
+	struct record_stamp pending;
+	/* Two flags (0 or 1) about the changes since the newest history point. has_precious says that one of them is
+	 * worth keeping, so that the next point is more than a periodic sample. has_removal says that a user's job has
+	 * removed a name. */
 	uint64_t has_precious, has_removal;
 	union {
 		struct record_loss loss;
-		struct record_load loads[RECORD_LOADS]; /* only for older/, like `accounts` */
+		/* Only protocol versions before FS_VERSION_0_4 use `loads` and `accounts`. */
+		struct record_load loads[RECORD_LOADS];
 	};
 	struct record_account accounts[RECORD_ACCOUNTS];
 };
@@ -98,62 +116,76 @@ static inline uint64_t record_past_weight(const struct record_past *m)
 void record_put_past(struct buf *b, const struct record_past *m);
 const char *record_get_past(struct engine_bytes v, struct record_past *m);
 
-/* Record p: a point. */
+/* A point of the history (record p): the state of all files after the log entry in `stamp`. */
 struct record_point {
 	struct record_stamp stamp;
-	uint64_t kind;      /* enum past_point_kind */
-	uint64_t next_ino;  /* all inode numbers and content numbers at this point are lower */
-	uint64_t last_zone; /* see struct access_inode */
-	uint64_t bytes;     /* size of the point's images and their j records */
-	/* The first change after the point; 0: none. */
+	uint64_t kind; /* enum past_point_kind */
+	/* The next free inode number at that time. The point's tree contains no inode or content with a number from
+	 * this one on. */
+	uint64_t next_ino;
+	/* The highest zone number at that time. It tells which directories have got their own access rules only
+	 * later. */
+	uint64_t last_zone;
+	/* The size of the old values that the point keeps, with their journal records. */
+	uint64_t bytes;
+	/* The log index and the times of the first change after this history point; 0 if there is none yet. */
 	uint64_t until_index, until_date_ns, until_steady_ns;
-	/* 1: the point cannot be read any more, and its images are being removed. */
+	/* This is 1 if the point was dropped from the history. It cannot be read any more, and its old values are being
+	 * removed. */
 	uint64_t is_dropped;
-	uint64_t owner; /* owner (model/past.h) of the change in `stamp`; 0: not known */
+	/* The id of the job (model/past.h) that has made the change in `stamp`; 0 if it is not known. */
+	uint64_t owner;
 };
 void record_put_point(struct buf *b, const struct record_point *p);
 const char *record_get_point(struct engine_bytes v, uint64_t index, struct record_point *p);
 
-/* Record s: the name of a point. Users call a named point a snapshot. */
+/* The name of a history point (record s). Users call a named point a snapshot. */
 struct record_point_name {
 	uint64_t point, date_ns;
-	char name[PAST_NAME_BYTES_MAX + 1]; /* "": there is no such record */
+	char name[PAST_NAME_BYTES_MAX + 1]; /* empty if this slot holds no snapshot */
 };
 void record_put_point_name(struct buf *b, const struct record_point_name *n);
 const char *record_get_point_name(struct engine_bytes v, struct record_point_name *n);
 
-/* What an image contains. The numbers are part of the stored format. */
+/* What the history knows about the old value of a record. The numbers are part of the stored format. */
 enum image_state {
 	IMAGE_KEPT = 0,
-	IMAGE_ABSENT = 1, /* the record did not exist */
-	/* The record existed, but its value is not kept. The image of an inode still has the attributes; other
-	 * images are empty. */
+	IMAGE_ABSENT = 1, /* the record did not exist at that time */
+	/* The record existed, but the history has not kept its value. Only the attributes of an inode are still
+	 * there. */
 	IMAGE_NOT_KEPT = 2,
-	IMAGE_DESTROYED = 3, /* like IMAGE_NOT_KEPT, but removed on a user's request */
+	/* The value is missing as with IMAGE_NOT_KEPT, because a user has erased it with `raftctl destroy`. */
+	IMAGE_DESTROYED = 3,
 };
 
-/* Records c, d, i, n and x: an *image*, the value that a record had at a point. */
+/* A *before-image*: the value that a record had at a history point. Its kind (c, d, i, n or x) is that of the present
+ * record in lower case. */
 struct record_image {
 	enum image_state state;
-	/* Index of the first entry after the point that changed the record. */
+	/* The index of the first log entry after the history point that has changed the record. */
 	uint64_t first_change;
-	/* Only for the image of a name: the last removal of the name before the next point; all 0: none. */
+	/* Only for the old value of a directory entry: when and by whom the name was last removed before the next
+	 * history point. All 0 if it was not removed. */
 	struct record_stamp removal;
-	/* The date and the command of the entry `first_change`; 0 if that entry had no job. */
+	/* The date of the log entry `first_change`, and the id of the user command that it belongs to. Both are 0 if
+	 * the entry did not say which job it came from. */
 	uint64_t first_date_ns, first_command;
-	/* The image's owner (model/past.h), or before FS_VERSION_0_4 its record_load_mark(); 0: none. The
-	 * lowest bit is set if the image has contents that can be removed. */
+	/* The job for which this old value counts, or 0 for none. It is an owner id (model/past.h), or before
+	 * FS_VERSION_0_4 a record_load_mark(). The lowest bit is set if the value has file contents that can be
+	 * discarded. */
 	uint64_t load;
 	struct engine_bytes value;
 };
 void record_put_image(struct buf *b, const struct record_image *image);
 const char *record_get_image(struct engine_bytes v, struct record_image *image);
 
-/* Record j lists an image under its point, so that the image can be deleted without reading it. */
+/* A journal record (j) lists one before-image under its history point. It repeats the image's hash and size, so that
+ * the image can be deleted without reading it. */
 struct record_journal {
-	uint64_t weight; /* the hash of the image's record */
-	uint64_t bytes;  /* size of the image and of this record */
-	uint64_t load;   /* a copy of record_image.load; not stored if it is 0 */
+	uint64_t weight; /* the hash of the listed before-image, as it counts in the digest */
+	uint64_t bytes;  /* the size of the listed before-image, plus that of this record */
+	/* The job for which the old value counts, copied from record_image.load. It is not stored if it is 0. */
+	uint64_t load;
 };
 void record_put_journal(struct buf *b, const struct record_journal *j);
 const char *record_get_journal(struct engine_bytes v, struct record_journal *j);

@@ -1,4 +1,5 @@
-/* Queues of work. Only the number of items and a starting point are in memory. */
+/* Queues of work whose items are records in the database. Only the number of items, and the key at which to look for
+ * the first one, are in memory. */
 #include "queue.h"
 
 void store_queue_add(struct store_queue *q, uint64_t number)

@@ -4,19 +4,22 @@
 
 #include "state.h"
 
-/* A queue of work that many commands do in small steps. Each item is a record. The keys of these
- * records have the same kind and the same first number, and the record with the lowest second
- * number is processed first. */
+/* A queue of work that is done in small steps, by many log entries. Each item is a record. A record's key consists of a
+ * kind and two numbers. All items have the same kind and first number, and the one with the lowest second number is
+ * processed first. */
 struct store_queue {
 	enum record_kind kind;
 	uint64_t first;
 	uint64_t n;
-	uint64_t lowest; /* the search for the first record begins at this second number */
+	/* No item has a lower second number in its key, so the search for the first item begins here. */
+	uint64_t lowest;
 };
 
-/* Count a record that was just added to a queue of work. `number`: the second number in its key. */
+/* Call this after writing the record of a new item of the queue. `number` is the second number in the record's key,
+ * which orders the queue. */
 void store_queue_add(struct store_queue *q, uint64_t number);
-/* Get the second number in the key of the first record in a queue of work, which is not empty. */
+/* Find the first item of the queue, which must not be empty. *number gets the second number in the key of its
+ * record. */
 int store_queue_first(struct store *s, struct store_queue *q, uint64_t *number);
 int store_queue_load(struct store *s, struct store_queue *q, enum record_kind kind, uint64_t first);
 

@@ -27,63 +27,75 @@
 struct store_recent {
 	struct record_key key;
 	bool exists;
-	uint64_t weight; /* the record's hash; 0: there is no such record */
+	uint64_t weight; /* the record's hash, or 0 if the record does not exist */
 };
 
 #define STORE_RECENT_MAX 9u
 
 struct store {
 	struct store_engine *e;
-	char *dir;      /* NULL: in memory */
-	bool is_reader; /* see store_reader_open() */
+	char *dir;      /* the database's directory; NULL if the store is only in memory */
+	bool is_reader; /* this is a read-only view of a store, from store_reader_open() */
 	struct store_opts opts;
 	struct store_limits limits;
 
-	struct record_meta m;      /* the main record; each commit writes it to the engine */
+	/* The store's main record, with the applied index, the digest and the counters. Each commit writes it to the
+	 * engine. */
+	struct record_meta m;
 	struct raft_pos committed; /* last log entry whose changes are committed to the engine */
 	uint64_t version;          /* the cluster's protocol version */
-	/* Content number of the root directory, which holds the epoch (machine/epoch.c); 0: not read yet. */
+	/* Caches the number of the epoch, which each restore raises (machine/epoch.c). It is stored in the field
+	 * `content` of the root directory. 0 means that it was not read yet. */
 	uint64_t root_content;
-	size_t snapshots; /* number of open Raft snapshots */
+	size_t snapshots; /* how many Raft snapshots of this store are open */
 	struct {
 		struct buf conf;
 		struct raft_pos pos;
-	} membership; /* the latest configuration */
+	} membership; /* the latest Raft configuration, and the position of its entry */
 	struct record_settings settings;
-	/* The main record of the history, now and as the last commit wrote it; all 0: there is none. */
+	/* The main record of the history as it is now, and as the last commit wrote it. It is all 0 if there has never
+	 * been a history. */
 	struct record_past past, past_committed;
 	struct rfs_err fail; /* the error that made the store unusable; code 0: none */
 
 	/* The log entry that is being applied, and its command. */
 	struct raft_pos pos;
-	uint64_t digest_before; /* the value of store_get_digest() before the entry */
-	/* Records left until opts.on_slice_end is called; 0: it is not called. */
+	/* The store's digest before the current log entry, as store_get_digest() returns it. */
+	uint64_t digest_before;
+	/* A long log entry calls opts.on_slice_end now and then, so that the node can do other work. This counts the
+	 * records left until the next call; 0 disables the calls. */
 	uint32_t slice_left;
-	int64_t now_ns;   /* time of the command, in ns since the epoch */
+	int64_t now_ns;   /* the date in the command, in ns since 1970 */
 	uint64_t session; /* session of the command; 0: none */
 	uint64_t seq;     /* sequence number of the command in its session */
-	/* Who has asked for the command or the read, and what this caller may do (NULL: everything). */
+	/* Who has asked for the current command or read, and what this caller may do. `view` is NULL if the caller may
+	 * do everything. */
 	struct store_origin origin;
 	const struct access_view *view;
-	uint64_t author;             /* number of the command's author: see authors.h */
-	struct record_source source; /* the command's job, program and user */
-	bool trial; /* a transaction is being tried (ops/trial.h), so nothing is reported */
+	uint64_t author; /* the number under which the name of the command's author is stored */
+	/* The program, the user and the job (terminal or script) that have sent the command. */
+	struct record_source source;
+	/* A transaction is running on trial (ops/trial.h). Its changes will be undone, so they are not reported. */
+	bool trial;
 
 	struct store_recent recent[STORE_RECENT_MAX];
-	unsigned next_recent;            /* the slot of `recent` that is overwritten next */
-	uint64_t path_steps, path_bytes; /* for store_work(): cached names used, bytes copied */
+	unsigned next_recent; /* the slot of `recent` that is overwritten next */
+	/* Counters of the work on paths, for store_work(): the cached directories visited, and the bytes copied. */
+	uint64_t path_steps, path_bytes;
 
 	struct {
-		uint64_t filter; /* bit number (inode % 64) is set for each sorted directory */
-		bool has_work;   /* false: no directory is partly sorted */
-	} sorted;                /* see names/sorted.h */
+		/* For each directory with a sorted index, the bit (inode number % 64) is set. A clear bit saves a
+		 * read. */
+		uint64_t filter;
+		bool has_work; /* the sorted index of some directory may be incomplete */
+	} sorted;              /* a summary of the sorted indexes of directories (names/sorted.h) */
 
-	struct buf rec;   /* a record that is being written */
-	struct buf out;   /* the data of a result */
-	struct buf value; /* the value of a key */
+	struct buf rec;   /* scratch space for encoding a record */
+	struct buf out;   /* the data that the current operation returns */
+	struct buf value; /* scratch space for the value of a key */
 
-	/* The state of each part of the store. Each part defines its struct in its own files, so a lower layer
-	 * cannot use the state of a higher one. */
+	/* The state of each part of the store. Each of these structs is defined in the files of its part, so that a
+	 * lower layer of the code cannot use the state of a higher one. */
 	struct store_steady *steady;
 	struct store_notes *notes;
 	struct store_authors *authors;
@@ -94,13 +106,15 @@ struct store {
 	struct store_zones *zones;
 	struct store_contents *contents;
 	struct store_owners *owners;
-	struct store_dir_paths *dir_paths; /* NULL: not needed yet */
+	struct store_dir_paths *dir_paths; /* a cache; NULL until its first use */
 	struct store_reports *reports;
 	struct store_linger_queue *lingering;
 	struct store_pending_unlinks *pending_unlinks;
 	struct store_trees *trees;
-	struct store_history *backlog;  /* NULL: this is a reader */
-	struct store_listing *listings; /* a list; NULL: none */
+	/* The recent events for watches. A read-only view of the store has none, unless it has borrowed some. */
+	struct store_history *backlog;
+	/* The cached sorted keys of large ranges, as a linked list. */
+	struct store_listing *listings;
 	struct store_old_key *old;
 	struct store_roster_copy *roster;
 	struct store_flusher *flusher;
@@ -111,8 +125,8 @@ static inline bool store_has(const struct store *s, enum store_feature feature)
 	return s->version >= (uint64_t)feature;
 }
 
-/* Whether the leader decides which log entries get points in the history. In earlier protocol versions, the
- * store decides that itself (older/history.h). */
+/* Whether the leader decides which states of the tree the history keeps, and writes that into each command. In earlier
+ * protocol versions, the store decides it (older/history.h). */
 static inline bool store_has_point_policy(const struct store *s)
 {
 	return store_has(s, FEATURE_POINT_POLICY);
@@ -131,12 +145,13 @@ int store_give_failure(const struct store *s, struct rfs_err *err);
 void store_state_begin_entry(struct store *s, struct raft_pos pos);
 int store_state_end_entry(struct store *s);
 
-/* The hash of a record. The digest is the sum of the hashes of all records but the main one (M). */
+/* The hash of a record. The store's digest is the sum of the hashes of its records, without the main record (M). */
 uint64_t store_weight(struct engine_bytes key, struct engine_bytes value);
 
-/* Read a record. 1: it exists; *value is borrowed until the next store_state_…() call. 0: none. */
+/* Read a record. Returns 1 if it exists, otherwise 0. *value is borrowed until the next store_state_…() call. */
 int store_state_get(struct store *s, const struct record_key *k, struct engine_bytes *value);
-/* Like store_state_get(), but do not remember the record's hash for a later change. For records of the history. */
+/* Like store_state_get(), but without caching the record's hash for a later change. Use this for the records of the
+ * history. */
 int store_state_peek(struct store *s, const struct record_key *k, struct engine_bytes *value);
 /* Write a record, or delete it. `p` must not point to a value that was read from the store. Errors
  * are stored in s->fail. */
@@ -146,24 +161,23 @@ void store_state_del(struct store *s, const struct record_key *k);
 uint64_t store_state_add(struct store *s, const struct record_key *k, const void *p, size_t len);
 /* Delete a record that exists and has the hash `weight`, without reading it. */
 void store_state_del_unread(struct store *s, const struct record_key *k, uint64_t weight);
-/* Forget the cached hashes of recently used records. Call this after changes were rolled back. The cache exists
- * because a change of a record subtracts the old hash from the digest, and most changes have just read the
- * record. */
+/* Empty the cache of the hashes of recently used records. Call this after changes were undone. The cache exists because
+ * a change of a record must subtract the old hash from the digest, and most changes have just read the record. */
 void store_state_forget(struct store *s);
 /* Call this for a key that was never used. The next store_state_put() then need not search for it. */
 void store_state_assume_absent(struct store *s, const struct record_key *k);
-/* Read and write a record that is a struct of 64-bit numbers. Reading returns 1, or 0: no record. */
+/* Read and write a record that is a struct of 64-bit numbers. Reading returns 1, or 0 if the record does not exist. */
 int store_state_get_numbers(struct store *s, const struct record_key *k, void *numbers,
                             size_t bytes);
 void store_state_add_numbers(struct store *s, const struct record_key *k, const void *numbers,
                              size_t bytes);
 void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
                              size_t bytes);
-/* Add a new record of the history and return its hash, or delete an existing record whose hash is `weight`.
- * Both functions update s->past.digest. Errors are stored in s->fail. */
+/* Add a new record of the history and return its hash, or delete an existing one whose hash is `weight`. Both functions
+ * update the history's own digest, s->past.digest. Errors are stored in s->fail. */
 uint64_t store_past_add(struct store *s, const struct record_key *k, const struct buf *value);
 void store_past_del(struct store *s, const struct record_key *k, uint64_t weight);
-/* Like store_state_put(), for a record of the history. `value` NULL: delete the record. */
+/* Write a record of the history, or delete it if `value` is NULL. Errors are stored in s->fail. */
 void store_past_put(struct store *s, const struct record_key *k, const struct buf *value);
 /* STORE_FAILED if s->fail contains an error, otherwise 0. */
 static inline int store_status(const struct store *s)

@@ -1,12 +1,11 @@
-/* The cluster's steady clock. It measures times to live.
+/* The cluster's steady clock, which does not jump with the date. It measures times to live.
  *
- * Each leader advances this clock with its own monotonic clock, and writes the result into its
- * commands (src/replica/core/core.c). So no node's date matters. The E record keeps the clock for
- * restarts and Raft snapshots.
+ * Each leader advances this clock with its own monotonic clock, and writes the result into its commands
+ * (src/replica/core/core.c). So no node's date matters. One record (E) keeps the clock for restarts and Raft snapshots.
  *
- * Commands of protocol version 1 have only the leader's date, and their T records contain
- * dates. So the date takes the place of the steady clock until a command has a steady time, and the
- * steady clock begins at the date of that command's leader. */
+ * Commands of protocol version 1 have only the leader's date, and the expiry times that they have stored (T records)
+ * are dates. So the date takes the place of the steady clock until a command has a steady time, and the steady clock
+ * begins at the date of that command's leader. */
 #include "steady.h"
 
 #include "../../base/check.h"
@@ -19,7 +18,8 @@ void store_steady_advance(struct store *s, uint64_t steady_ns)
 		return;
 	if (steady_ns > INT64_MAX)
 		steady_ns = INT64_MAX;
-	/* The result must not depend on s->steady->now_ns, because a restart loses that. */
+	/* Compare with the stored time, and not with the previous now_ns. A restart loses now_ns, so nodes would get
+	 * different results. */
 	s->steady->now_ns = steady_ns > s->steady->stored_ns ? steady_ns : s->steady->stored_ns;
 	if (s->steady->now_ns - s->steady->stored_ns < STORED_LAG_NS)
 		return;

@@ -1,18 +1,19 @@
-/* The cluster's steady clock. It measures times to live. */
+/* The cluster's steady clock, which does not jump with the date. It measures times to live. */
 #ifndef RFS_STORE_RECORDS_STEADY_H
 #define RFS_STORE_RECORDS_STEADY_H
 
 #include "state.h"
 
-/* A command writes the steady clock to its record (E) when the stored time is this far behind. */
+/* The steady clock is written to the database only when the stored time is this far behind. */
 #define STORED_LAG_NS 1000000000ull
 
 struct store_steady {
-	uint64_t now_ns;    /* the steady time of the last command */
-	uint64_t stored_ns; /* the steady time in the E record */
+	uint64_t now_ns;    /* the clock's time in the last command */
+	uint64_t stored_ns; /* the clock's time as it was last written to the database */
 };
 
-/* Call this first for each command. `steady_ns`: see struct store_cmd. */
+/* Set the cluster's steady clock to `steady_ns`, the time that the leader has written into the command. Call this first
+ * for each command. */
 void store_steady_advance(struct store *s, uint64_t steady_ns);
 /* The time of the current command for measuring durations. s->now_ns is only for timestamps. */
 uint64_t store_timer_ns(const struct store *s);
