@@ -35,7 +35,8 @@ static struct key_node *recount(struct key_node *n)
 	return n;
 }
 
-/* The functions that change a subtree return its new root. */
+/* Rotate the subtree `n`, so that its child on `side` becomes its root. Returns the new root, like all functions here
+ * that change a subtree. */
 static struct key_node *raise_child(struct key_node *n, int side)
 {
 	struct key_node *child = n->child[side];
@@ -46,7 +47,7 @@ static struct key_node *raise_child(struct key_node *n, int side)
 	return recount(child);
 }
 
-/* Call this after one node was added or removed below `n`. */
+/* Restore the balance of the subtree `n`, after one node was added or removed below it. */
 static struct key_node *rebalance(struct key_node *n)
 {
 	const int side = count_of(n->child[RIGHT]) > count_of(n->child[LEFT]) ? RIGHT : LEFT;

@@ -7,7 +7,8 @@
 #include "../../model/name.h"
 
 struct key_node {
-	/* These three fields are for the user of the tree. They are 0 in a new node. */
+	/* The tree does not use these three fields: its caller stores the key's data in them. They are 0 in a new
+	 * node. */
 	uint64_t ino, since;
 	uint8_t spelling;
 

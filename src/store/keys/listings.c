@@ -1,8 +1,9 @@
-/* Keeps the listings of a store, and brings them up to date.
+/* Caches the sorted keys of large ranges (the *listings*), and brings them up to date.
  *
- * A client that lists keys page by page first asks for the whole range, and then for ever smaller parts of it.
- * So the listing made for the first page serves all later pages. A reader (store_reader_open()) has listings of
- * its own: it borrows those that its request needs, and returns them together with the new ones. */
+ * A client that lists keys page by page first asks for the whole range, and then for ever smaller parts of it. So the
+ * listing made for the first page serves all later pages. A read-only view of the store (store_reader_open()) may run
+ * on another thread, so it has listings of its own. It borrows those that its request needs, and returns them together
+ * with the new ones. */
 #include "listings.h"
 
 #include <errno.h>
@@ -16,31 +17,37 @@
 
 #define LISTINGS_MAX       128u
 #define LISTINGS_BYTES_MAX (128u << 20)
-/* A listing that is more than this many events behind is freed, because updating it would delay other clients. */
+/* A cached listing that lags behind the store by more than this many key changes is freed, because updating it would
+ * delay other clients. */
 #define EVENTS_BEHIND_MAX 65536u
-#define TRIM_PERIOD       4096u /* in log entries */
+/* Outdated listings are freed once in this many log entries. */
+#define TRIM_PERIOD 4096u
 
-/* The following costs are in the unit of store_search.budget. */
-#define COST_TO_KEEP 256u /* a cheaper search gets no listing */
-/* A search is wasteful if it costs more than this for each key found, because it has skipped many other names. */
-#define WASTEFUL_COST      16u
-#define WIDER_COST_FACTOR  4u /* how much more the search of a wider range may cost */
+/* The following costs are in units of search work (store_search.budget): reading one short name costs 1. */
+#define COST_TO_KEEP 256u /* the result of a cheaper search is not cached */
+/* A search counts as wasteful if it costs more than this for each key that it finds. Such a search has read many names
+ * outside its range. */
+#define WASTEFUL_COST 16u
+/* To cache more keys than were asked for, a second search may cost this many times as much as the first. */
+#define WIDER_COST_FACTOR  4u
 #define KEY_BYTES_PER_COST 128u
 
 struct store_listing {
 	struct etcd_range range; /* points into `bounds` */
 	struct buf bounds;
-	/* If this caller has limited rights, the listing has only the keys that the caller may read. */
+	/* The client for which the listing was made. If it has limited rights, the listing has only the keys that it
+	 * may read. */
 	struct fs_caller caller;
 	raft_index revision;
-	/* The keys as an answer spells them, with or without a leading slash. */
+	/* The keys exactly as the client gets them, with or without a leading slash. */
 	struct key_tree keys;
 	struct store_listing *prev, *next;
 };
 
 /* ---- ranges ---- */
 
-/* Whether each key of `inner` is in `outer`, with the same bytes. */
+/* Whether the range `outer` contains all keys of `inner`, and shows them in the same form (with or without a leading
+ * slash). */
 static bool range_covers(const struct etcd_range *outer, const struct etcd_range *inner)
 {
 	if (inner->end.len == 0 || inner->dialect != outer->dialect ||
@@ -51,8 +58,9 @@ static bool range_covers(const struct etcd_range *outer, const struct etcd_range
 	       (!etcd_range_is_endless(inner) && fs_str_cmp(inner->end, outer->end) <= 0);
 }
 
-/* Returns the range of all keys in the directory that contains `range`; in the root directory, of all keys with
- * the same first byte. The result points into `range` and `end`. It may fail to cover `range`. */
+/* Returns a wider range that is worth caching: all keys in the directory that contains `range`. In the root directory,
+ * these are all keys with the same first byte. The result points into `range` and `end`. It does not always contain all
+ * of `range`, so the caller must check that. */
 static struct etcd_range widen_range(const struct etcd_range *range, struct buf *end)
 {
 	struct fs_str prefix = {range->key.p, MIN(range->key.len, 1)};
@@ -69,7 +77,8 @@ static struct etcd_range widen_range(const struct etcd_range *range, struct buf 
 	return (struct etcd_range){prefix, {(const char *)end->data, prefix.len}, range->dialect};
 }
 
-/* Build a key as an answer spells it: `path`, with a leading slash for ETCD_SLASH. The result points into `text`. */
+/* Build a key as the client gets it: `path`, with a leading slash if `shown` is ETCD_SLASH. The result points into
+ * `text`. */
 static struct fs_str show_key(struct buf *text, struct fs_str path, enum etcd_spelling shown)
 {
 	buf_clear(text);
@@ -79,7 +88,7 @@ static struct fs_str show_key(struct buf *text, struct fs_str path, enum etcd_sp
 	                           : (struct fs_str){(const char *)text->data + 1, path.len};
 }
 
-/* ---- the listings of a store, the most recently used one first ---- */
+/* ---- the cache of listings, with the most recently used one first ---- */
 
 static size_t memory_of(const struct store_listing *l)
 {
@@ -106,7 +115,8 @@ static bool serves(const struct store_listing *l, const struct etcd_range *range
 	       range_covers(&l->range, range);
 }
 
-/* Add a listing to the store's list. Drop the listings that it makes redundant, and those that exceed the limits. */
+/* Add a listing to the store's cache. Evict the listings whose ranges it contains, and the least recently used ones
+ * that exceed the cache's limits. */
 static void keep_listing(struct store *s, struct store_listing *added)
 {
 	struct store_listing *l, *next;
@@ -185,7 +195,7 @@ static void add_listing(struct store *s, const struct store_search *q,
 	keep_listing(s, l);
 }
 
-/* A small range in a large directory gets the listing of a wider range, because the next request is
+/* After a search for a few keys in a large directory, cache the keys of a wider range, because the next request is
  * probably for another part of this directory. Returns false if that would cost too much. */
 static bool add_wider_listing(struct store *s, const struct etcd_range *range,
                               struct fs_caller caller, uint64_t cost)
@@ -203,9 +213,9 @@ static bool add_wider_listing(struct store *s, const struct etcd_range *range,
 	return is_found;
 }
 
-/* Update a listing for one event; returns false at a gap in the events. An event does not name the key's inode,
- * which a rename may have replaced. So the key gets the inode number 0, and copy_key() looks it up when a page
- * needs it. */
+/* Update a cached listing for one put or delete. Returns false if the event says that other events are missing. An
+ * event does not contain the key's inode number, which a rename may have changed. So the key gets the inode number 0,
+ * and copy_key() looks it up when a page needs it. */
 static bool apply_event(struct store_listing *l, const struct history_event *e, struct buf *text)
 {
 	struct fs_str key;
@@ -221,8 +231,8 @@ static bool apply_event(struct store_listing *l, const struct history_event *e, 
 	return true;
 }
 
-/* Apply the new events of the watch backlog to a listing. Returns false if events are missing; the listing is
- * then useless. */
+/* Bring a cached listing up to date with the recent key changes in the watch backlog. Returns false if some changes are
+ * missing there; the listing is then useless. */
 static bool catch_up(struct store *s, struct store_listing *l)
 {
 	const struct access_view *view = store_view_of(s, l->caller);
@@ -243,7 +253,8 @@ static bool catch_up(struct store *s, struct store_listing *l)
 
 /* ---- searching ---- */
 
-/* The caller under which a listing is stored. All callers that may read the whole range share one listing. */
+/* The identity under which the listing of `range` is cached for `caller`. All callers that may read the whole range
+ * share one listing; any other caller gets its own. */
 static struct fs_caller owner_of_listing(struct store *s, const struct etcd_range *range,
                                          struct fs_caller caller)
 {
@@ -252,7 +263,8 @@ static struct fs_caller owner_of_listing(struct store *s, const struct etcd_rang
 	return caller;
 }
 
-/* Remove a listing that serves the range from the store's list, and bring it up to date. */
+/* Find a cached listing that contains `range`, take it out of the cache, and bring it up to date. Returns NULL if there
+ * is none. */
 static struct store_listing *take_listing(struct store *s, const struct etcd_range *range,
                                           struct fs_caller owner)
 {
@@ -270,7 +282,7 @@ static struct store_listing *take_listing(struct store *s, const struct etcd_ran
 	return NULL;
 }
 
-/* Append a key to q->keys. -ENOENT: the store does not have it. */
+/* Append the cached key `n` to the results in q->keys. Returns -ENOENT if the key no longer exists in the store. */
 static int copy_key(struct store *s, const struct store_listing *l, struct key_node *n,
                     struct store_search *q, struct store_search *lookup)
 {
@@ -339,14 +351,15 @@ int store_listings_search(struct store *s, struct store_search *q, const struct 
 			keep_listing(s, l);
 			return rc;
 		}
-		free_listing(l); /* the watch backlog has missed a change */
+		/* The listing has a key that no longer exists, so it has missed a change. Search without it. */
+		free_listing(l);
 	}
 	rc = search_and_keep(s, q, range, owner, window);
 	*count = q->keys.n;
 	return rc;
 }
 
-/* ---- readers ---- */
+/* ---- lending listings to read-only views of the store ---- */
 
 void store_reader_borrow_listings(struct store *reader, struct store *s, struct fs_caller caller,
                                   const struct fs_op *op)
@@ -365,7 +378,8 @@ void store_reader_borrow_listings(struct store *reader, struct store *s, struct 
 void store_reader_return_listings(struct store *reader, struct store *s)
 {
 	while (reader->listings != NULL) {
-		struct store_listing *l = reader->listings->prev; /* the least recently used one */
+		/* Begin with the least recently used listing, to keep their order in the cache. */
+		struct store_listing *l = reader->listings->prev;
 
 		DL_DELETE(reader->listings, l);
 		keep_listing(s, l);

@@ -10,18 +10,18 @@
 
 #include "search.h"
 
-/* The keys of a range that the caller needs. */
+/* The part of a range that the caller needs: its first or last `n` keys. */
 struct store_window {
-	uint64_t n;     /* UINT64_MAX: all */
-	bool is_at_end; /* the last `n` keys; otherwise the first ones */
+	uint64_t n;     /* number of keys; UINT64_MAX: all of them */
+	bool is_at_end; /* true: the last `n` keys of the range; false: the first ones */
 };
 
-/* Like store_search_range() and store_search_sort(), but q->keys may have only the keys of the window,
- * and *count is the number of keys in the whole range. The range must have an end. */
+/* Find and sort the keys of `range`, from a cached listing if possible. q->keys may then contain only the keys that
+ * `window` asks for, but *count is the number of keys in the whole range. `range` must not be a single key. */
 int store_listings_search(struct store *s, struct store_search *q, const struct etcd_range *range,
                           struct store_window window, uint64_t *count);
 
-/* Free the listings that are too far behind to be brought up to date. */
+/* Free the cached listings that lag too far behind the store to be brought up to date. */
 void store_listings_trim(struct store *s);
 void store_listings_free(struct store *s);
 

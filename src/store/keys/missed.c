@@ -1,26 +1,31 @@
-/* Decides whether a watch has missed one of the events that the watch backlog has evicted.
+/* A watch may resume at a revision whose events the watch backlog (the node's buffer of recent events) has already
+ * evicted. This file decides whether the watch has missed an event.
  *
- * The summary of these events (../watch_backlog/summary.h) answers that for most ranges. If the summary is too
- * coarse, the revisions of the existing keys reveal missed puts. They cannot reveal a deletion; they only prove
- * that a key which has existed all the time was not deleted. */
+ * For most ranges, the summary of the evicted events (../watch_backlog/summary.h) answers that. If the summary is too
+ * coarse, the revisions of the existing keys reveal missed puts. They cannot reveal a deletion; they only prove that a
+ * key which has existed all the time was not deleted. */
 #include "../inodes/file.h"
 #include "../lifetime/load.h"
 #include "../watch_backlog/backlog.h"
 #include "revisions.h"
 #include "search.h"
 
-#define SEARCH_BUDGET 65536u /* about 10,000 keys */
+#define SEARCH_BUDGET 65536u /* enough work to examine about 10,000 keys */
 
-/* The state of the keys of a range just before the first event in the watch backlog. */
+/* What is known about the keys of a range at the log index `start`, where the watch backlog begins. The watch wants all
+ * events from the earlier index `from` on. */
 struct old_keys {
 	raft_index from, start;
-	size_t n_changed;          /* number of keys whose last change was at or after `from` */
-	struct history_event *put; /* the put event of one of these keys */
-	bool has_older;            /* a key has existed since `from` */
+	/* The number of keys that have changed between `from`, where the watch resumes, and `start`. */
+	size_t n_changed;
+	/* The rebuilt put event of one of the keys that have changed. */
+	struct history_event *put;
+	/* Some key has existed ever since the revision at which the watch resumes. */
+	bool has_older;
 };
 
-/* Add a key to `keys`, if it already had this state before the watch backlog's start. Returns whether keys->put
- * now describes this key. */
+/* Count one key in `keys`, unless it got this state only after the oldest event in the watch backlog. Returns true if
+ * the watch has missed the key's last put; keys->put then describes that put. */
 static bool note_key(struct old_keys *keys, const struct etcd_key *key, bool lacks_value)
 {
 	if (key->version == 0 || key->mod_revision >= keys->start)
@@ -34,20 +39,21 @@ static bool note_key(struct old_keys *keys, const struct etcd_key *key, bool lac
 	return true;
 }
 
-/* Read the key's value into s->value. Copy the path there too, because the search that owns it will be freed. */
+/* Give the rebuilt put event its value: read the file into s->value. Copy the key's path there too, because the search
+ * that owns the path will be freed. */
 static void complete_put(struct store *s, const struct store_inode *n, struct etcd_key *key)
 {
 	buf_clear(&s->value);
 	buf_put(&s->value, key->path.p, key->path.len);
-	buf_put_u8(&s->value, 0); /* so that empty strings have an address too */
+	/* This byte ensures that the buffer is allocated even if the path and the value are empty. */
+	buf_put_u8(&s->value, 0);
 	store_file_read(s, n, 0, n->attr.size, &s->value);
 	key->path.p = (const char *)s->value.data;
 	key->value = (struct fs_str){key->path.p + key->path.len + 1,
 	                             (uint32_t)(s->value.len - key->path.len - 1)};
 }
 
-/* Call note_key() for the existing keys of the range. Like note_previous_keys(), this returns false if it
- * cannot examine all keys. */
+/* Call note_key() for each key that exists in the range now. Returns false if it cannot examine all keys. */
 static bool note_present_keys(struct store *s, struct old_keys *keys,
                               const struct etcd_range *range, const struct access_view *view)
 {
@@ -77,7 +83,8 @@ static bool note_previous_keys(struct store *s, struct old_keys *keys,
 	struct history_event e;
 
 	if (range->end.len == 0 && keys->has_older)
-		return true; /* the range is one key, and it has been examined */
+		/* The watch is for a single key, which note_present_keys() has already examined. */
+		return true;
 	for (uint64_t i = store_history_find(s, keys->start); store_history_get(s, i, &e); i++) {
 		const enum history_sight sight = store_history_sight(s, &e, range, view);
 
@@ -99,7 +106,8 @@ enum history_missed store_history_missed(struct store *s, const struct etcd_rang
 
 	if (last.changed < from)
 		return HISTORY_MISSED_NOTHING;
-	/* A restored store does not know what the old cluster did after the backup. */
+	/* A store that was restored from a backup does not know what the old cluster did afterwards. So it cannot rule
+	 * out missed events for a watch from before the restore (store_epoch()). */
 	if (from < store_epoch(s) || (may_be_deleted && range->end.len > 0) ||
 	    !note_present_keys(s, &keys, range, view) ||
 	    !note_previous_keys(s, &keys, range, view) || (may_be_deleted && !keys.has_older))

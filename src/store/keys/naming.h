@@ -9,8 +9,9 @@
 void store_add_name(struct store *s, struct store_inode *dir, const struct store_slot *slot,
                     struct fs_str name, struct store_inode *n);
 
-/* Call this after `n` has lost a name. It reports the change to opts.on_change, but not to the
- * watch backlog. A directory is removed with everything below it; a file is passed to store_drop_link(). */
+/* Call this after a name of `n` was removed from its directory. It reports the removal to opts.on_change, but adds no
+ * event for etcd's watches. If `n` is a directory, it removes everything below it. If `n` is a file, it calls
+ * store_drop_link(). Returns the inode number if `n` has lost its last name, otherwise 0. */
 uint64_t store_drop_name(struct store *s, struct store_inode *n, const struct store_name *name,
                          uint64_t keep_ino);
 /* Remove a name of `n` from the directory `dir`, add the removal to the watch backlog, and save `dir`.

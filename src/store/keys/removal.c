@@ -1,7 +1,8 @@
-/* Removes keys, and the directories that vanish with their last key.
+/* Removes keys, and the directories that are removed automatically with their last key.
  *
- * One log entry can remove thousands of keys, and all other clients wait meanwhile. So a directory is
- * written once for all keys that follow one another in it, and most unlinks are left pending. */
+ * One log entry can remove thousands of keys, and all other clients wait meanwhile. So a directory is written once for
+ * all keys that follow one another in it. And most of the files only lose their names at once; later entries update
+ * their inodes (lifetime/pending_unlinks.h). */
 #include "removal.h"
 
 #include <stdlib.h>
@@ -39,8 +40,9 @@ void store_removal_end(struct store *s, struct store_removal *r)
 	free(r->pending);
 }
 
-/* Whether the unlink of `n` may be left pending. A file with an owning session qualifies only if that session
- * is ending, because an open session must not own a file whose unlink is pending. */
+/* Whether updating the inode of the removed file `n` may be left to a later log entry (a pending unlink). A file that a
+ * session owns qualifies only if that session is ending, because an open session must not own a file whose unlink is
+ * pending. */
 static bool may_defer_unlink(const struct store *s, const struct store_removal *r,
                              const struct store_inode *n)
 {
@@ -109,7 +111,8 @@ static bool remove_names(struct store *s, struct store_inode *n, void *removal)
 {
 	struct store_name_copy oldest;
 
-	if (n->attr.nlink == 0) { /* the file has no name, but is still open */
+	/* The file has no name left to remove, but is still open. Only clear its owner and its time to live. */
+	if (n->attr.nlink == 0) {
 		store_owner_set(s, n, 0);
 		store_ttl_set(s, n, 0);
 		store_inode_save(s, n);
@@ -129,7 +132,8 @@ void store_remove_file(struct store *s, struct store_inode *n)
 	store_removal_end(s, &r);
 }
 
-/* Read the next files of a session into `inos`. Returns their number. */
+/* Read the inode numbers of the next files that a session owns into `inos`, and prefetch these inodes. Returns their
+ * number. */
 static size_t read_owned(struct store *s, struct store_walk *w, uint64_t inos[STORE_PREFETCH_MAX])
 {
 	size_t n = 0;

@@ -8,14 +8,14 @@
 #include "../../base/mem.h"
 #include "../watch_backlog/backlog.h"
 
-/* The following costs are in the unit of store_search.budget. */
+/* The following costs are in units of search work (store_search.budget): reading one short name costs 1. */
 #define EVENTS_PER_COST 4u
 #define COST_OF_CHANGE  1u
 
 struct change {
 	struct fs_str path;
 	enum etcd_spelling shown;
-	uint64_t event; /* its number in the watch backlog */
+	uint64_t event; /* the number of the change's event in the watch backlog */
 	bool is_hidden;
 };
 
@@ -24,7 +24,7 @@ struct changes {
 	size_t n, cap;
 };
 
-/* ---- collecting ---- */
+/* ---- collecting the keys that have changed since the revision ---- */
 
 static int compare_keys(const struct change *a, const struct change *b)
 {
@@ -79,8 +79,8 @@ static void add_old_state(struct store *s, struct store_rewind *rw, const struct
 	rw->n_now += old->exists_now;
 }
 
-/* Whether a read at `revision` is possible. Revisions before the last scrub are refused, because the watch
- * backlog has the destroyed values until store_scrub_begin(). */
+/* Whether a read at `revision` is possible. Revisions from before the last `raftctl destroy` (scrub_index) are refused,
+ * because the watch backlog may still hold the destroyed values. */
 static bool can_reach(struct store *s, raft_index revision)
 {
 	return s->backlog != NULL && revision + 1 >= store_history_start(s) &&
@@ -109,7 +109,7 @@ int store_rewind_collect(struct store *s, struct store_rewind *rw, struct store_
 	return store_status(s) != 0 ? STORE_FAILED : rc;
 }
 
-/* ---- merging ---- */
+/* ---- merging the old states of these keys with the present keys ---- */
 
 void store_rewind_merge(const struct store_rewind *rw, struct store_search *q)
 {
@@ -138,7 +138,7 @@ void store_rewind_merge(const struct store_rewind *rw, struct store_search *q)
 	free(now.at);
 }
 
-/* ---- readers ---- */
+/* ---- lending events to read-only views of the store ---- */
 
 void store_reader_borrow_history(struct store *reader, struct store *s, const struct fs_op *op)
 {

@@ -7,23 +7,25 @@
 
 #include "search.h"
 
-/* The keys of a range that have changed since a revision. All zeros: none has changed. */
+/* The keys of a range that have changed since a revision. If the struct is all zeros, none has changed. */
 struct store_rewind {
-	struct store_old_state *changed; /* in the order of the answer */
+	struct store_old_state *changed; /* sorted like the keys in the reply */
 	size_t n;
 	/* How many of these keys existed at the revision, and how many exist now. */
 	size_t n_then, n_now;
 };
 
-/* Collect the keys of a RANGE step that have changed since the step's revision, which must be in the past. Uses
- * the view and the budget of `q`. The caller frees rw->changed, also after an error.
- * -ESTALE: the watch backlog lacks events, or the caller has compacted the revision. -E2BIG: the budget is
- * spent. */
+/* Collect the keys of a RANGE step that have changed since the step's revision, which must be in the past. `q` supplies
+ * the client's rights and the budget of work. The caller frees rw->changed, also after an error.
+ *
+ * Returns -ESTALE if the watch backlog lacks events, or if the client has compacted the revision. Returns -E2BIG if the
+ * budget is spent. */
 int store_rewind_collect(struct store *s, struct store_rewind *rw, struct store_search *q,
                          const struct etcd_step *step);
-/* Replace the sorted keys that `q` has found by the keys as they were at the revision. The results point into
- * `rw`. To get only the first or last n keys right, `q` needs only the first or last n + rw->n_now keys of the
- * range. */
+/* Replace the sorted keys that `q` has found by the keys as they were at the revision. The results point into `rw`.
+ *
+ * A caller that wants only the first (or last) n keys need not search the whole range. The first (or last) n +
+ * rw->n_now present keys are enough. */
 void store_rewind_merge(const struct store_rewind *rw, struct store_search *q);
 
 #endif

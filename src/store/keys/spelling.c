@@ -1,9 +1,12 @@
-/* Decides under which keys etcd's API shows the files that mounts create.
+/* Decides under which keys etcd's API shows the files that mounts create. The *spelling* of the file `a` says whether
+ * it is the key `a`, the key `/a`, both, or no key.
  *
- * A new file gets the spelling that its directory prescribes, normally ETCD_EITHER. But in a reserved directory
- * (ops/etcd_put.c) a new file is no key, so that a swap file or a note cannot break a program's lists. Editors
- * replace a file in two ways: they rename a new file over it, or rename it away and create its name again. The
- * key survives both. */
+ * A new file gets the spelling that its directory prescribes, normally both (ETCD_EITHER). But in a directory that is
+ * reserved for etcd's API (ops/etcd_put.c), a new file is no key, so that a swap file or a note cannot break a
+ * program's lists.
+ *
+ * Text editors replace a file in two ways: they rename a new file over it, or rename it away and create its name again.
+ * The key survives both. */
 #include "spelling.h"
 
 #include <errno.h>

@@ -5,18 +5,20 @@
 
 #include "../names/dentry.h"
 
-/* -EPERM if the directory is the table of keys, where a mount can only remove names. */
+/* Check whether a mount may add a name to `dir`. Returns -EPERM for the hidden table of keys (.raft/keys), where a
+ * mount can only remove names. */
 int store_spelling_check_dir(struct store *s, uint64_t dir);
-/* Set slot->spelling for an inode with this mode that gets the name `name` in `dir`. A regular file that
- * replaces another one keeps the old spelling. -EEXIST: the table of keys already has the key. */
+/* Decide whether the new name `name` in `dir` is an etcd key with a leading slash, without one, both or neither, and
+ * store that in slot->spelling. A regular file that replaces another one keeps the old spelling. Returns -EEXIST if
+ * that key already exists in the hidden table of keys. */
 int store_spelling_choose(struct store *s, const struct store_inode *dir, struct store_slot *slot,
                           struct fs_str name, uint32_t mode);
-/* Check the rename of the directory `moved` to `to`. -EEXIST: a file below `moved` would become a key that the
- * table of keys already has. */
+/* Check the rename of the directory `moved` to `to`. Returns -EEXIST if a file below `moved` would become an etcd key
+ * that already exists in the hidden table of keys (.raft/keys). */
 int store_spelling_check_tree(struct store *s, const struct store_inode *moved,
                               const struct store_name *to);
-/* Remember the spelling of a name that a mount removes or renames, so that a new file with that name can get it
- * back. The caller saves `dir`. */
+/* Call this when a mount removes or renames a name. It notes in `dir` which form the name had as an etcd key (`a` or
+ * `/a`), so that a new file with that name becomes the same key. The caller saves `dir`. */
 void store_spelling_remember(struct store_inode *dir, const struct store_slot *slot);
 
 #endif

@@ -1,5 +1,6 @@
-/* Adds names to the table of keys. The table is a directory and its keys are files, so owners,
- * locks, Raft snapshots and the history need not know about it. */
+/* Adds names to the table of keys: the hidden directory .raft/keys, for etcd keys that cannot be ordinary files. Its
+ * keys are files like any other, so locks, Raft snapshots, the history and the removal of a session's files need no
+ * special code for them. */
 #include "table.h"
 
 #include <sys/stat.h>
@@ -39,7 +40,8 @@ static int load_table(struct store *s, struct store_inode *table)
 	return store_status(s);
 }
 
-/* Read the inode of the table of keys, creating it if necessary, and prepare the slot for a new key in `p`. */
+/* Read the inode of the hidden directory .raft/keys, which is created if necessary. Then prepare `p` for adding the key
+ * `path` to that directory. */
 static int find_room(struct store *s, struct fs_str path, enum etcd_spelling spelling,
                      char name[FS_NAME_BYTES_MAX], struct store_inode *table, struct store_path *p)
 {

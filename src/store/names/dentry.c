@@ -1,7 +1,7 @@
-/* Names in directories. The key of a name's record contains a cookie: a hash of the name and an
- * ordinal, which distinguishes names with the same hash. So a name keeps its place in a listing
- * while other names are added and removed. docs/internals/store-format.md (D) describes the
- * ordinals. */
+/* Finds and reads the names in directories. The key of a name's record contains a *cookie*, which is also the name's
+ * offset for readdir. It consists of a hash of the name and an ordinal, which distinguishes names with the same hash.
+ * So a name keeps its place in a listing while other names are added and removed. docs/internals/store-format.md (D)
+ * describes the ordinals. */
 #include "dentry.h"
 
 #include <string.h>

@@ -6,7 +6,8 @@
 
 #define STORE_DENTRY_ORDINALS 256u /* maximum number of names with the same hash in a directory */
 
-/* A name in a directory. `cookie` identifies its record. `since`: see struct record_dentry. */
+/* A name in the directory `dir`. `cookie` identifies the name's record within the directory. `since` is the index of
+ * the log entry that created the name. */
 struct store_name {
 	uint64_t dir, cookie, since;
 	struct fs_str text;
@@ -23,22 +24,24 @@ struct store_name_copy {
 /* One name of a file, seen as a key of etcd's API. */
 struct store_key_name {
 	struct fs_str path;
-	uint64_t since;              /* the log index since which the key has existed */
-	enum etcd_spelling spelling; /* ETCD_NO_KEY also if the name has no path */
+	uint64_t since; /* the log index since which the key has existed */
+	/* Whether the key is `path`, `/path` or both. It is ETCD_NO_KEY if the file is no key, or if it has no path. */
+	enum etcd_spelling spelling;
 };
 
 /* The result of a search for a name in a directory. */
 struct store_slot {
 	bool found;
-	uint64_t ino;    /* if found */
-	uint32_t type;   /* if found: mode & S_IFMT */
-	uint64_t cookie; /* identifies the name's record, or the one that it would get */
-	bool full;       /* the name cannot be added: too many names have the same hash */
-	/* log index that created the name; the current index if the name is missing */
+	uint64_t ino;  /* the inode of the name, if it was found */
+	uint32_t type; /* mode & S_IFMT of the inode, if the name was found */
+	/* The position of the name in the directory. If the name is missing, the position that it would get. */
+	uint64_t cookie;
+	bool full; /* the name cannot be added: too many names have the same hash */
+	/* The index of the log entry that created the name. If the name is missing, the index of the current entry. */
 	uint64_t since;
-	/* These three fields are as in struct record_dentry. If the name was found, `key` is borrowed until the
-	 * next record is read. If the name is missing, the caller may set the fields before it adds the
-	 * name. */
+	/* These three fields describe the name as an etcd key, as in struct record_dentry. If the name was found, `key`
+	 * is borrowed until the next record is read. If the name is missing, the caller may set the fields before it
+	 * adds the name. */
 	enum etcd_spelling spelling;
 	bool in_table;
 	struct fs_str key;
@@ -52,8 +55,8 @@ static inline struct store_name store_name_at(uint64_t dir, const struct store_s
 }
 
 int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot);
-/* Read the record of a name; `cookie` identifies it. 1: found, and d->name is borrowed until the
- * next record is read. 0: there is no such record. */
+/* Read the directory entry at the position `cookie` in `dir`. Returns 1 if the record exists, otherwise 0. d->name is
+ * borrowed until the next record is read. */
 int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d);
 /* Like store_walk_next(), for a walk over directory entries (D records). Decodes each entry, and skips the
  * placeholders that removed names have left. */
@@ -63,7 +66,8 @@ typedef int store_dentry_fn(struct store *s, const struct record_dentry *d, void
 int store_dir_each(struct store *s, uint64_t dir, store_dentry_fn *each, void *ctx);
 /* Read a name that an inode refers to. Returns false if it is missing; then the store has failed. */
 bool store_name_load(struct store *s, struct record_name r, struct store_name_copy *copy);
-/* The lowest cookie that a name with the same hash as `name` can have. */
+/* The first position (cookie) in a directory at which `name` can be stored. Names with the same hash get the following
+ * positions. */
 uint64_t store_dir_cookie(const struct store *s, struct fs_str name);
 
 #endif

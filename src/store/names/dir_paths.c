@@ -16,30 +16,35 @@
 #include "../inodes/inode.h"
 #include "prefetch.h"
 
-#define DIRS_KEPT 16384u /* the cache is emptied between operations if it has more */
-/* Listing this many names of a directory takes about as long as the database lookups for removing one name. */
+/* If the cache has more directories than this, it is emptied before the next operation. */
+#define DIRS_KEPT 16384u
+/* Listing this many names of a directory takes about as long as one search for a name with the same hash, which each
+ * removal of a name needs. */
 #define LISTED_PER_SEARCH 16u
 #define DEPTH_MAX         (FS_PATH_BYTES_MAX / 2)
 
 enum place {
 	PLACE_UNKNOWN,
 	PLACE_HAS_PATH,
-	PLACE_TOO_DEEP, /* its path has more than FS_PATH_BYTES_MAX bytes */
+	PLACE_TOO_DEEP, /* the directory's path has more than FS_PATH_BYTES_MAX bytes */
 	PLACE_REMOVED,
 };
 
 struct cached_dir {
 	uint64_t ino;
-	uint64_t parent_ino;       /* 0: the directory has no name */
-	struct cached_dir *parent; /* NULL: not searched yet */
-	struct cached_dir *child;  /* the child from which find_place() came up to this directory */
+	uint64_t parent_ino;       /* 0 if the directory has been removed, and so has no parent */
+	struct cached_dir *parent; /* NULL until the parent has been looked up */
+	/* Scratch space for find_place(), which climbs to the root and then follows these pointers back down. */
+	struct cached_dir *child;
 	enum place place;
-	/* Only for PLACE_HAS_PATH. `path_len` includes a slash after each name. */
+	/* The directory's depth below the root, and the length of its path with a slash after each name. They are valid
+	 * only if `place` is PLACE_HAS_PATH. */
 	uint32_t depth, path_len;
 	uint64_t path_since, name_since;
-	raft_index removed_in; /* this log entry has removed `removed` names from the directory */
+	/* The last log entry that has removed names from the directory. `removed` counts these names. */
+	raft_index removed_in;
 	uint64_t removed;
-	/* The engine's count of cache misses at the first of these removals. */
+	/* The engine's count of cache misses when the log entry `removed_in` removed its first name here. */
 	uint64_t misses_before;
 	enum { HASHES_UNKNOWN, HASHES_DIFFER, HASHES_COLLIDE } hashes;
 	UT_hash_handle hh;
@@ -162,8 +167,9 @@ static void place_below(struct cached_dir *dir, struct cached_dir *parent)
 	dir->path_since = max_u64(parent->path_since, dir->name_since);
 }
 
-/* Set dir->place: follow the parents up to a directory whose path is known, but stop when the path gets too
- * long. If `dir` turns out to have no path, its path_since covers only the names that were visited. */
+/* Find out whether the directory has a path, is removed, or lies too deep, and store that in dir->place. Follow the
+ * parents up to a directory whose path is known, but stop when the path gets too long. If `dir` turns out to have no
+ * path, its path_since covers only the names that were visited. */
 static void find_place(struct store *s, struct cached_dir *dir)
 {
 	struct cached_dir *at = dir;
@@ -195,7 +201,7 @@ bool store_paths_is_removed(struct store *s, uint64_t ino)
 	return dir->place != PLACE_HAS_PATH;
 }
 
-/* ---- the current path ---- */
+/* ---- the most recently used path ---- */
 
 static bool is_current(const struct store_dir_paths *all, const struct cached_dir *dir)
 {
@@ -203,7 +209,8 @@ static bool is_current(const struct store_dir_paths *all, const struct cached_di
 	       all->current[dir->depth] == dir;
 }
 
-/* Make the current path begin with the path of `dir`. dir->place must be PLACE_HAS_PATH. */
+/* Update the cached text of the most recently used path, so that it begins with the path of `dir`. dir->place must be
+ * PLACE_HAS_PATH. */
 static void make_current(struct store *s, struct cached_dir *dir)
 {
 	struct store_dir_paths *all = s->dir_paths;
@@ -219,8 +226,8 @@ static void make_current(struct store *s, struct cached_dir *dir)
 	all->depth = dir->depth;
 }
 
-/* Only remove the directory from the current path. It may stay in the hash table, because inode numbers are
- * never reused. */
+/* It is enough to cut the freed directory off the most recently used path. It may stay in the hash table, because inode
+ * numbers are never reused. */
 void store_paths_remove_dir(struct store *s, uint64_t ino)
 {
 	const struct cached_dir *dir = find_dir(paths_of(s), ino);
@@ -269,8 +276,8 @@ struct store_path store_paths_skip_known(struct store *s, struct fs_str path)
 	uint32_t low = 0, high = all->depth;
 	const struct cached_dir *dir;
 
-	/* The table of keys has a slash in its name. A path search must not find the table just because it is
-	 * cached, so ignore the cache then. */
+	/* The hidden directory for etcd keys is a child of the root whose name, ".raft/keys", contains a slash. An
+	 * ordinary search never finds it, so a cached path that leads through it must not be used either. */
 	if (high > 0 && memchr(all->current[1]->name, '/', all->current[1]->name_len) != NULL)
 		high = 0;
 	while (low < high) {
@@ -330,9 +337,9 @@ static bool has_collision(struct store *s, uint64_t dir)
 	return rc != 0;
 }
 
-/* Removing a name needs a search for another name with the same hash, which hardly ever exists. When one log
- * entry has spent as much on these searches as a listing of the directory costs, list the directory once
- * instead. */
+/* Removing a name needs a search for another name with the same hash, which hardly ever exists. When one log entry has
+ * spent as much on these searches as a listing of the directory costs, list the directory once. If no two of its names
+ * have the same hash, all further searches are skipped. */
 bool store_paths_may_collide(struct store *s, const struct store_inode *dir)
 {
 	struct cached_dir *cached = find_dir(paths_of(s), dir->attr.ino);
@@ -346,8 +353,8 @@ bool store_paths_may_collide(struct store *s, const struct store_inode *dir)
 	}
 	if (cached->hashes == HASHES_UNKNOWN && ++cached->removed >= LISTED_PER_SEARCH &&
 	    cached->removed * LISTED_PER_SEARCH >= dir->entries) {
-		/* Each search causes one cache miss. Many more misses mean that the names are not in memory, so
-		 * read them ahead. */
+		/* Each removal so far has caused one cache miss, by searching for a name that does not exist. Many more
+		 * misses mean that the directory's names are not in memory, so read them ahead. */
 		if (s->e->misses - cached->misses_before > cached->removed * 3 / 2)
 			store_read_ahead_names(s, dir);
 		cached->hashes = has_collision(s, dir->attr.ino) ? HASHES_COLLIDE : HASHES_DIFFER;

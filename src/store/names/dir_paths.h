@@ -6,11 +6,13 @@
 
 /* The result of a search for a path: its last component, or the first component that does not exist. */
 struct store_path {
-	uint64_t dir;           /* the directory that contains `name`, or would contain it */
-	struct fs_str name;     /* the component */
+	uint64_t dir; /* the directory that contains `name`, or would contain it */
+	/* The last component of the path that the search has looked up. */
+	struct fs_str name;
 	struct fs_str rest;     /* the part of the path after `name`; empty if `name` exists */
 	struct store_slot slot; /* the result of the search for `name` in `dir` */
-	uint64_t since;         /* log index that created the newest name in the path */
+	/* The log index since which the path has existed, which is when its newest component was created. */
+	uint64_t since;
 };
 
 struct store_full_path {
@@ -24,20 +26,21 @@ bool store_path_of(struct store *s, const struct store_name *name, struct store_
 void store_path_append(struct store_full_path *path, struct fs_str name);
 /* Whether the directory `ino` is in a removed tree. True also if the store has failed. */
 bool store_paths_is_removed(struct store *s, uint64_t ino);
-/* The store caches the paths of directories. Call this when one of them may have changed. */
+/* Empty the cache of directory paths. Call this when the path of any directory may have changed. */
 void store_paths_forget(struct store *s);
 /* Call this when a directory is freed. */
 void store_paths_remove_dir(struct store *s, uint64_t ino);
-void store_paths_trim(struct store *s); /* limit the cache; call this between operations */
+/* Empty the cache if it has grown too large. Call this only between operations. */
+void store_paths_trim(struct store *s);
 void store_paths_free(struct store *s);
-/* Skip the leading directories of `path` that are cached, so that the search can begin after them. The result
- * has `dir`, `since` and `rest`. If a directory was skipped, `rest` begins with a slash. */
+/* Skip the leading directories of `path` that are cached, so that the search can begin after them. Only `dir`, `since`
+ * and `rest` are set in the result. If a directory was skipped, `rest` begins with a slash. */
 struct store_path store_paths_skip_known(struct store *s, struct fs_str path);
 /* Call this for each name that is removed from `dir`. Returns false if it is certain that no two names in `dir`
  * have the same hash. Call store_paths_forget() when two names do get the same hash. */
 bool store_paths_may_collide(struct store *s, const struct store_inode *dir);
-/* The inode number of the table of keys; 0: it does not exist. Call store_paths_forget() when it is
- * created. */
+/* The inode number of the hidden directory .raft/keys (the table of keys), or 0 if it does not exist. The result is
+ * cached, so call store_paths_forget() after creating the directory. */
 uint64_t store_paths_table(struct store *s);
 /* Cache the directory that the search `p` has just found. */
 void store_paths_enter(struct store *s, const struct store_path *p);

@@ -4,8 +4,8 @@
 
 #include "dir_paths.h"
 
-/* The key of an N record has the index of the log entry that created the name. The bits above the index
- * distinguish the names that one entry gives to an inode. */
+/* Each further hard link of a file has a record (N), whose key contains the index of the log entry that created the
+ * link, in this many bits. The higher bits distinguish the links that one entry gives to the same inode. */
 #define STORE_NAME_INDEX_BITS 50u
 #define STORE_NEW_NAMES_MAX   64u
 

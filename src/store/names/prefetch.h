@@ -4,8 +4,8 @@
 
 #include "../records/state.h"
 
-/* Load the records of up to STORE_PREFETCH_MAX inodes into the processor's cache. With `to_remove`,
- * also those that their removal changes. Like store_prefetch(), this changes nothing. */
+/* Load the records of up to STORE_PREFETCH_MAX inodes into the processor's cache. If `to_remove` is set, also load the
+ * records that removing these inodes would change. This changes nothing in the store. */
 void store_prefetch_inodes(struct store *s, const uint64_t *inos, size_t n, bool to_remove);
 
 /* Call this before an operation reads `n` inodes with numbers from `lowest` to `highest`. If they are not in

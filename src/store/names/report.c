@@ -88,7 +88,7 @@ void store_report_modified(struct store *s, const struct store_inode *n,
 	} else if (s->reports->names + n->attr.nlink <= STORE_REPORTED_NAMES_MAX) {
 		s->reports->names += n->attr.nlink;
 		report_each_name(s, n);
-	} else { /* every watch receives an event without a path */
+	} else { /* too many names: add an event without a path, which all watches get */
 		store_report(s, STORE_CHANGE_MODIFY, n, name);
 		store_emit(s, n, (struct store_change){.kind = STORE_CHANGE_MODIFY});
 	}

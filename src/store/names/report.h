@@ -9,15 +9,18 @@
 
 /* What the current log entry has reported. */
 struct store_reports {
-	uint64_t names; /* names reported for files with several hard links */
-	uint64_t ino;   /* the last file that has lost a name in a removed tree */
+	/* How many names of files with several hard links were reported. */
+	uint64_t names;
+	/* The last file for which store_report_freed_name() has made an event. It gets no second event in a row. */
+	uint64_t ino;
 	/* Files are being removed automatically, so their events name no session as the author. */
 	bool removes_owned;
 };
 
 /* Report a change of the inode `n` to opts.on_change. `c` must have its kind, paths and parents. */
 void store_emit(struct store *s, const struct store_inode *n, struct store_change c);
-/* Report a change of the inode `n` under one of its names; NULL: under its oldest one, if any. */
+/* Report a change of the inode `n` under the name `name`. If `name` is NULL, use the inode's oldest name, if it has
+ * one. */
 void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
                   const struct store_name *name);
 void store_report_renamed(struct store *s, const struct store_inode *n,

@@ -1,24 +1,28 @@
-/* Builds the tries of sorted directories, and keeps them consistent with the directory entries (D records).
+/* Builds a sorted index (a trie) of the names in a large directory, and keeps it consistent with the directory entries
+ * (D records).
  *
- * Each sorted directory has a record with its *progress*, a cookie: the trie contains exactly the names with
- * lower cookies. So a change of a name can tell whether it must update the trie, and any node can continue the
- * sorting. s->sorted only saves reads of these records, so it may differ between nodes, and a rollback need not
- * restore it. */
+ * Each sorted directory has a record with its *progress*, a position (cookie) in the directory: the trie contains
+ * exactly the names at lower positions. So a change of a name can tell whether it must update the trie, and any node
+ * can continue the sorting. s->sorted only saves reads of these records. So it may differ between nodes, and need not
+ * be restored when a trial run is undone. */
 #include "sorted.h"
 
 #include <sys/stat.h>
 
-#define ALL_SORTED     UINT64_MAX /* the progress of a completely sorted directory */
-#define BYTES_PER_STEP 256u       /* a longer string counts as several names */
+#define ALL_SORTED UINT64_MAX /* the progress of a directory whose names are all indexed */
+/* Long names take longer to index. So in the limit for one step, a name counts once more for every BYTES_PER_STEP bytes
+ * of its length. */
+#define BYTES_PER_STEP 256u
 
-/* ---- progress ---- */
+/* ---- how far each directory is sorted ---- */
 
 static uint64_t filter_bit(uint64_t dir)
 {
 	return 1ull << dir % 64;
 }
 
-/* Returns 0 if sorting the directory has not been requested. */
+/* Returns the position (cookie) in `dir` up to which its names are in the sorted index, or 0 if sorting has not
+ * begun. */
 static uint64_t load_progress(struct store *s, uint64_t dir)
 {
 	uint64_t progress = 0;
@@ -48,7 +52,8 @@ static const char *read_progress(struct store *s, const struct store_walk *w, vo
 	return bad;
 }
 
-/* Set s->sorted from the records. Returns a directory that is not completely sorted; 0: none. */
+/* Rebuild the summary in s->sorted from the stored progress of all sorted directories. Returns a directory that is only
+ * partly sorted, or 0 if there is none. */
 static uint64_t find_unfinished(struct store *s)
 {
 	const struct record_key prefix = record_prefix_of(RECORD_SORTED, 0);
@@ -83,10 +88,10 @@ void store_sorted_forget(struct store *s, uint64_t dir)
 		store_state_del(s, &k);
 }
 
-/* ---- names ---- */
+/* ---- adding names to the index, and removing them ---- */
 
-/* Convert the value of a D record to an entry of the trie. e->name points into `text`. Returns false if the
- * record contains no name. */
+/* Convert a stored directory entry to an entry of the sorted index (the trie). e->name points into `text`. Returns
+ * false if the record is only the placeholder of a removed name. */
 static bool make_entry(struct store *s, struct engine_bytes value, struct buf *text,
                        struct record_dentry *e)
 {
@@ -124,7 +129,8 @@ void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct 
 	buf_free(&text);
 }
 
-/* Add some names from the cookie `progress` on to the trie. Returns the new progress. */
+/* Do one step of sorting: add a limited number of names to the directory's trie, beginning at the position `progress`.
+ * Returns the position at which to continue, or ALL_SORTED. */
 static uint64_t sort_names(struct store *s, uint64_t dir, uint64_t progress)
 {
 	struct buf text = {0};

@@ -10,24 +10,25 @@
 
 #include "trie.h"
 
-/* Do one step of sorting the directory, which may be the first step. Does nothing before FS_VERSION_0_3. */
+/* Begin or continue to build the sorted index of `dir`, by adding a limited number of its names. Does nothing before
+ * FS_VERSION_0_3. */
 void store_sorted_request(struct store *s, uint64_t dir);
-/* Do one step for some directory that is partly sorted, if there is one. */
+/* If the sorted index of some directory is incomplete, add a limited number of names to it. */
 void store_sorted_continue(struct store *s);
 bool store_sorted_has_begun(struct store *s, uint64_t dir);
 /* Whether the trie of `dir` contains all names of the directory. */
 bool store_sorted_is_ready(struct store *s, uint64_t dir);
 
-/* Update the trie before a directory entry (D record) changes. `value` is the new value of the record, and may
- * point into s->rec; empty: the record is deleted. */
+/* Update the sorted index of `dir` before a directory entry changes. `value` is the new value of the entry's record, or
+ * is empty if the record is deleted. It may point into s->rec. */
 void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct engine_bytes value);
 /* Call this when the empty directory `dir` is freed. */
 void store_sorted_forget(struct store *s, uint64_t dir);
 
 int store_sorted_load(struct store *s);
-/* For store_verify(): check a directory entry (D record) or a record of a trie (J record). Both return NULL, or
- * what is wrong. *balance counts the sorted names minus the strings in the tries, so it must be 0 after all
- * records. */
+/* For store_verify(): check a directory entry (D record) or a record of a trie (J record). Both return NULL, or what is
+ * wrong. The first adds 1 to *balance for each name that must be in a trie, and the second subtracts 1 for each name in
+ * a trie. So *balance must be 0 after all records. */
 const char *store_sorted_check_name(struct store *s, const struct store_walk *w, uint64_t *balance);
 const char *store_sorted_check_record(struct store *s, const struct store_walk *w,
                                       uint64_t *balance);

@@ -1,5 +1,5 @@
-/* Reads the table of keys. Its names are stored by their hashes, like those of any directory. Its
- * keys are also sorted (sorted.h). */
+/* Reads the table of keys: the hidden directory .raft/keys, for etcd keys that cannot be ordinary files. Its names are
+ * stored by their hashes, like those of any directory. It also has a sorted index of its keys (sorted.h). */
 #include "table_lookup.h"
 
 #include <string.h>
@@ -14,7 +14,8 @@ int store_table_lookup(struct store *s, struct fs_str path, enum etcd_spelling s
 	out->name = key_table_name(path, spelling, name);
 	if (store_dir_lookup(s, out->dir, out->name, &out->slot) != 0)
 		return STORE_FAILED;
-	/* Two long keys can have the same hash, and so the same name. */
+	/* The file name of a long key is shortened with a hash, so another key may already have this name. The key is
+	 * then missing, and cannot be added. */
 	if (out->slot.found && fs_str_cmp(out->slot.key, path) != 0)
 		out->slot = (struct store_slot){.full = true};
 	out->since = out->slot.since;
@@ -59,7 +60,8 @@ int store_table_each(struct store *s, struct trie_span span, store_dentry_fn *ea
 	                                       : store_dir_each(s, table, each, ctx);
 }
 
-/* The keys below "a" are those from "/a/" up to "/a0", and those from "a/" up to "a0". */
+/* The keys below the directory "a" form two ranges: from "/a/" up to "/a0", and from "a/" up to "a0". ('0' is the
+ * character after '/'.) */
 int store_table_each_below(struct store *s, struct fs_str dir, store_dentry_fn *each, void *ctx)
 {
 	char from[FS_PATH_BYTES_MAX + 2] = "/", to[FS_PATH_BYTES_MAX + 2] = "/";

@@ -19,15 +19,18 @@
 #define TEXT_BYTES_MAX ETCD_REQUEST_BYTES_MAX
 
 struct item {
-	struct record_dentry entry; /* `name` begins with the record's digit; type 0: a link */
-	/* Only for links: the lower node, its number of records, and the XOR of their digits. So when only one
-	 * record is left, `digits` is the digit of that record. */
+	/* The record's text and, for a leaf, the data of its name. entry.name begins with the bytes that are in the
+	 * record's key. entry.type is 0 if the record is a link to a lower node. */
+	struct record_dentry entry;
+	/* These fields are used only in a link to a lower node: that node, its number of records, and the XOR of their
+	 * digits (the seven string bytes in each key). So when only one record is left, `digits` tells its key. */
 	uint64_t node, count, digits;
 };
 
 /* ---- records ---- */
 
-/* The first digit of `text`: up to seven bytes, followed by their count, so that digits sort like strings. */
+/* Pack the first seven bytes of `text` into a number (a digit), for the key of a record. The lowest byte says how many
+ * bytes there are, so that the numbers sort like the strings. */
 static uint64_t digit_of(struct fs_str text)
 {
 	uint8_t bytes[DIGIT_BYTES + 1] = {[DIGIT_BYTES] = (uint8_t)MIN(text.len, DIGIT_BYTES)};
@@ -114,19 +117,22 @@ static void delete_item(struct store *s, uint64_t node, uint64_t digit)
 	store_state_del(s, &k);
 }
 
-/* ---- one string ---- */
+/* ---- finding, adding and removing one string ---- */
 
 /* The position of a search for a string in the trie. */
 struct place {
 	uint64_t node;
-	struct fs_str rest;    /* the part of the string that is not matched yet */
-	uint64_t above, digit; /* the key of the link to the node; 0, 0: the node is the root */
+	struct fs_str rest; /* the part of the string that is not matched yet */
+	/* The key of the record that links to `node` from its parent. Both numbers are 0 for the root. */
+	uint64_t above, digit;
 };
 
 struct descent {
 	struct place at;
-	struct place fork; /* the lowest node so far that is the root, or has other records */
-	/* The node has a record for the first digit of at.rest, and `item` is that record. */
+	/* The lowest node on the way down that is the root or has several records. Below it, the way does not
+	 * branch. */
+	struct place fork;
+	/* The current node has a record for the next seven bytes of the searched string, and `item` is that record. */
 	bool is_taken;
 	struct item item;
 	struct buf copy; /* holds the text of `item`; the caller frees it */
@@ -172,8 +178,8 @@ static bool descend(struct store *s, struct descent *d)
 	return false;
 }
 
-/* Note in the link to a node that the node has gained or lost the record for p.rest. Returns false if
- * the node is the root. Otherwise d->item is the link. */
+/* The node p.node has gained or lost the record for p.rest. Update the count and the XOR of its records, which are
+ * stored in the link from its parent. Returns false if the node is the root. Otherwise d->item is the updated link. */
 static bool update_link(struct store *s, struct descent *d, struct place p, bool has_gained)
 {
 	if (p.above == 0 || !load_item(s, p.above, p.digit, &d->copy, &d->item))
@@ -184,8 +190,8 @@ static bool update_link(struct store *s, struct descent *d, struct place p, bool
 	return true;
 }
 
-/* The record d->item has the same digit as the string that is being added. Move that record to a new node, and
- * replace it by a link with the digits that both share. */
+/* The record d->item has the same next seven bytes as the string that is being added, so both need the same key. Move
+ * that record down into a new node, and replace it by a link with the prefix that both share. */
 static void split_item(struct store *s, struct descent *d)
 {
 	const uint32_t len =
@@ -228,7 +234,8 @@ void store_trie_add(struct store *s, uint64_t root, const struct record_dentry *
 	buf_free(&d.copy);
 }
 
-/* Replace the link to a node by the only record of this node, if their texts fit into one. */
+/* The node p.node has only one record left. Merge that record into the link from the parent and so remove the node,
+ * unless the joined text would be too long for one record. */
 static void dissolve_node(struct store *s, struct place p, const struct item *link)
 {
 	char text[ITEM_BYTES_MAX];
@@ -253,7 +260,8 @@ void store_trie_remove(struct store *s, uint64_t root, struct fs_str text)
 
 	if (!descend(s, &d))
 		fail_trie(s, root);
-	/* The records from d.fork down belong only to this string, so delete them all. */
+	/* From the last node that branches (d.fork) down to the leaf, the records on the way belong only to this
+	 * string. So delete them all. */
 	for (struct place p = d.fork; load_item(s, p.node, digit_of(p.rest), &d.copy, &d.item);
 	     p = follow_link(p, &d.item)) {
 		delete_item(s, p.node, digit_of(p.rest));
@@ -276,7 +284,7 @@ bool store_trie_has(struct store *s, uint64_t root, const struct record_dentry *
 	return has;
 }
 
-/* ---- spans ---- */
+/* ---- visiting a range of strings ---- */
 
 /* A node that the walk must still read. Its strings share a prefix of `end` bytes. The link to the node holds
  * the bytes of this prefix from `begin` on. */
@@ -289,8 +297,9 @@ struct trie_walk {
 	struct trie_span span;
 	store_dentry_fn *each;
 	void *ctx;
-	struct buf text;  /* the whole string of the current record */
-	struct buf stack; /* for each pending node: the text of its link, then a struct pending */
+	struct buf text; /* the whole string of the current record */
+	/* The nodes that must still be read. Each is pushed as the text of its link, followed by a struct pending. */
+	struct buf stack;
 };
 
 static struct fs_str extend_text(struct trie_walk *t, uint32_t len, struct fs_str more)
@@ -300,8 +309,8 @@ static struct fs_str extend_text(struct trie_walk *t, uint32_t len, struct fs_st
 	return fs_str_of_buf(&t->text);
 }
 
-/* Pass a leaf in the span to t->each, or push a link onto the stack. Returns 1 if the record is after the span,
- * otherwise 0 or an error. */
+/* Handle one record during a walk over a range: pass a string in the range to t->each, or push a link to a lower node
+ * onto the stack. Returns 1 if the record is after the range, otherwise 0 or an error. */
 static int visit_record(struct store *s, struct trie_walk *t, const struct store_walk *w,
                         uint32_t len)
 {

@@ -11,14 +11,14 @@
 /* The strings from `from` up to, but not including, `to`. */
 struct trie_span {
 	struct fs_str from, to;
-	bool is_endless; /* ignore `to` */
+	bool is_endless; /* the range has no upper bound, and `to` is ignored */
 };
 
 /* Add or remove a string. The store fails if the trie already has the new string, or lacks the one to remove.
  * The strings must not point into records. These calls do not use s->rec. */
 void store_trie_add(struct store *s, uint64_t root, const struct record_dentry *e);
 void store_trie_remove(struct store *s, uint64_t root, struct fs_str text);
-/* Whether the trie has the string e->name with the same ino, type, since and spelling. */
+/* Whether the trie has the string e->name, and stores the same inode number and other fields with it as `e` has. */
 bool store_trie_has(struct store *s, uint64_t root, const struct record_dentry *e);
 
 /* Call `each` for the strings in a span, in any order, until it returns an error. Returns that error,
@@ -26,8 +26,8 @@ bool store_trie_has(struct store *s, uint64_t root, const struct record_dentry *
 int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store_dentry_fn *each,
                     void *ctx);
 
-/* Returns NULL, or what is wrong with a record of a trie. *is_entry: the record holds a string, and is not a
- * link to another node. */
+/* Check one record of a trie. Returns NULL, or a text that says what is wrong. Sets *is_entry if the record holds a
+ * string, and is not a link to another node. */
 const char *store_trie_check_record(struct store *s, const struct store_walk *w, bool *is_entry);
 
 #endif

@@ -1,4 +1,5 @@
-/* Add events to the watch backlog, and keep it across a restart. ../watch_backlog.h reads it. */
+/* Adds events to the watch backlog, the node's buffer of recent key changes, and keeps it across a restart.
+ * ../watch_backlog.h declares the functions that read it. */
 #ifndef RFS_STORE_WATCH_BACKLOG_BACKLOG_H
 #define RFS_STORE_WATCH_BACKLOG_BACKLOG_H
 
@@ -10,11 +11,11 @@
  * event. */
 bool store_backlog_wants(struct store *s, uint64_t value_bytes);
 void store_backlog_add(struct store *s, const struct history_event *e);
-/* Let a new reader of `s` see the events from the log index `from` on, without copying them. They
+/* Let `reader`, a new read-only view of `s`, see the events from the log index `from` on, without copying them. They
  * are not evicted until store_backlog_free(reader), so the watch backlog may exceed its limit meanwhile. */
 void store_backlog_lend(struct store *s, struct store *reader, raft_index from);
-/* A summary of the keys that the events before store_history_start() have changed. It may also cover some later
- * events. */
+/* A summary of the keys that the evicted events have changed, which are those before store_history_start(). It may also
+ * cover some later events. */
 const struct summary *store_backlog_summary(struct store *s);
 int store_backlog_load(struct store *s);
 /* Write the watch backlog to the engine. The engine must have no uncommitted changes. */

@@ -1,8 +1,7 @@
-/* The operation Compact of etcd's API. It deletes nothing, and only hides earlier revisions from later
- * requests.
+/* The operation Compact of etcd's API. It deletes nothing, and only hides earlier revisions from later requests.
  *
- * A program such as kube-apiserver compacts every few minutes, which must not disturb other programs. So a
- * certificate to which the rules of access apply hides revisions only from itself. */
+ * A program such as kube-apiserver compacts every few minutes, which must not disturb other programs. So a client with
+ * limited rights hides revisions only from its own certificate. */
 #include "compaction.h"
 
 #include <errno.h>

@@ -41,7 +41,7 @@ static void sort_and_merge_equal(struct summary *sum)
 	sum->n = last + 1;
 }
 
-/* The number of entries from `first` on that have the same byte at `depth`. */
+/* Count the sorted entries from `first` on whose paths have the same byte at the offset `depth`. */
 static size_t branch_size(const struct summary_entry *first, const struct summary_entry *end,
                           uint8_t depth)
 {
@@ -52,8 +52,8 @@ static size_t branch_size(const struct summary_entry *first, const struct summar
 	return (size_t)(e - first);
 }
 
-/* Append at most `places` entries to `out` that together cover the `n` sorted entries at `first`. `first` may
- * point into the array of `out`, at or after out->n. */
+/* Condense the `n` sorted entries at `first` into at most `places` entries, and append these to `out`. Where paths must
+ * be merged, their common prefix replaces them. `first` may point into the array of `out`, at or after out->n. */
 static void add_covering(struct summary *out, const struct summary_entry *first, size_t n,
                          size_t places)
 {

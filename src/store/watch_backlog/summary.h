@@ -7,8 +7,10 @@
 #include "../../entry/entry.h"
 #include "../../model/etcd.h"
 
-#define SUMMARY_PATH_BYTES 110u /* a longer path is replaced by its beginning */
-/* The number of entries after summary_shrink(). Between two calls, there may be three times as many. */
+/* A longer path is cut to this length, and then stands for all paths with that prefix. */
+#define SUMMARY_PATH_BYTES 110u
+/* summary_shrink() reduces a summary to at most this many entries. Between two calls, it may grow to three times as
+ * many. */
 #define SUMMARY_ENTRIES_MAX 1024u
 
 /* For a set of keys: the index of the last log entry that may have changed one of them, and of the last one
@@ -24,9 +26,11 @@ struct summary_entry {
 	char path[SUMMARY_PATH_BYTES];
 };
 
-/* All zeros: no key has ever changed. Free `at` with free(). */
+/* Says which keys the evicted events may have changed. A summary of all zeros says that no key has ever changed. Free
+ * `at` with free(). */
 struct summary {
-	raft_index unknown; /* any key may have changed up to this log index */
+	/* Nothing is known about the time up to this log index, so any key may have changed then. */
+	raft_index unknown;
 	struct summary_entry *at;
 	size_t n, cap;
 };
