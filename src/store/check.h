@@ -1,8 +1,8 @@
 /* Lets a running node find out whether its database still has the records that were written to it.
  *
- * Each flush writes the digests together with the records. So a check needs nothing but the database:
- * it reads all records, computes the digests again, and compares them with the stored ones.
- * Thread: the store's owner, unless a comment names another one. */
+ * Each flush writes the digests (checksums over all records) together with the records. So a check needs nothing but
+ * the database: it reads all records, computes the digests again, and compares them with the stored ones. Call these
+ * functions on the thread that owns the store, unless a comment says otherwise. */
 #ifndef RFS_STORE_CHECK_H
 #define RFS_STORE_CHECK_H
 
@@ -13,8 +13,8 @@ struct store_check;
 /* Begin to check the database as it is now. Returns NULL while a flush is running. Until the check is
  * closed, the files that it reads stay on the disk. */
 struct store_check *store_check_open(struct store *s);
-/* Read about `bytes` more. Returns 1 if records are left, 0 if the database is intact, or an error:
- * RFS_ECORRUPT, -EIO. Blocks. Thread: any, one at a time. */
+/* Read and check about `bytes` more bytes of the database. Returns 1 if records are left, 0 if the whole database is
+ * intact, or the error RFS_ECORRUPT or -EIO. The call blocks. Any thread may make it, but only one at a time. */
 int store_check_continue(struct store_check *c, uint64_t bytes, struct rfs_err *err);
 void store_check_close(struct store_check *c); /* call this before store_close() */
 

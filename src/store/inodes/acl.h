@@ -1,10 +1,10 @@
-/* The access control lists (model/acl.h) of an inode. The caller saves the inode. */
+/* Changes the access control lists (model/acl.h) of an inode. The caller saves the inode afterwards. */
 #ifndef RFS_STORE_INODES_ACL_H
 #define RFS_STORE_INODES_ACL_H
 
 #include "../records/state.h"
 
-/* Execute a SETXATTR that sets an access control list. *changed: the caller must save the inode. */
+/* Execute a SETXATTR that sets an access control list. Sets *changed if the caller must save the inode. */
 int store_acl_set(struct store *s, const struct fs_op *op, struct store_inode *n, bool *changed);
 /* Change the access control list of `n` after a change of its mode, so that both agree. */
 void store_acl_chmod(struct store *s, struct store_inode *n);

@@ -1,4 +1,5 @@
-/* The content of regular files. The caller saves the inode. */
+/* Reads and writes the content of regular files. A function that changes the inode in memory leaves it to the caller to
+ * save it. */
 #ifndef RFS_STORE_INODES_FILE_H
 #define RFS_STORE_INODES_FILE_H
 
@@ -13,8 +14,9 @@ void store_file_read(struct store *s, const struct store_inode *n, uint64_t offs
 /* Append `len` bytes of one chunk, from the offset `at` on, to `out`. A stored chunk omits the zeros at its
  * end, and this function supplies them. */
 void store_chunk_read(struct engine_bytes chunk, size_t at, size_t len, struct buf *out);
-/* Before a file grows to `size` bytes: delete the old chunks that a truncation has left in that range.
- * Saves the inode itself. RFS_EBUSYLIMIT: they are too many for one command, and some remain. */
+/* Call this before a file grows to `size` bytes. It deletes the old chunks that an earlier truncation has left in the
+ * new range, and saves the inode. Returns RFS_EBUSYLIMIT if they are too many for one log entry, so that some
+ * remain. */
 int store_file_make_way(struct store *s, struct store_inode *n, uint64_t size);
 /* Delete all chunks of a file that is being removed; if there are many, later commands do it. */
 void store_file_clear(struct store *s, struct store_inode *n);
@@ -22,8 +24,8 @@ void store_file_clear(struct store *s, struct store_inode *n);
  * Chunks that are completely in the range are deleted, but only as many as one command may delete.
  * Returns the offset up to which the range is filled. */
 uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset, uint64_t len);
-/* Find the first hole of a file, or without `hole` the first data, at or after `offset`, which must
- * be within the file. The end of the file counts as a hole. -ENXIO: there is no more data. */
+/* Find the first hole of a file (if `hole` is set) or its first data, at or after `offset`, which must be within the
+ * file. The end of the file counts as a hole. Returns -ENXIO if there is no more data. */
 int store_file_seek(struct store *s, const struct store_inode *n, uint64_t offset, bool hole,
                     uint64_t *found);
 

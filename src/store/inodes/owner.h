@@ -1,20 +1,23 @@
-/* The owning session and the time to live of files that vanish. The caller saves the inode. */
+/* Files that are removed automatically: when the session that owns them ends, or when their time to live expires. The
+ * caller of these functions saves the inode. */
 #ifndef RFS_STORE_INODES_OWNER_H
 #define RFS_STORE_INODES_OWNER_H
 
 #include "../records/state.h"
 
 struct store_owners {
-	/* The session whose files are all being removed right now. Its count of owned files is not updated for
-	 * each file. */
+	/* The session whose files are all being removed right now. To save time, its stored count of owned files is
+	 * updated once at the end, and not for each file. */
 	uint64_t uncounted;
-	uint64_t expires_ns_min; /* a lower bound for the end of any file's time to live */
+	uint64_t expires_ns_min; /* no file's time to live expires before this time */
 };
 
-/* Whether `session` may own the file `n`; NULL: a new file. Errors: -EMFILE, -EMLINK. */
+/* Check whether `session` may become the owner of the file `n`, which is NULL for a new file. Returns -EMFILE if the
+ * session owns too many files, and -EMLINK if the file has too many hard links. */
 int store_owner_check(struct store *s, const struct store_inode *n, uint64_t session);
-void store_owner_set(struct store *s, struct store_inode *n, uint64_t session); /* 0: none */
-/* Set the time to live, from now on; 0: none. */
+/* Make `session` the owner of `n`, so that the file is removed when the session ends. Session 0 removes the owner. */
+void store_owner_set(struct store *s, struct store_inode *n, uint64_t session);
+/* Let the file `n` expire `ttl_s` seconds from now. 0 removes its time to live. */
 void store_ttl_set(struct store *s, struct store_inode *n, uint64_t ttl_s);
 uint64_t store_owned_count(struct store *s, uint64_t session);
 

@@ -5,7 +5,7 @@
 
 #include "../records/state.h"
 
-/* A copy of all Q records. Call store_quota_save() after a change. */
+/* An in-memory copy of all quotas (the Q records). Call store_quota_save() after changing one. */
 struct store_quotas {
 	struct record_quota at[STORE_QUOTAS_MAX + 1];
 	uint32_t id_max; /* no quota with a higher number has been in use */
@@ -13,8 +13,8 @@ struct store_quotas {
 
 /* Add to the numbers of inodes and bytes in use, in the whole cluster and in quota `id`. */
 void store_quota_count(struct store *s, uint32_t id, int64_t inodes, int64_t bytes);
-/* Check whether the quotas allow this many more inodes and bytes. -ENOSPC: the quota of the cluster
- * does not; -EDQUOT: quota `id` does not. A change that adds nothing is always allowed. */
+/* Check whether the quotas allow this many more inodes and bytes. Returns -ENOSPC if they exceed the quota of the
+ * cluster, and -EDQUOT if they exceed quota `id`. A change that adds nothing is always allowed. */
 int store_quota_check(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes);
 /* Like store_quota_check(), but ignore the quota of the whole cluster. */
 int store_quota_check_tree(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes);

@@ -1,14 +1,14 @@
-/* Extended attributes. The caller saves the inode. */
+/* Reads and changes the extended attributes of an inode. The caller saves the inode afterwards. */
 #ifndef RFS_STORE_INODES_XATTR_H
 #define RFS_STORE_INODES_XATTR_H
 
 #include "../records/state.h"
 
-/* Find an extended attribute. 1: *value is borrowed until the next record is read. 0: none. */
+/* Find an extended attribute. Returns 1 if it exists, otherwise 0. *value is borrowed until the next record is read. */
 int store_xattr_find(struct store *s, const struct store_inode *n, struct fs_str name,
                      struct engine_bytes *value);
-/* Set an extended attribute. -ENOSPC: the inode has too many, or they are too large together.
- * -EEXIST and -ENODATA: `flags` has FS_F_EXCL or FS_F_MUST_EXIST, and that condition is false. */
+/* Set an extended attribute. Returns -ENOSPC if the inode has too many, or if they are too large together. With
+ * FS_F_EXCL in `flags`, an existing attribute gives -EEXIST. With FS_F_MUST_EXIST, a missing one gives -ENODATA. */
 int store_xattr_put(struct store *s, struct store_inode *n, const struct record_xattr *x,
                     uint32_t flags);
 /* Remove an extended attribute. Returns whether it existed. */

@@ -1,7 +1,8 @@
-/* Keeps the table of rights in memory, and caches the access levels of recent callers.
+/* Keeps the table of access rules in memory, and caches the access levels of recent callers.
  *
- * Each inode contains the number of its zone. A file can get no name in another zone, and keeps the number when
- * it loses its last name. So a hard link, a rename or a guessed inode number gives no further right. */
+ * A *zone* is a directory with rules, and everything below it down to the next such directory. Each inode contains the
+ * number of its zone. A file can get no name in another zone, and keeps the number when it loses its last name. So a
+ * hard link, a rename or a guessed inode number gives no further right. */
 #include "zones.h"
 
 #include <errno.h>
@@ -19,7 +20,7 @@ struct store_view {
 	UT_hash_handle hh;
 };
 
-/* ---- the table ---- */
+/* ---- the table of access rules ---- */
 
 static void free_views(struct store_zones *z)
 {
@@ -75,7 +76,7 @@ const struct access_table *store_access_table(const struct store *s)
 	return s->zones->table;
 }
 
-/* ---- callers ---- */
+/* ---- the access levels of callers ---- */
 
 const struct access_view *store_view_of(struct store *s, struct fs_caller caller)
 {
@@ -114,7 +115,7 @@ enum access_level store_caller_level(const struct store *s, const struct store_i
 	return access_level_of_inode(s->view, &described);
 }
 
-/* ---- the history ---- */
+/* ---- what the history keeps of each directory tree ---- */
 
 enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t *last_point)
 {
@@ -131,7 +132,8 @@ enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t
 		*last_point = former->last_point;
 		return former->history;
 	}
-	/* A removed file can belong to a zone that no longer exists. The history mode of that zone is not known. */
+	/* A removed file can belong to a zone (a tree with its own settings) that no longer exists. It is not known
+	 * whether that zone wanted old contents to be kept, so keep only the metadata. */
 	if (dir == NULL)
 		return PAST_METADATA;
 	*last_point = UINT64_MAX;
@@ -144,7 +146,7 @@ enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t
 	return mode != PAST_INHERIT ? mode : (enum past_mode)s->settings.mode;
 }
 
-/* ---- names ---- */
+/* ---- checks for adding and removing names ---- */
 
 uint64_t store_zone_of_key(const struct store *s, struct fs_str path)
 {

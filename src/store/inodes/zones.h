@@ -1,4 +1,5 @@
-/* The table of rights in the store (A records), and the zones of inodes. */
+/* The table of access rules (the A records), and the zones that follow from it. A *zone* is a directory with its own
+ * rules or history mode, and everything below it down to the next such directory. */
 #ifndef RFS_STORE_INODES_ZONES_H
 #define RFS_STORE_INODES_ZONES_H
 
@@ -6,16 +7,17 @@
 #include "../records/state.h"
 
 struct store_zones {
-	struct buf bytes; /* a copy of the A records */
+	struct buf bytes; /* the encoded table, as it is stored in the database */
 	struct access_table *table;
-	/* Index of the last log entry that has changed the table since the store was opened. */
+	/* The index of the last log entry that has changed the access rules since the store was opened. */
 	raft_index replaced_at;
 	struct store_view *views; /* cache of the access levels of recent callers */
 };
 
-/* Decode s->zones->bytes. Call this after all A records were loaded. */
+/* Decode the table of access rules from s->zones->bytes. Call this after all its records were loaded. */
 int store_zones_decode(struct store *s);
-/* Replace the table by an encoded one. That frees the old table and its views. */
+/* Replace the table of access rules by the one in `encoded`. This frees the old table and the cached access levels of
+ * all callers. */
 void store_zones_replace(struct store *s, const struct buf *encoded);
 void store_zones_free(struct store *s);
 store_record_fn store_zones_load;
@@ -26,21 +28,22 @@ void store_set_origin(struct store *s, const struct store_origin *origin);
 enum access_level store_caller_level(const struct store *s, const struct store_inode *n);
 struct access_inode store_access_inode(const struct store_inode *n);
 
-/* The history mode of a zone. If the result is PAST_OFF, *last_point is the newest point that still contains
- * the zone's files; 0: none. */
+/* Returns how much the history keeps of the files in `zone`: all, only metadata, or nothing. If the result is PAST_OFF,
+ * *last_point is the newest history point that still contains these files, or 0 if none does. */
 enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t *last_point);
 
-/* The zone of the directory that contains the key `path`. */
+/* The zone whose access rules apply to the key `path`. It is the zone of the directory that contains the key. */
 uint64_t store_zone_of_key(const struct store *s, struct fs_str path);
-/* Record in `n` which zones exist now, because zones that are created later cannot find an inode without a
- * name. Call this when `n` has lost its last name, or is created without one. */
+/* Call this when `n` has lost its last name, or is created without one. A directory that gets access rules later cannot
+ * find and mark an inode without a name. So this stores in `n` the highest zone number so far, and the checks of rights
+ * can tell which zones were created afterwards. */
 void store_zone_note_nameless(const struct store *s, struct store_inode *n);
-/* Check whether `n` may lose its name. -EBUSY: `n` is the top directory of a zone, or is above one. Without
- * this check, a caller who may write the parent could replace the zone with a directory of its own.
- * ops/zone_move.h has the exception for admins. */
+/* Check whether `n` may lose its name. Returns -EBUSY if `n` is a directory with its own access rules or history mode,
+ * or is above one. Without this check, a caller who may write the parent could replace a protected directory with one
+ * of its own. ops/zone_move.h has the exception for admins. */
 int store_zone_check_remove(const struct store *s, const struct store_inode *n);
-/* Check whether `n` may get a name in the directory `to`. -EBUSY: as for store_zone_check_remove(); -EXDEV:
- * `to` is in another zone. */
+/* Check whether `n` may get a name in the directory `to`. Returns -EXDEV if `to` is in another zone, where other access
+ * rules apply, and -EBUSY if store_zone_check_remove() does. */
 int store_zone_check_move(const struct store *s, const struct store_inode *n,
                           const struct store_inode *to);
 

@@ -6,8 +6,8 @@
 #include "../records/state.h"
 
 struct store_lingering {
-	/* Index of the log entry that made this a lingering file, and a number within the entry.
-	 * Both are in the record's key, so the files keep their order after a restart. */
+	/* The index of the log entry that put the removed file on this list, and a serial number within that entry.
+	 * Both are in the key of the file's record, so the list keeps its order after a restart. */
 	uint64_t index, ordinal;
 	struct record_linger r;
 	struct store_lingering *prev, *next;
@@ -15,19 +15,21 @@ struct store_lingering {
 };
 
 struct store_linger_queue {
-	struct store_lingering *files; /* the oldest is first */
+	/* The removed files that are not freed yet, the oldest first. */
+	struct store_lingering *files;
 	struct store_lingering *by_ino;
 	uint64_t n, bytes;
 };
 
-/* Call this when the inode `n` has no name, and no session needs it. It becomes a lingering
- * file: it is freed later, as programs may use it. `n` must not be a directory. */
+/* Call this when the inode `n` has no name, and no session holds it open. The file is not freed yet but lingers for a
+ * while, because programs on other mounts may still use it. `n` must not be a directory. */
 void store_linger(struct store *s, struct store_inode *n);
-void store_linger_free(struct store *s, uint64_t ino); /* does nothing unless `ino` lingers */
-/* The number of lingering files that began to linger at the log entry `upto` or earlier. */
+/* Free the removed file `ino` now. Does nothing if it is not on the list of lingering files. */
+void store_linger_free(struct store *s, uint64_t ino);
+/* The number of removed files that still wait to be freed, and have waited since the log entry `upto` or longer. */
 uint64_t store_linger_count(const struct store *s, uint64_t upto);
-/* Shorten the list of lingering files in memory to its `n` oldest files, to undo a trial run of a
- * transaction or to free the list. */
+/* Cut the in-memory list of removed files that wait to be freed down to its `n` oldest files. This undoes the trial run
+ * of a transaction, or with `n` 0 frees the list. */
 void store_linger_undo(struct store *s, uint64_t n);
 store_record_fn store_linger_load;
 

@@ -5,9 +5,10 @@
 
 #include "../names/dentry.h"
 
-/* Read an inode. If it does not exist, or is a directory in a tree that was removed, return the
- * error `absent`. With `absent` STORE_FAILED, directories of removed trees are read too, and an
- * inode that does not exist means that the store is damaged. */
+/* Read an inode. If it does not exist, or is a directory in a removed tree, return the error code `absent`.
+ *
+ * Pass STORE_FAILED as `absent` if the inode must exist. A missing inode then means that the store is damaged, and
+ * directories of removed trees are read like any other. */
 int store_inode_load(struct store *s, uint64_t ino, int absent, struct store_inode *n);
 /* Read the inode of a directory. Errors: -ENOENT, -ENOTDIR. */
 int store_inode_load_dir(struct store *s, uint64_t ino, struct store_inode *n);

@@ -1,4 +1,5 @@
-/* Works through the queue of chunks to be deleted, which inodes/content.c describes. */
+/* Deletes the chunks of removed and truncated files in small steps. inodes/content.c describes the queue that lists
+ * them. */
 #include "old_chunks.h"
 
 #include "../inodes/content.h"

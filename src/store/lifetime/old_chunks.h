@@ -7,8 +7,8 @@
 /* Delete up to `most` file chunks that no file uses any more, but not more than a single command is
  * allowed to delete. */
 void store_content_free_some(struct store *s, uint64_t most);
-/* Delete up to `most` chunks of one content that is queued for deletion. If no chunk is left, remove the
- * content from the queue. */
+/* Delete up to `most` of the queued chunks that have the content number `content`, and so belong to one file. If none
+ * is left, remove the content from the queue. */
 void store_content_free_part(struct store *s, uint64_t content, uint64_t most);
 
 #endif

@@ -1,12 +1,13 @@
-/* A file that loses its last name becomes an orphan if the session of the command has it open, and
- * otherwise a lingering file. */
+/* Handles files that lose their last name. If the session that removes the name has the file open, the file becomes an
+ * *orphan*, and stays until that session closes it. Any other file lingers for a while (linger.h), and is then
+ * freed. */
 #ifndef RFS_STORE_LIFETIME_ORPHAN_H
 #define RFS_STORE_LIFETIME_ORPHAN_H
 
 #include "../records/state.h"
 
-/* Call this after a name of the file `n` was removed. A file without any name becomes a lingering
- * file; but the file `keep_ino` stays until the current command's session closes it. Returns the
+/* Decrement the link count of the file `n`, after one of its names was removed. A file without any name is queued to be
+ * freed. The exception is the file `keep_ino`, which stays until the current command's session closes it. Returns the
  * file's inode number if it has lost its last name, otherwise 0. */
 uint64_t store_drop_link(struct store *s, struct store_inode *n, uint64_t keep_ino);
 
@@ -16,7 +17,8 @@ void store_orphan_add(struct store *s, struct store_inode *n);
 int store_orphan_is_ours(struct store *s, uint64_t ino);
 /* Undo store_orphan_add() for the file `ino`, because it gets a name. */
 void store_orphan_forget(struct store *s, uint64_t ino);
-/* Turn one orphan of a session, or all its orphans, into lingering files. */
+/* Release one unlinked file (orphan) that a session has kept open, or all of them. The files linger for a while, and
+ * are then freed. */
 void store_orphan_free(struct store *s, uint64_t session, uint64_t ino);
 void store_orphans_free(struct store *s, uint64_t session);
 

@@ -1,12 +1,12 @@
-/* Pending unlinks: files that have lost their only name, but whose own records are not changed yet.
+/* Pending unlinks: files that have lost their only name, but whose inode records are not changed yet.
  *
- * A log entry that removes thousands of keys must remove all their names, so that nobody sees only
- * some of the keys. But making each file a lingering file would double the time for which the other
- * clients wait. So the entry only lists the files in P records, and later TRIM entries do the rest.
+ * A log entry that removes thousands of keys must remove all their names, so that nobody sees only some of the keys.
+ * But also updating each inode, and queuing it to be freed (linger.h), would double the time for which the other
+ * clients wait. So the entry only lists the inode numbers in P records, and later TRIM entries do the rest.
  *
- * Meanwhile reads get the inode of such a file without its name. A change that reads the inode first
- * makes it a lingering file, so no operation has to know about pending unlinks. Until then the file
- * counts for quotas, like the files in a large removed tree (tree.c). */
+ * Meanwhile a read gets the inode of such a file without its name. A change that reads the inode first finishes the
+ * unlink, so no operation has to know about pending unlinks. Until then the file counts for quotas, like the files in a
+ * large removed tree (tree.c). */
 #include "pending_unlinks.h"
 
 #include <stdlib.h>
@@ -20,9 +20,10 @@
 #include "../records/notes.h"
 #include "linger.h"
 
-/* The files of one P record, sorted by inode number. */
+/* A batch of removed files whose inodes must still be updated, sorted by inode number. It is a copy of one P record. */
 struct store_unlink_part {
-	uint64_t index, part; /* the numbers in the record's key */
+	/* The log entry that removed the files, and the number of the batch within that entry. */
+	uint64_t index, part;
 	struct store_unlink_part *prev, *next;
 	size_t n;
 	uint64_t inos[];
@@ -53,11 +54,12 @@ void store_pending_unlinks_free_all(struct store *s)
 		remove_first_part(s);
 }
 
-/* ---- adding ---- */
+/* ---- recording pending unlinks ---- */
 
 void store_pending_unlinks_add(struct store *s, uint64_t *inos, size_t n)
 {
-	/* A trial run finds files only by their names, so it needs no pending unlinks. */
+	/* The trial run of a transaction finds files only by their names, and is undone afterwards. So it need not
+	 * record the removed files. */
 	if (n == 0 || s->trial)
 		return;
 	qsort(inos, n, sizeof(*inos), compare_u64_items);
@@ -117,7 +119,8 @@ void store_pending_unlinks_finish_some(struct store *s)
 	if (d == NULL)
 		return;
 	s->notes->unlinked_at = d->index;
-	/* An earlier change may have finished the unlink of a file, and the file may be freed by now. */
+	/* Skip inodes that no longer exist. An earlier change may have finished the unlink of such a file, so that it
+	 * was freed. */
 	for (size_t i = 0; i < d->n; i++)
 		if (store_inode_read(s, d->inos[i], -1, &n) == 0)
 			store_pending_unlinks_settle(s, &n);
@@ -126,7 +129,7 @@ void store_pending_unlinks_finish_some(struct store *s)
 	remove_first_part(s);
 }
 
-/* ---- at open ---- */
+/* ---- loading the records when the store opens ---- */
 
 const char *store_pending_unlinks_load(struct store *s, const struct store_walk *w, void *ctx)
 {

@@ -7,7 +7,8 @@
 
 struct store_trees {
 	struct store_queue aside; /* removed directories that still contain names */
-	/* The removed directory that is being emptied, and the cookie of the last deleted name. */
+	/* The inode number of the removed directory that is being emptied, and the position (cookie) of the last name
+	 * that was deleted from it. */
 	uint64_t emptied, emptied_upto;
 };
 

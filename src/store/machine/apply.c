@@ -1,4 +1,5 @@
-/* Applies the command of a log entry. Entries of other kinds use the same store_begin() and store_end(). */
+/* Applies the command of a log entry to the store. store_begin() and store_end() are also used for the other kinds of
+ * entries, such as configurations. */
 #include "apply.h"
 
 #include <errno.h>
@@ -34,8 +35,8 @@ static void delete_leftovers(struct store *s, const struct fs_op *op)
 	store_content_free_some(s, s->limits.freed_beside + STORE_FREED_BESIDE_A_CHUNK * brought);
 }
 
-/* The size that the file `n` will have at least after the operation; 0: the operation does not make
- * files longer. */
+/* A lower bound for the size of the file `n` after the operation. Returns 0 if the operation cannot make a file
+ * longer. */
 static uint64_t end_after(const struct fs_op *op, const struct store_inode *n)
 {
 	uint64_t from = op->range.offset, len = op->range.size;
@@ -52,17 +53,17 @@ static uint64_t end_after(const struct fs_op *op, const struct store_inode *n)
 	                                                                               : 0;
 }
 
-/* Prepare for the operation `op`, which may make a file longer. If the file was truncated before,
- * old chunks beyond its end may still exist. Delete those that would be in the file again, but no
- * more than a single command may delete. RFS_EBUSYLIMIT: some remain, so the operation must not be
- * executed now. The client sends it again. */
+/* Prepare for the operation `op`, which may make a file longer. If the file was truncated before, old chunks beyond its
+ * end may still exist. Delete those that would be in the file again, but no more than a single command may delete. If
+ * some remain, return RFS_EBUSYLIMIT: the operation is then not executed, and the client sends it again. */
 static int make_way(struct store *s, const struct fs_op *op)
 {
 	struct store_inode n;
 	int rc;
 
-	/* A new zone must write its number into all its inodes, but cannot find the files of a removal that is
-	 * under way. So it waits. */
+	/* When a directory gets its first access rule, all inodes below it must be marked with the number of the new
+	 * zone. Files whose removal is still under way cannot be found for that. So the client must retry when the
+	 * removal has ended. */
 	if (op->kind == FS_OP_ACCESS_SET &&
 	    (s->trees->aside.n > 0 || s->pending_unlinks->parts != NULL) &&
 	    store_may_begin_zone(s, op))
@@ -90,7 +91,8 @@ static void apply_command(struct store *s, const struct store_cmd *cmd, struct f
 	if (res->err != 1)
 		return;
 	res->err = make_way(s, cmd->op);
-	if (res->err == RFS_EBUSYLIMIT) /* the client sends the command again, so store no reply */
+	/* The client will send the command again, so store no reply. */
+	if (res->err == RFS_EBUSYLIMIT)
 		return;
 	store_authors_enter(s);
 	s->notes->is_visible = !fs_op_has(cmd->op->kind, FS_TIDIES);

@@ -1,4 +1,4 @@
-/* Compares the records in the database with the digests in it. */
+/* Computes the checksums (digests) of all records in the database, and compares them with the stored ones. */
 #include "../check.h"
 
 #include <stdlib.h>
@@ -11,11 +11,14 @@
 struct store_check {
 	const struct store *s;
 	struct engine_cursor *cursor;
-	raft_index flushed; /* the database must have the entries up to this one */
-	/* What the two main records say; all 0: the record was not found. */
+	/* The database must contain the changes of all log entries up to this index. */
+	raft_index flushed;
+	/* The main records of the store and of its history, which contain the expected digests. A record that was not
+	 * found is all 0. */
 	struct record_meta meta;
 	struct record_past past;
-	uint64_t digest, past_digest; /* computed from the other records that were read so far */
+	/* The digests of the present records and of the history's records, summed up as far as they were read. */
+	uint64_t digest, past_digest;
 };
 
 struct store_check *store_check_open(struct store *s)
@@ -34,7 +37,8 @@ void store_check_close(struct store_check *c)
 	free(c);
 }
 
-/* Returns NULL, or what is wrong with the record. */
+/* Add one record to the digests that are being computed. Returns NULL, or a text that says what is wrong with the
+ * record. */
 static const char *add_record(struct store_check *c, struct engine_bytes key,
                               struct engine_bytes value)
 {

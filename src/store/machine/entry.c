@@ -8,7 +8,8 @@ int store_apply_entry(struct store *s, const struct raft_entry *e, const struct 
 	int rc;
 
 	switch (e->kind) {
-	case RAFT_ENTRY_TENTATIVE: /* only void tentative entries arrive with this kind */
+	/* A tentative entry that turned out valid arrives as a command. This one was cancelled, and changes nothing. */
+	case RAFT_ENTRY_TENTATIVE:
 	case RAFT_ENTRY_DECISION:
 	case RAFT_ENTRY_WITHHELD:
 	case RAFT_ENTRY_NOOP: return store_apply(s, e->pos, NULL, res, err);

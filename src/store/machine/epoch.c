@@ -1,9 +1,9 @@
-/* Epochs: `raftctl restore` and `raftctl recover` continue from a state that the old cluster may
- * have left long ago. Clients can still know inode numbers, session ids, fences and versions
- * from that lost time. So a new epoch skips these numbers.
+/* Begins a new *epoch* after `raftctl restore` or `raftctl recover`. Both continue from a state that the old cluster
+ * may have left long ago. Clients can still know inode numbers, session ids, fencing tokens and versions that the old
+ * cluster gave out afterwards. So the new epoch skips these numbers.
  *
- * The number of the epoch is stored as the content number of the root directory. That field has no
- * other use, and nodes of every protocol version keep it and pass it on in Raft snapshots. */
+ * The number of the epoch is stored in the field `content` of the root directory's inode. That field has no other use,
+ * and nodes of every protocol version keep it and pass it on in Raft snapshots. */
 #include "../store.h"
 
 #include <sys/param.h>
@@ -12,15 +12,16 @@
 #include "../lifetime/load.h"
 #include "apply.h"
 
-/* The number of an epoch is the time since 2023, in ticks of TICK_US. It stays below 10^14, because Lua's JSON
- * encoder writes only 14 digits. */
+/* After a restore, log indexes and inode numbers continue at a number that comes from the date: the time since 2023, in
+ * ticks of this many microseconds. It stays below 10^14, because Lua's JSON encoder writes only 14 digits. */
 #define TICK_US     10u
-#define DATE_US_MIN 1700000000000000ull /* 2023; an earlier date is certainly wrong */
-#define DATE_US_END 2600000000000000ull /* 2052 */
-#define GAP_MIN     (1ull << 37)        /* the ticks of 16 days */
-/* The epochs of releases up to 0.2.0 were dates in microseconds. These stay below 2^53, so that
- * programs that read JSON numbers as doubles get them exactly. */
-#define OLD_DATE_US_END 7000000000000000ull /* 2191 */
+#define DATE_US_MIN 1700000000000000ull /* in 2023; a clock that shows less is wrong */
+#define DATE_US_END 2600000000000000ull /* in 2052 */
+/* If the date is of no use, skip at least this many numbers. They are the ticks of 16 days. */
+#define GAP_MIN (1ull << 37)
+/* Releases up to 0.2.0 used the date in microseconds as the first log index after a restore. This limit keeps such
+ * indexes below 2^53, so that programs that read JSON numbers as doubles get them exactly. */
+#define OLD_DATE_US_END 7000000000000000ull /* in 2191 */
 
 uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t random)
 {
@@ -33,7 +34,8 @@ uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t ra
 	} else if (date_us >= DATE_US_MIN && date_us < DATE_US_END) {
 		if ((date_us - DATE_US_MIN) / TICK_US > used)
 			return (date_us - DATE_US_MIN) / TICK_US;
-		/* An earlier epoch had a wrong date. Count from the last time that the store knows. */
+		/* The numbers in use are ahead of the date, because an earlier restore ran with a wrong clock. So skip
+		 * the minimum, plus as many ticks as have passed since the last time that the store has recorded. */
 		if (steady_us >= DATE_US_MIN && date_us > steady_us)
 			return used + GAP_MIN + (date_us - steady_us) / TICK_US;
 	}
@@ -67,8 +69,8 @@ struct ending {
 	uint64_t date_ns;
 };
 
-/* End a client's session from before the new epoch. The files that it owns stay for one more session timeout,
- * so that the client can register again. */
+/* End a client's session from before the restore. The files that it owns stay for one more session timeout, so that the
+ * client can register again. */
 static void end_old_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 {
 	const struct ending *e = ctx;
@@ -77,7 +79,8 @@ static void end_old_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 	struct fs_result ignored;
 
 	(void)timeout_ms;
-	if (store_session_has_client(e->s, id)) /* s->fail keeps an error */
+	/* The result of store_apply() can be ignored, because an error stays in s->fail. */
+	if (store_session_has_client(e->s, id))
 		(void)store_apply(e->s, next_pos(e->s), &cmd, &ignored, NULL);
 }
 
@@ -93,7 +96,7 @@ int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, 
 	if (rc != 0)
 		return rc;
 	s->m.installed = s->m.applied;
-	/* A watch must learn that it has missed changes, so the watch backlog begins anew. */
+	/* A watch must learn that it has missed changes, so discard all buffered events. */
 	store_backlog_free(s);
 	return store_backlog_load(s) == 0 ? 0 : store_give_failure(s, err);
 }

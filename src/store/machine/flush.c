@@ -15,7 +15,8 @@
 struct store_flush {
 	struct store *s;
 	struct engine_layers layers;
-	struct raft_pos pos; /* position of the last log entry in `layers` */
+	/* The position of the last log entry whose changes this flush writes. */
+	struct raft_pos pos;
 	bool written;
 	struct rfs_err err;
 };

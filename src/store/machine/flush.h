@@ -15,7 +15,7 @@ void store_flush_drop(struct store *s);
 
 /* How many bytes of memory a store with `inodes` files and directories should use. */
 uint64_t store_memory_for(const struct store_opts *opts, uint64_t inodes);
-/* Set the engine's memory to store_memory_for() the current number of files. */
+/* Adjust the engine's memory budget to the current number of files, as store_memory_for() computes it. */
 void store_fit_memory(struct store *s);
 
 #endif

@@ -1,4 +1,4 @@
-/* Loads the membership configuration when the store opens. store.h declares the other functions of membership.c. */
+/* Loads the Raft configuration when the store opens. The public functions of membership.c are declared in store.h. */
 #ifndef RFS_STORE_MACHINE_MEMBERSHIP_H
 #define RFS_STORE_MACHINE_MEMBERSHIP_H
 

@@ -1,4 +1,5 @@
-/* Executes the operations that only read, for the store and for its readers. store.h declares the functions. */
+/* Executes the operations that only read, on the store itself or on a read-only view of it. store.h declares the
+ * functions. */
 #include "../store.h"
 
 #include "../../base/check.h"

@@ -1,4 +1,5 @@
-/* The steps of a scrub, which ../scrub.h describes. The engine rewrites the files. */
+/* Erases overwritten and deleted values from the store's files, in the steps that ../scrub.h describes. The engine does
+ * the rewriting. */
 #include "../scrub.h"
 
 #include "../records/state.h"

@@ -1,4 +1,5 @@
-/* Checks that each image is valid and is listed by its point, and that the sums agree. */
+/* Checks the records of the history. Each before-image (the saved old value of a record) must be valid and be listed by
+ * its history point, and the stored sizes and digests must be right. */
 #include "verify_past.h"
 
 #include "../../base/mem.h"
@@ -66,7 +67,8 @@ const char *store_verify_past_record(struct store *s, struct verify_past *v,
 {
 	const struct record_point *named;
 
-	if (w->key.kind == RECORD_PAST) /* store_open() has checked it, like the points */
+	/* store_open() has already checked the history's main record, and that record is in no digest. */
+	if (w->key.kind == RECORD_PAST)
 		return NULL;
 	v->digest += store_weight(w->key_bytes, w->value);
 	if (w->key.kind == RECORD_POINT)

@@ -7,14 +7,17 @@
 /* What the records read so far add up to. The caller zeroes it, and frees `bytes` with free(). */
 struct verify_past {
 	uint64_t digest;
-	uint64_t images, listed; /* sums of the images' hashes, and of those in the j records */
-	uint64_t *bytes;         /* for each point, the size of its images */
+	/* The sum of the hashes of all before-images, and the sum of the hashes that the journal records give for them.
+	 * The two must be equal. */
+	uint64_t images, listed;
+	/* For each history point, the total size of the old values that it keeps. */
+	uint64_t *bytes;
 };
 
 /* Check one record. Returns NULL, or what is wrong. */
 const char *store_verify_past_record(struct store *s, struct verify_past *v,
                                      const struct store_walk *w);
-/* Check the sums, after all records. */
+/* Compare the sums in `v` with the stored sizes and digests. Call this after all records were checked. */
 int store_verify_past_sums(struct store *s, const struct verify_past *v);
 
 #endif

@@ -1,4 +1,5 @@
-/* Loads the cluster's protocol version when the store opens. store.h declares the other functions of version.c. */
+/* Loads the cluster's protocol version when the store opens. The public functions of version.c are declared in
+ * store.h. */
 #ifndef RFS_STORE_MACHINE_VERSION_H
 #define RFS_STORE_MACHINE_VERSION_H
 

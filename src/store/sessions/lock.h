@@ -1,4 +1,4 @@
-/* Decides which lock is granted when. lock.c states the rules. */
+/* Grants and releases file locks, and queues the requests that must wait. lock.c states the rules. */
 #ifndef RFS_STORE_SESSIONS_LOCK_H
 #define RFS_STORE_SESSIONS_LOCK_H
 
@@ -13,15 +13,15 @@ const struct lock *lock_blocker(const struct lock_file *f, const struct record_l
 /* Whether a session other than that of `ask` has mapped the file into memory and holds a byte-range lock on it. */
 bool lock_is_mapped_by_other(struct store *s, const struct lock_file *f,
                              const struct record_lock *ask);
-int lock_map(struct store *s, const struct lock_file *f, uint64_t session); /* FS_OP_LOCK_MAP */
+int lock_map(struct store *s, const struct lock_file *f, uint64_t session); /* for FS_OP_LOCK_MAP */
 
 /* Grant the request `ask`. If that is impossible and `wait` is set, let the request wait. Returns
  * 0, RFS_EWAITING, -EAGAIN, -EDEADLK or -ENOLCK, as the operation LOCK does. If a flock(2) lock
  * cannot be converted at once, the old lock is released, even if the result is -EAGAIN. */
 int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool wait,
              struct fs_result *res);
-/* Unlock a range of a file, cancel the waiting request `l`, or remove all locks on a file and
- * return their number. Then grant the waiting requests that have become possible. */
+/* lock_give_up() unlocks a range of a file. lock_cancel() cancels the waiting request `l`. lock_break() removes all
+ * locks on a file, and returns their number. Each then grants the waiting requests that have become possible. */
 void lock_give_up(struct store *s, struct lock_file *f, struct record_lock range);
 void lock_cancel(struct store *s, struct lock_file *f, struct lock *l);
 uint64_t lock_break(struct store *s, struct lock_file *f);

@@ -10,17 +10,18 @@ struct store_sessions {
 	struct store_session *by_lease; /* the leases of etcd's API, by the id of the lease */
 };
 
-/* Where to store the reply to the current command: a slot of the client's session. If the client
- * repeats the command, it gets this reply. */
+/* Says where the reply to the current command will be stored: in a slot of the client's session. If the client repeats
+ * the command, it gets this reply. */
 struct store_entry_ticket {
-	struct store_session *session; /* NULL: the command has no session */
+	struct store_session *session; /* NULL if the command belongs to no session */
 	uint32_t slot;
-	uint64_t lowest; /* the client needs no replies to commands below this number any more */
+	/* The client no longer needs the stored replies to commands with lower sequence numbers than this. */
+	uint64_t lowest;
 };
 
-/* Call this before a command is executed. If it returns 1, execute the command, and then call
- * store_session_leave(), which stores the reply. Otherwise do not execute the command: the return
- * value is its outcome, and *res is its reply. */
+/* Call this before a command is executed, to detect a repeated command or an ended session. If it returns 1, execute
+ * the command, and then call store_session_leave(), which stores the reply. Otherwise do not execute the command: the
+ * return value is its result code, and *res is its reply. */
 int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_result *res,
                         struct store_entry_ticket *t);
 void store_session_leave(struct store *s, const struct store_cmd *cmd, const struct fs_result *res,
@@ -29,12 +30,12 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 /* The certificate that has sent the current command. The command's session must belong to this certificate. */
 struct fs_caller store_session_user(const struct store *s);
 
-/* The record of an open session; NULL: none. Call store_session_save() after a change. */
+/* Returns the record of an open session, or NULL if there is none. Call store_session_save() after changing it. */
 struct record_session *store_session_record(struct store *s, uint64_t id);
 void store_session_save(struct store *s, uint64_t id, const struct record_session *r);
 
 void store_session_add(struct store *s, uint64_t id, const struct record_session *r);
-/* Remove an open session with its replies. It must have no locks and no orphans. */
+/* Remove an open session with its stored replies. It must hold no locks, and keep no unlinked files open. */
 void store_session_remove(struct store *s, uint64_t id);
 
 /* The id of the lease that etcd's API shows for the keys that this session owns; 0 for session 0. */
@@ -46,10 +47,11 @@ void store_leases_list(const struct store *s, struct buf *out);
 store_record_fn store_session_load, store_reply_load;
 void store_session_free_all(struct store *s);
 
-/* Remove the data from up to `most` stored replies, beginning at the cursor `next`. Returns 1 if no replies are
- * left; otherwise 0, and `next` is where to continue. */
+/* Erase the data, which may include old values of keys, from up to `most` stored replies. Begins at the cursor `next`.
+ * Returns 1 if no replies are left. Otherwise returns 0, and `next` is where to continue. */
 int store_replies_scrub(struct store *s, struct past_cursor *next, uint64_t most);
-/* The session that an FS_OP_ETCD_LEASE or FS_OP_ETCD_KEEP_ALIVE names; 0: none. */
+/* Find the session behind the etcd lease that `op` (FS_OP_ETCD_LEASE or FS_OP_ETCD_KEEP_ALIVE) refers to. Returns 0 if
+ * there is none. */
 uint64_t store_session_of_lease_read(const struct store *s, const struct fs_op *op);
 
 #endif

@@ -1,4 +1,5 @@
-/* Finds the files without a name in a view of the store, and blanks their records. */
+/* Finds the removed files that a read-only view of the store still contains, and overwrites their data with asterisks
+ * for a backup. */
 #include "nameless.h"
 
 #include <stdlib.h>
@@ -7,13 +8,14 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 
-/* Not a zero byte, because neither a chunk nor the target of a symbolic link may end with one. */
+/* The byte that overwrites the data of removed files. It is not zero, because neither a chunk nor the target of a
+ * symbolic link may end with a zero byte. */
 #define BLANK '*'
 
 typedef void (*visit_fn)(struct nameless *nl, const struct record_key_parts *key,
                          struct engine_bytes value);
 
-/* ---- reading the view ---- */
+/* ---- reading records from the read-only view of the store ---- */
 
 static void visit_records(struct nameless *nl, struct record_key prefix, visit_fn visit)
 {
@@ -28,7 +30,8 @@ static void visit_records(struct nameless *nl, struct record_key prefix, visit_f
 	engine_iter_close(&it);
 }
 
-/* The result is empty if there is no such record. It is borrowed until the next call. */
+/* Read one record from the view. The result is empty if there is no such record, and is borrowed until the next
+ * call. */
 static struct engine_bytes read_record(struct nameless *nl, struct record_key key)
 {
 	struct engine_bytes value;
@@ -46,7 +49,7 @@ static bool read_inode(struct nameless *nl, uint64_t ino, struct store_inode *n)
 	return value.len > 0 && record_get_inode(value, ino, n) == NULL;
 }
 
-/* ---- the lists ---- */
+/* ---- the lists of removed inodes and of their contents ---- */
 
 static void add_range(struct nameless_list *list, uint64_t number, uint64_t first)
 {
@@ -69,7 +72,7 @@ static bool has_range(const struct nameless_list *list, uint64_t number, uint64_
 	return r != NULL && chunk >= r->first;
 }
 
-/* ---- blanking ---- */
+/* ---- overwriting data with asterisks ---- */
 
 /* Copy *value, overwrite the last `n` bytes of the copy with asterisks, and make *value point to the copy. */
 static void blank_end(struct nameless *nl, struct engine_bytes *value, size_t n)
@@ -118,7 +121,7 @@ void nameless_blank(struct nameless *nl, const struct record_key_parts *key,
 	struct store_inode n;
 	size_t head_bytes;
 
-	/* A stored reply may contain the previous value of a key. */
+	/* Overwrite the data in each stored reply, because it may contain the previous value of a key. */
 	if (key->kind == RECORD_REPLY && record_get_reply(*value, &reply) == NULL)
 		blank_end(nl, value, reply.res.data_len);
 	if (!(is_of_inode && has_range(&nl->inodes, key->first, 0)) &&
@@ -134,9 +137,10 @@ void nameless_blank(struct nameless *nl, const struct record_key_parts *key,
 		blank_end(nl, value, value->len - head_bytes);
 }
 
-/* ---- finding ---- */
+/* ---- finding the removed files ---- */
 
-/* visit_lingering() and the next two functions add an inode to nl->inodes once for each name that it has lost. */
+/* Add a removed file that is still open, or waits to be freed, to nl->inodes. Like the next two functions, this adds an
+ * inode once for each name that it has lost, so that select_inodes() can tell whether any name is left. */
 
 static void visit_lingering(struct nameless *nl, const struct record_key_parts *key,
                             struct engine_bytes value)
@@ -149,7 +153,8 @@ static void visit_lingering(struct nameless *nl, const struct record_key_parts *
 		add_range(&nl->inodes, l.ino, 0);
 }
 
-/* Add the files of a P record. Skip a file that has got a name again since then. */
+/* Add the files of a large removal whose inodes are not updated yet (a P record). Skip a file that has got a name again
+ * since then. */
 static void visit_pending_unlinks(struct nameless *nl, const struct record_key_parts *key,
                                   struct engine_bytes value)
 {
@@ -170,8 +175,8 @@ static void visit_pending_unlinks(struct nameless *nl, const struct record_key_p
 	}
 }
 
-/* Add the inode of a name in a removed tree. A directory is marked with `first` = 1, so that nameless_find()
- * visits its names too. */
+/* Add the inode of a name in a removed tree to nl->inodes. A directory is marked by setting its field `first` to 1, so
+ * that nameless_find() visits its names too. */
 static void visit_removed_name(struct nameless *nl, const struct record_key_parts *key,
                                struct engine_bytes value)
 {

@@ -11,7 +11,8 @@
 struct nameless_range {
 	/* An inode number or a content number. This field must be the first one, for compare_u64_items(). */
 	uint64_t number;
-	/* For a content: its chunks from this number on belong to no file with a name. */
+	/* Only for a file's content: the chunks from this number on are to be overwritten, because they were removed or
+	 * truncated away. */
 	uint64_t first;
 };
 
@@ -20,11 +21,12 @@ struct nameless_list {
 	size_t n, cap;
 };
 
-/* All zero at first, except for `view`. */
+/* The state for keeping removed files out of one backup. The caller zeroes it, and sets `view` to the read-only view of
+ * the database. */
 struct nameless {
 	struct store_engine *view;
-	struct nameless_list inodes, contents; /* sorted */
-	/* How much the replacement by asterisks changes the store's digest. */
+	struct nameless_list inodes, contents; /* sorted by number */
+	/* By how much the store's digest changes when the data of removed files is replaced by asterisks. */
 	uint64_t digest_change;
 	struct buf value;
 	struct rfs_err fail; /* the first error of the engine; no record is read after it */
