@@ -59,3 +59,19 @@ int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
 	return ctl_error(ctl, ctl_exit_of(rc), "%s%s%s", rfs_strerror(rc),
 	                 info.last_error[0] != '\0' ? ": " : "", info.last_error);
 }
+
+int cert_get_rights(struct ctl *ctl, struct access_table **rights)
+{
+	struct buf bytes = {0};
+	/* The answer tells the client the cluster's protocol version. */
+	int status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
+
+	if (status != CTL_DONE || client_protocol_version(ctl->client) < FS_VERSION_0_2)
+		return status;
+	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &bytes);
+	if (status == CTL_DONE && (*rights = access_decode(bytes.data, bytes.len)) == NULL)
+		status = ctl_error(ctl, CTL_NO,
+		                   "the table of rights in the leader's answer is damaged");
+	buf_free(&bytes);
+	return status;
+}

@@ -9,7 +9,7 @@
 #include "../core/survey.h"
 #include "../core/verdict.h"
 #include "admin.h"
-#include "cmd_cert.h"
+#include "cert_removal.h"
 
 #define LIST_GRACE_MS 500u
 #define POLL_MS       200u

@@ -10,7 +10,7 @@
 #include "../../tls/host_files.h"
 #include "../../tls/managed.h"
 #include "../../tls/token.h"
-#include "../admin/cmd_cert.h"
+#include "../admin/cert_removal.h"
 #include "../core/confirm.h"
 #include "../core/survey.h"
 #include "../core/shell_words.h"

@@ -1,0 +1,59 @@
+/* Warns of the effects that the removal of a node has on certificates and tokens. */
+#include "cert_removal.h"
+
+#include <inttypes.h>
+#include <time.h>
+#include "../../base/minmax.h"
+#include "../../tls/managed.h"
+#include "../core/confirm.h"
+#include "admin.h"
+
+#define NOTE_MS 3000u /* how long to wait for the roster if it is needed only for a note */
+
+void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
+{
+	struct buf names = {0};
+
+	if (roster_name_old_certs(r, &names))
+		(void)ctl_error(ctl, CTL_DONE,
+		                "these certificates are from an old authority: %s\nThey keep "
+		                "working, but their owners still trust whoever has the old "
+		                "authority's key, such as a removed node. For each, run 'raftctl "
+		                "cert renew DIR' on its host.",
+		                (const char *)names.data);
+	buf_free(&names);
+}
+
+static bool removal_ends_authority(const struct roster_host *node)
+{
+	return roster_may_know_key(node) && node->expected_until_s <= time(NULL);
+}
+
+void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
+{
+	const struct roster_host *node;
+
+	*r = (struct roster){0};
+	if (tls_managed_roster(ctl->tls) != NULL)
+		ctl_try_roster(ctl, min_u64(ctl->timeout_ms, NOTE_MS), r);
+	node = roster_find_node(r, id);
+	if (node != NULL && removal_ends_authority(node))
+		r->generation++;
+}
+
+int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id)
+{
+	const struct roster_host *node = roster_find_node(r, id);
+	char tokens[64] = "";
+	size_t n = 0;
+
+	if (node == NULL)
+		return CTL_DONE;
+	for (const struct roster_token *t = r->tokens; t < r->tokens + r->n_tokens; t++)
+		n += t->key[0] == '\0' && t->expires_s > time(NULL);
+	if (n > 0 && removal_ends_authority(node))
+		(void)snprintf(tokens, sizeof(tokens), ", and makes %zu unused token%s invalid", n,
+		               n == 1 ? "" : "s");
+	return ctl_confirm(ctl, "removing node %" PRIu64 " also locks out host %s%s%s", id,
+	                   node->name, node->is_witness ? "" : " with its mounts", tokens);
+}
