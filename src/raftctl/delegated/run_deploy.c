@@ -8,6 +8,7 @@
 #include "../deploy/deploy.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
+#include "copy_files.h"
 #include "run.h"
 
 static int ask_cluster(struct deploy *d)

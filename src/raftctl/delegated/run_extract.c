@@ -11,6 +11,7 @@
 #include "../data/archive.h"
 #include "../data/backup_input.h"
 #include "run.h"
+#include "run_export.h"
 static void read_backup(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
 {
 	struct rfs_err err = {0};
