@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../core/backup_status.h"
+#include "../core/identity.h"
 #include "../core/output.h"
 #include "host_table.h"
 #include "mount_list.h"

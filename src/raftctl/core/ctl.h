@@ -120,24 +120,7 @@ ssize_t ctl_read(struct ctl *ctl, int fd, void *to, size_t n);
 /* Remember errno after a failed write to standard output. main() reports it at the end. */
 void ctl_note_stdout_error(struct ctl *ctl);
 
-/* ---- identity.c: the certificate, and what it may not do ---- */
-
 /* For a user who may not use the certificate of the host. */
 #define CTL_CERT_ADVICE "For a certificate of your own, ask root on a host with a node to type 'raftctl cert create NAME --owner USER --out DIR'. Then use --cluster DIR"
-
-bool ctl_is_limited(const struct ctl *ctl); /* rules apply to it: it is no admin and no node */
-bool ctl_is_witness(const struct ctl *ctl); /* it has the certificate of a witness */
-/* The functions below need ctl->tls, except ctl_note_result(). */
-const char *ctl_cert_name(const struct ctl *ctl); /* valid until the event loop runs */
-
-/* Print that `what` needs a higher role, or a right for `key`. They return CTL_REFUSED. */
-int ctl_refuse_role(const struct ctl *ctl, const char *what, enum cert_role needed);
-int ctl_refuse_right(const struct ctl *ctl, const char *what, enum access_level needed,
-                     const char *key);
-/* Set ctl->refusal if the result is one. */
-void ctl_note_result(struct ctl *ctl, const struct fs_result *r);
-/* Print ctl->refusal, which an operation on `key` has caused. `change`: the command changes `key`, so
- * it needs the right write, even if a read was refused first. Returns CTL_REFUSED. */
-int ctl_explain_refusal(const struct ctl *ctl, const char *key, bool change);
 
 #endif

@@ -1,5 +1,5 @@
 /* Describes the certificate that raftctl uses, and explains why the nodes have refused an operation. */
-#include "ctl.h"
+#include "identity.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,7 @@
 /* Reads the directory that a deployment will change. */
 #include <errno.h>
 #include <string.h>
+#include "../core/identity.h"
 #include "../keys/list_dir.h"
 #include "deploy.h"
 

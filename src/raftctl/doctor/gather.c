@@ -10,6 +10,7 @@
 #include "../../client/health/warnings.h"
 #include "../../datadir/left_out.h"
 #include "../../tls/host_files.h"
+#include "../core/identity.h"
 #include "../core/probe.h"
 #include "../keys/call.h"
 #include "../keys/own_rights.h"

@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../admin/old_hosts.h"
+#include "../core/identity.h"
 #include "../keys/lock_list.h"
 #include "../process/process.h"
 #include "host.h"

@@ -8,6 +8,7 @@
 #include "../../model/key_table.h"
 #include "../../model/op_codec.h"
 #include "../../model/op_table.h"
+#include "../core/identity.h"
 
 #define TURN_MS 1000u
 

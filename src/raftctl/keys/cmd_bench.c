@@ -11,6 +11,7 @@
 #include "../core/output.h"
 #include "../../client/uv/client_uv.h"
 #include "../../client/uv/local_source.h"
+#include "../core/identity.h"
 #include "call.h"
 #include "failure.h"
 #include "list_dir.h"

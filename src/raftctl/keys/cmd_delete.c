@@ -1,6 +1,7 @@
 /* The command 'raftctl delete': removes a key, or a directory with everything in it. */
 #include <errno.h>
 #include "../core/confirm.h"
+#include "../core/identity.h"
 #include "call.h"
 #include "condition.h"
 #include "list_dir.h"

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../core/confirm.h"
+#include "../core/identity.h"
 #include "../core/output.h"
 #include "call.h"
 #include "condition.h"

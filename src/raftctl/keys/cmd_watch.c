@@ -4,6 +4,7 @@
 #include "../../base/log.h"
 #include "../../base/text.h"
 #include "../../base/clock.h"
+#include "../core/identity.h"
 #include "../core/json_text.h"
 #include "../core/output.h"
 #include "call.h"

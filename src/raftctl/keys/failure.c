@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../model/key_table.h"
+#include "../core/identity.h"
 #include "../core/old_protocol.h"
 #include "list_dir.h"
 

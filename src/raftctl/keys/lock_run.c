@@ -12,6 +12,7 @@
 #include "../../client/uv/local_source.h"
 #include "../../model/when.h"
 #include "../../tls/managed.h"
+#include "../core/identity.h"
 #include "call.h"
 #include "condition.h"
 #include "failure.h"

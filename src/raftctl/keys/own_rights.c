@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../core/identity.h"
 #include "call.h"
 #include "failure.h"
 

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../core/identity.h"
 #include "../core/survey.h"
 #include "../core/output.h"
 #include "monitor.h"

@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../core/confirm.h"
+#include "../core/identity.h"
 #include "../core/survey.h"
 #include "../core/shell_words.h"
 #include "../data/kept_backups.h"

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../core/identity.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "changes.h"

@@ -1,6 +1,7 @@
 /* Plans an undo or revert, and checks that it may be sent: the user needs the rights, and no later change may be
  * lost. */
 #include <string.h>
+#include "../core/identity.h"
 #include "../core/shell_words.h"
 #include "undo.h"
 

@@ -6,6 +6,7 @@
 #include <time.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../core/identity.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "../keys/staging.h"

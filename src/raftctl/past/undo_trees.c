@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../core/identity.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
 #include "../keys/point.h"

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../core/identity.h"
 #include "../core/output.h"
 #include "access_priv.h"
 

@@ -1,6 +1,7 @@
 /* The command 'raftctl access': says who may read and write which directories. */
 #include <string.h>
 #include "../core/confirm.h"
+#include "../core/identity.h"
 #include "../keys/failure.h"
 #include "../keys/list_dir.h"
 #include "../keys/take_key.h"

@@ -4,6 +4,7 @@
 #include "../../base/mem.h"
 #include "../admin/admin.h"
 #include "../core/confirm.h"
+#include "../core/identity.h"
 #include "../core/output.h"
 #include "subject.h"
 

@@ -1,4 +1,5 @@
 /* The command 'raftctl whoami': shows the certificate that raftctl uses, and what it may do. */
+#include "../core/identity.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "rights.h"

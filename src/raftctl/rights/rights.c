@@ -7,6 +7,7 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../admin/admin.h"
+#include "../core/identity.h"
 #include "../core/output.h"
 #include "../keys/condition.h"
 #include "../keys/failure.h"

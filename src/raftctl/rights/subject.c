@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 #include "../../base/text.h"
+#include "../core/identity.h"
 
 #define GROUP_PREFIX "group:"
 #define CERT_PREFIX  "cert:"

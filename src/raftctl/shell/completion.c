@@ -10,6 +10,7 @@
 #include "../../base/mem.h"
 #include "../../tls/managed.h"
 #include "../admin/admin.h"
+#include "../core/identity.h"
 #include "../core/parser.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
