@@ -1,7 +1,9 @@
 /* What a command of raftctl consists of. Each command is a `const struct ctl_command` in the file
  * cmd_NAME.c of its folder. --help, the manual page (`make man`) and the completion of bash all
  * follow from it. In `details`, an empty line ends a paragraph, and an indented paragraph keeps its
- * layout. */
+ * layout.
+ *
+ * This is the shared header of command.c, help.c and ../commands.c, which all work on these descriptions. */
 #ifndef RFS_RAFTCTL_CORE_COMMAND_H
 #define RFS_RAFTCTL_CORE_COMMAND_H
 
@@ -63,6 +65,8 @@ struct ctl_delegated {
 	int (*run)(struct ctl *ctl);
 };
 
+/* ---- command.c ---- */
+
 extern const struct ctl_option ctl_common_options[]; /* options of every command */
 /* Option `i`, from 0, of those that `c` takes: first its own, then the common ones. If `c` is NULL,
  * only the common ones. Returns NULL after the last one. */
@@ -80,7 +84,10 @@ const struct ctl_option *ctl_option_yes(const struct ctl_command *c);
 const char *ctl_subcommand_at(const struct ctl_command *c, size_t i,
                               char name[CTL_SUBCOMMAND_BYTES]);
 
-void ctl_help(const struct ctl_command *c); /* help.c: print the --help text; NULL: of raftctl */
+/* ---- help.c ---- */
+
+/* Print the --help text of the command `c`, or that of raftctl itself if `c` is NULL. */
+void ctl_help(const struct ctl_command *c);
 
 /* ---- ../commands.c: the list of commands ---- */
 

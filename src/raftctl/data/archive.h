@@ -5,6 +5,8 @@
  * directory, which itself has the path ".". Access control lists are extended attributes in it, as
  * they are in the cluster. Functions that return int print their errors and return an exit code.
  *
+ * This is the shared header of archive.c and these files:
+ *
  *   archive_export.c      reads the cluster, and passes each file to a struct archive_sink:
  *   archive_to_dir.c        a directory
  *   archive_to_tar.c        a tar file
@@ -53,13 +55,15 @@ struct copying {
 	uint64_t unprivileged, devices, vanishing, other_owners;
 };
 
+/* ---- archive_kind.c ---- */
+
 /* Set x->is_tar from the ending of x->path, in any case, unless that is an existing directory.
  * Refuses the endings of other archives. */
 int archive_choose_kind(struct copying *x);
 /* Returns the ARCHIVE_FILTER_* for the name of a tar file that archive_choose_kind() has accepted. */
 int archive_filter_of_path(const char *path);
 
-/* ---- export ---- */
+/* ---- archive_export.c, archive_to_dir.c and archive_to_tar.c ---- */
 
 /* Export all files below the key x->key to the directory or tar file x->path. An existing directory
  * must be empty. Other clients may change files meanwhile.
@@ -84,7 +88,7 @@ struct archive_sink {
 };
 extern const struct archive_sink archive_to_dir, archive_to_tar;
 
-/* ---- import ---- */
+/* ---- archive_import.c, archive_from_dir.c and archive_from_tar.c ---- */
 
 /* Import all files of the directory or tar file x->path below the key x->key. Replaces existing
  * files after ctl_confirm(), but not directories. */
@@ -109,6 +113,13 @@ struct archive_importer {
 int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd);
 int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd);
 
+static inline int archive_read_source(struct copying *x, const struct archive_importer *im, int fd)
+{
+	return x->is_tar ? archive_from_tar(x, im, fd) : archive_from_dir(x, im, fd);
+}
+
+/* ---- archive_preview.c ---- */
+
 /* Pass the files of an import to archive_preview_add(), and then ask the user. `lookup` finds the
  * cluster's file for `e`, whose key is x->key. */
 struct archive_preview *archive_preview_new(struct copying *x);
@@ -116,14 +127,6 @@ int archive_preview_add(struct archive_preview *p, struct archive_entry *e,
                         const struct fs_op *lookup);
 int archive_preview_confirm(struct archive_preview *p);
 void archive_preview_free(struct archive_preview *p);
-
-/* Open x->path. The caller closes *fd. */
-int archive_open_source(const struct copying *x, int *fd);
-
-static inline int archive_read_source(struct copying *x, const struct archive_importer *im, int fd)
-{
-	return x->is_tar ? archive_from_tar(x, im, fd) : archive_from_dir(x, im, fd);
-}
 
 /* ---- archive_acl.c ---- */
 
@@ -163,6 +166,8 @@ int archive_put_key(struct copying *x, struct archive_entry *e, const struct buf
 
 /* ---- archive.c: functions for export and import ---- */
 
+/* Open x->path. The caller closes *fd. */
+int archive_open_source(const struct copying *x, int *fd);
 int archive_failed(const struct copying *x); /* print x->archive's error */
 /* Whether the result `rc` of libarchive means that nothing was lost. */
 bool archive_is_fine(const struct copying *x, int rc);

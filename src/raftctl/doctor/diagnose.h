@@ -7,7 +7,9 @@
  * that it can succeed. No fact proves that another host is lost for good, so such steps follow
  * report_only_if(), and only if no fact contradicts that.
  *
- * Each warning and problem has a step. No step is `raftctl status`, because that command advises doctor. */
+ * Each warning and problem has a step. No step is `raftctl status`, because that command advises doctor.
+ *
+ * This is the shared header of diagnose.c and the files diagnose_*.c, which contain the checks. */
 #ifndef RFS_RAFTCTL_DOCTOR_DIAGNOSE_H
 #define RFS_RAFTCTL_DOCTOR_DIAGNOSE_H
 
@@ -40,24 +42,28 @@ struct diagnosis {
 /* The step for a warning that is the effect of an earlier problem. */
 #define DIAGNOSE_AGAIN "raftctl doctor  # again, when the problem above is solved"
 
-/* The checks, in their order. From diagnose_stores() on, all but diagnose_mounts() need a survey. */
-void diagnose_config(struct diagnosis *d);
-void diagnose_membership(struct diagnosis *d);
-void diagnose_certificates(struct diagnosis *d);
-void diagnose_disks(struct diagnosis *d);
-void diagnose_services(struct diagnosis *d);
-void diagnose_stores(struct diagnosis *d);
-void diagnose_agreement(struct diagnosis *d);
-void diagnose_ports(struct diagnosis *d);
-void diagnose_progress(struct diagnosis *d);
-void diagnose_quorum(struct diagnosis *d);
-void diagnose_mounts(struct diagnosis *d);
-void diagnose_backups(struct diagnosis *d);
-void diagnose_clock(struct diagnosis *d);
-void diagnose_versions(struct diagnosis *d);
-void diagnose_rights(struct diagnosis *d);
+/* ---- the checks, by file; diagnose() sets their order ---- */
 
-/* ---- diagnose_data.c ---- */
+/* These checks also run if d->survey is NULL. */
+void diagnose_config(struct diagnosis *d);       /* diagnose_host.c */
+void diagnose_membership(struct diagnosis *d);   /* diagnose_host.c */
+void diagnose_certificates(struct diagnosis *d); /* diagnose_certificates.c */
+void diagnose_disks(struct diagnosis *d);        /* diagnose_disk.c */
+void diagnose_services(struct diagnosis *d);     /* diagnose_node.c */
+void diagnose_mounts(struct diagnosis *d);       /* diagnose_mount.c */
+
+/* These checks need the answers of the nodes in d->survey. */
+void diagnose_stores(struct diagnosis *d);    /* diagnose_data.c */
+void diagnose_agreement(struct diagnosis *d); /* diagnose_agreement.c */
+void diagnose_ports(struct diagnosis *d);     /* diagnose_cluster.c */
+void diagnose_quorum(struct diagnosis *d);    /* diagnose_cluster.c */
+void diagnose_progress(struct diagnosis *d);  /* diagnose_progress.c */
+void diagnose_backups(struct diagnosis *d);   /* diagnose_backups.c */
+void diagnose_clock(struct diagnosis *d);     /* diagnose_compare.c */
+void diagnose_versions(struct diagnosis *d);  /* diagnose_compare.c */
+void diagnose_rights(struct diagnosis *d);    /* diagnose_rights.c */
+
+/* ---- diagnose_data.c: helpers for the other checks ---- */
 
 /* Report on a node whose data is damaged or lost. Returns false if it is not. */
 bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node);

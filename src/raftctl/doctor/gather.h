@@ -1,5 +1,7 @@
 /* Examines this host and asks the nodes. All functions block, each step for about `timeout_ms` at
- * most. None of them changes anything, and none needs another one to have succeeded. */
+ * most. None of them changes anything, and none needs another one to have succeeded.
+ *
+ * This is the shared header of gather.c and the files gather_*.c, which contain the steps. */
 #ifndef RFS_RAFTCTL_DOCTOR_GATHER_H
 #define RFS_RAFTCTL_DOCTOR_GATHER_H
 
@@ -11,22 +13,27 @@
  * open yet. It owns f->survey. */
 void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
 
-/* ---- the steps of gather_facts(), in their order ---- */
+/* ---- gather_host.c ---- */
 
-/* gather_host.c: reads host.json and the cluster file. */
+/* Read host.json and the cluster file. */
 void gather_host(struct facts *f, const struct ctl_args *args);
 void gather_unit(struct unit_facts *unit); /* the caller sets unit->name */
 
-/* gather_node.c */
+/* ---- gather_node.c ---- */
+
 void gather_own_nodes(struct facts *f);
 /* Read the lock file of the node's data directory. Call this repeatedly, to notice restarts and failures. */
 void gather_lock(struct node_facts *node, uint64_t timeout_ms);
 void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeout_ms);
 
-/* gather_progress.c: call this after each survey. Returns whether a member is still behind. */
-bool gather_progress(struct facts *f, uint64_t now_ms);
-void gather_senders(struct facts *f, uint64_t timeout_ms); /* sets f->heard_node */
+/* ---- gather_progress.c ---- */
 
+/* Call this after each survey. Returns whether a member is still behind. */
+bool gather_progress(struct facts *f, uint64_t now_ms);
+
+/* ---- gather_senders.c, gather_certificates.c and gather_mount.c ---- */
+
+void gather_senders(struct facts *f, uint64_t timeout_ms); /* sets f->heard_node */
 void gather_certificates(struct facts *f, uint64_t timeout_ms);
 void gather_mounts(struct facts *f, uint64_t timeout_ms);
 

@@ -1,4 +1,5 @@
-/* The three ways to run the node and the mount. host_control() calls the one in host.runner. */
+/* The shared header of the three ways to run this host's node and mount. host_services(), host_children() and
+ * host_remote() have the same signature, and host_control() calls the one that host.runner points to. */
 #ifndef RFS_RAFTCTL_HOST_HOST_RUNNER_H
 #define RFS_RAFTCTL_HOST_HOST_RUNNER_H
 

@@ -4,7 +4,7 @@
  *
  * A script gets the same facts as a terminal, on standard error and in the JSON, but no question.
  *
- * This is the one header of the folder. */
+ * This is the shared header of all files in the folder. */
 #ifndef RFS_RAFTCTL_PLAN_PLAN_H
 #define RFS_RAFTCTL_PLAN_PLAN_H
 
@@ -41,6 +41,8 @@ struct plan {
 	/* A file's contents will certainly be lost, because of its size or the history mode of its directory. */
 	bool has_sure_loss;
 };
+
+/* ---- plan.c ---- */
 
 void plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects);
 /* Print a risk that only this command knows. */
