@@ -47,7 +47,8 @@ int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
 	int rc;
 
 	ctl_start(ctl, &call, op);
-	while (!call.done) /* unlike ctl_wait(), this continues after Ctrl-C */
+	/* Unlike ctl_wait(), this loop keeps waiting for the answer after Ctrl-C. */
+	while (!call.done)
 		ctl_turn(ctl, ctl->timeout_ms);
 	rc = call.result.err;
 	if (out != NULL)
@@ -63,7 +64,7 @@ int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
 int cert_get_rights(struct ctl *ctl, struct access_table **rights)
 {
 	struct buf bytes = {0};
-	/* The answer tells the client the cluster's protocol version. */
+	/* The client learns the cluster's protocol version from any answer, so send a cheap request first. */
 	int status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
 
 	if (status != CTL_DONE || client_protocol_version(ctl->client) < FS_VERSION_0_2)

@@ -1,5 +1,5 @@
-/* cert create: a directory with a key, a certificate and a cluster file, for a service or a person.
- * The files are first created empty, so most failures come before the cluster has changed. */
+/* cert create: makes a directory with a key, a certificate and a cluster file, with which a service or a person can
+ * connect. The files are first created empty, so that most errors occur before anything has changed in the cluster. */
 #include "../../base/files.h"
 #include "cmd_cert.h"
 
@@ -20,20 +20,22 @@
 #include "admin.h"
 #include "cmd_token.h"
 
-#define TOKEN_EXTRA_MS    60000u /* the token is valid this much longer than the timeout */
+/* The temporary token with which the new key is enrolled stays valid for --timeout plus this time. */
+#define TOKEN_EXTRA_MS    60000u
 #define CA_FILE_BYTES_MAX (1u << 20)
 
 struct creation {
 	struct ctl *ctl;
-	struct config cfg; /* the cluster file of the administrator */
+	struct config cfg; /* the cluster file that this command uses */
 	struct cert_name who;
 	char groups[ROSTER_GROUPS_BYTES];
-	char path[CONFIG_PATH_MAX]; /* of `dir`; absolute */
+	char path[CONFIG_PATH_MAX]; /* the absolute path of `dir` */
 	struct service_dir *dir;
 	char key_pem[ROSTER_PEM_BYTES], key[ROSTER_KEY_BYTES], cert[ROSTER_PEM_BYTES];
-	struct buf authority, cluster_file, roster; /* the contents of the other files */
-	/* The local address of this host's node if the node announces another address, as behind NAT;
-	 * otherwise "". */
+	/* The contents of the files for the CA's certificate, the cluster's settings and the roster of certificates. */
+	struct buf authority, cluster_file, roster;
+	/* If this host's node announces an address other than the one it listens on, as it does behind NAT, this is the
+	 * address at which local programs reach it. Otherwise it is "". */
 	char local_node[CONFIG_ENDPOINT_BYTES];
 };
 
@@ -104,7 +106,7 @@ static void begin_cluster_file(struct creation *c, uint32_t session_timeout_ms)
 		           session_timeout_ms);
 }
 
-/* ---- a cluster from `raftctl init` ---- */
+/* ---- a cluster from `raftctl init`: the leader signs the certificate ---- */
 
 static int enroll_service(struct creation *c, const struct token *token)
 {
@@ -134,7 +136,8 @@ static int enroll_service(struct creation *c, const struct token *token)
 	return write_files(c);
 }
 
-/* Remove the new key from the roster. Revoke the token first, or a delayed request could add the key again. */
+/* Remove the new key from the cluster's roster of certificates. The caller must have revoked the token first, or a
+ * delayed request could add the key again. */
 static bool remove_service(const struct creation *c)
 {
 	struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
@@ -151,7 +154,8 @@ static bool remove_service(const struct creation *c)
 	return !is_listed || ctl_admin_request(c->ctl, &what, text) == 0;
 }
 
-/* The token's secret never leaves this process, so nobody can use a token that stays behind. */
+/* Create a temporary token, use it to have the leader sign the certificate, and revoke it. If revoking fails, nobody
+ * can use the token, because its secret never leaves this process. */
 static int create_with_token(struct creation *c)
 {
 	struct wire_admin what = {.role = c->who.role,
@@ -177,7 +181,7 @@ static int create_with_token(struct creation *c)
 	return status;
 }
 
-/* ---- a cluster that is set up by hand ---- */
+/* ---- a cluster that is set up by hand: the CA's key on this host signs the certificate ---- */
 
 static int read_authorities(struct creation *c, const char *path, struct rfs_err *err)
 {
@@ -201,7 +205,8 @@ static void list_files_and_nodes(struct creation *c)
 		           n->host, n->port);
 }
 
-/* Check that the cluster has groups, and add the certificate `name` to those in the list. */
+/* Add the certificate `name` to each of the comma-separated `groups`. Fails if the cluster's protocol version is too
+ * old for groups. */
 static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 {
 	struct access_change c = {ACCESS_JOIN,
@@ -214,7 +219,7 @@ static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 		return ctl_error(ctl, CTL_REFUSED,
 		                 "--group: permission denied: this needs an admin certificate "
 		                 "(--cert FILE --key FILE)");
-	/* The answer tells the client the cluster's protocol version. */
+	/* The client learns the cluster's protocol version from any answer, so send a cheap request first. */
 	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
 	if (status != CTL_DONE)
 		return status;
@@ -362,7 +367,8 @@ static int create_service(struct creation *c, const char *name, int days)
 int cert_create_run(struct ctl *ctl, const char *name, int days)
 {
 	struct creation *c = mem_zalloc(sizeof(*c));
-	bool must_release = ctl_catch_interrupts(ctl); /* Ctrl-C must not leave half of the work */
+	/* Catch Ctrl-C, so that an interrupted command can clean up its files and its token. */
+	bool must_release = ctl_catch_interrupts(ctl);
 	int status;
 
 	c->ctl = ctl;

@@ -8,7 +8,8 @@
 #include "../core/confirm.h"
 #include "admin.h"
 
-#define NOTE_MS 3000u /* how long to wait for the roster if it is needed only for a note */
+/* The roster of certificates is only needed for a warning, so wait at most this long for it. */
+#define NOTE_MS 3000u
 
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
 {

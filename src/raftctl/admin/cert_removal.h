@@ -6,14 +6,15 @@
 #include "../../roster/roster.h"
 #include "../core/ctl.h"
 
-/* Print a warning that names the certificates which an old authority has signed. */
+/* Print a warning that lists the certificates which were signed by a certificate authority that the cluster has since
+ * replaced. */
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r);
-/* Call this before node `id` is removed, because afterwards this host may be unable to ask. Gets the
- * roster, and raises r->generation if the removal will replace the certificate authority. `r` is empty if
- * the leader does not answer soon. Free it with roster_free(). */
+/* Fetch the roster of certificates into `r`, and increment r->generation if removing node `id` will replace the
+ * certificate authority. Call this before the removal, because afterwards this host may be unable to connect. `r` is
+ * empty if the leader does not answer soon. Free it with roster_free(). */
 void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r);
-/* Warn that removing node `id` also locks out its host, and may make unused tokens invalid. Ask as
- * ctl_confirm() does. */
+/* Warn that removing node `id` also locks out its host, and may invalidate unused join tokens. Returns the result of
+ * ctl_confirm(), which asks the user whether to continue. */
 int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id);
 
 #endif

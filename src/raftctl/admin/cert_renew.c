@@ -1,4 +1,4 @@
-/* cert renew: a new certificate for the key in the directory of a service. */
+/* cert renew: gets a new certificate for the existing key in a directory that `cert create` has made. */
 #include "cmd_cert.h"
 
 #include <errno.h>
@@ -30,7 +30,8 @@ static int print_renewed(const struct ctl *ctl, const char *file)
 	return CTL_DONE;
 }
 
-/* The client asks each node for a certificate as soon as it is connected (client/renewal.h). */
+/* Wait until a node has signed the new certificate. No request for it is sent here, because the client asks each node
+ * by itself as soon as it is connected (client/renewal.h). */
 static int await_certificate(struct ctl *own)
 {
 	const struct fs_op ping = {.kind = FS_OP_STATFS};
@@ -48,7 +49,8 @@ static int await_certificate(struct ctl *own)
 	}
 	if (err.code != 0)
 		return cert_report_error(own, &err);
-	/* After one more request, the leader has received the client's report of the new certificate. */
+	/* The client now reports its new certificate to the leader. Wait for the answer to one more request, to be sure
+	 * that the report has arrived. */
 	return cert_call(own, &ping, NULL);
 }
 
@@ -70,7 +72,8 @@ static int renew_from_cluster(struct ctl *ctl, const struct config *cfg)
 	own->args.n_endpoints = ctl->args.n_endpoints;
 	memcpy(own->args.endpoints, ctl->args.endpoints, sizeof(own->args.endpoints));
 	own->timeout_ms = ctl->timeout_ms;
-	own->tls_files = cfg->tls; /* ignore $RAFTFS_CERT */
+	/* Use the certificate that is being renewed, even if $RAFTFS_CERT names another one. */
+	own->tls_files = cfg->tls;
 	own->tls_settled = true;
 	if (ctl_open(own, &err) != 0 || tls_managed_demand_cert(own->tls, &err) != 0)
 		status = cert_report_error(ctl, &err);

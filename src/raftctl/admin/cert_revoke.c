@@ -4,8 +4,8 @@
 #include "../../model/access.h"
 #include "admin.h"
 
-/* Access rules name a certificate's key, so a new certificate with the same name does not inherit them.
- * That is why the user must confirm their loss. */
+/* Revoking a certificate deletes its access rules, so the user must confirm that. A new certificate with the same name
+ * does not inherit the rules, because they refer to the old key. */
 int cert_revoke_run(struct ctl *ctl, const char *name)
 {
 	struct access_table *rights = NULL;

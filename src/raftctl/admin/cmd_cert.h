@@ -6,11 +6,13 @@
 #include "../../roster/roster.h"
 #include "../core/ctl.h"
 
-#define CERT_CLUSTER_FILE "cluster.toml" /* in the directory of a service */
+/* The name of the cluster file that `cert create` writes beside the new certificate. */
+#define CERT_CLUSTER_FILE "cluster.toml"
 
 /* ---- cert_create.c and cert_renew.c ---- */
 
-/* `days` is the lifetime of the certificate. It counts only in a cluster that is set up by hand. */
+/* `days` is the lifetime of the certificate. It is used only in a cluster that is set up by hand, and not by `raftctl
+ * init`. */
 int cert_create_run(struct ctl *ctl, const char *name, int days);
 int cert_renew_run(struct ctl *ctl, const char *dir, int days);
 
@@ -28,8 +30,8 @@ int cert_find_authority(const struct ctl *ctl, const struct config *cfg, char di
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err);
 /* Refuse --days and --authority, which apply only to clusters that are set up by hand. */
 int cert_check_managed_options(const struct ctl *ctl);
-/* Send an operation, wait for its result, and print it if it is an error. `out` gets the returned
- * bytes, and may be NULL. */
+/* Send an operation to the cluster, wait for its result, and print the error if it fails. Unless `out` is NULL, the
+ * data of the answer is appended to it. */
 int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out);
 /* Fetch the cluster's access rules and groups. *rights stays NULL if the cluster's protocol version has none. */
 int cert_get_rights(struct ctl *ctl, struct access_table **rights);

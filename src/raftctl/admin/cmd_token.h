@@ -12,19 +12,21 @@
  * only errors, and returns an exit code. */
 int ctl_create_join_command(struct ctl *ctl, bool is_witness, char command[CTL_JOIN_COMMAND_BYTES]);
 
-/* Create a token with the role, period_ms, groups and service in `what`. The secret is created here,
- * and the cluster receives only its hash. Prints only errors, and returns an exit code. */
+/* Create a join token with the role, period_ms, groups and service in `what`. The secret is generated here and stored
+ * in `token`; the cluster receives only its hash. `listed` gets the cluster's record of the token. Prints only errors,
+ * and returns an exit code. */
 int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
                   struct roster_token *listed);
-/* Revoke a token if it still exists. Prints nothing. Returns the code of client_admin_cb. */
+/* Revoke a token, without printing anything. Returns 0 or a negative error code. A token that no longer exists is not
+ * an error. */
 int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed);
 
 /* Check the values of all options --group, and join them with commas. Returns an exit code. */
 int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES]);
-/* Warn if `groups` is not empty although access rules do not apply to `role`, so that the groups have no
- * effect. */
+/* Warn that `groups` will have no effect, if it is not empty and `role` is exempt from the access rules. */
 void ctl_warn_of_unlimited_role(const struct ctl *ctl, enum cert_role role, const char *groups);
-/* Append the groups of a host, separated by commas, and a NUL. `rights` may be NULL. */
+/* Append the names of the access groups that host `h` belongs to, separated by commas and followed by a NUL. `rights`
+ * may be NULL. */
 void ctl_put_groups(const struct access_table *rights, const struct roster_host *h,
                     struct buf *out);
 /* Convert group names that are separated by commas to a JSON array. */

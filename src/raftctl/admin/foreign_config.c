@@ -14,15 +14,18 @@
 #include "../../config/config.h"
 
 #define FILE_BYTES_MAX (1u << 20)
-#define ID_MAX         (INT32_MAX - 1) /* leaves room to raise the ids by one */
+/* If the file has an id 0, all ids are incremented, and they must still fit into 31 bits. */
+#define ID_MAX         (INT32_MAX - 1)
 #define TIMEOUT_MS_MAX 60000
 
 struct reading {
-	/* cfg.data_directory is as the file has it, and may be a relative path. */
+	/* The settings that were read so far. cfg.data_directory is copied unchanged from the file, so it may be a
+	 * relative path. */
 	struct config cfg;
 	bool has_id_zero;
 	const char *path;
-	char place[64]; /* for error messages: "line 3", "nodes[2]" */
+	/* The position in the file for error messages, such as "line 3" or "nodes[2]". */
+	char place[64];
 	struct rfs_err *err;
 };
 
@@ -35,7 +38,7 @@ __attribute__((format(printf, 2, 3))) static void set_place(struct reading *r, c
 	va_end(ap);
 }
 
-/* Set an error about the current place. The reason may quote the file, so it is escaped. */
+/* Set an error that names the file and the position r->place. The reason is escaped, because it may quote the file. */
 __attribute__((format(printf, 2, 3))) static int report(struct reading *r, const char *fmt, ...)
 {
 	char reason[sizeof(r->err->msg)];
@@ -89,7 +92,7 @@ static int add_node(struct reading *r, int64_t id, const char *host, int64_t por
 	return 0;
 }
 
-/* ---- lines ---- */
+/* ---- the text format, with one line for each node ---- */
 
 static int parse_line(struct reading *r, char *line)
 {
@@ -127,7 +130,7 @@ static int parse_lines(struct reading *r, char *text)
 
 /* ---- JSON ---- */
 
-/* `known` is a list such as "id, host". */
+/* Fail if `object` has a key that is not in `known`, a list such as "id, host". */
 static int check_keys(struct reading *r, json_t *object, const char *known)
 {
 	for (void *i = json_object_iter(object); i != NULL; i = json_object_iter_next(object, i)) {
@@ -143,7 +146,7 @@ static int check_keys(struct reading *r, json_t *object, const char *known)
 	return 0;
 }
 
-/* Returns a whole number, which may be written as a string, or -1. */
+/* Returns the value of a JSON integer, or of a string that contains one. Returns -1 for anything else. */
 static int64_t get_number(const json_t *v)
 {
 	if (json_is_integer(v))
@@ -173,7 +176,7 @@ static int load_node(struct reading *r, json_t *node)
 
 static int load_ms(struct reading *r, const json_t *v, int max, uint32_t *ms)
 {
-	double number = json_number_value(v); /* 0 if it is no number */
+	double number = json_number_value(v); /* 0 if `v` is not a number */
 
 	if (number < 1 || number > max)
 		return report(r, "must be a number of milliseconds from 1 to %d", max);
@@ -181,7 +184,7 @@ static int load_ms(struct reading *r, const json_t *v, int max, uint32_t *ms)
 	return 0;
 }
 
-/* A single number is the shortest timeout, and the longest is twice as long. */
+/* Read the range of election timeouts. If `v` is a single number N, the range is from N to 2 * N. */
 static int load_election_timeout(struct reading *r, const json_t *v)
 {
 	struct config *cfg = &r->cfg;
@@ -206,8 +209,8 @@ static int load_election_timeout(struct reading *r, const json_t *v)
 	return rc;
 }
 
-/* `v` is NULL if the file has no heartbeat interval. Then the default applies. If the default is not below
- * the shortest election timeout, a third of that timeout is used. */
+/* Read the heartbeat interval, which must be shorter than the shortest election timeout. `v` is NULL if the file does
+ * not set it. Then the default is used or, if the default is too long, a third of the shortest election timeout. */
 static int load_heartbeat(struct reading *r, const json_t *v)
 {
 	struct config *cfg = &r->cfg;
@@ -232,7 +235,7 @@ static bool needs_no_escapes(const char *text)
 	return true;
 }
 
-/* Leaves `out` unchanged if the object does not have the key. */
+/* Copy the string member `key` of `root` to `out`. If there is no such member, `out` is unchanged. */
 static int load_text(struct reading *r, const json_t *root, const char *key, char *out, size_t size)
 {
 	const json_t *v = json_object_get(root, key);
@@ -297,9 +300,9 @@ static int parse_json(struct reading *r, const char *text)
 	return rc;
 }
 
-/* ---- the two files ---- */
+/* ---- reading the foreign file, and writing the cluster.toml ---- */
 
-/* Read the file into `text`, which has room for FILE_BYTES_MAX + 2 bytes. After an error, it is "". */
+/* Read the file into `text`, which must have room for FILE_BYTES_MAX + 2 bytes. After an error, `text` is empty. */
 static int read_text(const char *path, char *text, struct rfs_err *err)
 {
 	const ssize_t len = files_read_start(path, text, FILE_BYTES_MAX + 2);
@@ -342,8 +345,8 @@ int foreign_config_convert(const char *path, struct buf *toml, size_t *n_nodes, 
 	int rc = read_text(path, text, err);
 	char first = text[strspn(text, " \t\r\n")];
 
-	/* These timeouts are not the defaults of a node, which may change: the same input must
-	 * give the same settings in every release. */
+	/* These fixed timeouts apply if the file sets none. They are independent of the node's defaults, which may
+	 * change, because every release must convert the same input to the same settings. */
 	r->cfg = (struct config){.name = "imported",
 	                         .data_directory = "./data",
 	                         .election_min_ms = 150,

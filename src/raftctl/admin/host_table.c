@@ -8,12 +8,13 @@
 #include "../core/output.h"
 
 #define NODE_ROWS_MAX  3u  /* the most mounts that are shown for one node */
-#define OTHER_ROWS_MAX 12u /* the most mounts that are shown besides those */
+#define OTHER_ROWS_MAX 12u /* the most mounts that are shown after the nodes' rows */
 
 struct table {
 	const struct survey *survey;
 	const struct mount_list *mounts;
-	bool *is_shown; /* for each mount */
+	/* For each entry of `mounts`, whether the table already has a row for it. */
+	bool *is_shown;
 	struct buf cells;
 };
 
@@ -35,7 +36,8 @@ static void put_duration(struct buf *out, uint64_t ms)
 		buf_printf(out, "%llu h", ull(s / 3600));
 }
 
-/* `node`: the answer of the node on the mount's host, or NULL. */
+/* Append the state of mount `m`, and what it means for users. `node` is the status of the node on the same host, or
+ * NULL. */
 static void put_state(struct buf *out, const struct wire_mount *m, const struct survey_node *node)
 {
 	const char *fallback =
@@ -71,7 +73,7 @@ static bool is_same_place(const struct wire_mount *a, const struct wire_mount *b
 	return strcmp(a->host, b->host) == 0 && strcmp(a->mount_point, b->mount_point) == 0;
 }
 
-/* `node`: the id of the node on the mount's host; 0: none. */
+/* Append the row for mount `i`. `node` is the id of the node on the same host, or 0 if there is none. */
 static void put_mount_row(struct table *t, size_t i, raft_id node)
 {
 	const struct wire_mount *m = &t->mounts->at[i];
@@ -79,8 +81,10 @@ static void put_mount_row(struct table *t, size_t i, raft_id node)
 	t->is_shown[i] = true;
 	if ((i > 0 && is_same_place(m, m - 1)) ||
 	    (i + 1 < t->mounts->n && is_same_place(m, m + 1))) {
+		/* Several machines use the same certificate and mount point, so tell them apart as "HOSTNAME as
+		 * NAME". */
 		text_put_escaped(&t->cells, m->hostname, strlen(m->hostname));
-		buf_printf(&t->cells, " as "); /* several machines share a certificate */
+		buf_printf(&t->cells, " as ");
 	}
 	put_cell(&t->cells, m->host);
 	if (node != 0)
@@ -109,8 +113,8 @@ static void put_node_rows(struct table *t, raft_id id, const char *name, size_t 
 	}
 }
 
-/* Put rows for the remaining mounts that are ok, or for those that are not. Returns how many of them
- * did not fit into *rows_left. */
+/* Append rows for mounts that are not in the table yet: the healthy ones if `is_ok`, otherwise the others. Adds at most
+ * *rows_left rows, and returns the number of mounts that did not fit. */
 static size_t put_other_rows(struct table *t, bool is_ok, size_t *rows_left)
 {
 	size_t omitted = 0;
@@ -163,7 +167,8 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 	size_t faulty = 0;
 	bool all_report = false;
 
-	/* Mounts of older releases do not report, which is no fault during an upgrade. */
+	/* Mounts of old releases send no reports, so their state is unknown. That is normal during an upgrade, and
+	 * counts as a fault only once the cluster uses a protocol version with reports. */
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		all_report |= n->reachable && n->status.protocol_version >= FS_VERSION_0_2;
 	all_report &= !mount_list_may_miss_reports(s);

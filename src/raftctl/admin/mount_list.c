@@ -43,13 +43,16 @@ static int compare_places(const struct wire_mount *a, const struct wire_mount *b
 	return order != 0 ? order : strcmp(a->hostname, b->hostname);
 }
 
-/* Several nodes may list the same mount. The entry with the lowest rank is the best informed, and is kept. */
+/* Several nodes may list the same mount. This function ranks their entries: the one with the lowest rank has the best
+ * information, and is kept. */
 static uint64_t rank_of(const struct wire_mount *m)
 {
-	if (m->state == WIRE_MOUNT_UNKNOWN) /* the node that has been running longest knows most */
+	/* If a node has had no report from the mount, silent_ms is its own uptime. Prefer the node that has listened
+	 * longest. */
+	if (m->state == WIRE_MOUNT_UNKNOWN)
 		return UINT64_MAX - m->silent_ms;
-	/* A node that calls the mount lost may only have lost its own connection. So prefer a node that has
-	 * received the same report, and is still connected. */
+	/* Prefer the most recent report. An entry that calls the mount lost gets a penalty, because only that node may
+	 * have lost its connection, while another node with the same report is still connected. */
 	return m->silent_ms + (m->state == WIRE_MOUNT_LOST ? WIRE_MOUNT_REPORT_MS : 0);
 }
 
@@ -60,9 +63,10 @@ static int compare_entries(const void *a, const void *b)
 	return order != 0 ? order : (rank_of(a) > rank_of(b)) - (rank_of(a) < rank_of(b));
 }
 
-/* Whether `m` is another process than the `n` entries in `kept`, which are sorted before it. Cloned
- * machines have the same host name and mount point, so only `run` tells them apart. A second process that
- * has missed a report does not count: it has probably ended when its host lost power. */
+/* Whether `m` describes a mount that is not yet among the `n` entries in `kept`, which sort before it. Cloned machines
+ * have the same host name and mount point, so only the random id of the process (`run`) tells their mounts apart. A
+ * second process at the same place is ignored if it has missed a report, because it has probably ended when its host
+ * lost power. */
 static bool is_another_mount(const struct wire_mount *kept, size_t n, const struct wire_mount *m)
 {
 	for (; n > 0 && compare_places(&kept[n - 1], m) == 0; n--)
@@ -83,8 +87,8 @@ static void drop_older_entries(struct mount_list *list)
 	list->n = kept;
 }
 
-/* Of each host, only the entries with the highest level are shown. So an unknown or unmounted mount appears
- * only if its host has no other. */
+/* The priority of a mount's state. For each host, only the entries with the highest priority stay in the list. So an
+ * unknown or unmounted mount is shown only if its host has no other mount. */
 static int level_of(const struct wire_mount *m)
 {
 	return m->state == WIRE_MOUNT_UNKNOWN ? 0 : m->state == WIRE_MOUNT_UNMOUNTED ? 1 : 2;
@@ -112,7 +116,8 @@ void mount_list_merge(struct mount_list *list, bool has_roster)
 
 struct fetch {
 	struct mount_list *list;
-	struct buf answer; /* of one node at a time */
+	/* Receives the nodes' answers, and is cleared after each one. */
+	struct buf answer;
 	size_t pending;
 };
 

@@ -4,28 +4,32 @@
 
 #include "../core/verdict.h"
 
-/* A running mount reports to the nodes at least once in this time. */
+/* A running mount sends its status to the nodes at least once within this time. */
 #define MOUNT_HEARD_MS (WIRE_MOUNT_REPORT_MS + 500u)
 
 /* The strings in a struct wire_mount come from other hosts. Escape them before printing them. */
 struct mount_list {
 	struct wire_mount *at; /* sorted by host */
 	size_t n, cap;
-	bool is_known; /* a node has sent its list */
+	bool is_known; /* at least one node has sent its list of mounts */
 };
 
-/* Ask the nodes that have answered the survey. The caller frees list->at. */
+/* Fetch the lists of mounts from the nodes that have answered in `s`, and merge them into `list`. The caller frees
+ * list->at. */
 void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list *list);
-/* Whether this host reaches so few nodes that a mount which seems lost may still work with the other nodes. */
+/* Whether this host reaches only a part of the cluster. A mount that seems lost may then still be working with the
+ * nodes that this host cannot reach. */
 bool mount_list_may_miss_reports(const struct survey *s);
-/* Several nodes list the same mounts. Keep only the latest entry for each mount. With `has_roster`, each
- * host is expected to have a mount, so an unmounted one stays in the list if its host has no other. */
+/* Remove the duplicates that arise because several nodes list the same mount, keeping the latest entry. `has_roster`
+ * says that the cluster has a list of its hosts, each of which should have a mount. Then a host that has only an
+ * unmounted or unknown mount keeps that entry. */
 void mount_list_merge(struct mount_list *list, bool has_roster);
 
 bool mount_is_running(const struct wire_mount *m);
-/* Whether the mount runs, and has reported within MOUNT_HEARD_MS. */
+/* Whether the mount is running, and has sent its status to the nodes within the last MOUNT_HEARD_MS. */
 bool mount_is_heard(const struct wire_mount *m);
-const char *mount_state_name(const struct wire_mount *m); /* "ok", "stale", "lost" */
+/* Returns the mount's state as a word for the user, such as "ok", "stale" or "lost". */
+const char *mount_state_name(const struct wire_mount *m);
 json_t *mount_list_json(const struct mount_list *list);
 
 #endif

@@ -1,4 +1,4 @@
-/* Implements old_hosts.h. */
+/* Lists the hosts whose node or mount runs an older release than this raftctl. */
 #include "old_hosts.h"
 
 #include <string.h>
@@ -10,8 +10,8 @@ static bool is_older_release(const char *release)
 	return strverscmp(release, RAFTFS_VERSION) < 0;
 }
 
-/* Append "HOST (PROGRAM, RELEASE)". `program` names a node or a mount point. `release` may be empty.
- * `program` may be empty only if `release` is. */
+/* Append "HOST (PROGRAM, RELEASE)" to the list. `program` is a text such as "node 2", or a mount point. An empty
+ * `release` is omitted. If `program` is empty too, only the host is appended. */
 static void add_host(struct host_names *names, const char *host, const char *program,
                      const char *release)
 {
@@ -52,7 +52,7 @@ void old_hosts_add_nodes(struct old_hosts *o, const struct survey *s, raft_id ow
 	}
 }
 
-/* Returns NULL if `host` has no node. */
+/* Returns the node that runs on `host`, or NULL if there is none. */
 static const struct survey_node *find_node_on(const struct survey *s, const char *host)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
@@ -66,7 +66,8 @@ void old_hosts_add_mounts(struct old_hosts *o, const struct survey *s,
                           bool (*is_own)(const struct wire_mount *m, const void *ctx),
                           const void *ctx)
 {
-	const struct wire_mount *added = NULL; /* the list is sorted by host */
+	/* The mount that was added last. The list is sorted by host, so this is enough to name each host only once. */
+	const struct wire_mount *added = NULL;
 
 	for (size_t i = 0; i < mounts->n; i++) {
 		const struct wire_mount *m = &mounts->at[i];
@@ -77,7 +78,8 @@ void old_hosts_add_mounts(struct old_hosts *o, const struct survey *s,
 		    (added != NULL && strcmp(added->host, m->host) == 0 &&
 		     strcmp(added->hostname, m->hostname) == 0))
 			continue;
-		/* A host whose mount does not run may have been upgraded since its last report. */
+		/* If the mount no longer runs, its host may have been upgraded since the mount's last report. So its
+		 * release counts as unknown. */
 		if (mount_is_running(m) && is_older_release(m->version))
 			add_host(&o->older, m->host, m->mount_point, m->version);
 		else if (node == NULL && is_older_release(m->version))
