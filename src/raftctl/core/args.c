@@ -1,4 +1,4 @@
-/* Reads a parsed command line. */
+/* Looks up options in a parsed command line. */
 #include "args.h"
 
 #include <string.h>

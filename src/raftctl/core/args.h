@@ -1,4 +1,4 @@
-/* The command line. */
+/* The command line of raftctl, after parsing. */
 #ifndef RFS_RAFTCTL_CORE_ARGS_H
 #define RFS_RAFTCTL_CORE_ARGS_H
 
@@ -11,27 +11,33 @@
 #define CTL_GIVEN_MAX    128
 
 struct ctl_args {
-	const char *cluster;                            /* path of the cluster file; NULL: search */
-	const char *data_dir;                           /* --data-dir, or NULL */
-	struct config_tls_given tls;                    /* --ca, --cert, --key */
-	struct config_node endpoints[CONFIG_NODES_MAX]; /* --endpoint; id 0 */
+	/* The path of the cluster file, or NULL to search for it in the default places. */
+	const char *cluster;
+	const char *data_dir;        /* --data-dir, or NULL */
+	struct config_tls_given tls; /* --ca, --cert, --key */
+	/* The addresses given with --endpoint. Their node ids are not known, and are 0. */
+	struct config_node endpoints[CONFIG_NODES_MAX];
 	size_t n_endpoints;
-	uint64_t timeout_ms; /* 0: not given */
+	uint64_t timeout_ms; /* --timeout, or 0 if it was not given */
 	bool json, help, version;
 	const struct ctl_command *command; /* NULL: print the --help text of raftctl */
 	const char *operands[CTL_OPERANDS_MAX];
 	size_t n_operands;
-	size_t n_unescaped; /* how many of the operands stand before "--" */
-	char **program;     /* a program and its arguments, up to the NULL of argv; NULL: none */
+	size_t n_unescaped; /* the number of operands that came before "--" */
+	/* For a command that runs another program: that program and its arguments, ending with NULL. Otherwise NULL. */
+	char **program;
+	/* The command's own options, in the order in which they were given. A repeated option has several entries. */
 	struct ctl_given {
 		const char *name, *value;
-	} given[CTL_GIVEN_MAX]; /* each use of one of command->options, in order */
+	} given[CTL_GIVEN_MAX];
 	size_t n_given;
 };
 
-/* Get the last value of a command's option: "" if it has none, NULL if the option was not given. */
+/* Returns the value of the command's option `name`, or the last value if it was repeated. Returns "" for an option that
+ * takes no value, and NULL if the option was not given. */
 const char *ctl_args_option(const struct ctl_args *a, const char *name);
-/* For an option that may be repeated, get its `i`th value, counted from 0. NULL: it has fewer values. */
+/* Returns value number `i`, counted from 0, of an option that may be repeated. Returns NULL if there are fewer
+ * values. */
 const char *ctl_args_repeated(const struct ctl_args *a, const char *name, size_t i);
 
 bool ctl_parse_id(const char *text, raft_id *id);

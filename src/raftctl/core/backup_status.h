@@ -5,11 +5,13 @@
 #include <jansson.h>
 #include "../../client/backup_status.h"
 
-/* Append the age and the place of the newest backup, or why there is none. */
+/* Append how old the cluster's newest backup is and where it is stored, or else why there is no backup. */
 void backup_status_describe(const struct survey *s, struct buf *text);
-/* The same for the newest copy at another site. Returns false if no host makes copies. */
+/* Append the age and the destination of the newest off-site copy of a backup. Returns false if no host makes such
+ * copies. */
 bool backup_status_describe_copy(const struct survey *s, struct buf *text);
-void backup_status_print(const struct survey *s); /* the lines of `raftctl status` */
+/* Print the lines about backups in the output of `raftctl status`. */
+void backup_status_print(const struct survey *s);
 
 json_t *backup_status_newest_json(const struct survey *s);
 json_t *backup_status_node_json(const struct wire_status *st);

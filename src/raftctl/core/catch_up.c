@@ -8,8 +8,9 @@
 #include "../../client/health/tolerance.h"
 #include "output.h"
 
-#define FIRST_MS    1000u /* until the progress is shown */
-#define TERMINAL_MS 200u  /* between two updates */
+#define FIRST_MS 1000u /* the delay before progress is shown for the first time */
+/* The time between two updates of the progress, on a terminal and in a file or pipe. */
+#define TERMINAL_MS 200u
 #define FILE_MS     5000u
 
 struct catch_up catch_up_of(const struct survey *s, raft_id id)
@@ -18,8 +19,8 @@ struct catch_up catch_up_of(const struct survey *s, raft_id id)
 	const struct wire_member *m = survey_member_of(st, id);
 	const struct survey_node *own = survey_answer_of(s, id);
 
-	/* Search the answers of all nodes, because a former leader finishes sending a Raft snapshot that it
-	 * has begun. */
+	/* A Raft snapshot may be coming from a former leader, which finishes a transfer that it has begun. So search
+	 * the status of all nodes, and not only that of the leader. */
 	for (size_t i = 0; i < s->n; i++) {
 		const struct wire_member *to = survey_member_of(&s->nodes[i].status, id);
 

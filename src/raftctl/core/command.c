@@ -23,7 +23,7 @@ const struct ctl_option ctl_common_options[] = {
         {0},
 };
 
-/* The bit of ctl_command.ignores for each of ctl_common_options. */
+/* For each entry of ctl_common_options, the bit that stands for it in ctl_command.ignores. */
 static const unsigned common_bits[sizeof(ctl_common_options) / sizeof(ctl_common_options[0])] = {
         CTL_OPTION_CLUSTER, CTL_OPTION_DATA_DIR, CTL_OPTION_ENDPOINT, CTL_OPTION_TLS,
         CTL_OPTION_TLS,     CTL_OPTION_TLS,      CTL_OPTION_TIMEOUT,  CTL_OPTION_JSON,

@@ -10,8 +10,8 @@
 
 bool ctl_user_agrees(struct ctl *ctl, const char *question)
 {
-	/* Large enough for a whole line of a terminal, so that no unread rest of the answer reaches the
-	 * shell. */
+	/* The buffer holds a whole line of terminal input. Otherwise the rest of a long answer would stay unread, and
+	 * the shell would run it as a command. */
 	char answer[4096];
 	ssize_t n;
 

@@ -4,7 +4,8 @@
 
 #include "ctl.h"
 
-/* The row of ctl_command.options for a command that, like `undo`, asks before it removes or loses files. */
+/* The entry for --force, for the option list of a command that asks before it removes files or loses their contents, as
+ * `undo` does. */
 #define CTL_OPTION_FORCE                                                                           \
 	{                                                                                          \
 		"force", NULL, "do not ask before a change that removes or loses files"            \
@@ -18,7 +19,8 @@ bool ctl_user_agrees(struct ctl *ctl, const char *question);
  * Returns CTL_DONE to continue. Otherwise it says that nothing was changed, and returns CTL_NO. */
 int ctl_confirm(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
-/* Call ctl_run(). If an operand looks like a short option, confirm first. */
+/* Run the command with ctl_run(). If one of its operands looks like a short option, such as -y, first ask the user to
+ * confirm that it is meant as an operand. */
 int ctl_confirm_and_run(struct ctl *ctl);
 
 #endif

@@ -29,7 +29,7 @@ const char *ctl_cert_name(const struct ctl *ctl)
 	return h != NULL ? h->name : node;
 }
 
-/* ---- refusals ---- */
+/* ---- operations that the nodes have refused ---- */
 
 int ctl_refuse_role(const struct ctl *ctl, const char *what, enum cert_role needed)
 {

@@ -22,7 +22,8 @@ json_t *ctl_json_message(const void *text, size_t n)
 void ctl_json_dump(json_t *value, size_t flags)
 {
 	has_failed |= value == NULL;
-	(void)json_dumpf(value, stdout, flags); /* a failed write shows in ferror(stdout) */
+	/* The result is ignored, because ferror(stdout) will reveal a failed write. */
+	(void)json_dumpf(value, stdout, flags);
 	json_decref(value);
 }
 

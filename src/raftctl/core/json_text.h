@@ -5,12 +5,13 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* A string for people to read. If the text is not UTF-8, it is escaped as by text_put_printable(). */
+/* Create a JSON string for people to read. Text that is not valid UTF-8 is escaped as by text_put_printable(). */
 json_t *ctl_json_message(const void *text, size_t n);
 
 /* Print a value on standard output with jansson's `flags`, and free it. A NULL value prints nothing. */
 void ctl_json_dump(json_t *value, size_t flags);
-/* Whether ctl_json_dump() has got a NULL value since the last call. The command must then fail. */
+/* Whether ctl_json_dump() was given a NULL value since the previous call of this function. Some output is then missing,
+ * so the command must fail. */
 bool ctl_json_take_failure(void);
 
 #endif

@@ -1,5 +1,5 @@
-/* Finds the members that keep the protocol version from rising. Such a member runs an old release, has set
- * protocol_version_max, or does not answer. */
+/* Finds the members that keep the cluster from switching to a newer protocol version. Such a member runs an old
+ * release, has the setting protocol_version_max, or does not answer. */
 #include "old_protocol.h"
 
 #include <limits.h>
@@ -9,7 +9,8 @@
 
 #define GRACE_MS 1000u
 
-/* The protocol version that a release supports at least, unless a setting limits it. */
+/* Returns the newest protocol version that a node of this release is known to support. Its setting protocol_version_max
+ * is not considered. */
 static uint32_t version_of_release(const char *release)
 {
 	static const struct {

@@ -4,9 +4,11 @@
 
 #include "survey.h"
 
-/* Append ". " and a sentence for each member that keeps the version from rising. Does no I/O. */
+/* For each member that keeps the cluster on an old protocol version, append ". " and a sentence that says why. Does no
+ * I/O. */
 void old_protocol_explain(const struct survey *s, struct buf *out);
-/* Print the error `fmt`, followed by what old_protocol_explain() says about a new survey. Returns CTL_NO. */
+/* Print the error `fmt` for a command that needs a newer protocol version. Asks the nodes for their status, and adds
+ * which of them prevent that version. Returns CTL_NO. */
 int old_protocol_error(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

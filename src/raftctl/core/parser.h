@@ -4,8 +4,9 @@
 
 #include "args.h"
 
-/* Parse the command line. Options may precede or follow the command, and "--" ends them. "-" and
- * "-5" are no options; for "-y", see short_options.h. Borrows from argv. Error: -EINVAL. */
+/* Parse the command line. Options may precede or follow the command, and "--" ends them. Words such as "-" and "-5" are
+ * operands. A word such as "-y" can be an option or an operand (short_options.h). `a` points into argv. Error:
+ * -EINVAL. */
 int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);
 
 #endif

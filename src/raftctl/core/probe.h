@@ -10,8 +10,9 @@
  * open files, which ends when the function returns. */
 typedef int (*probe_fn)(const void *subject, void *result);
 
-/* The `size` bytes of `result` are copied to the child and back. Returns what `probe` returns, or
- * -ETIMEDOUT; `result` then contains what the function has written so far. */
+/* Call `probe` in a child process, and wait up to `timeout_ms` for it. The `size` bytes of `result` are copied to the
+ * child and back. Returns the result of `probe`, or -ETIMEDOUT. After a timeout, `result` contains what `probe` has
+ * written so far. */
 int probe_run(const void *subject, void *result, size_t size, uint64_t timeout_ms, probe_fn probe);
 
 #endif

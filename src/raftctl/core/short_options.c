@@ -1,4 +1,4 @@
-/* Decides whether words such as -y are options or names. */
+/* Decides whether words such as -y are options, or names of keys or files. */
 #include "short_options.h"
 
 #include <ctype.h>

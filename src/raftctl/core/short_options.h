@@ -1,21 +1,23 @@
-/* Short options that could also be names: -y, -n, -n3, and several letters in one word, such as -ry.
- *
- * A name may begin with a dash, and scripts rely on that. So these words count as names if the command
- * line is then valid: `deploy conf -n` deploys to the key "-n". Otherwise all of them are options. The parser
- * first stores them as operands. */
+/* Words such as -y, -n, -n3 and -ry can be short options, but also names of keys or files, because a name may begin
+ * with a dash. Scripts rely on such names. So these words count as names if that makes a valid command line: `deploy
+ * conf -n` deploys to the key "-n". Otherwise all of them are options. The parser stores them as operands until this is
+ * decided. */
 #ifndef RFS_RAFTCTL_CORE_SHORT_OPTIONS_H
 #define RFS_RAFTCTL_CORE_SHORT_OPTIONS_H
 
 #include "args.h"
 
-/* If operand `i` can be read as short options, returns the first of them. NULL: it can only be a name. */
+/* If operand `i` can be read as one or more short options, returns the first of these options. Otherwise returns
+ * NULL. */
 const struct ctl_option *short_option_at(const struct ctl_args *a, size_t i);
-/* Whether the command accepts so many operands that all words such as -y can be names. */
+/* Whether the command line is valid if all words such as -y are taken as operands, that is, whether the command accepts
+ * that many operands. */
 bool short_options_fit_as_names(const struct ctl_args *a);
 /* Remove all words such as -y from the operands, and add them to the options. */
 void short_options_take(struct ctl_args *a);
-/* Some commands need the name of an existing key or file. If a word such as -y names none, call
- * short_options_take(). May call ctl_open(). Prints errors, and returns an exit code. */
+/* For a command whose operands must name existing keys or files, check whether each word such as -y names one. If one
+ * does not, turn these words into options with short_options_take(). May connect to the cluster. Prints errors, and
+ * returns an exit code. */
 int short_options_settle(struct ctl *ctl);
 
 #endif

@@ -6,15 +6,15 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define WORD_MAX        31u /* longer words resemble nothing */
+#define WORD_MAX        31u /* a longer word gets no suggestions */
 #define SUGGESTIONS_MAX 3u
 
 /* ---- similar words ---- */
 
 struct search {
-	char word[WORD_MAX + 1]; /* in lower case; "": too long */
-	/* The edit distance of the words in `best`. While there are none, the largest distance that is
-	 * accepted. */
+	char word[WORD_MAX + 1]; /* the unknown word in lower case; "" if it is too long */
+	/* The edit distance between `word` and the candidates in `best`. While `best` is empty, this is the largest
+	 * distance that is accepted. */
 	unsigned distance;
 	char best[SUGGESTIONS_MAX][WORD_MAX + 1];
 	size_t n;
@@ -51,7 +51,8 @@ static struct search begin_search(const char *word, size_t len)
 	return s;
 }
 
-/* Keep `name` if it is among the most similar words. An abbreviation counts as one edit. */
+/* Add `name` to the candidates in s->best, unless they are more similar to the unknown word. If that word is a prefix
+ * of `name`, their distance counts as at most one edit. */
 static void consider(struct search *s, const char *name)
 {
 	unsigned distance = count_edits(s->word, name);
@@ -79,7 +80,7 @@ static const char *ask_about(const struct search *s, const char *prefix, char ou
 	return out;
 }
 
-/* ---- the words of other tools ---- */
+/* ---- synonyms that users know from other tools ---- */
 
 /* Whether `list`, which has blanks between its words, contains `word`. */
 static bool is_among(const char *word, const char *list)

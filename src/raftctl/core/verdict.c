@@ -28,7 +28,8 @@ static void judge_member(struct verdict *v, const struct survey *s, const struct
 	buf_printf(&text, "%s %s", m->learner ? ", a learner," : "", fault);
 	if (catches_up)
 		buf_printf(&text, ": %s", catch_up_describe(&progress, how_far));
-	verdict_add_warning(v, &text, !(catches_up && m->learner)); /* every new node catches up */
+	/* It is normal for a new node to catch up as a learner, so that does not count as a fault. */
+	verdict_add_warning(v, &text, !(catches_up && m->learner));
 }
 
 static void judge_disk(struct verdict *v, const struct survey *s, const struct survey_node *n)
@@ -62,8 +63,8 @@ static void judge_clone(struct verdict *v, const struct survey *s, raft_id id)
 	verdict_add_warning(v, &text, true);
 }
 
-/* Warn of diverged nodes that are not members. That happens if the majority was rolled back to a time
- * before such a node joined. */
+/* Warn of nodes whose data has diverged and that the cluster does not list as members. This happens if most machines
+ * were restored from disk images that were made before such a node joined. */
 static void judge_former_members(struct verdict *v, const struct survey *s)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)

@@ -1,30 +1,33 @@
-/* What raftctl says about the health of the cluster. client/health/tolerance.h decides it. */
+/* The verdict on a cluster's health that raftctl prints: warnings, and how many failures the cluster survives.
+ * client/health/tolerance.h computes that number. */
 #ifndef RFS_RAFTCTL_CORE_VERDICT_H
 #define RFS_RAFTCTL_CORE_VERDICT_H
 
 #include "../../client/health/warnings.h"
 #include "survey.h"
 
-/* All texts are safe for a terminal. */
+/* The texts in a verdict are already escaped, so they are safe to print on a terminal. */
 struct verdict {
 	struct tolerance tolerance;
 	json_t *warnings; /* an array of sentences */
 	bool needs_doctor;
 };
 
-/* Judge the nodes of a survey. Free `v` with verdict_end(). */
+/* Fill in `v` from the nodes' answers in `s`. Free `v` with verdict_end(). */
 void verdict_begin(struct verdict *v, const struct survey *s);
 void verdict_end(struct verdict *v);
-/* Takes the bytes of `text`. `is_fault`: something is broken, so advise `raftctl doctor`. */
+/* Add `text` as a warning, and free it. Set `is_fault` if something is broken: the verdict then advises running
+ * `raftctl doctor`. */
 void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault);
 
-/* Append lines: the warnings, the advice to run `raftctl doctor`, and how many failures the cluster
- * survives. */
+/* Append the verdict as lines of text: the warnings, the advice to run `raftctl doctor` if needed, and how many
+ * failures the cluster survives. */
 void verdict_put_text(const struct verdict *v, struct buf *out);
-void verdict_print(const struct verdict *v); /* the same on standard output */
+/* Print the text of verdict_put_text() on standard output. */
+void verdict_print(const struct verdict *v);
 void verdict_put_json(const struct verdict *v, json_t *object);
 
-/* Whether there are two voters when the changes of members that are in progress have ended. */
+/* Whether the cluster will have exactly two voters once the pending membership changes are complete. */
 bool verdict_has_two_voters(const struct survey *s);
 
 #endif
