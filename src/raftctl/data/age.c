@@ -14,20 +14,22 @@
 #include "../../base/text.h"
 #include "../keys/value.h"
 
-#define KEY_FD          3           /* age reads the private key from here */
-#define RECIPIENTS_MAX  (64u << 10) /* bytes of all keys */
-#define KEY_FILE_MAX    (1u << 20)
-#define NEW_KEY_BYTES   4096u /* a post-quantum key has 2 KiB */
+#define KEY_FD         3           /* the descriptor from which age reads the private key */
+#define RECIPIENTS_MAX (64u << 10) /* the limit for the total size of all public keys */
+#define KEY_FILE_MAX   (1u << 20)
+/* The buffer size for a generated key. A post-quantum key needs 2 KiB. */
+#define NEW_KEY_BYTES   4096u
 #define OUTPUT_BYTES    1024u
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
-/* A running age. */
+/* A running process of the program age. */
 struct age {
-	pid_t pid;  /* 0: it has ended */
-	int pipe;   /* the plain text */
-	int output; /* a file in memory with the messages */
+	pid_t pid;  /* 0 after the process has ended */
+	int pipe;   /* carries the plain text to or from age */
+	int output; /* a file in memory that collects age's standard error */
 	bool decrypts;
-	bool is_detached; /* it has no terminal, so it cannot ask for a passphrase */
+	/* age has no controlling terminal, so it cannot ask for a passphrase. */
+	bool is_detached;
 	struct rfs_err *err;
 };
 
@@ -42,7 +44,8 @@ bool age_is_encrypted(const void *head, size_t n)
 
 /* ---- the process ---- */
 
-/* `key` may be -1. */
+/* Start `argv` with `from` as its standard input and `to` as its standard output. `key` is a descriptor with the
+ * private key, or -1. */
 static int start_program(struct age *a, char *const argv[], int from, int to, int key)
 {
 	struct subprocess age = {.argv = argv, .is_detached = a->is_detached};
@@ -67,8 +70,8 @@ static bool contains(const char *text, const char *part)
 	return strstr(text, part) != NULL;
 }
 
-/* Translate the error message `line` of age. Any error that is not about the key means that the backup is
- * damaged. */
+/* Turn `line`, the message of a failed decryption, into an error for the user. If the message is not about the key, the
+ * backup must be damaged. */
 static int explain_decrypting(const char *line, struct rfs_err *err)
 {
 	if (contains(line, "no identity matched"))
@@ -100,7 +103,8 @@ static int explain_decrypting(const char *line, struct rfs_err *err)
 static int explain_failure(const struct age *a, char *output)
 {
 	static const char prefix[] = "age: error: ";
-	char *error = strstr(output, prefix); /* warnings may come first */
+	/* Search for the error message, because age may print warnings before it. */
+	char *error = strstr(output, prefix);
 	char *line = error != NULL ? error + strlen(prefix) : output;
 
 	line[strcspn(line, "\n")] = '\0';
@@ -156,7 +160,7 @@ static int close_plain(void *age)
 	int rc = 0;
 
 	(void)close(a->pipe);
-	/* The caller has stopped reading early, so an error of age no longer matters. */
+	/* If age is still decrypting, the caller has stopped reading early. Kill age, and ignore its error. */
 	if (a->pid != 0 && a->decrypts) {
 		a->err = NULL;
 		(void)kill(a->pid, SIGKILL);
@@ -167,7 +171,8 @@ static int close_plain(void *age)
 	return rc == 0 ? 0 : EOF;
 }
 
-/* `file` is the encrypted file. Decrypts if there is a `key`. */
+/* Start age, and return a stream for the plain text. `file` is the descriptor of the encrypted file. age decrypts if
+ * `key` is a descriptor, and encrypts if it is -1. */
 static FILE *open_stream(char *const argv[], int file, int key, bool is_detached,
                          struct rfs_err *err)
 {
@@ -197,7 +202,8 @@ FILE *age_decrypt(int identity, int from, bool may_ask, struct rfs_err *err)
 	return open_stream(argv, from, identity, !may_ask, err);
 }
 
-/* The keys are passed as arguments, because age would skip an unsupported key in a file of recipients. */
+/* The public keys are passed as arguments, and not in a file, because age skips a key that it does not support if the
+ * key comes from a file. */
 FILE *age_encrypt(const struct buf *recipients, int to, struct rfs_err *err)
 {
 	char *lines = mem_strndup((const char *)recipients->data, recipients->len), *rest;
@@ -244,8 +250,8 @@ static void put_trimmed_lines(struct buf *out, const char *text)
 	} while (*text != '\0');
 }
 
-/* Read a file of keys, and remove what an editor may have added and age rejects: byte order marks, carriage
- * returns and blanks. */
+/* Read a file of keys into `text`. Removes byte order marks, carriage returns and blanks, which a text editor may have
+ * added, and which age rejects. */
 static int read_key_file(FILE *f, struct buf *text, struct rfs_err *err)
 {
 	char *raw = mem_zalloc(KEY_FILE_MAX + 2);
@@ -261,8 +267,8 @@ static int read_key_file(FILE *f, struct buf *text, struct rfs_err *err)
 		rc = rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "the file is in UTF-16. To convert it: iconv -f UTF-16 -t UTF-8 FILE");
-	else if (text_has_prefix(raw,
-	                         "age-encryption.org/")) /* a key with a passphrase is binary */
+	else if (text_has_prefix(raw, "age-encryption.org/"))
+		/* A key that is protected by a passphrase is binary, so it is copied unchanged. */
 		buf_put(text, raw, n);
 	else
 		put_trimmed_lines(text, raw);
@@ -289,7 +295,8 @@ int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err)
 	return key >= 0 ? key : rfs_err_prefix(err, "--identity %s", path);
 }
 
-/* No error shows a line of the file, because it may be a private key. */
+/* Append the public keys in `text` to `recipients`. The errors never quote a line, because the user may have named a
+ * private key by mistake. */
 static int parse_recipients(struct buf *recipients, char *text, struct rfs_err *err)
 {
 	const size_t before = recipients->len;
@@ -362,8 +369,8 @@ int age_parse_recipients(struct buf *recipients, const struct ctl_args *args, st
 	               : 0;
 }
 
-/* Whether the first recipient is a post-quantum key. age refuses to mix such keys with others. Their type,
- * which precedes the last '1', ends with "pq". */
+/* Whether the first recipient is a post-quantum key, which age refuses to mix with other kinds. Such a key is
+ * recognized by its type prefix, which ends with "pq" and is followed by '1'. */
 static bool is_post_quantum(const struct buf *recipients)
 {
 	char *first = mem_strndup((const char *)recipients->data, recipients->len);
@@ -388,7 +395,7 @@ int age_create_key(struct buf *recipients, struct rfs_err *err)
 	rc = start_program(&a, argv, STDIN_FILENO, key, -1);
 	if (rc == 0)
 		rc = wait_for_program(&a);
-	/* age-keygen prints the public key in a comment. */
+	/* Extract the public key, which age-keygen prints in a comment beside the private one. */
 	if (rc == 0 && pread(key, text, sizeof(text) - 1, 0) > 0)
 		recipient = strstr(text, "age1");
 	if (recipient == NULL) {

@@ -10,7 +10,8 @@
 
 #define AGE_HEAD_BYTES 35u
 
-/* Whether a file that begins with these `n` bytes is encrypted. AGE_HEAD_BYTES are enough. */
+/* Whether a file that begins with these `n` bytes is encrypted by age. The first AGE_HEAD_BYTES bytes are enough to
+ * decide that. */
 bool age_is_encrypted(const void *head, size_t n);
 
 // clang-format off
@@ -27,15 +28,16 @@ int age_create_key(struct buf *recipients, struct rfs_err *err);
 /* Check that encrypting a backup for these recipients would work, by running age-keygen and age on empty
  * input. */
 int age_rehearse(const struct buf *recipients, struct rfs_err *err);
-/* Copy the private key in the file `path`, or "-", to a file in memory. Returns its descriptor, or
- * an error. */
+/* Copy the private key from the file `path`, or from standard input for "-", to a file in memory. Returns the
+ * descriptor of that file, or a negative error. */
 int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err);
 
-/* These functions start age, and return a stream of plain text, or NULL. They borrow the file
- * descriptors only during the call. If age fails, the stream reports an error, at the latest in
- * fclose(3), and `err` then has the reason. So they borrow `err` until then. */
+/* age_encrypt() and age_decrypt() start age, and return a stream for the plain text, or NULL. The caller may close the
+ * descriptors after the call. If age fails, the stream reports an error, at the latest in fclose(3), and `err` gets the
+ * reason. So `err` must stay valid until the stream is closed. */
 FILE *age_encrypt(const struct buf *recipients, int to, struct rfs_err *err);
-/* Unless `may_ask`, a key with a passphrase fails. */
+/* If the private key `identity` has a passphrase, age asks for it on the terminal. Without `may_ask`, decrypting then
+ * fails instead. */
 FILE *age_decrypt(int identity, int from, bool may_ask, struct rfs_err *err);
 
 #endif

@@ -1,4 +1,5 @@
-/* What export and import share: errors, counts, hard links and pieces of values. */
+/* Helpers that export and import share: they report errors, count files, detect hard links, and copy contents in
+ * pieces. */
 #include "archive.h"
 
 #include <errno.h>
@@ -13,7 +14,8 @@
 int archive_failed(const struct copying *x)
 {
 	const char *what = archive_error_string(x->archive);
-	int no = archive_errno(x->archive); /* error code: an errno, or EILSEQ for a wrong format */
+	/* libarchive's error code is an errno. EILSEQ only means that the format is wrong, so its text is not shown. */
+	int no = archive_errno(x->archive);
 	const char *why = no > 0 && no != EILSEQ ? rfs_strerror(-no) : "";
 	bool more = why[0] != '\0' && (what == NULL || strstr(what, why) == NULL);
 
@@ -22,8 +24,8 @@ int archive_failed(const struct copying *x)
 	                 more ? ": " : "", more ? why : "");
 }
 
-/* libarchive warns about a name that is not in the character set of the locale, but keeps its bytes.
- * These warnings differ from the others only in their text. */
+/* libarchive warns about a file name that is not valid in the locale's character set, but keeps its bytes, so nothing
+ * is lost. Only the text of the message tells these warnings from serious ones. */
 bool archive_is_fine(const struct copying *x, int rc)
 {
 	const char *what = archive_error_string(x->archive);
@@ -92,7 +94,7 @@ int archive_open_source(const struct copying *x, int *fd)
 	                            x->path, rfs_strerror(-errno));
 }
 
-/* One more byte is requested, to notice a file that has grown. */
+/* The read asks for one byte more than the expected size, to notice a file that has grown meanwhile. */
 int archive_read_file(struct archive_entry *e, int fd, struct buf *data, struct rfs_err *err)
 {
 	const size_t size = (size_t)archive_entry_size(e);
@@ -147,7 +149,8 @@ int archive_each_piece(struct copying *x, const struct ctl_value *v, bool skips_
 		if (status != CTL_DONE)
 			return status;
 		at += n;
-		/* Writing can take long, so let the event loop keep the session alive. */
+		/* Writing can take long, so run the event loop in between. Otherwise the client's session with the
+		 * cluster would time out. */
 		if (x->ctl->loop != NULL)
 			(void)uv_run(x->ctl->loop, UV_RUN_NOWAIT);
 	}

@@ -43,8 +43,8 @@ static void add_tar_list(struct archive_entry *e, int type, const struct acl *a)
 		const struct acl_entry *at = &a->entries[i];
 		int perm = at->perm;
 
-		/* The entry of the owning group becomes the group bits of the mode. A tar program may
-		 * restore only the mode, so apply the ACL's mask here. */
+		/* The ACL entry of the owning group becomes the group bits of the mode. A tar program may restore only
+		 * the mode, which would then grant too much. So limit this entry by the ACL's mask. */
 		if (type == ARCHIVE_ENTRY_ACL_TYPE_ACCESS && at->tag == ACL_GROUP_OBJ)
 			perm &= mask;
 		(void)archive_entry_acl_add_entry(e, type, perm, tar_tags[__builtin_ctz(at->tag)],
@@ -64,7 +64,8 @@ void archive_acl_to_tar(struct archive_entry *e)
 	}
 }
 
-/* GNU tar stores users and groups by name only. Returns ACL_ID_NONE for an unknown one. */
+/* Returns the numeric id of the user or group in an ACL entry. GNU tar stores only the name, which is then looked up on
+ * this host. Returns ACL_ID_NONE for an unknown name. */
 static uint32_t find_id(enum acl_tag tag, int id, const char *name)
 {
 	const struct passwd *user;

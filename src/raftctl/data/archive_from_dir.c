@@ -16,7 +16,7 @@
 struct dir_source {
 	struct copying *x;
 	const struct archive_importer *im;
-	struct buf path; /* of the current file */
+	struct buf path; /* the path of the current file within the imported directory */
 	struct tree_walk walk;
 	bool is_preview;
 };
@@ -29,7 +29,7 @@ static int cannot_read(const struct dir_source *d)
 	                 (const char *)d->path.data, why);
 }
 
-/* Returns false, and sets errno, if an attribute cannot be read. */
+/* Add the extended attributes of the file `name` to `e`. Returns false, and sets errno, if one cannot be read. */
 static bool read_xattrs(const char *name, struct archive_entry *e)
 {
 	static char list[XATTR_LIST_MAX + 1], value[XATTR_SIZE_MAX];
@@ -82,7 +82,8 @@ static int enter_directory(struct dir_source *d, const char *name, const struct 
 	return status;
 }
 
-/* If another program has moved the directory, ".." would lead out of the imported tree. */
+/* Change to the parent directory, and check that it is the expected one. If another program has moved the current
+ * directory, ".." leads out of the imported tree. */
 static int return_to_parent(struct dir_source *d)
 {
 	struct stat st;
@@ -113,7 +114,8 @@ static int import_described(struct dir_source *d, const char *name, struct archi
 	return status;
 }
 
-/* Import the file `name` of the working directory. If it is a directory, the walk enters it. */
+/* Import the file `name` in the working directory. If it is a directory, also change into it, so that its files are
+ * imported next. */
 static int import_file(struct dir_source *d, const char *name)
 {
 	struct archive_entry *e;

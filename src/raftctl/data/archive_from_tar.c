@@ -1,7 +1,6 @@
-/* Reads the files of an import or a deployment from a tar file.
- *
- * The checksum of a compressed file is at its end, and damaged data must never be stored. So an import
- * reads the file twice: first to check it, then to store it. */
+/* Reads the files for `raftctl import` or `raftctl deploy` from a tar file. Damaged data must never be stored, but the
+ * checksum of a compressed file is at its end. So an import reads the file twice: first to check it, then to store its
+ * contents. */
 #include "archive.h"
 
 #include <errno.h>
@@ -16,14 +15,15 @@
 #include "../../base/mem.h"
 
 #define BLOCK_BYTES 65536u
-#define MAGIC_BYTES 4u /* of zstd; gzip has 2 */
-/* libarchive 3.8 skips an extended attribute in the format of GNU tar if its name is longer. */
+#define MAGIC_BYTES 4u /* the length of zstd's magic number; that of gzip is shorter */
+/* libarchive 3.8 skips an extended attribute in GNU tar's format if its name is longer than this. */
 #define GNU_XATTR_NAME_BYTES_MAX 128u
 
 struct tar_source {
 	struct copying *x;
 	int fd;
-	/* If the input is a pipe, the first pass copies it here for the second pass. Otherwise NULL. */
+	/* A pipe cannot be read twice, so the first pass copies a piped input to this temporary file. NULL for other
+	 * inputs. */
 	FILE *saved;
 	enum {
 		TAR_BEGINS,
@@ -33,8 +33,8 @@ struct tar_source {
 		TAR_IN_ZSTD,
 		TAR_AFTER_ZSTD
 	} state;
-	/* `passed` counts the bytes that libarchive has received. `data_end` is the offset after the last
-	 * of them that is not 0. */
+	/* `passed` is the number of bytes that were passed to libarchive. `data_end` is the offset just after the last
+	 * nonzero byte among them. */
 	int64_t passed, data_end;
 	uint8_t block[BLOCK_BYTES], inflated[BLOCK_BYTES];
 	/* gzip.next_in and gzip.avail_in describe the unread part of `block`, even if the input is not gzip. */
@@ -48,7 +48,8 @@ static int cannot_use_tmp(const struct copying *x)
 	                 rfs_strerror(-errno));
 }
 
-/* Read until `wanted` bytes are there, or the input ends. While this waits, the session stays alive. */
+/* Read input until t->block has `wanted` unread bytes, or the input ends. The event loop runs while this function
+ * waits, so that the session with the cluster does not time out. */
 static int fill_block(struct tar_source *t, struct archive *a, uint32_t wanted)
 {
 	struct inflate_state *z = &t->gzip;
@@ -114,7 +115,7 @@ static la_ssize_t decompress_zstd(struct archive *a, struct tar_source *t)
 	return (la_ssize_t)out.pos;
 }
 
-/* Like decompress_zstd(). */
+/* Decompress gzip data into t->inflated. Returns the number of bytes, which may be 0, or ARCHIVE_FATAL. */
 static la_ssize_t decompress_gzip(struct archive *a, struct tar_source *t)
 {
 	struct inflate_state *z = &t->gzip;
@@ -239,8 +240,8 @@ static bool is_encoded_duplicate(struct archive_entry *e, const char *name, cons
 	return false;
 }
 
-/* libarchive writes each extended attribute twice, for itself and for GNU tar. It encodes unusual
- * bytes in both names, but decodes only one of them. Keep each attribute once. */
+/* Remove duplicate extended attributes from `e`. libarchive writes each attribute twice: in its own format, and in that
+ * of GNU tar. It encodes unusual bytes as %XX in both names, but decodes only one of them when it reads the file. */
 static void drop_duplicate_xattrs(struct archive_entry *e)
 {
 	struct archive_entry *all = archive_entry_clone(e), *searched = archive_entry_clone(e);
@@ -345,8 +346,8 @@ static int import_next(struct copying *x, const struct archive_importer *im,
 	               : im->add(im->ctx, e, -1);
 }
 
-/* Read the input once. Concatenated tar files count as one. That makes libarchive read to the very end, so
- * the last checksum is verified too. */
+/* Read the whole input once. Concatenated tar files are treated as one archive. That option makes libarchive read to
+ * the very end, so that the last checksum is verified too. */
 static int read_pass(struct tar_source *t, const struct archive_importer *im, bool only_checks)
 {
 	struct copying *x = t->x;
@@ -376,7 +377,7 @@ static int read_pass(struct tar_source *t, const struct archive_importer *im, bo
 	return status == CTL_DONE ? check_end(t) : status;
 }
 
-/* Read the whole file, ask the user, and go back to its start. */
+/* The first pass: check the whole tar file, rewind it, and ask the user for confirmation if necessary. */
 static int check_first(struct tar_source *t, const struct archive_importer *im, FILE **copy)
 {
 	struct stat st;

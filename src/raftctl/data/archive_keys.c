@@ -1,9 +1,9 @@
-/* Keeps the keys of etcd's API through an export and an import.
+/* Preserves the keys of etcd's API through an export and an import.
  *
- * A file's path does not say whether its key is "a" or "/a", so an export stores that spelling in an
- * extended attribute. Keys that no ordinary file can have (model/key_table.h) go to the directory
- * ARCHIVE_KEYS_DIR. An import stores such keys through the API, so the cluster decides again which of
- * them become ordinary files. */
+ * The etcd keys "a" and "/a" both map to the file a. Which of them a file stands for is its *spelling*, and an export
+ * stores that in an extended attribute. Some keys cannot be ordinary files, such as "app" beside "app/db". The cluster
+ * keeps those in a hidden table (model/key_table.h), and an export puts them into the directory ARCHIVE_KEYS_DIR. An
+ * import stores such keys through etcd's API, so the cluster decides again which of them become ordinary files. */
 #include "../keys/list_dir.h"
 #include "../keys/xattrs.h"
 #include "archive.h"
@@ -11,10 +11,11 @@
 #include <errno.h>
 #include <string.h>
 
-/* Nobody can set the extended attributes that the cluster provides, so an export stores their values under
- * other names. */
-#define XATTR_SPELLING "user.raftfs.spelling" /* as FS_XATTR_SPELLING */
-/* For a key in the table of keys: its path below the copied directory. */
+/* Says whether a file's etcd key has a leading slash. The cluster reports that in the attribute FS_XATTR_SPELLING,
+ * which nobody can set. So an export stores the value under this other name. */
+#define XATTR_SPELLING "user.raftfs.spelling"
+/* For an etcd key that cannot be an ordinary file, this attribute holds the key's path relative to the exported
+ * directory. */
 #define XATTR_PATH "user.raftfs.path"
 
 /* ---- export ---- */
@@ -42,8 +43,8 @@ int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t in
 		archive_entry_xattr_add_entry(e, XATTR_SPELLING, spelling.p, spelling.len);
 	if (rc == 0 && key_table_has_path(fs_str_of(archive_key(x)), &name))
 		rc = describe_table_key(x, e, ino);
-	/* An import stores these keys last, so a hard link to one of them would come before its target.
-	 * Export them without links. */
+	/* An import stores these kinds of keys after all other files, so a hard link to one of them would be created
+	 * before its target. So export them as independent files. */
 	if (archive_key_kind(e) >= ARCHIVE_TABLE_KEY)
 		archive_entry_set_nlink(e, 1);
 	return rc == -ENODATA ? 0 : rc;
@@ -76,7 +77,7 @@ bool archive_has_loose_spelling(struct archive_entry *e)
 	return has_spelling(e, "either-slash");
 }
 
-/* Returns the rest of the entry's path after ARCHIVE_KEYS_DIR; NULL: it is not in that directory. */
+/* If the entry is in the directory ARCHIVE_KEYS_DIR, returns the rest of its path. Otherwise returns NULL. */
 static const char *find_table_name(struct archive_entry *e)
 {
 	const char *path = archive_entry_pathname(e);

@@ -1,4 +1,4 @@
-/* Decides from the ending of a path whether it means a directory or a tar file, and which compression. */
+/* Decides from the ending of a path whether it names a directory or a tar file, and how the tar file is compressed. */
 #include "archive.h"
 
 #include <string.h>
@@ -7,7 +7,7 @@
 
 #define NO_TAR (-1)
 
-/* The first ending that fits counts. */
+/* The known endings of file names. The first match counts, so ".tar.gz" must come before ".gz". */
 static const struct ending {
 	const char *text;
 	int filter;

@@ -37,8 +37,8 @@ static void note_affected(struct affected *a, const char *key)
 	a->n++;
 }
 
-/* Whether an earlier import has stored the same file, judging by size and mtime. An mtime without a
- * fraction of a second proves nothing, because different files often share one. */
+/* Whether the existing file `old` seems to be a copy of the source file from an earlier import, because size and mtime
+ * are equal. An mtime in whole seconds is not accepted as proof, because different files often share one. */
 static bool is_same_file(const struct fs_attr *old, const struct stat *st)
 {
 	return st->st_mtim.tv_nsec != 0 && old->mtime_ns == fs_time_ns(st->st_mtim) &&

@@ -30,7 +30,7 @@ static int cannot_write(struct copying *x, struct archive_entry *e)
 
 /* ---- attributes ---- */
 
-/* Report that the copy lacks `what`, because of errno. */
+/* Report that the attribute `what` could not be set on the copy. errno has the reason. */
 static void note_refusal(struct copying *x, const char *what)
 {
 	const char *why = rfs_strerror(-errno);
@@ -67,7 +67,8 @@ static bool set_acl(struct copying *x, struct archive_entry *e, const char *name
 	return false;
 }
 
-/* Some file systems ignore or round what they cannot store, so the result is compared. */
+/* Read the attributes back, and report those that differ from `wanted`. Some file systems silently ignore or round what
+ * they cannot store. */
 static void compare_attributes(struct copying *x, const char *name, const struct stat *wanted)
 {
 	static const char why[] = "the file system has stored another value";
@@ -99,8 +100,8 @@ static void set_attributes(struct copying *x, struct archive_entry *e)
 	if (S_ISDIR(st.st_mode))
 		(void)set_acl(x, e, ACL_XATTR_DEFAULT);
 	if (!S_ISLNK(st.st_mode)) {
-		/* If the owner or the ACL could not be set, the full mode would give access to the wrong
-		 * users. */
+		/* If the owner or the ACL could not be set, the original mode would give access to the wrong users. So
+		 * keep only the owner's permission bits. */
 		if (!has_rights || !set_acl(x, e, ACL_XATTR_ACCESS))
 			st.st_mode &= S_IFMT | S_IRWXU;
 		if (chmod(name, st.st_mode & 07777) != 0) {
@@ -116,8 +117,8 @@ static void set_attributes(struct copying *x, struct archive_entry *e)
 
 /* ---- files ---- */
 
-/* Give the file at `first`, a path below the top directory, the further name `name`. Returns
- * what link(2) returns. */
+/* Create `name` as a hard link to `first`, a path relative to the top directory of the export. Returns 0, or -1 with
+ * errno set. */
 static int create_hard_link(const struct copying *x, const char *first, const char *name)
 {
 	char *copy = mem_strdup(first), *rest = copy, *part = strsep(&rest, "/");
@@ -157,7 +158,7 @@ static int write_to_file(struct copying *x, void *fd, const void *p, size_t n, o
 	return CTL_DONE;
 }
 
-/* ---- the sink ---- */
+/* ---- the callbacks of struct archive_sink ---- */
 
 static int create_regular(struct copying *x, struct archive_entry *e, const struct ctl_value *v)
 {
@@ -221,7 +222,8 @@ static int open_dir(struct copying *x, struct archive_entry *top)
 	                          rfs_strerror(n));
 }
 
-/* A directory that existed before keeps its attributes. */
+/* Set the attributes of the top directory, but only if the export has created it. An existing directory keeps its
+ * own. */
 static int close_dir(struct copying *x, struct archive_entry *top)
 {
 	if (x->made_top)

@@ -11,11 +11,11 @@
 #include "../../base/mem.h"
 #include "../keys/value.h"
 
-/* raftctl writes the file itself, because libarchive ignores errors of close(2), and writes no checksum for
- * zstd. */
+/* The output file. raftctl writes it instead of libarchive, which would ignore errors of close(2), and would write no
+ * checksum for zstd. */
 struct tar_output {
 	FILE *file;
-	ZSTD_CCtx *zstd; /* or NULL */
+	ZSTD_CCtx *zstd; /* the compressor; NULL unless the format is zstd */
 	/* Receives the errno of a failed write, which archive_write_close() may not report. */
 	int *error;
 };
@@ -62,7 +62,7 @@ static int close_output(struct archive *a, void *output)
 	return rc;
 }
 
-/* libarchive does not close the output of a failed export. */
+/* Free the output. The file may still be open, because libarchive does not call close_output() after an error. */
 static int free_output(struct archive *a, void *output)
 {
 	struct tar_output *out = output;
@@ -103,7 +103,8 @@ static int write_header(struct copying *x, struct archive_entry *e)
 	                                                               : archive_failed(x);
 }
 
-/* Whether a directory is as `raftctl import` creates one that the tar file does not describe. */
+/* Whether a directory has only the default attributes, which `raftctl import` would also give it if the tar file had no
+ * entry for it. */
 static bool is_plain_directory(struct archive_entry *e)
 {
 	return archive_entry_perm(e) == 0755 && archive_entry_uid(e) == 0 &&
@@ -118,8 +119,8 @@ static int open_tar(struct copying *x, struct archive_entry *top)
 	(void)archive_write_set_bytes_in_last_block(x->archive, 1);
 	if (open_output(x) != ARCHIVE_OK)
 		return archive_failed(x);
-	/* tar gives the attributes of the entry "." to the directory in which it unpacks. So omit that
-	 * entry if it has only the defaults. */
+	/* When tar unpacks, it applies the attributes of the entry "." to the destination directory. To avoid that side
+	 * effect, omit the entry if it has only default attributes. */
 	return is_plain_directory(top) ? CTL_DONE : write_header(x, top);
 }
 
@@ -150,7 +151,7 @@ static int add_to_tar(struct copying *x, struct archive_entry *e, const struct c
 	if (has_value && v->file != NULL)
 		add_holes(e, fileno(v->file));
 	status = write_header(x, e);
-	/* libarchive needs the bytes of holes too. */
+	/* Holes are passed as zeros, because libarchive expects all bytes of a sparse file. */
 	return status == CTL_DONE && has_value ? archive_each_piece(x, v, false, write_to_tar, NULL)
 	                                       : status;
 }

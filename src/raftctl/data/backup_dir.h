@@ -1,9 +1,10 @@
-/* A directory of daily backups. Several hosts and clusters may share one. A backup has the name
+/* A directory of daily backups, which several hosts and clusters may share. A backup's name has this form:
  *
  *   20261226T031500Z-CLUSTER@HOST[~ID][.no-majority].backup[.age]
  *
- * CLUSTER@HOST~ID is its maker, where ID is roster.cluster_id. The date is that of the maker's clock, so
- * only backup_order.h knows which backup has the newest data. */
+ * The part CLUSTER@HOST~ID is called the *maker*. ID is roster.cluster_id, which tells clusters of the same name apart.
+ * The date comes from the host's clock, which may be wrong. So use backup_order.h to find the backup with the newest
+ * data. */
 #ifndef RFS_RAFTCTL_DATA_BACKUP_DIR_H
 #define RFS_RAFTCTL_DATA_BACKUP_DIR_H
 
@@ -19,18 +20,20 @@
 struct backup_name {
 	char text[NAME_MAX + 1];
 	bool without_majority, is_encrypted, is_partial;
-	bool is_future; /* the date is later than the clock of this host */
-	bool has_index; /* backup_order.h has found `index`, the log index of the backup */
+	bool is_future; /* the date in the name is in the future, by this host's clock */
+	/* Whether `index`, the log index of the backup's data, is known. backup_order.c sets both fields. */
+	bool has_index;
 	uint64_t index;
-	uint64_t bytes; /* 0: not known */
+	uint64_t bytes; /* the size of the file; 0 if it is not known */
 };
-/* Whether `text` is the name of a backup, finished or not. If so, fill in `name` and `maker`. */
+/* Whether `text` is the file name of a finished or unfinished backup. If so, fill in `name`, and copy the part that
+ * names the cluster and the host to `maker`. */
 bool backup_name_parse(const char *text, struct backup_name *name, char maker[NAME_MAX + 1]);
-/* Returns the shell pattern that matches the part of a backup's name after the maker. */
+/* Returns a shell pattern for the end of a backup's file name, which follows the names of the cluster and the host. */
 const char *backup_name_end_pattern(bool without_majority);
 bool backup_name_is_of(const struct backup_name *name, const char *maker);
 bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b);
-/* For qsort(3): the latest date first, but dates in the future last. */
+/* A comparison for qsort(3) that puts the latest date first. Backups with a date in the future sort last. */
 int backup_name_compare_dates(const void *a, const void *b);
 
 /* Fill in name->text from the other fields. */
@@ -40,19 +43,20 @@ struct backup_list {
 	struct backup_name *at; /* sorted by backup_name_compare_dates(); the caller frees it */
 	size_t n, cap;
 };
-/* List the finished backups of `maker`, or all if it is NULL. `list` is all zero at first. */
+/* List the finished backups in `dir`. Unless `maker` is NULL, list only those whose names have this CLUSTER@HOST part.
+ * `list` must be zeroed before the call. */
 int backup_dir_list(const char *dir, const char *maker, struct backup_list *list,
                     struct rfs_err *err);
-/* Like backup_dir_list(), but the files are in `lines` of the form NAME;BYTES. With `is_partial`, list the
- * unfinished backups instead. */
+/* Like backup_dir_list(), but take the files from `lines`, a listing with one NAME;BYTES on each line. With
+ * `is_partial`, list the unfinished backups instead of the finished ones. */
 void backup_list_parse(struct backup_list *list, const char *lines, const char *maker,
                        bool is_partial);
 /* Count the backups in `list` that belong to another cluster than the backup `own`. */
 size_t backup_list_count_foreign(const struct backup_list *list, const struct backup_name *own);
-/* Reduce `list` to the backups of `maker`. */
+/* Remove the backups of other hosts and clusters from `list`, keeping those whose names contain `maker`. */
 void backup_list_select_maker(struct backup_list *list, const char *maker);
-/* Reduce `list`, which has the newest first, to the backups that must go so that `keep` remain. The
- * new backup `made` always remains, and so does the newest one that a majority has confirmed. */
+/* Reduce `list`, which must be sorted newest first, to the backups that must be deleted so that `keep` remain. Two are
+ * never selected: the new backup `made`, and the newest one that a majority of the nodes has confirmed. */
 void backup_list_select_expired(struct backup_list *list, const struct backup_name *made,
                                 uint64_t keep);
 

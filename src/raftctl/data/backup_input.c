@@ -38,8 +38,8 @@ static int load_own_plan(const struct ctl *ctl, struct backup_plan *plan, struct
 	return rc == 0 || rc == -ENOENT ? 0 : rfs_err_set(err, rc, "%s", why.msg);
 }
 
-/* Set `dir` to the latest directory of backups that is recorded in `settings_dir` (kept_backups.h), or else
- * to `usual`. Returns false if none is recorded, and `usual` does not exist. */
+/* Set `dir` to the directory in which the host has most recently left backups behind, according to the list in
+ * `settings_dir` (kept_backups.h). If that list is empty, set `dir` to `usual`, and return whether it exists. */
 static bool find_kept_dir(const char *settings_dir, const char *usual, char dir[PATH_MAX])
 {
 	struct kept_backups kept;
@@ -49,9 +49,9 @@ static bool find_kept_dir(const char *settings_dir, const char *usual, char dir[
 	return kept.n > 0 || access(dir, F_OK) == 0;
 }
 
-/* Find the backups of a host without settings: it has left its cluster, or is being restored. The place
- * depends on whether the host ran under systemd or with --foreground. If both places exist, --data-dir or
- * --foreground selects the second. */
+/* Find the backup directory of a host that has no settings, because it has left its cluster or is being restored. The
+ * directory depends on whether the host ran under systemd or with --foreground. If both directories exist, the one for
+ * systemd is used, unless the command has --data-dir or --foreground. */
 static void find_former_dir(const struct ctl *ctl, char dir[PATH_MAX])
 {
 	const char *given = ctl->args.data_dir;
@@ -82,8 +82,8 @@ static int find_own_dir(const struct ctl *ctl, char dir[PATH_MAX], struct rfs_er
 
 /* The private key of --identity. It is read only once, because its file may be a pipe. */
 struct identity {
-	const char *path; /* NULL: none was given */
-	int fd;           /* -1: not read yet */
+	const char *path; /* NULL if the command has no --identity */
+	int fd;           /* a file in memory with the key; -1 until the key has been read */
 	bool needs_plugin;
 };
 
@@ -136,9 +136,9 @@ static void list_clusters(const struct ctl *ctl, const char *dir, const struct b
 	}
 }
 
-/* Reduce `list`, which is not empty, to the backups of one cluster. After a cluster was lost, the latest
- * backup often belongs to a new and empty one. So `init` and `restore` make the user choose. Other commands
- * take the cluster with the latest backup. */
+/* Reduce `list`, which must not be empty, to the backups of one cluster. `init` and `restore` make the user choose the
+ * cluster, because after a disaster the latest backup often belongs to a new and empty cluster. Other commands take the
+ * cluster with the latest backup. */
 static int choose_cluster(struct ctl *ctl, const char *dir, struct backup_list *list,
                           struct rfs_err *err)
 {
@@ -175,8 +175,8 @@ static int choose_cluster(struct ctl *ctl, const char *dir, struct backup_list *
 
 /* ---- choosing a backup ---- */
 
-/* Print a notice if another backup has a later date in its name than the chosen one, which is the first in
- * `list`. */
+/* The first backup in `list` was chosen because it has the newest data. If another one has a later date in its name,
+ * tell the user why that one was not chosen. */
 static void explain_choice(const struct ctl *ctl, const struct backup_list *list)
 {
 	const struct backup_name *chosen = list->at, *last = chosen;
@@ -206,8 +206,8 @@ static int choose_newest(const struct ctl *ctl, const char *dir, struct backup_l
 	for (size_t i = 0; i < list->n; i++)
 		if (list->at[i].is_encrypted && key->path != NULL && read_identity(key, err) != 0)
 			return err->code;
-	/* Do not decrypt with a key that needs a plugin of age: the user might have to touch a hardware
-	 * token for each backup. */
+	/* Sorting may decrypt the start of each backup. Do not use a key that needs a plugin of age for that, because
+	 * the user might have to touch a hardware token each time. */
 	backup_order_sort(dir, list, key->needs_plugin ? -1 : key->fd);
 	explain_choice(ctl, list);
 	return 0;
@@ -232,7 +232,8 @@ static int find_newest(struct ctl *ctl, const char *dir, struct identity *key,
 	return rc;
 }
 
-/* Find the file for `name`: see BACKUP_INPUT_HELP. */
+/* Set in->path to the backup that `name` stands for. `name` is a file, a directory of daily backups, or the word
+ * "latest". */
 static int find_backup(struct ctl *ctl, const char *name, struct identity *key,
                        struct backup_input *in, struct rfs_err *err)
 {
@@ -278,7 +279,8 @@ static int open_file(struct backup_input *in, const char *path, struct identity 
 
 	if (f == NULL)
 		return rfs_err_set(err, -errno, "%s: %s", in->path, rfs_strerror(-errno));
-	n = pread(fileno(f), head, sizeof(head), 0); /* fails for a pipe */
+	/* pread() fails for a pipe. Piped input counts as encrypted if the user has given a private key. */
+	n = pread(fileno(f), head, sizeof(head), 0);
 	in->is_encrypted = n >= 0 ? age_is_encrypted(head, (size_t)n) : key->path != NULL;
 	if (!in->is_encrypted) {
 		in->file = f;
@@ -289,9 +291,9 @@ static int open_file(struct backup_input *in, const char *path, struct identity 
 	return rc;
 }
 
-/* Download the candidates for the newest backup into `dir`. If `remote` is a single file, it is stored as
- * ONLY_FILE, and `list` stays empty. For the remote to which this host copies its backups, the host's
- * settings replace --rclone-config. */
+/* Download the backups that may be the newest one from `remote` into `dir`. If `remote` is a single file, it is stored
+ * as ONLY_FILE, and `list` stays empty. If this host copies its own backups to the same remote, --rclone-config
+ * defaults to the file in the host's settings. */
 static int download_backups(struct ctl *ctl, const char *remote, const char *dir,
                             struct backup_list *list, struct rfs_err *err)
 {

@@ -21,16 +21,17 @@
 
 struct backup_input {
 	char path[PATH_MAX];
-	FILE *file; /* the plain text */
+	FILE *file; /* the backup's contents, already decrypted */
 	bool is_encrypted;
-	bool has_older; /* the directory has more backups */
+	bool has_older; /* the backup was chosen from a directory that has other ones */
 	struct rfs_err age_err;
 };
 
-/* Find and open the backup `name` (see BACKUP_INPUT_HELP), with the key of --identity. Prints the path if
- * it is not `name`. If a directory has backups of several clusters, `init` and `restore` make the user
- * choose one. `in` must not move until it is closed. Errors: RFS_ECONFIG: the key, the program age or the
- * user's choice is missing; -errno. */
+/* Find and open the backup `name`, which has one of the forms in BACKUP_INPUT_HELP. An encrypted backup is decrypted
+ * with the key of --identity. Prints the path if it differs from `name`. If a directory has backups of several
+ * clusters, `init` and `restore` make the user choose one. `in` must stay at the same address until it is closed.
+ *
+ * Errors: RFS_ECONFIG if the key, the program age or the user's choice is missing; otherwise -errno. */
 int backup_input_open(struct backup_input *in, struct ctl *ctl, const char *name,
                       struct rfs_err *err);
 /* Close the backup, and return `rc`, the result of reading it. If decrypting it has failed, return

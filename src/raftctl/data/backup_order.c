@@ -11,11 +11,13 @@
 #include "../../datadir/backup_file.h"
 #include "age.h"
 
-#define INDEX_XATTR "user.raftfs.index" /* in decimal; 0: older than all others */
+/* The extended attribute that holds a backup's log index, in decimal. The value 0 marks a backup as older than all
+ * others. */
+#define INDEX_XATTR "user.raftfs.index"
 #define INDEX_BYTES 24
 
-/* Errors are ignored, because a file system may lack extended attributes. The order then comes from the
- * backups' contents or dates. */
+/* Store the backup's log index in an extended attribute. Errors are ignored, because some file systems have no such
+ * attributes. The backups are then ordered by their contents or dates. */
 static void write_index(const char *dir, const struct backup_name *name, uint64_t index)
 {
 	char *path = mem_printf("%s/%s", dir, name->text), text[INDEX_BYTES];
@@ -63,8 +65,8 @@ static bool is_newer(const struct backup_name *a, const struct backup_name *b)
 	return a->index != b->index ? a->index > b->index : backup_name_compare_dates(a, b) < 0;
 }
 
-/* Two backups change places only if both have an index and belong to the same cluster. So a damaged backup
- * stays where its date puts it. */
+/* The list arrives sorted by date. Two backups change places only if both have a log index and belong to the same
+ * cluster. So a damaged backup stays where its date puts it. */
 void backup_order_sort(const char *dir, struct backup_list *list, int key)
 {
 	for (size_t i = 0; list->n > 1 && i < list->n; i++)
@@ -83,9 +85,9 @@ void backup_order_sort(const char *dir, struct backup_list *list, int key)
 	}
 }
 
-/* A majority has just confirmed `made`, so no earlier backup of its cluster has a higher index. One that
- * does must be from a former cluster with the same name and no id. Record the index 0 for it, so that it
- * does not count as the newest. */
+/* A majority of the nodes has just confirmed the backup `made`, so no earlier backup of the same cluster can have a
+ * higher log index. If one does, it must come from a former cluster that had the same name and no id. Set its recorded
+ * index to 0, so that it does not count as the newest. */
 static int demote_earlier_cluster(const char *dir, const char *maker,
                                   const struct backup_name *made, struct rfs_err *err)
 {
@@ -95,7 +97,7 @@ static int demote_earlier_cluster(const char *dir, const char *maker,
 	for (size_t i = 0; i < list.n; i++) {
 		struct backup_name *old = &list.at[i];
 
-		/* Another host may have begun its backup after this one. */
+		/* Skip a backup that another host has begun after `made`, because its index may rightly be higher. */
 		if (!backup_name_is_of(old, maker) && backup_name_compare_dates(old, made) < 0)
 			continue;
 		read_index(dir, old, -1);

@@ -8,11 +8,13 @@
 
 #include "backup_dir.h"
 
-/* Sort the list of `dir`, the newest data first. `key` is from age_open_identity(), or -1. */
+/* Sort `list`, the backups in `dir`, so that the newest data comes first. `key` is a private key from
+ * age_open_identity() for reading encrypted backups, or -1. */
 void backup_order_sort(const char *dir, struct backup_list *list, int key);
 
-/* Record made->index for the new backup `made`. Then delete the oldest backups of `maker`, so that
- * `keep` remain. `made` always remains, and so does the newest one that a majority has confirmed. */
+/* Record the log index of the new backup `made`. Then delete the oldest backups that have the same CLUSTER@HOST part
+ * `maker`, so that `keep` remain. `made` is never deleted, nor is the newest backup that a majority of the nodes has
+ * confirmed. */
 int backup_order_add(const char *dir, const char *maker, const struct backup_name *made,
                      uint64_t keep, struct rfs_err *err);
 

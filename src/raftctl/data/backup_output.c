@@ -113,7 +113,8 @@ static int read_back(struct backup_output *o, struct rfs_err *err)
 
 	if (fflush(o->file) != 0 || fsync(fd) != 0 || lseek(fd, 0, SEEK_SET) != 0)
 		return output_failed(o, err);
-	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* read the disk, not the cache */
+	/* Drop the cached pages, so that the check reads what is really on the disk. */
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 	plain = o->key != 0 ? age_decrypt(o->key, fd, true, &o->age_err)
 	                    : fopen(o->temporary, "re");
 	if (plain == NULL)

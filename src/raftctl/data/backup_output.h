@@ -1,8 +1,8 @@
-/* Writes the chunks of a backup to a file or to standard output, encrypted or not.
+/* Writes a backup, chunk by chunk, to a file or to standard output, and encrypts it if requested.
  *
- * A file is read back and checked before it gets its name. To make that possible, an encrypted file gets
- * one more recipient, whose key exists only in memory until the check has ended. If a newer release has made
- * the backup, only its checksums are checked (backup_is_newer()). */
+ * A file is read back and checked before it gets its final name. To make that possible, an encrypted file is also
+ * encrypted to a temporary key, which exists only in memory until the check has ended. If a newer release has made the
+ * backup, only its checksums are checked (backup_is_newer()). */
 #ifndef RFS_RAFTCTL_DATA_BACKUP_OUTPUT_H
 #define RFS_RAFTCTL_DATA_BACKUP_OUTPUT_H
 
@@ -13,9 +13,11 @@
 
 struct backup_output {
 	/* The caller sets these fields, and leaves the rest zero: */
-	const char *path;             /* "-": standard output */
-	const struct buf *recipients; /* see age.h; empty: no encryption */
-	/* Fail if the disk gets nearly full, long before a node on the same disk would run out of space. */
+	const char *path; /* "-": standard output */
+	/* The public keys to encrypt to, one on each line. If this is empty, the backup is not encrypted. */
+	const struct buf *recipients;
+	/* Set this to fail when the disk gets nearly full, well before a node on the same disk would run out of
+	 * space. */
 	bool spares_disk;
 
 	/* Results: */
@@ -23,9 +25,10 @@ struct backup_output {
 	uint64_t chunks, bytes, ms;
 
 	char temporary[PATH_MAX];
-	FILE *file;  /* NULL: no chunk was written yet */
-	FILE *plain; /* `file`, or the input of age */
-	int key;     /* for reading the file back; 0: none */
+	FILE *file;  /* the output; NULL until the first chunk is written */
+	FILE *plain; /* where the chunks go: `file` itself, or a pipe to age */
+	/* The descriptor of the temporary private key with which the file is read back, or 0. */
+	int key;
 	struct rfs_err age_err;
 	struct progress progress;
 };

@@ -20,7 +20,8 @@ static bool parse_keys(struct buf *recipients, const json_t *keys)
 	return json_is_array(keys);
 }
 
-/* Add the keys to `root`, free it, and return its text. */
+/* Add the public keys to the JSON object `root`, free the object, and return it as text. Returns NULL if a key is not
+ * UTF-8. */
 static char *format_with_keys(json_t *root, const struct buf *recipients)
 {
 	const char *lines = (const char *)recipients->data;
@@ -127,7 +128,7 @@ void backup_plan_follow(struct backup_plan *plan, const struct backup_policy *po
 
 /* ---- the settings of the cluster ---- */
 
-/* Takes `root`, which may be NULL. */
+/* Replace *policy by the settings in the JSON object `root`, if they are valid. Frees `root`, which may be NULL. */
 static bool take_policy(struct backup_policy *policy, json_t *root)
 {
 	const json_int_t keep = json_integer_value(json_object_get(root, "keep"));

@@ -22,7 +22,8 @@ char *backup_remote_path(const char *remote, const char *name)
 
 /* ---- listing and deleting ---- */
 
-/* If `remote` is a file and not a directory, `rclone lsf` prints one line with the name of that file. */
+/* Whether `lines`, the output of `rclone lsf`, shows that `remote` is a file and not a directory. For a file, rclone
+ * prints a single line with its name. */
 static bool is_listing_of_file(const char *remote, const char *lines)
 {
 	const char *name = basename(strchr(remote, ':') + 1), *end = strchr(lines, '\n');
@@ -84,8 +85,8 @@ int backup_remote_delete_partial(const struct rclone *r, const char *remote, con
 	return rc;
 }
 
-/* The test file has a random name, because the remote may forbid overwriting. A missing bucket needs
- * `rclone mkdir`, because the other calls do not create one. */
+/* The test file has a random name, because the remote may forbid overwriting. If the bucket is missing, it is created
+ * with `rclone mkdir`, because the other rclone commands do not create it. */
 int backup_remote_probe(const struct rclone *r, const char *remote,
                         struct backup_remote_traits *traits, struct rfs_err *err)
 {

@@ -1,4 +1,4 @@
-/* Chooses the state for a backup, and copies it. */
+/* Chooses the node and the log index from which a backup is made, and copies the data. */
 #include "backup_source.h"
 
 #include <errno.h>
@@ -61,7 +61,8 @@ struct receiving {
 	struct rfs_err *err;
 };
 
-/* Start the backup again after a node has failed. A backup to standard output fails instead. */
+/* Discard the partial backup after the sending node has failed, so that the backup can start again. A backup to
+ * standard output cannot be taken back, so it fails instead. */
 static void restart_backup(struct receiving *r, const struct rfs_err *why)
 {
 	if (r->to->file == stdout) {
@@ -132,8 +133,8 @@ int backup_source_copy(struct backup_source *from, struct ctl *ctl, struct backu
 	int rc = from->stopped_dir != NULL ? read_stopped_node(from, to, err)
 	                                   : receive_backup(from, ctl, to, err);
 
-	/* The index cannot be read from a newer format, but the daily backups are ordered by it. Use its
-	 * lower bound. */
+	/* If a newer release has made the backup, this program cannot read its log index. The daily backups are ordered
+	 * by that index, so use the lowest value that it can have. */
 	if (to->info.newer_format != 0)
 		to->info.pos.index = from->min_index;
 	return backup_output_end(to, rc, err);

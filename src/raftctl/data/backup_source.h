@@ -6,29 +6,30 @@
 #include "backup_output.h"
 
 struct backup_source {
-	const char *stopped_dir; /* the directory of a stopped node; NULL: ask the nodes */
-	raft_index min_index;    /* the backup contains at least this log entry */
+	/* The data directory of a stopped node to read from. If this is NULL, a running node sends the backup. */
+	const char *stopped_dir;
+	raft_index min_index; /* the backup must include the log entries up to this index */
 	bool with_history;
 	bool without_majority;
-	/* Only set without a majority: the node that has applied the most entries, and the last index of
-	 * its log. */
+	/* If no majority has confirmed the backup, these are the node whose data is used, and the last index in that
+	 * node's log. */
 	raft_id node_id;
 	raft_index log_last;
 };
 
-/* Set from->min_index so that the backup has every change that was acknowledged before this call. Errors:
- * those of ctl_wait(); prints no message. */
+/* Do a linearizable read, and set from->min_index so that the backup will have every change that was acknowledged
+ * before this call. Returns the errors of ctl_wait(), without printing them. */
 int backup_source_ask_majority(struct backup_source *from, struct ctl *ctl);
-/* Choose the newest state that a running node has. Errors: RFS_ENOQUORUM: no node with data answers;
- * those of survey_refused(). */
+/* For a backup without a majority: choose the running node that has applied the most entries. Errors: RFS_ENOQUORUM if
+ * no node with data answers, and those of survey_refused(). */
 int backup_source_ask_nodes(struct backup_source *from, struct ctl *ctl, struct rfs_err *err);
 
-/* Write the whole backup to `to`, and call backup_output_end(). With from->stopped_dir, `ctl` needs no
- * connection. */
+/* Write the whole backup to `to`, and finish it with backup_output_end(). If from->stopped_dir is set, `ctl` need not
+ * be connected. */
 int backup_source_copy(struct backup_source *from, struct ctl *ctl, struct backup_output *to,
                        struct rfs_err *err);
-/* Call this after backup_source_copy(). Prints what was not checked, and what a backup without a majority
- * may lack. */
+/* Call this after backup_source_copy(). It warns if the backup could not be fully checked, and if it may lack changes
+ * because no majority has confirmed it. */
 void backup_source_warn(const struct backup_source *from, const struct ctl *ctl,
                         const struct backup_output *made);
 

@@ -1,4 +1,4 @@
-/* The options that confirm `raftctl recover`. */
+/* The names of the options with which the user confirms the risks of `raftctl recover`. */
 #ifndef RFS_RAFTCTL_DATA_CMD_RECOVER_H
 #define RFS_RAFTCTL_DATA_CMD_RECOVER_H
 

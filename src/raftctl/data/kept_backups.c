@@ -1,4 +1,4 @@
-/* Reads and writes the list of the directories with kept backups. */
+/* Reads and writes the list of directories in which this host has left old backups behind. */
 #include "kept_backups.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* The directories in which a host has left backups behind, after `raftctl leave` or a new --backup-dir.
- * A file beside the host's settings has one on each line, the latest first. */
+/* The directories in which a host has left backups behind, after `raftctl leave` or a change of --backup-dir. A file
+ * beside the host's settings lists them, one on each line, with the latest first. */
 #ifndef RFS_RAFTCTL_DATA_KEPT_BACKUPS_H
 #define RFS_RAFTCTL_DATA_KEPT_BACKUPS_H
 
@@ -16,7 +16,7 @@ struct kept_backups {
 	size_t n;
 };
 
-/* Read the file in `settings_dir`. If that fails, the list is empty. */
+/* Read the list of directories from KEPT_BACKUPS_FILE in `settings_dir`. If that fails, the list is empty. */
 void kept_backups_read(struct kept_backups *kept, const char *settings_dir);
 /* Like kept_backups_read(), for the directory of `cluster_file`. Leaves out the directories that no longer
  * have backups. A directory that cannot be read within `timeout_ms` stays in the list. */

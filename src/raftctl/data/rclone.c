@@ -17,14 +17,16 @@
 #include "../../base/subprocess.h"
 #include "../core/ctl.h"
 
-#define TIMEOUTS_MAX        6u                    /* rclone tries a request several times */
-#define UPLOAD_BYTES_PER_MS 32u                   /* a slower upload counts as hanging */
-#define UPLOAD_MS_MAX       (10ull * 3600 * 1000) /* an upload must end before the next daily backup */
-#define POLL_MS             200
-#define PIECE_BYTES         65536u
-#define MESSAGES_BYTES      16384u
-#define WORD_BYTES_MAX      20u
-#define TEXT_BYTES_MAX      (64u << 20)
+/* rclone retries each request, so it only counts as hanging after this many timeouts without output. */
+#define TIMEOUTS_MAX        6u
+#define UPLOAD_BYTES_PER_MS 32u /* an upload below this speed counts as hanging */
+/* The time limit for an upload, which must end before the next daily backup begins. */
+#define UPLOAD_MS_MAX  (10ull * 3600 * 1000)
+#define POLL_MS        200
+#define PIECE_BYTES    65536u
+#define MESSAGES_BYTES 16384u
+#define WORD_BYTES_MAX 20u
+#define TEXT_BYTES_MAX (64u << 20)
 
 enum { EXIT_NO_DIRECTORY = 3, EXIT_NO_FILE = 4, EXIT_NOT_STARTED = 127 };
 
@@ -72,7 +74,8 @@ static bool changes_output(const char *name)
  * option. */
 static char **choose_variables(const struct rclone *r, const struct rclone_call *call)
 {
-	static char in_place[] = "RCLONE_INPLACE=true"; /* upload without a temporary name */
+	/* Makes rclone upload directly to the given name, instead of a temporary one. */
+	static char in_place[] = "RCLONE_INPLACE=true";
 	static char has_bucket[] = "RCLONE_S3_NO_CHECK_BUCKET=true";
 	size_t n = 0, cap = 0;
 	char **chosen = mem_grow(NULL, &cap, 2, sizeof(*chosen));
@@ -106,7 +109,8 @@ static pid_t start_rclone(const struct rclone *r, const struct rclone_call *call
 
 	while (*arg != NULL)
 		arg++;
-	/* Resolve symbolic links, because rclone 1.60 would replace the link when it saves a token. */
+	/* Resolve symbolic links in the path of the configuration file. rclone 1.60 would replace a link by a regular
+	 * file when it saves an access token. */
 	if (r->config != NULL) {
 		*arg++ = "--config";
 		*arg++ = realpath(r->config, config) != NULL ? config : r->config;

@@ -49,7 +49,8 @@ int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *)
 	here = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	locale = mem_strdup(setlocale(LC_CTYPE, NULL));
 	progress_begin(&x->progress, ctl->args.command->name, 0, true);
-	/* In the locale that the shell has set, libarchive would normalize the accents in names. */
+	/* Use the C locale during the copy. In the locale that raftctl's shell sets, libarchive would normalize
+	 * accented characters in file names. */
 	(void)setlocale(LC_CTYPE, "C");
 	status = copy(x);
 	(void)setlocale(LC_CTYPE, locale);

@@ -1,4 +1,4 @@
-/* The list of the delegated commands. Only raftfs links this file, and thus this folder. */
+/* The list of the commands that raftfs runs on behalf of raftctl. Only raftfs links this file, and thus this folder. */
 #include "delegated.h"
 
 #include <string.h>
@@ -31,6 +31,7 @@ bool delegated_is_asked(int argc, char **argv)
 
 int delegated_main(int argc, char **argv)
 {
-	(void)prctl(PR_SET_NAME, "raftctl"); /* ps(1) must not show this process as a mount */
+	/* Rename the process, so that ps(1) shows it as raftctl, and nobody takes it for a mount. */
+	(void)prctl(PR_SET_NAME, "raftctl");
 	return ctl_main(argc - 1, argv + 1, commands);
 }

@@ -1,12 +1,12 @@
-/* Lets raftfs run the commands that raftctl delegates to it (../start/start.h). */
+/* Lets raftfs run those commands of raftctl that need RocksDB or libarchive (../start/start.h). */
 #ifndef RFS_RAFTCTL_DELEGATED_DELEGATED_H
 #define RFS_RAFTCTL_DELEGATED_DELEGATED_H
 
 #include <stdbool.h>
 
-/* Whether raftctl has executed this raftfs in order to delegate a command to it. */
+/* Whether raftctl has executed this raftfs to have it run a command. */
 bool delegated_is_asked(int argc, char **argv);
-/* Run such a command line, and return the exit code of raftctl. */
+/* Run the raftctl command in `argv`, and return its exit code. Call this if delegated_is_asked() is true. */
 int delegated_main(int argc, char **argv);
 
 #endif

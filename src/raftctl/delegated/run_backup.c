@@ -15,8 +15,8 @@ static bool has_digest(const struct backup_info *info)
 	return info->digest != 0 || !backup_is_newer(info);
 }
 
-/* Print and free `o`. First add whether the records were checked, and set the fields to null that this
- * program cannot read in a newer release's backup. */
+/* Print the JSON object `o`, and free it. This adds the member "records_checked". If a newer release has made the
+ * backup, the members that this program cannot read from it become null. */
 static void print_json(json_t *o, const struct backup_info *info)
 {
 	(void)json_object_set_new(o, "records_checked", json_boolean(!backup_is_newer(info)));
@@ -99,7 +99,8 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 
 	if (status != CTL_DONE || (status = choose_source(ctl, &from)) != CTL_DONE)
 		return status;
-	if (strcmp(to.path, "-") != 0) /* so that the unfinished file is removed */
+	/* Catch signals, so that an interrupted backup can remove its unfinished file. */
+	if (strcmp(to.path, "-") != 0)
 		ctl_catch_stop_signals(ctl);
 	if (backup_source_copy(&from, ctl, &to, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "no backup was made: %s", err.msg);

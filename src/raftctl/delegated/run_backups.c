@@ -43,7 +43,8 @@ static void print_settings(const struct host *h, const struct backup_plan *plan)
 		host_print_step("the last copy failed: %s", report.copy.error);
 }
 
-/* Name the settings of the cluster, if it has any, and say whether this host follows them. */
+/* Print the cluster-wide backup settings that differ from the defaults, and whether this host follows or overrides
+ * them. */
 static void print_policy(const struct backup_plan *plan, const struct backup_policy *policy)
 {
 	static const char own[] = "this host has its own setting", follows[] = "this host follows";

@@ -1,4 +1,4 @@
-/* Runs 'raftctl deploy': its options, its questions, and the order of its stages. */
+/* Runs 'raftctl deploy': checks its options, asks for confirmation, and calls the stages in ../deploy/. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,8 +36,8 @@ static uint64_t count_old_files(const struct deploy_name *name, bool only_remove
 	return n;
 }
 
-/* Set *most to the number of files that --max-remove allows to be removed. A percentage refers to `all`.
- * Returns false if the option's value is invalid. */
+/* Set *most to the number of files that --max-remove allows to be removed. The option may give a percentage of `all`
+ * files. Returns false if its value is invalid. */
 static bool find_max_remove(const struct deploy *d, uint64_t all, uint64_t *most)
 {
 	const char *given = ctl_args_option(&d->ctl->args, "max-remove");

@@ -4,8 +4,8 @@
 
 struct ctl;
 
-/* Copy the files of the directory `key` to the directory or tar file `path`, and print the result.
- * `only`: see struct copying. Returns an exit code. */
+/* Copy the files of the cluster's directory `key` to the local directory or tar file `path`, and print the result.
+ * Unless `only` is NULL, just the file with that name is copied. Returns an exit code. */
 int export_files(struct ctl *ctl, const char *path, const char *key, const char *only);
 
 #endif

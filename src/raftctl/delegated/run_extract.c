@@ -22,7 +22,7 @@ static void read_backup(struct ctl *ctl, const struct fs_op *op, struct fs_resul
 	*res = (struct fs_result){.err = -EIO};
 }
 
-/* Add everything below the directory `top` to `all`, with whole keys as names. */
+/* Add all files below the directory with inode `top` and path `key` to `all`. Each entry is named by its full path. */
 static int collect_tree(struct ctl *ctl, const char *key, uint64_t top, struct ctl_dir *all)
 {
 	struct buf path = {0};
@@ -115,7 +115,7 @@ static int open_backup(struct ctl *ctl, struct backup_view **view, struct rfs_er
 	        &in, backup_view_open(view, in.file, in.path, in.is_encrypted, err), err);
 }
 
-/* Unlike export, extract does not replace a tar file. */
+/* Fail if --to names an existing tar file. Unlike export, extract never replaces one. */
 static int check_target(struct ctl *ctl)
 {
 	struct copying x = {.ctl = ctl, .path = ctl_args_option(&ctl->args, "to")};
@@ -149,7 +149,9 @@ int run_extract(struct ctl *ctl)
 		return status;
 	if (open_backup(ctl, &view, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
-	local = ctl_new_second(ctl); /* the shell may be connected to a cluster */
+	/* Read the backup through a second `struct ctl`, because in raftctl's shell the first one may be connected to a
+	 * cluster. */
+	local = ctl_new_second(ctl);
 	local->args = ctl->args;
 	local->timeout_ms = ctl->timeout_ms;
 	local->read_local = read_backup;

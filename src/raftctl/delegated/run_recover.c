@@ -117,8 +117,8 @@ static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
 	}
 }
 
-/* Ask the nodes, and ignore those of other clusters. Without a cluster file, the client also accepts a
- * foreign node that now has the address of a lost one. */
+/* Ask the nodes for their status, and treat those of other clusters as unreachable. Without a cluster file, the client
+ * would accept a node of another cluster that has taken over the address of a lost member. */
 static struct survey *ask_own_cluster(struct ctl *ask, const char *cluster)
 {
 	struct survey *s = ctl_survey(ask, ASK_MS, ASK_MS);
@@ -161,7 +161,8 @@ static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
 	        why.msg);
 }
 
-/* `file`: the cluster file, for its certificates; NULL: there is none. */
+/* Ask the other members whether they still run, and refuse the recovery if a majority does. `file` is the cluster file
+ * that names the certificates for connecting, or NULL. */
 static int check_majority_is_lost(struct ctl *ctl, const struct survivor *s,
                                   const struct survivor_plan *plan, const char *file)
 {
@@ -188,7 +189,7 @@ static enum ctl_exit exit_of(const struct rfs_err *err)
 	return ctl_exit_of(err->code == -EBUSY ? RFS_EIDENTITY : err->code);
 }
 
-/* Keep the nodes of --keep, such as "1,3", as voters. */
+/* Keep the nodes that --keep lists, such as "1,3", as voters of the recovered cluster. */
 static int choose_voters(const struct ctl *ctl, struct survivor *s, struct rfs_err *err)
 {
 	const char *text = ctl_args_option(&ctl->args, "keep");
@@ -231,7 +232,8 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, co
 		                 "nothing was changed. To make this change, add --" RECOVER_YES);
 	if (survivor_recover(s, &err) != 0)
 		return ctl_error(ctl, exit_of(&err), "%s", err.msg);
-	survivor_get_plan(s, &plan); /* a migration may have shortened the log */
+	/* Get the figures again, because converting the data of an older release may have shortened the log. */
+	survivor_get_plan(s, &plan);
 	if (ctl->args.json)
 		print_result_json(dir, &plan, true);
 	else
@@ -239,7 +241,8 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, co
 	return CTL_DONE;
 }
 
-/* A host from `raftctl init --foreground` has its cluster file beside the folder of its nodes. */
+/* Find the cluster file for the node directory `dir`. On a host that was set up with --foreground, that file is two
+ * levels above it. Returns NULL if it is not there. */
 static const char *find_file_of_host(const char *dir, char path[CONFIG_PATH_MAX])
 {
 	const int n = snprintf(path, CONFIG_PATH_MAX, "%s/../../" HOST_CLUSTER_FILE, dir);
@@ -260,7 +263,9 @@ int run_recover(struct ctl *ctl)
 		rc = config_load(&cfg, path, &err);
 		file = &cfg;
 	}
-	if (rc != 0 && rc != -ENOENT) /* the file is only needed if the data lacks the members */
+	/* A missing cluster file is not an error here. The file is only needed if the node's data does not list the
+	 * members. */
+	if (rc != 0 && rc != -ENOENT)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	if (config_absolute(ctl->args.operands[0], dir, &err) != 0 ||
 	    survivor_open(&s, dir, file, &err) != 0)

@@ -10,12 +10,12 @@
 
 struct restoring {
 	struct config config;
-	const struct config_node *node; /* the node to create */
-	char dir[CONFIG_PATH_MAX];      /* data directory of that node */
+	const struct config_node *node; /* the node whose data is created from the backup */
+	char dir[CONFIG_PATH_MAX];      /* the data directory to create for the node */
 	struct backup_info info;
 };
 
-/* Choose the node to create, and find its directory. */
+/* Choose the node whose data is to be restored, and find the path of its data directory. */
 static int parse_options(const struct ctl *ctl, struct restoring *r, struct rfs_err *err)
 {
 	const char *id_text = ctl_args_option(&ctl->args, "id");
