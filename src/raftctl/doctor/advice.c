@@ -22,7 +22,7 @@ static void add_option(struct command_part *o, const char *name, const char *val
 	               words_quote(value).text);
 }
 
-/* ---- commands for a host from init or join ---- */
+/* ---- commands for a host that `raftctl init` or `raftctl join` has set up ---- */
 
 static void add_data_dir(struct command_part *o, const struct host *h)
 {
@@ -77,7 +77,8 @@ void advise_setup(struct diagnosis *d)
 		report_step(d->report, "raftctl init%s", o.text);
 }
 
-/* Add a step with the options that give a new certificate the role and the groups of the present one. */
+/* Advise the command `before`, followed by --role and --group options and by `after`. The options give a new
+ * certificate the same role and groups as this host's present one. */
 static void advise_same_role(struct diagnosis *d, const char *before, const char *after)
 {
 	const struct facts *f = d->facts;
@@ -95,8 +96,8 @@ static void advise_same_role(struct diagnosis *d, const char *before, const char
 	buf_free(&text);
 }
 
-/* Advise creating a token with this host's role and groups. `is_listed`: the roster still has the old
- * certificate, so the cluster knows them. */
+/* Advise creating a join token that gives this host its present role and groups. `is_listed` says that the cluster
+ * still lists the old certificate, so that `token --like` can copy them from there. */
 static void advise_same_token(struct diagnosis *d, bool is_listed)
 {
 	const struct facts *f = d->facts;
@@ -119,7 +120,8 @@ static void advise_same_token(struct diagnosis *d, bool is_listed)
 	}
 }
 
-/* Advise granting the host's access rules again. They name its old key, and joining again creates a new key. */
+/* Advise granting the host's access rules again. The existing rules refer to its old key, and joining again creates a
+ * new key. */
 static void advise_same_rules(struct diagnosis *d)
 {
 	const struct access_table *t = d->facts->rights;
@@ -150,7 +152,9 @@ void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 		report_step(d->report, "# " ADVICE_TWO_SERVERS);
 	advise_host_command(d, force ? "leave --force" : "leave",
 	                    "renames the data of this host, and deletes none");
-	if (replaces && h->is_witness) /* the certificate of a witness may remove no other node */
+	/* A witness may not remove other nodes, so it cannot use `join --replace`. Another host must remove its old
+	 * node. */
+	if (replaces && h->is_witness)
 		report_step(d->report, "raftctl member remove %llu  # " ADVICE_ON_WORKING_HOST,
 		            ull(h->id));
 	advise_same_token(d, replaces);
@@ -169,9 +173,9 @@ void advise_stopping_left_out(struct diagnosis *d, const struct survey_node *n)
 	            ull(n->at.id), n->at.host);
 }
 
-/* Several nodes that `recover` has left out may still accept each other. They could confirm the `raftctl
- * leave`, which would then delete this host's data. So they are stopped first, unless the host has proof
- * that it is revoked. */
+/* Other nodes that `raftctl recover` has excluded may still form a cluster with this one. They could confirm the
+ * `raftctl leave`, which would then delete this host's data. So the advice stops them first, unless this host already
+ * has proof that its certificate is revoked. */
 void advise_returning(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -212,7 +216,7 @@ void advise_new_service(struct diagnosis *d)
 	advise_same_role(d, "raftctl cert create --help  # shows how to get a new one. Use", "");
 }
 
-/* ---- commands that only show something ---- */
+/* ---- commands that only show information ---- */
 
 void advise_doctor_on(struct diagnosis *d, const struct survey_node *n)
 {
@@ -259,7 +263,8 @@ void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *
 
 /* ---- commands for a node ---- */
 
-/* Files that root creates in the data directory would keep the node from starting. */
+/* Returns the prefix that runs a command as the node's user, or "" if doctor runs as that user. Files that root creates
+ * in the data directory would keep the node from starting. */
 static struct command_part as_user_of(const struct node_facts *node)
 {
 	struct command_part o = {""};

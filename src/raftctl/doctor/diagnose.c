@@ -41,8 +41,8 @@ static void run_check(struct diagnosis *d, const struct check *check)
 	}
 }
 
-/* Replace all findings, because a command such as join or rebuild is running. It stops and starts programs,
- * and changes the members, so following any advice would disturb it. */
+/* Replace all findings by the advice to wait, because a command such as join or rebuild is running. That command stops
+ * and starts programs and changes the members, so following any other advice would disturb it. */
 static void report_running_command(const struct facts *f, struct report *r)
 {
 	report_clear(r);

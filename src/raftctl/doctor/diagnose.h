@@ -1,13 +1,14 @@
-/* Turns the facts into findings and advice, without I/O. There are three rules:
+/* Turns the facts that `raftctl doctor` has gathered into findings and advice, without I/O. There are three rules:
  *
- * Only a cause is a problem. Causes are checked before their effects. An effect is skipped, or is a
- * warning if the user should know of it.
+ * Only a root cause is reported as a problem. Causes are checked before their effects. An effect is skipped, or becomes
+ * a warning if the user should know of it.
  *
- * A step that gives up data or a member is advised only if the facts prove that it is right, and
- * that it can succeed. No fact proves that another host is lost for good, so such steps follow
- * report_only_if(), and only if no fact contradicts that.
+ * A step that discards data or removes a member is advised only if the facts prove that it is right, and that it can
+ * succeed. No fact can prove that another host is lost for good. So steps that assume this are marked with
+ * report_only_if(), and are omitted if a fact contradicts the assumption.
  *
- * Each warning and problem has a step. No step is `raftctl status`, because that command advises doctor.
+ * Each warning and each problem comes with a step to take. That step is never `raftctl status`, because that command
+ * advises running doctor.
  *
  * This is the shared header of diagnose.c and the files diagnose_*.c, which contain the checks. */
 #ifndef RFS_RAFTCTL_DOCTOR_DIAGNOSE_H
@@ -16,7 +17,7 @@
 #include "facts.h"
 #include "report.h"
 
-/* Fill the empty report `r`. */
+/* Run all checks on the facts, and add their findings to `r`, which must be empty. */
 void diagnose(const struct facts *f, struct report *r);
 
 /* ---- for the files diagnose_*.c ---- */
@@ -25,21 +26,23 @@ struct diagnosis {
 	const struct facts *facts;
 	struct report *report;
 
-	/* Derived from the facts, because most checks need them: */
-	const struct survey *survey;                        /* NULL: the nodes could not be asked */
-	const struct survey_node *sorted[SURVEY_NODES_MAX]; /* see ctl_sort_nodes() */
+	/* The next fields are derived from the facts once, because most checks need them. */
+	/* The status of all nodes. NULL if they could not be asked. */
+	const struct survey *survey;
+	/* The nodes of `survey`, sorted by id and without duplicates. */
+	const struct survey_node *sorted[SURVEY_NODES_MAX];
 	size_t n_sorted;
 	bool has_quorum;
 
-	/* A check sets these flags when it finds the cause of such a symptom. Later checks then do not
-	 * report the symptom as a problem of its own. */
+	/* A check sets one of these flags when it has found the cause of the symptom in the flag's name. Later checks
+	 * then do not report that symptom as a separate problem. */
 	bool explains_all;
 	bool explains_stopped_node;
 	bool explains_stopped_mount;
 	bool explains_no_quorum;
 };
 
-/* The step for a warning that is the effect of an earlier problem. */
+/* The advice for a warning that is only the effect of a problem further up in the report. */
 #define DIAGNOSE_AGAIN "raftctl doctor  # again, when the problem above is solved"
 
 /* ---- the checks, by file; diagnose() sets their order ---- */
@@ -65,11 +68,12 @@ void diagnose_rights(struct diagnosis *d);    /* diagnose_rights.c */
 
 /* ---- diagnose_data.c: helpers for the other checks ---- */
 
-/* Report on a node whose data is damaged or lost. Returns false if it is not. */
+/* If the node's data is damaged or lost, report that with advice, and return true. */
 bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node);
-/* Whether the other nodes can give the node new data: they have a leader, and a majority without it. */
+/* Whether `node` can be rebuilt from the other nodes, because they have a leader and form a majority without it. */
 bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *node);
-/* Add the last resort, `raftctl recover`, to a finding about a missing majority, if the facts allow it. */
+/* Add `raftctl recover` as the last resort to the advice for a lost majority, unless the facts show that a majority may
+ * still exist. */
 void diagnose_lost_majority(struct diagnosis *d);
 
 #endif

@@ -1,7 +1,9 @@
-/* Reports nodes whose data differs, and nodes that have gone back in time (docs/operate/emergencies.md).
+/* Reports nodes whose data has diverged from that of the others, and nodes that were rolled back to an old disk image
+ * (docs/operate/emergencies.md).
  *
- * Only the user can know which side has the right data. So the advice first saves both sides, and then
- * offers both ways. Its commands are for the host of the diverged node. */
+ * A divergence has two *sides*: the diverged node, and the nodes that it disagrees with. Only the user can know which
+ * side has the right data. So the advice first backs up both sides, and then shows how to continue with either. Its
+ * commands are meant for the host of the diverged node. */
 #include <stdio.h>
 #include <string.h>
 #include "../../base/log.h"
@@ -12,11 +14,11 @@
 
 struct sides {
 	const struct survey_node *diverged;
-	/* The other side: the leader, or without a leader a node whose data differs. NULL: no such node
-	 * answers. */
+	/* A node that disagrees with `diverged`: the leader if there is one, or else any node whose data differs. NULL
+	 * if no such node answers. */
 	const struct survey_node *other;
 	bool has_majority;
-	struct shell_word dir; /* where the backups of both sides are saved */
+	struct shell_word dir; /* the directory for the backups of both sets of data */
 };
 
 static bool says_differs(const struct survey_node *from, raft_id id)
@@ -43,7 +45,7 @@ static void find_other_side(const struct survey *s, struct sides *sides)
 	}
 }
 
-/* Advise starting the nodes that do not answer, because each of them may give one side a majority. Returns
+/* Advise starting the nodes that do not answer, because any of them may decide which data has the majority. Returns
  * whether there is such a node. */
 static bool advise_starting_others(struct diagnosis *d)
 {
@@ -62,7 +64,8 @@ static bool advise_starting_others(struct diagnosis *d)
 
 /* ---- saving and comparing ---- */
 
-/* A backup of the stopped node also has the entries that the node has not applied. */
+/* Advise backing up the data of the diverged node and of the majority, and comparing the two. The node is stopped for
+ * its backup, so that the backup also includes the log entries that it has not applied. */
 static void advise_saving(struct diagnosis *d, const struct node_facts *node,
                           const struct sides *sides)
 {
@@ -90,10 +93,10 @@ static void advise_saving(struct diagnosis *d, const struct node_facts *node,
 	        dir, id, dir);
 }
 
-/* ---- continuing with the diverged node ---- */
+/* ---- continuing with the data of the diverged node ---- */
 
-/* Whether `n` would still be diverged after the recovery. A recovery resolves only conflicts with the
- * recovered node, and `n` may also conflict with a third node. */
+/* Whether node `n` would still count as diverged after `raftctl recover` on the diverged node. A recovery only resolves
+ * conflicts with the recovered node, but the data of `n` may also conflict with that of a third node. */
 static bool would_stay_diverged(const struct sides *sides, const struct survey_node *n)
 {
 	for (size_t i = 0; i < n->status.n_members; i++)
@@ -103,8 +106,8 @@ static bool would_stay_diverged(const struct sides *sides, const struct survey_n
 	return false;
 }
 
-/* Whether `n` should stay a voter in the recovery: it must be able to vote for the recovered node. A Raft
- * snapshot will replace its data. */
+/* Whether node `n` should stay a voter when `raftctl recover` is run on the diverged node. It should if it will be able
+ * to vote for that node. Its own data does not matter, because a Raft snapshot will replace it. */
 static bool stays_voter(const struct sides *sides, const struct survey_node *n)
 {
 	const struct wire_member *m = survey_member_of(&sides->diverged->status, n->at.id);
@@ -113,8 +116,8 @@ static bool stays_voter(const struct sides *sides, const struct survey_node *n)
 	       n->status.last != 0 && !n->status.is_rolled_back && !would_stay_diverged(sides, n);
 }
 
-/* Advise stopping or starting the other nodes; `verb` is "stop" or "start". The leader keeps running,
- * because without its followers it can commit nothing. */
+/* Advise stopping or starting the other nodes, depending on whether `verb` is "stop" or "start". The leader is left
+ * running: it cannot commit anything once its followers are stopped. */
 static void advise_other_nodes(struct diagnosis *d, const struct sides *sides, const char *verb)
 {
 	const struct survey *s = d->survey;
@@ -173,7 +176,8 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	char dir[FACTS_PATH_MAX + 32];
 	bool is_any_missing, may_leave = false;
 
-	/* The log of a diverged node does not grow, so each report names the same directory. */
+	/* Name the backup directory after the node's last log index. The log of a diverged node does not grow, so
+	 * repeated runs of doctor name the same directory. */
 	(void)snprintf(dir, sizeof(dir), "%s.sides-%llu", node->data_dir,
 	               ull(sides->diverged->status.last));
 	sides->dir = words_quote(dir);
@@ -215,7 +219,8 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	            may_leave ? ". 'leave' moves them to " HOST_NODES_DIR ".left-TIME" : "");
 }
 
-/* Advise starting this host's node, because doctor needs its status before it can help to choose a side. */
+/* Advise starting this host's diverged node. Doctor needs its status before it can help the user to choose which data
+ * to keep. */
 static void advise_starting_own(struct diagnosis *d, const struct node_facts *node)
 {
 	if (!node->lock.is_held && !d->facts->is_supervised)
@@ -225,7 +230,7 @@ static void advise_starting_own(struct diagnosis *d, const struct node_facts *no
 	            ull(node->at.id));
 }
 
-/* Append "DATE, PATH, by AUTHOR", as far as these are known. */
+/* Append a description of a node's last change as "DATE, PATH, by AUTHOR". Unknown parts are left out. */
 static void put_change(struct buf *out, const struct wire_change *c)
 {
 	buf_printf(out, "%s",
@@ -281,8 +286,9 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 	d->explains_no_quorum |= !sides.has_majority;
 }
 
-/* A witness has no data to save or to continue with, so the advice is a rebuild. While that is impossible,
- * this is only a warning, because the servers must be repaired first. */
+/* Report a witness whose log has diverged. A witness stores no files, so nothing needs saving, and the advice is to
+ * rebuild it. If a rebuild is not possible yet, this is only a warning, because the nodes with data must be repaired
+ * first. */
 static void report_diverged_witness(struct diagnosis *d, const struct survey_node *n)
 {
 	const struct node_facts *own = facts_own_node(d->facts, n->at.id);
@@ -317,8 +323,9 @@ static bool is_any_silent(const struct diagnosis *d)
 	return false;
 }
 
-/* A rolled-back node votes again when it has heard from all voters. So it causes a missing quorum only if a
- * node does not answer. Otherwise later checks find the cause. */
+/* Report a node that was rolled back to an old disk image. Such a node votes again once it has heard from all voters.
+ * So it is blamed for a missing quorum only if some node does not answer. Otherwise later checks find the real
+ * cause. */
 static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
 {
 	const bool has_leader = n->status.leader_id != 0;
@@ -337,8 +344,8 @@ static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
 	}
 }
 
-/* Without a majority, both sides are diverged, but that is only one problem. Returns the node to report it
- * for, preferably one of this host; NULL: none. */
+/* Choose the diverged node to report first, preferably one on this host, or return NULL if there is none. Without a
+ * majority, all nodes in a conflict count as diverged, but the conflict should be reported only once. */
 static const struct survey_node *find_main_diverged(const struct facts *f)
 {
 	const struct survey_node *found = NULL;
@@ -353,8 +360,9 @@ static const struct survey_node *find_main_diverged(const struct facts *f)
 	return found;
 }
 
-/* Report a node that runs although `recover` has left it out. If `recover` was run on both sides, doctor
- * reports this on both, and only the administrator can choose between them. */
+/* Report a node that still runs although `raftctl recover` has excluded it, and so may belong to a second cluster. If
+ * `recover` was run in both clusters, doctor reports this in both, and only the administrator can choose between
+ * them. */
 static void report_outsider(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;

@@ -1,9 +1,10 @@
-/* Checks the daily backups of all hosts, and the old data of this one. */
+/* Checks the daily backups of all hosts, and looks for data that this host still has from an earlier membership. */
 #include "../../base/log.h"
 #include "../core/backup_status.h"
 #include "advice.h"
 
-/* Returns whether it is a problem, and not only a warning. */
+/* Report a fault in the backups of node `n`. It is only a warning if the cluster has a recent backup or copy anyway, or
+ * if a missing quorum explains it. Returns whether it was reported as a problem. */
 static bool report_finding(struct diagnosis *d, const struct survey_node *n,
                            enum backup_finding what, const char *details)
 {
@@ -26,7 +27,7 @@ static bool report_finding(struct diagnosis *d, const struct survey_node *n,
 	return is_urgent;
 }
 
-/* Returns whether all is well. */
+/* Warn if this host's backup timer is off, or if its last backup was deleted. Returns true if neither is the case. */
 static bool check_own_backups(struct diagnosis *d, const struct wire_backup_report *own)
 {
 	const struct facts *f = d->facts;

@@ -3,12 +3,15 @@
 #include "../core/output.h"
 #include "advice.h"
 
-#define DAY_S                86400
-#define PROBLEM_DAYS         7
-#define WARNING_DAYS         30
-#define MANAGED_WARNING_DAYS 58 /* the cluster renews a certificate 60 days before it expires */
+#define DAY_S        86400
+#define PROBLEM_DAYS 7
+#define WARNING_DAYS 30
+/* The cluster renews a certificate 60 days before it expires. If fewer than this many days are left, the renewal is
+ * overdue. */
+#define MANAGED_WARNING_DAYS 58
 
-/* Whether the cluster file is from `raftctl cert create`, in a cluster with a roster. */
+/* Whether doctor uses the files that `raftctl cert create` has made for a service or a person, in a cluster that issues
+ * its own certificates. */
 static bool is_service(const struct facts *f)
 {
 	return facts_is_managed(f) && !f->has_record && f->cfg.own_id == 0;
@@ -48,7 +51,8 @@ static void advise_certificate_by_hand(struct diagnosis *d, const struct identit
 		        "raftctl cert init --all NEW-DIR  # then replace the files on all hosts");
 		return;
 	}
-	if (who->expiry_s != 0 || who->begins_s != 0) /* raftctl overwrites no file */
+	/* Move the existing files aside, because `raftctl cert` never overwrites a file. */
+	if (who->expiry_s != 0 || who->begins_s != 0)
 		report_step(r, "for f in %s %s; do mv --backup=numbered \"$f\" \"$f.old\"; done",
 		            words_quote(who->files.cert).text, words_quote(who->files.key).text);
 	if (node == NULL) {
@@ -92,10 +96,11 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	}
 }
 
-/* Decide how serious a certificate is that expires within `days`. A cluster with a roster accepts an
- * expired certificate, and renews it. So there the expiry is a problem only if the host's mount is
- * connected, and the renewal should have happened. For a service, which is renewed by hand, it is a
- * warning. */
+/* Decide whether a certificate that expires within `days` is a problem or only a warning.
+ *
+ * A cluster that issues its own certificates still accepts an expired one, and renews it. So there the expiry is a
+ * problem only if this host's mount is connected, because then the renewal should have happened. A service's
+ * certificate is renewed by hand, so its expiry is always a warning. */
 static enum finding_result judge_expiry(const struct facts *f, int64_t days)
 {
 	bool is_running = !is_service(f) && f->n_mounts > 0 && f->mounts[0].code == 0 &&
@@ -127,7 +132,7 @@ static void check_expiry(struct diagnosis *d, const struct identity_facts *who)
 	advise_new_certificate(d, who);
 }
 
-/* Either the clock of this host is behind now, or the clock of the issuer was ahead. */
+/* Report a certificate that is not valid yet. Either this host's clock is behind, or the issuer's clock was ahead. */
 static void report_future_certificate(struct diagnosis *d, const struct identity_facts *who)
 {
 	const struct facts *f = d->facts;
@@ -143,7 +148,7 @@ static void report_future_certificate(struct diagnosis *d, const struct identity
 	advise_new_certificate(d, who);
 }
 
-/* Returns whether a program cannot start with these files. */
+/* Check the certificate and the key of one program. Returns true if they would keep the program from starting. */
 static bool check_identity(struct diagnosis *d, const struct identity_facts *who)
 {
 	struct report *r = d->report;

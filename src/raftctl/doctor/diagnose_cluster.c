@@ -17,8 +17,8 @@ static bool has_data(const struct survey_node *n)
 	return n->reachable && n->status.last != 0 && !is_removed(n);
 }
 
-/* Whether the two nodes may refuse each other for a harmless reason. A node that has missed a change of the
- * members may refuse the new members, until the leader reaches it. */
+/* Whether the two nodes may be refusing each other's connections for a harmless reason. A node that has missed a
+ * membership change may refuse the new members until the leader reaches it. */
 static bool may_be_strangers(const struct survey_node *a, const struct survey_node *b)
 {
 	return a->status.conf_index != b->status.conf_index && a->status.leader_id != a->at.id &&
@@ -31,14 +31,15 @@ static bool hears(const struct survey_node *n, const struct survey_node *sender)
 	       wire_find_contact(&n->status.reports[0], sender->at.id) != NULL;
 }
 
-/* Whether the messages of `from` arrive at node `to`. A connection stays open for a while after its link
- * has broken, so the receiver must confirm it. If `from` does not list `to` as a member, the result is
- * false unless `if_no_member` is set. */
+/* Whether the messages of node `from` arrive at node `to`. A TCP connection stays open for a while after the network
+ * has failed, so the receiver's status must confirm that they arrive. If `from` does not list `to` as a member, the
+ * result can be true only with `if_no_member`. */
 static bool reaches(const struct survey_node *from, const struct survey_node *to, bool if_no_member)
 {
 	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
 
-	/* A node also answers a node that it does not list as a member. */
+	/* Although `from` does not list `to` as a member, it answers the messages of `to`. So if `from` hears `to`,
+	 * then `to` should hear `from`. */
 	if (m == NULL)
 		return if_no_member &&
 		       (!hears(from, to) || hears(to, from) || to->status.n_reports == 0);
@@ -56,8 +57,8 @@ static bool is_reached_by_a_node(const struct survey *s, const struct survey_nod
 
 /* ---- ports ---- */
 
-/* Add advice for the case that `n` refuses this host because it was recovered without this host. Even a
- * quorum on this side does not rule that out: hosts that were left out together may elect their own
+/* If node `n` refuses this host's certificate, `raftctl recover` may have been run there without this host. Add advice
+ * for that case. It is possible even if this host sees a quorum, because several excluded hosts can elect their own
  * leader. */
 static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 {
@@ -108,8 +109,10 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	} else {
 		advise_doctor_on(d, n);
 		advise_if_running(d, n);
+		/* A refused connection shows that the host is up, so do not advise replacing it. Nor can a node be
+		 * replaced without its id. */
 		if (n->err.code == -ECONNREFUSED || n->at.id == 0)
-			return; /* the host is up */
+			return;
 		report_only_if(r, "that host is lost for good");
 		advise_replacing_host(d, n->at.id);
 	}
@@ -122,7 +125,8 @@ static bool is_refused(const struct survey_node *from, const struct survey_node 
 	return m != NULL && m->is_refused;
 }
 
-/* Returns whether it has found two nodes that reach each other, but do not accept each other. */
+/* Report two nodes that can connect to each other, but of which one rejects the other. Returns whether there is such a
+ * pair. */
 static bool check_refusals(struct diagnosis *d)
 {
 	const size_t n = d->n_sorted;
@@ -147,8 +151,8 @@ static bool check_refusals(struct diagnosis *d)
 	return false;
 }
 
-/* Whether the connection from `from` to `to` is broken. A leader also calls a follower unreachable if only
- * the follower's answers are lost, so that case does not count. */
+/* Whether the connection from node `from` to node `to` is broken. A leader also marks a follower as unreachable if only
+ * the follower's answers get lost. That case is excluded here, because the fault is in the other direction. */
 static bool cannot_connect(const struct survey_node *from, const struct survey_node *to)
 {
 	bool is_leader = from->status.leader_id == from->at.id;
@@ -173,8 +177,9 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 		           found > 1 ? "s" : "", (int)ids.len, (const char *)ids.data,
 		           ull(to->at.id), to->address,
 		           to->status.last == 0 ? ". It has no data" : "");
+		/* The other nodes refuse a node that has lost its data, so the cause may be on that host. */
 		if (to->status.last == 0)
-			advise_doctor_on(d, to); /* the nodes refuse one that has lost its data */
+			advise_doctor_on(d, to);
 		advise_opening_port(d, to);
 		if (found == 1 && !is_reached_by_a_node(d->survey, to)) {
 			report_only_if(d->report, "the port is open there");
@@ -187,7 +192,7 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 	buf_free(&ids);
 }
 
-/* Whether the node is connected to none of the others, although several answer this host. */
+/* Whether node `from` can connect to none of the other nodes, although at least two of them answer this host. */
 static bool connects_to_none(const struct survey *s, const struct survey_node *from)
 {
 	unsigned missed = 0;
@@ -202,8 +207,9 @@ static bool connects_to_none(const struct survey *s, const struct survey_node *f
 	return missed >= 2;
 }
 
-/* Whether this host reaches no other node, although one of them sends to this host. That does not count if
- * the sender's host refuses the connection: its node may be stopped, and the sender may be its mount. */
+/* Whether this host's outgoing connections seem to be blocked: it reaches no other node, although it receives data from
+ * the host of one. If that host actively refuses connections, nothing is blocked. Its node is probably stopped, and the
+ * data comes from its mount. */
 static bool is_blocked_here(const struct facts *f)
 {
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
@@ -232,7 +238,7 @@ static void report_blocked_node(struct diagnosis *d, const struct config_node *a
 	d->explains_no_quorum = true;
 }
 
-/* Returns whether it has found a host whose outgoing connections fail. */
+/* Report a host whose outgoing connections all fail. Returns whether there is such a host. */
 static bool check_outgoing(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -252,8 +258,9 @@ static bool check_outgoing(struct diagnosis *d)
 	     n++) {
 		if (n->hidden || !connects_to_none(f->survey, n))
 			continue;
+		/* If several nodes cannot connect, the fault is probably not in one host's firewall. */
 		if (blocked != NULL)
-			return false; /* the fault is probably not in one host */
+			return false;
 		blocked = n;
 	}
 	if (blocked != NULL)
@@ -261,8 +268,9 @@ static bool check_outgoing(struct diagnosis *d)
 	return blocked != NULL;
 }
 
-/* Skips two cases that other checks report. diagnose_services() covers this host's nodes that do not answer
- * or have no data. Without a quorum, diagnose_quorum() lists all missing nodes in one finding. */
+/* Report the nodes that cannot be reached, except in two cases that other checks cover. diagnose_services() reports
+ * this host's nodes if they do not answer or have no data. If there is no quorum, diagnose_quorum() lists all missing
+ * nodes in one finding. */
 void diagnose_ports(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -297,7 +305,8 @@ void diagnose_ports(struct diagnosis *d)
 
 /* ---- the quorum ---- */
 
-/* All nodes answer, and no fact says which of them keeps the cluster from working. */
+/* Advise reading the nodes' logs. This is the fallback if the cluster does not work although all nodes answer, and no
+ * fact points to one of them. */
 static void advise_examining_nodes(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;

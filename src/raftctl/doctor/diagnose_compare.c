@@ -5,7 +5,8 @@
 #include "../admin/old_hosts.h"
 #include "advice.h"
 
-/* Raft does not need equal clocks. Certificates, tokens and the times of files do. */
+/* Clocks that differ by more than this are reported. Raft does not need synchronized clocks, but certificates, tokens
+ * and file times do. */
 #define CLOCK_OFFSET_MAX_MS 2000
 
 static bool has_other_time(const struct survey_node *n)
@@ -44,7 +45,8 @@ void diagnose_clock(struct diagnosis *d)
 			report_clock_offset(d, d->sorted[i], 2 * different >= known);
 }
 
-/* Different versions work together, as they must during an upgrade. So this is only a warning. */
+/* Report a node of another release. This is only a warning, because different releases work together, as they must
+ * during an upgrade. */
 static void report_other_version(struct diagnosis *d, const struct survey_node *n)
 {
 	report_add(d->report, FINDING_WARNING,
@@ -63,7 +65,7 @@ static void report_other_version(struct diagnosis *d, const struct survey_node *
 		            ull(n->at.id), n->at.host);
 }
 
-/* diagnose_mount.c reports the mounts of this host. */
+/* Whether `m` is a mount on this host. Such mounts are skipped here, because diagnose_mount.c reports them. */
 static bool is_own_mount(const struct wire_mount *m, const void *facts)
 {
 	const struct facts *f = facts;

@@ -10,14 +10,16 @@
 
 /* A summary of the answers of the voters on other hosts. */
 struct other_voters {
-	unsigned all, voting; /* `voting`: those that could help to elect a leader now */
-	/* Some voter runs, but this host cannot ask it. It may have the newest data, or even follow a
-	 * leader. */
+	/* The number of these voters, and how many of them could vote in an election now. */
+	unsigned all, voting;
+	/* Set if some voter is running, but this host cannot get its status. That voter may have the newest data, or
+	 * may even be following a leader. */
 	bool is_any_hidden;
-	/* Of the voters that could be recovered, the one with the newest log. NULL: none. */
+	/* The voter with the newest log among those on which `raftctl recover` could be run. NULL if there is none. */
 	const struct survey_node *newest;
-	/* Lists of ids such as "4,5": the voters with data that run, and those of them that a recovery
-	 * keeps. A rolled-back node is not kept, because it would wait for the lost voters for ever. */
+	/* Two lists of node ids, such as "4,5". `running` has the running voters that have data. `kept` has those of
+	 * them that should stay voters in `raftctl recover`. It omits nodes that were rolled back to an old disk image,
+	 * because they would wait for ever to hear from the lost voters. */
 	char running[ID_LIST_BYTES], kept[ID_LIST_BYTES];
 };
 
@@ -34,7 +36,8 @@ static bool is_newer(const struct wire_status *a, const struct wire_status *b)
 	return a->last != b->last ? a->last > b->last : a->node_id < b->node_id;
 }
 
-/* While the members are not known, each node of the cluster file counts as a voter. */
+/* Whether node `id` is a voter. If no node has reported the membership, every node in the cluster file counts as
+ * one. */
 static bool is_voter(const struct survey *s, raft_id id)
 {
 	const struct wire_status *members = survey_membership(s);
@@ -89,7 +92,8 @@ bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *no
 	       refusal_of_rebuild(d->survey, node->at.id, &(struct rfs_err){0}) == 0;
 }
 
-/* Without a majority, do not advise a rebuild: this node's data may be the only copy of some changes. */
+/* The advice for a node with damaged or lost data if the other nodes have no majority. It never includes a rebuild,
+ * because this node's data may be the only copy of some changes. */
 static void advise_without_majority(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct survey *s = d->survey;
@@ -122,9 +126,9 @@ static void advise_new_data(struct diagnosis *d, const struct node_facts *node, 
 	d->explains_no_quorum = true;
 }
 
-/* Whether the node is a voter with an empty log. After init or join, that proves a loss, because a node
- * becomes a voter only when it has data. A cluster that is set up by hand begins with empty voters, so
- * there it counts only if the cluster has a quorum. */
+/* Whether node `id` has lost its data, which shows as a voter with an empty log. In a cluster from `raftctl init`, that
+ * is proof, because a node becomes a voter only after it has received data. A cluster that is set up by hand begins
+ * with empty voters, so there it is proof only if the cluster has a quorum. */
 static bool has_lost_data(const struct facts *f, raft_id id)
 {
 	const struct survey_node *n = facts_answer_of(f, id);
@@ -133,7 +137,7 @@ static bool has_lost_data(const struct facts *f, raft_id id)
 	       (f->has_record || tolerance_of_survey(f->survey).has_quorum);
 }
 
-/* Whether the node has failed with corrupt data, and still does. If it has kept running since its next
+/* Whether the node has exited because its data is corrupt, and keeps doing so. If it has been running since its next
  * start, the data may have been repaired. */
 static bool has_damaged_data(const struct facts *f, const struct node_facts *node)
 {
@@ -144,8 +148,8 @@ static bool has_damaged_data(const struct facts *f, const struct node_facts *nod
 	return !node->lock.is_held || node->starts > 0;
 }
 
-/* If only the node's store is damaged, and a restart can replace it from other nodes or from the log,
- * advise that. Returns whether it has added advice. */
+/* Advise restarting a node whose store (its database) is damaged, but whose log is intact. That helps if the node can
+ * get a new store from the other nodes, or build one from its log. Returns whether advice was added. */
 static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
 {
 	const bool has_source = diagnose_can_rebuild(d, node);
@@ -182,10 +186,10 @@ bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 	return true;
 }
 
-/* ---- stores that the nodes have checked ---- */
+/* ---- damage that running nodes have found in their stores ---- */
 
-/* A node replaces its damaged store by a copy from the leader. While no copy is available, the damage is
- * only a warning, because the user must first solve what prevents the copy. */
+/* Report a node whose store is damaged. The node replaces the store by itself, with a copy from the leader. If no copy
+ * is available yet, this is only a warning, because the user must first solve the problem that prevents the copy. */
 static void report_damaged_store(struct diagnosis *d, const struct survey_node *n)
 {
 	const struct survey_node *leader = survey_answer_of(d->survey, n->status.leader_id);
@@ -218,7 +222,7 @@ static void report_replaced_store(struct diagnosis *d, const struct survey_node 
 	            words_quote(st->set_aside).text);
 }
 
-/* Report a history that cannot keep the newest changes. */
+/* Warn if the history of old file versions is full, or has lost recent versions. */
 static void check_history(struct diagnosis *d)
 {
 	const struct wire_status *st = ctl_newest_status(d->survey);
@@ -260,10 +264,10 @@ void diagnose_stores(struct diagnosis *d)
 	check_history(d);
 }
 
-/* ---- the majority ---- */
+/* ---- a lost majority ---- */
 
-/* A witness, or a node with a damaged store, can have a newer log than the best candidate. It then
- * neither leads nor votes for that candidate. */
+/* Count the voters whose log is newer than that of `candidate`, the best node that could lead. These are witnesses, or
+ * nodes with a damaged store. They cannot lead, and they will not vote for the candidate either. */
 static unsigned count_voters_ahead(const struct survey *s, const struct wire_status *candidate)
 {
 	unsigned count = 0;
@@ -278,7 +282,7 @@ static unsigned count_voters_ahead(const struct survey *s, const struct wire_sta
 	return count;
 }
 
-/* Whether the voters that answer could elect no leader, even if all links worked. */
+/* Whether the voters that answer would be unable to elect a leader even if all connections between them worked. */
 static bool is_election_impossible(const struct survey *s, const struct other_voters *all)
 {
 	struct wire_health newest;

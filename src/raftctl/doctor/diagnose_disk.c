@@ -9,11 +9,12 @@
 #define SYNC_WARNING_MS 50.0
 #define SYNC_PROBLEM_MS 500.0
 
-/* A node keeps this much of its disk free; see replica/disk/space.c. */
+/* A node keeps 1/RESERVE_PART of its disk free, but at most RESERVE_BYTES_MAX. These values must match
+ * wire_room_reserve_bytes(). */
 #define RESERVE_PART      8u
 #define RESERVE_BYTES_MAX (512ull << 20)
 
-/* Returns whether the disk is full. */
+/* Report the free space on the node's disk. Returns whether the disk is full. */
 static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct survey_node *n = facts_answer_of(d->facts, node->at.id);
@@ -47,7 +48,7 @@ static void advise_faster_disk(struct report *r)
 	               "away, or give the node a faster disk");
 }
 
-/* What the slow disk of a node means for the cluster. */
+/* Returns a sentence that tells the user how the slow disk of this node affects the cluster. */
 static const char *effect_of_slow_disk(const struct wire_status *st)
 {
 	if (st->leader_id == st->node_id)
@@ -59,7 +60,7 @@ static const char *effect_of_slow_disk(const struct wire_status *st)
 	                              : "Writes wait for it only if a majority needs it";
 }
 
-/* Report that the node itself finds its disk slow. Returns false if it does not. */
+/* If the node's own status says that its disk is slow, report that and return true. */
 static bool report_slow_node(struct diagnosis *d, const struct survey_node *n, bool is_own)
 {
 	char others[64] = "";
@@ -114,7 +115,7 @@ static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
 	}
 }
 
-/* Writes fail before the last byte of a quota is used, so the last hundredth counts as full. */
+/* Report a full quota. Writes begin to fail before the last byte is used, so 99 % counts as full. */
 static void check_quota(struct diagnosis *d)
 {
 	const struct fs_quota *q = &d->facts->quota;

@@ -1,5 +1,5 @@
-/* Checks whether this host is set up, and whether it still belongs to its cluster. A problem here
- * explains everything else. */
+/* Checks whether this host is set up, and whether it still belongs to its cluster. If one of these checks finds a
+ * problem, all later checks are skipped. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,9 @@
 #include "../../base/mem.h"
 #include "advice.h"
 
-#define RECOVER_TERM_STEP 1000000u /* see store/store.h */
+/* `raftctl recover` raises the term by this much (RAFT_RECOVERY_TERM_STEP), so such a high term shows that a cluster
+ * was recovered. */
+#define RECOVER_TERM_STEP 1000000u
 
 /* ---- host.json and the cluster file ---- */
 
@@ -145,7 +147,7 @@ void diagnose_config(struct diagnosis *d)
 	d->explains_all = d->report->n_problems > 0;
 }
 
-/* ---- clones (src/replica/agreement/runs.h) ---- */
+/* ---- clones: copies of a machine that run with the same node id ---- */
 
 static void advise_fresh_host(struct diagnosis *d)
 {
@@ -186,8 +188,8 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 	d->explains_all = true;
 }
 
-/* The advice for a clone needs its --data-dir, which is that of the original. Only doctor on the original
- * knows that path. */
+/* Advise running `raftctl leave --clone` on the cloned machine at `at`. That command needs the clone's --data-dir,
+ * which is the same as the original's. So the path can be filled in only if this host is the original. */
 static void advise_on_clone(struct diagnosis *d, raft_id id, const char *at)
 {
 	const struct facts *f = d->facts;
@@ -229,7 +231,7 @@ static void check_clones(struct diagnosis *d)
 /* Whether the nodes of other hosts accept or refuse this host's certificate. */
 struct reception {
 	bool is_accepted;
-	const struct survey_node *refusing; /* NULL: none */
+	const struct survey_node *refusing; /* a node that refuses the certificate, or NULL */
 };
 
 static struct reception find_reception(const struct facts *f)
@@ -265,7 +267,8 @@ static void report_revocation(struct diagnosis *d)
 	advise_returning(d);
 }
 
-/* A refusal alone proves nothing: another cluster may have the address now. */
+/* Report that the other nodes refuse this host. That does not prove that the host was removed, because another cluster
+ * may now be at their addresses. So the advice to join again is conditional. */
 static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 {
 	report_add(d->report, FINDING_PROBLEM, "the other nodes refuse this host: %s", by->err.msg);
@@ -283,7 +286,8 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 	advise_returning(d);
 }
 
-/* The cluster accepts the certificate of a node that is no member only during a join or rebuild. */
+/* Report a node that is not a member, although the cluster accepts its certificate. On a host from init or join that
+ * has finished its setup, this means that a rebuild was interrupted. */
 static void report_former_member(struct diagnosis *d, const struct node_facts *node)
 {
 	report_add(d->report, FINDING_PROBLEM, "node %llu is not a member of the cluster%s",
@@ -294,8 +298,8 @@ static void report_former_member(struct diagnosis *d, const struct node_facts *n
 		report_step(d->report, "raftctl member list  # then add the node, or stop it");
 }
 
-/* Find the leader of a recovered cluster that does not list node `id` as a member, although that node has
- * data and still lists itself. */
+/* Detect that `raftctl recover` has excluded node `id`, which has data and still considers itself a member. Returns the
+ * leader of the recovered cluster that does not list the node, or NULL. */
 static const struct survey_node *find_leader_without(const struct facts *f, raft_id id)
 {
 	const struct survey_node *own = facts_answer_of(f, id);
@@ -310,8 +314,9 @@ static const struct survey_node *find_leader_without(const struct facts *f, raft
 	return NULL;
 }
 
-/* The other nodes that were left out must be stopped before the rebuild. They may have elected their own
- * leader, and the node would then be rebuilt from the wrong side. */
+/* Report a node that `raftctl recover` has excluded, and advise rebuilding it. The other excluded nodes must be stopped
+ * first. They may have elected their own leader, and the rebuild would then copy their data instead of the recovered
+ * cluster's. */
 static void report_left_out_node(struct diagnosis *d, const struct node_facts *node,
                                  const struct survey_node *leader)
 {

@@ -1,4 +1,5 @@
-/* Checks the mounts of the cluster on this host, and their saved copies. */
+/* Checks the mounts of the cluster on this host, and the copies of the files that they save on disk for use during
+ * outages. */
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
@@ -19,8 +20,8 @@ static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_fact
 		            m->subdir[0] != '\0' ? " -o subdir=" : "", words_quote(m->subdir).text);
 }
 
-/* The advice does not unmount, because programs would then see an empty directory. A new raftfs mounts on
- * top of the dead mount. */
+/* Advise starting a new raftfs on top of a mount whose process has ended. The advice does not unmount first, because
+ * programs would then see an empty directory. */
 static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	if (!m->is_of_host)
@@ -43,7 +44,7 @@ static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *
 		advise_mounting_by_hand(d, m);
 }
 
-/* ---- the saved copy ---- */
+/* ---- the copy of the files that a mount saves on disk ---- */
 
 static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 {
@@ -97,7 +98,8 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 
 /* ---- the mount ---- */
 
-/* Whether stale reads would come from a node that refuses them. */
+/* Whether a mount that has lost the quorum has nowhere to read from: it has no saved copy of the files, and the data of
+ * this host's node is damaged or has diverged. */
 static bool has_no_source(const struct facts *f, const struct mount_facts *m)
 {
 	return f->n_nodes == 1 && !m->status.saved.exists &&

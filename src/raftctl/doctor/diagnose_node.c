@@ -1,13 +1,16 @@
-/* Checks that the nodes of this host work, and that systemd or `raftctl --foreground` keeps them
- * running. A node works only if it answers: in a restart loop, its process exists half the time. */
+/* Checks that the nodes of this host work, and that systemd or `raftctl --foreground` keeps them running. A node counts
+ * as working only if it answers. It is not enough that its process exists, because that is also true half of the time
+ * in a restart loop. */
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
 #include "advice.h"
 
-#define RECENT_MS 60000u /* a restart by systemd causes a warning for this long */
+/* After systemd has restarted a failed node, doctor warns about it for this long. */
+#define RECENT_MS 60000u
 
-/* Report on a unit whose program works. */
+/* Check the systemd unit of a program that is running: the unit should be active, and enabled at boot. Any fault is
+ * reported with the severity `if_wrong`. */
 static void check_running_unit(struct diagnosis *d, const struct unit_facts *unit,
                                enum finding_result if_wrong)
 {
@@ -38,7 +41,8 @@ static void report_running_node(struct diagnosis *d, const struct node_facts *no
 		report_add(d->report, FINDING_OK, "node %llu runs", ull(node->at.id));
 		return;
 	}
-	/* With a cluster file that was written by hand, a node needs no unit. */
+	/* In a cluster that is set up by hand, a node need not run as a systemd unit, so a fault of the unit is only a
+	 * warning. */
 	check_running_unit(d, &node->unit,
 	                   d->facts->has_record ? FINDING_PROBLEM : FINDING_WARNING);
 	if (answer != NULL && node->unit.restarts > 0 && answer->status.uptime_ms < RECENT_MS) {
@@ -179,8 +183,8 @@ static bool is_restarting(const struct facts *f, const struct node_facts *node)
 	       strstr(node->unit.state, "auto-restart") != NULL;
 }
 
-/* Report a stopped node that has recorded no error: it was killed, or it has failed before it opened its
- * directory. */
+/* Report a node that does not run, and has not recorded an error. Either it was killed, or it has failed before it
+ * opened its data directory. */
 static void report_stopped_node(struct diagnosis *d, const struct node_facts *node)
 {
 	bool has_failed = is_restarting(d->facts, node);
@@ -192,8 +196,8 @@ static void report_stopped_node(struct diagnosis *d, const struct node_facts *no
 	advise_node_start(d, node);
 }
 
-/* Whether the survey could ask the node. It could not if raftctl itself lacks a certificate that the node
- * accepts. */
+/* Whether raftctl was able to ask node `id` for its status. It was not if the node has rejected raftctl's own
+ * certificate, and the missing answer then says nothing about the node. */
 static bool was_asked(const struct facts *f, raft_id id)
 {
 	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++)
@@ -244,8 +248,8 @@ static void check_node(struct diagnosis *d, const struct node_facts *node)
 {
 	bool works = node_works(d->facts, node);
 
-	/* A file with the wrong owner may be one that the node never opens. So a missing address or a busy
-	 * port, which certainly stops the node, is reported instead. */
+	/* A missing address or a busy port certainly stops the node, whereas a file with the wrong owner may be one
+	 * that it never opens. So the owner is reported only if the address and the ports are fine. */
 	if (node->foreign_file[0] != '\0' && !node->lacks_address && node->busy_port == 0)
 		report_wrong_owner(d, node, works);
 	else if (!works)

@@ -1,5 +1,5 @@
-/* Checks that each member advances. The other checks look for known causes. This one finds a node that
- * answers, but is stuck for any other cause. */
+/* Checks that each member keeps applying the log. The other checks look for known causes of failure. This one finds a
+ * node that answers, but is stuck for some other reason. */
 #include "../../base/log.h"
 #include "../../client/health/tolerance.h"
 #include "../core/catch_up.h"

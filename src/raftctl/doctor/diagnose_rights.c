@@ -1,4 +1,5 @@
-/* Checks that the rules let this host read what it mounts, and that no node lets clients evade them. */
+/* Checks that the access rules let this host read what it mounts, and that no node lets clients bypass the rules by
+ * connecting without TLS. */
 #include <stdlib.h>
 #include "../../base/log.h"
 #include "../../model/access_view.h"
@@ -10,7 +11,8 @@ static bool may_read_in(const struct facts *f, const char *subdir)
 	const bool is_open = access_level_of_path(view, fs_str_of(subdir)) >= ACCESS_PASS;
 	bool has_right = false;
 
-	/* Everybody may enter the root directory, so also check that some directory is readable. */
+	/* Everybody may enter the root directory, so `is_open` alone proves little. Also require read access to some
+	 * directory. */
 	for (size_t i = 0; i < f->rights->n_dirs; i++)
 		has_right |= access_level_of_dir(view, &f->rights->dirs[i]) >= ACCESS_READ;
 	free(view);

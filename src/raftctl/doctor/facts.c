@@ -1,4 +1,4 @@
-/* Simple questions about the facts. */
+/* Looks up nodes in the facts that `raftctl doctor` has gathered, and frees the facts. */
 #include "facts.h"
 
 #include <stdlib.h>

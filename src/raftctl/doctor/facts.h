@@ -19,24 +19,27 @@
 #include "../host/old_data.h"
 #include "mount_status.h"
 
-#define FACTS_PATH_MAX    (CONFIG_PATH_MAX + 64)
-#define FACTS_STEADY_MS   2000u /* a node that has run this long is not in a restart loop */
-#define FACTS_LOOP_STARTS 2u    /* so many starts while doctor is watching are a restart loop */
-/* A node that is behind, and makes no progress for this long, is stuck. */
+#define FACTS_PATH_MAX (CONFIG_PATH_MAX + 64)
+/* A node that has been running for this long is not considered to be in a restart loop. */
+#define FACTS_STEADY_MS 2000u
+/* A node that starts this many times while doctor is watching is in a restart loop. */
+#define FACTS_LOOP_STARTS 2u
+/* A node counts as stuck if it lags behind the leader, and makes no progress for this long. */
 #define FACTS_STUCK_MS 2000u
 
 /* A unit of systemd. */
 struct unit_facts {
 	char name[HOST_UNIT_BYTES];
-	struct rfs_err err;                /* why systemd could not be asked */
+	struct rfs_err err;                /* set if systemd could not be asked about the unit */
 	char state[HOST_PROPERTY_BYTES];   /* SubState */
 	char at_boot[HOST_PROPERTY_BYTES]; /* UnitFileState */
 	unsigned long restarts;            /* NRestarts */
 };
 
 struct disk_facts {
-	int code;                         /* why the test has ended early; -ETIMEDOUT: it hangs */
-	uint64_t total_bytes, free_bytes; /* total_bytes 0: not known */
+	/* The error that has ended the test of the disk early, or 0. -ETIMEDOUT means that the disk hangs. */
+	int code;
+	uint64_t total_bytes, free_bytes; /* `total_bytes` is 0 if the sizes are not known */
 	unsigned syncs;
 	double fastest_sync_ms;
 };
@@ -45,35 +48,39 @@ struct disk_facts {
 struct node_facts {
 	struct config_node at;
 	char data_dir[FACTS_PATH_MAX];
-	uid_t user;                     /* the user who runs the node */
-	char user_name[LOGIN_NAME_MAX]; /* "": the user of this process */
-	int lock_code;                  /* why `lock` could not be read */
+	uid_t user; /* the user who runs the node */
+	/* The name of `user`, or "" if doctor runs as that user. */
+	char user_name[LOGIN_NAME_MAX];
+	int lock_code; /* the error from reading the node's lock file, or 0 */
 	struct datadir_lock_state lock;
 	unsigned starts; /* how often the node has started while doctor was watching */
-	char foreign_file
-	        [FACTS_PATH_MAX];   /* a file that `user` needs, but does not own; "": none */
-	bool lacks_address;         /* this host does not have the address to listen on */
-	bool has_temporary_address; /* see listen_is_temporary() */
-	uint16_t busy_port;         /* another program listens there; 0: none */
-	bool is_paused;             /* a signal such as SIGSTOP has stopped its process */
+	/* A file or directory of the node that belongs to someone other than `user`, or "". */
+	char foreign_file[FACTS_PATH_MAX];
+	bool lacks_address; /* this host lacks the IP address that the node listens on */
+	/* The node uses a temporary IPv6 address, which the kernel will drop. */
+	bool has_temporary_address;
+	uint16_t busy_port; /* a port of the node that another program uses, or 0 */
+	bool is_paused;     /* a signal such as SIGSTOP has suspended the node's process */
 	struct disk_facts disk;
-	struct unit_facts unit; /* if has_services */
+	struct unit_facts unit; /* valid only if systemd runs the node */
 };
 
 struct mount_facts {
 	char path[PATH_MAX];
-	char subdir[PATH_MAX]; /* "": the whole directory */
-	bool is_of_host; /* `raftctl init` or `join` has set it up, and it restarts by itself */
+	/* The subdirectory of the cluster that is mounted, or "" for the whole tree. */
+	char subdir[PATH_MAX];
+	/* This is the mount that `raftctl init` or `join` has set up, so it is restarted automatically. */
+	bool is_of_host;
 	bool is_in_fstab;
-	long pid;                   /* of a mount that hangs; 0: not known */
-	int code;                   /* why .raft/status could not be read */
-	struct mount_status status; /* if `code` is 0 */
+	long pid;                   /* the pid of raftfs if the mount hangs; 0 if it is not known */
+	int code;                   /* the error from reading the mount's file .raft/status, or 0 */
+	struct mount_status status; /* valid only if `code` is 0 */
 };
 
 /* A mount that lacks the option nosuid or nodev. */
 struct unsafe_mount {
 	char path[PATH_MAX];
-	/* If both are false, a safe mount covers the unsafe one. */
+	/* Both are false if a mount with nosuid and nodev was later mounted on top of this one. */
 	bool allows_suid, allows_devices;
 };
 
@@ -82,103 +89,133 @@ struct file_fault {
 	enum { FILE_WRITABLE_BY_ALL, FILE_KEY_EXPOSED, FILE_WRONG_OWNER } kind;
 	char path[TLS_PATH_MAX];
 	mode_t mode;
-	uid_t owner, user; /* `user` should be the owner */
+	/* For FILE_WRONG_OWNER: the file belongs to `owner`, but should belong to `user`. */
+	uid_t owner, user;
 };
 
-/* The certificate of one program, as that program would load it. */
+/* The result of loading the certificate and the key of one program in the same way as that program would. */
 struct identity_facts {
-	raft_id node_id; /* 0: of raftctl and the mounts */
-	uid_t user;      /* the user who runs the program */
+	/* The node that uses these files, or 0 for the files of raftctl and the mounts. */
+	raft_id node_id;
+	uid_t user; /* the user who runs the program */
 	struct tls_files files;
-	int code;                      /* why the files could not be examined as `user` */
+	/* An error that has kept doctor from examining the files as `user`, or 0. */
+	int code;
 	char unreadable[TLS_PATH_MAX]; /* a file that `user` may not read; "": none */
-	struct rfs_err err;            /* why the program would refuse the files */
-	bool is_forbidden;             /* the cause of `err` is a setting in openssl.cnf */
+	/* The error with which the program would fail to load the files. */
+	struct rfs_err err;
+	/* `err` is caused by a setting in openssl.cnf, and not by the files. */
+	bool is_forbidden;
 	int64_t begins_s, expiry_s;
-	bool has_old_authority; /* not expired, but the cluster has replaced its issuer */
-	bool authority_expires; /* the authority expires before the certificate */
+	/* The certificate has not expired, but the cluster has replaced the CA that signed it. */
+	bool has_old_authority;
+	bool authority_expires; /* the CA's certificate expires before this one */
 	enum cert_role role;
 };
 
-/* How a member has advanced while doctor was watching. */
+/* The progress that one member has made while doctor was watching. */
 struct progress_facts {
 	raft_id id;
-	uint64_t goal;     /* the log index that it should reach */
-	uint64_t position; /* changes with each step towards the goal */
-	uint64_t moved_ms; /* when it last changed */
-	/* For how long the member has been behind without making progress. 0: it is not behind. */
+	uint64_t goal; /* the log index that the member should apply to be up to date */
+	/* A number that changes whenever the member makes progress. Only its changes matter. */
+	uint64_t position;
+	uint64_t moved_ms; /* the time at which `position` last changed */
+	/* How long the member has lagged behind without making progress. 0 if it is up to date. */
 	uint64_t stood_ms;
 };
 
 struct facts {
 	int64_t now_s;
-	uid_t user; /* of this process */
+	uid_t user; /* the user who runs doctor */
 
 	char record_dir[PATH_MAX];
-	struct rfs_err record_err; /* why host.json could not be read, although it exists */
-	bool has_record;           /* `raftctl init` or `raftctl join` has set up this host */
+	/* Set if host.json exists, but could not be read. */
+	struct rfs_err record_err;
+	/* host.json exists, which shows that `raftctl init` or `raftctl join` has set up this host. */
+	bool has_record;
 	/* This field and the next six are valid only if `has_record`. */
 	struct host host;
 	struct host_origin origin;
-	struct old_data old_data; /* only of a host that is not meant to have data */
+	/* Data that is left over from an earlier membership. It is only searched for on a witness, or on a host without
+	 * a node. */
+	struct old_data old_data;
 	bool has_damaged_roster;
 	bool is_being_changed; /* a command such as join or rebuild is running */
-	bool is_supervised;    /* `raftctl --foreground` runs */
+	bool is_supervised;    /* `raftctl --foreground` is running this host's programs */
 	bool lacks_key;        /* the host's private key does not exist */
-	/* Which settings the host has lost. After a loss, `host` and `is_supervised` are valid even without
-	 * `has_record`. */
+	/* Whether the host has lost its host.json or its cluster file. If it has, `host` and `is_supervised` are valid
+	 * even without `has_record`. */
 	enum host_loss loss;
 	char hostname[HOST_NAME_MAX + 1];
-	bool has_services; /* systemd runs the programs of this cluster file */
+	bool has_services; /* systemd runs the node and the mount */
 
 	char config_path[CONFIG_PATH_MAX]; /* "": no cluster file was found */
-	/* If the code is 0 and `config_path` is "", no cluster file is needed. */
+	/* The error from finding or loading the cluster file. If there is no error and `config_path` is "", raftctl
+	 * needs no cluster file, as with --endpoint. */
 	struct rfs_err config_err;
 	struct config cfg; /* all zeros if there is no valid cluster file */
 
 	struct file_fault *file_faults;
 	struct identity_facts *identities;
 	size_t n_file_faults, n_identities;
-	/* A node has proved that this host's certificate is revoked (net/revocation.h). */
+	/* A node has sent this host a proof that the host's certificate is revoked (net/revocation.h). */
 	bool is_revoked;
-	struct buf old_certificates; /* see roster_name_old_certs(); empty: none */
-	enum cert_role role;         /* of this host's managed certificate; 0: not known */
-	/* The part of the rights that concerns this host. NULL: not known, or no rule limits it. */
+	/* The names of the services whose certificates were signed by a CA that has since been replaced. Empty if there
+	 * are none. */
+	struct buf old_certificates;
+	/* The role in this host's certificate, if the cluster has issued it. 0 if it is not known. */
+	enum cert_role role;
+	/* The access rules and groups that concern this host. NULL if they are not known, or if this host is exempt
+	 * from them. */
 	struct access_table *rights;
-	char cert_name[CERT_WORD_MAX + 1]; /* set only if `rights_id` is not 0 */
-	uint64_t rights_id; /* of the certificate; 0: `rights` is only what a mount has last seen */
+	/* The name of raftctl's certificate. It is set only if `rights_id` is not 0. */
+	char cert_name[CERT_WORD_MAX + 1];
+	/* The id by which the access rules refer to raftctl's certificate. It is 0 if the leader could not be asked,
+	 * and `rights` is then the copy that a mount has saved. */
+	uint64_t rights_id;
 
 	struct node_facts nodes[CONFIG_NODES_MAX];
 	size_t n_nodes;
-	bool has_original; /* if `has_record`: another machine runs this host's node */
+	/* This host is a clone: another machine runs a node with the same id. Valid only if `has_record`. */
+	bool has_original;
 	struct mount_facts *mounts;
 	size_t n_mounts;
 	struct unsafe_mount *unsafe_mounts;
 	size_t n_unsafe_mounts;
-	struct unit_facts mount_unit; /* if `has_record` and `has_services` */
-	bool is_backup_timer_off;     /* if `has_record` and `has_services` */
-	bool lacks_backup_file;       /* the last good backup of this host was deleted */
+	/* The systemd unit of the mount, and the state of the backup timer. Both are valid only if `has_record` and
+	 * `has_services` are set. */
+	struct unit_facts mount_unit;
+	bool is_backup_timer_off;
+	bool lacks_backup_file; /* the last good backup of this host was deleted */
 
-	struct survey *survey;        /* NULL: the nodes could not be asked */
-	struct rfs_err survey_err;    /* why `survey` is NULL */
-	struct mount_list all_mounts; /* of all hosts, as the nodes know them */
+	/* The status of all nodes. NULL if they could not be asked, and `survey_err` then says why. */
+	struct survey *survey;
+	struct rfs_err survey_err;
+	struct mount_list all_mounts; /* the mounts of all hosts, as the nodes report them */
 	struct progress_facts progress[WIRE_MEMBERS_MAX];
 	size_t n_progress;
-	/* A node of another host that does not answer this host, but still sends to this host's node; 0:
-	 * none. */
+	/* The id of a remote node that this host cannot reach, although this host's node still receives data from it. 0
+	 * if there is none. */
 	raft_id heard_node;
-	/* A node that still runs, although `raftctl recover` has left it out of the cluster; id 0: none. */
+	/* A node that still runs although `raftctl recover` has excluded it from the cluster. Its id is 0 if there is
+	 * none. */
 	struct config_node outsider;
-	/* Like `outsider`, but a witness, which cannot form a second cluster. */
+	/* A witness that still runs although `raftctl recover` has excluded it. Unlike `outsider`, it cannot form a
+	 * second cluster. */
 	struct config_node former_witness;
-	struct fs_quota
-	        quota; /* of the whole cluster, without its path; zeros: none, or not known */
+	/* The quota of the whole cluster; its `path` is not set. All zeros if there is no quota, or if it is not
+	 * known. */
+	struct fs_quota quota;
 };
 
-void facts_free(struct facts *f); /* takes `f`, but not its survey */
+/* Free `f` and everything that it points to, except for f->survey. */
+void facts_free(struct facts *f);
 
-bool facts_is_managed(const struct facts *f); /* the cluster manages this host's certificate */
-const struct node_facts *facts_own_node(const struct facts *f, raft_id id);   /* NULL: none */
-const struct survey_node *facts_answer_of(const struct facts *f, raft_id id); /* NULL: none */
+/* Whether the cluster issues and renews this host's certificate, as it does after `raftctl init` or `join`. */
+bool facts_is_managed(const struct facts *f);
+/* Returns the facts about node `id` if it belongs to this host, and otherwise NULL. */
+const struct node_facts *facts_own_node(const struct facts *f, raft_id id);
+/* Returns the status that node `id` has sent, or NULL if it has not answered. */
+const struct survey_node *facts_answer_of(const struct facts *f, raft_id id);
 
 #endif

@@ -34,7 +34,8 @@ static bool is_fully_connected(const struct survey *s)
 	return !has_broken_link && tolerance_of_survey(s).has_quorum;
 }
 
-/* A node in a restart loop may answer for a moment after each start. */
+/* Whether a node of this host has only just started. Its answer proves little, because a node in a restart loop also
+ * answers for a moment after each start. */
 static bool has_new_node(const struct facts *f)
 {
 	for (size_t i = 0; i < f->n_nodes; i++) {
@@ -52,8 +53,8 @@ static void gather_locks(struct facts *f, uint64_t timeout_ms)
 		gather_lock(&f->nodes[i], timeout_ms);
 }
 
-/* An election or a new connection takes a moment, especially on a busy host. So a fault counts only
- * if it lasts until the timeout. */
+/* Ask the nodes repeatedly until the cluster looks healthy, or the timeout expires. An election or a new connection
+ * takes a moment, especially on a busy host, so a fault counts only if it lasts that long. */
 static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 {
 	uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
@@ -68,7 +69,8 @@ static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t time
 		if (ctl_interrupted() ||
 		    (!is_behind && is_fully_connected(f->survey) && !has_new_node(f)))
 			return;
-		/* Even a short timeout must not hide a stuck node if nothing else is wrong. */
+		/* If a lagging node is the only fault, keep watching beyond a short timeout, until it is clear whether
+		 * that node is stuck. */
 		if (clock_mono_ms() >= deadline_ms &&
 		    (clock_mono_ms() >= patience_ms || !is_behind ||
 		     !is_fully_connected(f->survey)))
@@ -78,8 +80,8 @@ static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t time
 	}
 }
 
-/* A cluster file that was written by hand may still list a node that was removed, or that has
- * moved to another host. */
+/* Drop the nodes that this host no longer runs from f->nodes. A cluster file that was written by hand may still list a
+ * node that was removed, or that has moved to another host. */
 static void forget_outdated_nodes(struct facts *f)
 {
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
@@ -92,7 +94,7 @@ static void forget_outdated_nodes(struct facts *f)
 	}
 }
 
-/* ---- a node that `raftctl recover` has left out on this host, and that still runs ---- */
+/* ---- nodes that still run although `raftctl recover` on this host has excluded them ---- */
 
 static int probe_list(const void *dir, void *list)
 {
@@ -100,7 +102,8 @@ static int probe_list(const void *dir, void *list)
 	return 0;
 }
 
-/* Whether a present member has the address `at`. A host that `recover` has left out may have joined again. */
+/* Whether a current member has the address `at`. A host that `raftctl recover` has excluded may have joined again
+ * since. */
 static bool belongs_to_member(const struct facts *f, const struct config_node *at)
 {
 	const struct wire_status *members = survey_membership(f->survey);
@@ -112,8 +115,8 @@ static bool belongs_to_member(const struct facts *f, const struct config_node *a
 	return false;
 }
 
-/* Record the left-out node at `at` if it runs. With TLS, such a node refuses this host, so a refusal counts
- * as an answer. */
+/* If the excluded node at `at` is running, record it in `f`. With TLS, such a node rejects this host's certificate, so
+ * a rejection also shows that it runs. */
 static void take_answer(struct facts *f, const struct config_node *at, const struct survey *s)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
@@ -122,7 +125,8 @@ static void take_answer(struct facts *f, const struct config_node *at, const str
 			*(at->is_witness ? &f->former_witness : &f->outsider) = *at;
 }
 
-/* Sets f->outsider and f->former_witness. */
+/* Check whether the nodes that `raftctl recover` has excluded are still running. Sets f->outsider and
+ * f->former_witness. */
 static void gather_left_out(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 {
 	struct left_out list = {0};
@@ -210,7 +214,8 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	f->user = geteuid();
 	(void)gethostname(f->hostname, sizeof(f->hostname) - 1);
 	gather_host(f, &connection->args);
-	f->host.ctl = connection; /* host_has_original() may ask the nodes again */
+	/* host_has_original() needs this, because it may ask the nodes again. */
+	f->host.ctl = connection;
 	gather_own_nodes(f);
 	gather_locks(f, timeout_ms);
 	if (f->config_err.code == 0 && ctl_open(connection, &f->survey_err) == 0)

@@ -7,17 +7,18 @@
 
 #include "facts.h"
 
-#define GATHER_AGAIN_MS 100u /* the pause before something is examined again */
+#define GATHER_AGAIN_MS 100u /* the pause between two rounds of polling */
 
-/* Fill in `f`, which must be all zeros. `connection` has the arguments of the command, and is not
- * open yet. It owns f->survey. */
+/* Gather all facts into `f`, which must be zeroed. `connection` must have the command's arguments, and must not be open
+ * yet. f->survey belongs to `connection`, and is freed with it. */
 void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
 
 /* ---- gather_host.c ---- */
 
 /* Read host.json and the cluster file. */
 void gather_host(struct facts *f, const struct ctl_args *args);
-void gather_unit(struct unit_facts *unit); /* the caller sets unit->name */
+/* Ask systemd for the state of the unit whose name the caller has put into unit->name. */
+void gather_unit(struct unit_facts *unit);
 
 /* ---- gather_node.c ---- */
 
@@ -28,12 +29,14 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 
 /* ---- gather_progress.c ---- */
 
-/* Call this after each survey. Returns whether a member is still behind. */
+/* Update f->progress. Call this each time the nodes have been asked for their status. Returns whether some member still
+ * lags behind. */
 bool gather_progress(struct facts *f, uint64_t now_ms);
 
 /* ---- gather_senders.c, gather_certificates.c and gather_mount.c ---- */
 
-void gather_senders(struct facts *f, uint64_t timeout_ms); /* sets f->heard_node */
+/* Find a node that sends to this host, although this host cannot connect to it. Sets f->heard_node. */
+void gather_senders(struct facts *f, uint64_t timeout_ms);
 void gather_certificates(struct facts *f, uint64_t timeout_ms);
 void gather_mounts(struct facts *f, uint64_t timeout_ms);
 

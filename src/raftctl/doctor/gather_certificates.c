@@ -47,7 +47,8 @@ static bool owns_parent(uid_t user, const char *path)
 	return fsdir_parent(path, parent) == 0 && stat(parent, &st) == 0 && st.st_uid == user;
 }
 
-/* Has the same rules as check_secret() in tls/x509.c. */
+/* Check the owner and the mode of a private key. The rules must match those of check_secret() in tls/x509.c, which the
+ * programs apply when they start. */
 static void examine_key_file(struct facts *f, const char *path, uid_t user)
 {
 	struct stat st;
@@ -74,8 +75,8 @@ static int become_user(uid_t uid)
 	return setuid(uid) == 0 ? 0 : -errno;
 }
 
-/* A certificate that the cluster manages loads even if it fails verification. Find out why it fails: it or
- * the authority has expired, it is not valid yet, or an old authority has signed it. */
+/* Find out why a certificate fails verification: it or the CA has expired, it is not valid yet, or a CA that was since
+ * replaced has signed it. Loading gives no error in these cases if the cluster manages the certificate. */
 static void examine_unconfirmed(struct identity_facts *who, int64_t ends_s)
 {
 	struct rfs_err ignored = {0};
@@ -124,14 +125,16 @@ static void add_identity(struct facts *f, raft_id node_id, uid_t user, uint64_t 
 	(void)config_tls_files(&f->cfg, node_id, &who.files);
 	examine_public_file(f, who.files.cert);
 	examine_key_file(f, who.files.key, user);
+	/* If the owner or the mode is wrong, loading the files would only find the same fault again. */
 	if (f->n_file_faults > faults_before)
-		return; /* loading the files would only find the same fault */
+		return;
 	who.code = probe_run(&f->cfg, &who, sizeof(who), timeout_ms, probe_identity);
 	f->identities = mem_realloc(f->identities, (f->n_identities + 1) * sizeof(who));
 	f->identities[f->n_identities++] = who;
 }
 
-/* All programs of the host use one certificate. To renew it, the node must own the directory. */
+/* Examine the certificate that the cluster has issued to this host, which all of the host's programs share. The node's
+ * user must own its directory, in order to renew it. */
 static void gather_managed_files(struct facts *f, uint64_t timeout_ms)
 {
 	const char *dir = f->cfg.tls.managed;

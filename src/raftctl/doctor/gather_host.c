@@ -21,7 +21,7 @@ void gather_unit(struct unit_facts *unit)
 		unit->restarts = strtoul(restarts, NULL, 10);
 }
 
-/* Whether a command has the lock of host_lock(). */
+/* Whether another raftctl command, such as join, currently holds the lock on this host's data directory. */
 static bool is_locked(const struct host *h)
 {
 	int fd = open(h->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -53,7 +53,7 @@ static void gather_record(struct facts *f, const char *dir)
 	f->lacks_key = access(key, F_OK) != 0 && errno == ENOENT;
 }
 
-/* Whether a raftfs without a cluster file runs a node of its own. */
+/* Whether this machine has the directory of a node that runs inside raftfs, which needs no cluster file. */
 static bool has_embedded_node(void)
 {
 	char dir[CONFIG_PATH_MAX], path[FACTS_PATH_MAX];
@@ -89,8 +89,8 @@ static void gather_files(struct facts *f, const struct ctl_args *args)
 		(void)config_tls_override(&f->cfg, &args->tls, &f->config_err);
 }
 
-/* Find the data directory in which to search for a host that has lost its settings; "": the default one.
- * Returns false if the cluster file shows that there is no such host. */
+/* Choose the data directory in which to look for a host that has lost its settings. `dir` becomes "" for the default
+ * directory. Returns false if the cluster file shows that no settings are lost, so that no search is needed. */
 static bool find_data_dir(const struct facts *f, const struct ctl_args *args, char dir[PATH_MAX])
 {
 	// NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment

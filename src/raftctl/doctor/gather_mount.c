@@ -19,7 +19,7 @@
 
 #define MOUNT_TYPE   "fuse.raftfs"
 #define STATUS_BYTES 16384
-#define SEARCH_MS    5000u /* for reading the command lines of all processes */
+#define SEARCH_MS    5000u /* the time limit for searching /proc for a mount's process */
 
 /* ---- the status of a mount ---- */
 
@@ -91,7 +91,7 @@ static void read_status(const struct facts *f, struct mount_facts *m, uint64_t t
 		m->pid = 0;
 }
 
-/* ---- which mounts ---- */
+/* ---- finding the mounts ---- */
 
 /* Whether a file in the format of fstab(5) has a mount of raftfs at `mount`. */
 static bool lists_mount(const char *table, const char *mount)
@@ -108,8 +108,9 @@ static bool lists_mount(const char *table, const char *mount)
 	return found;
 }
 
-/* The source of a mount is "raftfs:CLUSTER", "raftfs:CLUSTER/SUBDIR", the path of a cluster file,
- * or a word for the default cluster file. If the cluster is unknown, every mount counts. */
+/* Whether a mount with this source belongs to the cluster that doctor examines. The source is "raftfs:CLUSTER",
+ * "raftfs:CLUSTER/SUBDIR", the path of a cluster file, or "none" or "raftfs" for the default cluster file. If the
+ * cluster's name is not known, every mount counts. */
 static bool is_of_cluster(const struct facts *f, const char *source)
 {
 	size_t n = strlen(f->cfg.name);
@@ -131,8 +132,9 @@ static void add_mount(struct facts *f, const char *path, const char *source)
 	struct mount_facts *m;
 
 	for (size_t i = 0; i < f->n_mounts; i++)
+		/* A path appears twice if raftfs was mounted on top of a mount whose process had ended. */
 		if (strcmp(f->mounts[i].path, path) == 0)
-			return; /* a new mount is on top of a dead one */
+			return;
 	f->mounts = mem_realloc(f->mounts, (f->n_mounts + 1) * sizeof(*f->mounts));
 	m = &f->mounts[f->n_mounts++];
 	*m = (struct mount_facts){.is_in_fstab = lists_mount("/etc/fstab", path)};
@@ -146,7 +148,8 @@ static void note_missing_mount(struct facts *f, const struct mntent *e)
 		add_mount(f, e->mnt_dir, e->mnt_fsname);
 }
 
-/* Whether a `raftctl --foreground` runs the mount. One machine can have several such hosts. */
+/* Whether the mount's process is a child of `raftctl --foreground`. Several of those can run on one machine, each as a
+ * separate host of the cluster. */
 static bool is_supervised(const char *mount)
 {
 	char path[64], text[256] = "";
@@ -157,7 +160,7 @@ static bool is_supervised(const char *mount)
 		return false;
 	(void)snprintf(path, sizeof(path), "/proc/%ld/stat", pid);
 	(void)files_read_start(path, text, sizeof(text));
-	name_end = strrchr(text, ')'); /* "PID (NAME) STATE PARENT ..." */
+	name_end = strrchr(text, ')'); /* the line is "PID (NAME) STATE PARENT ..." */
 	return name_end != NULL &&
 	       process_get_name((pid_t)strtol(name_end + strlen(") S"), NULL, 10), text) &&
 	       strcmp(text, "raftctl") == 0;
@@ -176,12 +179,14 @@ static void note_mount(struct facts *f, const struct mntent *e)
 		f->unsafe_mounts = mem_realloc(f->unsafe_mounts, ++f->n_unsafe_mounts * sizeof(m));
 	if (i < f->n_unsafe_mounts)
 		f->unsafe_mounts[i] = m;
-	/* The mount of another `raftctl --foreground` on this machine belongs to that host's doctor. */
+	/* Skip a mount that another `raftctl --foreground` on this machine runs. It belongs to a separate host, with
+	 * its own run of doctor. */
 	if (!f->has_record || !is_supervised(e->mnt_dir))
 		add_mount(f, e->mnt_dir, e->mnt_fsname);
 }
 
-/* Call `fn` for each mount of the cluster that has this type in `table`. */
+/* Call `fn` for each mount of this cluster in `table`, a file in the format of fstab(5), whose file system type is
+ * `type`. */
 static void scan_table(struct facts *f, const char *table, const char *type,
                        void (*fn)(struct facts *f, const struct mntent *e))
 {
@@ -196,8 +201,8 @@ static void scan_table(struct facts *f, const char *table, const char *type,
 		(void)endmntent(file);
 }
 
-/* Whether `m` is a working bind mount. It either shows a subdirectory, and so has no .raft, or it shows a
- * mount that is already in the list. */
+/* Whether `m` is a working bind mount, which needs no check of its own. Such a mount either shows a subdirectory, and
+ * so has no .raft, or shows a mount that is already in the list. */
 static bool is_working_bind_mount(const struct facts *f, const struct mount_facts *m)
 {
 	if (m->is_of_host)

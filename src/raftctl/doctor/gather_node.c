@@ -16,9 +16,10 @@
 #include "../core/probe.h"
 #include "gather.h"
 
-#define SYNCS_MAX 5u /* only the fastest counts, because other programs can delay any single one */
+/* How many syncs the disk test times. Only the fastest one counts, because other programs can delay any single sync. */
+#define SYNCS_MAX 5u
 
-/* ---- which nodes ---- */
+/* ---- finding the nodes of this host ---- */
 
 static struct node_facts *add_own_node(struct facts *f, const struct config_node *at)
 {
@@ -30,8 +31,8 @@ static struct node_facts *add_own_node(struct facts *f, const struct config_node
 	return node;
 }
 
-/* The host has none of the addresses in the cluster file. If it has the data of exactly one node,
- * its address has changed. */
+/* Find this host's node if the host has none of the addresses in the cluster file. If the host has the data of exactly
+ * one node, that is its node, and its address has changed. */
 static void find_node_by_data(struct facts *f)
 {
 	const struct config_node *found = NULL;
@@ -78,8 +79,8 @@ void gather_lock(struct node_facts *node, uint64_t timeout_ms)
 	node->lock_code =
 	        probe_run(node->data_dir, &node->lock, sizeof(node->lock), timeout_ms, probe_lock);
 	node->starts += before.pid != 0 && node->lock.pid != before.pid;
-	/* Keep the earlier failure: each start erases the recorded one, although the node may soon fail
-	 * again. */
+	/* Each start of the node erases the failure that is recorded in its lock file. Keep the one that was read
+	 * earlier, because the node may be about to fail in the same way. */
 	if (node->lock.failure.code == 0) {
 		node->lock.failure = before.failure;
 		node->lock.has_damaged_store = before.has_damaged_store;
@@ -151,8 +152,8 @@ static void gather_owners(const struct facts *f, struct node_facts *node, uint64
 
 /* ---- addresses ---- */
 
-/* Find a port of the node that another program uses. A node in a restart loop holds its other ports for a
- * moment. This function tries the ports in the opposite order to the node, so it finds the foreign one
+/* Returns a port of the node that another program is using, or 0. A node in a restart loop briefly holds the ports that
+ * it opens before the busy one. So the ports are tried in the opposite order, which finds the other program's port
  * first. */
 static uint16_t find_busy_port(const struct config_node *at, bool has_failed)
 {
@@ -160,7 +161,8 @@ static uint16_t find_busy_port(const struct config_node *at, bool has_failed)
 		return config_listen_port(at);
 	if (at->api_port != 0 && listen_try(at->api_host, at->api_port, NULL) == -EADDRINUSE)
 		return at->api_port;
-	/* A busy port of the status page stops the node only if the cluster file demands that port. */
+	/* A busy port for the status page stops the node only if the cluster file demands that port. So check it only
+	 * if the node has failed with EADDRINUSE. */
 	if (has_failed && at->metrics_port != 0 &&
 	    listen_try(at->metrics_host, at->metrics_port, NULL) == -EADDRINUSE)
 		return at->metrics_port;

@@ -1,4 +1,4 @@
-/* Tracks the progress of each member from one survey to the next. */
+/* Tracks the progress of each member while doctor repeatedly asks the nodes for their status. */
 #include "../../client/health/tolerance.h"
 #include "../core/catch_up.h"
 #include "gather.h"
@@ -14,9 +14,9 @@ static struct progress_facts *find_progress(struct facts *f, raft_id id)
 	return &f->progress[f->n_progress++];
 }
 
-/* Returns whether the member is still behind its goal. A follower's goal is the leader's commit index at
- * the first survey. The leader's goal is the end of its log at that time. The goal is lowered if a new
- * leader has less. */
+/* Record the progress of member `m`, and return whether it has yet to apply the log up to its goal. A follower's goal
+ * is the leader's commit index when doctor first asked. The leader's goal is the end of its own log at that time. The
+ * goal is lowered if a new leader has a lower index. */
 static bool follow_member(struct facts *f, const struct wire_status *leader,
                           const struct wire_member *m, uint64_t now_ms)
 {
@@ -32,8 +32,8 @@ static bool follow_member(struct facts *f, const struct wire_status *leader,
 	if (n == NULL)
 		return false;
 	position = n->status.applied + (c.is_snapshot ? c.done : 0);
-	/* Appending to the log counts as progress only for a follower that has applied all that it knows to
-	 * be committed. */
+	/* Appending entries also counts as progress, but only for a follower that has applied all entries that it knows
+	 * to be committed. Otherwise a growing log would hide that applying is stuck. */
 	if (n->status.applied >= n->status.commit && m->id != leader->node_id)
 		position += n->status.durable;
 	if (p->goal == UINT64_MAX || position != p->position)

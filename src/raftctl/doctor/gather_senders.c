@@ -1,5 +1,5 @@
-/* Asks the kernel whether a node that this host cannot reach still sends to the node of this host.
- * Then that node runs, and only the connections that this host opens fail. See sock_diag(7). */
+/* Asks the kernel (sock_diag(7)) whether this host's node still receives data from a node that this host cannot reach.
+ * If it does, the other node is running, and only this host's outgoing connections fail. */
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -12,7 +12,8 @@
 #include "../core/probe.h"
 #include "gather.h"
 
-/* A connection to a host without power stays open for a while, so only recent data counts. */
+/* A TCP connection stays open for a while after the other host has lost power. So it counts only if data has arrived
+ * within this time. */
 #define RECENT_MS  1000u
 #define CONNECT_US 100000
 
@@ -77,7 +78,8 @@ static bool receives_from(const struct sockaddr *from, uint16_t port)
 	return found;
 }
 
-/* The kernel of the other host accepts a connection even if its node is too busy to answer. */
+/* Whether a TCP connection to `a` can be opened. That tests only the network, because the other host's kernel accepts
+ * the connection even if its node is too busy to answer. */
 static bool can_connect(const struct addrinfo *a)
 {
 	const struct timeval limit = {.tv_usec = CONNECT_US};
@@ -113,8 +115,8 @@ static int probe_senders(const void *facts, void *heard_node)
 	return 0;
 }
 
-/* The sender may also be the mount of a host whose node is stopped. is_blocked_here() in diagnose_cluster.c
- * rules that out, because such a host refuses connections. */
+/* The data may also come from the mount on a host whose node is stopped. is_blocked_here() in diagnose_cluster.c
+ * recognizes that case, because such a host refuses connections. */
 void gather_senders(struct facts *f, uint64_t timeout_ms)
 {
 	if (f->survey != NULL && f->n_nodes == 1)

@@ -5,7 +5,7 @@
 #include <string.h>
 #include "../../base/text.h"
 
-/* Copy the value of `key`, or "". Returns whether there is such a line. */
+/* Find the line "KEY: VALUE" in `text`, and copy its value. If there is no such line, store "" and return false. */
 static bool get_value(const char *text, const char *key, char *value, size_t size)
 {
 	value[0] = '\0';
@@ -27,8 +27,8 @@ static bool has_value(const char *text, const char *key, const char *wanted)
 	return get_value(text, key, value, sizeof(value)) && strcmp(value, wanted) == 0;
 }
 
-/* Mounts up to release 0.4.0 lack the lines saved_limit_bytes and saved_too_small. Get both values from
- * remarks in other lines. */
+/* Mounts up to release 0.4.0 lack the lines saved_limit_bytes and saved_too_small. Derive both values from the text of
+ * the lines saved_bytes and saved_lacks. */
 static void parse_older_limit(struct saved_status *saved, const char *text)
 {
 	static const char mark[] = "(limit: ";

@@ -1,4 +1,5 @@
-/* What doctor needs of a mount's file .raft/status, for mounts of all releases. */
+/* Reads the fields that doctor needs from a mount's status file, .raft/status. It understands the files of all
+ * releases. */
 #ifndef RFS_RAFTCTL_DOCTOR_MOUNT_STATUS_H
 #define RFS_RAFTCTL_DOCTOR_MOUNT_STATUS_H
 
@@ -6,13 +7,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The texts are only for messages and commands. "": the file lacks the line. */
+/* The parsed status file. Its strings are only used in messages and advised commands. A string is empty if the file has
+ * no line for it. */
 struct mount_status {
 	char version[32];
-	char mount_point[PATH_MAX]; /* where raftfs has mounted; a bind mount has another path */
-	bool is_stale;              /* never with read=local, where stale answers are no fault */
-	bool is_cut_off;            /* stale, or without a leader */
-	char stale_since[64];       /* "since TIME" */
+	/* The path at which raftfs has mounted. It differs from the examined path if that is a bind mount. */
+	char mount_point[PATH_MAX];
+	/* Reads may return old data. This is never set for a mount with the option read=local, where that is
+	 * intended. */
+	bool is_stale;
+	bool is_cut_off;      /* the mount is stale, or reaches no leader */
+	char stale_since[64]; /* when the mount became stale, as the text "since TIME" */
 	struct saved_status {
 		bool exists, is_filling, is_too_small, has_failed;
 		uint64_t bytes_max;

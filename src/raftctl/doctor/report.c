@@ -14,7 +14,8 @@ static const char *const result_names[] = {[FINDING_OK] = "ok",
                                            [FINDING_WARNING] = "warning",
                                            [FINDING_PROBLEM] = "problem"};
 
-/* Format one line of valid UTF-8. Paths and messages of other hosts may contain any bytes. */
+/* Format a message as a JSON string with one line of valid UTF-8. Unprintable bytes are replaced, because paths and the
+ * messages of other hosts may contain anything. */
 __attribute__((format(printf, 1, 0))) static json_t *format_line(const char *fmt, va_list ap)
 {
 	bool is_printable;
@@ -68,8 +69,8 @@ void report_step(struct report *r, const char *fmt, ...)
 	command = format_line(fmt, ap);
 	va_end(ap);
 	if (json_array_size(steps) == 0) {
-		/* The first step becomes the JSON field "next", which must be safe to run without a
-		 * condition. */
+		/* The first step also becomes the JSON field "next". Scripts may run it unconditionally, so it must not
+		 * have an "only if" condition. */
 		rfs_check(r->condition == NULL);
 		(void)json_object_set(finding, "next", command);
 	}
