@@ -4,8 +4,8 @@
 
 #include "host.h"
 
-/* Like host_set_up(), for init with and without --restore. `restore` creates the node's data before
- * the node starts; it may be NULL. */
+/* Set up this host as the first one of a new cluster. For `init --restore`, the function `restore` creates the node's
+ * data before the node starts. Otherwise `restore` is NULL. */
 int init_host(struct host *h, int (*restore)(const struct host *h, struct rfs_err *err),
               struct rfs_err *err);
 

@@ -1,6 +1,6 @@
-/* The command 'raftctl move': gives this host's node a new address, and tells this host where other
- * nodes are now. It only changes files and restarts the node, so it needs no majority. The nodes do
- * the rest: see src/replica/members/addresses.h. */
+/* The command 'raftctl move': gives this host's node a new address, and tells this host the new addresses of other
+ * nodes. It only changes local files and restarts the node, so it needs no majority. The nodes then find each other,
+ * and record the new addresses in the log (src/replica/members/addresses.h). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,28 +23,33 @@
 #include "host_runner.h"
 #include "host_wait.h"
 
-#define ASK_MS   1500u /* old addresses are often silent, so do not wait long for answers */
+/* A short timeout for status requests, because nothing answers at an old address. */
+#define ASK_MS   1500u
 #define GRACE_MS 300u
 #define POLL_MS  100u
-/* How long to wait after a move: enough for the nodes to stop trying an old address, and to elect a leader. */
+/* How long to wait for the cluster after a move. It is enough for the nodes to give up an old address, and to elect a
+ * leader. */
 #define SETTLE_MS 6000u
 
 struct move {
 	struct host *host;
-	struct config config;    /* before the move */
+	struct config config;    /* the cluster file as it was before the move */
 	struct config_node node; /* this host's node after the move */
-	bool has_chosen_address; /* the command line names the address of `node` */
+	bool has_chosen_address; /* the command line gives the new address of `node` */
 	struct config_node contacts[CONFIG_NODES_MAX];
 	size_t n_contacts;
 };
 
-/* What the nodes that answer say. */
+/* A summary of the nodes' answers to a status request. */
 struct outlook {
 	bool has_node;     /* this host's node answers at its new address */
-	bool has_other;    /* another node answers */
-	bool has_original; /* another machine runs this host's node */
-	bool is_settled;   /* there is a leader, and this host's roster has the present addresses */
-	raft_id old_node;  /* another node whose release cannot follow a move; 0: none */
+	bool has_other;    /* the node of some other host answers */
+	bool has_original; /* this host is a clone: another machine runs the same node */
+	/* The cluster has a leader, and this host's copy of the list of hosts (the roster) has the current address of
+	 * each member. */
+	bool is_settled;
+	/* The id of another node whose protocol version is too old for address changes, or 0. */
+	raft_id old_node;
 };
 
 /* ---- the addresses ---- */
@@ -55,7 +60,8 @@ static int add_operand(struct move *m, const char *text, struct rfs_err *err)
 
 	if (host_parse_node(text, HOST_DEFAULT_PORT, &at, err) != 0)
 		return err->code;
-	/* The same command works on all hosts, so an operand may name this host. */
+	/* The user may type the same command on all hosts, so the operand may be this host's own new address. Any other
+	 * address is saved as a contact, where this host looks for the other nodes. */
 	if (!host_has_node(m->host) || m->has_chosen_address || m->node.listen_port != 0 ||
 	    listen_probe(at.host) != 0 || listen_is_loopback(at.host)) {
 		m->contacts[m->n_contacts++] = at;
@@ -89,9 +95,9 @@ static int parse_arguments(struct move *m, struct rfs_err *err)
 	return 0;
 }
 
-/* Whether the node keeps the address on which it listens, provided that it still works. A host name or a
- * loopback address was chosen on purpose. So was the listening address of a node that announces another
- * one. */
+/* Whether the node should keep its listening address instead of getting a detected one. It should if the address still
+ * works and was evidently chosen on purpose: it is a host name or a loopback address, or the node announces a different
+ * address. */
 static bool should_keep_listener(const struct config_node *node)
 {
 	const char *host = config_listen_host(node);
@@ -129,8 +135,10 @@ static bool has_same_listener(const struct config_node *a, const struct config_n
 static int check_api_address(const struct config_node *old, const struct config_node *node,
                              struct rfs_err *err)
 {
+	/* If this host still has the old address, the port is not tested, because the running node may be holding
+	 * it. */
 	if (node->api_port == 0 || strcmp(old->api_host, node->api_host) == 0 ||
-	    listen_probe(old->api_host) == 0 /* this node may itself hold the port */ ||
+	    listen_probe(old->api_host) == 0 ||
 	    listen_try(node->api_host, node->api_port, NULL) == 0)
 		return 0;
 	return rfs_err_set(err, -EADDRINUSE,
@@ -149,7 +157,8 @@ static int choose_node(struct move *m, struct rfs_err *err)
 		return err->code;
 	if (node->api_port != 0 && strcmp(old->api_host, old_host) == 0)
 		memcpy(node->api_host, config_listen_host(node), sizeof(node->api_host));
-	/* Move the status page with the node, unless that would expose it to more networks than before. */
+	/* Let the status page follow the node to its new address, unless that would expose the page to more networks
+	 * than before. */
 	if (node->metrics_port != 0 && strcmp(old->metrics_host, old_host) == 0 &&
 	    !listen_is_loopback(old_host) && !config_host_is_any(config_listen_host(node)))
 		memcpy(node->metrics_host, config_listen_host(node), sizeof(node->metrics_host));
@@ -170,7 +179,8 @@ static bool lists_addresses(const struct roster *r, const struct wire_status *st
 	return true;
 }
 
-/* `old`: also ask at this address, where the original of a clone would answer; may be NULL. */
+/* Ask the nodes for their status, and summarize the answers in `out`. Unless `old` is NULL, the node's old address is
+ * asked too. If this host is a clone, the original machine answers there. */
 static int ask_nodes(const struct move *m, const struct config_node *old, struct outlook *out,
                      struct rfs_err *err)
 {
@@ -185,8 +195,8 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	*out = (struct outlook){0};
 	if (client == NULL)
 		return err->code;
-	/* Ask this host's node at its new address. If the announced address is unchanged, keep the one from
-	 * the cluster file, which may be a local one. */
+	/* Ask this host's node at its new address. If the announced address does not change, keep the entry from the
+	 * cluster file, which may have a local address for the node. */
 	if (host_has_node(h) && !config_same_address(&client->nodes[0], &m->node))
 		client->nodes[0] = m->node;
 	if (old != NULL && !config_same_address(old, &m->node) &&
@@ -213,9 +223,9 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	return host_check_interrupt(err);
 }
 
-/* Whether this host's own node is what occupies the new port. That is so if the port stays, and the old or
- * the new address is a wildcard. A node that has lost its address still holds the port on its spare
- * loopback address. */
+/* Whether the new listening address is busy only because this host's running node holds it. That is the case if the
+ * port stays the same, and the old or the new address is a wildcard. It applies even if the host has lost the old
+ * address, because the node then listens on a loopback address. */
 static bool overlaps_listener(const struct host *h, const struct config_node *old,
                               const struct config_node *node)
 {
@@ -246,12 +256,13 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 	rc = host_check_listen(m->host, err);
 	if (rc != -EADDRINUSE || !(before->has_node || overlaps_listener(m->host, old, &m->node)))
 		return rc;
-	/* The port is in use only by this node, through another address. */
+	/* Only this host's node uses the port, at its old address. The restart will free it, so this is not an
+	 * error. */
 	*err = (struct rfs_err){0};
 	return 0;
 }
 
-/* ---- the cluster file and the contacts ---- */
+/* ---- the cluster file, and the file with addresses of other nodes ---- */
 
 /* Returns where the value begins if `line` sets `key`, otherwise NULL. */
 static const char *find_value(const char *line, const char *key)
@@ -265,9 +276,9 @@ static const char *find_value(const char *line, const char *key)
 	return *at == '=' ? at + 1 + strspn(at + 1, " \t") : NULL;
 }
 
-/* Copy a line of the cluster file to `out`, and replace its value if it is an address or port that changes.
- * Only [[node]] has keys with these names. An old `advertise` line is dropped, and the new one is written
- * before `port`. */
+/* Copy one line of the cluster file to `out`. If it sets an address or a port that changes, replace the value. The key
+ * alone identifies such a line, because only the table [[node]] has these keys. An old `advertise` line is dropped, and
+ * the new one is written before `port`. */
 static void put_line(FILE *out, const char *line, const struct config_node *old,
                      const struct config_node *node)
 {
@@ -315,8 +326,8 @@ static int copy_lines(const char *path, FILE *out, const struct config_node *old
 	return rc;
 }
 
-/* Check that the edited file has the new addresses. TOML has other ways to write a table, which put_line()
- * does not understand. */
+/* Check that the edited cluster file really has the new addresses. It may not, because put_line() understands only one
+ * of the ways to write a table in TOML. */
 static int check_copy(const char *copy, const char *path, const struct config_node *node,
                       struct rfs_err *err)
 {
@@ -332,7 +343,7 @@ static int check_copy(const char *copy, const char *path, const struct config_no
 	                   path);
 }
 
-/* Replace the addresses of the node in the cluster file, which are `old`. All other text stays. */
+/* Change the node's addresses in the cluster file from `old` to `node`. All other text in the file stays as it is. */
 static int rewrite_node(const struct host *h, const struct config_node *old,
                         const struct config_node *node, struct rfs_err *err)
 {
@@ -348,7 +359,8 @@ static int rewrite_node(const struct host *h, const struct config_node *old,
 	return fsdir_finish_file(out, copy, path, rc, err);
 }
 
-/* Replace HOST_CONTACTS_FILE. If `n` is 0, delete it. */
+/* Write the addresses at which this host should look for other nodes to HOST_CONTACTS_FILE. If `n` is 0, delete that
+ * file. */
 static int write_contacts(const struct host *h, const struct config_node *contacts, size_t n,
                           struct rfs_err *err)
 {

@@ -1,4 +1,5 @@
-/* The command 'raftctl reconfigure': writes the settings again that a host has lost. */
+/* The command 'raftctl reconfigure': recreates the settings of a host that has lost them, but still has its data
+ * directory. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,9 +15,10 @@
 #include "host.h"
 #include "host_runner.h"
 
-/* The roster has only the node's announced address. If this host does not have that address, it has moved
- * or is behind NAT, and the user must name the right one. A node without etcd's API is accepted anyway,
- * because `raftctl move` can correct it later. */
+/* Choose the node's addresses if no copy of the settings exists. Only its announced address is still known, from the
+ * cluster's list of hosts. If this host lacks that address, it has moved or is behind NAT, and the user must name the
+ * right one. A node that does not serve etcd's API is accepted anyway, because `raftctl move` can correct its address
+ * later. */
 static int choose_addresses(struct host *h, struct rfs_err *err)
 {
 	const char *api_port = host_option(h, "api-port");

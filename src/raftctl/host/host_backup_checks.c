@@ -19,7 +19,7 @@
 
 int host_backups_prepare_dir(const struct host *h, const char *dir, struct rfs_err *err)
 {
-	/* What contrib/systemd/raftfs-backup.service makes read-only. */
+	/* The directories that contrib/systemd/raftfs-backup.service makes read-only for the nightly backup. */
 	static const char *const read_only[] = {"/usr", "/boot", "/efi", "/sys", "/proc"};
 	char path[PATH_MAX], probe[PATH_MAX];
 	FILE *f;
@@ -59,11 +59,13 @@ static void find_variables_of_service(struct buf *text)
 	for (const char *word; (word = strsep(&rest, " ")) != NULL;)
 		if (strchr(word, '=') != NULL)
 			buf_put(text, word, strlen(word) + 1);
-	buf_put(text, "PATH=" SYSTEMD_PATH,
-	        sizeof("PATH=" SYSTEMD_PATH)); /* the first PATH counts */
+	/* Add systemd's default PATH last. If the unit sets its own PATH, that one comes first, and getenv(3) finds
+	 * it. */
+	buf_put(text, "PATH=" SYSTEMD_PATH, sizeof("PATH=" SYSTEMD_PATH));
 }
 
-/* Read the environment of the running node, which has inherited it from `raftctl --foreground`. */
+/* Under `raftctl --foreground`, the nightly backup inherits the environment of that process. So has the running node,
+ * whose environment is read from /proc. */
 static void find_variables_of_supervisor(const struct host *h, struct buf *text)
 {
 	char file[PATH_MAX], *entry = NULL;

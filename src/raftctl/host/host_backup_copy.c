@@ -1,4 +1,4 @@
-/* Sets the target for the copies of the daily backups, and sends them there. */
+/* Configures the off-site destination for this host's daily backups, and copies them there. */
 #include "host_backup_copy.h"
 
 #include <errno.h>
@@ -74,15 +74,16 @@ static int find_config(const struct host *h, struct backup_target *to, struct rf
 	if (rc == 0) {
 		char *rest = (char *)text.data;
 
-		(void)strsep(&rest, "\n"); /* the path is on the second line */
+		/* `rclone config file` prints the path on its second line. */
+		(void)strsep(&rest, "\n");
 		rc = set_config(h, to, rest != NULL ? strsep(&rest, "\n") : "rclone.conf", err);
 	}
 	buf_free(&text);
 	return rc;
 }
 
-/* A target on this host is allowed, because it may be a mount of another site. But it must not be inside
- * the raftfs mount or the directory of the backups. */
+/* Check a destination that turns out to be a local directory. That is allowed, because it may be a network mount of
+ * another site. But it must not be inside the raftfs mount, or inside the directory of the backups. */
 static int check_local_target(const struct host *h, const struct backup_plan *plan,
                               struct rfs_err *err)
 {

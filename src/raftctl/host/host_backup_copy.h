@@ -1,5 +1,5 @@
-/* Copies this host's daily backups to another site. The *target* is the remote of rclone that
- * --copy-to names. */
+/* Copies this host's daily backups to another site with rclone. The destination, which --copy-to names, is called the
+ * *target*. */
 #ifndef RFS_RAFTCTL_HOST_HOST_BACKUP_COPY_H
 #define RFS_RAFTCTL_HOST_HOST_BACKUP_COPY_H
 
@@ -8,20 +8,24 @@
 #include "../data/backup_plan.h"
 #include "host.h"
 
-/* Apply the options of `backups on` to plan->target. If they change the target, test that it works. */
+/* Apply the options of `raftctl backups on`, such as --copy-to, to plan->target. If they name a new destination, test
+ * that it works. */
 int host_target_parse_options(const struct host *h, struct backup_plan *plan, struct rfs_err *err);
-/* Let the report describe the target of `plan`. A new target has no copy yet. */
+/* Update `r`, the status of the off-site copies that the node publishes, to the destination in `plan`. If the
+ * destination has changed, the results of earlier copies are cleared. */
 void host_target_update_report(struct wire_copy_report *r, const struct backup_plan *plan);
-/* `list` has the backups in `dir`. Warn if some belong to another cluster than the backup `made`, and
- * return their number. */
+/* Warn if `list`, the backups in `dir`, includes some from another cluster than the backup `made`. Returns their
+ * number. */
 uint64_t host_warn_of_foreign_backups(const char *dir, const struct backup_list *list,
                                       const struct backup_name *made);
 
 struct host_copy_result {
-	bool is_sent; /* this may also be true after an error */
+	/* The backup was uploaded and verified. This can be true even after an error, if deleting the old copies has
+	 * failed. */
+	bool is_sent;
 	uint64_t foreign;
 };
-/* Copy the new backup `made`, and delete old copies. */
+/* Upload the new backup `made` to the off-site destination, and delete this host's expired copies there. */
 int host_target_send(const struct host *h, const struct backup_plan *plan, const char *maker,
                      const struct backup_name *made, struct host_copy_result *result,
                      struct rfs_err *err);

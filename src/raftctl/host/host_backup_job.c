@@ -27,29 +27,34 @@ struct job {
 	struct backup_plan plan;
 	struct backup_name made;
 	struct wire_backup_report report;
-	int dir_fd, running; /* both are locked; -1: not open */
+	/* Descriptors that hold a lock on the backup directory and on the report file. Each is -1 while it is not
+	 * open. */
+	int dir_fd, running;
 };
 
-/* Load the settings, and lock the directory. This waits for another running backup, whose unfinished file
- * this job would otherwise delete. */
+/* Load the settings, and lock the backup directory. The lock waits for any other running backup, whose unfinished file
+ * this one would otherwise delete. */
 static int lock_dir(struct job *j, struct rfs_err *err)
 {
 	char path[PATH_MAX];
 
 	if (host_backups_load(j->host, &j->plan, err) != 0)
 		return err->code;
-	/* Only the default directory is created. Another one may be on a disk that is not mounted. */
+	/* Only the default directory is created if it is missing. A directory that the user has chosen may be missing
+	 * because its disk is not mounted. */
 	if (strcmp(j->plan.dir, host_backups_default_dir(j->host, path)) == 0 &&
 	    fsdir_make(j->plan.dir, err) != 0)
 		return err->code;
 	j->dir_fd = open(j->plan.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (j->dir_fd < 0)
 		return host_errno(err, "open", j->plan.dir);
-	(void)flock(j->dir_fd, LOCK_EX); /* some network file systems cannot lock directories */
+	/* A failure to lock is ignored, because some network file systems cannot lock directories. */
+	(void)flock(j->dir_fd, LOCK_EX);
 	return host_check_interrupt(err);
 }
 
-/* `dir` is the directory of this host's node. */
+/* Choose where the backup comes from: a majority of the nodes, or else a single running node, or else `dir`, the data
+ * directory of this host's stopped node. */
 static int choose_source(struct ctl *client, const char *dir, struct backup_source *from,
                          struct rfs_err *err)
 {
@@ -58,8 +63,8 @@ static int choose_source(struct ctl *client, const char *dir, struct backup_sour
 	if (backup_source_ask_majority(from, client) == 0 ||
 	    backup_source_ask_nodes(from, client, &why) == 0)
 		return 0;
-	/* If the cluster refuses this host, do not fall back to the node's directory: its data no longer
-	 * gets any changes. */
+	/* If the cluster refuses this host, do not fall back on the local node's directory. That node no longer
+	 * receives changes, so its data is outdated. */
 	if (ctl_exit_of(why.code) == CTL_REFUSED || datadir_check_unused(dir, err) != 0)
 		return rfs_err_set(err, why.code, "%s", why.msg);
 	if (datadir_is_diverged(dir))
@@ -70,7 +75,8 @@ static int choose_source(struct ctl *client, const char *dir, struct backup_sour
 	return host_check_interrupt(err);
 }
 
-/* Complete the plan with the cluster's settings. Without a majority, use the saved ones. */
+/* Fill in the settings that this host takes from the cluster: the keys, and how many backups to keep. If no majority
+ * answers, use the copy that was saved last time. */
 static int follow_policy(struct job *j, bool has_majority, struct rfs_err *err)
 {
 	const struct host *h = j->host;
@@ -78,8 +84,9 @@ static int follow_policy(struct job *j, bool has_majority, struct rfs_err *err)
 	const bool was_saved = host_policy_load(h, &policy);
 	int rc = 0;
 
+	/* Until the cluster's setting is known, keep all backups. */
 	if (!was_saved)
-		policy.keep = UINT64_MAX; /* delete nothing */
+		policy.keep = UINT64_MAX;
 	if (has_majority)
 		rc = host_policy_fetch(h, h->ctl->timeout_ms, &policy, err);
 	else if (!j->plan.has_own_keys && !was_saved)
@@ -141,8 +148,9 @@ static int run_job(struct job *j, struct rfs_err *err)
 	struct ctl *client;
 	int rc;
 
-	/* A clone may share the directory with the original, and would delete its files. A full disk may
-	 * have no room for the report until the unfinished files are deleted. */
+	/* The order matters. First make sure that this host is no clone, which may share the directory with the
+	 * original and would delete its files. Then delete unfinished backups, because a full disk may otherwise have
+	 * no room for the report file. */
 	if (host_check_not_clone(j->host, err) != 0 ||
 	    host_backup_maker(j->host, j->maker, err) != 0 ||
 	    backup_dir_delete_partial(j->plan.dir, j->maker, err) != 0)
@@ -158,7 +166,8 @@ static int run_job(struct job *j, struct rfs_err *err)
 	return rc != 0 ? rc : tidy_dir(j, err);
 }
 
-/* The directory is not locked during the copy, so that a target that hangs delays no other backup. */
+/* Copy the new backup to the off-site destination. The backup directory is unlocked meanwhile, so that an upload that
+ * hangs does not delay other backups. */
 static int copy_backup(struct job *j, struct rfs_err *err)
 {
 	struct wire_backup_report now;
@@ -170,7 +179,8 @@ static int copy_backup(struct job *j, struct rfs_err *err)
 	rc = host_target_send(j->host, &j->plan, j->maker, &j->made, &result, &why);
 	(void)flock(j->dir_fd, LOCK_EX);
 	host_backups_read_report(j->host, &now);
-	/* The target may have changed meanwhile, or a later backup may have been copied. */
+	/* Record the result only if it is still current. During the upload, the user may have changed the destination,
+	 * or a later backup may have been copied. */
 	if (strcmp(now.copy.target, j->plan.target.remote) == 0 &&
 	    now.copy.good_s == j->report.copy.good_s) {
 		if (result.is_sent) {
@@ -196,8 +206,8 @@ int host_backup_run(const struct host *h, struct rfs_err *err)
 	int rc = lock_dir(&j, err);
 
 	host_backups_read_report(h, &j.report);
-	/* Two backups within one second would have the same name, and a write-once target cannot replace a
-	 * file. */
+	/* Two backups within one second would have the same name, and a write-once destination cannot replace a file.
+	 * So wait for the next second. */
 	if (j.plan.target.is_write_once && j.report.good_s == clock_real_ns() / 1000000000u)
 		(void)sleep(1);
 	j.report.tried_s = clock_real_ns() / 1000000000u;
@@ -208,7 +218,9 @@ int host_backup_run(const struct host *h, struct rfs_err *err)
 		rc = run_job(&j, err);
 	}
 	host_backups_read_report(h, &now);
-	if (j.running >= 0) { /* the settings may have changed meanwhile */
+	/* The user may have changed the settings during the backup, so keep these fields as the report file has them
+	 * now. */
+	if (j.running >= 0) {
 		j.report.enabled_s = now.enabled_s;
 		j.report.copy = now.copy;
 	}

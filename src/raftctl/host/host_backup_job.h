@@ -4,7 +4,8 @@
 
 #include "host.h"
 
-/* Make and check a backup, delete old ones, copy it to the target, and report the result to the node. */
+/* Make and check a backup, delete old ones, and copy the new one off-site if that is configured. The result is written
+ * to a file, from which the node reports it in its status. */
 int host_backup_run(const struct host *h, struct rfs_err *err);
 
 #endif

@@ -18,7 +18,8 @@ bool host_policy_load(const struct host *h, struct backup_policy *policy)
 	return backup_policy_load(policy, host_config_path(h, BACKUP_POLICY_FILE, path));
 }
 
-/* If the new copy cannot be written, for example on a full disk, delete the outdated one. */
+/* Save a local copy of the cluster's backup settings. If it cannot be written, for example on a full disk, delete the
+ * outdated copy. */
 static void save_policy(const struct host *h, const struct backup_policy *policy)
 {
 	char *text = backup_policy_format(policy), path[PATH_MAX];
@@ -29,7 +30,8 @@ static void save_policy(const struct host *h, const struct backup_policy *policy
 	free(text);
 }
 
-/* -EOPNOTSUPP: the cluster's protocol version lacks the operation. `answer`: see ctl_ask_data(). */
+/* Send `op` to the cluster, and let `answer` read the data of the reply. Returns -EOPNOTSUPP if the cluster's protocol
+ * version is too old for cluster-wide backup settings. */
 static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct fs_op *op,
                         struct reader *answer, struct rfs_err *err)
 {
@@ -39,7 +41,7 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 	if (client == NULL)
 		return err->code;
 	client->timeout_ms = timeout_ms;
-	/* The answer tells the client the cluster's protocol version. */
+	/* The client learns the cluster's protocol version from any answer, so send a cheap request first. */
 	rc = ctl_ask(client, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
 	if (rc == 0)
 		rc = client_protocol_version(client->client) >= FS_VERSION_0_3

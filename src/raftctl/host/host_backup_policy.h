@@ -6,14 +6,15 @@
 #include "../data/backup_plan.h"
 #include "host.h"
 
-/* Get the saved settings. Returns false, and the defaults, if there are none. The caller frees
- * policy->recipients. */
+/* Load this host's saved copy of the cluster's backup settings. If there is none, set *policy to the defaults and
+ * return false. The caller frees policy->recipients. */
 bool host_policy_load(const struct host *h, struct backup_policy *policy);
-/* Read the settings from the cluster, which needs a majority. They replace *policy and the saved copy. An
- * error changes neither. */
+/* Fetch the backup settings from the cluster, which needs a majority. They replace *policy and this host's saved copy.
+ * After an error, both are unchanged. */
 int host_policy_fetch(const struct host *h, uint64_t timeout_ms, struct backup_policy *policy,
                       struct rfs_err *err);
-/* Like host_policy_load(), but first ask the nodes for a short time. */
+/* Try briefly to fetch the backup settings from the cluster, and fall back on this host's saved copy. Returns false if
+ * neither is available. */
 bool host_policy_refresh(const struct host *h, struct backup_policy *policy);
 int host_policy_publish(const struct host *h, const struct backup_policy *policy,
                         struct rfs_err *err);

@@ -9,13 +9,13 @@
 #include "../process/process.h"
 #include "host_backup_files.h"
 
-#define NIGHT_HOUR 4     /* in the local time zone */
-#define SPREAD_S   3600u /* each node has its own time within this span */
-#define STRIDE_S   1375u /* from one node to the next */
+#define NIGHT_HOUR 4     /* the hour of the backup, in local time */
+#define SPREAD_S   3600u /* the nodes' backups are spread over this many seconds */
+#define STRIDE_S   1375u /* the offset between the backups of consecutive node ids */
 #define PAUSE_S    3600  /* the least time between two attempts */
 #define LOOK_MS    1000u
 
-/* The first nightly time of this node after `last_s`. */
+/* Returns the first time after `last_s` at which this node's nightly backup is scheduled. */
 static time_t find_next_night(const struct host *h, time_t last_s)
 {
 	for (int day = 0;; day++) {
@@ -45,13 +45,16 @@ static bool is_backup_due(const struct host *h)
 	uint64_t last_s;
 
 	host_backups_read_report(h, &report);
-	if (host_backups_load(h, &plan, &err) != 0) /* the job will report the error */
+	/* If the settings cannot be read, start the backup anyway if it was on. It will then report the error. */
+	if (host_backups_load(h, &plan, &err) != 0)
 		plan.enabled_s = report.enabled_s;
 	buf_free(&plan.recipients);
 	if (plan.enabled_s == 0)
 		return false;
-	/* If the clock was set back, do not wait until it has caught up. Only an attempt replaces
-	 * its date in the future, so such a date in the settings must not count. */
+	/* The next backup is due in the first night after the last attempt, or after the backups were turned on. If the
+	 * clock was set back, these times may lie in the future. An attempt in the future makes a backup due at once,
+	 * which records a new time. A future time in the settings is ignored, because no backup would ever correct
+	 * it. */
 	last_s = report.tried_s;
 	if (plan.enabled_s > last_s && plan.enabled_s <= now_s + PAUSE_S)
 		last_s = plan.enabled_s;
@@ -78,7 +81,10 @@ void host_backup_start_if_due(const struct host *h)
 	next_look_ms = clock_mono_ms() + LOOK_MS;
 	if (!is_backup_due(h))
 		return;
-	next_look_ms += PAUSE_S * 1000ull; /* the job may be unable to record its attempt */
-	if (subprocess_fork(SIGTERM) == 0) /* supervisor_collect() waits for it */
+	/* Pause after each start. The backup may be unable to record its attempt, and would otherwise be due again at
+	 * once. */
+	next_look_ms += PAUSE_S * 1000ull;
+	/* The caller reaps the child, through supervisor_collect(). */
+	if (subprocess_fork(SIGTERM) == 0)
 		execute_job(h);
 }

@@ -42,7 +42,8 @@ static int parse_dir(const struct host *h, const char *given, struct backup_plan
 
 	if (host_resolve_dir("--backup-dir", given, dir, err) != 0)
 		return err->code;
-	/* `leave` deletes parts of the data directory, and the node's user can change all of it. */
+	/* Keep backups out of the mount and of the data directory, except for the default place. `leave` deletes parts
+	 * of the data directory, and the node's user can change all of it. */
 	if (host_is_inside(dir, h->mount) ||
 	    (host_is_inside(dir, h->data_dir) &&
 	     !host_is_inside(dir, host_backups_default_dir(h, path))))
@@ -79,7 +80,8 @@ static int parse_options(const struct host *h, struct backup_plan *plan, struct 
 	return 0;
 }
 
-/* For --for-cluster: what the options have set belongs to the cluster, and no longer to this host. */
+/* Implements --for-cluster: move the values that the options have set from this host's `plan` to the cluster-wide
+ * `policy`. */
 static void move_to_policy(const struct host *h, struct backup_plan *plan,
                            struct backup_policy *policy)
 {
@@ -97,7 +99,8 @@ static void move_to_policy(const struct host *h, struct backup_plan *plan,
 
 int host_backups_check_options(const struct host *h, struct rfs_err *err)
 {
-	/* A host that is set up must start even if its backups fail. It prints a warning later. */
+	/* Only a new host is tested here. A host that is already set up must start even if its backups would fail, and
+	 * prints a warning later. */
 	const bool is_new = h->state != HOST_READY;
 	struct backup_plan plan = {0};
 	int rc;
@@ -116,7 +119,7 @@ int host_backups_check_options(const struct host *h, struct rfs_err *err)
 	return rc;
 }
 
-/* ---- what new settings delete ---- */
+/* ---- warnings about the effects of new settings ---- */
 
 static void describe_deletions(const struct host *h, const struct backup_plan *plan,
                                struct buf *text)
@@ -152,7 +155,8 @@ static void describe_dropped_keys(const struct buf *before, const struct buf *af
 	}
 }
 
-/* Without `may_ask`, only print the consequences. */
+/* Tell the user if the new settings will delete backups or drop an encryption key. With `may_ask`, also ask for
+ * confirmation. */
 static int confirm_plan(const struct host *h, const struct buf *old_keys,
                         const struct backup_plan *plan, bool may_ask, struct rfs_err *err)
 {
@@ -177,16 +181,17 @@ static int switch_timer(const struct host *h, bool on, struct rfs_err *err)
 		return 0;
 	if (on)
 		return host_systemctl("enable", HOST_BACKUP_TIMER, "--now", err);
-	/* `systemctl disable` also fails if the package with the unit was removed. */
+	/* `systemctl disable` also fails if the package with the unit was removed. So its failure counts only if the
+	 * timer is still active. */
 	return host_systemctl("disable", HOST_BACKUP_TIMER, "--now", err) != 0 &&
 	                       host_systemctl("is-active", HOST_BACKUP_TIMER, NULL, NULL) == 0
 	               ? err->code
 	               : 0;
 }
 
-/* Nothing deletes old backups in a directory or target that `plan` no longer names. So record the old
- * directory (kept_backups.h) before the new settings are saved. After any backup, record it even if it
- * looks empty, because its disk may not be mounted. */
+/* If the new `plan` changes the backup directory or the off-site destination, nothing will ever delete the backups in
+ * the old one. So record the old directory (kept_backups.h), and name the old destination in a message. If the host has
+ * ever made a backup, the directory is recorded even if it looks empty, because its disk may not be mounted. */
 static int note_former_places(const struct host *h, const struct backup_plan *plan,
                               bool has_made_backup, struct rfs_err *err)
 {
@@ -204,8 +209,9 @@ static int note_former_places(const struct host *h, const struct backup_plan *pl
 	return rc;
 }
 
-/* The timer is switched last, so that it never runs with the old settings. If it cannot be enabled, the
- * report is already written, so `raftctl status` will show that the backups do not run. */
+/* Save the new settings, and turn the systemd timer on or off. The timer comes last, so that it never runs with the old
+ * settings. If enabling it fails, the node already reports the backups as on, so `raftctl status` will show that they
+ * are overdue. */
 static int apply_plan(const struct host *h, const struct backup_plan *plan, struct rfs_err *err)
 {
 	struct wire_backup_report report;
@@ -251,8 +257,8 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 	return 0;
 }
 
-/* Get the cluster's settings. Asking the nodes can take time, so a host that is set up uses its saved copy,
- * unless the user has typed the command (`is_typed`). */
+/* Get the cluster-wide backup settings. Asking the nodes can take time, so a host that is merely restarting uses its
+ * saved copy. `is_typed` says that the user has typed `raftctl backups on`, and then the nodes are always asked. */
 static void learn_policy(const struct host *h, bool is_typed, struct backup_policy *policy)
 {
 	if (host_policy_load(h, policy) && !is_typed && h->state == HOST_READY)
@@ -279,7 +285,8 @@ static int change_plan(const struct host *h, struct backup_plan *plan, struct ba
 	backup_plan_follow(plan, policy);
 	if (rc == 0 && (rc = host_backups_check_keys(h, &plan->recipients, err)) != 0 && !may_ask &&
 	    !plan->has_own_keys) {
-		/* The backups of a new host must be on, so that their failures are reported. */
+		/* This host cannot encrypt to the cluster's keys. During its setup, only warn, and turn the backups on
+		 * anyway, so that their failures are reported. */
 		host_print_step("warning: %s", err->msg);
 		rc = 0;
 	}
@@ -318,7 +325,8 @@ int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_
 	return rc;
 }
 
-/* `apt purge` disables the timer, but keeps the settings. */
+/* Enable the systemd timer if the settings say that backups are on. That is needed after `apt purge`, which disables
+ * the timer, but keeps the settings. */
 static void enable_timer_again(const struct host *h)
 {
 	struct backup_policy policy = {0};
@@ -351,8 +359,8 @@ void host_backups_set_up(const struct host *h)
 		                err.msg, on ? "on" : "off");
 }
 
-/* Tell the user that the backups stay, and record their directory for "latest". The default directory is
- * found without a record, unless another directory is recorded. */
+/* Tell the user that the backups in `dir` are not deleted, and record that directory so that the operand "latest" still
+ * finds them. The default directory needs no record, unless another directory is already recorded. */
 static void keep_backups(const struct host *h, const char *dir)
 {
 	struct rfs_err err = {0};
@@ -379,8 +387,8 @@ void host_backups_remove(const struct host *h)
 		(void)host_systemctl("stop", HOST_BACKUP_SERVICE, NULL, NULL);
 		(void)host_systemctl("reset-failed", HOST_BACKUP_SERVICE, NULL, NULL);
 	}
-	/* A repeated `leave` finds no settings, and must not record the default directory instead of the
-	 * real one. */
+	/* Record the directory only if the settings file still exists. When `leave` is repeated, the file is gone, and
+	 * the default directory would be recorded instead of the real one. */
 	if (host_backups_load(h, &plan, &ignored) == 0 && !host_dir_is_empty(plan.dir) &&
 	    access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		keep_backups(h, plan.dir);

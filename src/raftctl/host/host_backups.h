@@ -5,17 +5,19 @@
 
 #include "host.h"
 
-bool host_has_backup_options(const struct host *h); /* any of HOST_BACKUP_OPTIONS */
-/* For init and join, before they change anything. Creates the directory of --backup-dir. */
+/* Whether the command line has --backup-dir, --backup-keep or --encrypt-to. */
+bool host_has_backup_options(const struct host *h);
+/* Check the backup options of init or join. Call this before the command changes anything else. It creates the
+ * directory of --backup-dir. */
 int host_backups_check_options(const struct host *h, struct rfs_err *err);
-/* For init, join and upgrade: apply the options. Without options, turn the backups on if the host has
- * no settings for them yet, and otherwise enable the timer if they are on. An error is only
- * printed, because the host works without backups. */
+/* Set up the daily backups during init, join or upgrade, according to the options. Without options, a new host gets
+ * backups with the default settings, and any other host has its timer enabled again if its backups are on. Errors are
+ * only printed, because the host works without backups. */
 void host_backups_set_up(const struct host *h);
-/* Apply the options, and turn the backups on or off. Warns if the new settings will delete backups or drop
- * a key. With `may_ask`, the user can decline: see host_check_consent(). */
+/* Apply the backup options, and turn the daily backups on or off. Warns if the new settings will delete backups or drop
+ * an encryption key. With `may_ask`, the user is asked, and declining gives -ECANCELED. */
 int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_err *err);
-/* For leave: remove the timer and the settings, but not the backups. */
+/* Remove the backup timer and the backup settings when the host leaves its cluster. The backups themselves stay. */
 void host_backups_remove(const struct host *h);
 
 #endif

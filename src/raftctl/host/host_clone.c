@@ -1,4 +1,4 @@
-/* Keeps the commands on a clone from acting for the original. */
+/* Detects that this machine is a clone of another host, so that its commands do not act in the name of the original. */
 #include "host_clone.h"
 
 #include <errno.h>
@@ -12,14 +12,15 @@
 #include "host_mount_point.h"
 #include "../core/shell_words.h"
 
-#define ASK_MS   2000u /* less than --timeout: a host must be able to leave a dead cluster quickly */
+/* This is shorter than --timeout, because a host must be able to leave a dead cluster quickly. */
+#define ASK_MS   2000u
 #define GRACE_MS 700u
 #define POLL_MS  200u
 
-/* ---- a host that only mounts ---- */
+/* ---- clones of a host without a node ---- */
 
-/* Search for a mount with this host's certificate on another machine. Mounts with this host's name at other
- * mount points do not count, because the host may use its key for several. */
+/* Search for a mount that uses this host's certificate on another machine. Mounts with the same host name but another
+ * mount point do not count, because one machine may use its certificate for several mounts. */
 static enum host_original find_other_mount(const struct host *h, struct ctl *client,
                                            const struct survey *s)
 {
@@ -48,7 +49,9 @@ static enum host_original ask_nodes(const struct host *h)
 	enum host_original found;
 	const struct survey *s;
 
-	if (client == NULL) /* then the command cannot change the cluster either */
+	/* Assume that this host is no clone. If it cannot create a client, its commands cannot harm the cluster
+	 * either. */
+	if (client == NULL)
 		return HOST_ORIGINAL_NONE;
 	s = ctl_survey(client, ASK_MS, GRACE_MS);
 	found = host_has_node(h) ? host_find_original(h, s) : find_other_mount(h, client, s);

@@ -1,24 +1,28 @@
-/* Finds out whether this host is a clone of another one that runs. A clone has the key of the
- * original, so the cluster cannot tell their commands apart. Only what the nodes report counts, and
- * not the machine's id or its MAC address: these also change when a machine is restored or migrated. */
+/* Finds out whether this host is a clone of another running machine, such as a copied VM. A clone has the same key as
+ * the original, so the cluster cannot tell their commands apart.
+ *
+ * The decision rests only on what the nodes report. The machine id and the MAC address are no evidence, because they
+ * also change when a machine is restored or migrated. */
 #ifndef RFS_RAFTCTL_HOST_HOST_CLONE_H
 #define RFS_RAFTCTL_HOST_HOST_CLONE_H
 
 #include "../core/survey.h"
 #include "host.h"
 
-/* Whether `s` shows that another machine runs this host's node. If in doubt, asks the nodes again. */
+/* Whether the nodes' answers in `s` show that another machine runs this host's node, so that this host is a clone. If
+ * they are not conclusive, the nodes are asked again. */
 bool host_has_original(const struct host *h, const struct survey *s);
 
-/* Ask the nodes, and fail if this host is a clone: another machine runs its node or, on a host without a
- * node, mounts with its key. Also fails if this host's node has recorded that it is a clone, because the
- * original may just be restarting. Error: -ENOTUNIQ, with the advice for a clone. */
+/* Ask the nodes, and fail with -ENOTUNIQ and advice if this host is a clone. It is one if another machine runs its node
+ * or, for a host without a node, mounts with its key. The check also fails if this host's node has recorded that it is
+ * a clone, because the original may just be restarting. */
 int host_check_not_clone(const struct host *h, struct rfs_err *err);
 
-/* Ask the nodes, and check that the cluster does not use the node of this machine. Error: -EBUSY. */
+/* Ask the nodes, and fail with -EBUSY if this machine runs the node that the cluster really uses. That keeps `leave
+ * --clone` from being run on the original. */
 int host_check_not_original(const struct host *h, struct rfs_err *err);
 
-/* Set `err` to the error of host_check_not_clone(), without checking anything. */
+/* Set `err` to -ENOTUNIQ, with the message that this host is a clone and what to do about it. Returns that code. */
 int host_refuse_clone(const struct host *h, struct rfs_err *err);
 
 #endif

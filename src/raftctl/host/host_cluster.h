@@ -1,4 +1,4 @@
-/* Requests of this host to the cluster. */
+/* Asks the cluster about its members, and changes them, with the certificate of this host. */
 #ifndef RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 #define RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 
@@ -7,22 +7,22 @@
 #include "../core/survey.h"
 #include "host.h"
 
-/* What the nodes report about one node and the other members. */
+/* A summary of what the nodes report about one node, and about the other members. */
 struct host_view {
 	bool has_leader;
 	bool is_refused; /* no other node accepts this host, and at least one refuses it */
 	bool answers;    /* the node has answered */
-	bool is_clone;   /* the node has this host's id, but runs on another machine */
+	bool is_clone;   /* the node is this host's, but another machine answers with its id */
 	bool is_member;
 	bool is_voter;
-	bool is_settled; /* no change of the members is in progress */
-	bool runs;       /* the node answers, or another node hears it */
+	bool is_settled; /* no membership change is in progress */
+	bool runs;       /* the node answers, or another node receives its messages */
 	struct catch_up progress;
 	uint64_t applied, leader_commit;
 	unsigned other_voters;
 };
 
-/* Whether a node has proved to this host that its certificate is revoked. */
+/* Whether this host has received proof from a node that the host's certificate is revoked. */
 bool host_is_revoked(const struct host *h);
 /* Create a client with this host's certificate. Free it with ctl_free_second(). Returns NULL
  * after an error; `err` may be NULL. */
@@ -34,30 +34,32 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err);
 /* Print the warnings about the nodes, and how many failures the cluster survives. */
 void host_print_verdict(const struct host *h);
-/* Ask the nodes, and let `refusal` decide whether an action on this host's node is safe. Returns its error,
- * or 0. */
+/* Ask the nodes for their status, and pass the answers to `refusal`, which decides whether an action on this host's
+ * node is safe. Returns 0 if it is, and otherwise the error. */
 int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err *err);
-/* Send a request about node `id` to the leader. Removing a node that is no member succeeds. */
+/* Ask the leader to add or remove node `id`, depending on `kind`. Removing a node that is not a member counts as
+ * success. */
 int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err);
-/* Give the cluster's top directory to the user of this process, if it still belongs to root. */
+/* If the root directory of the cluster's files still belongs to root, change its owner to the user of this process. */
 int host_take_top_directory(const struct host *h, struct rfs_err *err);
 
-/* ---- another machine that runs the node of this host ---- */
+/* ---- clones: whether another machine, the original, runs this host's node ---- */
 
 enum host_original {
 	HOST_ORIGINAL_NONE,
-	/* Another node receives messages with this node's id from a process that this host does not run.
-	 * That is also true for a moment after this host has lost power or its address. */
+	/* Other nodes receive messages with this node's id from a process that is not running on this host. That is no
+	 * proof of a clone, because it also holds for a moment after this host has lost power or its address. */
 	HOST_ORIGINAL_HEARD,
-	HOST_ORIGINAL_ANSWERS, /* another machine answers as this node */
+	HOST_ORIGINAL_ANSWERS, /* another machine answers requests with this node's id */
 };
 
-/* What `s` says about another machine that runs the node of this host. May block while it looks up a host
- * name. */
+/* Determine from the nodes' answers in `s` whether another machine runs this host's node. May block while it looks up a
+ * host name. */
 enum host_original host_find_original(const struct host *h, const struct survey *s);
-/* Whether `s` shows that the cluster uses the node that this machine runs. */
+/* Whether the answers in `s` show that the cluster uses the node on this machine, and not a clone of it. */
 bool host_is_original(const struct host *h, const struct survey *s);
-/* The error that this host's node has recorded last, or 0. `is_running` may be NULL. */
+/* Returns the error with which this host's node has last exited, as recorded in its lock file, or 0. Unless
+ * `is_running` is NULL, it is set to whether the node runs now. */
 int host_node_failure(const struct host *h, bool *is_running);
 
 #endif

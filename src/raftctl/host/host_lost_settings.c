@@ -1,4 +1,5 @@
-/* Keeps copies of the settings in the data directory, and finds out who a host without settings is. */
+/* Keeps copies of a host's settings in its data directory, and reconstructs the identity of a host that has lost its
+ * settings. */
 #include "host_lost_settings.h"
 
 #include <errno.h>
@@ -26,8 +27,8 @@ static char *copy_path(const struct host *h, const char *name, char path[PATH_MA
 	return path;
 }
 
-/* Returns a text that the caller frees, or NULL. The node's user can create files in the data
- * directory, so only files of this process's user count. */
+/* Returns the contents of the file, which the caller frees, or NULL. The file is only trusted if it belongs to the user
+ * of this process, because the node's user can also create files in the data directory. */
 static char *read_own_file(const char *path)
 {
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -80,7 +81,7 @@ int host_put_copy_back(const struct host *h, const char *name, struct rfs_err *e
 	return rc;
 }
 
-/* ---- the units ---- */
+/* ---- what the systemd units still say ---- */
 
 /* Decode the mount point from a unit's name, as the inverse of host_name_unit(). `name` has the form
  * "INSTANCE.service.d/FILE". */
@@ -123,7 +124,7 @@ static bool read_mount_unit(struct host *h)
 	return exists;
 }
 
-/* ---- who the host is ---- */
+/* ---- reconstructing the host's identity ---- */
 
 static bool read_identity(struct host *h, const struct cert_name *cert)
 {
@@ -151,7 +152,8 @@ static bool read_identity(struct host *h, const struct cert_name *cert)
 	return is_known;
 }
 
-/* Under systemd, the data directory has a symbolic link to the cluster file in /etc. */
+/* Whether the cluster file in the data directory is a symbolic link. That shows that the host ran under systemd, where
+ * the link points to /etc. */
 static bool has_link_to_etc(const struct host *h)
 {
 	char path[PATH_MAX];

@@ -16,9 +16,9 @@ void host_unguard_mount_point(const struct host *h);
 /* Returns 0 if raftfs serves the mount point, -ENOTCONN if raftfs has died, -ETIMEDOUT if it does
  * not answer, -ENOENT if nothing is mounted, or another -errno. */
 int host_probe_mount(const struct host *h);
-/* Whether raftfs serves the mount point, and its answers are not stale. */
+/* Whether raftfs serves the mount point with current data, and not with possibly outdated (stale) reads. */
 bool host_mount_is_fresh(const struct host *h);
-/* Unmount all mounts whose raftfs has died. */
+/* Unmount the mounts at this host's mount point whose raftfs process has died. */
 void host_detach_dead_mount(const struct host *h);
 
 #endif

@@ -1,4 +1,4 @@
-/* Implements host_nat.h. */
+/* Builds the advice to use --advertise for a host that seems to be behind NAT. */
 #include "host_nat.h"
 
 #include <errno.h>
@@ -14,8 +14,8 @@ static void put_option(struct buf *command, const char *name, const char *value)
 		buf_printf(command, " %s", words_quote(value).text);
 }
 
-/* Append the current command line, with `announced` as its --advertise. The token is hidden, because the
- * output may go to a log. */
+/* Append the command line that the user has typed, changed to have `--advertise announced`. A join token is replaced by
+ * the word TOKEN, because the output may go to a log. */
 static void put_command(const struct host *h, const char *announced, bool keeps_listen,
                         struct buf *command)
 {

@@ -1,18 +1,19 @@
-/* Explains an init, a join or a move that fails because a host is behind NAT. The functions
- * may set h->next_command. */
+/* Explains why an init, a join or a move has failed if the cause may be that a host is behind NAT. The functions may
+ * put a corrected command into h->next_command, which is printed below the error. */
 #ifndef RFS_RAFTCTL_HOST_HOST_NAT_H
 #define RFS_RAFTCTL_HOST_HOST_NAT_H
 
 #include "host.h"
 
-/* This host lacks the address of --listen. Advise --advertise. */
+/* Call this if this host does not have the address that --listen names. Adds the advice to use --advertise to `err`. */
 void host_nat_explain_listen(const struct host *h, struct rfs_err *err);
-/* Call this if the leader could not reach the new `node`. Adds advice for NAT to `err`. `seen_at` is the
- * address from which the cluster has seen this host connect; port 0: not known. */
+/* Call this if the leader could not connect to this host's new `node`. Adds advice about NAT to `err`. `seen_at` is the
+ * source address of this host's connections as the cluster sees it. Its port is 0 if that address is not known. */
 void host_nat_explain_silence(const struct host *h, const struct config_node *node,
                               const struct config_node *seen_at, struct rfs_err *err);
-/* Call this if this host has reached a node at `contact`, but none at the addresses that the nodes
- * announce. If no node announces `contact`, replaces the message of `err` with advice for NAT. */
+/* Call this if this host has reached the cluster at the address `contact`, but reaches no node at the addresses that
+ * the nodes announce. If `contact` is not one of those addresses, the node there is probably behind NAT, and the
+ * message in `err` is replaced by advice for that case. */
 void host_nat_explain_contact(const struct host *h, const char *contact, struct rfs_err *err);
 
 #endif

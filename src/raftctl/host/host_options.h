@@ -6,7 +6,7 @@
 #include "../data/backup_plan.h"
 #include "host.h"
 
-/* The options of init, join and `backups on`. */
+/* The backup options that init, join and `backups on` share. */
 // clang-format off
 #define HOST_BACKUP_OPTIONS \
 	{"backup-dir", "DIR", "where to keep daily backups (default: " BACKUP_DEFAULT_DIR ")"}, \
@@ -30,11 +30,14 @@
 	{"foreground", NULL, "run the node and the mount until SIGTERM, without systemd"}
 // clang-format on
 
-/* Fill in `h` from the options and their defaults. Only --listen and --advertise set the address. */
+/* Fill in `h` from the options and their defaults. The node's address stays empty unless --listen or --advertise gives
+ * it. */
 int host_parse_options(struct host *h, struct rfs_err *err);
-/* Check that the options, parsed into `h`, do not contradict `saved`, which is from the existing host.json. */
+/* When init or join is repeated, check that its options, parsed into `h`, agree with `saved`, the settings in the
+ * existing host.json. */
 int host_compare_options(const struct host *h, const struct host *saved, struct rfs_err *err);
-/* Make `path`, which need not exist, absolute and free of links. `option` is for the message. */
+/* Convert `path`, which need not exist, to an absolute path without symbolic links. `option` is the name of the option
+ * to mention in an error. */
 int host_resolve_dir(const char *option, const char *path, char dir[HOST_DIR_BYTES],
                      struct rfs_err *err);
 

@@ -1,4 +1,4 @@
-/* Parses host.origin. */
+/* Parses the record of the command that has set up a host. */
 #include "host_origin.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* The command that has set up a host. All releases store it in host.json as one text: host.origin. */
+/* Tells which command has set up a host. All releases store that in host.json as one string, host.origin: "init", "init
+ * --restore FILE" or "join ADDRESS". */
 #ifndef RFS_RAFTCTL_HOST_HOST_ORIGIN_H
 #define RFS_RAFTCTL_HOST_HOST_ORIGIN_H
 
@@ -6,7 +7,8 @@
 
 struct host_origin {
 	enum { ORIGIN_INIT, ORIGIN_RESTORE, ORIGIN_JOIN } kind;
-	const char *operand; /* the backup, or the address of the join; borrowed from the host */
+	/* The backup that was restored, or the address that was joined. It points into the struct host. */
+	const char *operand;
 };
 
 struct host_origin host_origin_of(const struct host *h);

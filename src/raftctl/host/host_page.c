@@ -9,7 +9,8 @@
 
 #define PORTS_TRIED 100
 
-/* Parse "off", "PORT", "ADDRESS" or "ADDRESS:PORT". The missing part keeps its default. */
+/* Parse the value of --metrics: "off", "PORT", "ADDRESS" or "ADDRESS:PORT". If the address or the port is omitted,
+ * `node` keeps its default for it. */
 static bool parse_page_address(const char *text, struct config_node *node)
 {
 	bool is_bare_ipv6 = text[0] != '[' && strchr(text, ':') != strrchr(text, ':');
@@ -39,7 +40,8 @@ static int try_page_address(const struct config_node *node, struct rfs_err *err)
 	return listen_try(node->metrics_host, node->metrics_port, err);
 }
 
-/* If no port is free, the default stays: the node also starts without its page. */
+/* Move the status page to the first free port from the default upwards. If none is free, keep the default, because the
+ * node can start without its status page. */
 static void find_free_port(struct config_node *node)
 {
 	struct config_node next = *node;

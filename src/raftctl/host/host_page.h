@@ -4,10 +4,10 @@
 
 #include "host.h"
 
-/* Check that the node can listen on the address of --metrics. Needs h->address and h->api_port. */
+/* Check that the node can listen on the address of --metrics. h->address and h->api_port must be set already. */
 int host_check_page(const struct host *h, struct rfs_err *err);
-/* Append the settings for the node's table in the cluster file: the address of --metrics, or else
- * the default address or the next free port after it. */
+/* Append the settings metrics_host and metrics_port for the cluster file to `text`. They come from --metrics. Without
+ * that option, they are the default address and the first free port from the default upwards. */
 int host_put_page_settings(const struct host *h, struct buf *text, struct rfs_err *err);
 /* Print the URL of the status page according to the cluster file, unless the host serves none. */
 void host_print_page(const struct host *h);

@@ -1,34 +1,41 @@
-/* The steps of init and join. */
+/* Sets up a host. `raftctl init` and `raftctl join` share this sequence of steps. */
 #ifndef RFS_RAFTCTL_HOST_HOST_SETUP_H
 #define RFS_RAFTCTL_HOST_HOST_SETUP_H
 
 #include "host.h"
 
-/* The steps in which init and join differ. Only `create_keys` is required. */
+/* Callbacks for the steps in which init and join differ. All except `create_keys` may be NULL. */
 struct host_setup {
-	const char *contact; /* see host_choose_address() */
-	/* Set h->is_mount_only if the token says so. `saved`: what an earlier run has set up, or NULL. */
+	/* The address of an existing node that this host joins, or NULL. The route to it determines this host's own
+	 * address. */
+	const char *contact;
+	/* Sets h->is_mount_only if the join token is for a host without a node. `saved` has the settings from an
+	 * earlier attempt, or is NULL. */
 	int (*follow_token)(struct host *h, const struct host *saved, void *ctx,
 	                    struct rfs_err *err);
-	/* Runs if the host is already set up as `saved`, without a node. Returns 1 if its cluster is lost
-	 * and another cluster has accepted it, so that the setup starts anew. Returns 0 if the host stays
-	 * as it is. */
+	/* Called if the host is already set up, with the settings `saved`, and has no node. Returns 1 if its old
+	 * cluster is lost and another cluster has accepted it; the setup then starts from scratch. Returns 0 if the
+	 * host stays in its cluster. */
 	int (*change_cluster)(struct host *h, const struct host *saved, void *ctx,
 	                      struct rfs_err *err);
-	/* Runs on a host that is set up already, before it starts again. */
+	/* Called before a host that is already set up starts again. Fails if the command line is meant for another
+	 * cluster. */
 	int (*check_cluster)(const struct host *h, void *ctx, struct rfs_err *err);
-	/* Fill HOST_TLS_DIR, and set the host's name, id and cluster. Runs as the node's user. */
+	/* Creates the host's key and certificate in HOST_TLS_DIR, and sets the name, id and cluster in `h`. Called as
+	 * the node's user. */
 	int (*create_keys)(struct host *h, void *ctx, struct rfs_err *err);
-	/* Undo `create_keys` and `add_node` in the cluster. Runs as the node's user. */
+	/* After a failed setup, makes the cluster forget the certificate and the node that `create_keys` and `add_node`
+	 * have added. Called as the node's user. */
 	int (*withdraw)(const struct host *h, void *ctx, struct rfs_err *err);
-	/* Runs before the node starts. */
+	/* Fills the node's data directory, for example from a backup. Called before the node starts. */
 	int (*create_data)(const struct host *h, struct rfs_err *err);
-	/* Runs when the node and the mount have started. */
+	/* Adds the node to the cluster. Called after the node and the mount have started. */
 	int (*add_node)(struct host *h, void *ctx, struct rfs_err *err);
-	/* May improve the message if a step after `create_keys` has failed. Runs before the undoing. */
+	/* Called if a step after `create_keys` has failed, before the setup is undone. May replace the message in `err`
+	 * by a better one. */
 	void (*explain_failure)(const struct host *h, void *ctx, struct rfs_err *err);
 	void *ctx;
-	bool is_empty; /* the setup creates a cluster without files */
+	bool is_empty; /* the setup creates a new cluster that has no files yet */
 };
 
 /* Set up the host. The caller must have set h->origin. With --foreground, this function returns

@@ -4,12 +4,12 @@
 
 #include "host.h"
 
-/* Start the program, and wait until it answers. This needs no quorum. */
+/* Start this host's node or mount, and wait until it answers. This needs no quorum. */
 int host_start(const struct host *h, enum host_program program, struct rfs_err *err);
-/* Wait until the node votes and has caught up, and show its progress. There is no time limit while it
- * makes progress. */
+/* Wait until this host's node is a voter and has caught up, and show its progress meanwhile. There is no time limit as
+ * long as it makes progress. */
 int host_wait_for_vote(const struct host *h, struct rfs_err *err);
-/* Wait until the answers of the mount are not stale. */
+/* Wait until the mount serves current data, that is, until a majority of the nodes confirms its reads. */
 int host_wait_for_fresh_mount(const struct host *h, struct rfs_err *err);
 
 #endif

@@ -18,11 +18,12 @@
 #include "../process/process.h"
 #include "host_cluster.h"
 
-#define SURVEY_MS                                                                                  \
-	2000u /* less than --timeout: a host must be able to leave a dead cluster quickly */
+/* This is shorter than --timeout, because a host must be able to leave a dead cluster quickly. */
+#define SURVEY_MS 2000u
 #define GRACE_MS  700u
-#define NAMES_MAX 8u    /* the most names in one line */
-#define FILES_MAX 1024u /* the most open files that are checked for locks and owners */
+#define NAMES_MAX 8u /* the most names in one line */
+/* The most open files that are checked for locks, and for being deleted when the mount's session ends. */
+#define FILES_MAX 1024u
 
 /* A list of names for one line of output. `n` also counts those that did not fit. */
 struct names {
@@ -33,7 +34,8 @@ struct names {
 struct effects {
 	const struct host *host;
 	struct ctl *client; /* NULL: the host has no usable certificate or cluster file */
-	uint64_t session;   /* of the mount; 0: none, or not known */
+	/* The id of the mount's session with the cluster. 0 if it has none, or if the id is not known. */
+	uint64_t session;
 	struct statx mount;
 	struct open_file {
 		uint64_t ino;
@@ -63,7 +65,7 @@ static void print_names(struct names *names, const char *effect)
 
 /* ---- the node ---- */
 
-/* Returns whether the node votes. */
+/* Print how many failures the cluster will survive without this host's node. Returns whether that node is a voter. */
 static bool print_tolerance(const struct host *h, const struct survey *s)
 {
 	const struct wire_member *m = survey_member_of(view_members(s), h->id);
@@ -102,7 +104,8 @@ static void print_backups(const struct host *h, const struct survey *s)
 	                        : "");
 }
 
-/* A line begins like "0: 0100007F:094B 0100007F:C350 01": number, local end, remote end, state. */
+/* Whether a line of /proc/net/tcp shows an established connection to the local `port`. A line begins like "0:
+ * 0100007F:094B 0100007F:C350 01", with a number, the local end, the remote end and the state. */
 static bool is_connection_to(char *line, uint16_t port)
 {
 	char *words[6], *rest = NULL;
@@ -133,7 +136,8 @@ static unsigned count_connections(uint16_t port)
 	return count;
 }
 
-/* Returns the number of connections to etcd's API. */
+/* Print that clients of etcd's API will lose this host, if it serves the API. Returns the number of their
+ * connections. */
 static unsigned print_api_clients(const struct host *h)
 {
 	const struct config_node *node = host_load_node(h);
@@ -158,14 +162,15 @@ static const char *path_of(const struct effects *e, uint64_t ino)
 	return NULL;
 }
 
-/* Nothing here sends a request to the mount, so a mount that hangs does not block the search. With
- * AT_STATX_DONT_SYNC the kernel answers from its cache. */
+/* Get a file's device and inode number from the kernel's cache (AT_STATX_DONT_SYNC). No request goes to the mount, so a
+ * mount that hangs does not block the search. */
 static bool stat_cached(int dir, const char *name, struct statx *st)
 {
 	return statx(dir, name, AT_STATX_DONT_SYNC, STATX_INO, st) == 0;
 }
 
-/* Note the file behind a link in /proc if it is in the mount, also through a bind mount. */
+/* If the /proc link `name` points to a file in the raftfs mount, or in a bind mount of it, add the file to e->files and
+ * return true. */
 static bool note_link(struct effects *e, int dir, const char *name)
 {
 	char path[PATH_MAX] = "";
@@ -189,7 +194,8 @@ static void note_process(struct effects *e, uint32_t pid)
 
 	(void)snprintf(path, sizeof(path), "/proc/%u/fd", pid);
 	fds = opendir(path);
-	if (fds == NULL) /* the process has ended, or this user may not inspect it */
+	/* Skip a process that has ended, or that this user may not inspect. */
+	if (fds == NULL)
 		return;
 	uses_mount = note_link(e, dirfd(fds), "../cwd");
 	uses_mount |= note_link(e, dirfd(fds), "../exe");
@@ -247,8 +253,8 @@ static void find_session(struct effects *e, const struct survey *s)
 	free(mounts.at);
 }
 
-/* Find the files that vanish with the mount's session. The mount has each of them open, so only the open
- * files are checked. */
+/* Find the files that the mount's session owns, which the cluster deletes when that session ends. The mount keeps each
+ * of them open, so only the open files need to be checked. */
 static void find_owned_files(struct effects *e)
 {
 	int rc = 0;
@@ -265,7 +271,8 @@ static void find_owned_files(struct effects *e)
 	}
 }
 
-/* `s`: NULL if the cluster cannot be asked. */
+/* Print what the unmount means for the programs that use the mount. `s` is the status of the nodes, or NULL if they
+ * cannot be asked. */
 static void print_mount(struct effects *e, const struct survey *s)
 {
 	if (e->host->is_witness)

@@ -1,4 +1,4 @@
-/* Finds and describes the data that a host has kept from an earlier time. */
+/* Finds and describes the data that is left on a host from an earlier membership in a cluster. */
 #include "old_data.h"
 
 #include <dirent.h>
@@ -17,8 +17,10 @@
 
 struct search {
 	const struct host *host;
-	const char *used_dir; /* if not NULL, search only for backups outside of this directory */
-	struct roster roster; /* empty after `leave` */
+	/* If this is set, search only for backups, and skip this directory, which is still in use. */
+	const char *used_dir;
+	/* The cluster's list of hosts. It is empty if this host has left the cluster. */
+	struct roster roster;
 	struct old_data *found;
 };
 
@@ -34,7 +36,7 @@ static void scan_dir(struct search *s, const char *dir,
 	(void)closedir(d);
 }
 
-/* Find an item, or add it. NULL: the list is full. */
+/* Returns the item for this directory and `maker`, adding it if it is new. Returns NULL if the list is full. */
 static struct old_item *note_item(struct old_data *old, enum old_kind kind, const char *dir,
                                   const char *maker)
 {
@@ -52,7 +54,7 @@ static struct old_item *note_item(struct old_data *old, enum old_kind kind, cons
 	return item;
 }
 
-/* ---- renamed directories ---- */
+/* ---- directories that `raftctl leave` has renamed ---- */
 
 static void note_node(struct search *s, const char *nodes_dir, const char *name)
 {
@@ -81,9 +83,9 @@ static void note_renamed(struct search *s, const char *data_dir, const char *nam
 
 /* ---- backups ---- */
 
-/* Whether this host may have made the backups of `maker`. Other hosts and clusters may share the directory,
- * and still need their backups. This host may have had another name, so any host of its cluster that is no
- * longer in the roster counts too. */
+/* Whether this host may have made the backups whose names contain `maker`, which is CLUSTER@HOST~ID. Backups of other
+ * hosts and clusters in a shared directory must not be reported, because they are still needed. This host may have had
+ * another name earlier, so any host name that its cluster no longer lists also counts. */
 static bool may_be_own_maker(const struct search *s, const char *maker)
 {
 	char cluster[NAME_MAX + 1], name[NAME_MAX + 1], id[16] = "", own_id[16] = "";
@@ -154,8 +156,8 @@ static int probe_host(const void *search, void *found)
 	if (s.used_dir == NULL)
 		scan_dir(&s, h->data_dir, note_renamed);
 	find_backups(&s, h->data_dir, host_data_path(h, BACKUP_FOREGROUND_DIR, path));
-	/* If this host uses --foreground, the directories of systemd's setup may belong to another host on
-	 * the same machine. */
+	/* Also search the directories of a host under systemd. Skip them if this host uses --foreground and another
+	 * host on the same machine is set up there. */
 	if (!h->foreground || !datadir_has(HOST_ETC_DIR, HOST_RECORD_FILE))
 		find_backups(&s, HOST_ETC_DIR, BACKUP_DEFAULT_DIR);
 	roster_free(&s.roster);
