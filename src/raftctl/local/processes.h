@@ -6,7 +6,8 @@
 #include <sys/types.h>
 #include "cluster.h"
 
-/* This signal asks the supervisor to start a node. Its value (sigqueue(3)) is the node's id. */
+/* This signal asks the supervisor, a running `raftctl cluster start`, to start a node. The signal's value (sigqueue(3))
+ * is the node's id. */
 #define SUPERVISE_START SIGRTMIN
 
 /* Find the process id of a node in its pid file. Returns 0 if the node does not run. */
@@ -15,17 +16,20 @@ pid_t cluster_node_pid(const struct cluster *c, raft_id id);
  * *elsewhere if the node uses another data directory than the one in the cluster file. */
 pid_t cluster_find_node(const struct cluster *c, raft_id id, bool *elsewhere);
 pid_t cluster_supervisor_pid(const struct cluster *c);
-/* Take the lock of `raftctl cluster start` and `stop`; may block. Close *lock to release it. */
+/* Wait for the lock that keeps two `raftctl cluster start` or `stop` commands from running at once. Close the
+ * descriptor *lock to release it. */
 int cluster_take_turn(const struct cluster *c, int *lock, struct rfs_err *err);
 int cluster_write_pid(const char *path, pid_t pid, struct rfs_err *err);
 
-/* Start a node, and write its pid file. Its messages go to `output`, or if -1, to its log file. */
+/* Start a node, and write its pid file. Its messages go to the descriptor `output`, or to its log file if `output` is
+ * -1. */
 int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *pid,
                        struct rfs_err *err);
 /* Open the file NAME-ID.log in the data directory, to append messages. Error: -errno. */
 int cluster_open_log(const struct cluster *c, const char *name, raft_id id, struct rfs_err *err);
 
-/* Stop the supervisor and nodes of this machine. *n: how many nodes ran. Returns an exit code. */
+/* Stop the cluster's nodes on this machine, and the process that supervises them. Sets *n to the number of nodes that
+ * were running. Returns an exit code. */
 int cluster_stop_all(const struct cluster *c, size_t *n);
 /* Start a node, after stopping it if it runs. Sets *pid. Prints errors; returns an exit code. */
 int cluster_restart_node(const struct cluster *c, const struct config_node *node, pid_t *pid);

@@ -1,4 +1,5 @@
-/* Finds the present contents that a plan overwrites or removes, and that the history will not keep. */
+/* Finds the files whose contents a command is about to overwrite or remove, and of which the history will keep no old
+ * version. */
 #include "../../model/key_table.h"
 #include "../core/survey.h"
 #include "../keys/own_rights.h"
@@ -6,10 +7,12 @@
 #include "plan.h"
 
 #define SURVEY_MS 2000u
-/* Below this fraction of the history's limit, skip the costly estimate of the plan's share. */
+/* If the old contents need less than 1/SMALL_PART of the history's size limit, assume that they fit, and skip the
+ * costly plan_estimate_share(). */
 #define SMALL_PART 256u
 #define GRACE_MS   200u
-/* Fewer bytes always fit into the disk space that the history may use, so the nodes need not be asked. */
+/* Old contents up to this size always fit into the disk space that the history may use. For those, the nodes need not
+ * be asked how full their disks are. */
 #define SURVEY_BYTES (1u << 20)
 
 enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mode,
@@ -31,8 +34,8 @@ enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mo
 	return mode;
 }
 
-/* Returns why the history will certainly not keep the contents of `f`, or NULL. `mode` is the history mode
- * of the whole tree. */
+/* If the history will certainly not keep the contents of `f`, returns the reason. Otherwise returns NULL. `mode` is the
+ * cluster's default for what the history keeps. */
 static const char *find_sure_loss(const struct ctl *ctl, const struct access_table *t,
                                   enum past_mode mode, const struct plan_file *f)
 {
@@ -47,8 +50,8 @@ static const char *find_sure_loss(const struct ctl *ctl, const struct access_tab
 	               : NULL;
 }
 
-/* Returns why the history has no room for `bytes` of overwritten or removed contents, or NULL if it has.
- * Sets *keeps_some if a part of them will fit. */
+/* If the history has no room for `bytes` more of old file contents, returns the reason. Otherwise returns NULL. Sets
+ * *keeps_some if a part of the contents will fit. */
 static const char *find_shortage(const struct plan *plan, const struct past_status *history,
                                  uint64_t bytes, bool *keeps_some)
 {
@@ -78,7 +81,8 @@ static const char *find_shortage(const struct plan *plan, const struct past_stat
 	               : NULL;
 }
 
-/* If the whole history is off, users expect no way back, so there is no warning. */
+/* If the history is off for the whole cluster, no loss is reported, because users then do not expect to get old
+ * contents back. */
 int plan_find_losses(struct plan *plan)
 {
 	struct plan_file *const end = plan->files + plan->n;

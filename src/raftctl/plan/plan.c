@@ -1,4 +1,4 @@
-/* Shows the risks of a plan, and asks the user. */
+/* Prints the risks of a command that changes many files, and asks the user for confirmation. */
 #include "plan.h"
 
 #include <fcntl.h>
@@ -20,7 +20,7 @@ void plan_add(struct plan *plan, const char *key, const struct fs_attr *present,
 	                           .vanishes = present->owner != 0 || present->ttl_s != 0};
 }
 
-/* Returns the new element of the list. */
+/* Append the object {member: text} to the JSON array *list, creating the array if necessary. Returns the new object. */
 static json_t *add_element(json_t **list, const char *member, const char *text)
 {
 	json_t *o = json_object();
@@ -46,7 +46,7 @@ void plan_warn(struct plan *plan, const char *fmt, ...)
 	free(text);
 }
 
-/* ---- lists ---- */
+/* ---- listing lost and locked files ---- */
 
 static bool shows_line(struct plan *plan, size_t *n)
 {
@@ -105,7 +105,7 @@ int plan_show(struct plan *plan)
 	return rc == 0 ? CTL_DONE : ctl_failed(plan->ctl, plan->ctl->args.command->name, rc, false);
 }
 
-/* ---- the question ---- */
+/* ---- asking for confirmation ---- */
 
 static bool is_decided(const struct plan *plan)
 {

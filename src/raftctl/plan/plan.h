@@ -1,8 +1,8 @@
-/* Warns about the risks of `deploy`, `import`, `undo` and `revert`. The command lists the present files
- * that it will change. This module finds those whose contents would be lost or that are locked, prints
- * them, and asks the user before anything changes.
+/* Warns about the risks of `deploy`, `import`, `undo` and `revert`. The command lists the existing files that it will
+ * change in a *plan*. This module finds those that are locked, and those whose contents the history will not keep. It
+ * prints them, and asks the user before anything changes.
  *
- * A script gets the same facts as a terminal, on standard error and in the JSON, but no question.
+ * A script gets the same warnings as a terminal, on standard error and in the JSON, but is not asked.
  *
  * This is the shared header of all files in the folder. */
 #ifndef RFS_RAFTCTL_PLAN_PLAN_H
@@ -12,10 +12,11 @@
 
 #define PLAN_LINES_MAX 20u /* the most lines of a printed list, except with --dry-run */
 
-/* What happens to a present file, as bits. */
+/* What the command will do to an existing file. The values are bits that can be combined. */
 enum plan_effect {
 	PLAN_ENDS_CONTENTS = 1,
-	PLAN_TAKES_NAME = 2, /* the file is removed or replaced, so its locks protect nothing */
+	/* The file is removed, or another file takes its name. A lock on the old file then protects nothing. */
+	PLAN_TAKES_NAME = 2,
 };
 
 struct plan_file {
@@ -23,52 +24,65 @@ struct plan_file {
 	uint64_t ino, size;
 	unsigned effects;
 	bool vanishes;
-	const char *loss; /* why its contents cannot come back; or NULL */
-	bool may_stay;    /* the loss is not certain: the history keeps some of these files */
+	/* Why the file's old contents will not be recoverable from the history, or NULL if they will be. */
+	const char *loss;
+	/* The loss is not certain, because the history has room for some of the plan's files. */
+	bool may_stay;
 };
 
-/* Set `ctl`, and leave the rest zero. */
+/* The existing files that a command will change, and the warnings about them. Initialize it with `ctl`, and zeros
+ * elsewhere. */
 struct plan {
 	struct ctl *ctl;
-	bool has_used_stdin; /* so read the user's answer from /dev/tty */
-	bool has_snapshot;   /* one will be made before the first change */
-	bool needs_no_room;  /* the command also works on full disks */
+	/* The command has read its data from standard input, so the user's answer must be read from /dev/tty. */
+	bool has_used_stdin;
+	/* The command makes a snapshot before its first change, so the old contents are kept even if the history is
+	 * short of space. */
+	bool has_snapshot;
+	/* The command also works when the disks are full, but the history then keeps nothing. So the disks must always
+	 * be checked. */
+	bool needs_no_room;
 
 	struct plan_file *files;
 	size_t n, cap;
-	json_t *locked, *warnings; /* NULL: none */
+	json_t *locked, *warnings; /* JSON arrays for the output; NULL while they are empty */
 	bool must_ask;
-	/* A file's contents will certainly be lost, because of its size or the history mode of its directory. */
+	/* Set if the contents of some file will certainly be lost, because the file is too large for the history, or
+	 * the history does not keep contents in its directory. */
 	bool has_sure_loss;
 };
 
 /* ---- plan.c ---- */
 
 void plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects);
-/* Print a risk that only this command knows. */
+/* Print a warning that is specific to the calling command. plan_confirm() will then ask the user. */
 void plan_warn(struct plan *plan, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-/* Find and print what cannot be brought back, and what is locked. Returns an exit code. */
+/* Find and print the files whose old contents will be lost, and those that are locked. Returns an exit code. */
 int plan_show(struct plan *plan);
-/* Whether the user can be asked, and has not said --yes, --force or --dry-run. */
+/* Whether the user should be asked for confirmation: there is a terminal, and the command has none of --yes, --force
+ * and --dry-run. */
 bool plan_can_ask(const struct plan *plan);
-/* Ask if there is a risk. With `needs_force`, a script fails instead. Returns an exit code. */
+/* Ask the user whether to continue, if any warning was printed. Without a terminal, the command continues, unless
+ * `needs_force` is set and it lacks --force or --yes. Returns an exit code. */
 int plan_confirm(const struct plan *plan, bool needs_force);
-/* Add the members "lost", "locked" and "warnings". */
+/* Add the arrays "lost", "locked" and "warnings" to the command's JSON output `o`. */
 void plan_put_json(const struct plan *plan, json_t *o);
 void plan_free(struct plan *plan);
 
 /* ---- losses.c ---- */
 
-/* The mode of the history that holds for `path`. `mode` is that of the whole tree. */
+/* Returns what the history keeps for `path`: contents, only metadata, or nothing. `mode` is the cluster's default,
+ * which the directories in `t` may override. */
 enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mode,
                                  struct fs_str path);
-/* Set `loss` in the files, and has_sure_loss. Errors: those of ctl_wait(). */
+/* Find the files of the plan whose old contents will be lost. Sets their `loss` fields, and plan->has_sure_loss.
+ * Errors: those of ctl_wait(). */
 int plan_find_losses(struct plan *plan);
 
 /* ---- share.c ---- */
 
-/* Estimate how many of the history's `limit` bytes are available to the files of the plan, given what
- * other directories use. The plan must have at least one file. */
+/* The history may use `limit` bytes in total. Estimate how many of them are available for old versions of the plan's
+ * files, given what other directories use. The plan must have at least one file. */
 uint64_t plan_estimate_share(const struct plan *plan, uint64_t limit);
 
 #endif

@@ -1,6 +1,8 @@
-/* Follows the rule in src/replica/expiry/shares.h: each directory divides its share of the history's space
- * among its entries. The nodes report the usage only of directories, so all files of one directory count
- * as one entry. */
+/* Estimates how much of the history's space is available for the files that a command will change.
+ *
+ * It follows the nodes' rule (src/replica/expiry/shares.h): each directory divides its share of that space equally
+ * among its entries. The nodes report the usage only for directories, so here all files of one directory count as one
+ * entry. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/hash.h"
@@ -10,15 +12,16 @@
 #include "../keys/point.h"
 #include "plan.h"
 
-/* An entry that competes with the plan for space: it lies in a directory on the path to the plan's files. */
+/* A file or directory that competes for the history's space with the files to be changed, because its parent is one of
+ * their ancestor directories. */
 struct rival {
-	uint32_t shared; /* the length of that directory's path */
+	uint32_t shared; /* the length of the path of that common ancestor */
 	uint64_t bytes;
 	UT_hash_handle hh;
 	char path[];
 };
 
-/* The length of the longest common prefix of two paths that ends with a whole name. */
+/* Returns the length of the longest prefix that two paths have in common, counting only whole path components. */
 static uint32_t count_shared(struct fs_str a, struct fs_str b)
 {
 	uint32_t shared = 0;
@@ -50,8 +53,9 @@ static void add_usage(struct rival **rivals, struct fs_str own, const struct fs_
 	r->bytes += usage->bytes;
 }
 
-/* Divide `of_dir`, the share of the directory whose path has `shared` bytes, and return the plan's part.
- * All entries get equal parts, and what a rival does not use goes to the others. */
+/* Divide `of_dir` bytes of history space among the entries of one ancestor directory, whose path has the length
+ * `shared`. Returns the part for the entry that leads to the files to be changed. All entries get equal parts, and what
+ * one does not use goes to the others. */
 static uint64_t divide(const struct rival *rivals, uint32_t shared, uint64_t of_dir)
 {
 	uint64_t share = 0, before;

@@ -26,8 +26,8 @@ bool descendants_exist(void)
 	return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
-/* Returns 0 if the process is gone. Reading the file `stat` instead would wait for a process that
- * hangs in execve(2), and not every kernel has the file `children`. */
+/* Returns the parent's pid from /proc/PID/status, or 0 if the process is gone. The alternatives are worse: reading the
+ * file `stat` blocks if the process hangs in execve(2), and not every kernel has the file `children`. */
 static pid_t read_parent(pid_t pid)
 {
 	static const char label[] = "\nPPid:";
@@ -68,7 +68,8 @@ static struct descendants list_processes(const struct descendants *spared)
 	return all;
 }
 
-/* Move the children of `parent` behind the first `n_found` processes. Returns the new number. */
+/* The first `n_found` entries of `all` are known descendants. Move the children of `parent` directly behind them, and
+ * return the new number of known descendants. */
 static size_t gather_children(struct descendants *all, size_t n_found, pid_t parent)
 {
 	for (size_t i = n_found; i < all->n; i++) {

@@ -10,16 +10,19 @@
 struct descendants {
 	struct descendant {
 		pid_t pid, parent;
-	} * at; /* parents come first; the caller frees it */
+	} * at; /* parents before their children; the caller frees the array */
 	size_t n, cap;
 };
 
-bool descendants_are_visible(void); /* /proc shows the PID namespace of this process */
-bool descendants_exist(void);       /* zombies count */
-/* The next two omit the processes in `spared`, which may be NULL, and their descendants. They can miss a
- * process that starts, or whose parent ends, during the call. */
+/* Whether /proc belongs to the PID namespace of this process. If not, its descendants cannot be found there. */
+bool descendants_are_visible(void);
+/* Whether this process has any child, including one that has exited but was not reaped yet. */
+bool descendants_exist(void);
+/* List the descendants of this process, except for those in `spared`, which may be NULL, and their own descendants. The
+ * list can miss a process that starts, or whose parent exits, during the call. */
 struct descendants descendants_find(const struct descendants *spared);
-/* Send a signal, and let stopped processes continue so that they get it. Returns how many were found. */
+/* Send a signal to each process that descendants_find() lists. Stopped processes also get SIGCONT, so that they handle
+ * the signal. Returns the number of processes. */
 size_t descendants_signal(int signum, const struct descendants *spared);
 
 #endif

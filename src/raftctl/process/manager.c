@@ -1,5 +1,5 @@
-/* Implements manager.h. Only children can send to the socket: it has no name, and they reach it
- * through an inherited descriptor. */
+/* Receives sd_notify(3) messages from a child process. Only children can send to the socket, because it has no name in
+ * the file system, and they reach it through an inherited descriptor. */
 #include "manager.h"
 
 #include <errno.h>
@@ -16,7 +16,8 @@
 #define SOCKET_NAME   "notify"
 #define MESSAGE_BYTES 512
 
-/* Give `fd` a number that manager_prepare_child() does not overwrite. Returns it, or -1. */
+/* Move `fd` to a number above those that manager_prepare_child() overwrites with dup2(2). Returns the new descriptor,
+ * or -1. */
 static int move_up(int fd)
 {
 	int moved;
@@ -28,7 +29,8 @@ static int move_up(int fd)
 	return moved;
 }
 
-/* Returns the O_PATH descriptor of the bound socket, or -errno. */
+/* Bind the socket `fd` to a name in `dir`, open that name with O_PATH, and unlink it. Returns the O_PATH descriptor, or
+ * -errno. */
 static int bind_without_name(int fd, const char *dir)
 {
 	struct sockaddr_un un = {.sun_family = AF_UNIX};
@@ -80,7 +82,8 @@ void manager_close_stored(struct manager *m)
 		(void)close(m->stored[--m->n_stored].fd);
 }
 
-/* Takes `fd`; -1: the message has no descriptor. */
+/* Handle one sd_notify(3) message. `fd` is the descriptor that came with it, or -1. This function stores or closes
+ * it. */
 static void handle_message(struct manager *m, char *text, int fd)
 {
 	bool stores = false, discards = false;
@@ -110,10 +113,10 @@ void manager_receive(struct manager *m)
 {
 	while (m->is_open) {
 		char text[MESSAGE_BYTES];
+		/* This has room for one descriptor. If a message carries more, the kernel closes the others. */
 		union {
 			struct cmsghdr head;
-			char bytes[CMSG_LEN(
-			        sizeof(int))]; /* the kernel closes further descriptors */
+			char bytes[CMSG_LEN(sizeof(int))];
 		} control;
 		struct msghdr message = {.msg_iov = &(struct iovec){text, sizeof(text) - 1},
 		                         .msg_iovlen = 1,

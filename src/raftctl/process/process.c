@@ -58,7 +58,7 @@ int process_run(char *const argv[], char *output, size_t size, int *code, struct
 	return rc;
 }
 
-/* `fd` becomes readable when a process ends. */
+/* Wait up to `ms` milliseconds for the process behind the pidfd `fd` to exit. Returns false after a timeout. */
 static bool ends_in_time(int fd, uint64_t ms)
 {
 	struct pollfd end = {.fd = fd, .events = POLLIN};
@@ -81,7 +81,8 @@ void process_wait_end(pid_t pid, uint64_t ms)
 		(void)ends_in_time(pidfd, PROCESS_STOP_MS);
 	}
 	(void)close(pidfd);
-	(void)waitpid(pid, NULL, WNOHANG); /* otherwise a child would remain as a zombie */
+	/* If the process is a child of this one, reap it, so that it does not remain a zombie. */
+	(void)waitpid(pid, NULL, WNOHANG);
 }
 
 bool process_get_name(pid_t pid, char name[PROCESS_NAME_BYTES])
@@ -92,6 +93,6 @@ bool process_get_name(pid_t pid, char name[PROCESS_NAME_BYTES])
 	(void)snprintf(path, sizeof(path), "/proc/%ld/comm", (long)pid);
 	n = files_read_start(path, name, PROCESS_NAME_BYTES);
 	if (n > 0)
-		name[n - 1] = '\0'; /* the newline */
+		name[n - 1] = '\0'; /* remove the newline */
 	return n > 0;
 }

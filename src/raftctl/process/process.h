@@ -13,12 +13,13 @@
 
 /* Find another program of raftfs: first in the directory of this raftctl, then in $PATH. */
 void process_find_program(const char *name, char path[PROCESS_PATH_MAX]);
-/* Start a program that Ctrl-C does not end. Its messages go to the descriptor `output`; -1: nowhere. */
+/* Start a program detached from the terminal, so that Ctrl-C does not end it. Its output goes to the descriptor
+ * `output`, or is discarded if that is -1. */
 int process_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err);
-/* Run a program to its end. `output` returns the first line of its messages, and *code its exit
- * code, or 128 plus the signal that has ended it. */
+/* Run a program, and wait for it to exit. `output` gets the first line that it has printed. *code gets its exit code,
+ * or 128 plus the number of the signal that has killed it. */
 int process_run(char *const argv[], char *output, size_t size, int *code, struct rfs_err *err);
-/* Wait until the process has ended. Kill it after `ms` milliseconds. */
+/* Wait until the process has exited. If it still runs after `ms` milliseconds, kill it. */
 void process_wait_end(pid_t pid, uint64_t ms);
 
 #define PROCESS_NAME_BYTES 32

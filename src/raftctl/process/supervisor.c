@@ -81,6 +81,7 @@ void supervisor_stop(struct supervisor *s, size_t child)
 	if (c->pid == 0)
 		return;
 	process_wait_end(c->pid, PROCESS_STOP_MS);
-	(void)waitpid(c->pid, NULL, 0); /* a container may forbid pidfd_open(2) */
+	/* Wait here too, because process_wait_end() returns at once if a container forbids pidfd_open(2). */
+	(void)waitpid(c->pid, NULL, 0);
 	c->pid = 0;
 }

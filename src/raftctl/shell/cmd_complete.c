@@ -4,9 +4,9 @@
 #include "../../base/mem.h"
 #include "completion.h"
 
-/* Split an incomplete line into words, by appending an ending that closes an open quotation. Returns that
- * ending, or NULL if none helps. If the line ends with a blank, the ending "" adds the empty word that is
- * to be completed. */
+/* Split an incomplete command line into words. To make the line valid, this tries appending a pair of quotes, a double
+ * quote and a single quote. Returns the ending that has worked, or NULL. The single characters close an open quotation.
+ * The pair adds an empty last word to complete if the line ends with a blank. */
 static const char *split_beginning(struct words *w, const char *line)
 {
 	static const char *const endings[] = {"\"\"", "\"", "'"};

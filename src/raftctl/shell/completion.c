@@ -18,12 +18,12 @@
 #include "../keys/own_rights.h"
 #include "shell.h"
 
-#define ANSWER_MS  700u /* how long the cluster may take */
+#define ANSWER_MS  700u /* the time limit for fetching names from the cluster */
 #define FORM_BYTES 128u
 
 /* ---- the list of names ---- */
 
-/* Add the first `len` bytes of `name`, if they complete the word. */
+/* Add the first `len` bytes of `name` as a candidate, if they begin with what the user has typed. */
 static void add_name(struct completion *c, const char *name, size_t len)
 {
 	size_t typed = strlen(c->typed);
@@ -32,7 +32,8 @@ static void add_name(struct completion *c, const char *name, size_t len)
 	if (len == 0 || len < typed || memcmp(name, c->typed, typed) != 0)
 		return;
 	copy = mem_strndup(name, len);
-	if (!text_is_printable(copy)) { /* it could send commands to the terminal */
+	/* Skip a name with control characters, because printing it could send commands to the terminal. */
+	if (!text_is_printable(copy)) {
 		free(copy);
 		return;
 	}
@@ -76,16 +77,17 @@ void completion_free(struct completion *c)
 	*c = (struct completion){0};
 }
 
-/* ---- names from the cluster; after an error there are just fewer names ---- */
+/* ---- names from the cluster; errors are ignored, and only shorten the list ---- */
 
-#define GRACE_MS 100u /* wait briefly for further nodes: one answer lists all members */
+/* Wait only briefly for more nodes after the first answer, because one answer already lists all members. */
+#define GRACE_MS 100u
 
 static void add_text(struct completion *c, const char *name)
 {
 	add_name(c, name, strlen(name));
 }
 
-/* For app/co, adds the names in app/ that begin with co. */
+/* Add the matching paths in the cluster. For the typed word app/co, these are the names in app/ that begin with co. */
 static void add_keys(struct completion *c, struct ctl *ctl)
 {
 	const char *word = c->typed, *slash = strrchr(word, '/');
@@ -115,8 +117,8 @@ static void add_id(struct completion *c, raft_id id)
 		add_text(c, text);
 }
 
-/* Add the ids and names of the nodes. Users need them most when nodes are down, so fall back on this
- * host's cluster file and roster. */
+/* Add the ids and names of the nodes. Users need them most when nodes are down, so if none answers, take them from this
+ * host's cluster file and its list of hosts. */
 static void add_nodes(struct completion *c, struct ctl *ctl)
 {
 	struct survey *s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
@@ -146,11 +148,13 @@ static void add_addresses(struct completion *c, struct ctl *ctl)
 	}
 }
 
-/* Get the leader's roster, or else this host's copy, or else an empty one. */
+/* Get the roster, which lists the cluster's hosts and tokens, from the leader. If that fails, use this host's copy, or
+ * else an empty roster. */
 static void get_roster(struct ctl *ctl, struct roster *r)
 {
 	*r = (struct roster){0};
-	/* A node would log a warning about the request of a certificate that is no admin. */
+	/* Ask the leader only with the certificate of an admin or a node. For any other, the leader would log a
+	 * warning. */
 	if (!ctl_is_limited(ctl))
 		ctl_try_roster(ctl, ctl->timeout_ms, r);
 	if (r->n_hosts == 0 && tls_managed_roster(ctl->tls) != NULL)
@@ -209,9 +213,10 @@ static void add_snapshots(struct completion *c, struct ctl *ctl)
 	ctl_call_end(&call);
 }
 
-/* ---- names for a placeholder ---- */
+/* ---- names for a placeholder in a usage line, such as KEY or NODE ---- */
 
-/* What may stand for a placeholder. The first row that matches counts. */
+/* For each placeholder in a usage line, such as KEY or NODE, the source of its completions. The first matching row is
+ * used. */
 static const struct kind {
 	const char *placeholder; /* a pattern for fnmatch(3) */
 	const char *words;
@@ -237,8 +242,8 @@ static const struct kind {
         {"*BACKUP*", .is_file = true},
 };
 
-/* The placeholders of those operands and options for which the usage line is not precise enough. A
- * placeholder with "..." may be repeated. */
+/* More precise placeholders for the commands and options whose usage line does not say what to complete. Each row has a
+ * pattern for the command, and the placeholders of its operands. A placeholder with "..." may be repeated. */
 static const char *const forms[][2] = {
         {"* --endpoint", "ENDPOINT"},
         {"connect", "ENDPOINT"},
@@ -274,7 +279,7 @@ static void ask_cluster(struct completion *c, struct ctl *ctl, const struct kind
 	ctl->timeout_ms = timeout_ms;
 }
 
-/* Whether the typed text looks like the beginning of a path on this host, and not of a key. */
+/* Whether the typed text looks like the beginning of a local path, and not of a path in the cluster. */
 static bool is_local_path(const char *typed)
 {
 	const size_t n = strcspn(typed + (typed[0] == '/'), "/") + 1;
@@ -307,7 +312,7 @@ static void add_kind(struct completion *c, struct ctl *ctl, const struct ctl_arg
 	ctl_free_second(ctl, other);
 }
 
-/* Add the names for placeholder `i` of a form such as "DIR|TAR [KEY]". */
+/* Add the completions for placeholder number `i` of `form`, a usage text such as "DIR|TAR [KEY]". */
 static void add_placeholder(struct completion *c, struct ctl *ctl, const struct ctl_args *line,
                             const char *form, size_t i)
 {
@@ -325,7 +330,8 @@ static void add_placeholder(struct completion *c, struct ctl *ctl, const struct 
 	}
 }
 
-/* The row of forms[] for a command and its subcommand or option (or NULL), or else `usual`. */
+/* Returns the placeholders that forms[] has for `command` followed by `word`, which is a subcommand, an option or NULL.
+ * Returns `usual` if no row matches. */
 static const char *find_form(const struct ctl_command *command, const char *word, const char *usual)
 {
 	char start[FORM_BYTES];
@@ -362,7 +368,8 @@ static void add_options(struct completion *c, const struct ctl_command *command)
 	}
 }
 
-/* `option`: such as "--role", or "--role=" and the beginning of the value. */
+/* Add the completions for the value of an option. `option` is a word such as "--role", or "--role=" followed by the
+ * beginning of the value. */
 static void add_values(struct completion *c, struct ctl *ctl, const struct ctl_args *line,
                        const char *option)
 {
@@ -398,7 +405,8 @@ static void add_operands(struct completion *c, struct ctl *ctl, const struct ctl
 		add_placeholder(c, ctl, line, "ROLE", 0);
 }
 
-/* With --help, the parser accepts a line that lacks operands. */
+/* Parse the first `n` words of an incomplete command line. --help is added, because with it the parser accepts a line
+ * that lacks operands. */
 static bool parse_beginning(struct ctl_args *line, char **argv, char *const *words, size_t n)
 {
 	argv[0] = "raftctl";
@@ -416,7 +424,8 @@ void completion_find(struct completion *c, struct ctl *ctl, char *const *words, 
 
 	*c = (struct completion){.typed = word};
 	if (!parse_beginning(&line, argv, words, n - 1)) {
-		/* Perhaps the word before the last one is an option that needs a value. */
+		/* The line may be invalid only because the previous word is an option that needs a value. If so,
+		 * complete that value. */
 		if (n > 1 && words[n - 2][0] == '-' && parse_beginning(&line, argv, words, n - 2))
 			add_values(c, ctl, &line, words[n - 2]);
 	} else if (line.program != NULL) {

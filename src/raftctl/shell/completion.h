@@ -1,5 +1,5 @@
-/* Completes the last word of a command line, for the shell of raftctl and for bash. The usage line
- * and the options of a command say what belongs where. */
+/* Completes the last word of a command line, for raftctl's own shell and for bash. A command's usage line and options
+ * determine what kind of name is expected at each position. */
 #ifndef RFS_RAFTCTL_SHELL_COMPLETION_H
 #define RFS_RAFTCTL_SHELL_COMPLETION_H
 
@@ -8,16 +8,18 @@
 
 /* The names that can complete a word. */
 struct completion {
-	const char
-	        *typed; /* the end of the word; each name begins with it. Borrowed from the word */
-	char **names;   /* sorted, unique and printable; those of directories end with a slash */
+	/* The part of the word that is being completed, with which each name begins. It points into the word. */
+	const char *typed;
+	/* The candidates, which are sorted, unique and printable. Names of directories end with a slash. */
+	char **names;
 	size_t n, cap;
-	bool is_file; /* the word names a local file; there are no names */
+	/* The word names a local file. `names` is then empty, and the caller completes the file name. */
+	bool is_file;
 };
 
-/* Complete the last of `n` words; the first word is the command or an option. Changes nothing in the
- * cluster, and gives up quickly and silently if the cluster does not answer. In a shell, it uses the
- * shell's connection unless the words name another cluster. */
+/* Find the completions for the last of `n` words. The first word is the command or an option, and not "raftctl". This
+ * changes nothing in the cluster, and gives up quickly and silently if the cluster does not answer. In raftctl's shell,
+ * it uses the shell's connection, unless the words name another cluster. */
 void completion_find(struct completion *c, struct ctl *ctl, char *const *words, size_t n);
 void completion_free(struct completion *c);
 

@@ -13,7 +13,8 @@
 
 struct ctl_delegated;
 
-/* Run a command line of raftctl, and return its exit code. `delegated` is NULL in raftctl. */
+/* Run a command line of raftctl, and return its exit code. raftfs passes the list of commands that it runs on behalf of
+ * raftctl in `delegated`. raftctl itself passes NULL. */
 int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated);
 
 #endif
