@@ -1,9 +1,10 @@
 #!/bin/sh
-# Build the programs of released commits from git, into build/releases/COMMIT/bin.
+# Build the programs of earlier releases from git, into build/releases/RELEASE/bin.
 #
-# usage: scripts/build-release.sh COMMIT...
+# usage: scripts/build-release.sh RELEASE...
+# A RELEASE is a number from the table of releases in docs/operate/upgrades.md, such as 0.4.0, or any commit.
 # Programs that are there already are not built again.
-# RAFTFS_RELEASES names a directory that has them as COMMIT/bin. Then nothing is built.
+# RAFTFS_RELEASES names a directory that has them as RELEASE/bin. Then nothing is built.
 set -eu
 cd "$(dirname "$0")/.."
 releases=${RAFTFS_RELEASES:-build/releases}
@@ -13,16 +14,18 @@ fail() {
 	exit 1
 }
 
-[ $# -gt 0 ] || fail "name at least one commit"
-for commit in "$@"; do
-	tree=$releases/$commit
+[ $# -gt 0 ] || fail "name at least one release"
+for release in "$@"; do
+	tree=$releases/$release
 	if [ -x "$tree/bin/raftd" ] && [ -x "$tree/bin/raftctl" ] && [ -x "$tree/bin/raftfs" ]; then
 		continue
 	fi
 	[ -z "${RAFTFS_RELEASES:-}" ] || fail "$tree/bin lacks the programs. To build them, unset RAFTFS_RELEASES"
+	commit=$(awk -v release="$release" '$2 == release && $3 == "|" { print $4 }' docs/operate/upgrades.md)
+	commit=${commit:-$release}
 	git cat-file -e "$commit^{commit}" 2>/dev/null ||
 		fail "this repository does not have the commit $commit. In a shallow clone, type: git fetch --unshallow"
-	echo "building $commit in $tree"
+	echo "building $release in $tree"
 	mkdir -p "$tree"
 	git archive "$commit" | tar -x -C "$tree"
 	[ "${INSTALL_DEPS:-1}" = 0 ] || (cd "$tree" && scripts/deps.sh build) # each release installs its own packages
@@ -34,6 +37,6 @@ for commit in "$@"; do
 	env -u MAKEFLAGS -u MFLAGS PATH="/usr/lib/ccache:$PATH" \
 		make -s -C "$tree" -j"$(nproc)" MODE=release EXTRA_FLAGS='-Wno-error -g0' programs >"$tree/build.log" 2>&1 || {
 		tail -20 "$tree/build.log" >&2
-		fail "$commit does not build; $tree/build.log has all messages"
+		fail "$release does not build; $tree/build.log has all messages"
 	}
 done

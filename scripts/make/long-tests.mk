@@ -106,9 +106,9 @@ test-s3: deps-test
 	@S3_PROGRAMS='$(abspath $(S3_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v programs_s3.py
 
-## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)
+## test-upgrade: build the earlier releases from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test
-	@scripts/build-release.sh 5a7681b 908e144 bc91218 71556b54 9b0f3cb4
+	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
@@ -116,7 +116,7 @@ test-upgrade: deps-test
 ## test-systemd: restart, kill and freeze a mount ROUNDS=100 times under a real systemd that reads it (needs root)
 test-systemd: deps-test
 	@scripts/deps.sh deb
-	@scripts/build-release.sh bc91218 71556b54 9b0f3cb4
+	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py
 
@@ -129,10 +129,10 @@ test-recipes: deps-test
 
 ## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of 0.3.0 and 0.4.0
 test-last-upgrade: deps-test
-	@scripts/build-release.sh 71556b54 9b0f3cb4
+	@scripts/build-release.sh 0.3.0 0.4.0
 	@$(MAKE) $(PARALLEL) programs
 	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -j 4 \
-		-k 'nodes_of_(71556b54|9b0f3cb4)_with|mount_of_(71556b54|9b0f3cb4)' upgrade_clusters.py
+		-k 'nodes_of_0_[34]_0_with|mount_of_0_[34]_0' upgrade_clusters.py
 
 ## heavy: programs that take long (git, fio, stress-ng, PostgreSQL, NFS; installed first), and large sizes
 heavy: deps-test

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes the stored samples in tests/samples/ with the programs of a release: make_samples.py COMMIT [SAMPLE...]
+"""Makes the stored samples in tests/samples/ with the programs of a release: make_samples.py RELEASE [SAMPLE...]
 
 Each manifest is what the release shows when it opens the finished archive. The script also checks that this equals
 what the mount showed before the nodes were killed. tests/samples/README.md describes the samples.
@@ -50,16 +50,16 @@ def write_manifest(sample, manifest):
     (SAMPLES / f"{sample}.json.xz").write_bytes(lzma.compress(text.encode()))
 
 
-def write_toml(directory, commit, ids, settings=QUOTA):
+def write_toml(directory, version, ids, settings=QUOTA):
     """Sessions last an hour, so that the locks and open files of a sample are still there while a test looks."""
     directory.mkdir(exist_ok=True)
     text = cluster_toml("sample", {id: 7000 + id for id in ids})
     text = text.replace("\n\n[raft]", f"\n{settings}\n[raft]")
-    if commit != FIRST:
+    if version != FIRST:
         for id in ids:
             text = text.replace(f"port = {7000 + id}\n", f"port = {7000 + id}\napi_port = {API_PORT + id}\n")
     text += "\n[client]\nsession_timeout_ms = 3600000\n\n[log]\nkeep_entries = 20\n"
-    if commit not in PLAIN:  # rights need TLS
+    if version not in PLAIN:  # rights need TLS
         text += tls_toml()
     (directory / "cluster.toml").write_text(text)
 
@@ -104,20 +104,20 @@ def without_running_command(history):
                                 for name, log in history["logs"]]}
 
 
-def make_backup(commit, sample, backup, shown, has_history=False):
+def make_backup(version, sample, backup, shown, has_history=False):
     directory = HOME / f"restored-{backup.name}"
-    write_toml(directory, commit, [1])
+    write_toml(directory, version, [1])
     shutil.copy(backup, directory / "backup")
     pack(sample, directory, "backup", "cluster.toml")
     with SampleCluster(directory, 1) as cluster:
         cluster.ctl("restore", backup, "--id", 1)
         cluster.start()
         cluster.wait_ready()
-        if commit == FIRST:
+        if version == FIRST:
             wait_for_version_2(cluster)
         restored = describe_sample(cluster)
     equal(differences(restored["tree"], shown["tree"]), set(), "files that differ in the restored backup")
-    if commit not in PLAIN:
+    if version not in PLAIN:
         if not has_history:
             shown = {**shown, "history": {**shown["history"], "snapshots": [], "logs": [], "trees": []}}
         for part in ("history", "rights", "keys", "sorted"):
@@ -125,20 +125,20 @@ def make_backup(commit, sample, backup, shown, has_history=False):
     write_manifest(sample, {"tree": restored["tree"], **{k: v for k, v in restored.items() if v == shown.get(k)}})
 
 
-def make_cluster(commit, suffix="", settings=QUOTA):
+def make_cluster(version, suffix="", settings=QUOTA):
     """Makes the samples "cluster", "backup" and "backup-with-history"."""
     directory, held, complete = HOME / "cluster", [], settings != HELD
     founders = [1, 2, 4] if complete else [1, 2, 3]
-    write_toml(directory, commit, founders, settings)
+    write_toml(directory, version, founders, settings)
     SmallDisk(directory / "data", DISK_BYTES)
     cluster = SampleCluster(directory)
     cluster.ids = founders
     cluster.start()
     cluster.wait_ready()
-    if commit == FIRST and complete:
+    if version == FIRST and complete:
         wait_for_version_2(cluster)
     mount = cluster.mount("sample", "acl" if complete else "")
-    if commit not in PLAIN:
+    if version not in PLAIN:
         features_of_sample(cluster).prepare()
 
     def fill(name):
@@ -148,14 +148,14 @@ def make_cluster(commit, suffix="", settings=QUOTA):
             cluster.ctl("delete", "--recursive", f"{name}/a")
             return
         create_files(mount / name, cluster.output)
-        if commit != FIRST:
+        if version != FIRST:
             held.append(create_vanishing(mount / name, cluster.api()))
         else:
             closing = cluster.mount("closing", "commit=close")
             commit_at_close(closing / name)
             closing.stop()
-        if commit not in PLAIN:
-            features_of_sample(cluster).create(name, commit, destroy=name == "flushed")
+        if version not in PLAIN:
+            features_of_sample(cluster).create(name, version, destroy=name == "flushed")
 
     fill("flushed")
     held += hold_files(mount / "flushed", complete)
@@ -168,7 +168,7 @@ def make_cluster(commit, suffix="", settings=QUOTA):
         cluster.ctl("member", "add", 3, cluster.address(3))
         wait_for(lambda: cluster.members()[3][0] == "voter", 20, "node 3 to vote")
         cluster.joined.clear()
-        write_toml(directory, commit, [1, 2, 3, 4], settings)
+        write_toml(directory, version, [1, 2, 3, 4], settings)
     cluster.wait_agreed()
     for id in cluster.ids:  # a node flushes when it stops; what follows is only in the logs
         cluster.stop(id)
@@ -179,7 +179,7 @@ def make_cluster(commit, suffix="", settings=QUOTA):
         cluster.ctl("member", "remove", 4)
         cluster.kill(4)
         cluster.ids.remove(4)
-        write_toml(directory, commit, [1, 2, 3], settings)
+        write_toml(directory, version, [1, 2, 3], settings)
     (mount / "logged-early").write_text("all three nodes have this in their log")
     (mount / "flushed/size-16385").rename(mount / "flushed/size-4097")
     cluster.wait_agreed()
@@ -189,12 +189,12 @@ def make_cluster(commit, suffix="", settings=QUOTA):
     os.write(uncommitted, b"committed")
     freed = os.open(mount / "freed", os.O_WRONLY)
     held += hold_files(mount / "logged", complete)
-    if is_since(commit, "71556b54"):
+    if is_since(version, "0.3.0"):
         features_of_sample(cluster).make_point()
     shown = describe_sample(cluster) if complete else {"tree": describe_tree(mount.path, describe_plainly)}
     if complete:
         cluster.ctl("backup", HOME / "backup")
-    if commit not in PLAIN:
+    if version not in PLAIN:
         cluster.ctl("backup", HOME / "backup-with-history", "--with-history")
     equal(cluster.wait_leader(), 1, "the leader")
 
@@ -211,55 +211,55 @@ def make_cluster(commit, suffix="", settings=QUOTA):
     mount.kill()
     for file in held:
         harness.errno_of(file.close)
-    pack(f"{commit}/cluster{suffix}", directory, "cluster.toml", "data/1", "data/2", "data/3")
+    pack(f"{version}/cluster{suffix}", directory, "cluster.toml", "data/1", "data/2", "data/3")
 
-    manifest = {"with node 1": reopen(f"{commit}/cluster{suffix}", 1, 3),
-                "without node 1": reopen(f"{commit}/cluster{suffix}", 2, 3)}
+    manifest = {"with node 1": reopen(f"{version}/cluster{suffix}", 1, 3),
+                "without node 1": reopen(f"{version}/cluster{suffix}", 2, 3)}
     for name, changed in (("with node 1", {"/freed", "/uncommitted"}), ("without node 1", {"/freed"})):
         equal(differences(manifest[name]["tree"], shown["tree"]), changed, f"files that differ after the restart {name}")
         for part in shown.keys() & {"history", "rights", "keys", "sorted"}:
             settled = without_running_command if part == "history" else lambda facts: facts
             equal(settled(manifest[name][part]), settled(shown[part]), f"{part} after the restart {name}")
-    write_manifest(f"{commit}/cluster{suffix}", manifest)
+    write_manifest(f"{version}/cluster{suffix}", manifest)
     if complete:
-        make_backup(commit, f"{commit}/backup", HOME / "backup", shown)
-    if commit not in PLAIN:
-        make_backup(commit, f"{commit}/backup-with-history", HOME / "backup-with-history", shown, has_history=True)
+        make_backup(version, f"{version}/backup", HOME / "backup", shown)
+    if version not in PLAIN:
+        make_backup(version, f"{version}/backup-with-history", HOME / "backup-with-history", shown, has_history=True)
 
 
-def make_embedded(commit):
+def make_embedded(version):
     store = Embedded(HOME)
     for name in ("flushed", "logged"):
         mount = store.mount()
         create_files(mount / name, store.output)
-        if commit not in PLAIN:
+        if version not in PLAIN:
             features_of_embedded(store, mount).prepare()
-            features_of_embedded(store, mount).create(name, commit)
+            features_of_embedded(store, mount).create(name, version)
         if name == "flushed":
             mount.stop()
-    shown = describe_embedded(store, mount, commit not in PLAIN)
+    shown = describe_embedded(store, mount, version not in PLAIN)
     mount.kill()
-    pack(f"{commit}/embedded", HOME, "data")
-    unpack(f"{commit}/embedded", HOME / "again")
+    pack(f"{version}/embedded", HOME, "data")
+    unpack(f"{version}/embedded", HOME / "again")
     store = Embedded(HOME / "again")
-    compare(describe_embedded(store, store.mount(), commit not in PLAIN), shown, "the embedded store after kill -9")
-    write_manifest(f"{commit}/embedded", shown)
+    compare(describe_embedded(store, store.mount(), version not in PLAIN), shown, "the embedded store after kill -9")
+    write_manifest(f"{version}/embedded", shown)
 
 
-def make_saved(commit):
-    write_toml(HOME, commit, [1])
+def make_saved(version):
+    write_toml(HOME, version, [1])
     cluster = SampleCluster(HOME, 1)
     cluster.start()
     cluster.wait_ready()
     writer, options = cluster.mount("writer", "acl"), f"acl,read=available,patience=0.1,saved={HOME}/saved"
-    is_plain = commit in PLAIN
+    is_plain = version in PLAIN
     if not is_plain:
         features_of_sample(cluster, "writer").prepare()
     for name in ("first", "appended"):  # the copy begins with the first directory, and gets the second as changes
         create_files(writer / name, cluster.output)
         (writer / name / "huge").unlink()  # does not fit
         if not is_plain:
-            features_of_sample(cluster, "writer").create(name, commit)
+            features_of_sample(cluster, "writer").create(name, version)
         if name == "first":
             saver = cluster.mount("saver", options)
         wait_saved(cluster, saver)
@@ -267,9 +267,9 @@ def make_saved(commit):
     saver.kill()
     writer.stop()
     cluster.stop()
-    pack(f"{commit}/saved", HOME, "cluster.toml", "saved", "data")
+    pack(f"{version}/saved", HOME, "cluster.toml", "saved", "data")
     compare(describe_saved(cluster.mount("saver", options), not is_plain), shown, "the saved copy")
-    write_manifest(f"{commit}/saved", shown)
+    write_manifest(f"{version}/saved", shown)
 
 
 def set_clock_back():
@@ -278,7 +278,7 @@ def set_clock_back():
     os.environ.update(LD_PRELOAD=str(library), FAKETIME="-400d", DONT_FAKE_MONOTONIC="1", NO_FAKE_STAT="1")
 
 
-def make_init(commit):
+def make_init(version):
     a, b, c, web = hosts = managed_hosts()
     set_clock_back()
     a.init("--cluster-name", "sample")
@@ -286,15 +286,15 @@ def make_init(commit):
     c.join(b.invitation)
     web.join(a.invite(), "--mount-only")
     shown, more = {}, []
-    if is_since(commit, "71556b54"):  # before the files, because an encrypted backup does not compress
+    if is_since(version, "0.3.0"):  # before the files, because an encrypted backup does not compress
         sample_backups.create(a, b, c)
         more.append(sample_backups.FOLDER)
     create_files(a / "files", a.ctl, acls=False)
-    if commit not in PLAIN:
+    if version not in PLAIN:
         features = features_of_host(a, has_keys=False)  # this process has the true date, so gRPC would refuse the certificates
         features.prepare()
         a.ctl("access", "grant", "cert:web", "write", "/")
-        features.create("files", commit)
+        features.create("files", version)
         shown = features.describe()
         more += [f"cert-{name}" for name in CLIENTS]
     shown.update(describe(a.mount, a.ctl))
@@ -302,11 +302,11 @@ def make_init(commit):
     for host in reversed(hosts):
         host.kill()
     del os.environ["LD_PRELOAD"]
-    pack(f"{commit}/init", HOME, *(host.data.name for host in hosts), *more)
-    write_manifest(f"{commit}/init", {"commands": commands, "state": shown})
+    pack(f"{version}/init", HOME, *(host.data.name for host in hosts), *more)
+    write_manifest(f"{version}/init", {"commands": commands, "state": shown})
 
 
-def make_witness(commit):
+def make_witness(version):
     a, b, w = hosts = managed_hosts(("a", "b", "w"))
     set_clock_back()
     a.init("--cluster-name", "sample")
@@ -324,27 +324,27 @@ def make_witness(commit):
     w.kill()
     a.kill()
     del os.environ["LD_PRELOAD"]
-    pack(f"{commit}/witness", HOME, *(host.data.name for host in hosts), sample_backups.FOLDER)
-    write_manifest(f"{commit}/witness", {"commands": {host.name: host.args for host in hosts}, "state": shown})
+    pack(f"{version}/witness", HOME, *(host.data.name for host in hosts), sample_backups.FOLDER)
+    write_manifest(f"{version}/witness", {"commands": {host.name: host.args for host in hosts}, "state": shown})
 
 
-def makers(commit):
+def makers(version):
     found = {"cluster": make_cluster, "embedded": make_embedded}
-    if commit == FIRST:
+    if version == FIRST:
         return {**found, "cluster-protocol-1": lambda c: make_cluster(c, "-protocol-1", HELD)}
-    if is_since(commit, "9b0f3cb4"):
+    if is_since(version, "0.4.0"):
         found["witness"] = make_witness
     return {**found, "saved": make_saved, "init": make_init}
 
 
-def make_inside(commit, name, directory):
+def make_inside(version, name, directory):
     """Runs in a PID namespace of its own, so all programs and mounts end with it."""
     own_network()
     own_home(directory)
     os.umask(0o022)
     try:
-        with release(commit):
-            makers(commit)[name](commit)
+        with release(version):
+            makers(version)[name](version)
     except Exception:
         for log in harness.logs_of(HOME):
             print(f"--- {log}\n{log.read_text(errors='replace')[-1000:]}")
@@ -354,18 +354,18 @@ def make_inside(commit, name, directory):
     os._exit(0)
 
 
-def main(commit, *names):
-    command(harness.TREE / "scripts/build-release.sh", commit)
-    for name in names or makers(commit):
-        check(name in makers(commit), f"{commit} has only these samples: {', '.join(makers(commit))}")
+def main(version, *names):
+    command(harness.TREE / "scripts/build-release.sh", version)
+    for name in names or makers(version):
+        check(name in makers(version), f"{version} has only these samples: {', '.join(makers(version))}")
         began = time.monotonic()
         with tempfile.TemporaryDirectory(prefix="raftfs-samples-") as directory:
             # The shell stays the first process: it reaps orphans, and holds no file of a mount when it ends.
             code = subprocess.call(["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", '"$@"; exit',
-                                    "sh", sys.executable, __file__, "--inside", commit, name, directory])
+                                    "sh", sys.executable, __file__, "--inside", version, name, directory])
         if code != 0:
-            sys.exit(f"cannot make {commit}/{name}")
-        print(f"made {commit}/{name} in {time.monotonic() - began:.0f} s")
+            sys.exit(f"cannot make {version}/{name}")
+        print(f"made {version}/{name} in {time.monotonic() - began:.0f} s")
 
 
 if __name__ == "__main__":

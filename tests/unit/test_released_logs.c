@@ -158,15 +158,15 @@ START_TEST(test_entries_of_protocol_version_1_do_what_they_did_in_908e144)
 }
 END_TEST
 
-START_TEST(test_entries_of_protocol_version_3_do_what_they_did_in_bc91218)
+START_TEST(test_entries_of_protocol_version_3_do_what_they_did_in_0_2_0)
 {
-	replay_and_compare_digests("tests/samples/bc91218/log.xz");
+	replay_and_compare_digests("tests/samples/0.2.0/log.xz");
 }
 END_TEST
 
-START_TEST(test_entries_of_protocol_version_4_do_what_they_did_in_71556b54)
+START_TEST(test_entries_of_protocol_version_4_do_what_they_did_in_0_3_0)
 {
-	const struct replayed n = replay_and_compare_digests("tests/samples/71556b54/log.xz");
+	const struct replayed n = replay_and_compare_digests("tests/samples/0.3.0/log.xz");
 
 	ck_assert_uint_gt(n.with_job, 0);
 	ck_assert_uint_gt(n.deployments, 0);
@@ -174,9 +174,9 @@ START_TEST(test_entries_of_protocol_version_4_do_what_they_did_in_71556b54)
 }
 END_TEST
 
-START_TEST(test_entries_of_protocol_version_5_do_what_they_did_in_9b0f3cb4)
+START_TEST(test_entries_of_protocol_version_5_do_what_they_did_in_0_4_0)
 {
-	const struct replayed n = replay_and_compare_digests("tests/samples/9b0f3cb4/log.xz");
+	const struct replayed n = replay_and_compare_digests("tests/samples/0.4.0/log.xz");
 
 	ck_assert_uint_gt(n.with_policy, 0);
 	ck_assert_uint_gt(n.drops_of_contents, 0);
@@ -285,14 +285,14 @@ int main(void)
 {
 	Suite *s = suite_create("released_logs");
 	TCase *second = tcase_create("908e144"), *first = tcase_create("5a7681b");
-	TCase *third = tcase_create("bc91218"), *fourth = tcase_create("71556b54");
-	TCase *fifth = tcase_create("9b0f3cb4");
+	TCase *third = tcase_create("0.2.0"), *fourth = tcase_create("0.3.0");
+	TCase *fifth = tcase_create("0.4.0");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
-	tcase_add_test(fifth, test_entries_of_protocol_version_5_do_what_they_did_in_9b0f3cb4);
-	tcase_add_test(fourth, test_entries_of_protocol_version_4_do_what_they_did_in_71556b54);
-	tcase_add_test(third, test_entries_of_protocol_version_3_do_what_they_did_in_bc91218);
+	tcase_add_test(fifth, test_entries_of_protocol_version_5_do_what_they_did_in_0_4_0);
+	tcase_add_test(fourth, test_entries_of_protocol_version_4_do_what_they_did_in_0_3_0);
+	tcase_add_test(third, test_entries_of_protocol_version_3_do_what_they_did_in_0_2_0);
 	tcase_add_test(second, test_entries_of_protocol_version_1_do_what_they_did_in_908e144);
 	tcase_add_checked_fixture(first, make_dir, remove_dir);
 	tcase_add_test(

@@ -20,7 +20,7 @@ from samples import known_fields
 
 FIRST, ROLLING = "5a7681b", "908e144"  # from ROLLING on, nodes are upgraded one at a time
 OLD_PROTOCOL = PROTOCOLS[ROLLING]
-WITH_JOBS = "71556b54"  # 0.3.0: also has jobs, deployments, sorted directories, and the cluster's settings for backups
+WITH_JOBS = "0.3.0"  # also has jobs, deployments, sorted directories, and the cluster's settings for backups
 TODAY = harness.BIN
 
 
@@ -59,22 +59,22 @@ class Writers:
         self.load.verify(self.root)
 
 
-def upgrade_hosts_with_their_mounts(env, commit):
+def upgrade_hosts_with_their_mounts(env, version):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b, c, web = hosts = [cluster.host(name) for name in ("a", "b", "c", "web")]
         for host in hosts:
-            install(programs_of(commit), env.dir / f"bin-{host.name}")
+            install(programs_of(version), env.dir / f"bin-{host.name}")
             with programs_in(env.dir / f"bin-{host.name}"):
                 if host is web:
                     host.join(a.invite("--role", "client", "--group", "hosts"), "--mount-only")
                 else:
                     host.init() if host is a else host.join(a.invite())
-        with release(commit):
+        with release(version):
             features_of_host(a).prepare()
             a.ctl("access", "grant", "hosts", "write", "shared")
             a.ctl("set", "shared/flag", "on")
-            features_of_host(a).create("before", commit, destroy=True)
-            if is_since(commit, WITH_JOBS):
+            features_of_host(a).create("before", version, destroy=True)
+            if is_since(version, WITH_JOBS):
                 sample_backups.create(a, b, c)
             shown = features_of_host(a).describe()
         held = {host: open(host / f"shared/held-{host.name}", "w+b", buffering=0) for host in hosts}
@@ -106,7 +106,7 @@ def upgrade_hosts_with_their_mounts(env, commit):
         equal(known_fields(features_of_host(b).describe(), shown), shown, "what the features show")
         equal(sorted(os.listdir(web.mount)), ["before", "shared"], "what the host with limited rights sees")
         equal(errno_of((web / "before/rights/db/password").read_text), "EACCES", "reading a closed file on that host")
-        features_of_host(c).use("before", commit)
-        if is_since(commit, WITH_JOBS):
+        features_of_host(c).use("before", version)
+        if is_since(version, WITH_JOBS):
             sample_backups.use(a, b, c)
         wait_for(lambda: len({(n["applied"], n["digest"]) for n in nodes()}) == 1, 15, "all nodes to have the same digest")

@@ -1,7 +1,7 @@
-"""The programs of the released commits, which scripts/build-release.sh builds.
+"""The programs of the earlier releases, which scripts/build-release.sh builds.
 
-    with release("908e144"):
-        cluster.start(1)        # the raftd of that commit
+    with release("0.4.0"):
+        cluster.start(1)        # the raftd of that release
     cluster.start(2)            # today's raftd
 """
 
@@ -11,18 +11,19 @@ from pathlib import Path
 
 import harness
 
-RELEASES = ("5a7681b", "908e144", "bc91218", "71556b54", "9b0f3cb4")
-PROTOCOLS = {"908e144": 1, "bc91218": 3, "71556b54": 4, "9b0f3cb4": 5}  # the newest version of each; the first release has its own
+# Two releases had the number 0.1.0, so these two are named by their commits.
+RELEASES = ("5a7681b", "908e144", "0.2.0", "0.3.0", "0.4.0")
+PROTOCOLS = {"908e144": 1, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5}  # the newest version of each; the first release has its own
 
 
-def is_since(commit, first):
-    """Whether `commit` is the release `first` or a later one."""
-    return RELEASES.index(commit) >= RELEASES.index(first)
+def is_since(version, first):
+    """Whether `version` is the release `first` or a later one."""
+    return RELEASES.index(version) >= RELEASES.index(first)
 
 
-def programs_of(commit):
-    path = harness.TREE / Path(os.environ.get("RAFTFS_RELEASES") or "build/releases") / commit / "bin"
-    harness.check((path / "raftd").exists(), f"{path} has no programs: run scripts/build-release.sh {commit}")
+def programs_of(version):
+    path = harness.TREE / Path(os.environ.get("RAFTFS_RELEASES") or "build/releases") / version / "bin"
+    harness.check((path / "raftd").exists(), f"{path} has no programs: run scripts/build-release.sh {version}")
     return path
 
 
@@ -36,5 +37,5 @@ def programs_in(folder):
         harness.BIN = before
 
 
-def release(commit):
-    return programs_in(programs_of(commit))
+def release(version):
+    return programs_in(programs_of(version))

@@ -3,10 +3,10 @@ For releases since 0.3.0, this includes sample_jobs.py.
 
     features = Features(ctl, root, address, tls, client)
     features.prepare()
-    features.create("a", commit)     # with the programs of the release
+    features.create("a", version)     # with the programs of the release
     shown = features.describe()
     ...
-    features.use("a", commit)        # with today's programs; changes what create() has made
+    features.use("a", version)        # with today's programs; changes what create() has made
 """
 
 import json
@@ -95,13 +95,13 @@ class Features:
         self.ctl("group", "remove", "staff", "stranger")
         self.ctl("access", "revoke", "everyone", "/")
 
-    def create(self, name, commit, destroy=False):
+    def create(self, name, version, destroy=False):
         """Fill the directory `name` with what the release `commit` offers. `destroy` makes all nodes flush, and delete their logs."""
         if self.client:
             self.create_rights(name)
         if self.address:
             self.create_keys(name)
-        if not is_since(commit, "71556b54"):
+        if not is_since(version, "0.3.0"):
             self.create_history(name, destroy)
             return
         sample_jobs.create(self, name)
@@ -210,8 +210,8 @@ class Features:
 
     # Using. These checks need no manifest, so they also show that the manifest describes something.
 
-    def use(self, name, commit, has_history=True):
-        if is_since(commit, "71556b54"):
+    def use(self, name, version, has_history=True):
+        if is_since(version, "0.3.0"):
             sample_jobs.use(self, name, has_history)
         if self.client:
             self.use_rights(name)
@@ -222,7 +222,7 @@ class Features:
             self.use_history(name)
         if self.address:
             self.use_keys(name)
-        if is_since(commit, "71556b54"):
+        if is_since(version, "0.3.0"):
             self.make_point()
 
     def use_rights(self, name):

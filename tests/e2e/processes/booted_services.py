@@ -1,6 +1,6 @@
 """raftfs@.service under real systemd, which itself reads the mount. Not part of `make test`:
 
-    scripts/build-release.sh bc91218 71556b54 9b0f3cb4
+    scripts/build-release.sh 0.2.0 0.3.0 0.4.0
     /usr/bin/python3 tests/e2e/run.py -v booted_services.py
 
 Each test boots a container with this machine's /usr. That needs root and the package systemd-container.
@@ -49,8 +49,8 @@ def test_restarts_kills_and_freezes_leave_systemd_and_the_mount_answering(env):
         check(stand_ins > 0, "systemd has never waited for the mount, so this test shows nothing")
 
 
-def upgrade_with(env, commit, way):
-    with booted(env, commit) as (cluster, machine):
+def upgrade_with(env, version, way):
+    with booted(env, version) as (cluster, machine):
         machine.start_users()
         machine.install()
         machine.must("systemctl daemon-reload")
@@ -60,25 +60,25 @@ def upgrade_with(env, commit, way):
             equal(machine.must(f"systemctl show -P NFileDescriptorStore {UNIT}"), "0", "descriptors that systemd keeps")
 
 
-def upgrade_in_each_way(env, commit):
+def upgrade_in_each_way(env, version):
     for n, way in enumerate([f"systemctl reload {UNIT}", f"systemctl restart {UNIT}", "kill -KILL $pid"]):
         (env.dir / str(n)).mkdir()
-        upgrade_with(harness.Env(env.dir / str(n)), commit, way)
+        upgrade_with(harness.Env(env.dir / str(n)), version, way)
 
 
 @limit(180)
 def test_the_service_continues_a_mount_of_release_0_2_0(env):
-    upgrade_in_each_way(env, "bc91218")
+    upgrade_in_each_way(env, "0.2.0")
 
 
 @limit(180)
 def test_the_service_continues_a_mount_of_release_0_3_0(env):
-    upgrade_in_each_way(env, "71556b54")
+    upgrade_in_each_way(env, "0.3.0")
 
 
 @limit(180)
 def test_the_service_continues_a_mount_of_release_0_4_0(env):
-    upgrade_in_each_way(env, "9b0f3cb4")
+    upgrade_in_each_way(env, "0.4.0")
 
 
 @limit(180)

@@ -25,7 +25,7 @@ def compare(name, lines, since=RELEASES[0]):
         (Path(RECORD) / name).write_text("".join(f"{line}\n" for line in sorted(found)))
         return
     equal(sorted(path.name for path in RELEASED.iterdir()), sorted(RELEASES), f"the releases in {RELEASED}")
-    releases = [RELEASED / commit for commit in RELEASES[RELEASES.index(since):]]
+    releases = [RELEASED / version for version in RELEASES[RELEASES.index(since):]]
     lost = [f"{r.name}: {line}" for r in releases for line in (r / name).read_text().splitlines() if line not in found]
     check(not lost, "\n  ".join(["the programs no longer offer what was released:", *lost]))
 
@@ -42,17 +42,17 @@ def test_every_released_output_exit_code_route_and_metric_is_unchanged(env):
 
 @limit(120)
 def test_every_released_output_of_a_host_and_of_etcds_api_is_unchanged(env):
-    compare("host.txt", interfaces.running_host(env), since="bc91218")
+    compare("host.txt", interfaces.running_host(env), since="0.2.0")
 
 
 @limit(120)
 def test_every_released_output_for_jobs_deployments_and_backup_settings_is_unchanged(env):
-    compare("jobs.txt", interfaces.host_with_jobs(env), since="71556b54")
+    compare("jobs.txt", interfaces.host_with_jobs(env), since="0.3.0")
 
 
 @limit(180)
 def test_every_released_output_of_two_servers_and_a_witness_is_unchanged(env):
-    compare("witness.txt", interfaces.servers_with_witness(env), since="9b0f3cb4")
+    compare("witness.txt", interfaces.servers_with_witness(env), since="0.4.0")
 
 
 def test_a_mount_with_commit_close_commits_each_write_at_once(env):

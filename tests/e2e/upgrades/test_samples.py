@@ -49,14 +49,14 @@ def change_files(root, manifest):
             equal(errno_of((root / quota["key"] / "more").write_bytes, bytes(200_000)), "EDQUOT", "a write beyond an old quota")
 
 
-def commit_of(sample):
+def release_of(sample):
     return sample.split("/")[0]
 
 
 def use_features(features, sample, manifest, *names):
     """Undo old changes, meet old rules, and change old keys. Only the samples since 0.2.0 have these."""
     for name in names if "history" in manifest else ():
-        features().use(name, commit_of(sample), has_history=bool(manifest["history"]["snapshots"]))
+        features().use(name, release_of(sample), has_history=bool(manifest["history"]["snapshots"]))
 
 
 def open_cluster(env, sample, variant):
@@ -163,7 +163,7 @@ def open_hosts(env, sample):
     equal(a.members(), dict.fromkeys((1, 2, 3), "voter"), "members")
     change_files(web.mount, manifest["state"])
     use_features(lambda: features, sample, manifest["state"], "files")
-    if is_since(commit_of(sample), "71556b54"):
+    if is_since(release_of(sample), "0.3.0"):
         sample_backups.use(a, b, c)
 
     def digests():
@@ -273,110 +273,110 @@ def test_908e144_hosts_of_raftctl_init(env):
 
 
 @limit(240)
-def test_bc91218_cluster_commits_its_last_entry(env):
-    open_cluster(env, "bc91218/cluster", "with node 1")
+def test_0_2_0_cluster_commits_its_last_entry(env):
+    open_cluster(env, "0.2.0/cluster", "with node 1")
 
 
 @limit(240)
-def test_bc91218_cluster_drops_its_last_entry(env):
-    open_cluster(env, "bc91218/cluster", "without node 1")
+def test_0_2_0_cluster_drops_its_last_entry(env):
+    open_cluster(env, "0.2.0/cluster", "without node 1")
 
 
 @limit(60)
-def test_bc91218_backup(env):
-    open_backup(env, "bc91218/backup")
+def test_0_2_0_backup(env):
+    open_backup(env, "0.2.0/backup")
 
 
 @limit(120)
-def test_bc91218_backup_with_history(env):
-    open_backup(env, "bc91218/backup-with-history")
+def test_0_2_0_backup_with_history(env):
+    open_backup(env, "0.2.0/backup-with-history")
 
 
 @limit(120)
-def test_bc91218_embedded_store(env):
-    open_embedded(env, "bc91218/embedded")
+def test_0_2_0_embedded_store(env):
+    open_embedded(env, "0.2.0/embedded")
 
 
 @limit(60)
-def test_bc91218_saved_copy(env):
-    open_saved(env, "bc91218/saved")
+def test_0_2_0_saved_copy(env):
+    open_saved(env, "0.2.0/saved")
 
 
 @limit(120)
-def test_bc91218_hosts_of_raftctl_init(env):
-    open_hosts(env, "bc91218/init")
+def test_0_2_0_hosts_of_raftctl_init(env):
+    open_hosts(env, "0.2.0/init")
 
 
 @limit(240)
-def test_71556b54_cluster_commits_its_last_entry(env):
-    open_cluster(env, "71556b54/cluster", "with node 1")
+def test_0_3_0_cluster_commits_its_last_entry(env):
+    open_cluster(env, "0.3.0/cluster", "with node 1")
 
 
 @limit(240)
-def test_71556b54_cluster_drops_its_last_entry(env):
-    open_cluster(env, "71556b54/cluster", "without node 1")
+def test_0_3_0_cluster_drops_its_last_entry(env):
+    open_cluster(env, "0.3.0/cluster", "without node 1")
 
 
 @limit(60)
-def test_71556b54_backup(env):
-    open_backup(env, "71556b54/backup")
+def test_0_3_0_backup(env):
+    open_backup(env, "0.3.0/backup")
 
 
 @limit(120)
-def test_71556b54_backup_with_history(env):
-    open_backup(env, "71556b54/backup-with-history")
+def test_0_3_0_backup_with_history(env):
+    open_backup(env, "0.3.0/backup-with-history")
 
 
 @limit(120)
-def test_71556b54_embedded_store(env):
-    open_embedded(env, "71556b54/embedded")
+def test_0_3_0_embedded_store(env):
+    open_embedded(env, "0.3.0/embedded")
 
 
 @limit(60)
-def test_71556b54_saved_copy(env):
-    open_saved(env, "71556b54/saved")
+def test_0_3_0_saved_copy(env):
+    open_saved(env, "0.3.0/saved")
 
 
 @limit(120)
-def test_71556b54_hosts_of_raftctl_init(env):
-    open_hosts(env, "71556b54/init")
+def test_0_3_0_hosts_of_raftctl_init(env):
+    open_hosts(env, "0.3.0/init")
 
 
 @limit(240)
-def test_9b0f3cb4_cluster_commits_its_last_entry(env):
-    open_cluster(env, "9b0f3cb4/cluster", "with node 1")
+def test_0_4_0_cluster_commits_its_last_entry(env):
+    open_cluster(env, "0.4.0/cluster", "with node 1")
 
 
 @limit(240)
-def test_9b0f3cb4_cluster_drops_its_last_entry(env):
-    open_cluster(env, "9b0f3cb4/cluster", "without node 1")
+def test_0_4_0_cluster_drops_its_last_entry(env):
+    open_cluster(env, "0.4.0/cluster", "without node 1")
 
 
 @limit(60)
-def test_9b0f3cb4_backup(env):
-    open_backup(env, "9b0f3cb4/backup")
+def test_0_4_0_backup(env):
+    open_backup(env, "0.4.0/backup")
 
 
 @limit(120)
-def test_9b0f3cb4_backup_with_history(env):
-    open_backup(env, "9b0f3cb4/backup-with-history")
+def test_0_4_0_backup_with_history(env):
+    open_backup(env, "0.4.0/backup-with-history")
 
 
 @limit(120)
-def test_9b0f3cb4_embedded_store(env):
-    open_embedded(env, "9b0f3cb4/embedded")
+def test_0_4_0_embedded_store(env):
+    open_embedded(env, "0.4.0/embedded")
 
 
 @limit(60)
-def test_9b0f3cb4_saved_copy(env):
-    open_saved(env, "9b0f3cb4/saved")
+def test_0_4_0_saved_copy(env):
+    open_saved(env, "0.4.0/saved")
 
 
 @limit(120)
-def test_9b0f3cb4_hosts_of_raftctl_init(env):
-    open_hosts(env, "9b0f3cb4/init")
+def test_0_4_0_hosts_of_raftctl_init(env):
+    open_hosts(env, "0.4.0/init")
 
 
 @limit(180)
-def test_9b0f3cb4_two_servers_and_a_witness(env):
-    open_witness(env, "9b0f3cb4/witness")
+def test_0_4_0_two_servers_and_a_witness(env):
+    open_witness(env, "0.4.0/witness")

@@ -22,8 +22,8 @@ from samples import Embedded, compare, describe, describe_tree, known_fields, ow
 from status_page import default_port, overview
 from witnesses import MARKER, add_witness, files_with, wait_settled
 
-FEATURED = "bc91218"  # 0.2.0: has the history, rights, all keys of etcd's API, and the handover
-WITH_WITNESS = "9b0f3cb4"  # 0.4.0: also has the witness
+FEATURED = "0.2.0"  # has the history, rights, all keys of etcd's API, and the handover
+WITH_WITNESS = "0.4.0"  # also has the witness
 SHORT_LOG = "\n[log]\nkeep_entries = 20\n"
 
 
@@ -101,16 +101,16 @@ def same_trees(*mounts):
 
 # All nodes at once
 
-def upgrade_after_kill(env, commit):
-    with release(commit):
+def upgrade_after_kill(env, version):
+    with release(version):
         cluster = Cluster(env.dir / "cluster")
-        if commit == FIRST:
+        if version == FIRST:
             wait_for(lambda: protocols(cluster) == {2}, 10, "protocol version 2")
-        ctl, mount = output_of(cluster, programs_of(commit)), cluster.mount("old", "acl")
+        ctl, mount = output_of(cluster, programs_of(version)), cluster.mount("old", "acl")
         create_files(mount / "flushed", ctl)
         (mount / "random").write_bytes(os.urandom(70 * MIB))  # more than a node keeps without a flush
         create_files(mount / "logged", ctl)
-        if commit == FIRST:
+        if version == FIRST:
             commit_at_close(cluster.mount("closing", "commit=close") / "logged")
         ctl("quota", "set", "/", "--inodes", 100_000)
         shown = describe(mount.path, ctl)
@@ -214,10 +214,10 @@ def test_programs_of_5a7681b_are_told_to_upgrade(env):
                 check("upgrade" in words(env, text_of(done)), f"{argv[0]} does not ask for an upgrade: {text_of(done)}")
 
 
-def upgrade_embedded(env, commit):
+def upgrade_embedded(env, version):
     own_network()
     store = Embedded(env.dir)
-    with release(commit):
+    with release(version):
         mount = store.mount()
         create_files(mount / "files", store.output)
         shown = describe(mount.path, store.output)
@@ -227,7 +227,7 @@ def upgrade_embedded(env, commit):
     create_files(mount / "more", store.output)
     shown = describe(mount.path, store.output)
     mount.stop()
-    with release(commit):  # the old program must refuse the new data, and leave it alone
+    with release(version):  # the old program must refuse the new data, and leave it alone
         done = run([program("raftfs"), mount.path, "-f"], env.dir, env=store.env, cwd=env.dir)
     check(done.returncode > 0, f"exit code {done.returncode} of the old raftfs: {text_of(done)}")
     mount.start()
@@ -415,19 +415,19 @@ def test_a_new_mount_and_a_new_raftctl_work_with_nodes_of_908e144(env):
 
 # From 0.2.0 and later releases. Today's protocol version may be the same as that of the release, or a later one.
 
-def featured_cluster(env, commit, settings="", more=""):
+def featured_cluster(env, version, settings="", more=""):
     """Three nodes of a release with TLS and etcd's API, and a mount of that release. The directory "before" has all features."""
-    with release(commit):
+    with release(version):
         cluster = ApiCluster(env.dir / "cluster", 3, more, start=False)
         cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", f"[cluster]\n{settings}"))
         cluster.certify()
         cluster.start()
         cluster.wait_ready()
-        wait_for(lambda: protocols(cluster) == {PROTOCOLS[commit]}, 10, "the protocol version of the release")
+        wait_for(lambda: protocols(cluster) == {PROTOCOLS[version]}, 10, "the protocol version of the release")
         mount = cluster.mount("old", "acl")
-        old = features(cluster, mount, programs_of(commit), 1)
+        old = features(cluster, mount, programs_of(version), 1)
         old.prepare()
-        old.create("before", commit, destroy=True)
+        old.create("before", version, destroy=True)
     return cluster, mount
 
 
@@ -440,16 +440,16 @@ def same_features(found, shown, what):
     equal(known_fields(found.describe(), shown), shown, what)
 
 
-def upgrade_nodes_and_then_the_mount(env, commit):
-    cluster, mount = featured_cluster(env, commit)
+def upgrade_nodes_and_then_the_mount(env, version):
+    cluster, mount = featured_cluster(env, version)
     with cluster:
-        old, names = programs_of(commit), ["before"]
+        old, names = programs_of(version), ["before"]
         (mount / "held").mkdir()
         held, owned = hold_files(mount / "held"), create_vanishing(mount / "held", None)
         locks, session = json.loads(output_of(cluster, old)("lock", "list", "--json")), status_of(mount, "session")
         writers = Writers(env, mount.path)
         for id in cluster.ids:
-            equal(protocols(cluster), {PROTOCOLS[commit]}, "protocol versions while an old node is a member")
+            equal(protocols(cluster), {PROTOCOLS[version]}, "protocol versions while an old node is a member")
             with writers.paused():
                 shown = features(cluster, mount, old, id).describe()
             lead(cluster, id)
@@ -459,12 +459,12 @@ def upgrade_nodes_and_then_the_mount(env, commit):
                 same_features(features(cluster, mount, TODAY, id), shown, f"what the upgraded node {id} shows")
             lead(cluster, 3 if id == 2 else id)  # an old leader with new followers, and new leaders with old ones
             names.append(f"after-{id}")
-            features(cluster, mount, old, id).create(names[-1], commit)
+            features(cluster, mount, old, id).create(names[-1], version)
             writers.progress()
             with writers.paused():
                 cluster.wait_agreed()
         wait_newest_protocol(lambda: cluster.status().values())
-        features(cluster, mount, old, 1).use(names.pop(), commit)
+        features(cluster, mount, old, 1).use(names.pop(), version)
         with writers.paused():
             shown = features(cluster, mount, old, 1).describe()
 
@@ -481,22 +481,22 @@ def upgrade_nodes_and_then_the_mount(env, commit):
         wait_for(lambda: not (new / "held/owner").exists(), 10, "the owned file to vanish")
         same_features(features(cluster, mount, TODAY, 2), shown, "what the mount shows after the handover")
         for name in names:
-            features(cluster, mount, TODAY, 3).use(name, commit)
+            features(cluster, mount, TODAY, 3).use(name, version)
         same_trees(mount, new)
         cluster.wait_agreed()
     for id in cluster.ids:
         cluster.ctl("check", cluster.data(id), seconds=60)
 
 
-def exchange_snapshots(env, commit):
-    cluster, mount = featured_cluster(env, commit, f"memory_bytes = {8 * MIB}\n", SHORT_LOG)
+def exchange_snapshots(env, version):
+    cluster, mount = featured_cluster(env, version, f"memory_bytes = {8 * MIB}\n", SHORT_LOG)
     with cluster:
-        old = programs_of(commit)
+        old = programs_of(version)
         replace_node(cluster, 1)
         for sender, receiver, folder in ((2, 1, TODAY), (1, 3, old)):
             lead(cluster, sender)
             cluster.stop(receiver)
-            features(cluster, mount, old, sender).create(f"from-{sender}", commit)
+            features(cluster, mount, old, sender).create(f"from-{sender}", version)
             (mount / f"large-{sender}").write_bytes(os.urandom(40 * MIB))  # the nodes flush, and cut their logs
             shown = features(cluster, mount, old, sender).describe()
             lead(cluster, sender)
@@ -508,22 +508,22 @@ def exchange_snapshots(env, commit):
             cluster.wait_agreed()
             lead(cluster, receiver)
             same_features(features(cluster, mount, folder, receiver), shown, f"what node {receiver} shows")
-            features(cluster, mount, folder, receiver).use(f"from-{sender}", commit)
+            features(cluster, mount, folder, receiver).use(f"from-{sender}", version)
         cluster.wait_agreed()
 
 
-def upgrade_and_go_back(env, commit):
-    cluster, mount = featured_cluster(env, commit, f"protocol_version_max = {PROTOCOLS[commit]}\n")
+def upgrade_and_go_back(env, version):
+    cluster, mount = featured_cluster(env, version, f"protocol_version_max = {PROTOCOLS[version]}\n")
     with cluster:
-        old = programs_of(commit)
+        old = programs_of(version)
         for id in cluster.ids:
             replace_node(cluster, id)
         new = cluster.mount("new", "acl")
-        features(cluster, new, TODAY, 1).create("flushed", commit, destroy=True)
+        features(cluster, new, TODAY, 1).create("flushed", version, destroy=True)
         for id in cluster.ids:  # so the old programs must read stores that the new ones have written
             replace_node(cluster, id)
-        features(cluster, new, TODAY, 1).create("logged", commit)
-        equal(protocols(cluster), {PROTOCOLS[commit]}, "protocol versions of the new nodes")
+        features(cluster, new, TODAY, 1).create("logged", version)
+        equal(protocols(cluster), {PROTOCOLS[version]}, "protocol versions of the new nodes")
         shown = features(cluster, mount, old, 1).describe()
         cluster.ctl("backup", env.dir / "backup", "--with-history")
         output_of(cluster, old)("check", env.dir / "backup")
@@ -531,58 +531,58 @@ def upgrade_and_go_back(env, commit):
             replace_node(cluster, id, old, kill=id != 1)
         same_features(features(cluster, mount, old, 1), shown, "what the old nodes show")
         for name in ("before", "flushed", "logged"):
-            features(cluster, new, TODAY, 2).use(name, commit)
+            features(cluster, new, TODAY, 2).use(name, version)
         same_trees(mount, new)
         cluster.wait_agreed()
 
 
 @limit(400)
-def test_nodes_of_bc91218_with_history_rights_and_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+def test_nodes_of_0_2_0_with_history_rights_and_keys_are_upgraded_one_by_one_and_then_the_mount(env):
     upgrade_nodes_and_then_the_mount(env, FEATURED)
 
 
 @limit(400)
-def test_nodes_of_71556b54_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+def test_nodes_of_0_3_0_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
     upgrade_nodes_and_then_the_mount(env, WITH_JOBS)
 
 
 @limit(400)
-def test_nodes_of_9b0f3cb4_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+def test_nodes_of_0_4_0_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
     upgrade_nodes_and_then_the_mount(env, WITH_WITNESS)
 
 
 @limit(300)
-def test_nodes_of_bc91218_and_of_today_send_each_other_snapshots_with_history_rights_and_keys(env):
+def test_nodes_of_0_2_0_and_of_today_send_each_other_snapshots_with_history_rights_and_keys(env):
     exchange_snapshots(env, FEATURED)
 
 
 @limit(300)
-def test_nodes_of_71556b54_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
+def test_nodes_of_0_3_0_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
     exchange_snapshots(env, WITH_JOBS)
 
 
 @limit(300)
-def test_nodes_of_9b0f3cb4_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
+def test_nodes_of_0_4_0_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
     exchange_snapshots(env, WITH_WITNESS)
 
 
 @limit(300)
-def test_protocol_version_max_allows_the_way_back_to_bc91218(env):
+def test_protocol_version_max_allows_the_way_back_to_0_2_0(env):
     upgrade_and_go_back(env, FEATURED)
 
 
 @limit(300)
-def test_protocol_version_max_allows_the_way_back_to_71556b54(env):
+def test_protocol_version_max_allows_the_way_back_to_0_3_0(env):
     upgrade_and_go_back(env, WITH_JOBS)
 
 
 @limit(300)
-def test_protocol_version_max_allows_the_way_back_to_9b0f3cb4(env):
+def test_protocol_version_max_allows_the_way_back_to_0_4_0(env):
     upgrade_and_go_back(env, WITH_WITNESS)
 
 
 @limit(120)
-def test_close_write_waits_for_the_writer_unless_the_leader_or_a_mount_is_of_bc91218(env):
+def test_close_write_waits_for_the_writer_unless_the_leader_or_a_mount_is_of_0_2_0(env):
     with release(FEATURED):
         cluster = Cluster(env.dir / "cluster", 3)
         old = cluster.mount("old", "notify")
@@ -604,37 +604,37 @@ def test_close_write_waits_for_the_writer_unless_the_leader_or_a_mount_is_of_bc9
 
 
 @limit(90)
-def test_a_mount_of_bc91218_hands_over_its_open_files_directories_and_locks(env):
+def test_a_mount_of_0_2_0_hands_over_its_open_files_directories_and_locks(env):
     outlast_two_handovers(env, release(FEATURED))
 
 
 @limit(90)
-def test_a_mount_of_bc91218_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+def test_a_mount_of_0_2_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(FEATURED))
 
 
 @limit(90)
-def test_a_mount_of_bc91218_with_read_local_leaves_no_old_name_in_the_kernel(env):
+def test_a_mount_of_0_2_0_with_read_local_leaves_no_old_name_in_the_kernel(env):
     outlast_cached_names(env, release(FEATURED))
 
 
 @limit(90)
-def test_a_mount_of_71556b54_hands_over_its_open_files_directories_and_locks(env):
+def test_a_mount_of_0_3_0_hands_over_its_open_files_directories_and_locks(env):
     outlast_two_handovers(env, release(WITH_JOBS))
 
 
 @limit(90)
-def test_a_mount_of_9b0f3cb4_hands_over_its_open_files_directories_and_locks(env):
+def test_a_mount_of_0_4_0_hands_over_its_open_files_directories_and_locks(env):
     outlast_two_handovers(env, release(WITH_WITNESS))
 
 
 @limit(90)
-def test_a_mount_of_71556b54_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+def test_a_mount_of_0_3_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(WITH_JOBS))
 
 
 @limit(90)
-def test_a_mount_of_9b0f3cb4_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+def test_a_mount_of_0_4_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(WITH_WITNESS))
 
 
@@ -642,16 +642,16 @@ def test_a_mount_of_9b0f3cb4_hands_over_its_changes_and_stale_reads_without_a_qu
 
 
 @limit(300)
-def test_nodes_of_71556b54_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
+def test_nodes_of_0_3_0_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
     upgrade_hosts_with_their_mounts(env, WITH_JOBS)
 
 
 @limit(300)
-def test_nodes_of_9b0f3cb4_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
+def test_nodes_of_0_4_0_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
     upgrade_hosts_with_their_mounts(env, WITH_WITNESS)
 
 
-def upgrade_servers_and_witness(env, commit, order):
+def upgrade_servers_and_witness(env, version, order):
     """Upgrades the servers "a" and "b" and the witness "w" in this order. After each host, each server fails once."""
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         def installed(name):
@@ -661,18 +661,18 @@ def upgrade_servers_and_witness(env, commit, order):
             return json.loads(a.ctl("status", "--json"))["nodes"]
 
         for name in order:
-            install(programs_of(commit), installed(name))
+            install(programs_of(version), installed(name))
         with programs_in(installed("a")):
             a = cluster.host("a").init()
         with programs_in(installed("b")):
             b = cluster.host("b").join(a.invite())
         with programs_in(installed("w")):
             w = add_witness(cluster, a)
-        with release(commit):  # unlike a host's own mount, this one waits for a slow failover beyond `patience`
+        with release(version):  # unlike a host's own mount, this one waits for a slow failover beyond `patience`
             mount = Mount(env.dir, "old", ["--cluster", b.toml], "timeout=30")
         writers = Writers(env, mount.path)
         for host in map(cluster.host, order):
-            equal({n["protocol_version"] for n in nodes()}, {PROTOCOLS[commit]}, "protocol versions while an old node is a member")
+            equal({n["protocol_version"] for n in nodes()}, {PROTOCOLS[version]}, "protocol versions while an old node is a member")
             install(TODAY, installed(host.name))
             with programs_in(installed(host.name)):
                 host.ctl("upgrade")
@@ -698,17 +698,17 @@ def upgrade_servers_and_witness(env, commit, order):
 
 
 @limit(300)
-def test_nodes_of_9b0f3cb4_with_a_witness_fail_over_in_an_upgrade_that_begins_with_the_witness(env):
+def test_nodes_of_0_4_0_with_a_witness_fail_over_in_an_upgrade_that_begins_with_the_witness(env):
     upgrade_servers_and_witness(env, WITH_WITNESS, "wab")
 
 
 @limit(300)
-def test_nodes_of_9b0f3cb4_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
+def test_nodes_of_0_4_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
     upgrade_servers_and_witness(env, WITH_WITNESS, "abw")
 
 
 @limit(120)
-def test_nodes_of_9b0f3cb4_with_a_newer_cluster_behind_nat_are_told_to_upgrade_and_their_hosts_can_mount(env):
+def test_nodes_of_0_4_0_with_a_newer_cluster_behind_nat_are_told_to_upgrade_and_their_hosts_can_mount(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         cluster.network = NatHosts(env.dir, ["a", "old"])
         a, old = cluster.host("a").init("--advertise", cluster.network.address("a")), cluster.host("old")

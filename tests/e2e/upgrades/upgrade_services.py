@@ -1,5 +1,5 @@
 """Clusters with hosts of the release 908e144: rights, groups, services, a new authority, and a mount that cannot hand over.
-Also hosts of bc91218, whose mounts can. `make test-upgrade` runs this file."""
+Also hosts of 0.2.0, whose mounts can. `make test-upgrade` runs this file."""
 
 import os
 import shutil
@@ -108,5 +108,5 @@ def test_a_host_does_not_move_while_an_old_node_could_not_follow(env):
 
 
 @limit(300)
-def test_hosts_of_bc91218_keep_their_mounts_history_rights_and_keys_in_an_upgrade(env):
-    upgrade_hosts_with_their_mounts(env, "bc91218")
+def test_hosts_of_0_2_0_keep_their_mounts_history_rights_and_keys_in_an_upgrade(env):
+    upgrade_hosts_with_their_mounts(env, "0.2.0")
