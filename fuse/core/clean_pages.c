@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/op.h"
 
@@ -24,6 +25,7 @@ static struct clean_page *find_or_add_clean_page(struct clean_pages *t, uint64_t
 	page->offset = offset;
 	HASH_ADD(hh, t->by_offset, offset, sizeof(offset), page);
 	*t->total_bytes += CLEAN_PAGE_BYTES;
+	rfs_check(*t->total_bytes <= CLEAN_PAGES_TOTAL_BYTES_MAX);
 	return page;
 }
 
@@ -66,6 +68,7 @@ void clean_pages_update(struct clean_pages *t, uint64_t offset, const struct buf
 {
 	struct clean_page *page = NULL;
 
+	rfs_check(groups->len % FS_GROUP_SIZE == 0);
 	for (size_t at = 0; at < groups->len / FS_GROUP_SIZE * FS_GROUP_BYTES; at++) {
 		size_t k = at % CLEAN_PAGE_BYTES;
 
@@ -84,6 +87,7 @@ void clean_pages_free(struct clean_pages *t)
 	for (; page != NULL; page = next) {
 		next = page->hh.next;
 		free(page);
+		rfs_check(*t->total_bytes >= CLEAN_PAGE_BYTES);
 		*t->total_bytes -= CLEAN_PAGE_BYTES;
 	}
 }

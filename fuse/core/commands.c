@@ -38,6 +38,7 @@ static struct current_command *find_or_add_current(struct mount *m, uint64_t own
 	struct current_command *row = m->commands.current[owner % COMMAND_ROWS];
 	struct current_command *c = find_current(m, owner);
 
+	rfs_check(owner != 0); /* 0 marks an empty slot */
 	if (c != NULL)
 		return c;
 	c = row;
@@ -274,6 +275,7 @@ static struct command_ref choose_command(struct mount *m, const struct command_t
 	if (op->kind == FS_OP_RENAME)
 		mark_renamed(m, old_number, c->number, op);
 	c->last_ms = now;
+	rfs_check(c->number != 0);
 	ref.number = c->number;
 	memcpy(ref.program, t->program, sizeof(ref.program));
 	return ref;
@@ -297,6 +299,7 @@ void commands_note_open(struct mount *m, struct file *f)
 
 void commands_note_created(const struct request *r, struct file *f)
 {
+	rfs_check(r->args.op.kind == FS_OP_MKNOD);
 	f->command = (struct file_command){r->command, mount_now_ms(r->mount),
 	                                   .is_temporary = (f->flags & O_EXCL) != 0 ||
 	                                                   (f->flags & O_ACCMODE) == O_RDWR};
@@ -325,6 +328,7 @@ static void use_file(struct request *r, struct file *f)
 	const bool changes = fs_op_changes_contents(&r->args.op);
 	const pid_t writer = changes ? r->caller : 0;
 
+	rfs_check(f->inode == r->inode);
 	if (f->command.ref.owner == 0) /* an older release has opened the file */
 		choose_for_file(m, f, writer, false);
 	else if (now - f->command.last_ms >= COMMAND_FILE_PAUSE_MS)
@@ -373,6 +377,7 @@ void commands_note_start(struct request *r)
 	struct file *f = r->inode != NULL ? r->args.file : NULL;
 	struct current_command *c;
 
+	rfs_check(r->command.owner == 0);
 	r->began_ms = mount_now_ms(r->mount);
 	if (!r->is_change || fs_op_has(kind, FS_SETS_LOCK) || kind == FS_OP_RELEASE)
 		return;
@@ -410,6 +415,7 @@ void commands_note_end(const struct request *r)
 {
 	struct current_command *c = r->extends_command ? find_command(r->mount, &r->command) : NULL;
 
+	rfs_check(!r->extends_command || r->command.owner != 0);
 	if (c != NULL)
 		c->last_ms = mount_now_ms(r->mount);
 	if (!r->is_change)

@@ -82,6 +82,7 @@ static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
 
 void mount_begin(struct mount *m)
 {
+	rfs_check(m->requests == NULL && !m->closing);
 	client_on_drop(m->client, on_object_dropped, m);
 	kernel_cache_start(m);
 	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
@@ -91,6 +92,7 @@ void mount_begin(struct mount *m)
 
 void mount_on_timer(struct mount *m, enum mount_timer timer)
 {
+	rfs_check(timer < MOUNT_TIMERS && m->timer_is_set[timer]);
 	m->timer_is_set[timer] = false;
 	switch (timer) {
 	case MOUNT_TIMER_REQUESTS: requests_check(m); break;
@@ -113,6 +115,7 @@ static void cancel_request(struct client_req **sent)
 
 void mount_close(struct mount *m)
 {
+	rfs_check(!m->closing);
 	m->closing = true;
 	requests_abandon(m);
 	virtual_abandon(m);

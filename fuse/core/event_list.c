@@ -117,6 +117,7 @@ static void finish_list(struct event_list *l)
 	struct event_dir *d, *next;
 	struct buf text = {0};
 
+	rfs_check(l->n_asked == 0 && l->unasked == NULL && !l->is_asking);
 	for (struct listed_event *e = l->events; e < l->events + l->n; e++) {
 		if (!shows_names(l, e->dir, e->event.parent))
 			e->event.path.len = 0;
@@ -154,6 +155,7 @@ static void decide_dir(struct event_dir *d, bool is_known, const struct acl *acl
 	struct event_list *l = d->list;
 	struct event_dir *child;
 
+	rfs_check(l->n_asked > 0 && l->user != NULL);
 	d->is_open = is_known && local_user_may(l->user, &d->attr, acl, R_OK | X_OK);
 	while (d->is_open && (child = d->children) != NULL) {
 		d->children = child->next;
@@ -201,6 +203,7 @@ static void ask_about_dirs(struct event_list *l)
 	while ((d = l->unasked) != NULL) {
 		struct fs_op op = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
 
+		rfs_check(d->parent == NULL || d->parent->is_open);
 		if (d->parent != NULL)
 			op = (struct fs_op){.kind = FS_OP_LOOKUP,
 			                    .entry = {.parent = d->parent->attr.ino,

@@ -45,6 +45,7 @@ static void report_failure(const struct request *r, const char *op, int code,
 	struct client_info info;
 	struct buf where = {0};
 
+	rfs_check(code != 0 && (why == NULL || code == -EACCES));
 	if (why != NULL) {
 		inode_put_path(&m->inodes, m->options->subdir, lost_inodes_kernel_ino(m, why->ino),
 		               &where);

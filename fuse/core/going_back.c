@@ -22,6 +22,7 @@ static void directory_found_done(struct request *r, const struct fs_result *res)
 	const struct fs_str name = fs_str_of(r->name);
 	const bool is_answered = res->err == 0 || res->err == -ENOENT || res->err == -EACCES;
 
+	rfs_check(m->lost.n_lookups > 0);
 	if (is_answered && lost_inodes_has(m, inode_number_of(&m->inodes, r->parent, name)))
 		inode_remove_name(&m->inodes, r->parent, name);
 	m->lost.has_names = true; /* next, look up the subdirectories, or repeat this lookup */
@@ -45,6 +46,7 @@ static void look_up_directories(struct mount *m)
 	struct fs_op *lookups[LOOKUPS_MAX];
 	unsigned count = 0;
 
+	rfs_check(m->lost.n_lookups == 0 && !m->lost.has_root);
 	for (const struct known_name *n = m->inodes.by_name; n != NULL && count < LOOKUPS_MAX;
 	     n = n->hh.next)
 		if (names_lost_directory(&m->kernel_inodes, n))
@@ -72,6 +74,7 @@ static void on_root_found(void *ctx, const struct fs_result *res)
 {
 	struct mount *m = mount_of_session(ctx);
 
+	rfs_check(m->lost.root_lookup != NULL);
 	m->lost.root_lookup = NULL;
 	if (res->err != 0 || !res->has_attr || !S_ISDIR(res->attr.mode))
 		return;

@@ -38,6 +38,7 @@ struct file *file_new_plain(struct mount *m)
 
 void file_free(struct mount *m, struct file *f)
 {
+	RFS_MAGIC_CHECK(f, FILE_MAGIC);
 	HASH_DEL(m->by_handle, f);
 	f->magic = 0;
 	buf_free(&f->text);
@@ -47,6 +48,7 @@ void file_free(struct mount *m, struct file *f)
 
 void file_free_plain(struct mount *m, struct file *f)
 {
+	rfs_check(f->inode == NULL);
 	DL_DELETE(m->plain_files, f);
 	file_free(m, f);
 }
@@ -105,6 +107,7 @@ static bool is_for_mapping(const struct mount *m, const struct file *f, const ch
 void file_fill_reply(const struct mount *m, struct file *f, const char *name,
                      struct fuse_file_info *fi)
 {
+	rfs_check(f->handle != 0);
 	fi->fh = f->handle;
 	fi->direct_io = !is_for_mapping(m, f, name);
 	fi->keep_cache = 0;

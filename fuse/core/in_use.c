@@ -26,6 +26,7 @@ static void on_answer(void *ctx, const struct fs_result *res)
 	struct in_use *u = &m->in_use;
 	bool has_more = false;
 
+	rfs_check(u->sent != NULL);
 	u->sent = NULL;
 	if (res->err == 0 && u->is_report) {
 		has_more = removed_files_add(&u->files, res) >= FS_IN_USE_PAGE;
@@ -41,6 +42,7 @@ void in_use_report(struct mount *m)
 	struct fs_op op = {.kind = FS_OP_IN_USE, .linger = {.mount = u->id, .seen = u->seen}};
 	struct buf inos = {0};
 
+	rfs_check(u->sent == NULL);
 	removed_files_report(&u->files, &m->kernel_inodes, &m->inodes, u->is_pruned, &inos);
 	op.linger.inos = inos.data;
 	op.linger.inos_len = (uint32_t)inos.len;

@@ -125,6 +125,8 @@ void inode_free_if_unused(struct inode_table *t, struct inode *i)
 	    i->truncation_waiters != NULL || i->changes != NULL || i->lock_requests != NULL ||
 	    i->waiters != NULL || i->locks != NULL)
 		return;
+	/* Pages and optimistic locks end with the inode's last open file. */
+	rfs_check(i->pages == NULL && i->optimistic_locks == NULL);
 	HASH_DELETE(hh, t->by_ino, i);
 	free(i);
 }

@@ -85,6 +85,7 @@ static void note_handled(struct mount *m, struct timed_reply *t)
 	struct kernel_cache *c = &m->kernel_cache;
 	const uint64_t now = kernel_now_ms(m);
 
+	rfs_check(t->tid != 0);
 	c->until_ms = now + lifetime_ms(m);
 	free_expired(c, now);
 	if (t->inode != 0)
@@ -123,6 +124,7 @@ static void hold_confirmations(struct mount *m, uint64_t until_ms)
 {
 	struct kernel_cache *c = &m->kernel_cache;
 
+	rfs_check(until_ms != 0); /* hold_until_ms = 0 means that confirmations are not delayed */
 	if (c->hold_until_ms < until_ms)
 		c->hold_until_ms = until_ms;
 	mount_update_confirmations(m);
@@ -301,6 +303,7 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 	const double timeout_s = KERNEL_CACHE_MS / 1000.0;
 	struct timed_reply t = {.tid = r->caller, .at_ms = mount_now_ms(m)};
 
+	rfs_check(r->req != NULL);
 	if (!may_send_timed_reply(r, t.at_ms, lease_ms))
 		return (struct kernel_timeouts){0};
 	if (may_keep_name(r, attr) && is_busy(m, attr, t.at_ms) && !may_move_directory(m, t.at_ms))
@@ -310,6 +313,7 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 	if ((t.name == 0 && t.inode == 0) ||
 	    !m->shell->kernel.set_reply_deadline(m, lease_ms - KERNEL_CACHE_MARGIN_MS))
 		return (struct kernel_timeouts){0};
+	rfs_check(t.tid != 0 && reply_slot(&m->kernel_cache, t.tid)->tid == 0);
 	*reply_slot(&m->kernel_cache, t.tid) = t;
 	return (struct kernel_timeouts){t.name != 0 ? timeout_s : 0, t.inode != 0 ? timeout_s : 0};
 }
@@ -328,4 +332,5 @@ void kernel_cache_start(struct mount *m)
 void kernel_cache_free(struct mount *m)
 {
 	free_expired(&m->kernel_cache, UINT64_MAX);
+	rfs_check(m->kernel_cache.objects == NULL);
 }

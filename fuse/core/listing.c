@@ -15,6 +15,7 @@ static bool listing_add(struct listing *l, const char *name, const struct stat *
 	size_t left = l->size - l->used,
 	       n = fuse_add_direntry(l->req, l->out + l->used, left, name, st, cookie);
 
+	rfs_check(l->used <= l->size);
 	if (n > left)
 		return false;
 	l->used += n;
@@ -39,6 +40,7 @@ bool listing_add_dirent(struct listing *l, const struct fs_dirent *d)
 	                                                 past_ino(l->past_base, d->attr.ino))};
 	char name[FS_NAME_BYTES_MAX + 1];
 
+	rfs_check(d->name.len < sizeof(name));
 	memcpy(name, d->name.p, d->name.len);
 	name[d->name.len] = '\0';
 	if (l->cookies == NULL)

@@ -40,6 +40,7 @@ struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool byt
 
 void held_lock_remove(struct inode *i, struct held_lock *l)
 {
+	rfs_check(i->locks != NULL);
 	DL_DELETE(i->locks, l);
 	free(l);
 }
@@ -54,6 +55,7 @@ void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t i
 	struct held_lock *l = held_lock_find(i, op->lock_owner, lock_op_is_of_bytes(op));
 	struct request *r;
 
+	rfs_check(op->kind == FS_OP_UNLOCK);
 	DL_FOREACH2(i->lock_requests, r, list_next)
 	{
 		if (r->args.op.kind == FS_OP_LOCK &&
@@ -213,6 +215,7 @@ void held_lock_give_up(const struct mount *m, struct held_lock *l)
 {
 	struct file *f;
 
+	rfs_check(l->lost);
 	DL_FOREACH (l->is_given_up ? NULL : l->file->inode->files, f) {
 		if (f->truncation.state == TRUNCATION_PENDING && may_act_for(m, f->pid, l))
 			f->truncation.lock_is_lost = true;
@@ -224,6 +227,7 @@ void locks_note_truncation(const struct mount *m, struct file *f)
 {
 	const struct held_lock *l = f->pid > 0 ? find_lock_of_thread(m, f->inode, f->pid) : NULL;
 
+	rfs_check(f->truncation.state == TRUNCATION_PENDING);
 	if (l == NULL || l->lost)
 		return;
 	f->truncation.lock.exists = true;
@@ -248,6 +252,7 @@ static const struct held_lock *find_lock_of_truncation(const struct file *f,
 	const struct truncation *t = &f->truncation;
 	const struct held_lock *l = held_lock_find(f->inode, t->lock.owner, t->lock.bytes);
 
+	rfs_check(t->lock.exists && closed != NULL);
 	*closed = (struct held_lock){
 	        .owner = t->lock.owner, .bytes = t->lock.bytes, .token = t->lock.token};
 	return l != NULL ? l : closed;

@@ -28,6 +28,7 @@ void lost_inodes_convert_attr(const struct request *r, struct fs_attr *attr)
 {
 	struct kernel_inodes *held = &r->mount->kernel_inodes;
 
+	rfs_check(r->args.op.at == 0);
 	if (held->n_losses > 0 && r->args.op.kind == FS_OP_LOOKUP && S_ISDIR(attr->mode))
 		kernel_inodes_find_again(
 		        held, inode_number_of(&r->mount->inodes, r->parent, fs_str_of(r->name)),

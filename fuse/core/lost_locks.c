@@ -14,6 +14,7 @@ void lost_locks_note_grant(const struct request *r, struct held_lock *l)
 {
 	struct change_source source;
 
+	rfs_check(r->args.op.kind == FS_OP_LOCK && !l->lost);
 	l->loss_is_reported = false;
 	l->granted_ms = mount_now_ms(r->mount);
 	if (commands_get_source(r, &source))

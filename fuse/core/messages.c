@@ -33,6 +33,7 @@ void messages_process(struct mount *m, struct fuse_session *session, void *bytes
 	const struct fuse_in_header *head = bytes;
 	struct kernel_messages *all = &m->messages;
 
+	rfs_check(len >= sizeof(*head));
 	all->current = needs_reply(head->opcode) ? head->unique : 0;
 	all->opcode = head->opcode;
 	all->taken_req = NULL;

@@ -207,6 +207,7 @@ static void end_file(struct mount *m, struct file *f)
 {
 	struct inode *i = f->inode;
 
+	rfs_check(i != NULL && i->files != NULL);
 	i->n_users++;
 	DL_DELETE(i->files, f);
 	writing_note_release(m, f);
@@ -227,6 +228,7 @@ static void end_file(struct mount *m, struct file *f)
 		                                     .uid = f->uid});
 	}
 	file_free(m, f);
+	rfs_check(i->n_users > 0);
 	i->n_users--;
 	inode_free_if_unused(&m->inodes, i);
 }
@@ -234,6 +236,7 @@ static void end_file(struct mount *m, struct file *f)
 static void release_done(struct request *r, const struct fs_result *res)
 {
 	(void)res;
+	rfs_check(r->args.file->is_released);
 	end_file(r->mount, r->args.file);
 }
 
@@ -344,6 +347,7 @@ static void flush_done(struct request *r, const struct fs_result *res)
 {
 	struct request_args next = r->args;
 
+	rfs_check(r->args.kind == REQUEST_CLOSE && request_is_barrier(r));
 	next.done = time_set_done;
 	if (res->err == 0 && truncation_take_time_op(next.file, &next.op))
 		request_start(r->mount, request_take(r), &next);

@@ -28,6 +28,7 @@ static void own_unlock_done(struct request *r, const struct fs_result *res)
 
 void lock_start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid)
 {
+	rfs_check(op->kind == FS_OP_UNLOCK);
 	request_start(m, NULL,
 	              &(struct request_args){.op = *op, .done = own_unlock_done, .uid = uid});
 }
@@ -84,6 +85,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 	bool bytes = lock_op_is_of_bytes(op);
 	struct held_lock *l = held_lock_find(i, op->lock_owner, bytes);
 
+	rfs_check(op->kind == FS_OP_LOCK && r->inode == i);
 	if (l != NULL && l->lost) {
 		/* The request may have got a lock in the next session, which no process knows of. */
 		const struct fs_op unlock = unlock_all_op(i, l);
@@ -128,6 +130,7 @@ static void unlock_done(struct request *r, const struct fs_result *res)
 	const bool is_postponed =
 	        is_outage(r->mount, code) && !locks_owner_has_exclusive(r->inode, &r->args.op);
 
+	rfs_check(r->args.op.kind == FS_OP_UNLOCK && r->inode != NULL);
 	if (res->err == 0 && res->value == 0)
 		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
 	if (code != 0 && code != RFS_ESHUTDOWN &&
@@ -148,6 +151,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	                         .file = f,
 	                         .close_errno = errnum};
 
+	rfs_check(req != NULL);
 	optimistic_unlock(m, f->inode,
 	                  &(struct fs_op){FS_OP_UNLOCK, FS_F_LOCK_BYTES, .lock_owner = owner});
 	if (l == NULL || l->lost) {
@@ -197,6 +201,7 @@ static void ask_cluster(fuse_req_t req, struct file *f, const struct fs_op *op)
 	                               .handles_errors = true,
 	                               .file = f};
 
+	rfs_check(op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK);
 	request_start(mount_of(req), req, &a);
 }
 

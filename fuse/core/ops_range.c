@@ -116,6 +116,7 @@ static bool is_copied_already(const struct mount *m, struct file *source, const 
 	                     op->range.offset == c->start + c->next &&
 	                     (left > 0 || mount_now_ms(m) < c->ends_until_ms);
 
+	rfs_check(c->next <= c->copied);
 	*n = left < op->range.size ? left : op->range.size;
 	c->next += *n;
 	if (!answers || *n == 0)
@@ -147,6 +148,7 @@ static uint64_t take_copy_result(const struct request *r, struct file *source, u
 	const uint64_t n = copied < r->args.size ? copied : r->args.size;
 	struct copying *c = &source->copying;
 
+	RFS_MAGIC_CHECK(source, FILE_MAGIC);
 	if (!starts_copy(op) || n == 0)
 		return n;
 	*c = (struct copying){r->args.file->handle, op->range.offset, n, copied, 0};

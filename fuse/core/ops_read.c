@@ -35,6 +35,7 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
                       const struct read_reply *reply)
 {
 	if (step == READ_REPLY) {
+		rfs_check(reply->len <= a.size);
 		(void)fuse_reply_buf(req, reply->data, reply->len);
 		return;
 	}
@@ -73,6 +74,7 @@ static void pages_done(struct request *r, const struct fs_result *res)
 {
 	struct request_args again = r->args;
 
+	rfs_check(r->args.kind == REQUEST_PAGES && r->inode != NULL);
 	if (r->mount->pages.all_revoked_ms != 0 ||
 	    (++again.tries < PAGE_TRIES_MAX && pages_expect_change(r->mount, r->inode))) {
 		request_start(r->mount, request_take(r), &again);

@@ -19,6 +19,7 @@ static void test_done(struct request *r, const struct fs_result *res);
 
 bool optimistic_is_needed(const struct mount *m, const struct file *f, const struct fs_op *op)
 {
+	rfs_check(op->kind == FS_OP_LOCK && (op->flags & FS_F_LOCK_SHARED) != 0);
 	return m->stale || f->lacks_write || optimistic_find(f->inode, op) != NULL;
 }
 
@@ -38,6 +39,7 @@ static struct fs_op lock_op_of(const struct request_args *a)
 
 static void start_test(fuse_req_t req, struct request_args a)
 {
+	rfs_check(a.kind == REQUEST_OPTIMISTIC && a.handles_errors);
 	a.op = lock_op_of(&a);
 	a.op.kind = FS_OP_LOCK_TEST;
 	a.op.flags &= FS_F_LOCK_BYTES | FS_F_LOCK_SHARED;
@@ -53,6 +55,7 @@ static void pause_done(struct request *r, const struct fs_result *res)
 {
 	const struct fs_op op = lock_op_of(&r->args);
 
+	rfs_check(waits(r) && r->args.lock.ask_cluster != NULL);
 	if (res->err != 0)
 		request_reply_code(r, reply_errno(res->err, false));
 	else if (optimistic_is_needed(r->mount, r->args.file, &op))
@@ -185,6 +188,7 @@ void optimistic_grant(fuse_req_t req, struct file *f, const struct fs_op *op,
 	        .lock = {.flags = op->flags, .pid = op->lock.pid, .ask_cluster = ask_cluster},
 	};
 
+	rfs_check(op->kind == FS_OP_LOCK && (op->flags & FS_F_LOCK_SHARED) != 0);
 	if (!lock_op_is_of_bytes(op) && optimistic_find(f->inode, op) != NULL)
 		(void)fuse_reply_err(req, 0);
 	else

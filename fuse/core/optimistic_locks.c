@@ -21,6 +21,8 @@ const struct optimistic_lock *optimistic_find(const struct inode *i, const struc
 {
 	const struct optimistic_lock *l = i->optimistic_locks;
 
+	rfs_check(op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK ||
+	          op->kind == FS_OP_LOCK_TEST);
 	while (l != NULL && !has_owner_of(l, op))
 		l = l->next;
 	return l;
@@ -40,6 +42,7 @@ static struct optimistic_lock *new_lock(struct mount *m, const struct optimistic
 
 static void remove_lock(struct mount *m, struct inode *i, struct optimistic_lock *l)
 {
+	rfs_check(m->reading_bytes >= l->copy.len);
 	DL_DELETE(i->optimistic_locks, l);
 	m->reading_bytes -= l->copy.len;
 	buf_free(&l->copy);
@@ -60,9 +63,12 @@ int optimistic_add(struct mount *m, struct file *f, pid_t tid, const struct fs_o
 	        .size = file->attr.size,
 	        .mtime_ns = file->attr.mtime_ns,
 	};
+	const struct optimistic_lock *own = optimistic_find(f->inode, op);
 	struct optimistic_lock *l;
 	unsigned n;
 
+	rfs_check(op->kind == FS_OP_LOCK && file->err == 0);
+	rfs_check(own == NULL || own->version == granted.version);
 	DL_COUNT(f->inode->optimistic_locks, l, n);
 	if (n >= OPTIMISTIC_LOCKS_MAX)
 		return -ENOLCK;
@@ -86,6 +92,7 @@ static void cut_hole(struct mount *m, struct optimistic_lock *l, uint64_t start,
 	struct optimistic_lock rest = *l, *each;
 	unsigned n;
 
+	rfs_check(l->start < start && end < l->end);
 	DL_COUNT(l->file->inode->optimistic_locks, each, n);
 	if (n >= OPTIMISTIC_LOCKS_MAX)
 		return;
@@ -99,6 +106,7 @@ void optimistic_unlock(struct mount *m, struct inode *i, const struct fs_op *op)
 	const uint64_t start = op->lock.offset, end = lock_range_end(start, op->lock.size);
 	struct optimistic_lock *l, *next;
 
+	rfs_check(op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK);
 	DL_FOREACH_SAFE (i->optimistic_locks, l, next) {
 		if (!has_owner_of(l, op) || l->end <= start || end <= l->start)
 			continue;

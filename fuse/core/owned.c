@@ -39,6 +39,7 @@ bool owned_must_wait(const struct request *r)
 {
 	if (r->inode == NULL)
 		return false;
+	rfs_check(!owned_is_removal(r) || r->listed_in == &r->inode->changes);
 	if (owned_is_removal(r))
 		return r->inode->changes != r;
 	/* A read without an open file waits while the mount removes the owned file. Stale reads

@@ -56,6 +56,7 @@ static void tell_checked_size(struct mount *m, struct pages *p, uint64_t size)
 
 void pages_note_removed(struct mount *m)
 {
+	rfs_check(m->pages.removing != 0);
 	m->pages.removing = 0;
 	if (!m->closing && mount_is_stopping(m))
 		m->on_request_ended(m);
@@ -64,6 +65,7 @@ void pages_note_removed(struct mount *m)
 
 static void start_removing(struct mount *m, struct pages *p)
 {
+	rfs_check(m->pages.removing == 0); /* the shell removes the pages of one file at a time */
 	p->must_remove = false;
 	p->version = 0;
 	m->pages.removing = p->inode->ino;
@@ -107,6 +109,7 @@ static void start_check(struct mount *m, struct pages *p, uint64_t now)
 	        .ino = p->inode->ino,
 	};
 
+	rfs_check(!p->is_checking);
 	/* Poll a file in the history with a READ, because its attributes stay readable when its contents
 	 * are destroyed. */
 	if (past_has(m, a.ino))
@@ -133,6 +136,7 @@ static void on_probe_result(void *ctx, const struct fs_result *res)
 	struct mount *m = mount_of_session(ctx);
 	uint64_t now = mount_now_ms(m);
 
+	rfs_check(m->pages.probe != NULL && m->pages.all_revoked_ms != 0);
 	m->pages.probe = NULL;
 	m->pages.probe_at_ms = now + PROBE_EVERY_MS;
 	if (res->err != 0 || has_object(m, FS_ROOT_INO) ||
@@ -257,6 +261,7 @@ static struct pages *find_or_add(struct mount *m, struct inode *i)
 
 void pages_note_empty(struct mount *m, struct inode *i)
 {
+	rfs_check(i->files != NULL);
 	if (i->pages != NULL)
 		return;
 	find_or_add(m, i)->check_every_ms = PAGES_CHECK_MS_MAX;
@@ -267,6 +272,7 @@ void pages_note_empty(struct mount *m, struct inode *i)
 
 void pages_note_truncated(struct inode *i)
 {
+	rfs_check(i->files != NULL);
 	i->kernel_size = 0;
 	if (i->pages != NULL) {
 		i->pages->version = 0;
@@ -280,6 +286,7 @@ void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t s
 	struct pages *p = find_or_add(m, i);
 	const struct file *f;
 
+	rfs_check(res->err == 0);
 	p->was_read = true;
 	DL_FOREACH (i->files, f)
 		p->is_writable = p->is_writable || (f->flags & O_ACCMODE) == O_RDWR;
@@ -307,6 +314,7 @@ void pages_note_written(const struct mount *m, struct inode *i, const struct fs_
 {
 	struct pages *p = i->pages;
 
+	rfs_check(p != NULL && res->err == 0);
 	if (p->version == res->value)
 		p->version = res->attr.version;
 	else if (p->version == 0 && m->pages.removing != i->ino)
@@ -319,6 +327,7 @@ void pages_restore(struct mount *m, struct inode *i, const struct pages *saved)
 {
 	struct pages *p = find_or_add(m, i);
 
+	rfs_check(i->files != NULL);
 	p->version = saved->version;
 	p->is_writable = saved->is_writable;
 	p->was_read = saved->was_read;
@@ -329,8 +338,10 @@ void pages_restore(struct mount *m, struct inode *i, const struct pages *saved)
 
 void pages_end(struct mount *m, struct inode *i)
 {
+	rfs_check(i->files == NULL);
 	if (i->pages == NULL)
 		return;
+	rfs_check(i->pages->inode == i);
 	DL_DELETE(m->pages.all, i->pages);
 	clean_pages_free(&i->pages->clean_pages);
 	free(i->pages);

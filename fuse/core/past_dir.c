@@ -26,6 +26,7 @@ void past_dir_readlink(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 {
 	char target[INDEX_TEXT_BYTES];
 
+	rfs_check(past_dir_has(ino));
 	format_index(target, ino & ~PAST_DIR);
 	if (past_admits(m, req))
 		(void)fuse_reply_readlink(req, target);

@@ -54,6 +54,7 @@ bool past_collides(const struct request *r, uint64_t ino)
 {
 	const struct kernel_inode *k = kernel_inodes_find(&r->mount->kernel_inodes, ino);
 
+	rfs_check(r->args.op.at != 0);
 	return k != NULL && (k->point != r->args.op.at || k->past_base != r->args.past_base);
 }
 
@@ -64,6 +65,7 @@ int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op, uint64_t 
 	uint64_t *ino = op->kind == FS_OP_LOOKUP ? &op->entry.parent : &op->ino;
 	const struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, *ino);
 
+	rfs_check(past_has_op(m, op));
 	if (!fs_op_has(op->kind, FS_READS_PAST))
 		return -EROFS;
 	/* An older cluster may have been restored at the same addresses. */

@@ -10,6 +10,7 @@
 
 void reading_end(struct mount *m, struct reading *r)
 {
+	rfs_check(m->reading_bytes >= r->bytes.len);
 	m->reading_bytes -= r->bytes.len;
 	buf_free(&r->bytes);
 	*r = (struct reading){0};
@@ -68,6 +69,7 @@ static enum read_step reply_with_kept(const struct read_call *c, struct read_rep
 {
 	struct reading *r = c->reading;
 
+	rfs_check(r->version != 0 && c->offset <= r->bytes.len);
 	*reply = part_of(c, r->bytes.data, r->bytes.len);
 	r->next = c->offset + reply->len;
 	if (reply->len == 0)
@@ -127,6 +129,7 @@ static enum read_step take_part(const struct read_call *c, const struct fs_resul
 
 static bool has_same_beginning(const struct read_call *c, const struct fs_result *res)
 {
+	rfs_check(c->offset <= c->reading->bytes.len);
 	return res->data_len >= c->offset &&
 	       memcmp(res->data, c->reading->bytes.data, c->offset) == 0;
 }
@@ -148,6 +151,7 @@ static enum read_step take_whole(const struct read_call *c, const struct fs_resu
 enum read_step reading_take_result(const struct read_call *c, enum read_step step,
                                    const struct fs_result *res, struct read_reply *reply)
 {
+	rfs_check(step != READ_REPLY && res->err == 0);
 	if (step == READ_CHECK)
 		return continues(c) ? reply_with_kept(c, reply) : READ_PART;
 	return step == READ_WHOLE ? take_whole(c, res, reply) : take_part(c, res, reply);

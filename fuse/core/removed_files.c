@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 
 void removed_files_add_one(struct removed_files *l, struct removed_file f)
@@ -64,6 +65,7 @@ void removed_files_report(struct removed_files *l, const struct kernel_inodes *h
 			bytes_left -= f.bytes;
 		}
 		buf_put_u64(inos, f.ino);
+		rfs_check(first > i); /* this overwrites no file that the loop has yet to visit */
 		l->at[--first] = f;
 	}
 	l->n -= first;

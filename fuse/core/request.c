@@ -33,6 +33,7 @@ fuse_req_t request_take(struct request *r)
 {
 	fuse_req_t req = r->req;
 
+	rfs_check((req == NULL) == r->own); /* a request of the kernel is taken only once */
 	r->mount->messages.taken_req = req;
 	r->mount->messages.taken_unique = r->unique;
 	r->req = NULL;
@@ -41,6 +42,7 @@ fuse_req_t request_take(struct request *r)
 
 void request_reply_code(struct request *r, int errnum)
 {
+	rfs_check(errnum >= 0);
 	if (!r->own)
 		(void)fuse_reply_err(request_take(r), errnum);
 }
@@ -88,6 +90,7 @@ static void keep_op(struct request *r, const struct fs_op *op)
 static void enter_queue(struct request *r, const struct fs_op *op, struct request **queue)
 {
 	rfs_check(r->waits_in == NULL);
+	rfs_check(r->sent == NULL);
 	keep_op(r, op);
 	DL_APPEND2(*queue, r, wait_prev, wait_next);
 	r->waits_in = queue;
@@ -102,6 +105,7 @@ static void leave_queue(struct request *r)
 
 static void resume_request(struct request *r)
 {
+	rfs_check(r->waiting_op != NULL);
 	leave_queue(r);
 	send_or_wait(r, r->waiting_op);
 }
@@ -116,6 +120,7 @@ static void resume_after_truncation(struct inode *i, const struct file *f, uint6
 {
 	struct request *r;
 
+	rfs_check(i->n_users > 0);
 	while (i->truncation == NULL && (r = i->truncation_waiters) != NULL && !r->mount->closing) {
 		r->has_failed_with_truncation =
 		        was_alone && code != 0 && !locks_is_own_unlock(r) &&
@@ -134,6 +139,7 @@ static void resume_waiters(struct inode *i)
 	struct request *r;
 	unsigned n;
 
+	rfs_check(i->n_users > 0);
 	/* Resume each request only once: one that must wait again is appended to the queue. */
 	DL_COUNT2(i->waiters, r, n, wait_next);
 	while (n-- > 0 && (r = i->waiters) != NULL && !r->mount->closing)
@@ -150,6 +156,7 @@ static void end_fsyncs(struct inode *i)
 {
 	const struct fs_result ok = {0};
 
+	rfs_check(i->n_users > 0);
 	while (i->changes != NULL && i->changes->args.kind == REQUEST_FSYNC &&
 	       i->changes->waits_in == NULL)
 		request_end(i->changes, &ok);
@@ -222,6 +229,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 			resume_after_truncation(i, f, lender, code, was_alone);
 		end_fsyncs(i);
 		resume_waiters(i);
+		rfs_check(i->n_users > 0);
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
 	}
@@ -339,6 +347,7 @@ static bool check_request(struct request *r, uint64_t now)
 	if (r->check_at_ms == 0 || now < r->check_at_ms)
 		return false;
 	if (r->args.pause_ms != 0) {
+		rfs_check(r->sent == NULL);
 		request_end(r, &(struct fs_result){0});
 		return true;
 	}
@@ -424,6 +433,7 @@ static void end_stale_read(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
 
+	rfs_check(r->is_stale && r->sent == NULL);
 	m->shell->available.note_stale_answer(m);
 	if (m->first_stale_index == 0)
 		m->first_stale_index = res->index;
@@ -533,6 +543,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 	struct fs_result cached;
 	int rc = now >= r->deadline_ms ? RFS_ENOQUORUM : locks_add_token(r, &with_token);
 
+	rfs_check(r->sent == NULL && r->waits_in == NULL);
+	rfs_check(op->kind != FS_OP_NONE);
 	if (r->is_lost || lost_inodes_has_op(r->mount, &r->args.op))
 		rc = -ESTALE;
 	if (rc != 0) {
@@ -574,6 +586,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 	struct fs_op again;
 
 	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
+	rfs_check(r->sent != NULL && r->waits_in == NULL);
 	r->sent = NULL;
 	if (mount_reads_available(r->mount) && handle_available_result(r, res))
 		return;
@@ -596,6 +609,7 @@ static void start_truncation(struct mount *m, struct file *f)
 	        .ino = f->inode->ino,
 	};
 
+	rfs_check(f->inode->truncation == NULL); /* an inode has one truncation under way at a time */
 	request_start(m, NULL, &a);
 }
 
@@ -604,6 +618,7 @@ static void wait_for_others(struct request *r, const struct fs_op *op)
 {
 	uint64_t now = mount_now_ms(r->mount);
 
+	rfs_check(r->inode != NULL);
 	enter_queue(r, op, &r->inode->waiters);
 	if (!has_no_deadline(r) && r->check_at_ms == 0)
 		schedule_check(r, r->deadline_ms > now ? r->deadline_ms - now : 0);
@@ -688,6 +703,7 @@ static struct request **find_list(const struct request *r)
  * of that change, and return true. */
 static bool continue_saved_request(struct request *r, const struct saved_request *s)
 {
+	rfs_check(r->sent == NULL && !r->truncates);
 	if (s->op_kind != r->args.op.kind)
 		return false;
 	r->deadline_ms = mount_now_ms(r->mount) + s->left_ms;
@@ -725,6 +741,10 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	struct request *r;
 	int refusal;
 
+	rfs_check(a->file == NULL || a->file->magic == FILE_MAGIC);
+	rfs_check(a->done != NULL || !a->handles_errors);
+	rfs_check(a->op.kind == FS_OP_NONE || (a->kind != REQUEST_FSYNC && a->pause_ms == 0));
+	rfs_check(req == NULL || a->kind != REQUEST_TRUNCATION);
 	m->resumed = NULL;
 	if (req != NULL && m->closing) {
 		if (a->file != NULL && fs_op_changes_contents(&op))

@@ -203,7 +203,7 @@ static void repeat_own_request(struct mount *m, const struct saved_request *s)
 {
 	struct request_args a = {.file = file_find(m, s->handle), .uid = s->r.uid};
 
-	(void)get_own_op(s, &a.op);
+	rfs_check(get_own_op(s, &a.op)); /* resume_check() has already decoded the operation */
 	if (a.op.kind == FS_OP_SETATTR) {
 		a.kind = REQUEST_TRUNCATION;
 		a.ino = a.op.ino;
@@ -225,6 +225,7 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 	struct saved_request s;
 	unsigned n_loaded = HASH_COUNT(m->inodes.by_ino);
 
+	rfs_check(m->resumed == NULL);
 	/* An inode without open files must stay until its requests have been started. */
 	HASH_ITER (hh, m->inodes.by_ino, i, next)
 		i->n_users++;
@@ -236,9 +237,11 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 			repeat_own_request(m, &s);
 	}
 	m->resumed = NULL;
+	rfs_check(!list.bad);
 	client_abandon_unadopted_locks(m->client);
 	for (i = m->inodes.by_ino; n_loaded-- > 0;
 	     i = next) { /* newer inodes come later in the table */
+		rfs_check(i != NULL && i->n_users > 0);
 		next = i->hh.next;
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);

@@ -100,6 +100,7 @@ void saved_core_write(const struct mount *m, struct buf *out)
 {
 	struct buf part = {0}, commands = {0};
 
+	rfs_check(m->messages.current == 0 && m->resumed == NULL);
 	put_record(out, RECORD_MOUNT, m);
 	put_bytes(out, RECORD_ROOT_ACL, m->root_acl, m->root_acl_len);
 	put_bytes(out, RECORD_LAST_ERROR, m->last_error.data, m->last_error.len);
@@ -324,6 +325,7 @@ int saved_core_load(struct mount *m, const void *state, size_t n, struct reader 
 	bool is_valid = load_first_record(m, &in);
 	union record r;
 
+	rfs_check(m->requests == NULL && m->by_handle == NULL && m->inodes.by_ino == NULL);
 	while (is_valid && kind != RECORD_CLIENT && reader_left(&in) > 0) {
 		kind = reader_u8(&in);
 		if (record_fields(kind) == NULL)

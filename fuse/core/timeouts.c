@@ -81,6 +81,7 @@ void timeouts_note_end(const struct request *r, int code)
 
 void timeouts_note_answer(const struct request *r, uint64_t ino)
 {
+	rfs_check(r->args.op.kind == FS_OP_LOOKUP);
 	note_timeout(r, ino, true);
 }
 

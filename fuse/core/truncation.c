@@ -23,6 +23,7 @@ static bool has_new_operations(const struct mount *m)
 
 void truncation_begin(const struct mount *m, struct file *f, const struct fs_attr *attr)
 {
+	rfs_check((f->flags & O_TRUNC) != 0 && f->truncation.state == TRUNCATION_NONE);
 	f->truncation = (struct truncation){.state = TRUNCATION_PENDING,
 	                                    .version = attr->version,
 	                                    .size = attr->size,
@@ -78,6 +79,7 @@ bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **sen
 	bool changes = fs_op_changes_contents(op);
 	struct inode *i = r->inode;
 
+	rfs_check(i != NULL && (f == NULL || f->inode == i));
 	*send_first = NULL;
 	if (r->args.ino == 0 && op->kind != FS_OP_UNLOCK)
 		return false;
@@ -112,6 +114,7 @@ struct fs_op truncation_op(const struct mount *m, const struct file *f)
 	                   .attr = {.valid = FS_SET_SIZE | (t->mtime_was_set ? FS_SET_MTIME : 0),
 	                            .mtime_ns = t->mtime_ns}};
 
+	rfs_check(t->state == TRUNCATION_PENDING || t->state == TRUNCATION_FAILED);
 	if (has_new_operations(m)) {
 		op.flags |= FS_F_DEFERRED;
 		op.version = t->version;
@@ -183,6 +186,7 @@ void truncation_note_end(const struct request *r, const struct fs_result *res)
 {
 	struct file *f = r->args.file;
 
+	rfs_check(r->inode != NULL);
 	if (f != NULL && r->args.kind == REQUEST_TRUNCATION)
 		f->truncation.has_other_mtime = has_emptied_now(res) && f->truncation.shown_ns != 0;
 	if (r->truncates && res->err == 0)
@@ -215,8 +219,11 @@ bool truncation_is_pending_for(const struct inode *i, pid_t tid)
 
 void truncation_show(const struct mount *m, const struct inode *i, pid_t tid, struct fs_attr *attr)
 {
-	struct truncation *t = &find_opened_by(i, tid)->truncation;
+	struct file *f = find_opened_by(i, tid);
+	struct truncation *t;
 
+	rfs_check(f != NULL);
+	t = &f->truncation;
 	attr->size = attr->blocks = 0;
 	if (t->mtime_was_set || t->mtime_ns != attr->mtime_ns)
 		return;

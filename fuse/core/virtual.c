@@ -81,6 +81,7 @@ void virtual_reply_entry(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
 {
 	struct fuse_entry_param e = {.ino = ino};
 
+	rfs_check(virtual_is(ino));
 	fill_stat(m, &e.attr, ino);
 	(void)fuse_reply_entry(req, &e);
 }
@@ -164,6 +165,7 @@ static void on_survey_done(void *ctx)
 	struct waiting_open *w = ctx;
 	struct buf text = {0};
 
+	rfs_check(w->which != VIRTUAL_EVENTS);
 	if (w->which == VIRTUAL_STATUS)
 		virtual_put_status(w->mount, w->survey, requester_of(w->req).uid, &text);
 	else if (w->which == VIRTUAL_LEADER)
@@ -178,6 +180,7 @@ static void on_events_written(void *ctx, struct buf text)
 {
 	struct waiting_open *w = ctx;
 
+	rfs_check(w->watch == NULL);
 	reply_with_text(w->mount, w->req, &w->fi, text);
 	end_waiting(w);
 }
@@ -201,6 +204,7 @@ static void on_events(void *ctx, const struct wire_events *events)
 {
 	struct waiting_open *w = ctx;
 
+	rfs_check(w->which == VIRTUAL_EVENTS && w->watch != NULL);
 	client_watch_end(w->watch);
 	w->watch = NULL;
 	if (events != NULL) {
@@ -232,6 +236,7 @@ static void ask_nodes(struct mount *m, fuse_req_t req, enum virtual_file which,
 
 void virtual_abandon(struct mount *m)
 {
+	rfs_check(m->closing && m->requests == NULL); /* no lookup for .raft/events is left */
 	while (m->waiting_opens != NULL) {
 		(void)fuse_reply_err(m->waiting_opens->req, ENOTCONN);
 		end_waiting(m->waiting_opens);

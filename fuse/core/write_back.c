@@ -26,6 +26,8 @@ static void end_write_back(fuse_req_t req, const struct request_args *a, int err
 	struct pages *p = a->file->inode->pages;
 	struct write_back *w = a->ctx;
 
+	rfs_check(errnum != 0 ||
+	          w->next == w->end); /* after success, no changed byte is left to write */
 	if (errnum == 0)
 		clean_pages_update(&p->clean_pages, a->offset, &w->groups);
 	buf_free(&w->groups);
@@ -41,6 +43,7 @@ static void write_next(fuse_req_t req, struct request_args a)
 	struct write_back *w = a.ctx;
 	size_t n;
 
+	rfs_check(w->next <= w->end && w->end * FS_GROUP_SIZE <= w->groups.len);
 	while (w->next < w->end && is_unchanged(w, w->next))
 		w->next++;
 	n = w->end - w->next < GROUPS_MAX ? w->end - w->next : GROUPS_MAX;
@@ -72,6 +75,7 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 	struct request_args a = *whole;
 	struct write_back *w;
 
+	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
 	if (p == NULL || client_protocol_version(mount_of(req)->client) < FS_VERSION_0_2) {
 		request_start(mount_of(req), req, whole);
 		return;

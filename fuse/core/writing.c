@@ -50,6 +50,7 @@ static void on_report_answered(void *ctx, const struct fs_result *res)
 	struct mount *m = mount_of_session(ctx);
 	struct writing *w = &m->writing;
 
+	rfs_check(w->sent != NULL);
 	w->sent = NULL;
 	if (res->err == 0 && res->value > w->index) {
 		/* After a handover, the mount knows no log index, so its first report covers no change.
@@ -68,6 +69,7 @@ void writing_report(struct mount *m)
 	struct buf list = {0};
 	size_t n = 0;
 
+	rfs_check(w->sent == NULL);
 	buf_put_u8(&list, WRITERS_REPORT);
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
 		if (has_writer(i, NULL) && !lost_inodes_has(m, i->ino) && n++ < WRITERS_PAIRS_MAX) {
@@ -106,6 +108,7 @@ void writing_note_end(const struct request *r, const struct fs_result *res)
 
 void writing_note_open(struct mount *m, const struct file *f)
 {
+	rfs_check(f->inode->files != NULL);
 	if (!is_writer(f) || has_writer(f->inode, f))
 		return;
 	f->inode->closed_index = m->writing.index;
@@ -114,6 +117,7 @@ void writing_note_open(struct mount *m, const struct file *f)
 
 void writing_note_release(struct mount *m, const struct file *f)
 {
+	rfs_check(f->inode->files != f);
 	if (!is_writer(f))
 		return;
 	f->inode->closed_index = m->writing.index;
