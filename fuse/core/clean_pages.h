@@ -10,7 +10,8 @@
 #include "../../src/base/hash.h"
 
 #define CLEAN_PAGE_BYTES 4096u
-/* The limit for all clean copies of a mount. A page without a clean copy is written back whole. */
+/* The limit for the size of all copies of unchanged pages in a mount. A page that has no such copy is written back
+ * whole. */
 #define CLEAN_PAGES_TOTAL_BYTES_MAX (256u << 20)
 
 struct clean_page {
@@ -19,22 +20,26 @@ struct clean_page {
 	UT_hash_handle hh;
 };
 
-/* The clean copies of the pages of one file. Offsets are multiples of CLEAN_PAGE_BYTES. */
+/* The clean copies of one file's pages: their contents before a program changed them through a mapping. Offsets are
+ * multiples of CLEAN_PAGE_BYTES. */
 struct clean_pages {
 	struct clean_page *by_offset;
-	uint64_t *total_bytes; /* counts the clean copies of the whole mount */
+	/* Points to the counter for the size of all clean copies in the mount. */
+	uint64_t *total_bytes;
 };
 
-/* Keep clean copies of the `size` bytes that the kernel gets at `offset`: `data`, followed by zeros. */
+/* Keep clean copies of the `size` bytes of pages that the kernel gets at `offset`. The pages contain the `len` bytes of
+ * `data`, and then zeros. */
 void clean_pages_add(struct clean_pages *t, uint64_t offset, size_t size, const uint8_t *data,
                      size_t len);
 
-/* Compare the pages `data` with their clean copies. Appends the data to `groups`, in groups of
- * FS_GROUP_SIZE bytes that each begin with a mask of the changed bytes. */
+/* Compare the pages `data` with their clean copies, and append the result to `groups`. For every FS_GROUP_BYTES of
+ * data, the result has a mask byte that says which of these bytes have changed, followed by the bytes. */
 void clean_pages_compare(const struct clean_pages *t, uint64_t offset, const uint8_t *data,
                          size_t len, struct buf *groups);
 
-/* Update the clean copies after the cluster has written `groups`, the result of clean_pages_compare(). */
+/* Apply the changed bytes in `groups`, the result of clean_pages_compare(), to the clean copies. Call this after the
+ * cluster has written them. */
 void clean_pages_update(struct clean_pages *t, uint64_t offset, const struct buf *groups);
 
 void clean_pages_free(struct clean_pages *t);

@@ -1,4 +1,5 @@
-/* What a mount remembers about commands; see commands.h. */
+/* The tables with which a mount groups changes into commands. A command is what `raftctl log` shows under one number,
+ * and what `raftctl undo` takes back. commands.h has the rules. */
 #ifndef RFS_FUSE_COMMAND_STATE_H
 #define RFS_FUSE_COMMAND_STATE_H
 
@@ -9,15 +10,16 @@
 #define COMMAND_MARK_ROWS 2048u
 #define COMMAND_ROW_LEN   8u
 
-/* The command of a request or an open file. */
+/* Identifies the command (a group of changes in `raftctl log`) to which a request or an open file belongs. */
 struct command_ref {
-	uint64_t owner; /* identifies the owner (commands.h); 0: there is no command */
+	/* A hash that identifies the process whose command this is. It is 0 if there is no command. */
+	uint64_t owner;
 	uint64_t job;
 	uint32_t number;
 	char program[SOURCE_PROGRAM_BYTES];
 };
 
-/* For base/fields.h: the member `m` of this type, as the 4 fields from `first` on. */
+/* Lists the 4 fields of the struct command_ref `m` in a table of base/fields.h, with numbers from `first` on. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `m` is the name of a member */
 #define COMMAND_REF_FIELDS(first, m)                                                               \
 	[first] = FIELD(m.owner), FIELD(m.job), FIELD(m.number), FIELD(m.program)
@@ -26,12 +28,12 @@ struct command_ref {
 struct file_command {
 	struct command_ref ref;
 	uint64_t last_ms;
-	pid_t writer;     /* the thread that ref.program was last read from; or 0 */
-	bool has_changed; /* the contents were changed through this file */
-	/* The file was created with O_EXCL or O_RDWR, as mkstemp(3), editors and databases create
-	 * temporary files. */
+	pid_t writer;     /* The thread whose process name was last stored in ref.program, or 0. */
+	bool has_changed; /* the file's contents were changed through this open file */
+	/* The file counts as temporary, because it was created with O_EXCL or O_RDWR. mkstemp(3), text editors and
+	 * databases create their temporary files that way. */
 	bool is_temporary;
-	pid_t locker; /* the thread that has last locked the file; or 0 */
+	pid_t locker; /* The thread that last took a lock through this open file, or 0. */
 	struct thread_label lockers_label;
 };
 
@@ -39,8 +41,8 @@ struct command_thread {
 	pid_t tid;
 	struct thread_label label;
 	char program[SOURCE_PROGRAM_BYTES]; /* the name of the thread's process */
-	/* The owner may write a file several times in one command, as rsync does. Only a pause ends its
-	 * commands. */
+	/* The program works in several passes, as rsync does. So writing a file a second time does not begin a new
+	 * command; only a pause does. */
 	bool has_passes;
 	uint64_t owner, last_ms;
 };
@@ -52,10 +54,12 @@ struct current_command {
 
 struct commands {
 	uint32_t last_number;
-	struct command_thread threads[COMMAND_THREADS];                /* by tid */
-	struct current_command current[COMMAND_ROWS][COMMAND_ROW_LEN]; /* by owner */
-	/* Hashes that record which command has written which file (enum mark in commands.c). Each row
-	 * has the newest hash first. */
+	/* A cache of what /proc has shown about each calling thread, indexed by tid modulo the size. */
+	struct command_thread threads[COMMAND_THREADS];
+	/* The command that each process is running now. A hash of the process (`owner`) selects the row. */
+	struct current_command current[COMMAND_ROWS][COMMAND_ROW_LEN];
+	/* A lossy set of hashes that record which command has written which file (enum mark in commands.c). Each row
+	 * has its newest hash first, and drops the oldest when it is full. */
 	uint64_t marks[COMMAND_MARK_ROWS][COMMAND_ROW_LEN];
 };
 

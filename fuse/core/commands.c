@@ -1,4 +1,4 @@
-/* Implements commands.h. */
+/* Groups changes into the commands that `raftctl log` shows, by the rules in commands.h. */
 #include "commands.h"
 
 #include <fcntl.h>
@@ -11,8 +11,9 @@
 #include "../../src/model/object.h"
 #include "../../src/model/op_table.h"
 
-#define PAUSE_MS      ((uint64_t)SOURCE_PAUSE_NS / 1000000u)
-#define STALL_MS      100u /* a read that takes so long has waited for the cluster */
+#define PAUSE_MS ((uint64_t)SOURCE_PAUSE_NS / 1000000u)
+/* A read that takes at least this long counts as waiting for the cluster, and not as a pause of the program. */
+#define STALL_MS      100u
 #define ANCESTORS_MAX 8u
 
 /* The hash is never 0, because 0 marks an empty slot. */
@@ -21,7 +22,7 @@ static uint64_t hash_number(uint64_t number, uint64_t seed)
 	return XXH3_64bits_withSeed(&number, sizeof(number), seed) | 1ull << 63;
 }
 
-/* ---- the current command of each owner ---- */
+/* ---- the command that each process is running ---- */
 
 static struct current_command *find_current(struct mount *m, uint64_t owner)
 {
@@ -49,7 +50,7 @@ static struct current_command *find_or_add_current(struct mount *m, uint64_t own
 	return c;
 }
 
-/* Find the command `ref`. Returns NULL if its owner has begun another command since. */
+/* Returns the table entry of the command `ref`, or NULL if its process has begun another command since. */
 static struct current_command *find_command(struct mount *m, const struct command_ref *ref)
 {
 	struct current_command *c = ref->owner != 0 ? find_current(m, ref->owner) : NULL;
@@ -62,12 +63,13 @@ static uint32_t new_number(struct mount *m)
 	return m->commands.last_number = m->commands.last_number % UINT32_MAX + 1;
 }
 
-/* ---- marks ---- */
+/* ---- which files a command has written ---- */
 
 enum mark {
-	MARK_WRITTEN,   /* an inode: the command has written and closed it */
-	MARK_LASTING,   /* like MARK_WRITTEN, for a file that is not temporary */
-	MARK_TEMP_NAME, /* a name such as f.tmp: the command has written it, and renamed it to f */
+	MARK_WRITTEN, /* the command has written and closed this inode */
+	MARK_LASTING, /* the same, and the inode is not a temporary file */
+	/* The command has written a file under this name, such as f.tmp, and has then renamed it to f. */
+	MARK_TEMP_NAME,
 };
 
 static uint64_t hash_mark(uint32_t command, enum mark mark, uint64_t object)
@@ -94,7 +96,7 @@ static void add_mark(struct mount *m, uint64_t hash)
 	row[0] = hash;
 }
 
-/* ---- owners ---- */
+/* ---- finding the process to which a change is attributed ---- */
 
 struct process {
 	pid_t pid, parent;
@@ -108,7 +110,8 @@ static uint64_t owner_of(const struct process *p)
 	        XXH3_64bits_withSeed(p->label.name, strlen(p->label.name), p->label.job));
 }
 
-/* Replace `p` by its parent process. False: `p` has no visible parent in the same process session. */
+/* Replace `p` by its parent process. Returns false if /proc hides the parent, or if the parent is in another process
+ * session. */
 static bool go_to_parent(const struct mount *m, struct process *p)
 {
 	const struct mount_processes *ask = m->shell->processes;
@@ -136,8 +139,8 @@ static bool runs_helpers(const struct process *p)
 	return false;
 }
 
-/* If a program such as find or git has started `p`, directly or through `sh -c`, replace `p` by that
- * program and return true. */
+/* If a program such as find or git has started the process `p`, directly or through `sh -c`, the changes of `p` count
+ * as that program's. In that case, replace `p` by that program and return true. */
 static bool go_to_program_of_helper(const struct mount *m, struct process *p)
 {
 	struct process up = *p;
@@ -150,8 +153,8 @@ static bool go_to_program_of_helper(const struct mount *m, struct process *p)
 	return true;
 }
 
-/* If `p` is a forked worker, replace it by the process that it works for. Only the calling process can
- * safely be examined in /proc, so an ancestor only needs to have the same name. */
+/* If the process `p` is a forked worker, replace it by the ancestor that it works for. Reading the details of an
+ * ancestor in /proc could block. So this checks them only for `p`, and accepts an ancestor if it has the same name. */
 static void go_to_program_of_worker(struct mount *m, struct process *p)
 {
 	struct process up = *p;
@@ -189,10 +192,12 @@ static bool get_label(const struct mount *m, pid_t tid, struct thread_label *lab
 	       m->shell->processes->get_label(m, tid, label);
 }
 
-/* Find the owner and the program of thread `tid`, which waits for a reply, or is 0. The answer is cached
- * until the thread pauses, or until execve(2) or setsid(2) changes its name or job. Set
- * `is_outside_exec` only if the request cannot come from execve(2), which closes files while it may lock
- * /proc/PID. */
+/* Find the program of thread `tid`, and the process to which its changes are attributed (the owner). The thread must be
+ * waiting for a reply; `tid` is 0 if it is unknown. The answer is cached until the thread pauses, or until execve(2) or
+ * setsid(2) changes its name or process session.
+ *
+ * Set `is_outside_exec` only if the request cannot come from execve(2). That call closes files while it may hold a lock
+ * that blocks the readers of /proc/PID. */
 static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid,
                                          bool is_outside_exec)
 {
@@ -206,14 +211,16 @@ static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid,
 	    strcmp(t->label.name, label.name) != 0) {
 		*t = (struct command_thread){.tid = tid, .label = label};
 		find_owner(m, t, is_outside_exec);
-		if (!is_outside_exec) /* last_ms stays 0, so the next request searches again */
+		/* The search has skipped the check for a forked worker. Leave last_ms at 0, so that the thread's next
+		 * request searches again. */
+		if (!is_outside_exec)
 			return *t;
 	}
 	t->last_ms = now;
 	return *t;
 }
 
-/* ---- second versions ---- */
+/* ---- detecting that a program writes the same file again ---- */
 
 static bool contains_name(struct fs_str longer, struct fs_str name)
 {
@@ -226,8 +233,8 @@ static bool has_named_mark(const struct mount *m, uint32_t command, enum mark ma
 	return has_mark(m, command, mark, inode_number_of(&m->inodes, dir, name));
 }
 
-/* Whether `op` begins to replace a file that `command` has already written. An editor begins that before
- * the actual replacement: it creates f.tmp, or renames f to f~. */
+/* Whether `op` begins to replace a file that was already written in this command (group of changes). A text editor
+ * begins before the actual replacement: it first creates f.tmp, or renames f to f~. */
 static bool begins_second_version(const struct mount *m, uint32_t command, const struct fs_op *op)
 {
 	if (op->kind == FS_OP_MKNOD)
@@ -243,8 +250,8 @@ static bool begins_second_version(const struct mount *m, uint32_t command, const
 	return fs_op_changes_contents(op) && has_mark(m, command, MARK_WRITTEN, op->ino);
 }
 
-/* If `old_command` has written the file that `op` renames, record that `command` has written it under
- * the new name. The two commands differ if the rename itself has begun a new one. */
+/* If the file that `op` renames was written in `old_command`, record that it was written under its new name in
+ * `command`. The two command numbers differ if the rename itself has begun a new command. */
 static void mark_renamed(struct mount *m, uint32_t old_command, uint32_t command,
                          const struct fs_op *op)
 {
@@ -281,7 +288,7 @@ static struct command_ref choose_command(struct mount *m, const struct command_t
 	return ref;
 }
 
-/* ---- open files ---- */
+/* ---- changes through an open file ---- */
 
 static void choose_for_file(struct mount *m, struct file *f, pid_t tid, bool is_outside_exec)
 {
@@ -305,8 +312,8 @@ void commands_note_created(const struct request *r, struct file *f)
 	                                                   (f->flags & O_ACCMODE) == O_RDWR};
 }
 
-/* Name the file's command after the process that writes, because with `prog > file` a shell has opened
- * the file. Use the name of the process, because threads can have names of their own. */
+/* Attribute the changes through `f` to the program that writes. That may not be the program that opened the file: with
+ * `prog > file`, a shell has opened it. Use the name of the process, because threads can have names of their own. */
 static void name_after_writer(const struct mount *m, struct file *f, pid_t tid)
 {
 	const struct mount_processes *ask = m->shell->processes;
@@ -329,7 +336,8 @@ static void use_file(struct request *r, struct file *f)
 	const pid_t writer = changes ? r->caller : 0;
 
 	rfs_check(f->inode == r->inode);
-	if (f->command.ref.owner == 0) /* an older release has opened the file */
+	/* The file has no command yet if it was inherited from an older release of raftfs. */
+	if (f->command.ref.owner == 0)
 		choose_for_file(m, f, writer, false);
 	else if (now - f->command.last_ms >= COMMAND_FILE_PAUSE_MS)
 		f->command.ref.number = new_number(m);
@@ -340,8 +348,8 @@ static void use_file(struct request *r, struct file *f)
 	r->command = f->command.ref;
 }
 
-/* Find the open file through which `owner` has just written the inode of `r`. This is needed for
- * fchmod(2), futimens(2) and fsetxattr(2), whose FUSE requests name no open file. */
+/* Find the open file through which the process `owner` has just written to the inode of `r`. The FUSE requests for
+ * fchmod(2), futimens(2) and fsetxattr(2) name no open file, but `raftctl log` should group them with those writes. */
 static struct file *find_written_file(const struct request *r, uint64_t owner)
 {
 	struct file *f;
@@ -353,8 +361,8 @@ static struct file *find_written_file(const struct request *r, uint64_t owner)
 	return NULL;
 }
 
-/* Record that the command has written and closed the file. The last write also counts as activity of the
- * command, so a download that has stalled in the middle stays one command. */
+/* Record that the file was written and closed, so that writing it again begins a new command in `raftctl log`. The time
+ * of the last write also counts as activity, so a download that has stalled in the middle stays one command. */
 void commands_note_release(struct mount *m, const struct file *f)
 {
 	const struct file_command *fc = &f->command;
@@ -369,7 +377,7 @@ void commands_note_release(struct mount *m, const struct file *f)
 		add_mark(m, hash_mark(c->number, MARK_LASTING, f->inode->ino));
 }
 
-/* ---- requests ---- */
+/* ---- the start and the end of a request ---- */
 
 void commands_note_start(struct request *r)
 {
@@ -396,8 +404,8 @@ void commands_note_start(struct request *r)
 	r->extends_command = c != NULL && mount_now_ms(r->mount) - c->last_ms < PAUSE_MS;
 }
 
-/* A read does not keep a command alive. But if the read has waited long for the cluster, that time must
- * not count as a pause of the program. */
+/* A pause between two changes of a program begins a new command in `raftctl log`, even if the program reads meanwhile.
+ * But if the read `r` has waited long for the cluster, subtract that time from the pause. */
 static void discount_stall(const struct request *r)
 {
 	struct mount *m = r->mount;
@@ -462,9 +470,10 @@ bool commands_get_source(const struct request *r, struct change_source *source)
 	return true;
 }
 
-/* ---- handover ---- */
+/* ---- saving the tables for the next raftfs process ---- */
 
-/* The format: last_number; owner, time and number of each command; the owner 0; the marks. */
+/* The format is last_number, then the owner, last_ms and number of each current command, then a 0 that ends this list,
+ * and then all hashes in `marks`. */
 void commands_save(const struct mount *m, struct buf *out)
 {
 	const struct commands *all = &m->commands;
@@ -491,7 +500,8 @@ bool commands_load(struct mount *m, struct reader in)
 {
 	uint64_t owner;
 
-	if (reader_left(&in) == 0) /* from a release without commands */
+	/* An older release of raftfs has saved no commands. */
+	if (reader_left(&in) == 0)
 		return true;
 	m->commands.last_number = reader_u32(&in);
 	while ((owner = reader_u64(&in)) != 0) {

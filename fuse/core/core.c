@@ -65,7 +65,8 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                    .gid = s->gid,
 	                    .in_use = {.id = s->id},
 	                    .kernel_cache = {.tick_ms = s->tick_ms},
-	                    .last_handle = s->id >> 1, /* random, to avoid old handles */
+	                    /* Begin at random, to avoid the file handles of a crashed raftfs. */
+	                    .last_handle = s->id >> 1,
 	                    .kernel_drops_names = s->kernel_drops_names};
 	m->view.root = s->root;
 	m->commands.last_number = (uint32_t)s->id;

@@ -14,20 +14,24 @@
 
 #include "mount_state.h"
 
-/* The pointers are borrowed until mount_free(). */
+/* The arguments of mount_init(). The pointers are borrowed until mount_free(). */
 struct mount_setup {
 	const struct mount_shell *shell;
 	struct client *client;
 	const struct mount_options *options;
-	const char *mountpoint, *cluster; /* for messages and .raft/status */
-	uint64_t root;                    /* inode of the mounted directory */
-	uint64_t at;                      /* the point to mount; 0: the present */
-	uint64_t id;                      /* a random number */
-	pid_t pid;                        /* of raftfs itself, and its user and group */
+	/* These names appear in log messages and in .raft/status. */
+	const char *mountpoint, *cluster;
+	uint64_t root; /* inode of the mounted directory */
+	/* The history point that the mount shows (-o at=), or 0 for the present files. */
+	uint64_t at;
+	uint64_t id; /* a random number that identifies this mount */
+	pid_t pid;   /* The process, user and group of raftfs itself. */
 	uid_t uid;
 	gid_t gid;
-	bool kernel_drops_names; /* see fuse/proc/submounts.h */
-	/* The resolution of mount_kernel.now_ms(); 0: the kernel may cache no names or attributes. */
+	/* The kernel drops a cached name if its lookup fails, and unmounts what is below it (fuse/proc/submounts.h). */
+	bool kernel_drops_names;
+	/* The resolution of the kernel's clock, mount_kernel.now_ms(). If it is 0, the mount lets the kernel cache no
+	 * names or attributes. */
 	uint64_t tick_ms;
 };
 
@@ -35,15 +39,15 @@ struct mount_setup {
 extern const struct fuse_lowlevel_ops mount_operations;
 
 void mount_init(struct mount *m, const struct mount_setup *s);
-/* Start the mount's periodic work. The shell's timers must be ready. */
+/* Start the mount's periodic work. The caller must be ready for calls of mount_shell.set_timer(). */
 void mount_begin(struct mount *m);
 
-/* Called when the time of mount_shell.set_timer() has come. */
+/* Call this when a timer that the core has set with mount_shell.set_timer() expires. */
 void mount_on_timer(struct mount *m, enum mount_timer timer);
 
-/* End all requests (ENOTCONN), and stop using the client. No timer may fire after this. */
+/* Fail all unanswered requests with ENOTCONN, and stop using the client. No timer may fire after this. */
 void mount_close(struct mount *m);
-/* Free what a closed mount contains, but not `m` itself. */
+/* Free all that `m` owns, but not `m` itself. If mount_begin() was called, mount_close() must come first. */
 void mount_free(struct mount *m);
 
 #endif

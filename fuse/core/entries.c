@@ -1,4 +1,4 @@
-/* Gives the kernel the entries that were found or created, and remembers each thread's last one. */
+/* Replies to lookups and creations with a directory entry, and remembers the last entry that each thread has got. */
 #include "entries.h"
 
 #include <errno.h>

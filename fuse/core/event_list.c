@@ -12,21 +12,26 @@
 
 #define LOOKUP_TIMEOUT_MS 1000u
 
-/* A directory in the path of an event. */
+/* A directory on the path of a changed file. The mount checks whether the user may see the names in it. */
 struct event_dir {
 	struct event_list *list;
 	struct fs_attr attr;
-	bool is_open; /* the user may list and enter it, and all directories above it */
+	/* The user may list and enter this directory, and all directories above it. */
+	bool is_open;
 	struct event_dir *children;
-	struct event_dir *next; /* in the parent's `children`, and later in list->unasked */
+	/* Links this directory into its parent's `children`, and later into list->unasked. */
+	struct event_dir *next;
 	UT_hash_handle hh;
-	struct event_dir *parent; /* this and the name are the key; NULL: the mount's root */
+	/* `parent` and `name` together are the hash key. `parent` is NULL for the mount's root. */
+	struct event_dir *parent;
 	char name[];
 };
 
 struct listed_event {
-	struct wire_event event; /* with paths below the mount's root; empty: outside or unknown */
-	bool has_no_path;        /* the node knows none, so the file may be in this mount */
+	/* The event's paths are relative to the mount's root. A path is empty if it is unknown or outside the mount. */
+	struct wire_event event;
+	/* The node has sent no path. The event is listed anyway, because the file may be in this mount. */
+	bool has_no_path;
 	struct event_dir *dir, *old_dir;
 	char *paths;
 };
@@ -37,8 +42,9 @@ struct event_list {
 	event_list_cb cb;
 	void *ctx;
 	struct event_dir *dirs, *root;
-	struct event_dir *unasked; /* to look up next; the user may list their parents */
-	size_t n_asked;            /* directories whose requests have not ended */
+	/* The directories to look up next. The user may list their parents. */
+	struct event_dir *unasked;
+	size_t n_asked; /* number of directories whose lookups have not ended */
 	bool is_asking;
 	size_t n;
 	struct listed_event events[];
@@ -104,7 +110,7 @@ static void add_event(struct event_list *l, const struct wire_event *from)
 	e->old_dir = add_dirs_of(l, e->event.old_path);
 }
 
-/* ---- the text ---- */
+/* ---- writing the text of .raft/events ---- */
 
 static bool shows_names(const struct event_list *l, const struct event_dir *d, uint64_t ino)
 {
@@ -191,8 +197,8 @@ static void dir_attr_done(struct request *r, const struct fs_result *res)
 		decide_dir(d, is_dir, NULL);
 }
 
-/* Look up all directories in l->unasked. A cached answer calls this function again from within
- * request_start(). That inner call returns at once, so a deep path causes no deep recursion. */
+/* Look up all directories in l->unasked. If the cache answers a lookup, request_start() calls this function again
+ * before it returns. That inner call returns at once, so a deep path causes no deep recursion. */
 static void ask_about_dirs(struct event_list *l)
 {
 	struct event_dir *d;

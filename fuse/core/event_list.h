@@ -10,12 +10,12 @@
 #include "local_user.h"
 #include "mount_state.h"
 
-/* Takes `text`. */
+/* The callback takes ownership of `text`. */
 typedef void (*event_list_cb)(void *ctx, struct buf text);
 
-/* Write the events of this mount as `raftctl watch` prints them. `user` NULL: hide nothing. Calls `cb`
- * once, at once or later; at the latest in requests_abandon(). Borrows `events` during the call,
- * and `user` until `cb`. */
+/* Format the events that concern this mount as `raftctl watch` prints them, without the names that `user` may not see.
+ * If `user` is NULL, nothing is hidden. `cb` gets the text exactly once: during this call or later, at the latest in
+ * requests_abandon(). Borrows `events` during the call, and `user` until `cb`. */
 void event_list_write(struct mount *m, const struct wire_events *events,
                       const struct local_user *user, event_list_cb cb, void *ctx);
 

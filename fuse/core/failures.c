@@ -1,4 +1,4 @@
-/* Decides which failures are reported, and finds the names that the report needs. */
+/* Decides which failed requests are reported to the user, and finds the file names for the report. */
 #include "failures.h"
 
 #include <errno.h>
@@ -22,9 +22,9 @@ static const char *find_request_name(const struct request *r)
 	return n != NULL ? n->name : NULL;
 }
 
-/* Write the failure to .raft/last_error and to the log. `why` is NULL unless a right is missing. For
- * `reason`, see struct failed_request. A stale mount logs nothing here, because it has already logged
- * that it has no quorum. */
+/* Write the failure to .raft/last_error and to the log. `why` names the missing access right, and is NULL for other
+ * failures. If `reason` is not NULL, it replaces the usual description of `code`. Nothing is logged while the mount
+ * serves stale reads, because the loss of the quorum was already logged. */
 static void report_failure(const struct request *r, const char *op, int code,
                            const struct access_refusal *why, const char *reason)
 {
@@ -71,10 +71,13 @@ static void report_failure(const struct request *r, const char *op, int code,
 
 static bool must_report(const struct request *r, int code)
 {
+	/* A RELEASE that finds no inode is no failure, because its purpose was to free the inode. */
 	if (r->args.op.kind == FS_OP_RELEASE && code == -ENOENT)
-		return false; /* the inode is already free, which is what the request wants */
+		return false;
+	/* It is no failure if a file that should vanish with this session is already removed, or now belongs to another
+	 * session. */
 	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
-		return false; /* the file has another owner, or is already removed */
+		return false;
 	if (r->args.op.at != 0 && last_error_is_for_past(code))
 		return r->args.kind != REQUEST_QUIET;
 	return r->args.kind != REQUEST_QUIET && (last_error_is_for(code) || code == -EACCES ||
@@ -97,8 +100,8 @@ void failures_note_end(const struct request *r, const struct fs_result *res)
 		return;
 	has_reason = res->err == -EACCES && res->data_len > 0 &&
 	             access_refusal_get(res->data, res->data_len, &why);
-	/* If the request has only inherited EACCES from an earlier truncation, it has no reason of its
-	 * own to report. */
+	/* Do not report an EACCES that only comes from a truncation for which `r` has waited. The truncation's own
+	 * report names the missing right, and must not be overwritten. */
 	if (res->err != -EACCES || !r->has_failed_with_truncation)
 		report_failure(r, name_of_operation(r), res->err, has_reason ? &why : NULL, NULL);
 }

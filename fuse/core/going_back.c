@@ -1,5 +1,5 @@
-/* After the cluster has gone back to an older state: marks the kernel's inodes as lost, and looks up
- * which of the directories still exist. */
+/* Handles a cluster that has gone back to an older state, as after a restore. Marks the inodes that the kernel holds as
+ * invalid (lost), and looks up which of the directories among them still exist. */
 #include "going_back.h"
 
 #include <errno.h>
@@ -12,9 +12,9 @@
 #include "request.h"
 #include "../../src/model/object.h"
 
-#define LOOKUPS_MAX 256u /* lookups that run at the same time */
+#define LOOKUPS_MAX 256u /* the most lookups that run at the same time */
 
-/* ---- directories ---- */
+/* ---- finding the directories that still exist ---- */
 
 static void directory_found_done(struct request *r, const struct fs_result *res)
 {
@@ -25,7 +25,9 @@ static void directory_found_done(struct request *r, const struct fs_result *res)
 	rfs_check(m->lost.n_lookups > 0);
 	if (is_answered && lost_inodes_has(m, inode_number_of(&m->inodes, r->parent, name)))
 		inode_remove_name(&m->inodes, r->parent, name);
-	m->lost.has_names = true; /* next, look up the subdirectories, or repeat this lookup */
+	/* Another batch of lookups is needed: for the subdirectories, or to repeat this lookup if it has got no
+	 * answer. */
+	m->lost.has_names = true;
 	if (--m->lost.n_lookups == 0 && is_answered)
 		going_back_look_up(m);
 }
@@ -39,8 +41,8 @@ static bool names_lost_directory(const struct kernel_inodes *held, const struct 
 	       ((n->ino | n->parent) & (PAST_BIT | VIRTUAL_BIT)) == 0;
 }
 
-/* Look up the next batch of lost directories. The lookups bypass the cache and the saved copy, so that
- * none of them ends before this function returns. */
+/* Look up the next batch of directories that the kernel knows from before the cluster went back. The lookups bypass the
+ * cache and the local copy of the files, so that none of them ends before this function returns. */
 static void look_up_directories(struct mount *m)
 {
 	struct fs_op *lookups[LOOKUPS_MAX];
@@ -68,7 +70,7 @@ static void look_up_directories(struct mount *m)
 	}
 }
 
-/* ---- subdir= ---- */
+/* ---- finding the directory of -o subdir= again ---- */
 
 static void on_root_found(void *ctx, const struct fs_result *res)
 {
@@ -98,7 +100,7 @@ void going_back_look_up(struct mount *m)
 		look_up_directories(m);
 }
 
-/* ---- beginning and end ---- */
+/* ---- dropping the mount's state ---- */
 
 static void remove_pages(struct mount *m)
 {
@@ -109,7 +111,7 @@ static void remove_pages(struct mount *m)
 	pages_note_dropped(m, OBJECT_ALL, false);
 }
 
-/* A mount with -o at= never recovers, because the log index of its point may now mean another tree. */
+/* A mount with -o at= stays unusable after this, because the log index that it shows may now mean other files. */
 void going_back_begin(struct mount *m, uint64_t index)
 {
 	if (m->closing)
@@ -117,8 +119,8 @@ void going_back_begin(struct mount *m, uint64_t index)
 	kernel_cache_drop(m, OBJECT_ALL);
 	remove_pages(m);
 	kernel_inodes_lose_all(&m->kernel_inodes);
-	/* Mark the mount's own requests as lost directly, because their inodes may no longer be among
-	 * those of the kernel. */
+	/* The mount's own requests must fail too. Mark them directly, because the kernel may have forgotten their
+	 * inodes, which the call above has then not marked. */
 	for (struct request *r = m->requests; r != NULL; r = r->next)
 		r->is_lost = r->own;
 	memset(m->lookups, 0, sizeof(m->lookups));

@@ -5,11 +5,11 @@
 
 #include "mount_state.h"
 
-/* Drop what the mount has cached, and mark the kernel's inodes as lost. The cluster is now at log index
- * `index`. Call this from client_opts.on_went_back. */
+/* Drop all that the mount has cached, and mark the inodes that the kernel holds as lost, so that their requests fail
+ * with ESTALE. The cluster has gone back to log index `index`. Call this from client_opts.on_went_back. */
 void going_back_begin(struct mount *m, uint64_t index);
-/* Look up subdir= and the lost directories again, if that is still needed. The mount calls this
- * regularly. */
+/* After the cluster has gone back to an older state, check whether the mounted directory (-o subdir=) and the
+ * directories that the kernel holds still exist. The mount calls this regularly; it does nothing if all are checked. */
 void going_back_look_up(struct mount *m);
 
 #endif

@@ -5,16 +5,18 @@
 #include "mount_state.h"
 
 struct held_lock {
-	uint64_t owner;    /* the kernel's id for the process or open file that has the lock */
-	bool bytes;        /* fcntl(2); otherwise flock(2) */
-	bool lost;         /* the lock was lost, because the session has ended */
-	bool is_given_up;  /* it was lost, and its owner has unlocked it since */
+	uint64_t owner; /* the kernel's id for the process or open file that has the lock */
+	bool bytes;     /* true for an fcntl(2) lock, false for a flock(2) lock */
+	/* The lock is lost, because the cluster has ended the mount's session. */
+	bool lost;
+	bool is_given_up;  /* The lock was lost, and the program has unlocked it since. */
 	pid_t pid;         /* the thread that last took the lock */
 	struct file *file; /* the open file through which the lock was last taken */
-	uint64_t token;    /* token of the lock; 0: unknown, because the reply was lost */
-	bool was_awaited;  /* the program has asked to wait for it (FS_F_LOCK_WAIT) */
-	bool is_shared;    /* the owner has asked for no exclusive lock */
-	/* For lost_locks.h: */
+	/* The fencing token that writes under this lock carry. It is 0 if the reply to the LOCK was lost. */
+	uint64_t token;
+	bool was_awaited; /* The program was willing to wait for the lock (FS_F_LOCK_WAIT). */
+	bool is_shared;   /* The owner has asked only for shared locks. */
+	/* lost_locks.c uses these three members to report the loss of the lock. */
 	bool loss_is_reported;
 	uint64_t granted_ms;
 	char program[SOURCE_PROGRAM_BYTES];

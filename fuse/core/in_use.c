@@ -4,12 +4,12 @@
 #include "handle.h"
 
 #define REPORT_EVERY_MS 1000u
-/* Pause between two pages of the leader's answer, so that the kernel can forget the files of the first
- * page. */
+/* The leader lists newly removed files in batches. The mount pauses this long before it asks for the next batch, so
+ * that the kernel has time to forget the files of the previous one. */
 #define NEXT_PAGE_MS      50u
 #define REPORT_TIMEOUT_MS 60000u
 
-/* ---- reports ---- */
+/* ---- reporting to the leader ---- */
 
 static void ask_kernel_to_drop_unused(struct mount *m)
 {
@@ -47,7 +47,9 @@ void in_use_report(struct mount *m)
 	op.linger.inos = inos.data;
 	op.linger.inos_len = (uint32_t)inos.len;
 	u->is_report = client_protocol_version(m->client) >= fs_op_version(&op);
-	if (!u->is_report) /* any reply says whether the cluster has been upgraded */
+	/* The cluster is too old for FS_OP_IN_USE. Send a GETATTR instead, because any reply shows whether the cluster
+	 * has been upgraded. */
+	if (!u->is_report)
 		op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
 	u->sent = client_submit(m->client, &op, REPORT_TIMEOUT_MS, on_answer, m);
 	buf_free(&inos);
@@ -55,17 +57,19 @@ void in_use_report(struct mount *m)
 
 /* ---- opening a removed file ---- */
 
-/* As on a local disk, a removed file can still be opened through a bind mount, or through /proc/PID/fd
- * of an O_PATH descriptor. It cannot be opened with open_by_handle_at(2). Neither can an owned file
- * (owned.h) be opened by its name after this mount has removed it. */
+/* As on a local disk, a removed file can still be opened through a bind mount, or through /proc/PID/fd of an O_PATH
+ * descriptor. It cannot be opened with open_by_handle_at(2). Nor can it be opened by its name, which the thread may
+ * have looked up just before the mount removed the file (owned.h). */
 bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr)
 {
 	struct last_lookup *last = &m->lookups[(unsigned)tid % MOUNT_LOOKUPS];
 	struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, attr->ino);
 	bool by_name = last->pid == tid && last->ino == attr->ino;
 
+	/* A lookup counts for one open(2) only. If the thread opens the inode again without a new lookup, it has not
+	 * used a name. */
 	if (by_name)
-		last->ino = 0; /* a further open without a lookup is not by name */
+		last->ino = 0;
 	if (file_is_gone(m, attr) && (by_name || m->shell->processes->opens_by_handle(m, tid)))
 		return false;
 	if (k != NULL && !by_name)

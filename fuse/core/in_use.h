@@ -9,10 +9,11 @@
 
 #include "mount_state.h"
 
-void in_use_report(struct mount *m); /* MOUNT_TIMER_IN_USE is due */
+/* Send the next report. Call this when MOUNT_TIMER_IN_USE expires. */
+void in_use_report(struct mount *m);
 
-/* Thread `tid` opens an inode, and the mount has asked the cluster for its attributes. Returns
- * whether the open may succeed; if not, the reply must be ESTALE. */
+/* Whether thread `tid` may open an inode that may have been removed. `attr` has its current attributes from the
+ * cluster. If the result is false, the reply must be ESTALE. */
 bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr);
 
 #endif

@@ -12,17 +12,17 @@
 #include "../../src/model/object.h"
 
 #define CHECK_EVERY_MS 2u
-/* The mount stops tracking a timed reply at this age, because the leader would not wait any longer for
- * the mount to confirm a revocation. */
+/* The mount waits at most this long for a thread to process a reply that lets the kernel cache something. The leader
+ * does not wait longer for the mount to confirm a revocation either. */
 #define REPLY_AGE_MS_MAX 1200u
-/* The kernel may cache the name of a directory only after this many lookups in quick succession, during
- * which the directory has not changed. Caching other names is not worth it, because a rename or removal
- * must wait until the name has expired. */
+/* The kernel may cache the name of a directory only after this many lookups in quick succession, during which the
+ * directory has not changed. Caching rarely used names is not worth it, because a rename or removal must wait until the
+ * cached name has expired. */
 #define BUSY_LOOKUPS 4u
 
 struct timed_object {
 	uint64_t object;
-	uint64_t until_ms; /* on the kernel's clock */
+	uint64_t until_ms; /* when the kernel's copy expires, on the kernel's clock */
 	UT_hash_handle hh;
 };
 
@@ -31,14 +31,15 @@ static uint64_t kernel_now_ms(const struct mount *m)
 	return m->shell->kernel.now_ms(m);
 }
 
-/* How long the kernel may really use a cached name or attributes. It rounds a timeout up to whole ticks,
- * and includes the last tick. Its clock may also be read a tick late. */
+/* How long the kernel may really use a cached name or attributes. That is up to three ticks longer than the timeout in
+ * the reply: the kernel rounds the timeout up to whole ticks, includes the last tick, and its clock may be read a tick
+ * late. */
 static uint64_t lifetime_ms(const struct mount *m)
 {
 	return KERNEL_CACHE_MS + 3 * m->kernel_cache.tick_ms;
 }
 
-/* ---- objects in the kernel ---- */
+/* ---- the names and attributes that the kernel has cached ---- */
 
 static struct timed_object *find_object(const struct kernel_cache *c, uint64_t object)
 {
@@ -73,7 +74,7 @@ static void add_object(struct kernel_cache *c, uint64_t object, uint64_t until_m
 	HASH_ADD(hh, c->objects, object, sizeof(o->object), o);
 }
 
-/* ---- replies that may not be handled yet ---- */
+/* ---- replies that the calling thread may not have processed yet ---- */
 
 static struct timed_reply *reply_slot(struct kernel_cache *c, pid_t tid)
 {
@@ -105,8 +106,8 @@ void kernel_cache_note_request(struct mount *m, pid_t tid)
 		note_handled(m, t);
 }
 
-/* Ask the shell whether the thread has handled the reply `t`. This is needed if the thread sends no
- * further request. */
+/* Find out from /proc whether the calling thread has processed the reply `t`, which starts the reply's cache timeout.
+ * This is needed if the thread sends no further request. */
 static void check_if_handled(struct mount *m, struct timed_reply *t)
 {
 	const uint64_t age_ms = mount_now_ms(m) - t->at_ms;
@@ -118,7 +119,7 @@ static void check_if_handled(struct mount *m, struct timed_reply *t)
 		note_handled(m, t);
 }
 
-/* ---- dropping ---- */
+/* ---- removing names and attributes from the kernel's cache ---- */
 
 static void hold_confirmations(struct mount *m, uint64_t until_ms)
 {
@@ -151,10 +152,10 @@ static bool includes(uint64_t dropped, uint64_t object)
 	return object != 0 && (dropped == object || dropped == OBJECT_ALL);
 }
 
-/* Drop `object` from a reply that its thread may not have handled yet. Expiring the attributes is enough
- * if the kernel has the inode, because it then ignores earlier replies. But the kernel may create the
- * inode only when the thread handles the reply. In that case, and for a name, the mount must wait for
- * the timeout. */
+/* Invalidate `object` (an inode or a name) in a reply that the calling thread may not have processed yet. If the kernel
+ * already has the inode, it is enough to expire its attributes, because the kernel then ignores earlier replies. But
+ * the kernel may create the inode only when the thread processes the reply. In that case, and for a name, the mount
+ * must wait until the reply's timeout has passed. */
 static void drop_from_reply(struct mount *m, struct timed_reply *t, uint64_t object)
 {
 	if (includes(object, t->inode) && expire_attributes(m, t->inode))
@@ -202,7 +203,7 @@ void kernel_cache_check(struct mount *m)
 
 /* ---- choosing timeouts ---- */
 
-/* Count a lookup of the directory, and return whether it has reached BUSY_LOOKUPS. */
+/* Count a lookup of the directory. Returns whether it has had BUSY_LOOKUPS lookups in quick succession. */
 static bool is_busy(struct mount *m, const struct fs_attr *attr, uint64_t now_ms)
 {
 	struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, attr->ino);
@@ -223,9 +224,9 @@ void kernel_cache_note_move(struct mount *m)
 	m->kernel_cache.moved_until_ms = mount_now_ms(m) + KERNEL_CACHE_MARGIN_MS;
 }
 
-/* Whether a directory is being renamed, or was a moment ago. No name may be cached then. The old name
- * can exist again before the kernel handles the reply to the rename, and the new name would inherit its
- * timeout. */
+/* Whether this mount is renaming a directory, or has done so a moment ago. No name may be cached during that time.
+ * Otherwise a lookup could find the old name again before the kernel has processed the rename. The kernel would then
+ * move that cache entry, with its timeout, to the new name. */
 static bool may_move_directory(const struct mount *m, uint64_t now_ms)
 {
 	const struct request *r;
@@ -236,17 +237,17 @@ static bool may_move_directory(const struct mount *m, uint64_t now_ms)
 	return now_ms < m->kernel_cache.moved_until_ms;
 }
 
-/* The kernel may cache only names of directories. With -o notify it may cache none, because the
- * notifier's calls must reach the mount. Nor may it cache a directory that the certificate may not list,
- * because opendir(3) needs the result of its lookup. */
+/* The kernel may cache only names of directories. With -o notify it may cache none, because the helper process that
+ * raises inotify events needs each of its lookups to reach the mount. Nor may the kernel cache a directory that the
+ * mount's certificate may not list, because opendir(3) relies on the lookup to find that out. */
 static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
 {
 	return r->args.op.kind == FS_OP_LOOKUP && S_ISDIR(attr->mode) &&
 	       !r->mount->options->notify && !ops_lacks_level(attr, ACCESS_PASS);
 }
 
-/* Whether the size that the mount reports for the file may depend on the calling thread (truncation.h,
- * optimistic_locks.h), or on the kernel's pages (pages.h). */
+/* Whether the mount may report different sizes for the same version of the file. The size can depend on the calling
+ * thread (truncation.h, optimistic_locks.h), or on the pages that the kernel has cached (pages.h). */
 static bool has_varying_size(struct mount *m, uint64_t ino)
 {
 	const struct inode *i = inode_find(&m->inodes, ino);
@@ -259,9 +260,9 @@ static bool has_varying_size(struct mount *m, uint64_t ino)
 	return false;
 }
 
-/* With -o acl, no attributes are cached, because the kernel would also keep an access control list that
- * it has read before them. Nor are those of a file that the certificate may not write: access(2) notices
- * the missing right only if its GETATTR fails. */
+/* With -o acl, the kernel may cache no attributes, because it would then also keep an access control list that it has
+ * read earlier. Nor may it cache those of a file that the mount's certificate may not write, because the mount can
+ * refuse access(2) only by failing its GETATTR. */
 static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 {
 	const struct mount_options *o = m->options;
@@ -272,9 +273,9 @@ static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 	return !has_varying_size(m, attr->ino);
 }
 
-/* Whether `r` is a LOOKUP or GETATTR of the kernel that the mount's cache has just answered. A SETATTR
- * may be answered like a GETATTR, but is excluded: the kernel never ignores its reply, even after the
- * attributes were expired. */
+/* Whether `r` is a LOOKUP or GETATTR of the kernel that the mount has just answered from its own cache. A SETATTR does
+ * not count, even if the mount answers it like a GETATTR. The kernel always uses the attributes in a SETATTR reply, so
+ * the mount could not invalidate them in time. */
 static bool is_cached_read(const struct request *r)
 {
 	const struct kernel_messages *all = &r->mount->messages;
@@ -320,8 +321,9 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 
 /* ---- start and end ---- */
 
-/* After a handover, the kernel may still cache what the previous process gave it. The first confirmation
- * to the leader ends the cache lease of that process, so it must wait until those entries have expired. */
+/* After this process has taken over the mount, the kernel may still cache what the previous process gave it. The first
+ * confirmation that this process sends to the leader ends the previous process's cache lease. So delay confirmations
+ * until those cache entries have expired. */
 void kernel_cache_start(struct mount *m)
 {
 	if (m->kernel_cache.until_ms != 0)

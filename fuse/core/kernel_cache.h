@@ -13,10 +13,11 @@
 #include "mount_state.h"
 
 #define KERNEL_CACHE_MS 4u /* how long a reply lets the kernel cache a name or attributes */
-/* A reply may let the kernel cache something only if the cache lease lasts at least this much longer. */
+/* A reply may let the kernel cache something only if the mount's cache lease from the leader is valid for at least this
+ * much longer. */
 #define KERNEL_CACHE_MARGIN_MS 350u
 
-/* The timeouts of a reply, in seconds. */
+/* For how many seconds a reply lets the kernel cache the name and the attributes. */
 struct kernel_timeouts {
 	double name_s, attr_s;
 };
@@ -25,20 +26,22 @@ struct kernel_timeouts {
  * must follow at once. */
 struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct fs_attr *attr);
 
-/* Call this for each request of thread `tid`. A new request proves that the thread has handled its
- * previous reply, so the timeout of that reply has begun. */
+/* Call this for each request of thread `tid`. A new request proves that the thread has processed its previous reply, so
+ * the kernel has started that reply's cache timeout. */
 void kernel_cache_note_request(struct mount *m, pid_t tid);
 
-/* Call this when this mount has renamed a directory. For a moment, the kernel may then cache no names. */
+/* Call this when this mount has renamed a directory. For a short time afterwards, the mount lets the kernel cache no
+ * names. */
 void kernel_cache_note_move(struct mount *m);
 
-/* Remove an object of the cache lease, or OBJECT_ALL, from the kernel's cache. If the kernel cannot drop
- * the object at once, the client confirms no revocation to the leader until the kernel's copy has
- * expired. */
+/* Remove `object` from the kernel's cache. It is an inode, a name or OBJECT_ALL (model/object.h). If the kernel cannot
+ * drop it at once, the client delays confirming revocations to the leader until the kernel's copy has expired. */
 void kernel_cache_drop(struct mount *m, uint64_t object);
 
 void kernel_cache_start(struct mount *m);
-void kernel_cache_check(struct mount *m); /* MOUNT_TIMER_KERNEL_CACHE is due */
+/* Let the client confirm revocations again once the kernel's copies have expired. Call this when
+ * MOUNT_TIMER_KERNEL_CACHE expires. */
+void kernel_cache_check(struct mount *m);
 void kernel_cache_free(struct mount *m);
 
 #endif

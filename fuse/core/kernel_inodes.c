@@ -1,4 +1,4 @@
-/* Counts the kernel's references to inodes, and answers for directories that were removed. */
+/* Counts the kernel's references to inodes, and answers requests for directories that were removed. */
 #include "kernel_inodes.h"
 
 #include <errno.h>
@@ -68,7 +68,7 @@ void kernel_inodes_free(struct kernel_inodes *t)
 		kernel_inodes_forget(t, t->by_ino->ino, UINT64_MAX);
 }
 
-/* ---- lost inodes ---- */
+/* ---- after the cluster has gone back to an older state ---- */
 
 void kernel_inodes_lose_all(struct kernel_inodes *t)
 {
@@ -77,8 +77,9 @@ void kernel_inodes_lose_all(struct kernel_inodes *t)
 		k->is_lost = (k->ino & VIRTUAL_BIT) == 0;
 }
 
-/* A directory that has survived a rollback of the cluster keeps the number that the kernel already has
- * for it. All other inodes get the newest alias. */
+/* After the cluster has gone back to an older state, a directory that still exists keeps the number under which the
+ * kernel knows it. All other inodes get the count of such events in their ALIAS_BITS, so that they differ from the
+ * inodes that the kernel got before. */
 uint64_t kernel_inodes_number(const struct kernel_inodes *t, uint64_t ino)
 {
 	if (ino <= FS_ROOT_INO)
@@ -137,5 +138,5 @@ void kernel_inodes_answer_removed(struct kernel_inodes *t, const struct fs_op *o
 		res->err = -ENODATA;
 	else if (op->kind != FS_OP_GETATTR && op->kind != FS_OP_SETATTR &&
 	         op->kind != FS_OP_LISTXATTR)
-		res->err = -ENOENT; /* readdir(3) takes this as the end of the listing */
+		res->err = -ENOENT; /* readdir(3) takes ENOENT as the end of the listing */
 }

@@ -12,11 +12,16 @@
 #include "../../src/base/hash.h"
 #include "../../src/model/op.h"
 
-/* No inode of the cluster has a number with one of these bits. */
-#define VIRTUAL_BIT (1ull << 63) /* see virtual.h */
-#define PAST_BIT    (1ull << 62) /* see past_inodes.h; with VIRTUAL_BIT: past_dir.h */
+/* The cluster's inode numbers never have one of the following bits, so the mount can use them to tag its own. */
+
+/* Tags .raft and the virtual files in it (virtual.h). */
+#define VIRTUAL_BIT (1ull << 63)
+/* Tags an old version of a file in .raft/history (past_inodes.h). Together with VIRTUAL_BIT, it tags .raft/history
+ * itself and its symbolic links (past_dir.h). */
+#define PAST_BIT    (1ull << 62)
 #define ALIAS_SHIFT 54u
-/* Without VIRTUAL_BIT and PAST_BIT, these bits hold the alias of an inode; see lost_inodes.h. */
+/* In the number of an ordinary inode, these bits count how often the cluster had gone back to an older state when the
+ * kernel got the inode. This keeps two files apart that have had the same number (lost_inodes.h). */
 #define ALIAS_BITS (0xffull << ALIAS_SHIFT)
 
 static inline uint64_t without_alias(uint64_t ino)
@@ -24,19 +29,26 @@ static inline uint64_t without_alias(uint64_t ino)
 	return (ino & (VIRTUAL_BIT | PAST_BIT)) != 0 ? ino : ino & ~ALIAS_BITS;
 }
 
-/* Counts the recent lookups of a directory during which it has not changed; see kernel_cache.c. */
+/* Counts the recent lookups of a directory during which it has not changed. The kernel may cache only names that are
+ * looked up often (kernel_cache.c). */
 struct recent_lookups {
 	uint64_t n, version, until_ms;
 };
 
 struct kernel_inode {
 	uint64_t ino;
-	uint64_t n_lookups; /* replies with this inode that the kernel has not forgotten */
+	/* FUSE's lookup count: replies with this inode, minus those that the kernel has forgotten. */
+	uint64_t n_lookups;
 	/* A process has opened the inode without looking up a name, as through a bind mount. */
 	bool opened_without_name;
-	bool is_lost;              /* see lost_inodes.h */
-	struct fs_attr *dir;       /* the last known attributes of a directory; otherwise NULL */
-	uint64_t point, past_base; /* see past_inodes.h; 0: an inode of the present */
+	/* The kernel got the inode before the cluster went back to an older state, so its requests fail with ESTALE
+	 * (lost_inodes.h). */
+	bool is_lost;
+	/* The last known attributes if the inode is a directory; otherwise NULL. */
+	struct fs_attr *dir;
+	/* For an old version of a file: the history point that it shows, and the offset that was added to its inode
+	 * number (past_inodes.h). Both are 0 for a present file. */
+	uint64_t point, past_base;
 	struct recent_lookups recent;
 	UT_hash_handle hh;
 };
@@ -44,32 +56,34 @@ struct kernel_inode {
 /* All zeros is an empty table. It never contains the root. */
 struct kernel_inodes {
 	struct kernel_inode *by_ino;
-	uint64_t n_losses; /* calls of kernel_inodes_lose_all() */
+	uint64_t n_losses; /* how often the cluster has gone back to an older state */
 };
 
-/* NULL: the kernel does not hold the inode. */
+/* Returns NULL if the kernel does not hold the inode. */
 struct kernel_inode *kernel_inodes_find(const struct kernel_inodes *t, uint64_t ino);
 /* Count a reply that gives an inode to the kernel. Returns NULL for the root. */
 struct kernel_inode *kernel_inodes_add(struct kernel_inodes *t, const struct fs_attr *attr);
 /* If `attr` belongs to a directory that the kernel holds, remember these newer attributes. */
 void kernel_inodes_update(struct kernel_inodes *t, const struct fs_attr *attr);
-/* The kernel has forgotten `n_lookups` replies with this inode. */
+/* Handle a FORGET: subtract `n_lookups` from the inode's lookup count, and remove the inode when that reaches 0. */
 void kernel_inodes_forget(struct kernel_inodes *t, uint64_t ino, uint64_t n_lookups);
 void kernel_inodes_free(struct kernel_inodes *t);
 
-/* Mark all inodes as lost (lost_inodes.h). Inodes that the kernel gets from now on have other
- * ALIAS_BITS. */
+/* Mark all inodes as lost, because the cluster has gone back to an older state and may reuse their numbers
+ * (lost_inodes.h). Inodes that the kernel gets from now on have other ALIAS_BITS. */
 void kernel_inodes_lose_all(struct kernel_inodes *t);
-/* The kernel's number for the cluster's inode `ino`. It differs from the numbers of lost inodes. */
+/* Returns the number under which the kernel gets the cluster's inode `ino`. It differs from the numbers that became
+ * invalid when the cluster went back to an older state. */
 uint64_t kernel_inodes_number(const struct kernel_inodes *t, uint64_t ino);
-/* Call this when a lookup has found the cluster's directory `ino` under the name of the kernel's inode
- * `held`. If `held` is a lost directory with the same number, it is not lost any more. */
+/* Call this when a lookup has found the cluster's directory `ino` under a name for which the kernel holds the inode
+ * `held`. If `held` is the same directory from before the cluster went back to an older state, it becomes valid
+ * again. */
 void kernel_inodes_find_again(struct kernel_inodes *t, uint64_t held, uint64_t ino);
 
-/* Whether the kernel holds the directory `ino`, and it is not lost. */
+/* Whether the kernel holds the directory `ino`, and that inode is still valid (see is_lost). */
 bool kernel_inodes_has_dir(const struct kernel_inodes *t, uint64_t ino);
-/* If `op` has failed because its directory does not exist any more, replace `res` by the result for
- * an empty directory without links. `now_ns` is the time since the epoch. */
+/* If `op` has failed because the directory op->ino was removed, replace `res` by what a local file system would answer:
+ * the directory is empty, and its link count is 0. `now_ns` is the time since the epoch. */
 void kernel_inodes_answer_removed(struct kernel_inodes *t, const struct fs_op *op, int64_t now_ns,
                                   struct fs_result *res);
 

@@ -28,7 +28,8 @@ void keys_dir_find_table(struct mount *m, fuse_req_t req, const struct request_a
 		request_start(m, req, &lookup);
 }
 
-/* Nodes of earlier releases refuse the table's name, because it has a slash. */
+/* -EINVAL also means that there are no such keys: nodes of earlier releases have no hidden directory for them, and
+ * refuse its name because it contains a slash. */
 bool keys_dir_is_empty(const struct fs_result *res)
 {
 	return res->err == -ENOENT || res->err == -EINVAL;
@@ -69,11 +70,11 @@ void keys_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
 		keys_dir_find_table(m, req, &a);
 }
 
-/* ---- removing ---- */
+/* ---- removing a key ---- */
 
-/* Remove the key by its path in one operation, instead of looking up the table first. A handover can
- * only continue a change that is the first operation of its request. The kernel's earlier lookup has
- * already checked the name. */
+/* Remove the key by its path in one operation, instead of first looking up the hidden directory that stores it. If
+ * another process takes over the mount, it can continue a change only if that is the first operation of its request.
+ * The kernel's earlier lookup has already checked the name. */
 void keys_dir_unlink(struct mount *m, fuse_req_t req, const char *name)
 {
 	char path[KEY_TABLE_PATH_BYTES_MAX + 1];

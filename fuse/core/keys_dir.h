@@ -1,9 +1,9 @@
-/* .raft/keys: the keys of etcd's API that no ordinary file can have (src/model/key_table.h).
+/* The directory .raft/keys shows those keys of etcd's API that cannot be the path of an ordinary file. The cluster
+ * stores them as files in a hidden directory, the *key table* (src/model/key_table.h).
  *
- * The directory is virtual, so that it exists before the cluster's table does, and has this mount's
- * owner. Its files are ordinary inodes. Only root and the user of raftfs may enter it, because a key
- * such as a/b is here not protected by the mode of the directory a. With subdir=, it has only the keys
- * below that directory. */
+ * .raft/keys itself is virtual, so it exists before the key table does, and belongs to the user of this mount. The
+ * files in it are ordinary inodes. Only root and the user of raftfs may enter it, because the mode of a directory a
+ * does not protect a key a/b that is stored here. With -o subdir=, it shows only the keys below that directory. */
 #ifndef RFS_FUSE_KEYS_DIR_H
 #define RFS_FUSE_KEYS_DIR_H
 
@@ -12,12 +12,12 @@
 #define KEYS_DIR      (VIRTUAL_BIT | 256u)
 #define KEYS_DIR_NAME "keys"
 
-/* Look up the directory in which the cluster stores these keys. This function chooses a->op. a->done is
- * also called after an error, but not if the user of `req` may not enter .raft/keys. */
+/* Look up the hidden directory in which the cluster stores the files of .raft/keys. a->op is ignored. a->done gets the
+ * result, even an error. If the user of `req` may not enter .raft/keys, this replies with EACCES instead. */
 void keys_dir_find_table(struct mount *m, fuse_req_t req, const struct request_args *a);
-/* Whether the result of keys_dir_find_table() means that the directory is empty. */
+/* Whether the result of keys_dir_find_table() means that the cluster stores no such keys, so .raft/keys is empty. */
 bool keys_dir_is_empty(const struct fs_result *res);
-/* Whether the mount shows the file with this name in the table. */
+/* Whether .raft/keys shows the file `name`. With -o subdir=, it shows only the keys below that directory. */
 bool keys_dir_shows(const struct mount *m, struct fs_str name);
 
 void keys_dir_lookup(struct mount *m, fuse_req_t req, const char *name);

@@ -1,4 +1,4 @@
-/* Implements listing.h. */
+/* Fills READDIR replies with directory entries, and converts their offsets. */
 #include "listing.h"
 
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 #include "past_inodes.h"
 #include "../../src/base/mem.h"
 
-/* The inode number in the entry "..", because the real number is not known. */
+/* The entry ".." gets this inode number, because the mount does not know the real one. */
 #define INO_UNKNOWN 0xffffffffu
 
 /* Add a directory entry to the reply. False: it does not fit. */

@@ -5,7 +5,7 @@
 #include "fuse_api.h"
 #include "../../src/model/op.h"
 
-/* The offsets after "." and "..". */
+/* The directory offsets at which a listing continues after "." and after "..". */
 #define COOKIE_DOT    1
 #define COOKIE_DOTDOT 2
 
@@ -13,8 +13,11 @@ struct listing {
 	fuse_req_t req;
 	char *out;
 	size_t size, used;
-	uint64_t past_base;  /* see past_inodes.h */
-	struct buf *cookies; /* see listing_cookie(); NULL: the offsets are the cookies */
+	/* Is added to the inode numbers when a directory in .raft/history is listed (past_inodes.h); otherwise 0. */
+	uint64_t past_base;
+	/* With -o compat32, collects the cluster's 64-bit offsets (cookies), and the kernel gets indexes into this
+	 * array. If it is NULL, the kernel gets the cookies themselves. */
+	struct buf *cookies;
 };
 
 /* The first function adds "." and "..", unless `offset` is past them. The second adds the entry `d`.
@@ -22,9 +25,9 @@ struct listing {
 bool listing_add_dots(struct listing *l, uint64_t ino, uint64_t offset);
 bool listing_add_dirent(struct listing *l, const struct fs_dirent *d);
 
-/* With -o compat32, the kernel gets small numbers as directory offsets: positions in the array
- * `cookies`, which the open directory keeps. Replace such an *offset by the cluster's cookie. False: the
- * listing had no such offset. */
+/* With -o compat32, the kernel gets small numbers as directory offsets. They are indexes into the array `cookies`,
+ * which has the cluster's 64-bit offsets. Replace such an index in *offset by the cluster's offset. Returns false if
+ * the array has no such index. */
 bool listing_cookie(struct buf *cookies, uint64_t *offset);
 
 /* Reply with the entries of directory `ino` after `offset`. `entries` is a list of struct fs_dirent. */

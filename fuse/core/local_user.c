@@ -21,7 +21,7 @@ bool local_user_may(const struct local_user *u, const struct fs_attr *attr, cons
 {
 	const unsigned mask = attr->mode >> 3 & 7;
 	const struct acl_entry only_group = {.tag = ACL_GROUP_OBJ, .perm = (uint16_t)mask};
-	/* Linux ignores a list whose mask is empty. */
+	/* Like Linux, ignore an access control list if its mask (the group bits of the mode) is 0. */
 	const bool has_list = acl != NULL && acl->n > 0 && mask != 0;
 	const struct acl_entry *e = has_list ? acl->entries : &only_group;
 	bool may_be_in_refused_group = false;

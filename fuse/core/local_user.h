@@ -7,7 +7,7 @@
 struct local_user {
 	uint32_t uid, gid;
 	bool has_groups;   /* false: the supplementary groups are unknown */
-	struct buf groups; /* an array of uint32_t */
+	struct buf groups; /* the supplementary groups, as an array of uint32_t */
 };
 
 /* Whether the mode, or the access control list `acl` if it is not NULL, gives the user all of the

@@ -6,22 +6,24 @@
  * inode and a current one never share pages, locks or open files. Programs see the numbers without these
  * bits.
  *
- * A directory that still has its name and its number is the same directory, so working directories, bind
- * mounts and inotify watches continue. The mount looks these names up by itself, and also subdir=. */
+ * A directory that still has its name and its number is the same directory, so working directories, bind mounts and
+ * inotify watches continue. The mount looks up the names of such directories by itself, including that of -o
+ * subdir=. */
 #ifndef RFS_FUSE_LOST_INODES_H
 #define RFS_FUSE_LOST_INODES_H
 
 #include "mount_state.h"
 
-/* Whether the kernel's inode `ino` is lost. The second function checks all inodes of `op`, which must
- * have the kernel's numbers. */
+/* Whether the kernel got the inode `ino` before the cluster went back to an older state, so that it is invalid. The
+ * second function checks all inodes in `op`, which must have the kernel's numbers. */
 bool lost_inodes_has(const struct mount *m, uint64_t ino);
 bool lost_inodes_has_op(const struct mount *m, const struct fs_op *op);
 
 /* The kernel's number for the cluster's inode `ino`. Returns 0 for the cluster's root if only a
  * subdirectory is mounted. */
 uint64_t lost_inodes_kernel_ino(const struct mount *m, uint64_t ino);
-/* Replace the inode number in `attr`, a result of `r`, by the kernel's number. Call view_attr() first. */
+/* Replace the cluster's inode number in `attr`, a result of `r`, by the number for the kernel. view_attr() must already
+ * have converted `attr` for the mount options. */
 void lost_inodes_convert_attr(const struct request *r, struct fs_attr *attr);
 
 #endif

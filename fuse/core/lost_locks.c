@@ -1,4 +1,4 @@
-/* Finds the file and the program of a lost lock, and keeps the latest reports. */
+/* Logs which program has lost its lock on which file, and keeps the latest such lines for .raft/status. */
 #include "lost_locks.h"
 
 #include <string.h>
@@ -87,7 +87,8 @@ void lost_locks_note_release(struct mount *m, struct held_lock *l)
 	const uint64_t timeout_ms = client_get_opts(m->client)->session_timeout_ms;
 	struct client_info info;
 
-	if (mount_now_ms(m) - l->granted_ms <= timeout_ms / 2) /* a short lock needs no check */
+	/* A lock that was granted less than half a session timeout ago cannot have been lost with the session yet. */
+	if (mount_now_ms(m) - l->granted_ms <= timeout_ms / 2)
 		return;
 	client_get_info(m->client, &info);
 	if (info.leader_seen_ms > timeout_ms && info.leader_seen_ms != UINT64_MAX)

@@ -12,7 +12,8 @@ static bool needs_reply(uint32_t opcode)
 	return opcode != FUSE_FORGET && opcode != FUSE_BATCH_FORGET && opcode != FUSE_INTERRUPT;
 }
 
-/* The kernel also sends these requests in the background, long after the thread has caused them. */
+/* Whether the kernel may send such a request in the background, long after the thread that it names has caused it. The
+ * request then does not prove that this thread has processed its previous reply. */
 static bool may_be_delayed(uint32_t opcode)
 {
 	return opcode == FUSE_READ || opcode == FUSE_WRITE || opcode == FUSE_RELEASE ||

@@ -14,10 +14,11 @@ struct kernel_message {
 
 /* Process one request of the kernel: `len` bytes that begin with a struct fuse_in_header. */
 void messages_process(struct mount *m, struct fuse_session *session, void *bytes, size_t len);
-/* The shell calls this for each reply that libfuse writes, so that the copy of the request is freed. */
+/* Call this for each reply that libfuse writes. It frees the copy of the request. */
 void messages_note_reply(struct mount *m, uint64_t unique);
 
-const struct kernel_message *messages_find(const struct mount *m, uint64_t unique); /* or NULL */
+/* Returns the unanswered request with the kernel's id `unique`, or NULL. */
+const struct kernel_message *messages_find(const struct mount *m, uint64_t unique);
 void messages_free(struct mount *m);
 
 #endif

@@ -11,18 +11,20 @@
 /* The values of -o read=. */
 enum read_mode {
 	READ_LINEARIZABLE,
-	READ_AVAILABLE, /* see available/available.h */
-	READ_LOCAL,     /* see client_opts.read_local */
+	READ_AVAILABLE, /* Serve stale reads while there is no quorum (available/available.h). */
+	/* Read from the nearest node, without asking the leader (client_opts.read_local). */
+	READ_LOCAL,
 };
 
 /* The values of -o history=: who may use .raft/history. */
 enum history_users {
-	HISTORY_OWNER, /* root and the user of raftfs */
+	HISTORY_OWNER, /* only root and the user of raftfs */
 	HISTORY_ALL,
 	HISTORY_OFF,
 };
 
-enum idmap_choice { IDMAP_DEFAULT, IDMAP_ON, IDMAP_OFF }; /* saved_mount.c stores these numbers */
+/* These numbers must not change, because saved_mount.c stores them for later releases. */
+enum idmap_choice { IDMAP_DEFAULT, IDMAP_ON, IDMAP_OFF };
 
 struct mount_options {
 	const char *mountpoint; /* borrowed from argv */
@@ -30,46 +32,59 @@ struct mount_options {
 	uint64_t id;            /* --id: the node that also runs in this process; 0: none */
 	bool check;             /* --check */
 	bool take_over;         /* --take-over */
-	bool describes_mount;   /* the command line has --cluster, --id or -o */
-	bool foreground;        /* -f */
+	/* The command line has --cluster, --id or -o. If not, --take-over uses the options of the old process. */
+	bool describes_mount;
+	bool foreground; /* -f */
 	bool help, version;
 	bool fake;          /* mount.raftfs -f: check options and cluster file, do not mount */
 	bool sloppy;        /* mount.raftfs -s: ignore unknown mount options */
 	const char *source; /* mount.raftfs: the device in fstab; otherwise NULL */
-	const char *mount_namespace; /* mount.raftfs -N: its file; NULL: not given */
+	/* mount.raftfs -N: the file of the mount namespace to enter, or NULL. */
+	const char *mount_namespace;
 	enum log_level level;
 	bool level_given; /* --log-level */
 
-	uint64_t timeout_ms;   /* -o timeout=: how long a request may wait for the cluster */
-	bool allow_other;      /* -o allow_other */
-	bool check_permission; /* the kernel checks permissions; see options_finish() */
-	bool debug;            /* -o debug: log every request */
-	enum read_mode read;   /* -o read= */
-	bool commit_close;     /* -o commit=close; only .raft/status depends on it */
-	bool ro;               /* -o ro */
-	bool notify;           /* -o notify: see notify/notify.h */
-	bool acl;              /* -o acl: the kernel checks access control lists */
-	char *logfile;         /* -o logfile=; NULL: not given; owned */
+	uint64_t timeout_ms; /* -o timeout=: how long a request may wait for the cluster */
+	bool allow_other;
+	/* The kernel checks the modes of files (FUSE's default_permissions). */
+	bool check_permission;
+	bool debug; /* -o debug: log every request */
+	enum read_mode read;
+	/* -o commit=close was given. This changes only a line in .raft/status. */
+	bool commit_close;
+	bool ro;
+	bool notify;   /* -o notify: raise inotify events for other mounts' changes */
+	bool acl;      /* -o acl: the kernel checks access control lists */
+	char *logfile; /* -o logfile=; allocated, or NULL if not given */
 	char *tls_ca, *tls_cert, *tls_key; /* paths of -o ca=, cert= and key=; NULL: not given */
-	char *subdir;                      /* -o subdir=: the key to mount; NULL: all; owned */
-	struct view view;                  /* shown owners and modes (-o uid=, gid=, umask=) */
-	enum history_users history;        /* -o history= */
-	char *at; /* -o at=: the point to mount, as the user wrote it; NULL: the present; owned */
-	bool rw;  /* -o rw */
+	/* -o subdir=: the path of the directory to mount, or NULL for the whole tree. Allocated. */
+	char *subdir;
+	/* The owners and modes that the mount shows instead of the stored ones (-o uid=, gid=, umask=). */
+	struct view view;
+	enum history_users history;
+	/* -o at=: the time, log index or snapshot to mount, as the user wrote it. Allocated, or NULL for the present
+	 * files. */
+	char *at;
+	bool rw;
 	uint64_t cache_bytes; /* -o cache=; 0: off */
 	uint64_t flags;       /* for mount(2), such as MS_RDONLY */
-	struct buf labels;    /* for SELinux: ",context=…" with the user's quotes, and a NUL */
+	/* The SELinux options as a C string, such as ",context=…". The user's quotes are kept. */
+	struct buf labels;
 
-	struct buf mapped_names; /* the patterns of -o mmap=, each with its NUL */
-	enum idmap_choice idmap; /* -o idmap, noidmap */
+	/* -o mmap=: patterns for the names of files that programs map into memory. Each ends with a NUL. */
+	struct buf mapped_names;
+	enum idmap_choice idmap;
 
-	/* Only for read=available. options_finish() replaces 0 by the default. */
-	uint64_t patience_ms;   /* -o patience= */
-	char *saved;            /* -o saved=; NULL: not given; owned */
-	uint32_t saved_max_mib; /* -o saved_max= */
+	/* The next three options apply only to read=available. options_finish() replaces a 0 by the default. */
+
+	/* -o patience=: how long a read waits for a quorum before it returns stale data. */
+	uint64_t patience_ms;
+	/* -o saved=: the directory for the local copy of all files. Allocated, or NULL if not given. */
+	char *saved;
+	uint32_t saved_max_mib; /* -o saved_max=: the size limit of that copy */
 };
 
-/* Whether the mount has a cache lease. */
+/* Whether a mount with these options needs a cache lease: the leader's permission to answer reads from its cache. */
 static inline bool options_need_lease(const struct mount_options *o)
 {
 	return o->cache_bytes > 0 && o->read != READ_LOCAL;

@@ -1,4 +1,4 @@
-/* Reading files: for read(2), and for the kernel's pages. */
+/* Handles the kernel's READ requests, which come from read(2) or fill the page cache. */
 #include "ops.h"
 
 #include <errno.h>
@@ -60,15 +60,15 @@ static void step_done(struct request *r, const struct fs_result *res)
 	take_step(request_take(r), r->args, next, &reply);
 }
 
-/* Reply to a read in the history. Unlike for other files (reading.h), the open file keeps no copy: an
- * old version never changes, and it must become unreadable when it is destroyed. */
+/* Reply to a read of an old version of a file. Unlike for present files (reading.h), the open file keeps no copy of the
+ * contents. An old version never changes, and it must become unreadable as soon as `raftctl destroy` erases it. */
 static void past_read_done(struct request *r, const struct fs_result *res)
 {
 	(void)fuse_reply_buf(request_take(r), res->data,
 	                     res->data_len < r->args.size ? res->data_len : r->args.size);
 }
 
-/* ---- pages ---- */
+/* ---- reads for the kernel's page cache ---- */
 
 static void pages_done(struct request *r, const struct fs_result *res)
 {
@@ -104,9 +104,10 @@ static const struct held_lock *find_lock_of_bytes(const struct inode *i)
 	return l;
 }
 
-/* Handle the result of FS_OP_LOCK_MAP. Failing the read of a page gives the program SIGBUS, so that
- * happens only if the program has waited for its lock. LMDB does so, and takes no further lock that
- * could fail. SQLite never waits, and gets ENOLCK from its next lock before it changes anything. */
+/* Handle the result of FS_OP_LOCK_MAP, which asks the nodes to let this host map a locked file. If they refuse, failing
+ * the read of the page would give the program SIGBUS. So fail it only if the program has waited for its lock, as LMDB
+ * does, which takes no further lock that could fail instead. SQLite never waits. It gets the page, and then ENOLCK from
+ * its next lock, before it changes anything. */
 static void mapped_done(struct request *r, const struct fs_result *res)
 {
 	const struct held_lock *l = find_lock_of_bytes(r->inode);
@@ -117,9 +118,9 @@ static void mapped_done(struct request *r, const struct fs_result *res)
 		read_pages(request_take(r), r->args);
 }
 
-/* Whether this read of pages may begin a writable mapping of a locked file. The nodes allow such a
- * mapping on one host only, so they must learn of it before the kernel gets a page. The mount cannot
- * wait for the next lock, because the program may never lock again. */
+/* Whether this read of pages may begin a writable mapping of a locked file. The nodes allow such a mapping on only one
+ * host, so they must learn of it before the kernel gets a page. Telling them with the next LOCK is not enough, because
+ * the program may never lock again. */
 static bool maps_locked_file(const struct mount *m, const struct file *f)
 {
 	if (m->resumed != NULL)
@@ -129,8 +130,8 @@ static bool maps_locked_file(const struct mount *m, const struct file *f)
 	       client_protocol_version(m->client) >= FS_VERSION_0_4;
 }
 
-/* fi->lock_owner tells a read(2) from a read for the page cache, because the kernel sets it only for
- * direct I/O. */
+/* fi->lock_owner distinguishes a read(2) from a read for the page cache, because the kernel sets it only for direct
+ * I/O. */
 void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
 	struct request_args a = {

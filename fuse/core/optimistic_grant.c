@@ -1,4 +1,5 @@
-/* Sends the reads that find a version for an optimistic lock. */
+/* Sends the reads that find a consistent version of a file, so that the mount can grant a shared lock on it by
+ * itself. */
 #include "optimistic_grant.h"
 
 #include <errno.h>
@@ -10,8 +11,8 @@
 #include "request.h"
 #include "../../src/base/minmax.h"
 
-/* The first tries follow each other without a pause, even if the program does not want to wait for the
- * lock. */
+/* If the file changes between the two reads, try again at once up to this many times, even for a non-blocking lock
+ * request. Later tries follow a pause. */
 #define QUICK_TRIES  8u
 #define PAUSE_MS_MAX 100u
 
@@ -79,8 +80,8 @@ static void try_later(struct request *r)
 		request_start(r->mount, request_take(r), &a);
 }
 
-/* As with other locks, a program that waits for the lock keeps waiting while there is no quorum. The
- * exception is a stale mount, which should have answered the read from its local data. */
+/* If there is no quorum, a blocking lock request keeps waiting, as it does for ordinary locks. But it fails if the
+ * mount already serves stale reads, because the error then means that the local data could not answer either. */
 static void handle_error(struct request *r, int code)
 {
 	if (code == RFS_ENOQUORUM && waits(r) && !r->mount->stale)
@@ -89,10 +90,10 @@ static void handle_error(struct request *r, int code)
 		request_reply_code(r, reply_errno_ino(code, false));
 }
 
-/* ---- step 2: the file ---- */
+/* ---- step 2: check that the file has not changed ---- */
 
-/* Whether the file has not changed since LOCK_TEST found it free. A stale read must also be at least as
- * new as that test, because it can come from older data. */
+/* Whether the file has not changed since LOCK_TEST found it unlocked. A stale read may come from data that is older
+ * than that test, so it must also show a log index at least as new. */
 static bool is_unchanged_since_test(const struct request *r, const struct fs_result *file)
 {
 	return file->attr.version <= r->args.lock.free_index &&
@@ -139,12 +140,13 @@ static void read_file(struct request *r, uint64_t free_index)
 	request_start(r->mount, request_take(r), &a);
 }
 
-/* ---- step 1: the locks of others ---- */
+/* ---- step 1: check that no writer holds a lock ---- */
 
-/* Whether the request may skip waiting for the lock `blocker`, and use the version of the file from
- * before it. The blocker's owner has had locks on the file since the log index `since` (0: unknown).
- * Skipping is allowed if that owner came after this request, because writers that hand the lock to each
- * other never leave it free. It is also allowed in an outage, because no lock is released then. */
+/* Whether the shared lock may be granted although a writer holds the lock `blocker`. The reader then gets the version
+ * of the file from before that lock. The writer has held locks on the file since log index `since`; 0 means unknown.
+ *
+ * This is allowed if the writer came after this request, because writers that pass the lock to each other would starve
+ * the reader. It is also allowed in an outage, because no lock is released then. */
 static bool may_pass(const struct request *r, const struct fs_lock *blocker, uint64_t since)
 {
 	const struct request_args *a = &r->args;
@@ -157,7 +159,7 @@ static bool may_pass(const struct request *r, const struct fs_lock *blocker, uin
 static void test_done(struct request *r, const struct fs_result *res)
 {
 	struct reader found = reader_of(res->data, res->data_len);
-	/* A stale answer may lack the latest locks of this mount. */
+	/* A stale answer may not list the latest locks of this mount, so check those here. */
 	const bool is_locked_here = r->is_stale && !lock_op_is_of_bytes(&r->args.op) &&
 	                            locks_has_exclusive_flock(r->inode);
 	struct fs_lock blocker;

@@ -85,8 +85,8 @@ void optimistic_restore(struct mount *m, const struct optimistic_lock *saved, st
 	DL_APPEND(l->file->inode->optimistic_locks, l);
 }
 
-/* Unlock the middle of `l`, which splits it into two locks. At OPTIMISTIC_LOCKS_MAX, the range stays
- * locked instead. That is harmless, because nobody waits for an optimistic lock. */
+/* Unlock the middle of `l`, which splits it into two locks. If the inode already has OPTIMISTIC_LOCKS_MAX locks, the
+ * range stays locked instead. That is harmless, because an optimistic lock blocks nobody. */
 static void cut_hole(struct mount *m, struct optimistic_lock *l, uint64_t start, uint64_t end)
 {
 	struct optimistic_lock rest = *l, *each;
@@ -131,11 +131,12 @@ void optimistic_end_file(struct mount *m, const struct file *f)
 	}
 }
 
-/* ---- holders ---- */
+/* ---- finding the lock that a caller holds ---- */
 
 struct holding {
-	const struct optimistic_lock *lock; /* NULL: none */
-	bool is_certain;                    /* false: /proc hides the caller */
+	const struct optimistic_lock *lock; /* NULL if the caller holds no lock */
+	/* False if /proc hides the caller, so the mount only assumes that it holds `lock`. */
+	bool is_certain;
 };
 
 static enum process_answer descends_from_holder(const struct mount *m, pid_t tid,
@@ -148,8 +149,9 @@ static enum process_answer descends_from_holder(const struct mount *m, pid_t tid
 	               : answer;
 }
 
-/* Find the lock that the caller of `r` holds on `i`. Prefer a lock of the request's open file, then one
- * of the calling thread, and then the newest one of its process or an ancestor. */
+/* Find the optimistic lock that the caller of `r` holds on `i`. Prefer a lock that was taken through the request's open
+ * file, and then one of the calling thread. Otherwise take the newest lock of the caller's process or of an
+ * ancestor. */
 static struct holding find_holding(const struct request *r, const struct inode *i)
 {
 	const struct file *f = r->args.file;
@@ -180,7 +182,7 @@ bool optimistic_is_holder(const struct request *r)
 	       find_holding(r, r->inode).lock != NULL;
 }
 
-/* ---- reads ---- */
+/* ---- showing the locked version to reads ---- */
 
 static bool has_lock_of_other_version(const struct inode *i, uint64_t version)
 {
@@ -201,8 +203,8 @@ static bool show_locked_version(const struct optimistic_lock *l, const struct fs
 	res->attr.version = l->version;
 	res->attr.size = l->size;
 	res->attr.mtime_ns = l->mtime_ns;
-	/* Do not report an outdated size while the kernel has pages of the file, because it would cut
-	 * the mappings of all processes at that size. */
+	/* A GETATTR cannot show the size of the locked version if that differs and the kernel has pages of the file.
+	 * The kernel would cut the mappings of all processes at that size. */
 	if (op->kind == FS_OP_GETATTR)
 		return has_same_size || pages == NULL || !pages->was_read;
 	if (op->kind != FS_OP_READ || l->bytes || l->copy.len != l->size)
@@ -228,8 +230,8 @@ bool optimistic_show_version(const struct request *r, struct fs_result *res)
 	h = find_holding(r, i);
 	if (h.lock == NULL)
 		return true;
-	/* A holder's read of pages fails while any lock has another version, because all processes share
-	 * the page cache. */
+	/* All processes share the page cache, so it cannot show the locked version only to the lock's holder. The
+	 * holder's read of pages therefore fails while any lock is tied to an older version. */
 	if (r->args.kind == REQUEST_PAGES)
 		return false;
 	return h.lock->version == res->attr.version ||

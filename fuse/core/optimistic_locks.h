@@ -7,33 +7,37 @@
  * fail with ESTALE after a change. An fcntl(2) lock keeps none, because databases use such locks for their
  * journal too: an old database beside a new journal would give wrong answers.
  *
- * The holder is the open file of the lock, and the process that took or opened the lock, with its
- * descendants. The holder cannot change the file. These functions send no requests. */
+ * A request counts as the holder's if it uses the open file of the lock. It also does if it comes from the process that
+ * took the lock or opened that file, or from a descendant. The holder cannot change the file. These functions send no
+ * requests. */
 #ifndef RFS_FUSE_OPTIMISTIC_LOCKS_H
 #define RFS_FUSE_OPTIMISTIC_LOCKS_H
 
 #include "mount_state.h"
 
-#define OPTIMISTIC_LOCKS_MAX 8192u /* of one inode */
+#define OPTIMISTIC_LOCKS_MAX 8192u /* limit for the locks on one inode */
 
-/* The locks of one owner do not overlap, and have the same version. */
+/* A shared lock that the mount has granted itself. The locks of one owner on a file do not overlap, and are all tied to
+ * the same version of the file. */
 struct optimistic_lock {
-	uint64_t owner; /* as in struct held_lock */
+	uint64_t owner; /* The kernel's id for the process or open file that has the lock. */
 	bool bytes;
 	pid_t pid;
 	struct file *file;
-	uint64_t start, end; /* of the locked range; `end` is not a part of it */
+	uint64_t start, end; /* the locked range of bytes, excluding `end` */
 	uint64_t version, size;
 	int64_t mtime_ns;
-	struct buf copy;                     /* the whole file, or empty */
+	/* The contents of the locked version, or empty if they are not kept. */
+	struct buf copy;
 	struct optimistic_lock *prev, *next; /* in inode->optimistic_locks, the newest first */
 };
 
-/* A lock of the owner of `op`, which is a LOCK, UNLOCK or LOCK_TEST; NULL: it has none. */
+/* Returns one of the optimistic locks that op->lock_owner holds on `i`, or NULL. `op` is a LOCK, UNLOCK or
+ * LOCK_TEST. */
 const struct optimistic_lock *optimistic_find(const struct inode *i, const struct fs_op *op);
 
-/* Grant the LOCK `op` to thread `tid`, for the version in `file`, which is the result of a GETATTR or of a
- * READ at offset 0. Errors: -ENOLCK. */
+/* Grant the LOCK `op` to thread `tid`, and tie it to the version of the file in `file`. `file` is the result of a
+ * GETATTR, or of a READ at offset 0. Returns -ENOLCK if the inode has too many locks. */
 int optimistic_add(struct mount *m, struct file *f, pid_t tid, const struct fs_op *op,
                    const struct fs_result *file);
 /* After a handover: add a lock that the previous raftfs process has granted. It becomes the oldest lock
@@ -45,7 +49,7 @@ void optimistic_unlock(struct mount *m, struct inode *i, const struct fs_op *op)
 /* Release the locks that were taken through `f`. */
 void optimistic_end_file(struct mount *m, const struct file *f);
 
-/* Whether the caller of `r` holds a lock of r->inode. */
+/* Whether the caller of `r` holds an optimistic lock on r->inode. */
 bool optimistic_is_holder(const struct request *r);
 
 /* If the caller of `r` holds a lock and `res` has another version of the file, replace `res` by the

@@ -1,4 +1,4 @@
-/* Keeps the kernel's pages of files current. */
+/* Removes outdated pages of files from the kernel's page cache. */
 #include "pages.h"
 
 #include <errno.h>
@@ -13,12 +13,14 @@
 #include "../../src/model/object.h"
 
 #define CHECK_MS_MIN 1u
-/* The longest time for which the mount delays another host's change while it removes pages. A limit is
- * needed because the kernel must first write a dirty page back, and the leader queues that write behind
- * the delayed change. */
+/* The mount delays another host's change by at most this long while it removes the file's pages from the kernel.
+ * Without a limit, that could deadlock: the kernel first writes a dirty page back, and the leader queues that write
+ * behind the delayed change. */
 #define HOLD_MS_MAX    100u
 #define PROBE_EVERY_MS 10u
-#define PROBE_MS_MAX   1500u /* longer than a change can wait for the cache lease of a dead mount */
+/* Reads of pages wait at most this long for a change of access rights. That is longer than the leader can delay the
+ * change for the cache lease of a dead mount. */
+#define PROBE_MS_MAX 1500u
 
 static void wake_up(struct mount *m)
 {
@@ -43,8 +45,8 @@ void pages_tell_size(struct mount *m, struct inode *i, uint64_t size)
 	i->kernel_size = size;
 }
 
-/* Notify the kernel once of each growth of the file, even if a reply has already had that size. The
- * kernel silently ignores the size in a reply if the inode was invalidated since the request. */
+/* Tell the kernel once about each growth of the file, even if a reply has already contained the new size. The kernel
+ * silently ignores the size in a reply if the inode was invalidated since the request. */
 static void tell_checked_size(struct mount *m, struct pages *p, uint64_t size)
 {
 	if (size > p->checked_size && size == p->inode->kernel_size)
@@ -65,14 +67,15 @@ void pages_note_removed(struct mount *m)
 
 static void start_removing(struct mount *m, struct pages *p)
 {
-	rfs_check(m->pages.removing == 0); /* the shell removes the pages of one file at a time */
+	/* The pages of only one file are removed at a time. */
+	rfs_check(m->pages.removing == 0);
 	p->must_remove = false;
 	p->version = 0;
 	m->pages.removing = p->inode->ino;
 	m->shell->kernel.remove_pages(m);
 }
 
-/* ---- finding changes ---- */
+/* ---- polling files for changes ---- */
 
 static bool is_unreadable(const struct request *r, int code)
 {
@@ -110,8 +113,8 @@ static void start_check(struct mount *m, struct pages *p, uint64_t now)
 	};
 
 	rfs_check(!p->is_checking);
-	/* Poll a file in the history with a READ, because its attributes stay readable when its contents
-	 * are destroyed. */
+	/* Poll an old version of a file with a READ instead of a GETATTR. Its attributes stay readable after `raftctl
+	 * destroy` has erased its contents. */
 	if (past_has(m, a.ino))
 		a.op = (struct fs_op){.kind = FS_OP_READ, .ino = a.ino, .range = {.size = 1}};
 	p->is_checking = true;
@@ -129,8 +132,9 @@ static bool has_object(struct mount *m, uint64_t ino)
 	return client_answer_cached(m->client, &getattr, &res);
 }
 
-/* After the leader has revoked all objects for a change of rights, it grants none until it has applied
- * that change. So once the root's attributes are cached again, reads of pages can continue. */
+/* Before a change of access rights, the leader revokes all that mounts have cached, and allows no caching until it has
+ * applied the change. So once the root's attributes are in the cache again, the change is applied, and reads of pages
+ * can continue. */
 static void on_probe_result(void *ctx, const struct fs_result *res)
 {
 	struct mount *m = mount_of_session(ctx);
@@ -147,8 +151,8 @@ static void on_probe_result(void *ctx, const struct fs_result *res)
 	wake_up(m);
 }
 
-/* While reads of pages wait for a change of rights, poll the attributes of the cluster's root, which
- * every certificate may read. Returns when to call again. */
+/* While reads of pages wait for a change of access rights, poll the attributes of the cluster's root, which every
+ * certificate may read. Returns the time of the next poll, or UINT64_MAX if none must be scheduled. */
 static uint64_t probe_if_due(struct mount *m, uint64_t now)
 {
 	const struct fs_op op = {
@@ -317,8 +321,10 @@ void pages_note_written(const struct mount *m, struct inode *i, const struct fs_
 	rfs_check(p != NULL && res->err == 0);
 	if (p->version == res->value)
 		p->version = res->attr.version;
+	/* A page was dirtied again during the removal, so the kernel has kept it. Version 1 makes the next check treat
+	 * it as outdated. */
 	else if (p->version == 0 && m->pages.removing != i->ino)
-		p->version = 1; /* a page was changed again, and stayed */
+		p->version = 1;
 }
 
 /* ---- start and end ---- */

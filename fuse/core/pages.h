@@ -1,47 +1,51 @@
-/* mmap(2), sendfile(2) and splice(2) use the kernel's pages even with direct I/O, and the kernel
- * never asks whether a page is still current. So the mount removes the pages of a file that changes:
- *   - The mount holds the file's inode as an object of its cache lease. When the leader revokes it, the
- *     mount removes the pages first, and then confirms. So no change is acknowledged before that.
- *   - The mount also polls the file's version, less often the longer it stays the same. Its cache
- *     answers that while the lease covers the inode. At other times, the polling finds the changes.
- *   - Before a change of rights, the leader revokes all objects. The mount then removes all pages,
+/* mmap(2), sendfile(2) and splice(2) use the kernel's page cache even with direct I/O, and the kernel never asks
+ * whether a page is still current. So the mount removes the pages of a file that changes:
+ *   - The mount's cache lease covers the file. Before a change, the leader revokes the lease for that file. The mount
+ *     removes the pages first, and then confirms. So no change is acknowledged before that.
+ *   - The mount also polls the file's version, less often the longer it stays the same. While the lease covers the
+ *     file, the mount's cache answers these polls. At other times, they find the changes.
+ *   - Before a change of access rights, the leader revokes the lease for all files. The mount then removes all pages,
  *     and gives the kernel no new ones until the change is applied.
- *   - No lease covers a file in the history. The mount removes its pages when a read fails.
- * The kernel cuts a page at the size that it knows, so the mount also tells it when a file grows. */
+ *   - No lease covers an old version of a file. The mount removes its pages when a read fails.
+ * The kernel shows no data beyond the file size that it knows, so the mount also tells it when a file grows. */
 #ifndef RFS_FUSE_PAGES_H
 #define RFS_FUSE_PAGES_H
 
 #include "pages_state.h"
 
-/* The longest time for which pages can be old without a cache lease. */
+/* The longest pause between two polls of a file's version. Without a cache lease, the kernel's pages can be outdated
+ * for this long. */
 #define PAGES_CHECK_MS_MAX 500u
 
 void pages_start(struct mount *m);
-void pages_check(struct mount *m); /* MOUNT_TIMER_PAGES is due */
-/* Call this when the client has dropped an object from its cache; see client_on_drop(). */
+/* Poll the files that are due, and remove outdated pages. Call this when MOUNT_TIMER_PAGES expires. */
+void pages_check(struct mount *m);
+/* Call this when the client has dropped an inode or a name from its cache (client_on_drop()). `is_revoked` means that
+ * another host's change waits until this mount has confirmed that. */
 void pages_note_dropped(struct mount *m, uint64_t object, bool is_revoked);
-/* The shell calls this when it has finished mount_kernel.remove_pages(). */
+/* Call this when the removal that mount_kernel.remove_pages() has started is finished. */
 void pages_note_removed(struct mount *m);
 
 /* Make the kernel believe that the file has at least `size` bytes. */
 void pages_tell_size(struct mount *m, struct inode *i, uint64_t size);
-/* Call this before the reply to a GETATTR. If the file has grown, this notifies the kernel directly,
- * because the kernel ignores the size in the reply if pages are removed meanwhile. Returns false while
- * outdated pages remain: a larger size would show the zeros at their end as data. */
+/* Call this before the reply to a GETATTR. If the file has grown, this sends the new size to the kernel in a message of
+ * its own, because the kernel ignores the size in the reply if pages are removed meanwhile. Returns false, and sends
+ * nothing, while the kernel still has outdated pages: with a larger size, it would show the zeros at their end as
+ * data. */
 bool pages_try_growing(struct mount *m, struct inode *i, const struct fs_attr *attr);
-/* The flags for a READ of pages. */
+/* Returns the flags for a READ that fills the kernel's page cache: FS_F_LEASED, if the cluster supports it. */
 uint32_t pages_read_flags(const struct mount *m);
-/* Whether the leader has just revoked the inode for a change. The result of a READ of pages would then
- * be outdated at once, so the caller should read again. */
+/* Whether the leader has just revoked this mount's cache lease for the inode, so that a change is about to follow.
+ * Pages that were just read would be outdated at once, so the caller should read them again. */
 bool pages_expect_change(struct mount *m, const struct inode *i);
 /* Call this when an empty file is opened for reading. The mount then polls its size, because the kernel
  * asks for no page until it learns that the file has grown. */
 void pages_note_empty(struct mount *m, struct inode *i);
-/* Call this when the file is opened with O_TRUNC. The kernel then drops its size and its pages by
- * itself. The mount must not remove them again, because the kernel would then ignore the size in the
- * reply to a concurrent READ. */
+/* Call this when the file is opened with O_TRUNC. The kernel then sets the size to 0 and drops the pages by itself. The
+ * mount must not remove them a second time, because the kernel would then ignore the size in the reply to a concurrent
+ * READ. */
 void pages_note_truncated(struct inode *i);
-/* Call this before the kernel gets `size` bytes at `offset` as pages, with the data of `res`. */
+/* Call this before the reply that fills `size` bytes of the kernel's page cache at `offset` with the data of `res`. */
 void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t size,
                      const struct fs_result *res);
 /* Call this if the kernel may have pages of an unknown version. A write(2) without direct I/O fills

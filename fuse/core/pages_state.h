@@ -5,15 +5,18 @@
 #include "mount_state.h"
 #include "clean_pages.h"
 
-/* Exists from the first page that the kernel reads until the inode's last open file ends. */
+/* An inode has this struct from the first page that the kernel reads until its last open file is released. */
 struct pages {
 	struct inode *inode;
-	uint64_t version; /* the file's version in the oldest page; 0: the kernel has no pages */
-	bool is_writable; /* the file was open for reading and writing: a mapping may change it */
-	bool was_read;    /* the kernel has read a page; see also pages_note_empty() */
+	/* The version of the file from which the oldest cached page comes, or 0 if the kernel has no pages. */
+	uint64_t version;
+	/* The file was open for reading and writing, so a mapping may change its pages. */
+	bool is_writable;
+	/* The kernel has read a page. If false, the mount only polls the size of an empty file (pages_note_empty()). */
+	bool was_read;
 	bool must_remove;
 	bool is_checking;
-	uint64_t revoked_ms; /* when the leader last revoked the inode */
+	uint64_t revoked_ms; /* When the leader last revoked the cache lease for this inode. */
 	uint64_t check_at_ms, check_every_ms;
 	uint64_t checked_size; /* the file's size at the last check */
 	struct clean_pages clean_pages;

@@ -1,4 +1,4 @@
-/* Implements past_choice.h. */
+/* Parses the user's name for a state in the history, and explains why the history does not have it. */
 #include "past_choice.h"
 
 #include <errno.h>

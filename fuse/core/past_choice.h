@@ -1,26 +1,29 @@
-/* Finds the point that a user's text (model/when.h) means, for .raft/history and for -o at=. The caller
- * sends the operations. Messages in `err` do not repeat the text. */
+/* Finds the history point (a past state of all files) that the user means by a time, a log index or a snapshot's name
+ * (model/when.h). .raft/history and -o at= use this. The caller sends the operations to the cluster. Messages in `err`
+ * do not repeat the user's text. */
 #ifndef RFS_FUSE_PAST_CHOICE_H
 #define RFS_FUSE_PAST_CHOICE_H
 
 #include "../../src/base/err.h"
 #include "../../src/model/exact.h"
 
-/* Parse the user's name for a point. `out` borrows `text`. Errors: -ENOENT. */
+/* Parse `text` as a time, a log index or the name of a snapshot. `out` borrows `text`. Returns -ENOENT if it is none of
+ * these. */
 int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct rfs_err *err);
 
 /* Returns 0 if a cluster with this protocol version can have a history, and otherwise -EOPNOTSUPP. */
 int past_choice_check_version(uint32_t version, struct rfs_err *err);
 
-/* Read the result of when_find_op(), from a cluster with this protocol version. Returns 1 if the caller
- * must continue with a search (model/exact.h). Errors: -ENOENT: the point does not exist; RFS_ENOTKEPT:
- * the tree at this index was not kept. Other errors of `res`, and RFS_EPROTO, are returned without a
- * message. If res->err is RFS_ENOTKEPT, the caller should send FS_OP_PAST_LIST for
- * past_choice_explain(). */
+/* Read the cluster's answer to when_find_op() into *found. `version` is the cluster's protocol version. Returns 0 if
+ * *found is the wanted history point, or 1 if the caller must continue with a search (model/exact.h).
+ *
+ * Returns -ENOENT if the snapshot or index does not exist, and RFS_ENOTKEPT if the tree at this index was not kept.
+ * Other errors of `res`, and RFS_EPROTO, are returned without a message. If res->err is RFS_ENOTKEPT, the caller should
+ * send FS_OP_PAST_LIST, and pass the result to past_choice_explain(). */
 int past_choice_take(const struct when *w, uint32_t version, const struct fs_result *res,
                      struct past_point *found, struct rfs_err *err);
 
-/* Say why the history has no point that is old enough, from the result of FS_OP_PAST_LIST. */
+/* Write into `err` why the history does not reach back to the wanted time. `list` is the result of FS_OP_PAST_LIST. */
 void past_choice_explain(const struct fs_result *list, struct rfs_err *err);
 
 #endif

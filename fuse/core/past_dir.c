@@ -1,4 +1,4 @@
-/* Looks up and lists the points in .raft/history. */
+/* Serves lookups and listings of .raft/history, whose entries are past states of the tree (history points). */
 #include "past_dir.h"
 
 #include <errno.h>
@@ -20,7 +20,7 @@ static void format_index(char text[INDEX_TEXT_BYTES], uint64_t index)
 	(void)snprintf(text, INDEX_TEXT_BYTES, "%llu", ull(index));
 }
 
-/* ---- links ---- */
+/* ---- symbolic links from a time to a log index ---- */
 
 void past_dir_readlink(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 {
@@ -36,7 +36,7 @@ void past_dir_readlink(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 
 /* ---- errors ---- */
 
-/* Reply with `code`. A message in `why` goes to .raft/last_error. */
+/* Reply with the error `code`. If `why` has a message, also write that to .raft/last_error. */
 static void refuse_call(struct request *r, int code, const struct rfs_err *why)
 {
 	if (why->code != 0)
@@ -45,9 +45,9 @@ static void refuse_call(struct request *r, int code, const struct rfs_err *why)
 	request_reply_code(r, reply_errno(code, false));
 }
 
-/* Reply with `code`. A missing name goes to .raft/last_error only if it begins with a digit. The prompt
- * of a shell looks for .git and HEAD in all directories above the working directory, and would otherwise
- * replace the user's last error. */
+/* Fail a lookup with `code`. A name that does not exist is reported in .raft/last_error only if it begins with a digit.
+ * Shell prompts look for .git and HEAD in all directories above the working directory, and these lookups would
+ * otherwise replace the user's last error. */
 static void refuse_point(struct request *r, int code, const struct rfs_err *why)
 {
 	if (code == -ENOENT && (r->name[0] < '0' || r->name[0] > '9'))
@@ -67,9 +67,8 @@ static void continue_with(struct request *r, struct fs_op op, request_done done)
 	request_start(r->mount, request_take(r), &next);
 }
 
-/* Returns `op`, or a STATFS as a substitute if the cluster seems too old for it. An older node does not
- * know the operations of the history. But the client learns the cluster's version only from a reply, so
- * it must send some read first. */
+/* Returns `op`, or a STATFS instead if the cluster seems too old to have a history. An old node does not know `op`. But
+ * the client may just not have learned the cluster's protocol version yet, and the reply to the STATFS shows it. */
 static struct fs_op first_op(const struct mount *m, struct fs_op op)
 {
 	return client_protocol_version(m->client) >= FS_VERSION_0_2
@@ -77,8 +76,8 @@ static struct fs_op first_op(const struct mount *m, struct fs_op op)
 	               : (struct fs_op){.kind = FS_OP_STATFS};
 }
 
-/* If `res` answers the STATFS from first_op(), send the real operation `op`, or refuse the call if the
- * cluster is too old. Returns false for any other result. */
+/* If `res` answers the STATFS that first_op() has sent to learn the protocol version, continue with the real operation
+ * `op`, or fail the call if the cluster is too old. Returns false if `res` answers another operation. */
 static bool continue_after_version(struct request *r, const struct fs_result *res, struct fs_op op)
 {
 	struct rfs_err why = {0};
@@ -120,7 +119,7 @@ static void too_old_done(struct request *r, const struct fs_result *res)
 	refuse_call(r, why.code, &why);
 }
 
-/* "now" is a time, although the cluster finds it like an index. */
+/* Whether the user has named a time. "now" counts as one, although it is sent to the cluster as the index PAST_NOW. */
 static bool is_time(const struct when *w)
 {
 	return w->by == PAST_BY_DATE || (w->by == PAST_BY_INDEX && w->value == PAST_NOW);
@@ -147,16 +146,16 @@ static void search_done(struct request *r, const struct fs_result *res)
 		refuse_call(r, rc, &(struct rfs_err){0});
 }
 
-/* The base of the inode numbers in a point's tree (past_inodes.h). It changes when the cluster goes back
- * to an older state, because the same index may then mean another point (lost_inodes.h). */
+/* Returns the offset that is added to the inode numbers in the tree of a history point (past_inodes.h). The offset
+ * changes when the cluster goes back to an older state, because the same log index may then mean other files. */
 static uint64_t base_of(const struct mount *m, uint64_t point, const char *name)
 {
 	return past_base_of(point + (m->kernel_inodes.n_losses << ALIAS_SHIFT), name);
 }
 
-/* Continue a lookup in .raft/history with the point that the cluster has found. The name may mean a
- * moment between two points, and the lookup does not know which files the caller wants. So it succeeds,
- * and each file later either shows its contents of that moment or fails (model/exact.h). */
+/* Continue a lookup in .raft/history with the history point that the cluster has found. The name may mean a moment
+ * between two kept points. The lookup succeeds anyway, because it cannot know which files the caller wants. Each file
+ * later either shows its contents of that moment, or fails (model/exact.h). */
 static void point_found_done(struct request *r, const struct fs_result *res)
 {
 	struct rfs_err why = {0};
@@ -196,10 +195,12 @@ static void bad_name_done(struct request *r, const struct fs_result *res)
 
 void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
 {
-	struct request_args a = {.done = bad_name_done,
-	                         .handles_errors = true,
-	                         .name = fs_str_of(name),
-	                         .offset = m->shell->date_ns(m)}; /* for relative times */
+	struct request_args a = {
+	        .done = bad_name_done,
+	        .handles_errors = true,
+	        .name = fs_str_of(name),
+	        /* `offset` carries the current time, from which names such as "2h-ago" count back. */
+	        .offset = m->shell->date_ns(m)};
 	const uint64_t walked =
 	        past_walks_find(&m->walks, fuse_req_ctx(req)->pid, name, mount_now_ms(m));
 	struct when w;
@@ -236,9 +237,9 @@ static void add_point(const struct mount *m, struct buf *entries, const struct p
 	fs_dirent_put(entries, &d);
 }
 
-/* Add a result to the listing: first the snapshots, and then the points. The point of the present tree
- * (PAST_PENDING) is omitted, because the history may not keep it after the next change. args.offset is
- * the next cookie. */
+/* Add the cluster's answer to the listing of .raft/history. The first request lists the snapshots, and the second the
+ * latest history points. The point of the present tree (PAST_PENDING) is omitted, because the history may drop it at
+ * the next change. args.offset is the directory offset for the next entry. */
 static void points_listed_done(struct request *r, const struct fs_result *res)
 {
 	const struct fs_op names = {.kind = FS_OP_PAST_LIST, .flags = FS_F_NAMES},

@@ -1,4 +1,4 @@
-/* Numbers the inodes in the history, and decides which requests for them are allowed. */
+/* Gives old versions of files their own inode numbers, and decides which requests for them are allowed. */
 #include "past_inodes.h"
 
 #include <errno.h>
@@ -23,10 +23,10 @@ bool past_refuse_change(fuse_req_t req, uint64_t ino)
 	return true;
 }
 
-/* ---- numbers ---- */
+/* ---- inode numbers ---- */
 
-/* The point is hashed before it becomes the seed. Otherwise two nearby points with similar short names
- * could get the same base. */
+/* Hash the log index `point` before it is used as the seed. Otherwise two nearby indexes with similar short names could
+ * give the same result. */
 uint64_t past_base_of(uint64_t point, const char *name)
 {
 	return XXH3_64bits_withSeed(name, strlen(name), XXH3_64bits(&point, sizeof(point))) |
@@ -68,7 +68,7 @@ int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op, uint64_t 
 	rfs_check(past_has_op(m, op));
 	if (!fs_op_has(op->kind, FS_READS_PAST))
 		return -EROFS;
-	/* An older cluster may have been restored at the same addresses. */
+	/* The cluster may have no history any more, if an older release was restored at the same addresses. */
 	if (client_protocol_version(m->client) < FS_VERSION_0_2)
 		return -ESTALE;
 	op->flags &= ~(uint32_t)FS_F_LEASED;

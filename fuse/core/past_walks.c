@@ -1,4 +1,4 @@
-/* Implements past_walks.h. */
+/* Remembers for each thread which history point a relative time such as "2h-ago" has led to. */
 #include "past_walks.h"
 
 #include <string.h>
@@ -9,7 +9,7 @@ static bool is_walking(const struct past_walk_of_thread *w, uint64_t now_ms)
 	return w->first_dir != 0 && now_ms - w->used_ms < PAST_WALK_IDLE_MS;
 }
 
-/* Returns the slot of the thread's walk for this time, or PAST_WALKS_MAX if there is none. */
+/* Returns the index of the entry for thread `tid` and the time with this hash, or PAST_WALKS_MAX if there is none. */
 static size_t find_walk(const struct past_walks *all, pid_t tid, uint64_t time_hash)
 {
 	size_t i = 0;
@@ -19,7 +19,8 @@ static size_t find_walk(const struct past_walks *all, pid_t tid, uint64_t time_h
 	return i;
 }
 
-/* Prefer a slot without a walk, and then the least recently used one. */
+/* Choose the entry to overwrite. Prefer one whose thread is not traversing a tree, and then the least recently used
+ * one. */
 static size_t choose_slot(const struct past_walks *all, uint64_t now_ms)
 {
 	size_t best = 0;
@@ -47,7 +48,8 @@ void past_walks_note_found(struct past_walks *all, pid_t tid, const char *time, 
 	const uint64_t time_hash = XXH3_64bits(time, strlen(time));
 	const size_t i = find_walk(all, tid, time_hash);
 
-	if (tid != 0) /* threads of other PID namespaces cannot be told apart */
+	/* All threads of other PID namespaces have the id 0, so they cannot be told apart. */
+	if (tid != 0)
 		all->at[i < PAST_WALKS_MAX ? i : choose_slot(all, now_ms)] =
 		        (struct past_walk_of_thread){tid, time_hash, point, 0, now_ms};
 }

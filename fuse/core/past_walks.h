@@ -1,9 +1,10 @@
-/* Keeps the meaning of a time in .raft/history while a program walks through its tree.
+/* Keeps a name such as .raft/history/2h-ago pointing to the same past state while a program traverses the tree below
+ * it.
  *
- * `cp -r` and `diff -r` open each file by its whole path, so the kernel looks up "2h-ago" again for
- * each file, and that time moves. So once a thread has listed a directory of a point that it has found
- * by a time, this time leads to the same point for this thread. The walk ends when the thread has not
- * used the point for PAST_WALK_IDLE_MS, or opens the first directory again. */
+ * `cp -r` and `diff -r` open each file by its whole path, so the kernel looks up "2h-ago" again for each file, and that
+ * time moves. A *walk* begins when a thread lists a directory below such a name. From then on, the name leads this
+ * thread to the same history point. The walk ends when the thread has not read that tree for PAST_WALK_IDLE_MS, or
+ * opens the first directory again. */
 #ifndef RFS_FUSE_PAST_WALKS_H
 #define RFS_FUSE_PAST_WALKS_H
 
@@ -17,7 +18,9 @@
 struct past_walk_of_thread {
 	pid_t tid;
 	uint64_t time_hash, point;
-	uint64_t first_dir; /* the kernel's inode; 0: the thread has not listed a directory yet */
+	/* The kernel's inode number of the first directory that the thread has listed, or 0 if it has listed none
+	 * yet. */
+	uint64_t first_dir;
 	uint64_t used_ms;
 };
 
@@ -26,19 +29,20 @@ struct past_walks {
 	struct past_walk_of_thread at[PAST_WALKS_MAX];
 };
 
-/* Returns the point that `time` means during the thread's walk; 0: there is no such walk, so the cluster
- * must find the point. */
+/* If thread `tid` is traversing the tree below the name `time`, such as "2h-ago", returns the history point at which it
+ * began. Otherwise returns 0, and the cluster must resolve the time. */
 uint64_t past_walks_find(const struct past_walks *all, pid_t tid, const char *time,
                          uint64_t now_ms);
-/* Remember that the cluster has found `point` when thread `tid` looked up `time`. */
+/* Remember that the cluster has resolved the name `time`, such as "2h-ago", to the history point `point` for thread
+ * `tid`. */
 void past_walks_note_found(struct past_walks *all, pid_t tid, const char *time, uint64_t point,
                            uint64_t now_ms);
-/* Record that thread `tid` reads in the tree of `point`, which keeps its walk alive. `listed_dir`: the
- * directory that it lists, or 0. */
+/* Record that thread `tid` is still reading the tree of the history point `point`, so that its relative time keeps
+ * leading there. `listed_dir` is the directory that the thread lists, or 0 for other reads. */
 void past_walks_note_use(struct past_walks *all, pid_t tid, uint64_t point, uint64_t listed_dir,
                          uint64_t now_ms);
-/* Call this when thread `tid` opens `dir`. Returns true if a walk of that thread began there. That walk
- * ends, and its time must be looked up again. */
+/* Call this when thread `tid` opens the directory `dir`. If the thread began its last traversal there, it is starting a
+ * new one. Then this returns true, and a relative time in the path must be resolved again. */
 bool past_walks_end_at(struct past_walks *all, pid_t tid, uint64_t dir);
 
 #endif

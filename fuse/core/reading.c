@@ -6,7 +6,9 @@
 /* A file of up to this size is always fetched whole. That costs less than asking /proc whether the
  * caller uses pread(2). */
 #define CHEAP_BYTES 65536u
-#define END_KEPT_MS 100u /* see needs_current() */
+/* If /proc hides the caller, the mount still reports the old end of a file for this long after it fetched the file
+ * (needs_current()). */
+#define END_KEPT_MS 100u
 
 void reading_end(struct mount *m, struct reading *r)
 {
@@ -33,10 +35,9 @@ static enum process_answer reads_at_offset(const struct read_call *c)
 	return c->mount->shell->processes->reads_at_offset(c->mount, c->tid, c->ino);
 }
 
-/* Whether a read that continues the kept version must get the current one instead, because it is a
- * pread(2). If /proc hides the caller, any read may be a pread(2). The only exception is then the read
- * at the end of a version that was just fetched, so that cat(1) does not append the rest of a longer
- * version. */
+/* Whether a read that seems to continue a sequential read is a pread(2), which must get the current version of the file
+ * instead of the kept one. If /proc hides the caller, assume that it is. But make an exception for the read at the end
+ * of a version that was just fetched, so that cat(1) does not append the rest of a longer version. */
 static bool needs_current(const struct read_call *c)
 {
 	const enum process_answer answer = reads_at_offset(c);
@@ -56,7 +57,7 @@ static bool continues(const struct read_call *c)
 	       !has_locked_since(c);
 }
 
-/* The part of `data`, which begins at offset 0, that the call asks for. */
+/* Returns the range that the read(2) asks for, cut out of `data`, which holds the file from offset 0. */
 static struct read_reply part_of(const struct read_call *c, const uint8_t *data, size_t len)
 {
 	if (c->offset >= len)
@@ -77,7 +78,7 @@ static enum read_step reply_with_kept(const struct read_call *c, struct read_rep
 	return READ_REPLY;
 }
 
-/* Reply from `res`, which begins at offset 0, and keep it if it is the whole file. */
+/* Reply from `res`, which holds the file from offset 0. If it holds the whole file, keep it for the following reads. */
 static enum read_step reply_with_new(const struct read_call *c, const struct fs_result *res,
                                      struct read_reply *reply)
 {

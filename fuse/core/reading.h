@@ -14,20 +14,23 @@
 
 #include "mount_state.h"
 
-/* The limit for all file contents that a mount keeps for its readers. Beyond it, an open file keeps no
- * version. */
+/* The limit for all copies of file contents that a mount keeps for sequential readers. When it is reached, further open
+ * files get no copy. */
 #define READING_TOTAL_BYTES_MAX (256u << 20)
 
 struct reading {
-	uint64_t version; /* 0: nothing is kept */
+	uint64_t version; /* version of the file in `bytes`; 0: nothing is kept */
 	struct buf bytes;
-	uint64_t next;       /* offset after the last read */
-	uint64_t locks_seq;  /* mount->locks_seq when the version was fetched */
-	uint64_t fetched_ms; /* 0 after a handover */
+	uint64_t next; /* offset after the last read */
+	/* The value of mount->locks_seq when the file was fetched. A thread that has taken a lock since then must get
+	 * the current version. */
+	uint64_t locks_seq;
+	/* When the file was fetched, or 0 if an earlier raftfs process did that. */
+	uint64_t fetched_ms;
 	bool is_outdated;
 };
 
-/* One read(2). */
+/* The arguments of one read(2). */
 struct read_call {
 	struct mount *mount;
 	struct reading *reading;
@@ -36,9 +39,10 @@ struct read_call {
 };
 
 enum read_step {
-	READ_PART,  /* request the range of the call */
-	READ_WHOLE, /* request FS_READ_BYTES_MAX from offset 0 */
-	READ_CHECK, /* request the attributes, which fails if the mount has lost its right to read */
+	READ_PART,  /* fetch the range that the read(2) asks for */
+	READ_WHOLE, /* fetch the whole file, up to FS_READ_BYTES_MAX */
+	/* Fetch only the attributes, to check that the mount still has the right to read the file. */
+	READ_CHECK,
 	READ_REPLY,
 };
 
@@ -47,13 +51,13 @@ struct read_reply {
 	size_t len;
 };
 
-/* Each function returns the next step. With READ_REPLY, *reply is valid until the next call, and
- * may point into `res`. `file_size`: the size that the file probably has. */
+/* Both functions return what the caller must do next for the read(2). After READ_REPLY, *reply has the data; it is
+ * valid until the next call, and may point into `res`. `file_size` is the size that the file probably has. */
 enum read_step reading_begin(const struct read_call *c, uint64_t file_size);
 enum read_step reading_take_result(const struct read_call *c, enum read_step step,
                                    const struct fs_result *res, struct read_reply *reply);
 
-/* Drop the kept version. */
+/* Free the copy of the file's contents that `r` keeps. */
 void reading_end(struct mount *m, struct reading *r);
 
 /* Call this when thread `tid` has locked any file. Its next reads then get the current version of each

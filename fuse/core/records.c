@@ -1,10 +1,10 @@
-/* Describes the fields of each record of a saved core. */
+/* Lists the fields of each record in which a mount saves its state for the next raftfs process. */
 #include "records.h"
 
-/* An int, a pid_t or an enum. */
+/* Describes a member of type int, pid_t or an enum as a field of 32 bits. */
 #define FIELD_INT(m) FIELD_(FIELD_U32, m, sizeof(uint32_t), 0, NULL)
 
-/* A struct fs_attr, as the 15 fields from 32 on. */
+/* Lists the 15 members of the struct fs_attr `a` as the fields with numbers from 32 on. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `a` is the name of a member */
 #define ATTR_FIELDS(a)                                                                             \
 	[32] = FIELD(a.ino), FIELD(a.version), FIELD(a.size), FIELD(a.blocks), FIELD(a.rdev),      \

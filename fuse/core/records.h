@@ -1,8 +1,8 @@
-/* The format of a saved core (saved_core.h): a sequence of records. Each is one byte, its enum
- * record_kind, and an item of a list (base/fields.h).
+/* The format in which a mount saves its state for the next raftfs process (saved_core.h). It is a sequence of records.
+ * Each record is one byte for its enum record_kind, followed by a list item as in base/fields.h.
  *
- * Later releases read this format, so never reuse the number of a kind or a field. A reader ignores
- * an unknown field, and refuses an unknown kind. Times are those of the host's monotonic clock. */
+ * Later releases read this format, so never reuse the number of a kind or a field. A reader ignores an unknown field,
+ * and refuses an unknown kind. Times are those of the host's monotonic clock. */
 #ifndef RFS_FUSE_RECORDS_H
 #define RFS_FUSE_RECORDS_H
 
@@ -12,7 +12,8 @@
 #include "pages.h"
 #include "../../src/base/fields.h"
 
-/* A record that belongs to an inode or a file follows the record of that inode or file. */
+/* The comments name the struct that each record stores; "bytes" means a struct saved_bytes. Records about an inode or
+ * an open file, such as its locks, follow the RECORD_INODE or RECORD_FILE of that inode or file. */
 enum record_kind {
 	RECORD_MOUNT = 1,               /* struct mount */
 	RECORD_ROOT_ACL = 2,            /* bytes */
@@ -24,27 +25,35 @@ enum record_kind {
 	RECORD_WALK = 8,                /* struct past_walk_of_thread */
 	RECORD_REMOVED_FILE = 9,        /* struct removed_file */
 	RECORD_KERNEL_INODE = 10,       /* struct saved_kernel_inode */
-	RECORD_NAME = 11,               /* bytes; number: the inode; parent: its directory */
-	RECORD_INODE = 12,              /* struct inode */
-	RECORD_FILE = 13,               /* struct file; before the first inode: a plain file */
-	RECORD_FILE_TEXT = 14,          /* bytes */
-	RECORD_FILE_READING = 15,       /* bytes */
-	RECORD_LOCK = 16,               /* struct saved_lock */
-	RECORD_PAGES = 17,              /* struct pages */
-	RECORD_CLEAN_PAGE = 18,         /* bytes; number: the offset */
-	RECORD_REQUESTS = 19,           /* bytes; see resume.h */
-	RECORD_CLIENT = 20,             /* bytes; see client/handover.h. This is the last record. */
-	RECORD_TIMED_REPLY = 21,        /* struct timed_reply */
-	RECORD_HELD_REPLIES = 22,       /* bytes; only from 0.2.0: fuse/older/inherited_names.h */
-	RECORD_OPTIMISTIC_LOCK = 23,    /* struct saved_optimistic_lock */
+	/* The bytes of a file's name. `number` is its inode, and `parent` is its directory. */
+	RECORD_NAME = 11,
+	RECORD_INODE = 12, /* struct inode */
+	/* A struct file. It belongs to the preceding RECORD_INODE; if there is none, it is an open directory or a file
+	 * in .raft/. */
+	RECORD_FILE = 13,
+	RECORD_FILE_TEXT = 14,    /* bytes */
+	RECORD_FILE_READING = 15, /* bytes */
+	RECORD_LOCK = 16,         /* struct saved_lock */
+	RECORD_PAGES = 17,        /* struct pages */
+	/* The bytes of a page as the kernel got it (clean_pages.h). `number` is its offset in the file. */
+	RECORD_CLEAN_PAGE = 18,
+	RECORD_REQUESTS = 19, /* bytes: the unanswered requests (resume.h) */
+	/* The bytes of the client's state (client/handover.h). This is always the last record. */
+	RECORD_CLIENT = 20,
+	RECORD_TIMED_REPLY = 21, /* struct timed_reply */
+	/* The bytes of the replies that release 0.2.0 has delayed (fuse/older/inherited_names.h). Later releases do not
+	 * write this record. */
+	RECORD_HELD_REPLIES = 22,
+	RECORD_OPTIMISTIC_LOCK = 23, /* struct saved_optimistic_lock */
 };
 
 struct saved_bytes {
 	const uint8_t *p;
 	uint32_t len;
 	uint64_t number, parent;
-	/* Only in RECORD_CLIENT: see commands_save() and lost_locks.h. These are fields instead of
-	 * records, because an older release ignores an unknown field but refuses an unknown record. */
+	/* Only RECORD_CLIENT uses these two: the result of commands_save(), and the lines about lost locks in
+	 * .raft/status. They are fields instead of records, because an older release ignores an unknown field but
+	 * refuses an unknown record. */
 	struct fs_str commands, lost_lock_lines;
 };
 
@@ -55,16 +64,16 @@ struct saved_kernel_inode {
 
 struct saved_lock {
 	struct held_lock lock;
-	uint64_t handle; /* of lock.file */
+	uint64_t handle; /* identifies the open file lock.file */
 };
 
 struct saved_optimistic_lock {
 	struct optimistic_lock lock;
-	uint64_t handle; /* of lock.file */
+	uint64_t handle; /* identifies the open file lock.file */
 	struct fs_str copy;
 };
 
-/* The fields of the struct of a record. NULL: the kind is unknown. */
+/* Returns the description of the fields that a record of this kind stores, or NULL if the kind is unknown. */
 const struct fields *record_fields(unsigned kind);
 
 #endif

@@ -49,7 +49,8 @@ void removed_files_report(struct removed_files *l, const struct kernel_inodes *h
 {
 	uint64_t files_left = l->disks_full ? 0 : DOUBTFUL_FILES_MAX,
 	         bytes_left = DOUBTFUL_BYTES_MAX;
-	size_t first = l->n; /* the files that stay are collected from here to the end */
+	/* The loop collects the files that stay in the list at the end of the array, from this index on. */
+	size_t first = l->n;
 
 	for (size_t i = l->n; i-- > 0 && l->n - first < FS_IN_USE_MAX;) {
 		const struct removed_file f = l->at[i];

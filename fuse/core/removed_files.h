@@ -29,15 +29,16 @@ struct removed_files {
 };
 
 void removed_files_add_one(struct removed_files *l, struct removed_file f);
-/* Add the files in the result of FS_OP_IN_USE. Returns their number. */
+/* Add the removed files that the leader lists in its answer to FS_OP_IN_USE. Returns their number. */
 size_t removed_files_add(struct removed_files *l, const struct fs_result *res);
 
-/* Append the numbers of the files that the kernel holds to `inos`, in this machine's byte order. */
+/* Append the inode numbers of those removed files that the kernel still holds to `inos`, in this machine's byte
+ * order. */
 void removed_files_get_held(const struct removed_files *l, const struct kernel_inodes *held,
                             struct buf *inos);
 
-/* Append the files in use to the report `inos`, and forget all others. `is_pruned`: the kernel has
- * dropped the files that nobody uses. */
+/* Append the removed files that are still in use to the report `inos`, and drop all others from `l`. `is_pruned` says
+ * that the kernel has dropped the unused files from its cache, so that all files that it still holds are in use. */
 void removed_files_report(struct removed_files *l, const struct kernel_inodes *held,
                           struct inode_table *open, bool is_pruned, struct buf *inos);
 

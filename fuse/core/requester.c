@@ -1,4 +1,4 @@
-/* Implements requester.h. */
+/* Finds the user behind a request of the kernel, in /proc if the request does not name one. */
 #include "requester.h"
 
 #include <fcntl.h>

@@ -8,14 +8,16 @@
 
 #include "mount_state.h"
 
-#define REQUESTER_UNKNOWN ((uid_t)-1) /* has no privileges, and is no author */
+/* The user id if the user cannot be found out. It has no privileges, and the history records no user for its
+ * changes. */
+#define REQUESTER_UNKNOWN ((uid_t)-1)
 
 /* Returns the user and the group behind `req`, which must be unanswered. */
 struct requester requester_of(fuse_req_t req);
 /* Returns the id of the user behind `r`. */
 uid_t requester_uid(const struct request *r);
-/* Call this when `req` changes `i`. Read-only open files of `i` whose user is unknown get the user of
- * `req`, so that their later changes, such as UNLOCK, have an author. */
+/* Call this when `req` locks or removes the inode `i`. Read-only open files of `i` whose user is unknown get the user
+ * of `req`. The changes that the mount later sends for these files, such as an UNLOCK, then name a user. */
 void requester_adopt_files(fuse_req_t req, struct inode *i);
 
 #endif

@@ -1,4 +1,4 @@
-/* Saves the unanswered requests of a mount, and starts them again. */
+/* Saves the unanswered requests of a mount, and starts them again in the process that takes the mount over. */
 #include "resume.h"
 
 #include <linux/fuse.h>
@@ -13,7 +13,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/client/handover.h"
 
-/* Later releases read this format, so never reuse a number. */
+/* Later releases read this format, so never reuse the number of a field. */
 #define STRUCT saved_request
 static const struct field request_list[] = {
         [1] = FIELD_DATA(message, message_len),
@@ -47,10 +47,10 @@ static bool has_sent_change(const struct request *r)
 	return r->is_change && r->sent != NULL;
 }
 
-/* Whether the next process needs `r` in a handover. It needs all requests of the kernel. Of the mount's
- * own requests, it does not need reads, which it repeats by itself. Nor does it need an unsent
- * truncation, which it starts when a request depends on it. It does need a barrier, because that frees a
- * released file. */
+/* Whether `r` must be passed to the process that takes over the mount. All requests of the kernel must be, and most of
+ * the mount's own. The exceptions are the mount's own reads and unsent truncations, which the next process starts by
+ * itself when it needs them. An own request without an operation (a barrier) is passed on, because its end frees a
+ * closed file. */
 static bool must_move(const struct request *r)
 {
 	if (!r->own || has_sent_change(r) || request_is_barrier(r))
@@ -110,7 +110,8 @@ static void save_requests(const struct mount *m, bool with_sent_change, struct b
 	}
 }
 
-/* Opening a file in .raft/ waits for the nodes without a struct request. */
+/* Whether `k` opens a file in .raft/. Such a request has no struct request while it waits for the nodes, so it must be
+ * saved separately. */
 static bool opens_virtual_file(const struct kernel_message *k)
 {
 	struct fuse_in_header head;
@@ -128,7 +129,7 @@ void resume_save(const struct mount *m, struct buf *out)
 			save_with_message(out, (struct saved_request){0}, k);
 }
 
-/* ---- checking ---- */
+/* ---- checking a saved list ---- */
 
 static bool is_valid_message(const struct saved_request *s)
 {
@@ -171,7 +172,7 @@ bool resume_check(struct mount *m, struct reader list)
 	return !list.bad;
 }
 
-/* ---- starting again ---- */
+/* ---- starting the saved requests again ---- */
 
 /* Give libfuse a FUSE_INTERRUPT for a resumed request. The kernel sends only one for each request, and
  * the old process has already received it. */
@@ -190,7 +191,8 @@ static void repeat_interrupt(struct mount *m, struct fuse_session *session, uint
 static void repeat_message(struct mount *m, struct fuse_session *session,
                            const struct saved_request *s)
 {
-	struct fuse_in_header *head = mem_dup(s->message, s->message_len); /* aligns it */
+	/* Copy the message, because the saved bytes are not aligned. */
+	struct fuse_in_header *head = mem_dup(s->message, s->message_len);
 
 	messages_process(m, session, head, s->message_len);
 	m->resumed = NULL;
@@ -226,7 +228,8 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 	unsigned n_loaded = HASH_COUNT(m->inodes.by_ino);
 
 	rfs_check(m->resumed == NULL);
-	/* An inode without open files must stay until its requests have been started. */
+	/* Keep all loaded inodes alive until all requests have been started. An inode without open files could
+	 * otherwise be freed too early. */
 	HASH_ITER (hh, m->inodes.by_ino, i, next)
 		i->n_users++;
 	while (fields_next_item(&list, &request_fields, &s)) {
@@ -239,8 +242,8 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 	m->resumed = NULL;
 	rfs_check(!list.bad);
 	client_abandon_unadopted_locks(m->client);
-	for (i = m->inodes.by_ino; n_loaded-- > 0;
-	     i = next) { /* newer inodes come later in the table */
+	/* Release the loaded inodes again. They come first in the table, before those that the requests have added. */
+	for (i = m->inodes.by_ino; n_loaded-- > 0; i = next) {
 		rfs_check(i != NULL && i->n_users > 0);
 		next = i->hh.next;
 		i->n_users--;

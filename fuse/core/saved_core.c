@@ -1,4 +1,4 @@
-/* Writes the state of a core as records, and builds a core from them. */
+/* Writes a mount's state as records (records.h), and loads it in the process that takes the mount over. */
 #include "saved_core.h"
 
 #include <string.h>
@@ -22,7 +22,7 @@ static void put_bytes(struct buf *out, enum record_kind kind, const void *p, siz
 		put_record(out, kind, &(struct saved_bytes){.p = p, .len = (uint32_t)len});
 }
 
-/* Save what the mount remembers of the latest system calls of threads. */
+/* Save what the mount remembers about the latest system calls of each thread. */
 static void save_threads(const struct mount *m, struct buf *out)
 {
 	for (size_t k = 0; k < MOUNT_LOOKUPS; k++)
@@ -128,17 +128,17 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	buf_free(&part);
 }
 
-/* ---- loading. A function returns false if its record is invalid. ---- */
+/* ---- loading; each load_*() function returns false if its record is invalid ---- */
 
 struct loader {
 	struct mount *mount;
-	struct inode *inode; /* of the latest RECORD_INODE, or NULL */
-	struct file *file;   /* of the latest RECORD_FILE, or NULL */
+	struct inode *inode; /* the inode that was loaded last, or NULL */
+	struct file *file;   /* the open file that was loaded last, or NULL */
 	size_t n_walks;
 	struct reader requests, client;
 };
 
-/* The struct of any record except RECORD_MOUNT. */
+/* Has room for the decoded contents of any record except RECORD_MOUNT. */
 union record {
 	struct saved_bytes bytes;
 	struct last_lookup lookup;

@@ -5,15 +5,16 @@
 
 #include "mount_state.h"
 
-/* Append the state to `out`. Call this between two events. It changes nothing, so the mount can
- * continue. But once another core has begun with the state, `m` must get no further event. */
+/* Append the mount's state to `out`. Call this only from the event loop, and not while the mount is handling an event.
+ * It changes nothing, so the mount can continue. But once another process has begun to serve with this state, `m` must
+ * get no further event. */
 void saved_core_write(const struct mount *m, struct buf *out);
 
-/* Load a state into `m` and its client, between mount_init() and mount_begin(). Sends nothing.
- * *requests borrows from `state`, and is for resume_requests(), which must follow mount_begin().
- * m->inherited_replies also borrows from `state`.
- * After an error the client is unchanged, and `m` needs mount_free(). Errors: RFS_ECORRUPT;
- * RFS_EVERSION: a later release has added something; -EBUSY: the client has a session. */
+/* Load a saved state into `m` and its client. Call this between mount_init() and mount_begin(). It sends nothing. Pass
+ * *requests to resume_requests() after mount_begin(). Both *requests and m->inherited_replies point into `state`.
+ *
+ * Returns RFS_ECORRUPT if the state is invalid, RFS_EVERSION if it has a record of a later release, and -EBUSY if the
+ * client already has a session. After an error the client is unchanged, and the caller must call mount_free(). */
 int saved_core_load(struct mount *m, const void *state, size_t n, struct reader *requests,
                     struct rfs_err *err);
 

@@ -1,5 +1,6 @@
-/* All that the core of a mount (core.h) needs from its machine. raftfs implements it with libuv,
- * /dev/fuse and /proc (fuse/shell.c), and the simulator with a model of the kernel. */
+/* The interface through which the core of a mount (core.h), which does no I/O, uses its machine. An implementation is
+ * called a *shell*. raftfs has one with libuv, /dev/fuse and /proc (fuse/shell.c), and the simulator has one with a
+ * model of the kernel. */
 #ifndef RFS_FUSE_CORE_SHELL_H
 #define RFS_FUSE_CORE_SHELL_H
 
@@ -14,10 +15,10 @@ struct mount;
 
 enum mount_timer {
 	MOUNT_TIMER_REQUESTS,     /* checks whether a signal or a timeout must end a request */
-	MOUNT_TIMER_PAGES,        /* see pages.h */
-	MOUNT_TIMER_IN_USE,       /* see in_use.h */
-	MOUNT_TIMER_KERNEL_CACHE, /* see kernel_cache.h */
-	MOUNT_TIMER_WRITING,      /* see writing.h */
+	MOUNT_TIMER_PAGES,        /* polls files whose pages the kernel has cached */
+	MOUNT_TIMER_IN_USE,       /* reports which removed files are still in use */
+	MOUNT_TIMER_KERNEL_CACHE, /* waits for names in the kernel's cache to expire */
+	MOUNT_TIMER_WRITING,      /* reports which files are open for writing */
 };
 #define MOUNT_TIMERS 5u
 
@@ -25,16 +26,19 @@ enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
 enum caller_signals {
 	CALLER_CONTINUES, /* no signal asks the process to end, so it needs the reply */
-	CALLER_STOPS,     /* the process catches a pending SIGINT, SIGQUIT, SIGTERM or SIGHUP */
-	CALLER_KILLED,    /* a signal kills the process, so it never sees the reply */
-	CALLER_UNKNOWN,   /* the process has ended, or /proc does not show it */
+	/* The process has a pending SIGINT, SIGQUIT, SIGTERM or SIGHUP, and a handler for it. */
+	CALLER_STOPS,
+	CALLER_KILLED,  /* a signal kills the process, so it never sees the reply */
+	CALLER_UNKNOWN, /* the process has ended, or /proc does not show it */
 };
 
 enum available_route {
 	AVAILABLE_CLUSTER, /* send the operation to the cluster, as usual */
-	AVAILABLE_SOURCE,  /* call available_read() */
-	AVAILABLE_REFUSE,  /* fail with RFS_ENOQUORUM */
-	AVAILABLE_WAIT,    /* the mounted directory's inode is unknown: wait for on_change() */
+	/* Read from this host's own node or its copy of the files, which may be stale (available_read()). */
+	AVAILABLE_SOURCE,
+	AVAILABLE_REFUSE, /* fail the operation with RFS_ENOQUORUM */
+	/* Queue the operation until the inode of the mounted directory is known. */
+	AVAILABLE_WAIT,
 };
 
 struct requester {
@@ -43,7 +47,8 @@ struct requester {
 };
 
 struct thread_label {
-	uint64_t job; /* identifies the process session; never 0 */
+	/* Identifies the thread's process session, such as a terminal or a service. It is never 0. */
+	uint64_t job;
 	/* The name of the thread's program, unless the thread has renamed itself. */
 	char name[SOURCE_PROGRAM_BYTES];
 };
@@ -51,61 +56,68 @@ struct thread_label {
 /* Questions about the processes that use the mount. A thread's id is 0 if it belongs to another PID
  * namespace. */
 struct mount_processes {
-	/* Whether `tid` has a descriptor of the inode, with the access mode and the O_APPEND of
-	 * `flags`. Checks at most *budget descriptors, and subtracts them. */
+	/* Whether thread `tid` has the inode open with the same access mode and O_APPEND bit as in `flags`. Checks at
+	 * most *budget descriptors, and subtracts the number checked from *budget. */
 	enum process_answer (*has_descriptor)(const struct mount *m, pid_t tid, uint64_t ino,
 	                                      int flags, unsigned *budget);
 	/* Whether `tid` is a thread of the same process as `other`, or of one of its descendants. */
 	enum process_answer (*descends_from)(const struct mount *m, pid_t tid, pid_t other);
-	/* Get the process of `tid`, and the parent of this process. False: the thread is invisible. */
+	/* Get the process of `tid`, and the parent of that process. Returns false if /proc hides the thread. */
 	bool (*get_ids)(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent);
 	/* The id of the newest thread on this host; 0: unknown. Ids grow until they wrap around. */
 	pid_t (*newest)(const struct mount *m);
-	/* Whether `tid` has certainly handled its latest reply. Set *cpu_ns to 0 before the first call
-	 * for a reply. The shell keeps its own state there between the calls. */
+	/* Whether thread `tid` has certainly woken up and processed the mount's latest reply to it. Set *cpu_ns to 0
+	 * before the first call for a reply. The function keeps the thread's CPU time there between the calls. */
 	bool (*has_handled_reply)(const struct mount *m, pid_t tid, uint64_t *cpu_ns);
 
-	/* The following functions may only be asked about a thread that waits for a reply. */
+	/* Call the following functions only for a thread that is waiting for a reply of the mount. */
 	enum caller_signals (*signals)(const struct mount *m, pid_t tid);
-	bool (*is_exiting)(const struct mount *m, pid_t tid); /* it is inside exit(2) */
+	/* Whether the thread is in exit(2). */
+	bool (*is_exiting)(const struct mount *m, pid_t tid);
 	/* Whether the thread reads the inode at an explicit offset, as with pread(2) or io_uring,
 	 * instead of at the position of its descriptor. */
 	enum process_answer (*reads_at_offset)(const struct mount *m, pid_t tid, uint64_t ino);
-	bool (*opens_by_handle)(const struct mount *m, pid_t tid); /* in open_by_handle_at(2) */
+	/* Whether the thread is in open_by_handle_at(2). */
+	bool (*opens_by_handle)(const struct mount *m, pid_t tid);
 	/* The length that the thread has passed to copy_file_range(2); 0: unknown. */
 	uint64_t (*copy_length)(const struct mount *m, pid_t tid);
-	/* Get the thread's ids for file access. If they are unknown, `*who` does not change. */
+	/* Get the user and group with which the thread accesses files (fsuid and fsgid). If they are unknown, *who does
+	 * not change. */
 	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);
-	/* These two may be NULL, which is like a function that returns false. */
-	bool (*tests_writing)(const struct mount *m, pid_t tid); /* in access(2), with W_OK */
+	/* The next two pointers may be NULL. The core then assumes the result false. */
+
+	/* Whether the thread is in access(2) with W_OK. */
+	bool (*tests_writing)(const struct mount *m, pid_t tid);
 	/* Append the supplementary groups as an array of uint32_t. False: they are unknown. */
 	bool (*get_groups)(const struct mount *m, pid_t tid, struct buf *gids);
 
-	/* Get the job and the name of a thread, for commands.h. False: /proc hides the thread. If
-	 * get_label is NULL, all threads count as hidden, and the next two functions are not called. */
+	/* Get the process session and the name of a thread, which `raftctl log` uses to group changes. Returns false if
+	 * /proc hides the thread. If get_label is NULL, all threads count as hidden, and the next two functions are
+	 * never called. */
 	bool (*get_label)(const struct mount *m, pid_t tid, struct thread_label *label);
-	/* Get only the name of the label, which costs less. */
+	/* Get only the thread's name. This is cheaper than get_label(). */
 	bool (*get_name)(const struct mount *m, pid_t tid, char name[SOURCE_PROGRAM_BYTES]);
-	/* Whether the process is a forked worker: it has only one thread, has not called execve(2) since
-	 * fork(2), and is not a shell. Ask only while one of its threads waits for a reply, and not
-	 * during close(2). */
+	/* Whether the process is a forked worker: it has only one thread, has not called execve(2) since fork(2), and
+	 * is not a command shell. Call this only while the process waits for a reply, and not during close(2). */
 	bool (*is_worker)(const struct mount *m, pid_t pid);
-	const char *(*user_name)(const struct mount *m, uid_t uid); /* "": none. May be NULL. */
+	/* Returns the login name of `uid`, or "" if it has none. This pointer may be NULL. */
+	const char *(*user_name)(const struct mount *m, uid_t uid);
 };
 
 /* What the core needs from the kernel besides FUSE's requests and replies. */
 struct mount_kernel {
-	/* The clock of the timeouts in replies. It may stand still while other clocks run. */
+	/* Returns the time on the clock by which the kernel expires cached names and attributes. This clock may stand
+	 * still while other clocks run. */
 	uint64_t (*now_ms)(const struct mount *m);
-	/* Announce that the next reply lets the kernel cache something. The shell writes that reply at
-	 * once. If that happens after `deadline_ms` (mount_shell.now_ms), it sets the reply's timeouts
-	 * to 0. False: the shell cannot do that, so the reply must not have timeouts. */
+	/* Announce that the next reply lets the kernel cache something. That reply is then written at once. If the
+	 * write happens after `deadline_ms` (on the clock mount_shell.now_ms), the reply's cache timeouts are first set
+	 * to 0. Returns false if that is not supported; the reply must then allow no caching. */
 	bool (*set_reply_deadline)(struct mount *m, uint64_t deadline_ms);
 	/* Make the kernel ask for the attributes again, and ignore those of earlier replies. This
 	 * never waits. False: the kernel does not have the inode. */
 	bool (*expire_attributes)(struct mount *m, uint64_t ino);
-	/* Begin to remove all pages of the inode m->pages.removing, and call pages_note_removed()
-	 * later. The kernel may need replies meanwhile. */
+	/* Start removing all cached pages of the inode m->pages.removing, and call pages_note_removed() when that is
+	 * done. The kernel may need replies from the mount in the meantime. */
 	void (*remove_pages)(struct mount *m);
 	/* Make the kernel believe that a file is at least `size` bytes long. */
 	void (*grow_file)(struct mount *m, uint64_t ino, uint64_t size);
@@ -117,8 +129,8 @@ struct mount_kernel {
 	bool (*has_submounts)(struct mount *m, uint64_t parent, const char *name);
 };
 
-/* The source of stale reads. Called only with -o read=available; see available/available.h, which
- * has a function for each of these. */
+/* Answers reads from local data, which may be stale, while there is no quorum. These functions are called only with
+ * -o read=available. available/available.h describes each of them. */
 struct mount_available {
 	enum available_route (*route)(const struct mount *m, const struct fs_op *op);
 	struct client_req *(*read)(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
@@ -129,11 +141,12 @@ struct mount_available {
 	void (*put_status)(const struct mount *m, struct buf *b);
 };
 
-/* None of these functions calls the core before it returns. */
+/* None of these functions calls back into the mount's core before it returns. */
 struct mount_shell {
-	uint64_t (*now_ms)(const struct mount *m);  /* monotonic */
-	uint64_t (*date_ns)(const struct mount *m); /* since the epoch */
-	/* Call mount_on_timer() once, in `after_ms`. This replaces the timer's earlier time. */
+	uint64_t (*now_ms)(const struct mount *m); /* Returns the time on a monotonic clock. */
+	/* Returns the wall-clock time since the epoch. */
+	uint64_t (*date_ns)(const struct mount *m);
+	/* Call mount_on_timer() once, in `after_ms`. If the timer is already set, this replaces its time. */
 	void (*set_timer)(struct mount *m, enum mount_timer timer, uint64_t after_ms);
 
 	const struct mount_processes *processes;

@@ -1,4 +1,4 @@
-/* Implements timeouts.h. */
+/* Shortens the deadline of a request whose thread has just had a timeout, by the rules in timeouts.h. */
 #include "timeouts.h"
 
 #include <string.h>
@@ -8,7 +8,8 @@
 #define PERIOD_MS    500u
 #define SAME_CALL_MS 100u
 
-/* Returns the inode number in the request, or else a hash of its directory and name; 0: neither. */
+/* Identifies what `r` is about. Returns its inode number, or else a hash of its directory and name, or 0 if it has
+ * neither. */
 static uint64_t target_of(const struct request *r)
 {
 	if (r->args.op.ino != 0 || r->name[0] == '\0')
@@ -73,7 +74,8 @@ void timeouts_note_end(const struct request *r, int code)
 {
 	if (code != RFS_ENOQUORUM && code != RFS_EUNKNOWN)
 		return;
-	/* Requests that a stale mount ends early have not used up the timeout. */
+	/* While the mount serves stale reads, it fails some requests before their timeout has passed. These do not
+	 * shorten the wait of the thread's next request. */
 	if (r->mount->stale && (r->args.has_default || mount_now_ms(r->mount) < r->deadline_ms))
 		return;
 	note_timeout(r, target_of(r), r->failure_is_ignored);

@@ -9,11 +9,12 @@
 #include "request.h"
 #include "../../src/base/mem.h"
 
-#define GROUPS_MAX (FS_WRITE_BYTES_MAX / FS_GROUP_SIZE) /* in one operation */
+/* The most groups that fit into one WRITE. A group is a mask byte and the FS_GROUP_BYTES of data that it covers. */
+#define GROUPS_MAX (FS_WRITE_BYTES_MAX / FS_GROUP_SIZE)
 
 struct write_back {
 	struct buf groups;
-	size_t next, end; /* the groups that still have to be written */
+	size_t next, end; /* The groups from index `next` up to `end` still have to be written. */
 };
 
 static bool is_unchanged(const struct write_back *w, size_t group)
@@ -26,8 +27,7 @@ static void end_write_back(fuse_req_t req, const struct request_args *a, int err
 	struct pages *p = a->file->inode->pages;
 	struct write_back *w = a->ctx;
 
-	rfs_check(errnum != 0 ||
-	          w->next == w->end); /* after success, no changed byte is left to write */
+	rfs_check(errnum != 0 || w->next == w->end);
 	if (errnum == 0)
 		clean_pages_update(&p->clean_pages, a->offset, &w->groups);
 	buf_free(&w->groups);
@@ -90,7 +90,9 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 	w->end = w->groups.len / FS_GROUP_SIZE;
 	while (w->end > 0 && is_unchanged(w, w->end - 1))
 		w->end--;
-	if (resumed != NULL && resumed->write_offset > a.offset) /* earlier parts are written */
+	/* If this process has taken over the mount during the write, skip the parts that the previous process has
+	 * written. */
+	if (resumed != NULL && resumed->write_offset > a.offset)
 		w->next = (resumed->write_offset - a.offset) / FS_GROUP_BYTES;
 	if (w->next > w->end)
 		w->next = w->end;

@@ -4,7 +4,8 @@
 
 #include "mount_state.h"
 
-/* Start the WRITE of mapped pages `whole`, but send only the bytes that have changed (clean_pages.h). */
+/* Start `whole`, a WRITE with which the kernel writes back pages of a shared mapping. Only the bytes that programs have
+ * changed are sent (clean_pages.h). */
 void write_back_start(fuse_req_t req, const struct request_args *whole);
 
 #endif

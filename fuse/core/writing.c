@@ -53,8 +53,9 @@ static void on_report_answered(void *ctx, const struct fs_result *res)
 	rfs_check(w->sent != NULL);
 	w->sent = NULL;
 	if (res->err == 0 && res->value > w->index) {
-		/* After a handover, the mount knows no log index, so its first report covers no change.
-		 * Send another one with the index from this answer. */
+		/* A process that has just taken over the mount knows no committed log index. Its first report therefore
+		 * cannot say that any change was followed by a close(2). Send another report with the index from this
+		 * answer. */
 		w->has_news = w->has_news || w->index == 0;
 		w->index = res->value;
 	}
@@ -88,7 +89,8 @@ void writing_report(struct mount *m)
 	schedule_report(m);
 }
 
-/* The previous process of the mount may have left open files, or a close(2) that it did not report. */
+/* If this process has taken over the mount, send a report soon. The previous process may have left open files, or a
+ * close(2) that it did not report. */
 void writing_start(struct mount *m)
 {
 	if (client_session(m->client) != 0)
