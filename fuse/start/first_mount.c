@@ -15,7 +15,8 @@
 #include "../../src/base/text.h"
 #include "../../src/model/etcd.h"
 
-#define RIGHTS_QUERY_MS 1000u /* the start does not wait longer to learn the host's rights */
+/* At its start, raftfs waits at most this long to learn the host's access rights. */
+#define RIGHTS_QUERY_MS 1000u
 
 static void report_no_quorum(const struct program *p)
 {
@@ -40,7 +41,7 @@ static void report_no_quorum(const struct program *p)
 		        cluster != NULL ? " --cluster " : "", cluster != NULL ? cluster : "");
 }
 
-/* Report that all nodes that answer refuse this host, and stop. Waiting would not help. */
+/* Report that every node that answers refuses this host, and stop raftfs. Waiting would not help. */
 static void report_refusal(struct program *p)
 {
 	struct client_info info;
@@ -71,7 +72,7 @@ static void send_request(struct program *p, struct fs_op op, client_cb cb)
 	p->request = client_submit(p->client, &op, p->options.timeout_ms, cb, p);
 }
 
-/* ---- the point of -o at= ---- */
+/* ---- finding the past state that -o at= names ---- */
 
 static void use_point(struct program *p, uint64_t index)
 {
@@ -79,8 +80,8 @@ static void use_point(struct program *p, uint64_t index)
 	start_root_lookup(p);
 }
 
-/* Report that the point of -o at= cannot be found. `why` has no message if the request itself has
- * failed, as with RFS_ENOQUORUM. */
+/* Report that the past state that -o at= names cannot be found. If the request itself has failed, as with
+ * RFS_ENOQUORUM, `why` has no message, and the failure is handled like that of any other request. */
 static void report_no_point(struct program *p, int code, const struct rfs_err *why)
 {
 	if (why->msg[0] == '\0') {
@@ -116,9 +117,9 @@ static void on_search_result(void *ctx, const struct fs_result *res)
 		use_point(p, p->search.at);
 }
 
-/* The time or index of -o at= lies between two points (model/exact.h). With subdir=, look for one point
- * that shows the whole directory as it was then. Without subdir=, each file later either shows its
- * contents of that moment or fails. */
+/* The history has no state of all files at exactly the time or index of -o at=, only one before and one after it
+ * (model/exact.h). With -o subdir=, check whether one of the two shows that whole directory as it was then. Without it,
+ * mount anyway: each file later either shows its contents of that moment, or fails. */
 static void start_search(struct program *p)
 {
 	const char *subdir = p->options.subdir;
@@ -192,8 +193,8 @@ static void start_root_lookup(struct program *p)
 		send_request(p, op, on_root_found);
 }
 
-/* The cluster did not answer in time. Without --id, raftfs ends. With --id, it reports the problem
- * once and continues, because other nodes may start later and need this one for a quorum. */
+/* Handle a timeout of the cluster during the start. Without --id, raftfs exits. With --id, it runs a node itself, which
+ * other nodes that start later may need for a quorum. So it reports the problem once, and keeps trying. */
 static void handle_no_quorum(struct program *p)
 {
 	if (!p->waits_for_quorum)
@@ -211,7 +212,8 @@ static void handle_no_quorum(struct program *p)
 	p->waits_for_quorum = true;
 }
 
-/* With read=available, raftfs mounts before it knows whether the nodes accept this host. */
+/* Whether the nodes have refused this host after it has mounted. That can happen with -o read=available, because raftfs
+ * then mounts without waiting for an answer. */
 static bool is_refused_after_mounting(const struct program *p)
 {
 	struct client_info info;
@@ -221,8 +223,8 @@ static bool is_refused_after_mounting(const struct program *p)
 	       !(info.finds_only_strangers && available_state(p->available).has_saved_files);
 }
 
-/* Refuse a subdir= that the certificate may not read. Without subdir=, even a host without any right
- * gets its mount, because a host often joins before it gets rights. */
+/* Fail the start if the certificate may not read the directory of -o subdir=. Without that option, even a host with no
+ * access rights at all may mount, because a host often joins before it is given rights. */
 static void on_rights_at_start(void *ctx, const struct own_rights *rights)
 {
 	struct program *p = ctx;
@@ -264,7 +266,8 @@ static void on_probe(void *ctx, int result)
 		return;
 	if (is_refused_after_mounting(p)) {
 		report_refusal(p);
-	} else if (result == -ETIMEDOUT && p->available != NULL) { /* the mount is not stale yet */
+	} else if (result == -ETIMEDOUT && p->available != NULL) {
+		/* The mount will answer as soon as it has switched to stale reads, so check again. */
 		start_probe(p);
 	} else if (result == -ETIMEDOUT) {
 		handle_no_quorum(p);
@@ -314,10 +317,11 @@ static void on_root_found(void *ctx, const struct fs_result *res)
 
 void first_mount_start(struct program *p)
 {
-	if (p->options.at != NULL) /* options_parse() has checked the text */
+	/* This cannot fail, because options_parse() has checked the text. */
+	if (p->options.at != NULL)
 		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(), &p->when);
-	/* Do not wait for a quorum with read=available, or if this process runs a node and has no
-	 * subdir= or at= to look up. */
+	/* Mount without waiting for a quorum in two cases: with -o read=available, and if this process runs a node and
+	 * need not look up -o subdir= or -o at= first. */
 	if (p->available != NULL ||
 	    (p->node != NULL && p->options.subdir == NULL && p->options.at == NULL))
 		start_mount(p);

@@ -4,7 +4,8 @@
 
 #include "program.h"
 
-/* Make a new mount, once the client runs. program_become_ready() or program_stop() follows. */
+/* Start mounting the directory. The client must be running. This ends later with a call of program_become_ready() or
+ * program_stop(). */
 void first_mount_start(struct program *p);
 
 #endif

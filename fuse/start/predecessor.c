@@ -1,5 +1,4 @@
-/* Offers the mount to a new process, hands it over, and continues if that fails
- * (docs/internals/handover.md). */
+/* Hands the mount over to a new raftfs process, and keeps serving it if that fails (docs/internals/handover.md). */
 #include "predecessor.h"
 
 #include <errno.h>
@@ -29,8 +28,8 @@
 #define PAUSE_MS           700u
 #define PAUSE_BYTES_PER_MS 5000u
 #define PAUSE_MS_MAX       20000
-/* After this silence, the leader counts as unreachable. A mount sends it a request each second
- * (in_use.h). */
+/* The leader counts as unreachable if it has not answered for this long. A mount sends it a request every second
+ * (in_use.h), so a reachable leader answers more often. */
 #define LEADER_SILENT_MS 1500u
 /* How long to wait for a killed successor to exit, so that its node's port and files are free. */
 #define KILLED_MS 2000
@@ -40,8 +39,9 @@ struct candidate {
 	struct program *program;
 	int channel;
 	pid_t pid;
-	int pidfd; /* -1: none */
-	/* It has sent TAKEOVER_PREPARE. Until then, another process that connects replaces it. */
+	int pidfd; /* refers to the new process, or is -1 */
+	/* The process has asked for the mount with TAKEOVER_PREPARE. Until it does, another process that connects
+	 * replaces it as the candidate. */
 	bool has_asked;
 	bool stops_node;
 	uv_poll_t readable;
@@ -102,9 +102,10 @@ static void on_timeout(uv_timer_t *t)
 	continue_serving(t->data, "the new process was too slow");
 }
 
-/* ---- the pause ---- */
+/* ---- pausing the mount and sending its state ---- */
 
-/* Returns the time that the successor gets for the state, or -errno. */
+/* Send the mount's state and /dev/fuse to the new process. Returns how many milliseconds that process may take to load
+ * the state, or -errno. */
 static int64_t send_state(const struct candidate *c)
 {
 	struct mount *m = c->program->mount;
@@ -124,8 +125,8 @@ static int64_t send_state(const struct candidate *c)
 	return rc == 0 ? time_ms : rc;
 }
 
-/* Wait for TAKEOVER_TAKEN. After a timeout, shut the socket down and look once more. The successor has
- * then either sent the message or can never send it, so both processes agree on who serves the mount. */
+/* Wait for TAKEOVER_TAKEN. After a timeout, shut the socket down and check once more. The new process has then either
+ * sent the message or can never send it, so both processes agree on which of them serves the mount. */
 static bool is_taken(const struct candidate *c, uint64_t time_ms, struct rfs_err *err)
 {
 	if (takeover_receive(c->channel, TAKEOVER_TAKEN, NULL, 0, time_ms, err) == 0)
@@ -143,7 +144,8 @@ static void hand_over(struct candidate *c)
 	char main_pid[32];
 	int64_t time_ms;
 
-	standby_stop(); /* it would start a second raftfs when this one exits */
+	/* Stop the standby process first. Otherwise it would start a second raftfs when this one exits. */
+	standby_stop();
 	time_ms = send_state(c);
 	if (time_ms < 0) {
 		(void)rfs_err_set(&err, (int)time_ms, "the state cannot be sent: %s",
@@ -162,7 +164,7 @@ static void hand_over(struct candidate *c)
 	continue_serving(c, err.msg);
 }
 
-/* ---- preparing ---- */
+/* ---- preparing the handover ---- */
 
 static void on_message(uv_poll_t *readable, int status, int events);
 
@@ -210,7 +212,7 @@ static void on_message(uv_poll_t *readable, int status, int events)
 	const enum takeover_kind next = c->has_asked ? TAKEOVER_PAUSE : TAKEOVER_PREPARE;
 	struct rfs_err err = {0};
 
-	(void)status; /* takeover_receive() finds the same error */
+	(void)status; /* ignored, because takeover_receive() gets the same error */
 	(void)events;
 	(void)uv_poll_stop(readable);
 	if (takeover_receive(c->channel, next, NULL, 0, 0, &err) != 0 ||
@@ -224,7 +226,7 @@ static void on_message(uv_poll_t *readable, int status, int events)
 	}
 }
 
-/* ---- the offer ---- */
+/* ---- offering the mount to a process that connects ---- */
 
 static void encode_offer(const struct program *p, const struct buf *mount, struct buf *out)
 {
@@ -247,7 +249,8 @@ static void encode_offer(const struct program *p, const struct buf *mount, struc
 	fields_put(out, &takeover_offer_fields, &offer);
 }
 
-/* Returns NULL, or why there is no offer. */
+/* Describe the mount to a process that has connected. Returns NULL, or a text that says why the mount cannot be handed
+ * over now. */
 static const char *send_offer(const struct program *p, int channel)
 {
 	struct buf mount = {0}, offer = {0};

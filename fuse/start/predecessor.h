@@ -4,8 +4,9 @@
 
 #include "program.h"
 
-/* Once p->mount exists: wait for a successor. If one takes the mount over, the process exits with 0
- * inside the event loop. This does not keep the loop running. A failure is only logged. */
+/* Listen for a new raftfs process that wants to take the mount over. p->mount must exist. If one takes it, this process
+ * exits with status 0 from within the event loop. The listener does not keep the loop running. If listening fails, that
+ * is only logged. */
 void predecessor_listen(struct program *p);
 
 #endif

@@ -27,7 +27,8 @@ int print_error(const struct rfs_err *err, int status)
 
 /* ---- stopping ---- */
 
-/* Stop the next of mount, client and node. When it has stopped, it calls this function again. */
+/* Stop the first part that is still running, in this order: mount, read=available, client, node. Each part calls this
+ * function again when it has stopped. */
 static void stop_next(void *ctx)
 {
 	struct program *p = ctx;
@@ -36,8 +37,9 @@ static void stop_next(void *ctx)
 	struct client *client = p->client;
 	struct node *node = p->node;
 
+	/* If the node is being stopped for a handover, wait: on_node_released() calls this function again. */
 	if (p->on_node_stopped != NULL)
-		return; /* on_node_released() continues */
+		return;
 	if (mount != NULL) {
 		p->mount = NULL;
 		mount_stop(mount, stop_next, p);
@@ -64,7 +66,9 @@ void program_stop(struct program *p, int status)
 		return;
 	p->ending = true;
 	p->status = status;
-	if (p->ready) /* a successor that fails must leave its predecessor's mount stored */
+	/* Discard the descriptors that are stored for a restart, but only if this process has served the mount. After a
+	 * failed takeover, they still belong to the old process. */
+	if (p->ready)
 		service_discard();
 	if (p->request != NULL)
 		client_cancel(p->request);
@@ -332,7 +336,8 @@ int program_start_node(struct program *p)
 	return rc == 0 ? 0 : print_error(&err, EXIT_MOUNT);
 }
 
-/* Describe the mount to its client, which reports it to the nodes for `raftctl status`. */
+/* Give the client a description of this mount. The client sends it to the nodes, so that `raftctl status` can list the
+ * mount. */
 static void report_mount(const struct program *p)
 {
 	static uint64_t run;
@@ -357,7 +362,8 @@ static void on_available_change(void *ctx)
 {
 	struct program *p = ctx;
 
-	if (p->mount == NULL) /* a successor has not got the mount yet */
+	/* During a takeover, this can be called before the new process has got the mount. */
+	if (p->mount == NULL)
 		return;
 	mount_update_available(p->mount);
 	report_mount(p);
@@ -397,7 +403,8 @@ int program_start_client(struct program *p)
 	        .cache_bytes = p->options.cache_bytes,
 	        .gathers = true,
 	        .prefetches = true,
-	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
+	        /* If every node refuses this host before it has mounted, raftfs exits. It keeps trying if it
+	         * runs a node itself (--id), or continues an existing mount. */
 	        .fails_refused = p->options.id == 0 && p->inherited == NULL,
 	        .on_session_lost = on_session_lost,
 	        .on_went_back = on_went_back,

@@ -25,8 +25,10 @@ enum {
 	EXIT_USAGE = 2,
 	EXIT_NO_QUORUM = 3,
 	EXIT_REFUSED = 4,
-	EXIT_NOT_TAKEN = 5,      /* --take-over: the old process continues */
-	EXIT_NO_PREDECESSOR = 6, /* --take-over: there is no process that can hand over */
+	/* --take-over has failed, and the old process keeps serving the mount. */
+	EXIT_NOT_TAKEN = 5,
+	/* --take-over has found no process that can hand the mount over. */
+	EXIT_NO_PREDECESSOR = 6,
 	EXIT_MOUNT = 32,
 };
 
@@ -34,45 +36,54 @@ struct program {
 	struct mount_options options;
 	struct config config;
 	struct embedded embedded;
-	bool is_embedded; /* there is no cluster file */
-	bool runs_node;   /* true also while the node is stopped for a handover */
+	/* There is no cluster file, so raftfs uses a one-node cluster on this host. */
+	bool is_embedded;
+	/* This process runs a node. It stays true while that node is stopped for a handover. */
+	bool runs_node;
 	char mountpoint[MOUNTPOINT_PATH_MAX];
 
-	/* For a successor that uses the same arguments: */
-	struct buf args; /* each word ends with a NUL */
+	/* The next three members let a process that takes over the mount start with the same arguments. */
+	struct buf args; /* the command line; each word ends with a NUL */
 	char directory[MOUNTPOINT_PATH_MAX], cluster_file[CONFIG_PATH_MAX];
 
 	uv_loop_t loop;
 	uv_signal_t term, interrupt, restart;
-	/* Returns true if it has handled the signal, so that raftfs must not unmount. */
+	/* Is called for each signal. Returns true if it has handled the signal; otherwise raftfs unmounts. */
 	bool (*takes_signal)(struct program *p, int number);
 	struct tls_keeper node_keeper, client_keeper; /* certificates */
 	struct rights_query rights_query;
-	struct when when; /* of -o at= */
+	struct when when; /* the parsed value of -o at= */
 	struct exact_search search;
-	struct probe *probe; /* NULL: no check is running */
+	struct probe *probe; /* the running check whether the new mount answers, or NULL */
 	struct node *node;
 	struct client *client;
-	struct available *available; /* NULL: without read=available */
+	struct available *available; /* NULL without -o read=available */
 	struct mount *mount;
-	struct client_req *request; /* for `root` or `at`; NULL: none is unanswered */
-	uint64_t root;              /* the inode to mount */
-	uint64_t at;                /* the point of -o at=; 0: none, or not found yet */
-	bool ready;                 /* the mount has answered */
+	/* The unanswered request that looks up `root` or `at` before mounting, or NULL. */
+	struct client_req *request;
+	uint64_t root; /* the inode to mount */
+	/* The history point that -o at= names. It is 0 without that option, and until the point is found. */
+	uint64_t at;
+	bool ready; /* the start has succeeded, and the mount is in service */
 	bool ending;
 	bool waits_for_quorum; /* raftfs has gone to the background without a quorum */
 	int status;            /* exit code */
 
-	const struct saved_mount *inherited; /* the mount to continue; NULL: make a new one */
-	struct successor *successor;         /* NULL: without --take-over */
-	int listener_fd;                     /* for successors */
+	/* The state of an existing mount that this process continues, or NULL if it makes a new mount. */
+	const struct saved_mount *inherited;
+	struct successor *successor; /* NULL unless this process was started with --take-over */
+	/* The socket to which a new process connects to take over the mount. */
+	int listener_fd;
 	uv_poll_t listener;
-	struct candidate *candidate;        /* the successor that has connected, or NULL */
-	void (*on_node_stopped)(void *ctx); /* during program_stop_node(); otherwise NULL */
+	/* The process that has connected to take over the mount, or NULL. */
+	struct candidate *candidate;
+	/* The callback of program_stop_node() while the node is stopping; otherwise NULL. */
+	void (*on_node_stopped)(void *ctx);
 	void *node_stopped_ctx;
 };
 
-int print_error(const struct rfs_err *err, int status); /* returns `status` */
+/* Print `err` to stderr, and return `status`. */
+int print_error(const struct rfs_err *err, int status);
 
 /* ---- starting, in this order ---- */
 
@@ -83,7 +94,8 @@ int program_load_certificates(struct program *p);
 int program_start_node(struct program *p);
 int program_start_client(struct program *p);
 struct mount_settings program_mount_settings(struct program *p);
-/* Call mount_adopt(), and return its result. successor_serve() must follow. */
+/* Load the mount that another process has saved, and return the result of mount_adopt(). After success, the caller must
+ * call successor_serve(). */
 int program_adopt_mount(struct program *p, int device, const struct saved_mount *saved,
                         struct rfs_err *err);
 /* Tell the waiting parent process and the service manager that the mount works. */
@@ -105,10 +117,13 @@ void program_stop_on_signals(struct program *p);
  * unless program_stop() comes first. */
 void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx);
 
-/* These three print why raftfs cannot mount, and call program_stop(). */
-bool program_stop_if_revoked(struct program *p);      /* false: the certificate is not revoked */
-void program_report_closed_subdir(struct program *p); /* this host may read nothing in subdir= */
-/* The path to mount cannot be looked up, or is not a directory. `ctx` is the program. */
+/* The next three functions print why raftfs cannot mount, and call program_stop(). */
+
+/* This one does nothing, and returns false, unless the host's certificate is revoked. */
+bool program_stop_if_revoked(struct program *p);
+/* Report that this host may read nothing in the directory of -o subdir=. */
+void program_report_closed_subdir(struct program *p);
+/* Report that the path to mount cannot be looked up, or is not a directory. `ctx` is the struct program. */
 void program_report_bad_root(void *ctx, const struct fs_result *res);
 
 #endif

@@ -18,7 +18,7 @@
 
 static bool is_restarting;
 
-/* Exit without saving the open files and locks. The next process then continues the mount as after a
+/* Exit without saving the open files and locks. The next process then continues the mount in the same way as after a
  * crash. */
 static _Noreturn void exit_without_state(const struct program *p, const char *why)
 {
@@ -49,8 +49,8 @@ static void on_mount_prepared(void *ctx, bool ok)
 	program_stop_node(ctx, store_and_exit, ctx);
 }
 
-/* SIGUSR1 asks for a restart. With $RAFTFS_SIGTERM_RESTARTS, so does SIGTERM, because systemd starts
- * raftfs again if anybody else sends it. The unit therefore stops raftfs with SIGINT. */
+/* SIGUSR1 asks for a restart. If $RAFTFS_SIGTERM_RESTARTS is set, SIGTERM does too, because systemd starts raftfs again
+ * when another process has sent it SIGTERM. The systemd unit therefore uses SIGINT to really stop raftfs. */
 bool restart_handle_signal(struct program *p, int number)
 {
 	if (!p->ready || number == SIGINT ||
@@ -69,7 +69,7 @@ bool restart_handle_signal(struct program *p, int number)
 
 /* ---- the next process ---- */
 
-/* What the earlier process has left. */
+/* The descriptors and the saved state that the previous raftfs process has left for this one. */
 static struct {
 	int fds[SERVICE_FDS];
 	struct memory_map map;

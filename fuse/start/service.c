@@ -1,4 +1,4 @@
-/* Implements service.h. */
+/* Stores the mount's descriptors in the standby process or in systemd, and takes them back after a restart. */
 #include "service.h"
 
 #include <errno.h>
@@ -15,21 +15,24 @@
 #include "../../src/base/log.h"
 #include "../../src/base/service_manager.h"
 
-/* The names in the manager's store. Later releases must find them; raftfs@.service names one. */
+/* The names of the descriptors in systemd's descriptor store. They must not change, because later releases look for
+ * them, and raftfs@.service uses "device". */
 static const char *const names[SERVICE_FDS] = {[SERVICE_STATE] = "state",
                                                [SERVICE_DEVICE] = "device",
                                                [SERVICE_JOURNAL] = "journal",
                                                [SERVICE_OLD_DEVICE] = "old-device"};
 
-#define INVOCATION "INVOCATION_ID" /* the same in all processes of one start of a service */
+/* systemd gives this variable the same value in all processes of one run of a service. */
+#define INVOCATION "INVOCATION_ID"
 
-static int covered_id = -1; /* of the dead mount below this one; -1: none */
+/* The mount id of a mount of a dead raftfs that this mount covers, or -1. */
+static int covered_id = -1;
 static struct standby_owner self;
 static const struct mount *served;
 
-/* ---- storing ---- */
+/* ---- storing the mount's descriptors ---- */
 
-/* Returns another device for the connection of `device`, or -errno. */
+/* Returns a new descriptor of /dev/fuse for the same FUSE connection as `device` (a clone), or -errno. */
 static int clone_device(int device)
 {
 	uint32_t original = (uint32_t)device;
@@ -48,10 +51,10 @@ bool service_can_store(void)
 	return standby_is_wanted() || service_manager_can_store();
 }
 
-/* Store the descriptors in the service manager, the state before the device. If this process dies in
- * between, the manager has the whole state and the earlier clone of the device, which is harmless. The
- * other order could leave the device itself without the whole state, and unanswered requests would then
- * wait for ever. */
+/* Store the descriptors in the service manager. The state must go before the descriptor of /dev/fuse, in case this
+ * process dies in between. The manager then has the full state and the clone of /dev/fuse that was stored earlier,
+ * which is harmless. In the other order, it could have the original descriptor without the state. The requests that
+ * were read from that descriptor would then wait for ever. */
 static int store_in_manager(const int *fds, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
@@ -68,7 +71,8 @@ static void discard_in_manager(void)
 		service_manager_discard(names[i]);
 }
 
-/* `journal`: negative if there is none. */
+/* Store the state and `device` for the next process. `journal` is the descriptor of the crash journal, or negative if
+ * there is none. */
 static int store(const struct buf *state, int device, int journal)
 {
 	const int fds[SERVICE_FDS] = {[SERVICE_STATE] = memory_file_write(state),
@@ -156,11 +160,13 @@ void service_become_ready(const struct standby_owner *owner, const struct mount 
 	self = *owner;
 	served = m;
 	covered_id = mountpoint_covered_id(self.mountpoint);
+	/* An earlier raftfs without a standby process may have left descriptors in the service manager. */
 	if (standby_is_wanted() && is_continued)
-		discard_in_manager(); /* left by an earlier raftfs that had no standby */
+		discard_in_manager();
 	if (service_can_store())
 		service_store_for_crash();
-	if (standby_is_wanted()) /* raftfs@.service reads this */
+	/* The unit raftfs@.service reads this status text. */
+	if (standby_is_wanted())
 		service_manager_notify(is_continued ? "STATUS=continued mount"
 		                                    : "STATUS=new mount");
 	service_manager_notify("READY=1");

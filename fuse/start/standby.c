@@ -1,5 +1,7 @@
-/* Implements standby.h. The standby's arguments are a list of descriptors, the mountpoint, and the command
- * line of raftfs. The list has a pidfd of raftfs, the listener, and the descriptors to keep. */
+/* Both sides of the standby process (standby.h): the standby itself, and the raftfs that starts it.
+ *
+ * The standby's arguments are a list of descriptor numbers, the mountpoint, and the command line of raftfs. The list
+ * has a pidfd of raftfs, the socket on which the next raftfs connects, and the descriptors to keep. */
 #include "standby.h"
 
 #include <errno.h>
@@ -27,26 +29,30 @@
 
 #define TICK_MS           500
 #define STOPPED_TICKS_MAX 4u
-/* How long the standby waits for the service to start the next raftfs. After that, it executes an
- * interim raftfs. */
+/* The standby waits this long for systemd to start the next raftfs. After that, it executes raftfs itself, to serve the
+ * mount in the interim. */
 #define NEXT_RAFTFS_MS 1000u
-/* How long an interim raftfs serves the mount, and how long a new raftfs may take to start serving. */
+/* A raftfs that the standby has started serves the mount for at most this long. It is also the time that a new raftfs
+ * may take to start serving. */
 #define GIVE_UP_MS          30000u
-#define WATCHDOG_DEFAULT_MS 15000u /* as in raftfs@.service */
+#define WATCHDOG_DEFAULT_MS 15000u /* the same as WatchdogSec= in raftfs@.service */
 #define WATCHDOG_OFF_MS     (UINT64_C(1) << 40)
-#define ALIVE_SIGNAL        SIGUSR2 /* from raftfs to its standby, at each tick */
-/* The kernel sends this signal to the standby when raftfs dies. It also wakes a stopped standby. */
+#define ALIVE_SIGNAL        SIGUSR2 /* raftfs sends this heartbeat to its standby every TICK_MS. */
+/* The kernel sends this signal to the standby when raftfs dies. SIGCONT was chosen because it also wakes a stopped
+ * standby. */
 #define DEATH_SIGNAL SIGCONT
 
-/* The variables that a standby sets for the interim raftfs that it executes: the list of descriptors,
- * and the time at which to give up. The next standby inherits that time. */
+/* When the standby executes raftfs itself, it passes on its list of descriptors and the time at which that raftfs must
+ * give up in these environment variables. The next standby inherits that time. */
 #define LIST_VARIABLE     "RAFTFS_STAND_IN_FDS"
 #define DEADLINE_VARIABLE "RAFTFS_STAND_IN_UNTIL"
 
 enum { LIST_RAFTFS, LIST_LISTENER, LIST_KEPT, LIST_MAX = 16 };
 
-static pid_t standby_pid; /* 0: none */
-static int listener = -1; /* stays open from one standby to the next, so no connection is lost */
+static pid_t standby_pid; /* 0 if no standby is running */
+/* The socket on which the next raftfs connects. It stays open when the standby is replaced, so that no connection is
+ * lost. */
+static int listener = -1;
 
 bool standby_is_wanted(void)
 {
@@ -82,7 +88,7 @@ static size_t parse_list(const char *text, int list[LIST_MAX])
 	return n;
 }
 
-/* ---- hangs ---- */
+/* ---- detecting hangs ---- */
 
 uint64_t standby_watchdog_ms(void)
 {
@@ -100,7 +106,8 @@ void standby_inherit_watchdog(uint64_t ms)
 static void kill_self_after(uint64_t ms)
 {
 	static timer_t timer;
-	static pid_t owner; /* a child of fork(2) has no timer */
+	/* The process that has created `timer`. A child of fork(2) does not inherit timers, and must create its own. */
+	static pid_t owner;
 	struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
 	const struct itimerspec when = {
 	        .it_value = {(time_t)(ms / 1000), (long)(ms % 1000) * 1000000}};
@@ -113,8 +120,8 @@ static void kill_self_after(uint64_t ms)
 
 static void (*on_standby_lost)(void);
 
-/* Send the standby a heartbeat. Returns false if it has ended. A stopped standby is killed only after
- * several ticks, because after a pause of the host it continues a moment later than this process. */
+/* Send the standby a heartbeat. Returns false if the standby has ended. If it is stopped, kill it, but only after
+ * several ticks: when the whole host was paused, the standby may continue a moment later than this process. */
 static bool check_standby(void)
 {
 	static unsigned stopped_ticks;
@@ -178,8 +185,8 @@ static void abort_connection(const char *mountpoint, int mount_id)
 		(void)umount2(mountpoint, MNT_FORCE);
 }
 
-/* Whether the signal is pending; it is then cleared. The standby blocks all signals, so they stay
- * pending. */
+/* Returns whether the signal is pending, and clears it. The standby blocks all signals, so they stay pending until this
+ * call. */
 static bool take_signal(int number)
 {
 	sigset_t set;
@@ -189,9 +196,9 @@ static bool take_signal(int number)
 	return sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
 }
 
-/* Wait until raftfs has ended, and kill it if it hangs. Returns false if only its main thread ends. That
- * happens if the thread in page_cache_remove() waits for a page that raftfs was to read: such a thread
- * cannot be killed. */
+/* Wait until raftfs has ended, and kill it if it hangs. Returns false if its main thread has ended but the process
+ * cannot. That happens if a thread in page_cache_remove() waits for a page that raftfs itself should have read, because
+ * such a thread cannot be killed. */
 static bool wait_for_end(int raftfs, const char *mountpoint)
 {
 	const uint64_t limit_ms = standby_watchdog_ms();
@@ -239,7 +246,8 @@ static void exec_interim_raftfs(const char *list, char **argv)
 	log_warn("the service has not started the next raftfs yet; starting a stand-in");
 	(void)setenv(LIST_VARIABLE, list, true);
 	set_number(DEADLINE_VARIABLE, clock_mono_ms() + GIVE_UP_MS, false);
-	(void)unsetenv("NOTIFY_SOCKET"); /* systemd would take it for the next raftfs */
+	/* Do not let this raftfs notify systemd, which would mistake it for the raftfs that it has started itself. */
+	(void)unsetenv("NOTIFY_SOCKET");
 	(void)subprocess_exec("/proc/self/exe", argv, environ);
 	log_error("cannot start a stand-in: %s", strerror(errno));
 }
@@ -267,12 +275,12 @@ int standby_main(int argc, char **argv)
 	return EXIT_FAILURE;
 }
 
-/* ---- the raftfs that serves ---- */
+/* ---- starting the standby, in the raftfs that serves the mount ---- */
 
 static struct accept_pause listener_pause;
 
-/* The service has started another raftfs, so this one is an interim raftfs, or systemd has lost track of
- * it. Make way for it, as in a restart. The accepted socket stays open until this process ends. The
+/* systemd has started another raftfs. So either a standby has started this one for the interim, or systemd has lost
+ * track of it. Save the mount and exit, as in a restart. The accepted socket stays open until this process ends. The
  * other process waits for that, and then connects to the standby. */
 static void on_next_raftfs(uv_poll_t *readable, int status, int events)
 {
@@ -370,9 +378,10 @@ void standby_stop(void)
 	standby_pid = 0;
 }
 
-/* ---- the next raftfs ---- */
+/* ---- taking the descriptors from the standby, in the next raftfs ---- */
 
-/* Fill `list` as in a standby's arguments, and return its length; 0: there is no standby. */
+/* Receive the kept descriptors from the standby, and store them in `list` from index LIST_KEPT on. Returns the length
+ * of the list, or 0 if there is no standby. */
 static size_t receive_list(const char *mountpoint, int list[LIST_MAX])
 {
 	size_t n = LIST_KEPT;
@@ -410,6 +419,6 @@ void standby_take(const char *mountpoint, int *fds, size_t n)
 		if (i - LIST_KEPT < n)
 			fds[i - LIST_KEPT] = list[i];
 		else
-			(void)close(list[i]); /* a descriptor that only a later release knows */
+			(void)close(list[i]); /* only a later release knows this descriptor */
 	}
 }

@@ -21,7 +21,8 @@
 #include <uv.h>
 #include "../../src/base/buf.h"
 
-#define STANDBY_NAME "raft-standby" /* `pkill -9 raftfs` must not match it */
+/* The standby's process name does not contain "raftfs", so that `pkill -9 raftfs` spares it. */
+#define STANDBY_NAME "raft-standby"
 
 /* What a standby must know about this raftfs. All of it is borrowed. */
 struct standby_owner {
@@ -39,8 +40,8 @@ bool standby_is_interim(void);
  * 0 or -errno. */
 int standby_start(const struct standby_owner *owner, const int *fds, size_t n);
 void standby_stop(void);
-/* Get up to `n` descriptors of an earlier raftfs, in their order. The rest of `fds` stays as it is.
- * If that raftfs still runs, it ends first. Blocks. */
+/* Take up to `n` descriptors that the standby has kept from an earlier raftfs, in the order in which they were stored.
+ * The rest of `fds` stays as it is. If the earlier raftfs still runs, this makes it end, and blocks until it has. */
 void standby_take(const char *mountpoint, int *fds, size_t n);
 
 /* From now on, this process is killed if its event loop stops for longer than the service's
@@ -50,6 +51,7 @@ void standby_watch(uv_loop_t *loop, void (*on_lost)(void));
 /* Get and set the timeout of the service's watchdog. systemd does not pass it to a raftfs that
  * ExecReload= starts, so the old raftfs sends it in the handover. */
 uint64_t standby_watchdog_ms(void);
-void standby_inherit_watchdog(uint64_t ms); /* 0: the predecessor is too old to send it */
+/* `ms` is 0 if the old process is of a release that does not send the timeout. */
+void standby_inherit_watchdog(uint64_t ms);
 
 #endif

@@ -1,5 +1,5 @@
-/* Takes a mount over from the process that serves it. Until the last message is sent, this process does
- * nothing that the kernel or the session would notice, so it may end at any time. */
+/* Takes a mount over from the process that serves it. Until this process sends its last message, TAKEOVER_TAKEN, it
+ * does nothing that the kernel or the cluster would notice. So it may safely end at any time before that. */
 #include "successor.h"
 
 #include <errno.h>
@@ -42,7 +42,7 @@ static int refuse(const struct program *p, const char *why)
 	return EXIT_NOT_TAKEN;
 }
 
-/* ---- the offer ---- */
+/* ---- reading the old process's description of the mount ---- */
 
 static int report_no_mount(const char *mountpoint, int rc)
 {
@@ -53,7 +53,7 @@ static int report_no_mount(const char *mountpoint, int rc)
 	return EXIT_NO_PREDECESSOR;
 }
 
-/* Takes `fd`. */
+/* Map the memory file `fd`, and close `fd`. */
 static int map_file(int fd, struct memory_map *map, struct rfs_err *err)
 {
 	int rc = memory_file_map(fd, map);
@@ -137,8 +137,8 @@ int successor_find_mount(struct program *p)
 	return p->options.describes_mount ? 0 : inherit_options(p);
 }
 
-/* The mount's session, and with it each lock, belongs to the name in the certificate. A certificate that
- * cannot be loaded is reported later. */
+/* Check that the new certificate has the same name as the old one, because the mount's session and locks belong to that
+ * name. If the certificate cannot be loaded, that is reported later. */
 static int check_certificate(const struct program *p, struct rfs_err *err)
 {
 	const char *old = p->successor->offer.cert_name;
@@ -166,8 +166,8 @@ int successor_check_options(struct program *p)
 		return refuse(p, "only read=available can wait for a quorum to find subdir=");
 	if (saved_mount_check_options(p->inherited, &p->options, p->config.name, &err) != 0 ||
 	    check_certificate(p, &err) != 0) {
-		(void)refuse(p,
-		             err.msg); /* `raftctl upgrade` must learn that it has to mount again */
+		(void)refuse(p, err.msg);
+		/* With --check, this exit code tells `raftctl upgrade` that it must unmount and mount again. */
 		return p->options.check ? EXIT_NO_PREDECESSOR : EXIT_NOT_TAKEN;
 	}
 	if (p->is_embedded && embedded_read_endpoint(&p->embedded, &p->config, &err) != 0)
@@ -192,9 +192,9 @@ void successor_serve(struct program *p)
 	program_become_ready(p);
 }
 
-/* Ask the old process to prepare the handover. `channel` is a new connection, not that of
- * successor_find_mount(). raftfs may have forked into the background since, and the old process needs
- * the id of the process that stays. */
+/* Ask the old process to prepare the handover. `channel` must be a new connection, and not that of
+ * successor_find_mount(). raftfs may have forked into the background since, and the old process learns this process's
+ * id from the connection. */
 static int prepare_old_process(struct program *p, int channel, struct rfs_err *err)
 {
 	int fd, rc = takeover_receive(channel, TAKEOVER_OFFER, &fd, 1, ANSWER_MS, err);
@@ -202,7 +202,8 @@ static int prepare_old_process(struct program *p, int channel, struct rfs_err *e
 	if (rc != 0)
 		return rc;
 	(void)close(fd);
-	(void)takeover_send(channel, TAKEOVER_PREPARE, NULL, 0); /* the answer shows a failure */
+	/* If sending fails, the following receive reports the error. */
+	(void)takeover_send(channel, TAKEOVER_PREPARE, NULL, 0);
 	rc = takeover_receive(channel, TAKEOVER_PREPARED, NULL, 0, ANSWER_MS, err);
 	if (rc == 0 && p->successor->offer.runs_node && program_start_node(p) != 0)
 		return rfs_err_set(err, -EIO, "the node does not start");
@@ -224,7 +225,8 @@ static int load_state(struct program *p, int channel, struct memory_map *map, st
 	return rc == 0 ? program_adopt_mount(p, fds[1], &saved, err) : rc;
 }
 
-/* This blocks the event loop, so that nothing is sent between loading the state and TAKEOVER_TAKEN. */
+/* Take the mount over. This blocks the event loop, so that the client sends nothing between loading the state and
+ * TAKEOVER_TAKEN. */
 static void take_over(struct program *p)
 {
 	const int channel = takeover_connect(p->mountpoint, TAKEOVER_SERVER);
@@ -237,7 +239,8 @@ static void take_over(struct program *p)
 		give_up(p, err.msg);
 	if (daemon_is_abandoned())
 		give_up(p, "the command was ended");
-	program_stop_on_signals(p); /* an earlier signal must end this process, and not the mount */
+	/* Handle signals only from here on. An earlier signal must simply kill this process, and must not unmount. */
+	program_stop_on_signals(p);
 	if (takeover_send(channel, TAKEOVER_TAKEN, NULL, 0) != 0)
 		give_up(p, "the other process has stopped waiting for this one");
 	successor_serve(p);
@@ -245,15 +248,16 @@ static void take_over(struct program *p)
 	(void)close(channel);
 }
 
-/* Ask the old process whether it still reaches the leader. The quorum may have been lost since its first
- * offer. */
+/* Ask the old process whether it still reaches the leader. The quorum may have been lost since this process last
+ * asked. */
 static bool old_process_has_leader(const struct program *p)
 {
 	const int channel = takeover_connect(p->mountpoint, TAKEOVER_SERVER);
 	struct successor fresh = {0};
 
+	/* If the old process has ended, take_over() will report that. */
 	if (channel < 0)
-		return false; /* take_over() reports that */
+		return false;
 	(void)receive_offer(&fresh, channel, NULL);
 	(void)close(channel);
 	memory_file_unmap(&fresh.map);

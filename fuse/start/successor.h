@@ -9,11 +9,14 @@
  * p->inherited. If the command line names no cluster, node or option, replace p->options by those of
  * that process. */
 int successor_find_mount(struct program *p);
-/* When the cluster file is loaded: refuse options that the mount cannot change. */
+/* Check that the new options differ from the mount's only where that is allowed. The cluster file must have been
+ * loaded. */
 int successor_check_options(struct program *p);
-/* Once the client runs: take the mount over. After an error the process exits, perhaps later. */
+/* Start taking the mount over. The client must be running. If the takeover fails, the process exits from the event
+ * loop. */
 void successor_start(struct program *p);
-/* After program_adopt_mount(), and in the same event: serve the mount, and become ready. */
+/* Start serving the adopted mount, and report that raftfs is ready. Call this right after program_adopt_mount(),
+ * without returning to the event loop. */
 void successor_serve(struct program *p);
 
 #endif

@@ -37,8 +37,8 @@ const struct fields takeover_offer_fields = FIELDS(offer_list, struct takeover_o
 
 /* ---- connecting ---- */
 
-/* Write the prefix of the names of a mount's sockets, as /proc/net/unix shows it. This sends the mount
- * no request. */
+/* Write the prefix that the names of this mount's sockets have in /proc/net/unix. This sends no request to the mount,
+ * which may not be answering. */
 static int format_prefix(const char *mountpoint, const char *socket_name, char prefix[PREFIX_BYTES])
 {
 	struct statx x;
@@ -140,7 +140,7 @@ static int connect_to_listed(const char *prefix)
 	return fd >= 0 ? fd : -ESRCH;
 }
 
-/* The kernel's list can skip a socket if others are closed while it is read, so look three times. */
+/* Try three times, because a read of /proc/net/unix can skip a socket if other sockets are closed meanwhile. */
 int takeover_connect(const char *mountpoint, const char *socket_name)
 {
 	char prefix[PREFIX_BYTES];
@@ -154,7 +154,7 @@ int takeover_connect(const char *mountpoint, const char *socket_name)
 	return fd;
 }
 
-/* ---- messages: one byte, the kind, and perhaps a text ---- */
+/* ---- messages: one byte for the kind, optionally followed by a text ---- */
 
 union fds_control {
 	struct cmsghdr head;

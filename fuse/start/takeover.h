@@ -11,20 +11,29 @@
 #include "../../src/base/fields.h"
 #include "../../src/roster/name.h"
 
-/* The messages of a handover, in their order. "old" and "new" say which process sends each. Later
- * releases must understand them. */
+/* The messages between the old and the new process in a handover, in their order. Later releases must understand
+ * them. */
 enum takeover_kind {
-	TAKEOVER_OFFER = 'O',    /* old: a memory file with a struct takeover_offer */
-	TAKEOVER_PREPARE = 'P',  /* new: stop the notifier and the node */
-	TAKEOVER_PREPARED = 'p', /* old */
-	TAKEOVER_PAUSE = 'S',    /* new: stop serving, and send the state */
-	TAKEOVER_STATE = 's', /* old: a memory file with the state (saved_mount.h), and /dev/fuse */
-	TAKEOVER_TAKEN = 'T', /* new: after sending this, the new process serves the mount */
-	TAKEOVER_REFUSED = 'R', /* old, instead of any message: a text that says why */
-	TAKEOVER_KEPT = 'K',    /* a standby, on its own socket: one descriptor (standby.h) */
+	/* The old process describes the mount, in a memory file with a struct takeover_offer. */
+	TAKEOVER_OFFER = 'O',
+	/* The new process asks the old one to stop its node and the helper process of -o notify. */
+	TAKEOVER_PREPARE = 'P',
+	/* The old process has stopped them. */
+	TAKEOVER_PREPARED = 'p',
+	/* The new process asks the old one to stop serving, and to send its state. */
+	TAKEOVER_PAUSE = 'S',
+	/* The old process sends a memory file with its state (saved_mount.h), and /dev/fuse. */
+	TAKEOVER_STATE = 's',
+	/* The new process has loaded the state. It serves the mount once it has sent this. */
+	TAKEOVER_TAKEN = 'T',
+	/* The old process may send this instead of any other message, with a text that says why it refuses. */
+	TAKEOVER_REFUSED = 'R',
+	/* This is not part of a handover. A standby sends each descriptor that it has kept in such a message
+	 * (standby.h). */
+	TAKEOVER_KEPT = 'K',
 };
 
-/* The first part of a socket's name. */
+/* The socket of a raftfs and that of a standby begin with these names. */
 #define TAKEOVER_SERVER  "raftfs"
 #define TAKEOVER_STANDBY "raftfs-standby"
 
@@ -34,18 +43,22 @@ struct takeover_offer {
 	const uint8_t *mount; /* the result of mount_save_connection() */
 	const uint8_t *args;  /* the command line; each word ends with a NUL */
 	uint32_t mount_len, args_len;
-	char mountpoint[4096], directory[4096]; /* the working directory at the start */
-	char cluster_file[4096];                /* "": the embedded node */
+	/* `directory` is the working directory in which the old process was started. */
+	char mountpoint[4096], directory[4096];
+	/* Empty if the mount has no cluster file, and uses an embedded node. */
+	char cluster_file[4096];
 	bool runs_node, has_leader;
-	uint64_t watchdog_ms;              /* standby_watchdog_ms() */
-	char cert_name[CERT_WORD_MAX + 1]; /* "": no TLS, a node's certificate, or release 0.2.0 */
+	uint64_t watchdog_ms; /* the result of standby_watchdog_ms() */
+	/* The name in the mount's certificate. It is empty without TLS, for a node's certificate, and if the old
+	 * process is of release 0.2.0. */
+	char cert_name[CERT_WORD_MAX + 1];
 };
 extern const struct fields takeover_offer_fields;
 
-/* These three return a descriptor that does not block, or -errno. */
+/* The next three functions return a non-blocking socket, or -errno. */
 int takeover_listen(const char *mountpoint, const char *socket_name);
-/* Accept a connection, and get the id of its process; 0 if that is in another PID namespace. -EPERM: the
- * process belongs to another user. */
+/* Accept a connection, and store the id of the connecting process in *pid. The id is 0 if that process is in another
+ * PID namespace. Returns -EPERM if it belongs to another user. */
 int takeover_accept(int listener, pid_t *pid);
 /* Connect to the process that listens for this mountpoint. -ESRCH: no process of this user does. */
 int takeover_connect(const char *mountpoint, const char *socket_name);
@@ -54,8 +67,9 @@ int takeover_connect(const char *mountpoint, const char *socket_name);
 int takeover_send(int channel, enum takeover_kind kind, const int *fds, size_t n_fds);
 void takeover_refuse(int channel, const char *why);
 
-/* Wait for the message `kind` with exactly `n_fds` descriptors, which the caller must close. Errors:
- * -ETIMEDOUT; -ECONNRESET: the other process has ended; -ECONNREFUSED: TAKEOVER_REFUSED; RFS_EPROTO. */
+/* Wait for the message `kind` with exactly `n_fds` descriptors, which the caller must close. Returns 0, -ETIMEDOUT,
+ * -ECONNRESET if the other process has ended, -ECONNREFUSED if it has sent TAKEOVER_REFUSED, or RFS_EPROTO for any
+ * other message. */
 int takeover_receive(int channel, enum takeover_kind kind, int *fds, size_t n_fds,
                      uint64_t timeout_ms, struct rfs_err *err);
 
