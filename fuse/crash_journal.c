@@ -1,4 +1,4 @@
-/* Implements crash_journal.h. */
+/* Keeps the kernel's latest lookups in shared memory, so that the next raftfs can answer them after a crash. */
 #include "crash_journal.h"
 
 #include <errno.h>
@@ -8,11 +8,13 @@
 #include <unistd.h>
 #include "core/messages.h"
 
-#define SLOTS         1024u
-#define NOTIFIED_AT   (SLOTS * sizeof(struct journal_slot)) /* a uint64_t follows the slots */
+#define SLOTS 1024u
+/* The offset of the log index that crash_journal_note_notified() stores. It follows the slots. */
+#define NOTIFIED_AT   (SLOTS * sizeof(struct journal_slot))
 #define JOURNAL_BYTES (NOTIFIED_AT + sizeof(uint64_t))
 
-/* The beginning of a request. Later releases read this format. A slot stays after the reply. */
+/* A slot has the first bytes of a request, enough for a whole lookup. It is not cleared when the request is answered.
+ * Later releases read this format. */
 struct journal_slot {
 	struct fuse_in_header head;
 	char name[FS_NAME_BYTES_MAX + 1];
@@ -24,8 +26,8 @@ static bool is_lookup(const struct journal_slot *s)
 	       s->head.len <= sizeof(*s);
 }
 
-/* Call this after the slot j->next was filled. If it holds a lookup, advance to a slot whose request has
- * been answered. Otherwise the next request overwrites it. */
+/* Call this after a request was read into the slot j->next. A lookup must be kept, so advance to a slot whose request
+ * has been answered. Any other request stays in place, and the next request overwrites it. */
 static void choose_next_slot(struct crash_journal *j, const struct mount *m)
 {
 	if (!is_lookup(&j->slots[j->next]))
@@ -74,8 +76,8 @@ void crash_journal_free(struct crash_journal *j)
 	(void)close(j->fd);
 }
 
-/* Read directly into the journal. Copying the request afterwards could lose it, because SIGKILL takes
- * effect as soon as the system call returns. */
+/* Read the request directly into the journal. If it were copied there afterwards, a SIGKILL could lose it, because that
+ * takes effect as soon as read(2) returns. */
 ssize_t crash_journal_read(struct crash_journal *j, const struct mount *m, int device,
                            void *request, size_t size)
 {
@@ -143,7 +145,8 @@ void crash_journal_resume(struct mount *m, int old_journal, int old_device)
 	struct journal_slot s;
 
 	j->old_device = old_device;
-	j->n_old = 1; /* keeps the old device open during this loop */
+	/* Start the count at 1, so that the old device stays open until this loop has ended. */
+	j->n_old = 1;
 	for (off_t at = 0; pread(old_journal, &s, sizeof(s), at) == sizeof(s);
 	     at += (off_t)sizeof(s)) {
 		if (!is_lookup(&s) || !is_unanswered(old_device, s.head.unique))

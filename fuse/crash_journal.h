@@ -1,9 +1,10 @@
-/* Memory that outlives a crash of raftfs. It holds the latest lookups, and the log index up to which -o
- * notify has raised events.
+/* Shared memory that outlives a crash of raftfs. It holds the latest lookups, and the log index up to which -o notify
+ * has raised events.
  *
- * When a descriptor of /dev/fuse is closed, the kernel fails the requests that were read from it. It then
- * drops the names of the failed lookups, and unmounts what is mounted below them. So the service keeps
- * that *old device*, and the next raftfs answers the lookups before it closes it. */
+ * When a descriptor of /dev/fuse is closed, the kernel fails the requests that were read from it. It then drops the
+ * names of the failed lookups, and unmounts what is mounted below them. To prevent that, systemd or the standby process
+ * keeps the crashed process's descriptor open: the *old device*. The next raftfs answers the lookups in the journal,
+ * and only then closes the old device. */
 #ifndef RFS_FUSE_CRASH_JOURNAL_H
 #define RFS_FUSE_CRASH_JOURNAL_H
 
@@ -15,10 +16,11 @@
 int crash_journal_start(const struct mount *m);
 void crash_journal_free(struct crash_journal *j);
 
-/* Read a request like read(2), and keep it if it is a lookup. */
+/* Read a request from `device` like read(2). If it is a lookup, it also stays in the journal. */
 ssize_t crash_journal_read(struct crash_journal *j, const struct mount *m, int device,
                            void *request, size_t size);
-/* Write a reply like writev(2), to the old device if the request has come from there. */
+/* Write a reply like writev(2). If the crashed process had read the request, the reply goes to that process's
+ * descriptor of /dev/fuse instead of `device`. */
 ssize_t crash_journal_write(struct crash_journal *j, int device, const struct iovec *iov,
                             int count);
 

@@ -1,5 +1,5 @@
-/* Implements kernel_mount.h. Normally libfuse makes the mount. This file calls mount(2) itself if
- * libfuse does not know an option, or if the new mount must cover one whose raftfs has died. */
+/* Mounts the FUSE session. Normally libfuse does that. This file calls mount(2) itself if libfuse does not know an
+ * option, or if the new mount must cover one whose raftfs has died. */
 #include "kernel_mount.h"
 
 #include <errno.h>
@@ -13,7 +13,7 @@
 #include "../src/model/op.h"
 
 #define SOURCE_BYTES        256
-#define LIBFUSE_NOSYMFOLLOW 317 /* the first fuse_version() that knows this option */
+#define LIBFUSE_NOSYMFOLLOW 317 /* libfuse knows -o nosymfollow from this fuse_version() on. */
 
 int kernel_mount_enter_namespace(const char *path, struct rfs_err *err)
 {
@@ -39,8 +39,8 @@ static bool can_libfuse_mount(const struct mount_options *o)
 	return (o->flags & MS_NOSYMFOLLOW) == 0 || fuse_version() >= LIBFUSE_NOSYMFOLLOW;
 }
 
-/* Write the device name for /proc/mounts. If the mount comes from fstab, it must be the name in
- * fstab, because `mount -a` compares the two. */
+/* Write the mount's source, which /proc/mounts shows in its first column. If the mount comes from fstab, it must be the
+ * source in fstab, because `mount -a` compares the two. */
 static void format_source(const struct kernel_mount *s, char *out, size_t size)
 {
 	const struct mount_options *o = s->options;
@@ -50,7 +50,7 @@ static void format_source(const struct kernel_mount *s, char *out, size_t size)
 	else
 		(void)snprintf(out, size, "raftfs:%s%s%s", s->cluster, o->subdir != NULL ? "/" : "",
 		               o->subdir != NULL ? o->subdir : "");
-	/* Commas and backslashes have a special meaning in mount options. */
+	/* Replace commas and backslashes, because they have a special meaning in mount options. */
 	for (; *out != '\0'; out++)
 		*out = *out == ',' || *out == '\\' ? '_' : *out;
 }
@@ -86,7 +86,7 @@ char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux)
 	format_source(s, source, sizeof(source));
 	buf_printf(&out, "fsname=%s,subtype=raftfs%s", source, o->debug ? ",debug" : "");
 	put_fuse_options(&out, o);
-	/* Name only what differs from the default: libfuse 3.17 rejects atime. */
+	/* Pass only the flags that differ from the default, because libfuse 3.17 rejects the default option "atime". */
 	for (const struct option_row *row = option_rows; row->words != NULL; row++)
 		if (((flags ^ MOUNT_FLAGS_DEFAULT) & row->flag) != 0)
 			buf_printf(&out, ",%s", row->words[(flags & row->flag) != 0 ? 0 : 1]);
@@ -126,7 +126,8 @@ static int mount_without_libfuse(struct fuse_session *session, const struct kern
 	if (fd < 0)
 		return rfs_err_set(err, -errno, "cannot open /dev/fuse: %s", rfs_strerror(-errno));
 	rc = call_mount(fd, s, err);
-	(void)snprintf(mounted, sizeof(mounted), "/dev/fd/%d", fd); /* libfuse takes `fd` */
+	/* Given this path instead of a mountpoint, libfuse takes over `fd` and does not mount again. */
+	(void)snprintf(mounted, sizeof(mounted), "/dev/fd/%d", fd);
 	if (rc == 0 && fuse_session_mount(session, mounted) != 0) {
 		(void)mountpoint_detach(s->mountpoint, -1);
 		rc = -EIO;
@@ -136,8 +137,8 @@ static int mount_without_libfuse(struct fuse_session *session, const struct kern
 	return rc;
 }
 
-/* Mounting with libfuse also works for a process that may not call mount(2). But libfuse cannot mount on
- * top of a mount whose raftfs has died, so that one is unmounted first. */
+/* Mount through libfuse, which also works for a process that may not call mount(2). libfuse cannot mount on top of a
+ * mount whose raftfs has died, so unmount such a mount first. */
 static int mount_with_libfuse(struct fuse_session *session, const struct kernel_mount *s,
                               struct rfs_err *err)
 {

@@ -1,4 +1,5 @@
-/* A mount in the program raftfs: its core, and the state of the shell around it. */
+/* The state of a mount in the program raftfs: its core, which does no I/O, and all that connects the core to libuv,
+ * /dev/fuse and /proc. */
 #ifndef RFS_FUSE_LINUX_MOUNT_H
 #define RFS_FUSE_LINUX_MOUNT_H
 
@@ -11,84 +12,97 @@ struct notify;
 
 /* What the mount has agreed on with the kernel's FUSE; see fuse_protocol.h. */
 struct fuse_protocol {
-	bool acl;     /* -o acl: the kernel checks access control lists, and sends the umask */
-	bool idmap;   /* idmapped mounts are wanted; after INIT: allowed. See core/requester.h. */
-	bool too_old; /* the kernel does not support -o acl */
+	bool acl; /* -o acl: the kernel checks access control lists, and sends the umask */
+	/* Before INIT, whether the mount wants to allow idmapped mounts. After INIT, whether they are allowed
+	 * (core/requester.h). */
+	bool idmap;
+	bool too_old;         /* -o acl was given, but the kernel is too old to support it. */
 	uint64_t init_unique; /* id of the unanswered INIT request; 0: none */
-	uint64_t offered;     /* the kernel's feature flags; flags2 in the upper half */
-	bool repeats_init;    /* an earlier raftfs process has already answered INIT */
-	uint64_t init[32];    /* the INIT request */
-	uint32_t init_len;    /* in bytes; 0: it has not come yet */
-	unsigned pages;       /* the largest request that the kernel allows, in pages */
+	/* The feature flags in the kernel's INIT request, with flags2 in the upper 32 bits. */
+	uint64_t offered;
+	/* The INIT request is only replayed for libfuse. An earlier raftfs process has answered it, so the reply is
+	 * discarded. */
+	bool repeats_init;
+	uint64_t init[32]; /* a copy of the kernel's INIT request */
+	uint32_t init_len; /* length of `init` in bytes; 0 until INIT has arrived */
+	unsigned pages;    /* the largest request that the kernel allows, in pages */
 };
 
-/* /dev/fuse; see device.h. */
+/* The state for reading requests from /dev/fuse and writing replies to it (device.h). */
 struct fuse_device {
 	uv_poll_t readable;
 	void (*on_ended)(struct linux_mount *m);
-	struct fuse_buf request; /* libfuse reads each request into it */
+	struct fuse_buf request; /* the buffer into which libfuse reads each request */
 	uint64_t turn_end_ns;
 	uint32_t last_tid; /* the thread of the latest request */
 
-	bool is_reading;      /* more requests may be ready, so replies are collected */
+	/* The mount is reading a batch of requests. It collects their replies, and writes them later. */
+	bool is_reading;
 	struct buf collected; /* replies that are not written yet, each with its header */
 	unsigned n_collected;
 
-	uv_idle_t polling;      /* active while the event loop must not sleep */
-	uint64_t poll_until_ns; /* 0: `polling` is not active */
-	uint64_t poll_failures; /* polls in a row that have ended without a request */
+	/* This handle is active while the mount busy-polls /dev/fuse, so that the event loop does not sleep. */
+	uv_idle_t polling;
+	uint64_t poll_until_ns; /* when busy polling ends; 0 if the mount is not polling */
+	/* How many periods of busy polling in a row have found no request. */
+	uint64_t poll_failures;
 	unsigned polls_skipped;
 };
 
 /* The file systems that are mounted inside this mount; see submounts.h. */
 struct submounts {
-	/* Their paths from the top of this mount, each with a NUL at its end. */
+	/* The paths of their mountpoints, relative to this mount's root. Each ends with a NUL. */
 	struct buf paths;
 	uint64_t scanned_ms;
-	char device[24]; /* of this mount, as "MAJOR:MINOR"; empty: not known yet */
+	/* This mount's device number as "MAJOR:MINOR", or empty if it is not known yet. */
+	char device[24];
 };
 
-/* See crash_journal.h. */
+/* The latest lookups, in memory that outlives a crash of raftfs (crash_journal.h). */
 struct crash_journal {
 	struct journal_slot *slots; /* NULL: there is no journal */
 	int fd;                     /* the memory file that holds `slots` */
 	unsigned next;
-	unsigned n_old; /* unanswered lookups of a dead process; 0: `old_device` is not open */
+	/* The number of lookups that a crashed raftfs has left unanswered. Its descriptor of /dev/fuse, `old_device`,
+	 * stays open until this is 0. */
+	unsigned n_old;
 	int old_device;
 };
 
 struct linux_mount {
-	struct mount core; /* first, for linux_mount_of() */
+	struct mount core; /* must be first, because linux_mount_of() casts the pointer */
 	uv_loop_t *loop;
 	int mount_id;                /* the mount's id in /proc/self/mountinfo; -1: unknown */
-	void (*on_ended)(void *ctx); /* see struct mount_settings */
+	void (*on_ended)(void *ctx); /* Called when somebody has unmounted or aborted the mount. */
 	void *ctx;
 
 	struct fuse_session *session;
 	struct fuse_protocol protocol;
 	struct fuse_device device;
-	bool session_ended; /* the kernel has ended the session */
+	bool session_ended; /* The kernel has ended the FUSE connection. */
 
 	uv_timer_t timers[MOUNT_TIMERS];
 	uv_work_t pages_work;
-	uv_close_cb pages_closed; /* see shell_close() */
+	/* The callback of shell_close(). It is kept here if the close must wait until pages have been removed. */
+	uv_close_cb pages_closed;
 	struct submounts submounts;
 	struct crash_journal journal;
-	struct available *available; /* NULL: another read mode */
+	struct available *available; /* NULL without -o read=available */
 	struct notify *notify;       /* NULL: without -o notify */
 
-	struct reader saved_requests; /* from mount_adopt() to mount_serve() */
+	/* The unanswered requests of the previous process. mount_adopt() loads them, and mount_serve() starts them. */
+	struct reader saved_requests;
 
 	uv_timer_t stop_timer;
 	uv_work_t unmount_work;
 	bool unmounting;
-	/* Counts the open libuv handles, plus 1 for -o notify. The mount is freed when this reaches 0. */
+	/* Counts the open libuv handles, plus 1 while -o notify is running. The mount is freed when this reaches 0. */
 	unsigned n_handles;
 	void (*stopped)(void *ctx);
 	void *stopped_ctx;
 };
 
-/* Returns the linux_mount around `core`, which is a struct mount, or the `data` of one of the mount's
+/* Returns the struct linux_mount that contains `core`. `core` is a struct mount, or the `data` of one of the mount's
  * libuv handles. */
 static inline struct linux_mount *linux_mount_of(const void *core)
 {

@@ -12,7 +12,7 @@ struct memory_map {
 	size_t len;
 };
 
-/* Map a file of memory_file_write(). Errors: -EINVAL: `fd` is another file; -errno. */
+/* Map a file that memory_file_write() has created. Returns 0, -EINVAL if `fd` is another kind of file, or -errno. */
 int memory_file_map(int fd, struct memory_map *map);
 void memory_file_unmap(struct memory_map *map);
 

@@ -1,7 +1,7 @@
 /* The table of mount options, and the parser of the list after -o.
  *
- * A new option needs a member of struct mount_options, a row, and a paragraph in docs/man/raftfs.1.
- * --help and --take-over read the table. The completion and `make man` read --help. */
+ * A new option needs a member of struct mount_options, a row in option_rows, and a paragraph in docs/man/raftfs.1.
+ * --help and --take-over read the table. The shell completion and `make man` read --help. */
 #ifndef RFS_FUSE_OPTION_LIST_H
 #define RFS_FUSE_OPTION_LIST_H
 
@@ -15,50 +15,58 @@
 #define MOUNT_PATIENCE_MS_DEFAULT 1000u
 #define MOUNT_PATIENCE_MS_MIN     100u
 #define MOUNT_SAVED_MIB_DEFAULT   128u
-#define MOUNT_SAVED_MIB_MAX       4000u /* the file of the saved copy has lengths of 32 bits */
-#define MOUNT_FLAGS_DEFAULT       ((uint64_t)(MS_NOSUID | MS_NODEV)) /* as in libfuse */
+/* The file that stores the mount's local copy has 32-bit lengths, so it must stay below 4 GiB. */
+#define MOUNT_SAVED_MIB_MAX 4000u
+#define MOUNT_FLAGS_DEFAULT ((uint64_t)(MS_NOSUID | MS_NODEV)) /* as in libfuse */
 
-/* option_row.fixed is OPTION_MAY_CHANGE if --take-over can change the option. Otherwise it is the number
- * of the field that has the value in a saved mount. Never reuse a number. Only the fields that several
- * rows share, or that saved_mount.c treats specially, have names. */
+/* Values of option_row.fixed. OPTION_MAY_CHANGE means that --take-over can change the option. Any other value means
+ * that it cannot, and is the number of the field that stores the option in the saved state (saved_mount.c). Never reuse
+ * a number. Only the fields that several rows share, or that saved_mount.c treats specially, have names here. */
 enum {
 	OPTION_MAY_CHANGE = -1,
-	FIXED_CLUSTER = 1, /* the name of the cluster, which is no option */
+	/* The cluster's name. It is not an option, but must not change either. */
+	FIXED_CLUSTER = 1,
 	FIXED_SUBDIR = 2,
 	FIXED_FLAGS = 6,
-	FIXED_LEASE = 10, /* the option may change unless that changes options_need_lease() */
+	/* For -o read= and -o cache=. They may change, unless that changes whether the mount needs a cache lease. */
+	FIXED_LEASE = 10,
 	FIXED_IDMAP = 12,
 	FIXED_END = 32,
 };
 
 /* The type of an option's member in struct mount_options, and what the parser stores there. */
 enum option_type {
-	OPTION_OTHER,  /* option_row.parse stores the value */
-	OPTION_NUMBER, /* uint64_t; option_row.parse stores it */
-	OPTION_TEXT,   /* char *, owned: the value, which is a path unless the row has `parse` */
-	OPTION_SWITCH, /* bool: true for the first word, false for the second */
-	OPTION_FLAG,   /* like OPTION_SWITCH, for the bit option_row.flag of `flags` */
+	OPTION_OTHER,  /* any type; the function option_row.parse stores the value */
+	OPTION_NUMBER, /* a uint64_t, which the function option_row.parse stores */
+	/* An allocated char * with the option's value. The value is a path, unless the row has a `parse` function. */
+	OPTION_TEXT,
+	/* A bool. The row's first word sets it, and the second word clears it. */
+	OPTION_SWITCH,
+	/* The bit option_row.flag in mount_options.flags. The row's first word, such as "ro", sets it, and the second
+	 * word clears it. */
+	OPTION_FLAG,
 	OPTION_IDMAP,
 	OPTION_LABEL,
 	OPTION_IGNORED,
 };
 
 struct option_row {
-	/* The spellings of the option, as --help shows them, and then NULL. Any text can follow "=", or
-	 * stand in place of "*". */
+	/* The forms in which the user can write the option, as --help shows them. The list ends with NULL. A form that
+	 * contains "=" accepts any value after it, and "*" matches any text. */
 	const char *const *words;
 	int fixed;
-	/* The default and the description for --help. If `help` is NULL, the option shares those of the
-	 * next row. The manual gets the first sentence. */
+	/* The default value and the description that --help shows. If `help` is NULL, the option is described together
+	 * with the next row. `make man` copies the first sentence into the manual. */
 	const char *default_text, *help;
 	enum option_type type;
-	size_t at; /* offset of the member */
+	size_t at; /* offset of the option's member in struct mount_options */
 	int (*parse)(struct mount_options *o, const char *value, struct rfs_err *err);
 	uint64_t flag;
-	/* How the error message of --take-over names the option; NULL: by its first word. */
+	/* The name for the option in the error that --take-over cannot change it. If this is NULL, the error uses
+	 * words[0]. */
 	const char *fixed_name;
 };
-extern const struct option_row option_rows[]; /* the last row has no words */
+extern const struct option_row option_rows[]; /* The table ends with a row whose `words` is NULL. */
 
 /* Parse a node id. `name` is "--id " or "-o id=", for the error message. */
 int options_parse_id(struct mount_options *o, const char *name, const char *text,

@@ -6,27 +6,30 @@
 #include "../src/model/access_view.h"
 
 struct own_rights {
-	/* Both NULL: no rule limits the client, because of its role or the protocol version. */
+	/* The cluster's access rules, and what they allow this client. Both are NULL if no rule can limit the client,
+	 * because of its role or because the cluster is too old to have rules. */
 	const struct access_table *table;
 	const struct access_view *view;
-	uint64_t index; /* the rights are those at this log index */
+	uint64_t index; /* the log index at which the rights were read */
 };
 
 /* Whether the client may read the directory `path`, or any directory below it. */
 bool rights_allow_reading_in(const struct own_rights *rights, struct fs_str path);
 
 struct rights_query {
-	/* The caller sets these members, and clears the others: */
+	/* The caller sets the next four members, and zeroes `req`. */
 	struct client *client;
 	uint64_t timeout_ms;
-	/* Called once, later. `rights` is borrowed during the call; NULL: the query has failed. */
+	/* Called once when the query has ended, never from rights_query_start(). `rights` is valid only during the
+	 * call, and is NULL if the query has failed. */
 	void (*done)(void *ctx, const struct own_rights *rights);
 	void *ctx;
 
 	struct client_req *req; /* NULL: the query is not running */
 };
 
-/* Whether rules can limit the client: it uses TLS, and is neither an admin nor a node. */
+/* Whether access rules can limit the client. They can if it uses TLS, and its certificate is not that of an admin or a
+ * node. */
 bool rights_can_limit(const struct client *c);
 
 /* Start the query, or start it again. Borrows `q` until `done` or rights_query_cancel(). */

@@ -9,7 +9,8 @@
 #include <uv.h>
 #include "proc/processes.h"
 
-/* Since Linux 6.18: FUSE_NOTIFY_PRUNE and struct fuse_notify_prune_out. */
+/* The value of FUSE_NOTIFY_PRUNE, and the layout of struct fuse_notify_prune_out. Headers before Linux 6.18 lack
+ * them. */
 #define NOTIFY_PRUNE_CODE 9
 struct prune_header {
 	uint32_t count, padding;

@@ -7,14 +7,16 @@
 #include <stdint.h>
 #include "../src/base/buf.h"
 
-/* Remove all pages. Not for the event loop: the kernel may need replies before this returns. */
+/* Remove all cached pages of the inode. Do not call this in the event loop's thread, because the kernel may need
+ * replies from the mount before this returns. */
 void page_cache_remove(int fd, uint64_t ino);
 
 /* Make the file at least `size` bytes long, even while the kernel waits for one of its pages. A
  * shorter file needs no message: the kernel learns that from a short reply to a READ. */
 void page_cache_grow(int fd, uint64_t ino, uint64_t size);
 
-/* Expire only the attributes; see mount_kernel.expire_attributes(). */
+/* Make the kernel ask for the inode's attributes again, but keep its pages. Returns false if the kernel does not have
+ * the inode. */
 bool page_cache_expire_attributes(int fd, uint64_t ino);
 
 /* Ask the kernel to drop the inodes `inos` (an array of uint64_t) from its cache, with their names,

@@ -9,14 +9,14 @@
 #include <time.h>
 #include <unistd.h>
 
-#ifndef sigev_notify_thread_id /* glibc has it since 2.41 */
+#ifndef sigev_notify_thread_id /* glibc defines this name only since 2.41 */
 #define sigev_notify_thread_id _sigev_un._tid
 #endif
 
 static timer_t timer;
 static bool has_timer, is_next_reply_timed;
 static uint64_t timer_ms;
-/* Shared with the signal handler: */
+/* The signal handler also uses the next two variables. */
 static atomic_bool is_late;
 static const struct iovec *_Atomic unwritten;
 
@@ -61,7 +61,8 @@ static bool set_timer(uint64_t at_ms)
 	const struct itimerspec when = {
 	        .it_value = {(time_t)(at_ms / 1000), (long)(at_ms % 1000) * 1000000}};
 
-	is_late = false; /* before the timer is set, because it may fire at once */
+	/* Clear the flag before setting the timer, because the timer may fire at once. */
+	is_late = false;
 	return timer_settime(timer, TIMER_ABSTIME, &when, NULL) == 0;
 }
 

@@ -4,7 +4,8 @@
  * only from the write. But Linux delivers a pending signal before it lets a thread continue. So a timer
  * sends a signal at the deadline, and its handler sets the timeouts of the unwritten reply to 0.
  *
- * The state belongs to the process, because a signal handler has no argument. Thread: the loop's. */
+ * The state is global, because a signal handler gets no context pointer. Call these functions only in the event loop's
+ * thread. */
 #ifndef RFS_FUSE_REPLY_DEADLINE_H
 #define RFS_FUSE_REPLY_DEADLINE_H
 
@@ -12,11 +13,13 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
-/* Give the next reply a deadline on the clock of clock_mono_ms(). False: there is no timer. */
+/* Set a deadline for the next reply, on the clock of clock_mono_ms(). If the reply is written later, it lets the kernel
+ * cache nothing. Returns false if the timer cannot be set. */
 bool reply_deadline_set(uint64_t deadline_ms);
 
-/* Call these around the write of each reply. `body` is the part after the header. The first returns
- * whether the reply has a deadline; it must then be written from `body`, without a copy. */
+/* Call these two before and after writing each reply. `body` is the part of the reply after the header. The first
+ * function returns whether the reply has a deadline. If so, write it directly from `body`, because the signal handler
+ * cannot change a copy. */
 bool reply_deadline_begin(const struct iovec *body);
 void reply_deadline_end(void);
 

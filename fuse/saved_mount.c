@@ -1,4 +1,4 @@
-/* Encodes and checks the description of a mount. */
+/* Encodes and checks the state with which another raftfs process continues a mount. */
 #include "saved_mount.h"
 
 #include <errno.h>
@@ -13,8 +13,9 @@
 #define CRC_AT      12u
 #define HEAD_BYTES  16u
 
-/* This bit is set in FIXED_FLAGS if saved_mount.idmap is set. It makes release 0.2.0 refuse to take the
- * mount over, because that release cannot find the users behind the requests of such a mount. */
+/* For a mount that allows idmapped mounts, this bit is added to the saved mount flags (FIXED_FLAGS). Release 0.2.0 then
+ * sees different flags, and refuses to take the mount over. It must, because it cannot find the users behind the
+ * requests of such a mount. */
 #define FLAG_IDMAP (1ull << 63)
 
 /* Later releases read these fields, so never reuse the number of a field. */
@@ -35,11 +36,12 @@ static const struct fields mount_fields = FIELDS(mount_list, struct saved_mount)
 
 /* ---- the options that cannot change ---- */
 
-/* These options are saved as a protobuf message, whose field numbers are those of option_row.fixed. */
+/* The options that cannot change are saved as a protobuf message. option_row.fixed is the field number of each
+ * option. */
 enum { VARINT = 0, LENGTH = 2 }; /* protobuf's wire types */
 
 struct fixed_value {
-	uint64_t number;  /* or the length of `text` */
+	uint64_t number;  /* the value, or the length of `text` if that is set */
 	const char *text; /* NULL: the value is a number */
 };
 
@@ -137,8 +139,8 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 		return rfs_err_set(err, -EINVAL, "the options of the mount cannot be read");
 	if (differ(old[FIXED_CLUSTER], text_value(cluster)))
 		return rfs_err_set(err, -EINVAL, "the name of the cluster" NEEDS_NEW_MOUNT);
-	/* -o idmap and noidmap may change, unless the new value contradicts what the kernel already
-	 * allows for this mount. */
+	/* Accept a change of -o idmap or noidmap, unless the new option contradicts what was agreed with the kernel
+	 * when the directory was mounted. */
 	if (o->idmap != (s->idmap ? IDMAP_OFF : IDMAP_ON))
 		old[FIXED_IDMAP].number = o->idmap;
 	for (const struct option_row *row = option_rows; row->words != NULL; row++)

@@ -12,16 +12,21 @@
 #include "options.h"
 
 struct saved_mount {
-	const uint8_t *init;  /* the kernel's INIT request */
-	const uint8_t *fixed; /* the options that cannot change; see saved_mount_check_options() */
+	const uint8_t *init; /* the kernel's INIT request */
+	/* The encoded options that the next process must not change (saved_mount_check_options()). */
+	const uint8_t *fixed;
 	uint32_t init_len, fixed_len;
 	int64_t mount_id;
-	uint64_t root; /* the mounted directory; 0: no quorum has confirmed that of subdir= */
+	/* The inode of the mounted directory. It is 0 if -o subdir= is given and no quorum has confirmed that inode
+	 * yet. */
+	uint64_t root;
 	uint64_t at;
 	bool idmap; /* the kernel allows idmapped mounts */
-	bool stale; /* read=available has no quorum */
+	bool stale; /* The mount has no quorum, and serves stale reads (-o read=available). */
 	int64_t stale_since_s;
-	const uint8_t *core; /* NULL: files, locks and session are lost */
+	/* The open files, locks and session (core/saved_core.h). It is NULL in the state that is stored for a crash,
+	 * which loses them. */
+	const uint8_t *core;
 	size_t core_len;
 };
 
@@ -34,8 +39,9 @@ void saved_mount_finish(struct buf *out);
 /* Decode and check a saved mount. `s` borrows `p`. Errors: RFS_ECORRUPT, RFS_EVERSION. */
 int saved_mount_read(struct saved_mount *s, const void *p, size_t n, struct rfs_err *err);
 
-/* Whether the mount can continue with these options. The kernel has fixed some when it was mounted,
- * and the session and the open files depend on others. Error: -EINVAL; `err` names the option. */
+/* Check that a new process with the options `o` can continue the mount. Some options cannot change, because the kernel
+ * got them at mount time, or because the session and the open files depend on them. Returns 0, or -EINVAL with the name
+ * of the option in `err`. */
 int saved_mount_check_options(const struct saved_mount *s, const struct mount_options *o,
                               const char *cluster, struct rfs_err *err);
 

@@ -40,7 +40,8 @@ static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms
 
 /* ---- the kernel ---- */
 
-/* This clock advances with the kernel's ticks. */
+/* Read the coarse clock, which advances with the kernel's ticks. The kernel expires cached names and attributes by
+ * these ticks. */
 static uint64_t kernel_now_ms(const struct mount *m)
 {
 	struct timespec t;
@@ -115,7 +116,7 @@ static void set_root(struct mount *m, uint64_t ino)
 	available_set_root(linux_mount_of(m)->available, ino);
 }
 
-/* ---- the shell ---- */
+/* ---- the table of functions for the core ---- */
 
 const struct mount_shell linux_shell = {
         .now_ms = now_ms,

@@ -1,4 +1,5 @@
-/* What the core of a mount needs from its machine (core/shell.h), with libuv, /dev/fuse and /proc. */
+/* Gives the core of a mount its clocks, timers, kernel and processes (core/shell.h), by means of libuv, /dev/fuse and
+ * /proc. */
 #ifndef RFS_FUSE_SHELL_H
 #define RFS_FUSE_SHELL_H
 
@@ -9,10 +10,11 @@
 extern const struct mount_shell linux_shell;
 
 void shell_open(struct linux_mount *m);
-/* Close the shell's libuv handles. `closed` is called for each one, with `m` as the handle's `data`. If
- * pages are being removed, the last call waits until that has ended. */
+/* Close the libuv handles that shell_open() has created. `closed` is called for each one, with `m` as the handle's
+ * `data`. If the kernel is removing cached pages, the last call comes only after that has ended. */
 void shell_close(struct linux_mount *m, uv_close_cb closed);
 
-uint64_t shell_tick_ms(void); /* for mount_setup.tick_ms */
+/* Returns the length of the kernel's tick, for mount_setup.tick_ms. */
+uint64_t shell_tick_ms(void);
 
 #endif

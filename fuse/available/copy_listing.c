@@ -1,14 +1,16 @@
-/* Keeps the entries of a saved directory in pages. */
+/* Stores the entries of a directory in the mount's local copy of the files. They are split into pages of about 8 KiB,
+ * so that a change rewrites only one page. */
 #include "copy_listing.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
 
-/* A page is split at this size, but only if the entries after the split fill a page too. */
+/* A page of directory entries is split at this size, but only if the remaining entries fill a page too. */
 #define PAGE_BYTES 8192u
 
-/* A part of a listing. A page is never empty, and a group of entries never spans two pages. */
+/* A part of a directory's listing. A page is never empty. Entries whose names have the same hash (a group) are always
+ * in the same page. */
 struct copy_listing_page {
 	uint64_t first_group;
 	uint8_t *entries;
@@ -16,13 +18,13 @@ struct copy_listing_page {
 };
 
 struct copy_listing_name {
-	struct fs_str text; /* points into a page */
+	struct fs_str text; /* points into the entries of one of the listing's pages */
 	uint64_t ino;
 };
 
-/* ---- pages ---- */
+/* ---- splitting the entries into pages ---- */
 
-/* The page that has this group, or would get it; 0 if there is no page. */
+/* Returns the index of the page in which names with the hash `group` belong, or 0 if the listing has no pages. */
 static size_t find_page(const struct copy_listing *l, uint64_t group)
 {
 	size_t low = 0, high = l->n_pages;
@@ -38,7 +40,8 @@ static size_t find_page(const struct copy_listing *l, uint64_t group)
 	return low;
 }
 
-/* Build a page from the first entries of `rest`, and advance `rest`. `rest` must not be empty. */
+/* Copy the first directory entries of `rest` into a new page, and advance `rest` past them. `rest` must not be
+ * empty. */
 static struct copy_listing_page cut_page(struct reader *rest)
 {
 	const uint8_t *begin = rest->p;

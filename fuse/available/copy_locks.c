@@ -1,4 +1,4 @@
-/* Lists the cluster's locks before an update of the saved copy. */
+/* Lists the cluster's locks before the mount updates its local copy of the files. */
 #include "copy_locks.h"
 
 #define PAGE_BYTES FS_READ_BYTES_MAX

@@ -1,4 +1,4 @@
-/* Removes from the saved copy what the host may not read. */
+/* Removes the files that this host may not read from the mount's local copy. */
 #include "copy_rights.h"
 
 #include <stdlib.h>
@@ -7,8 +7,8 @@
 #include "../../src/model/key_table.h"
 
 struct copy_right {
-	uint64_t ino;   /* first, for compare_u64_items() */
-	uint32_t flags; /* see copy_rights_flags() */
+	uint64_t ino;   /* must be first, because compare_u64_items() sorts by it */
+	uint32_t flags; /* COPY_ONLY_WAY, COPY_CLOSED, or 0 for a readable directory */
 };
 
 static const struct copy_right *find_right(const struct copy_rights *r, uint64_t ino)
@@ -23,7 +23,7 @@ uint32_t copy_rights_flags(const struct copy_rights *r, uint64_t ino)
 	return right != NULL ? right->flags : 0;
 }
 
-/* ---- new rights ---- */
+/* ---- updating the access rights ---- */
 
 static struct copy_rights collect_rights(const struct access_table *t,
                                          const struct access_view *view)
@@ -65,10 +65,10 @@ void copy_rights_clear(struct copy_rights *r)
 	*r = (struct copy_rights){0};
 }
 
-/* ---- restricting a copy ---- */
+/* ---- removing unreadable files from the copy ---- */
 
-/* Returns a copy of the directory `old` without the names that `flags` hide; NULL: `old` needs no
- * change. */
+/* Returns a copy of the directory `old` without the names that this host may not see. `flags` is the result of
+ * copy_rights_flags() for it. Returns NULL if `old` needs no change. */
 static struct copy_inode *restrict_dir(const struct copy_rights *r, const struct copy_inode *old,
                                        uint32_t flags)
 {
@@ -89,8 +89,8 @@ static struct copy_inode *restrict_dir(const struct copy_rights *r, const struct
 	return n;
 }
 
-/* Empty the copy of .raft/keys. Its keys can belong to any directory, so only the nodes can decide which
- * of them the host may read. Returns whether `c` has changed. */
+/* Remove the files of .raft/keys from the local copy `c`. These etcd keys can belong to any directory, so only the
+ * nodes can decide which of them the host may read. Returns whether `c` has changed. */
 static bool empty_key_table(struct copy *c)
 {
 	struct copy_inode *root = copy_find(c, FS_ROOT_INO), *n;

@@ -1,4 +1,4 @@
-/* Collects the inodes and names that the saved copy must fetch. */
+/* Collects the inodes and names that the mount must fetch to update its local copy of the files. */
 #include "inode_set.h"
 
 #include <stdlib.h>

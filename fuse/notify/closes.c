@@ -6,7 +6,7 @@
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
 
-/* One name of a file, and one session that has changed the file. */
+/* Identifies an awaited close(2): the file, one of its names, and the client session that has changed it. */
 struct close_key {
 	uint64_t session, ino, path_hash;
 };
@@ -15,15 +15,20 @@ struct pending_close {
 	struct close_key key;
 	uint64_t parent;
 	struct buf path;
-	uint64_t first_index; /* a close(2) after this log entry has no event yet */
+	/* The first change for which no IN_CLOSE_WRITE was raised yet, as a log index. */
+	uint64_t first_index;
 	uint64_t last_index;  /* log index of the latest change */
 	uint64_t moved_index; /* log index of the latest rename */
-	uint64_t due_ms;      /* since when the next event is due; 0: none is due */
-	size_t asked_as;      /* its number in the latest question, from 1; 0: none */
+	/* Since when an event has been due but delayed, or 0 if none is due. */
+	uint64_t due_ms;
+	/* The file's position, from 1, in the latest query to the leader. It is 0 if the query did not include the
+	 * file. */
+	size_t asked_as;
 	/* When the leader first reported the file as open after its latest change; 0: it has not. */
 	uint64_t open_ms;
-	bool is_open; /* according to the latest answer */
-	bool is_held; /* it has stayed open and unchanged for CLOSES_DOUBT_MS */
+	bool is_open; /* The leader's latest answer says that the file is still open for writing. */
+	/* The file has stayed open and unchanged for CLOSES_DOUBT_MS, so the mount asks about it less often. */
+	bool is_held;
 	UT_hash_handle hh;
 };
 
@@ -90,8 +95,8 @@ bool closes_add(struct closes *c, const struct closed_file *file, uint64_t sessi
 	return p != NULL;
 }
 
-/* Record the file for session 0, because the leader always answers that this session has closed all
- * files. */
+/* Record the file under session 0. The leader always answers that this session has closed all files, so the event
+ * becomes due with the next answer. */
 bool closes_add_again(struct closes *c, const struct closed_file *file)
 {
 	return find_or_add(c, file, 0, 0) != NULL;
@@ -144,8 +149,8 @@ size_t closes_put_question(struct closes *c, uint64_t now_ms, struct buf *out)
 	return n;
 }
 
-/* Read the leader's answer about `p`, and return whether IN_CLOSE_WRITE is due. Sets *is_over if no
- * further event will follow. */
+/* Read what the leader's answer says about the file `p`, and return whether IN_CLOSE_WRITE is due. Sets *is_over if no
+ * further event will follow for this file. */
 static bool take_state(struct pending_close *p, struct reader answer, struct closes_now now,
                        bool *is_over)
 {

@@ -1,4 +1,4 @@
-/* Implements inherited_names.h. */
+/* Waits for the names that release 0.2.0 has left in the kernel's cache, and writes the replies that it has delayed. */
 #include "inherited_names.h"
 
 #include <linux/fuse.h>
@@ -7,9 +7,9 @@
 #include <uv.h>
 #include "../core/kernel_cache.h"
 
-/* Wait until the kernel has dropped the names that release 0.2.0 gave it. kernel_cache_check() waits
- * until the last timeout has begun, but assumes this release's shorter timeout. So sleep for the old one
- * too. */
+/* Wait until the names that release 0.2.0 has let the kernel cache have expired. The loop waits until the kernel has
+ * started the timeout of the last such name, but it assumes this release's shorter timeout. So also sleep for the
+ * timeout of 0.2.0. */
 static void await_expiry(struct mount *m)
 {
 	while (m->kernel_cache.hold_until_ms != 0) {
@@ -17,10 +17,12 @@ static void await_expiry(struct mount *m)
 		kernel_cache_check(m);
 	}
 	uv_sleep(INHERITED_NAMES_MS);
-	m->kernel_cache.until_ms = 0; /* the next process need not wait */
+	/* Nothing is cached any more, so a process that takes over from this one need not wait. */
+	m->kernel_cache.until_ms = 0;
 }
 
-/* A write fails only if the session has ended, or a previous process has written the reply. */
+/* Write the delayed replies to /dev/fuse. Errors are ignored: a write fails only if the FUSE connection has ended, or
+ * if a previous process has already written that reply. */
 static void write_replies(struct reader replies, int device)
 {
 	struct fuse_out_header head;
@@ -35,7 +37,8 @@ static void write_replies(struct reader replies, int device)
 
 void inherited_names_await(struct mount *m, int device)
 {
-	/* With a cache lease no wait is needed, because the leader delays other hosts' changes instead. */
+	/* A mount with a cache lease need not wait, because the leader delays other hosts' changes until the kernel's
+	 * cached names have expired. */
 	if (m->kernel_cache.hold_until_ms != 0 && !options_need_lease(m->options))
 		await_expiry(m);
 	write_replies(m->inherited_replies, device);

@@ -1,4 +1,4 @@
-/* Implements files.h. */
+/* Opens and reads files in /proc/PID/, if /proc belongs to this process's PID namespace. */
 #include "files.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* Reads the files in /proc/PID/. All that the mount finds out about other processes comes from this
- * folder. Each answer can be "unknown", and the caller then makes the choice that keeps the guarantees.
+/* Reads the files in /proc/PID/. All that the mount finds out about other processes comes from the code in fuse/proc/.
+ * Each answer can be "unknown", and the caller must then make the safe choice.
  *
  * /proc may hide a process (hidepid=), or belong to another PID namespace, whose numbers mean other
  * processes. In a container, lxcfs replaces some files outside /proc/PID/ by those of the host.
@@ -18,10 +18,12 @@
 
 /* Open /proc/PID/`name` for reading. Returns -1 and sets errno if the process is not visible. */
 int proc_open(pid_t pid, const char *name);
-FILE *proc_open_stream(pid_t pid, const char *name); /* the same, or NULL */
-/* Read the beginning of such a file. False: it is empty or cannot be read. */
+/* Like proc_open(), but returns a stream, or NULL. */
+FILE *proc_open_stream(pid_t pid, const char *name);
+/* Read the beginning of /proc/PID/`name` into `text`, and end it with a NUL. Returns false if the file is empty or
+ * cannot be read. */
 bool proc_read_file(pid_t pid, const char *name, char *text, size_t size);
-/* The number after the word `field`; 0: the text does not contain it. */
+/* Returns the number that follows `field` in `text`, or 0 if the text does not contain `field`. */
 uint64_t proc_number(const char *text, const char *field, int base);
 /* Whether there is certainly no thread with this id. This needs no /proc. */
 bool proc_has_ended(pid_t tid);

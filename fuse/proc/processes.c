@@ -24,23 +24,28 @@
 #include "../../src/client/uv/local_source.h"
 
 #define ANCESTORS_MAX 64u
-/* A thread that has run this long has handled its reply, which needs about a thousandth of this time. */
+/* A thread that has used this much CPU time since a reply has certainly processed it. Processing needs about a
+ * thousandth of this time. */
 #define HANDLING_CPU_NS 5000000u
 
-#define STAT_FLAGS_AFTER_NAME 7u    /* the place of the flags in /proc/PID/stat */
+/* In /proc/PID/stat, the flags are this many fields after the name. */
+#define STAT_FLAGS_AFTER_NAME 7u
 #define PF_FORKNOEXEC         0x40u /* the flag for "forked, but no execve(2) since" */
 
-/* The numbers of read(2) and readv(2) in 32-bit programs for i386 and arm. */
+/* The system call numbers of read(2) and readv(2) in 32-bit programs for i386 and arm. */
 #define READ_OF_32_BITS  3
 #define READV_OF_32_BITS 145
 
-/* A thread needs a moment to fall asleep after it has sent a request. */
+/* /proc shows a thread's system call only once the thread sleeps, which takes a moment after it has sent a request. The
+ * mount tries this many times, with this pause in between. */
 #define RUNNING_TRIES    200u
 #define RUNNING_PAUSE_NS 50000
 
-#define HOST_PID_NAMESPACE_INO 0xeffffffcu /* PROC_PID_INIT_INO of Linux */
+/* The inode number of the host's PID namespace, which Linux calls PROC_PID_INIT_INO. */
+#define HOST_PID_NAMESPACE_INO 0xeffffffcu
 
-#define OUTSIDE_CALLS (-2) /* in no system call, such as a thread of io_uring */
+/* await_system_call() returns this for a thread that is in no system call, such as a worker of io_uring. */
+#define OUTSIDE_CALLS (-2)
 #define CALL_ARGS     5u
 
 /* ---- descriptors ---- */
@@ -100,7 +105,7 @@ static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint
 	const int fd = linux_mount_of(m)->mount_id >= 0 ? proc_open(tid, "fdinfo") : -1;
 	DIR *dir;
 
-	/* Try standard output first. Each `echo x > file` comes here, and listing all descriptors takes
+	/* Try standard output first. This function runs for each `echo x > file`, and listing all descriptors takes
 	 * longer than checking one. */
 	if (fd >= 0 && matches(m, tid, "1", ino, flags) == PROCESS_YES) {
 		(void)close(fd);
@@ -123,7 +128,7 @@ static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint
 	return answer;
 }
 
-/* ---- relatives ---- */
+/* ---- parents and descendants ---- */
 
 static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent)
 {
@@ -197,7 +202,7 @@ static bool get_name(const struct mount *m, pid_t tid, char name[SOURCE_PROGRAM_
 	if (text == NULL)
 		return false;
 	memset(name, 0, SOURCE_PROGRAM_BYTES);
-	memcpy(name, text, strnlen(text, SOURCE_PROGRAM_BYTES) - 1); /* without the newline */
+	memcpy(name, text, strnlen(text, SOURCE_PROGRAM_BYTES) - 1); /* drop the final newline */
 	return true;
 }
 
@@ -258,8 +263,8 @@ bool process_has_variable(pid_t pid, const char *name, const char *value)
 
 /* ---- users ---- */
 
-/* Get the id for file access from a line "Uid:" or "Gid:" of /proc/PID/status. It follows the real, the
- * effective and the saved id. */
+/* Get the id that is used for file access (fsuid or fsgid) from the line "Uid:" or "Gid:" of /proc/PID/status. It is
+ * the fourth number, after the real, the effective and the saved id. */
 static uint32_t id_for_files(const char *line)
 {
 	char *at = strchr(line, ':') + 1;
@@ -303,7 +308,8 @@ static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
 	if (text == NULL)
 		return false;
 	text += strlen("\nGroups:");
-	for (char *end;; text = end) { /* ends at the next line's first letter */
+	/* The loop ends when strtoul() finds no number, at the name that begins the next line. */
+	for (char *end;; text = end) {
 		const uint32_t gid = (uint32_t)strtoul(text, &end, 10);
 
 		if (end == text)
@@ -366,8 +372,9 @@ static bool has_run_since(pid_t tid, uint64_t *cpu_ns)
 	return now_ns >= *cpu_ns + HANDLING_CPU_NS;
 }
 
-/* Whether `tid` has ended, is stopped, sleeps so that a signal would wake it, or has run for a while since
- * the call that set *cpu_ns. None of these happens between the write of a reply and its handling. */
+/* Whether thread `tid` has certainly processed the mount's latest reply. It has if it has ended, is stopped, is in an
+ * interruptible sleep, or has run for a while since the call that set *cpu_ns. None of these can happen between the
+ * write of a reply and its processing. */
 static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
 {
 	static const char field[] = "\nState:\t";
@@ -375,15 +382,16 @@ static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns
 	char text[256];
 
 	(void)m;
-	if (!proc_read_file(tid, "status", text, sizeof(text))) /* /proc may also hide the thread */
+	/* An unreadable status does not prove that the thread has ended, because /proc may hide it. */
+	if (!proc_read_file(tid, "status", text, sizeof(text)))
 		return proc_has_ended(tid);
 	state = strstr(text, field);
 	return (state != NULL && strspn(state + strlen(field), "STtZX") > 0) ||
 	       has_run_since(tid, cpu_ns);
 }
 
-/* Returns the number of the thread's system call as soon as the thread sleeps, and its first
- * arguments. -1: unknown. */
+/* Wait briefly until thread `tid` sleeps. Returns the number of its system call, and stores the first arguments in
+ * `args`. Returns -1 if the call is unknown. */
 static long await_system_call(pid_t tid, uint64_t args[CALL_ARGS])
 {
 	const struct timespec pause = {.tv_nsec = RUNNING_PAUSE_NS};
@@ -400,7 +408,8 @@ static long await_system_call(pid_t tid, uint64_t args[CALL_ARGS])
 		number = strtol(text, &at, 10);
 		for (unsigned k = 0; k < CALL_ARGS; k++)
 			args[k] = strtoull(at, &at, 16);
-		/* The line ends with the instruction pointer, which is 0 for threads of the kernel. */
+		/* The line ends with the instruction pointer. That is 0 for a kernel thread, which is in no system
+		 * call. */
 		return number >= 0 && strstr(at, " 0x0\n") == NULL ? number : OUTSIDE_CALLS;
 	}
 	return -1;
@@ -434,7 +443,8 @@ void process_await_sleep(pid_t tid)
 	(void)await_system_call(tid, args);
 }
 
-/* The descriptor that a system call reads at its current position; -1: the call does not do that. */
+/* If this system call reads from a descriptor at its current file position, returns that descriptor. Otherwise returns
+ * -1. */
 static int64_t find_read_descriptor(long number, const uint64_t args[CALL_ARGS])
 {
 	switch (number) {

@@ -10,7 +10,8 @@
 #include "../../src/base/clock.h"
 #include "../../src/base/mountinfo.h"
 
-#define SCAN_VALID_MS 100u /* many lookups fail together, and need only one scan */
+/* The result of a scan of /proc is reused for this long, because many lookups tend to fail at the same time. */
+#define SCAN_VALID_MS 100u
 
 bool submounts_kernel_drops_names(void)
 {
@@ -42,7 +43,8 @@ static bool is_new_table(FILE *f, struct buf *seen)
 
 /* ---- scanning ---- */
 
-/* Append the path of each mount whose parent is `ours`, from the top of this file system. */
+/* For each mount whose parent mount is `ours`, append the path of its mountpoint, relative to the root of this file
+ * system. */
 static void add_children(struct buf *paths, const struct mountinfo_row *ours,
                          const struct mountinfo *t)
 {
@@ -105,7 +107,7 @@ static void scan_all_namespaces(struct linux_mount *m)
 	m->submounts.scanned_ms = clock_mono_ms();
 }
 
-/* ---- names ---- */
+/* ---- matching a name against the mountpoints ---- */
 
 /* Whether `path` leads through the entry `name` of the directory `parent`. If the inode of a directory
  * in the path is unknown, only the name is compared. */

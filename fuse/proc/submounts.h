@@ -8,7 +8,8 @@
 
 #include "../linux_mount.h"
 
-/* Whether this kernel may drop names. Linux 6.12 does, and Linux 7.3 does not. */
+/* Whether this kernel drops a cached name, and unmounts what is below it, when its lookup fails. Linux 6.12 does, and
+ * Linux 7.3 does not. */
 bool submounts_kernel_drops_names(void);
 
 /* Whether something is mounted at or below `name` in the directory `parent`. Reads /proc. */

@@ -1,5 +1,5 @@
-/* Implements threads.h. A cached descriptor refers to one thread, not to its id. So if a new thread has
- * reused the id, reading fails, and the file is opened again. */
+/* Keeps files of /proc/TID open for the latest calling threads. A descriptor refers to one thread, not to its id. So if
+ * a new thread has reused the id, reading fails, and the file is opened again. */
 #include "threads.h"
 
 #include <errno.h>
@@ -12,7 +12,7 @@
 #define KEPT_THREADS 128u
 #define KTHREADD_PID 2u /* the parent of the kernel's threads */
 
-/* From <linux/pidfd.h> of Linux 6.13. */
+/* The layout of struct pidfd_info in <linux/pidfd.h> of Linux 6.13, which older headers lack. */
 struct thread_info {
 	uint64_t mask, cgroup;
 	uint32_t pid, tgid, ppid, ruid, rgid, euid, egid, suid, sgid, fsuid, fsgid, spare;
@@ -22,11 +22,11 @@ struct thread_info {
 #define THREAD_PIDFD_THREAD O_EXCL
 
 static struct kept_file {
-	pid_t tid; /* 0: `fd` is not open */
+	pid_t tid; /* the thread that `fd` belongs to; 0 if it is not open */
 	int fd;
 } kept[KEPT_THREADS][THREAD_FILES];
 
-/* Returns -1 if that file is not open. */
+/* Returns the cached descriptor of the thread's file `which`, or -1 if there is none. */
 static int find_kept(pid_t tid, enum thread_file which)
 {
 	const struct kept_file *k = &kept[(unsigned)tid % KEPT_THREADS][which];
