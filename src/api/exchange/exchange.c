@@ -18,8 +18,8 @@
 /* Hard limits for the memory of large requests (api.requests), and of small requests and answers (api.buffers). */
 #define REQUESTS_BYTES_MAX (48u << 20)
 #define BUFFERS_BYTES_MAX  (64u << 20)
-/* The hard limit for the memory of all unsent answers and of the results of reads and changes together. Send queues and
- * streams may always use half of it, however much the results take. */
+/* The hard limit for the memory of unsent answers. The results of reads and changes count against it too, but with at
+ * most half of the limit. So send queues and streams can always use the other half. */
 #define ANSWERS_BYTES_MAX (128u << 20)
 #define RETRY_MS          20u
 #define PROGRESS_BYTES    16384u
@@ -31,8 +31,9 @@ static void evict_exchange(void *exchange)
 {
 	struct exchange *x = exchange;
 
-	/* An error answer tells the client that its request had no effect. So abort instead if the handler has begun to
-	 * work on the request. Always abort with gRPC, because its clients retry a change only after a stream reset. */
+	/* An error answer would promise the client that its request had no effect. That may be untrue once the handler
+	 * has begun, so abort instead. Always abort with gRPC, because its clients retry a change only after a stream
+	 * reset. */
 	if (x->has_received || x->has_output || x->head.is_grpc)
 		exchange_abort(x);
 	else
@@ -318,7 +319,7 @@ static void find_complete_messages(struct exchange *x)
 
 void exchange_add_input(struct exchange *x, const void *p, size_t n)
 {
-	/* Input counts as progress only once in PROGRESS_BYTES. So a client that sends very slowly looks stalled, and
+	/* Only every PROGRESS_BYTES of input count as progress. So a client that sends very slowly looks stalled, and
 	 * can be evicted when others need its memory. */
 	bool is_progress = x->has_reserved && x->in.len % PROGRESS_BYTES + n >= PROGRESS_BYTES;
 

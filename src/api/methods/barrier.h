@@ -12,8 +12,8 @@
 /* Initialize this struct with zeros. */
 struct barrier {
 	struct replica_client *replica;
-	/* Reads are numbered from 1. These are the newest read that a watch waits for, that was sent, and that has
-	 * succeeded. */
+	/* Reads are numbered from 1. `wanted` is the newest read that a watch waits for, `sent` is the newest that was
+	 * sent, and `passed` is the newest that has succeeded. */
 	uint64_t wanted, sent, passed;
 	uint64_t resend_ms;
 };

@@ -26,11 +26,11 @@
 #define CHANGE_BYTES (64u << 10)
 /* The hard limit for each of the budgets medium_reads, large_reads and changes. */
 #define RESULTS_BYTES_MAX (128u << 20)
-/* The most reads of single keys, and of ranges, that may wait for a majority with their whole query.
+/* A linearizable read waits until a majority has confirmed the leader. The replica then executes all waiting reads at
+ * once, which blocks the event loop. So if too many reads wait already, a new read first sends an empty query, only to
+ * get the confirmation. Its real query is queued, and runs later.
  *
- * When a majority confirms the leader, the replica executes all waiting reads at once, which blocks the event loop. So
- * above these limits, a read first sends an empty query, only to get the confirmation. Its real query is queued, and
- * runs later. */
+ * These are the numbers of waiting reads from which that applies to a read of one key, and to any other read. */
 #define DIRECT_GETS_MAX   256u
 #define DIRECT_RANGES_MAX 16u
 
@@ -252,9 +252,9 @@ void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 		send_to_leader(c, op, next);
 		return;
 	}
-	/* This node's store says that the cluster's protocol version is too old for `op`. An older leader could not
-	 * even decode `op`, so do not send it yet. But this node may only lag behind. So hold `op` back, and send an
-	 * empty change, whose reply has the real version. */
+	/* According to this node's store, the cluster's protocol version is too old for `op`, and the leader might not
+	 * even decode it. But the store may lag behind. So hold `op` back, and first send an empty change, whose reply
+	 * has the current version. */
 	c->held_op = fs_op_dup(op);
 	c->after_held_op = next;
 	call_new_revision(c, send_held_op);
@@ -346,8 +346,9 @@ static uint32_t choose_first_limit(const struct call *c)
 	return budget_has_room(&c->client->medium_reads) ? MEDIUM_READ_BYTES : BUDGET_FREE_BYTES;
 }
 
-/* Decide whether a read must run again, because its result did not fit or because it has only fetched the majority's
- * confirmation. Returns the memory account in which it must wait first, or NULL if `result` is final. */
+/* Returns NULL if `result` is final. Otherwise the read must run again, and this returns the memory account in which it
+ * waits for its turn. A read runs again if its result did not fit, or if it was only the empty query that gets the
+ * majority's confirmation. */
 static struct budget_account *find_next_account(const struct call *c,
                                                 const struct fs_result *result)
 {

@@ -21,7 +21,7 @@ struct calls {
 	struct client *leader;
 	/* The lowest log index that a waiting read needs this node to apply, or 0 if no read waits. */
 	raft_index awaited;
-	/* The one large read that may run at a time. The deadline is 0 if none runs. */
+	/* Only one large read runs at a time. These are its request id and its deadline, which is 0 if none runs. */
 	uint64_t large_read_id, large_read_deadline_ms;
 };
 
@@ -29,8 +29,7 @@ struct calls {
 /* Remove the call from its present queue, and append it to `queue` unless that is NULL. */
 void call_move_to_queue(struct call *c, struct call **queue);
 void call_set_state(struct call *c, enum call_state state);
-/* Resume the call that has waited its turn for memory from the budget `b`. Returns that call, or NULL if none can
- * resume. */
+/* Resume the next call that waits for memory from the budget `b`. Returns that call, or NULL if none can resume. */
 struct call *calls_take_turn(struct calls *all, struct budget *b);
 /* Charge the memory that the call uses now to its budget. This counts as progress, which protects the call from
  * eviction for a while. */

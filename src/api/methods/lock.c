@@ -122,8 +122,8 @@ static void remove_key(struct waiter *w)
 	send_without_call(w, &steps, on_key_removed);
 }
 
-/* Remove the key of a canceled request, unless it is first in the queue. A key that is first may hold the lock for an
- * earlier request with the same lease. */
+/* Remove the key of a canceled request, unless the key is first in the queue. An earlier request with the same lease
+ * may be holding the lock with that first key. */
 static void on_place_found(void *waiter, const struct fs_result *result)
 {
 	struct waiter *w = waiter;
@@ -132,8 +132,8 @@ static void on_place_found(void *waiter, const struct fs_result *result)
 	w->at_leader = NULL;
 	if (parse_place(result, &p) && p.has_key && !p.is_first) {
 		w->revision = p.key.create_revision;
-		/* If this waiter knows of no write, remove the key only if it is unchanged since its creation. A key
-		 * that was written again may have another waiter. */
+		/* If w->written is unknown, remove the key only if nobody has written it since its creation. A later
+		 * write may come from another request, which still needs the key. */
 		if (w->written == 0)
 			w->written = w->revision;
 		remove_key(w);
@@ -152,8 +152,8 @@ static void find_place(struct waiter *w)
 	send_without_call(w, &steps, on_place_found);
 }
 
-/* Runs when the request ends. If the waiter is still in the queue, remove its key, as far as the top of this file
- * allows. */
+/* Runs when the request ends. If the waiter is still in the queue, remove its key, unless another request may hold the
+ * lock with that key (see the top of this file). */
 static void leave_queue(struct call *c)
 {
 	struct waiter *w = c->wait;
@@ -285,8 +285,9 @@ static void check_read(struct call *c)
 /* ---- joining the queue ---- */
 
 /* Append the transaction that puts the waiter's key into the lock's queue. A key that already exists keeps its place.
- * As in etcd, the transaction writes nothing if the key already has this value and all keys in the queue have this
- * lease. With `must_write`, it always writes. */
+ *
+ * A client may ask again for a lock that it holds: its key has this value, and no key in the queue has another lease.
+ * As in etcd, such a request writes nothing, unless `must_write` is set. */
 static void add_join_steps(struct call *c, bool must_write)
 {
 	const struct waiter *w = c->wait;
@@ -346,8 +347,9 @@ static void write_key(struct call *c)
 	send_join(c, check_write);
 }
 
-/* The waiter's key existed already. If it was alone in the queue at its creation, this request has the lock. Otherwise
- * write the key again, because the request that created it could still remove it (see the top of this file). */
+/* The waiter's key existed already, and c->result counts the keys that the queue had when that key was created. If the
+ * key was the only one, this request has the lock. Otherwise the request that created the key could still remove it
+ * (case 1 at the top of this file). Prevent that by writing the key again. */
 static void check_creation(struct call *c)
 {
 	struct reader r = reader_of(c->result.data, c->result.data_len);

@@ -1,7 +1,7 @@
 /* Connects each HTTP/2 stream of nghttp2 to an exchange (exchange.h), and controls how much each client may send.
  *
- * When an exchange has news, its stream is only put into the list `changed`. http2_send() passes the changes to nghttp2
- * later, so one request's handler never runs inside a call of another.
+ * When an exchange has new output or can take more input, its stream is only put into the list `changed`. http2_send()
+ * passes these changes to nghttp2 later. So the handler of one request never runs inside the handler of another.
  *
  * A client may send EXCHANGE_WINDOW_BYTES on each stream. The stream's window opens again when the handler has received
  * all complete messages. The rest of a larger message must wait until the memory budget has room for all of it. The
@@ -492,7 +492,7 @@ static void check_stream_deadlines(struct stream *s, uint64_t now_ms)
 		exchange_refuse(x, API_DEADLINE, DEADLINE_TEXT);
 	else if (exchange_is_waiting(x) ||
 	         (!x->is_ended && !exchange_has_unsent(x) && !waits_for_client(x)))
-		/* The client waits for the node, so this time does not count as its silence. */
+		/* The client is not late: it waits for the node. So restart the stream's timeout. */
 		s->progress_ms = now_ms;
 	else if (silent_ms > API_CONN_REQUEST_MS && waits_for_client(x))
 		exchange_refuse(x, API_DEADLINE, "raftfs: the rest of the request did not arrive");

@@ -22,7 +22,7 @@ struct http2_filter {
 	/* The bytes that are still to come of the connection preface, or of the current frame's payload. */
 	size_t rest_bytes;
 	bool drops_rest;
-	/* Whether RST_STREAM is allowed here. It is not where the protocol demands SETTINGS or CONTINUATION. */
+	/* Whether the next frame may be RST_STREAM. False while the protocol demands SETTINGS or CONTINUATION. */
 	bool may_reset;
 	uint32_t last_stream_id; /* the highest stream id that the client has opened */
 	/* The level of the rate limiter's leaky bucket at the time `reset_ms`. Each RST_STREAM adds 1000. */

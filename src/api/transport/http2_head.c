@@ -47,7 +47,7 @@ bool grpc_parse_timeout(const char *value, uint64_t *ms)
 {
 	static const struct {
 		char letter;
-		uint32_t times, per; /* the unit is times / per milliseconds */
+		uint32_t times, per; /* one unit is (times / per) ms */
 	} units[] = {{'n', 1, 1000000}, {'u', 1, 1000},  {'m', 1, 1},
 	             {'S', 1000, 1},    {'M', 60000, 1}, {'H', 3600000, 1}};
 	uint64_t number = 0;
@@ -151,7 +151,8 @@ static void add_grpc_status(struct fields *f, const struct api_error *error)
 	add_text(f, "grpc-status", f->grpc_status);
 	put_error_text(&f->text, error);
 	add_bytes(f, "grpc-message", f->text.data, f->text.len);
-	/* This code is used to refuse compression, and gRPC then requires a list of the accepted encodings. */
+	/* A compressed request is refused with UNIMPLEMENTED, and gRPC then requires a list of the accepted
+	 * encodings. */
 	if (error->code == API_UNIMPLEMENTED)
 		add_text(f, "grpc-accept-encoding", "identity");
 	if (error->detail[0] != '\0') {

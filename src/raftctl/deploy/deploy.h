@@ -32,7 +32,8 @@ enum deploy_action {
 };
 
 struct deploy_name {
-	/* Set once the source has given contents for this name; NULL before that. */
+	/* The deployment, for the callbacks that compare contents. NULL until the source has given contents for this
+	 * name. */
 	struct deploy *deploy;
 	struct deploy_name *parent, *children;
 	char *key;

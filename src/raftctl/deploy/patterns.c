@@ -235,9 +235,9 @@ static const struct deploy_name *find_step(const struct deploy *d, const char *p
 	return NULL;
 }
 
-/* `pattern` has matched nothing, so guess which name the user meant to protect. Returns a changed name that the pattern
- * would match if it were read as a whole key or as a local path, or NULL. For the source /srv/conf, conf/cache counts
- * as a local path. */
+/* `pattern` has matched nothing, so guess which name the user meant to protect. Try the pattern as a whole key, and
+ * then as a local path. For example, conf/cache is a local path if the source is /srv/conf. Returns a name that matches
+ * and that the deployment changes, or NULL. */
 static const struct deploy_name *find_meant(const struct deploy *d, const char *pattern,
                                             size_t skipped)
 {

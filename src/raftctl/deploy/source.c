@@ -64,8 +64,8 @@ static int find_name(struct deploy *d, struct archive_entry *e, const char *path
 	return status;
 }
 
-/* Returns the permissions for the deployed file. A file's set-ID bits are dropped, because the file gets another owner,
- * whose rights they would give away. The ACL is dropped too. The group bits then hold the group's real rights instead
+/* Returns the permissions for the deployed file. Set-ID bits are dropped from a file, because it gets another owner,
+ * and would run with that owner's rights. The ACL is dropped too, so the group bits get the group's real rights instead
  * of the ACL's mask. */
 static uint32_t take_permissions(struct deploy *d, struct archive_entry *e)
 {

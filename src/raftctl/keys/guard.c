@@ -1,4 +1,5 @@
-/* The guard process, which kills the program of `raftctl lock run` when the lock expires, and raftctl's side of it. */
+/* The guard process kills the user's program when the lock of `raftctl lock run` expires. This file has the code of
+ * that process, and the functions with which raftctl controls it. */
 #include "guard.h"
 
 #include <errno.h>

@@ -115,8 +115,8 @@ static bool has_parent(struct ctl *ctl, const char *key)
 	return slash == NULL || ctl_resolve(ctl, key, (size_t)(slash - key), &attr) == 0;
 }
 
-/* A relative name `text` is a key from the top directory. Returns whether the user more likely means the file of that
- * name in the current directory, whose key is p->key. */
+/* Whether the user probably means the file `text` in the current directory, whose key is p->key. For example, "db.conf"
+ * typed in the mounted directory app names the key db.conf, but may mean app/db.conf. */
 static bool is_likely_meant(struct ctl *ctl, const struct mount_path *p, const char *text,
                             enum ctl_key_use use)
 {

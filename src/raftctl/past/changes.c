@@ -92,7 +92,7 @@ static bool find_step(const struct group_reader *g, const struct past_change *c,
 static int add_change(const struct past_change *c, void *ctx)
 {
 	struct group_reader *g = ctx;
-	/* Default to the change's own date, in case the history has dropped the point before the change meanwhile. */
+	/* find_step() fails if the history has meanwhile dropped the point before `c`. The date of `c` is used then. */
 	struct past_step step = {c->stamp.date_ns, c->stamp.date_ns, false};
 
 	if (!find_step(g, c, &step)) {

@@ -141,8 +141,8 @@ static int list_differences(struct diff *d)
 	const struct past_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to)};
 	const int before = check_key_at(d, d->from);
 	int rc = before == 0 || before == -ENOENT ? check_key_at(d, d->to) : before;
-	/* The key is a file at neither point. That is an error only if no change is found, because it may be an etcd
-	 * key in .raft/keys. */
+	/* The key exists at neither point. It may still be an etcd key that is stored in .raft/keys, so this is an
+	 * error only if no change is found either. */
 	const bool is_missing = rc == -ENOENT && before != 0;
 
 	if (rc == 0 || rc == -ENOENT)

@@ -23,7 +23,7 @@
 /* Shortening --keep below this needs a confirmation, because the user has probably mistaken the unit. */
 #define SHORT_KEEP_S 86400u
 #define DIRS_SHOWN   10u
-/* The summary adds the space of deeper directories to their ancestor at this depth. */
+/* The summary lists directories down to this depth. The space of a/b/c counts for a/b. */
 #define USAGE_DEPTH 2u
 
 static const struct {

@@ -22,13 +22,14 @@
 
 /* A command that has changed more names than this gets one summary line. */
 #define LINES_MAX 3u
-/* Without --all, --json and -p list the files of a new or removed directory only up to this many lines. */
+/* With --json or -p, a new or removed directory is listed file by file if that takes at most this many lines. --all
+ * lifts the limit. */
 #define LISTED_MAX 8u
 /* A summary line stops counting the files of a directory at this number. */
 #define COUNTED_MAX 1000u
 #define BUSY_JOBS   16u
 /* A job (a script, service or terminal) is *busy* if it overwrites files so often that the history keeps only one
- * version a minute. The log prints one line for a busy job in this time, which is a little less than that minute. */
+ * version a minute. The log prints at most one line for a busy job in each BUSY_NS, which is just under a minute. */
 #define BUSY_NS    (50 * (int64_t)NS_PER_S)
 #define RECENT_NS  ((int64_t)NS_PER_S * 300 * 86400) /* older dates are printed with their year */
 #define HAS_ENOUGH 1
@@ -46,7 +47,7 @@ struct log {
 	struct past_spans *spans;
 
 	const struct past_group *group; /* the changes that are being printed */
-	/* The author of the changes being printed, with the log index and date of their command's last change. */
+	/* The author, log index and date that the lines of `group` show. take_group() sets them. */
 	struct past_stamp stamp;
 	uint64_t seen, groups, lines;
 	/* The widths of these two columns, which grow with the longest text so far. */
@@ -352,8 +353,8 @@ static int print_lines(struct log *l, const struct past_group *g)
 	return rc;
 }
 
-/* Make `g` the group of changes that is being printed. Its lines show the log index and date of the last change of its
- * command, so look these up. That change may be outside the logged key, or after --until. */
+/* Make `g` the group that is being printed. Its lines show the log index and the date of the command's last change. `g`
+ * may lack that change, which can be to another key or after --until. So search for it. */
 static int take_group(struct log *l, const struct past_group *g)
 {
 	struct past_span span;

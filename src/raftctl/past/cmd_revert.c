@@ -34,8 +34,8 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 	return undo_run(u, exact_index_of(point));
 }
 
-/* Callback for past_read_steps(). Returns 1 if `c` may include a change that was made before the first change of the
- * command in `ctx`. */
+/* Callback for past_read_steps(). `c` may combine several changes of one name. Returns 1 if one of them may be older
+ * than the command in `ctx`. */
 static int is_earlier_change(const struct past_change *c, void *ctx)
 {
 	const struct past_found *command = ctx;
@@ -47,8 +47,8 @@ static int is_earlier_change(const struct past_change *c, void *ctx)
 }
 
 /* Returns the log index of the state just before `command`. The command may have begun with temporary files, which the
- * history does not show. So use the last history point before its first known change, unless another command has
- * changed the key after that point. */
+ * history does not show. So go back from its first known change to the previous history point. Do not go back if that
+ * would also revert another command's change of the key. */
 static uint64_t index_before(struct ctl *ctl, const char *key, struct past_found *command)
 {
 	const uint64_t index = command->first_index - 1;

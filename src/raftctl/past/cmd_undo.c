@@ -15,8 +15,7 @@
 #include "undo_marks.h"
 #include "undo_request.h"
 
-/* How far back name_covered_command() searches, in time and in commands. It looks for a command that the user may have
- * meant, but after which a running program has changed the key again. */
+/* How far back name_covered_command() searches, in time and in commands (see struct covered_search). */
 #define COVERED_NS_MAX     (600ll * 1000000000)
 #define COVERED_GROUPS_MAX 10000u
 
@@ -65,8 +64,8 @@ static int find_by_key(struct undo_request *r, const char *key)
 	               : status;
 }
 
-/* If another command has changed the same files while this command ran, only the changes after that can be undone.
- * Narrow r->part to these, and set r->cut_index. */
+/* Another command may have changed the same files while this command ran. In that case only the changes after the other
+ * command's last one can be undone. Narrow r->part to these, and set r->cut_index. */
 static int cut_at_other_change(struct undo_request *r, const char *key)
 {
 	uint32_t command = r->part.stamp.command;
@@ -147,8 +146,9 @@ static bool is_part_of_job(const struct undo_request *r)
 	return has_others;
 }
 
-/* The search for a command that the user may have meant instead of `newest`. It is the last command of another job
- * (script or terminal) that ran between two changes of the job of `newest`. */
+/* The search for a command that the user may have meant instead of `newest`. For example, a script keeps writing to a
+ * directory, and the user edits a file there. The newest change is then the script's, but the user wants to undo the
+ * edit. So find the last command of another job that ran between two changes of the job of `newest`. */
 struct covered_search {
 	const struct past_stamp *newest;
 	struct past_found found;

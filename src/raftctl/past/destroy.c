@@ -250,8 +250,7 @@ static void destroy_copies(struct destruction *f)
 	destroy_free_numbers(&step.found);
 }
 
-/* Sort one old record of the history by whether its file had a name. The record's inode or content number goes to
- * step->named if it had one, and otherwise to step->found. */
+/* Collect the inode or content number of one image: in step->named if its file had a name, otherwise in step->found. */
 static void note_image(struct destroy_step *step, const struct past_trace *t)
 {
 	struct destroy_numbers *set = t->has_name ? &step->named : &step->found;
@@ -265,8 +264,9 @@ static void note_image(struct destroy_step *step, const struct past_trace *t)
 /* Erase the old contents of all files that have no name anywhere in the history. No user can read such files, but any
  * of them may contain the destroyed value.
  *
- * This must never erase readable data. So the old inodes are read last, and records saved during this search are
- * spared. That suffices, because readable contents are never saved before their inode, which has a name. */
+ * This must never erase readable contents, even while the history grows. The history saves such contents no earlier
+ * than their inode, which has a name. So it is enough to read the old inodes last, and to spare all images that are
+ * saved during this search. */
 static void destroy_nameless_images(struct destruction *f)
 {
 	struct destroy_step step = {{.kind = FS_OP_PAST_TRACE}, note_image, .f = f};

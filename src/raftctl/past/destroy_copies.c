@@ -25,7 +25,8 @@ struct candidate {
 	/* The file was renamed to the key: one log entry has removed its name and replaced the key's inode. */
 	bool was_renamed;
 	bool exists, has_value;
-	/* Whether any name of the file shows that it is a copy, suggests that, or does not prove it. */
+	/* is_certain: at least one name of the file proves that it is a copy. is_suspect: at least one name suggests
+	 * that. is_doubtful: at least one name does not prove it. */
 	bool is_certain, is_suspect, is_doubtful;
 	/* All names that the file has had. Its present name, if any, comes first. */
 	struct destroy_paths names;
@@ -125,11 +126,11 @@ static struct candidate *find_candidate(const struct search *s, uint64_t ino)
 	return c;
 }
 
-/* Add the file of one directory entry to the candidates. In the key's own directories, every file is a candidate. In
- * the search of all directories (numbers_len is 0), only a file that was renamed to the key is.
+/* Add the file of one directory entry to the candidates. In the key's parent directories, every file is a candidate.
+ * When all directories are searched (numbers_len is 0), only files that were renamed to the key are candidates.
  *
- * A file counts as renamed to the key if one log entry has removed its name and replaced the key's inode, and the key's
- * new inode is not known already. */
+ * A file counts as renamed to the key if the log entry that removed its name also replaced the key's inode. It does not
+ * count if the key's new inode is known already. */
 static void note_name(struct destroy_step *step, const struct past_trace *t)
 {
 	struct search *s = step->ctx;

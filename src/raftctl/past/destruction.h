@@ -19,18 +19,19 @@ struct destruction {
 	int error;
 	/* All inodes that have ever had the key's name, or with is_recursive a name below it. */
 	struct destroy_numbers inodes;
-	/* The directories that have contained the key as a file. */
+	/* The inodes of the key's present and former parent directories. Empty if the key has only ever been a
+	 * directory. */
 	struct destroy_numbers parents;
 	/* The indexes of the log entries that have replaced the key's inode by another, as a rename does. */
 	struct destroy_numbers replacements;
 	bool was_dir; /* the key is or was a directory */
-	/* The other names of `inodes`: those that they still have, and former ones. */
+	/* The names of `inodes` other than the key. `kept` has those that still exist, and `former` has the removed
+	 * ones. */
 	struct destroy_paths kept, former;
-	/* The paths of those of `inodes` that are in .raft/keys. Unsorted. */
+	/* The paths of the files in .raft/keys that are among `inodes`. Unsorted. */
 	struct destroy_paths table_files;
 
-	/* Other files that hold a value of the key. destroy_find() sets the next three members, and destroy_execute()
-	 * uses them. */
+	/* destroy_find() sets the next three members, and destroy_execute() uses them. */
 
 	/* Removed files that were certainly copies of the key. They are destroyed too. */
 	struct destroy_numbers copies;

@@ -9,8 +9,8 @@
 #include "../keys/point.h"
 #include "author.h"
 
-/* Changes from before release 0.3.0 do not record their command, so it is not known where the command of such a change
- * ends. The backward search for it begins this long after the change. */
+/* A change from before release 0.3.0 does not record its command, so the end of that command is unknown. The search
+ * assumes that the command ends at most this long after the change, and reads backwards from there. */
 #define GROUP_NS_MAX (600ll * 1000000000)
 #define SEARCH_ENDED 1
 

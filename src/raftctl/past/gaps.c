@@ -12,7 +12,8 @@ struct gap_search {
 	bool is_job;
 	const char *key;
 	struct past_gap *gap;
-	/* Whose lost version the next change has overwritten: that of a command being undone, or that of another
+	/* The items since the last change describe the versions that the next change has overwritten. These flags say
+	 * whether one of the versions came from a command that is being undone, and whether one came from another
 	 * job. */
 	bool covers_own, covers_other_job;
 };
@@ -64,8 +65,8 @@ static int take_change(const struct past_change *c, void *search)
 	return 0;
 }
 
-/* Whether another command has renamed a directory above the path of `line`. It cannot have been the undone command,
- * because that has no lines below a directory that it has renamed itself. */
+/* Whether another command has renamed a directory above the path of `line`. Comparing the two paths is enough: if the
+ * command being undone had renamed the directory, it would have no lines for the names inside. */
 static bool is_moved_by_other(const struct past_line *line, const char *key)
 {
 	return strcmp(line->path, line->old_path) != 0 &&

@@ -30,8 +30,8 @@ struct past_grouper {
 	struct edits unlinked;
 	/* With a `choice`: the changes of all other commands. */
 	struct edits others;
-	/* The date of the oldest change in `unlinked` that may belong to one command with a still older change.
-	 * INT64_MAX if there is none. */
+	/* The date of the oldest change in `unlinked`, or INT64_MAX. Changes of busy files (past_edit_is_busy()) do not
+	 * count. `unlinked` can be grouped once a pause is found before this date. */
 	int64_t oldest_ns;
 	uint64_t step_from; /* the history point before the change that was added last */
 	int64_t step_ns;
@@ -180,8 +180,8 @@ static int by_line_path(const void *path, const void *line)
 	return past_path_cmp(path, ((const struct past_line *)line)->path);
 }
 
-/* `e` is a change of another command. Record its log index in other_index of each line whose undo would also take back
- * `e`. */
+/* `e` is a change of another command. Find the lines whose undo would also take back `e`, and record the log index of
+ * `e` in their other_index. */
 static void mark_shared(struct past_line *lines, size_t n, const struct past_edit *e)
 {
 	char *path = mem_strdup(e->c.path.p), *end = path + e->c.path.len;

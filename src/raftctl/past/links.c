@@ -89,9 +89,11 @@ static void join_edits(struct past_edit *a, struct past_edit *b)
 		b->joined = a;
 }
 
-/* Whether two changes come from the same client. If there were several changes between two history points, the session
- * may not have been recorded, and then it matches any session. Requests of etcd's API have no session, and each is a
- * command of its own. */
+/* Whether two changes come from the same client.
+ *
+ * A change may lack its session for two reasons. If several changes lie between two history points, the session may not
+ * have been recorded, so the change matches any session. Otherwise the change came through etcd's API, where each
+ * request is a command of its own. */
 static bool has_same_author(const struct past_edit *a, const struct past_edit *b)
 {
 	const struct past_stamp *x = &a->c.stamp, *y = &b->c.stamp;
@@ -182,7 +184,8 @@ static bool is_same_series(const struct past_edit *a, const struct past_edit *b)
 
 static void link_steps(struct past_edit **edits, size_t n)
 {
-	/* One change that represents each group found so far, preferably one whose session is known. */
+	/* One edit of each group found so far. An edit with a known session is preferred, because an unknown session
+	 * would match any other. */
 	struct past_edit *series[SERIES_MAX];
 	size_t n_series = 0;
 
@@ -261,9 +264,9 @@ static void link_names(struct past_edit **edits, size_t n)
 
 /* ---- the changes in one directory ---- */
 
-/* `table` has the directories that were just created, or with `removes` those that are about to be removed. Join `e` to
- * the group of each such directory above it, if `e` is part of filling or emptying it. Otherwise set that directory's
- * is_closed, so that no further change joins it. */
+/* Join `e` to the group of each directory above it that the same command is filling (cp -r), or with `removes` is
+ * emptying (rm -r). `table` has the edits that create or remove these directories. If `e` belongs to another command,
+ * set the directory's is_closed. */
 static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool removes)
 {
 	const bool fits =
@@ -285,8 +288,8 @@ static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool remo
 	}
 }
 
-/* If `e` creates, removes or renames a directory, let no further change join the entry of `table` with that path. After
- * a rename, the same goes for the entries below it. Before and after `e`, these paths name different directories. */
+/* If `e` creates, removes or renames a directory, the path names different directories before and after `e`. So set
+ * is_closed in the entry of `table` for that path. For a rename, also set it in the entries below the path. */
 static void close_dirs(struct past_edit *table, const struct past_edit *e)
 {
 	struct past_edit *dir = find_edit(table, e->c.path.p, e->c.path.len);

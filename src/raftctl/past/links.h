@@ -30,13 +30,14 @@ struct past_edit {
 	struct past_edit *source;
 	/* This edit removes the old name of a rename. */
 	bool is_moved;
-	/* If the file was created just before: the edit that created it. */
+	/* If this edit belongs to the writing of a new file: the edit that created the file. */
 	struct past_edit *birth;
-	/* The previous edit of such a new file. This chain ends at `birth`. */
+	/* If `birth` is another edit: the previous edit of the same file. This chain ends at `birth`. */
 	struct past_edit *previous;
 	/* If this edit creates a name that was just removed: the edit that removed it. */
 	struct past_edit *replaced;
-	/* If this edit creates or removes a directory: the date of the last examined change inside it. */
+	/* If this edit creates or removes a directory: the date of the change inside it that link_dirs() has examined
+	 * last. It is used to detect a pause. */
 	int64_t edge_ns;
 	/* If this edit creates or removes a directory: no further edit may join its group, because another command has
 	 * changed something in it. */
@@ -50,8 +51,8 @@ struct past_edit {
 void past_link_edits(struct past_edit **edits, size_t n);
 struct past_edit *past_edit_root(struct past_edit *e);
 
-/* Whether the file changes so often that the history has kept only this sample of its versions. Such an edit is never
- * grouped with earlier or later edits. */
+/* Whether the edit is of a *busy* file, which changes so often that the history keeps only some of its versions. Such
+ * an edit is never grouped with earlier or later edits. */
 bool past_edit_is_busy(const struct past_edit *e);
 /* Whether the edit changes only attributes of the file. */
 bool past_edit_keeps_contents(const struct past_edit *e);

@@ -73,8 +73,8 @@ static int by_first_date(const void *a, const void *b)
 	return (x->first_ns > y->first_ns) - (x->first_ns < y->first_ns);
 }
 
-/* Extend `span` over all periods in `m` that are connected to it. Two periods are connected if less than `gap_ns` lies
- * between them, or if other periods bridge the pause. */
+/* Extend `span` over each period in `m` that is less than `gap_ns` away from it, directly or through a chain of such
+ * periods. */
 static void grow_span(struct past_span *span, struct marks *m, int64_t gap_ns)
 {
 	if (m->n > 0)
@@ -332,9 +332,8 @@ static void grow_job(const struct past_spans *s, uint64_t job, struct past_span 
 	free(all.at);
 }
 
-/* Add to `choice` each command of its job that has made a change during the period `job`. Returns the period that
- * covers these commands completely. That can be longer than `job`, because a command may keep writing to a file that it
- * has opened. */
+/* Add to `choice` each command of choice->job that has made a change during the period `job`. Returns the period that
+ * covers these commands completely. It can be longer than `job`, because a command may keep writing to an open file. */
 static struct past_span choose_commands(const struct past_spans *s, const struct past_span *job,
                                         struct past_choice *choice)
 {

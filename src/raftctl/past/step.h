@@ -5,8 +5,8 @@
 
 #include "../../model/past.h"
 
-/* The longest pause between two changes of one user command. Writes to an open file belong to the command that has
- * opened it until they pause for 60 s, and this adds a margin. */
+/* The longest pause between two changes of one user command. Writes to an open file count for the command that opened
+ * it, unless they pause for 60 s. This value is those 60 s plus a margin. */
 #define PAST_COMMAND_GAP_NS 62000000000ll
 
 struct past_step {

@@ -42,8 +42,8 @@ struct undo_file {
 	const char *lost_key;
 	/* The first name under which the plan restores the file. Its other names become hard links to that one. */
 	const struct undo_name *source;
-	/* The nodes refuse a step on this file if the inode has changed after this log index. For a file of the old
-	 * tree, the check applies to its restored copy. */
+	/* Detects concurrent changes: the nodes refuse a step on this file if its inode has changed after this log
+	 * index. For a file of the old tree, they check the inode that the undo has restored. */
 	uint64_t version;
 	struct undo_file *next; /* the next one in the list undo.files */
 	UT_hash_handle hh;
@@ -53,8 +53,8 @@ struct undo_name {
 	struct undo_name *parent, *children, *next_name;
 	struct undo_file *file;
 	struct undo_name *match; /* the corresponding name in the other tree, or NULL */
-	/* For a directory: the innermost entry of undo.borders that contains its names, counted from 1, or 0 if none
-	 * does. Files can be renamed and linked only between directories of the same region. */
+	/* For a directory: 1 + the index of the nearest directory in undo.borders that is this one or above it, or 0 if
+	 * there is none. Files can be renamed and linked only between directories with the same `region`. */
 	size_t region;
 	/* A *frame* is a directory that is in the tree only because compared names lie below it. Its own attributes are
 	 * not restored. */
@@ -74,8 +74,9 @@ struct undo_name {
 	bool is_placed;
 	/* If not 0, the plan has moved the file out of the way, to a temporary name that ends with this number. */
 	unsigned aside;
-	/* The history point just after the change that is being undone, and the inode that had this name then. Unless
-	 * then_ino is 0, the nodes compare that version with `file`, because later changes may have restored it. */
+	/* The history point just after the change that is being undone, and the inode that had this name at that point.
+	 * Unless then_ino is 0, the nodes compare that version with `file`. If the two are equal, later changes have
+	 * canceled each other out, and do not prevent the undo. */
 	uint64_t then_point, then_ino;
 	UT_hash_handle hh;
 	char text[];
@@ -121,8 +122,8 @@ struct undo {
 	struct plan plan;
 	struct own_rights rights;
 	struct past_status history;
-	/* The directories whose border no rename or hard link can cross: those with a quota or their own rules, and
-	 * .raft/keys. */
+	/* The directories that no rename or hard link can enter or leave: .raft/keys, and those with a quota or with
+	 * their own access rules. */
 	struct ctl_dir borders;
 	struct undo_tree old, now;
 	struct undo_file *files;
@@ -133,7 +134,8 @@ struct undo {
 	size_t n_steps, cap_steps;
 	struct undo_skip {
 		char *key;
-		/* RFS_ENOTKEPT or RFS_EDESTROYED, or 0 if the file belongs to a session or has a time to live. */
+		/* Why the key is not restored: RFS_ENOTKEPT or RFS_EDESTROYED. 0 means that its file belongs to a
+		 * session or has a time to live. */
 		int why;
 	} * skips;
 	size_t n_skips, cap_skips;
@@ -158,8 +160,8 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point);
 void undo_list_dir(struct undo *u, struct undo_name *dir);
 /* List the directory `ino` as it was at the history point `point`. Returns 0 or -errno. */
 int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list);
-/* Read all directories at and below `name`, and add their names to the tree. A directory of the old tree is not read if
- * it still exists and was not read in the present tree. */
+/* Read all directories at and below `name`, and add their names to the tree. An old directory that has a counterpart is
+ * read only if that counterpart was read too. */
 void undo_list_tree(struct undo *u, struct undo_name *name);
 /* Print why reading `name` has failed, and set u->status. */
 void undo_fail(struct undo *u, const struct undo_name *name, int code);

@@ -194,8 +194,8 @@ static void take_if_same(struct undo *u, const struct question *q)
 		undo_fail(u, q->name, err);
 	for (struct undo_name *name = f->names; err != 0 && name != NULL; name = name->next_name) {
 		undo_skip(u, name, err);
-		/* Skip the name only if it has no present file. A directory whose extended attributes were not kept can
-		 * still get its old files back. */
+		/* Leave the name out of the plan only if the file has no counterpart. For example, an existing
+		 * directory can get its old files back even if the history lacks its extended attributes. */
 		name->is_skipped = f->counterpart == NULL;
 	}
 }

@@ -52,8 +52,11 @@ static void update_dirs(struct undo *u, struct undo_name *old)
 
 /* ---- removing ---- */
 
-/* Plan the removal of the names at and below `now` that the old tree lacks. Returns whether `now` will be gone from its
- * directory. Files that belong to a session or have a time to live stay, unless an old file needs their name. */
+/* Plan the removal of the present names at and below `now` that the old tree lacks. Returns whether `now` will be gone
+ * from its directory.
+ *
+ * A file that belongs to a session or has a time to live is not removed. The exception is a file that is in the way of
+ * an old one: `is_in_way` says so for a directory above `now`. */
 static bool remove_unmatched(struct undo *u, struct undo_name *now, bool is_in_way, bool is_last)
 {
 	const struct undo_name *rival =
@@ -65,8 +68,8 @@ static bool remove_unmatched(struct undo *u, struct undo_name *now, bool is_in_w
 		return true;
 	if (now->match != NULL ? now->match->is_skipped : rival != NULL && rival->is_skipped)
 		return now->is_placed;
-	/* If the old tree has another symbolic link under this name, let place_names() remove this one later. Watchers
-	 * see the replacement as a rename only if the creation directly follows the removal. */
+	/* If one symbolic link replaces another, leave the removal to place_names(), which plans it directly before the
+	 * creation. Only in that order do watchers see the two steps as one rename. */
 	if (!is_last && now->match == NULL && S_ISLNK(now->file->attr.mode) && rival != NULL &&
 	    S_ISLNK(rival->file->attr.mode))
 		return false;

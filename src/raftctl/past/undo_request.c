@@ -203,8 +203,8 @@ static bool is_moved(const struct undo_name *name)
 }
 
 /* Read the present directories that the old tree lacks, because their files must be removed. A directory that is only
- * renamed back need not be read, because its files move with it. `lists_moved` reads it anyway, for a command that has
- * also changed files in it. */
+ * renamed back need not be read, because its files move with it. With `lists_moved`, read such directories too, because
+ * the command has also changed files in them. */
 static void list_present(struct undo *u, struct undo_name *name, bool lists_moved)
 {
 	const bool lists = name->file->counterpart == NULL ||

@@ -40,9 +40,11 @@ struct run {
 
 /* ---- before any change ---- */
 
-/* Returns what a step destroys, as bits of enum plan_effect. The nodes do not say whether an update changes the
- * contents or only attributes, so guess from the size and the mtime. If the nodes have not loaded the old contents
- * (verdict.bytes), these count as equal to the present ones. */
+/* Returns what a step destroys, as bits of enum plan_effect.
+ *
+ * The nodes do not say whether an update changes the contents or only attributes, so guess from the size and the mtime.
+ * A verdict.bytes below the old size means that the nodes have not loaded the old contents. In that case only the sizes
+ * are compared. */
 static unsigned find_effects(const struct undo_step *step)
 {
 	const struct undo_file *f = step->name->file, *old = step->old;

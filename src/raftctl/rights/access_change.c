@@ -38,9 +38,9 @@ static enum access_level level_of_subject(const struct access_dir *dir, uint64_t
 	return rule != NULL ? rule->level : ACCESS_NONE;
 }
 
-/* Check whether resetting the rules of `top` gives somebody more rights. `next` is the rule that will then apply to its
- * group or certificate in `top`. If it raises their right in `top` or below, append a description of the first such
- * directory to `gains`. */
+/* Check whether resetting the rules of `top` gives the group or certificate next->subject more rights. `next` is the
+ * rule that will apply to that subject in `top` after the reset. Append to `gains` the first directory at or below
+ * `top` in which the subject gains a right. */
 static void put_gain(const struct rights *r, const struct access_dir *top,
                      const struct access_rule *next, struct buf *gains)
 {
