@@ -48,7 +48,7 @@ class Machine:
             (self.root / "etc/systemd/system" / name).symlink_to("/dev/null")
 
     def install(self, release=None):
-        """Install today's programs and unit, or those of a released commit."""
+        """Install today's programs and unit, or those of an earlier release."""
         install(programs_of(release) if release else harness.BIN, self.root / "opt/bin")
         unit = (programs_of(release).parent if release else harness.TREE) / SHIPPED
         (self.root / "etc/systemd/system/raftfs@.service").write_text(unit.read_text().replace("@bindir@", "/opt/bin"))

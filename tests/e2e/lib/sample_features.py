@@ -96,7 +96,7 @@ class Features:
         self.ctl("access", "revoke", "everyone", "/")
 
     def create(self, name, version, destroy=False):
-        """Fill the directory `name` with what the release `commit` offers. `destroy` makes all nodes flush, and delete their logs."""
+        """Fill the directory `name` with what the release `version` offers. `destroy` makes all nodes flush, and delete their logs."""
         if self.client:
             self.create_rights(name)
         if self.address:
