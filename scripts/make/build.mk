@@ -22,7 +22,7 @@ FUZZERS     := $(patsubst tests/fuzz/%.c,$(B)/%,$(wildcard tests/fuzz/fuzz_*.c))
 .DELETE_ON_ERROR:
 .SECONDARY:
 
-# `all` without installing packages, for packagers.
+## programs: like all, but without installing packages; for packagers
 programs: $(PROGRAMS) $(HELPER)
 
 deps:
@@ -120,6 +120,7 @@ $(EXERCISE): $(patsubst %.c,$(B)/%.o,$(wildcard tests/exercise/*.c))
 $(B)/holders: $(B)/tests/bench/holders.o $(LIB)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $< $(LIB) $(LDLIBS)
 
+## check-programs: build the programs and all tests, but run nothing
 check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE) $(B)/holders
 
 -include $(shell find $(B) -type f -name '*.d' 2>/dev/null)

@@ -17,7 +17,7 @@ USERSDIR  ?= /usr/lib/sysusers.d
 TMPDIR_D  ?= /usr/lib/tmpfiles.d
 INSTALL_DATA := install -m 0644
 
-## install: programs, mount.raftfs, manuals, completion, units below DESTDIR, PREFIX
+## install: install the programs, the manuals and the systemd units below DESTDIR and PREFIX
 install: all install-files
 install-files:
 	install -d $(foreach d,$(BINDIR) $(HELPERDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man8 $(DOCDIR)/examples \
