@@ -47,12 +47,12 @@ static int compare_places(const struct wire_mount *a, const struct wire_mount *b
  * information, and is kept. */
 static uint64_t rank_of(const struct wire_mount *m)
 {
-	/* If a node has had no report from the mount, silent_ms is its own uptime. Prefer the node that has listened
-	 * longest. */
+	/* This node has never had a report from the mount, so silent_ms is the node's uptime. Rank such entries last,
+	 * and among them prefer the node that has been running longest. */
 	if (m->state == WIRE_MOUNT_UNKNOWN)
 		return UINT64_MAX - m->silent_ms;
-	/* Prefer the most recent report. An entry that calls the mount lost gets a penalty, because only that node may
-	 * have lost its connection, while another node with the same report is still connected. */
+	/* Prefer the most recent report. Two nodes may have the same report, while only one of them has lost its
+	 * connection to the mount. The penalty for "lost" makes the other node's entry win. */
 	return m->silent_ms + (m->state == WIRE_MOUNT_LOST ? WIRE_MOUNT_REPORT_MS : 0);
 }
 
@@ -63,10 +63,11 @@ static int compare_entries(const void *a, const void *b)
 	return order != 0 ? order : (rank_of(a) > rank_of(b)) - (rank_of(a) < rank_of(b));
 }
 
-/* Whether `m` describes a mount that is not yet among the `n` entries in `kept`, which sort before it. Cloned machines
- * have the same host name and mount point, so only the random id of the process (`run`) tells their mounts apart. A
- * second process at the same place is ignored if it has missed a report, because it has probably ended when its host
- * lost power. */
+/* Whether `m` is a different mount from the `n` entries in `kept`, which sort before `m`.
+ *
+ * Cloned machines have the same host name and mount point. Only `run`, a random id of the mount's process, tells their
+ * mounts apart. A different `run` does not count if `m` has missed a report: that is probably an earlier process, which
+ * ended when its host lost power. */
 static bool is_another_mount(const struct wire_mount *kept, size_t n, const struct wire_mount *m)
 {
 	for (; n > 0 && compare_places(&kept[n - 1], m) == 0; n--)

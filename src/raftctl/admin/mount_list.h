@@ -20,9 +20,10 @@ void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list
 /* Whether this host reaches only a part of the cluster. A mount that seems lost may then still be working with the
  * nodes that this host cannot reach. */
 bool mount_list_may_miss_reports(const struct survey *s);
-/* Remove the duplicates that arise because several nodes list the same mount, keeping the latest entry. `has_roster`
- * says that the cluster has a list of its hosts, each of which should have a mount. Then a host that has only an
- * unmounted or unknown mount keeps that entry. */
+/* Remove duplicates, which arise because several nodes list the same mount. The most recent entry stays.
+ *
+ * Entries with the state "unmounted" or "unknown" are removed too, with one exception. If the cluster has a list of its
+ * hosts (`has_roster`), each host should have a mount. So a host that has no other entry keeps such an entry. */
 void mount_list_merge(struct mount_list *list, bool has_roster);
 
 bool mount_is_running(const struct wire_mount *m);

@@ -25,8 +25,8 @@ struct old_hosts {
 
 /* Add each member, except `own_id`, that runs an older release or does not answer. */
 void old_hosts_add_nodes(struct old_hosts *o, const struct survey *s, raft_id own_id);
-/* Add the hosts whose mounts run an older release. A host whose node also runs an older release is skipped, because
- * old_hosts_add_nodes() adds it. So are the mounts for which `is_own` returns true. */
+/* Add the hosts whose mounts run an older release. Skips the mounts for which `is_own` returns true. Also skips a host
+ * whose node runs an older release, because old_hosts_add_nodes() adds that host. */
 void old_hosts_add_mounts(struct old_hosts *o, const struct survey *s,
                           const struct mount_list *mounts,
                           bool (*is_own)(const struct wire_mount *m, const void *ctx),

@@ -17,8 +17,8 @@ struct ctl_option {
 	const char *help;
 };
 
-/* The entry for --yes, for the option list of a command that asks for confirmation. A command with operands accepts
- * --yes even without this entry, because raftctl asks for confirmation whenever an operand looks like an option. */
+/* Put this into the option list of a command that asks for confirmation. Commands with operands accept --yes even
+ * without it, because raftctl asks for confirmation whenever an operand looks like an option. */
 #define CTL_OPTION_YES                                                                             \
 	{                                                                                          \
 		"yes", NULL, "do not ask for confirmation on a terminal"                           \
@@ -57,13 +57,14 @@ struct ctl_command {
 	/* The words after "--" are a program to run and its arguments (ctl_args.program), provided that an operand
 	 * comes first. */
 	bool takes_program;
-	/* If this is set and a node refuses the connection, the client finds out whether its certificate was revoked,
-	 * and sets client_info.is_revoked. Other commands just end after a refusal. */
+	/* Set this to learn from client_info.is_revoked whether a node has refused the connection because the
+	 * certificate was revoked. A command without this flag just ends after a refusal. */
 	bool notices_revocation;
 	/* Runs the command, and returns an exit code. NULL if the command needs large libraries, so that raftctl
 	 * executes raftfs to run it (start/start.h). */
 	int (*run)(struct ctl *ctl);
-	/* If the command line has the option with this name, raftfs runs the command although `run` is set. */
+	/* The name of an option that needs the large libraries, such as "restore" for `init --restore`. If that option
+	 * is given, raftfs runs the command, and `run` is not called. May be NULL. */
 	const char *delegated_option;
 };
 
@@ -117,7 +118,8 @@ extern const struct ctl_command *const ctl_default_command;
  * short_options.c uses this to decide whether a word such as -y is an operand or an option. */
 struct ctl_form {
 	const char *words;
-	/* 0 if no operand of this command can begin with a dash. */
+	/* A word such as -y can be an operand only if the command line then has at most this many operands, including
+	 * the subcommand. With 0, such a word is always an option. */
 	size_t operands_max;
 	/* Checks that the key or file named by operand `i` exists. Returns 0, -ENOENT, or an error of ctl_wait(). If
 	 * `find` is NULL, the operand need not name anything that exists. */

@@ -14,10 +14,12 @@ struct words {
 	size_t n;
 };
 
-/* Split a line into words at blanks, with the quotes and comments of the POSIX shell, but without its
- * expansions. In addition, \n, \t, \r and \xNN are escape sequences within "…". They are an error if the
- * quoted text looks like a Windows path: it also has a literal backslash, or begins like C:\temp. Error:
- * -EINVAL. After an error, or if the line has no words, nothing needs to be freed. */
+/* Split a line into words at blanks. Quotes and comments work as in the POSIX shell, but nothing is expanded.
+ *
+ * Within "…", \n, \t, \r and \xNN are escape sequences. They are rejected in a text that looks like a Windows path: one
+ * that begins like C:\temp, or that also has a literal backslash.
+ *
+ * Error: -EINVAL. After an error, or if the line has no words, nothing needs to be freed. */
 int words_split(struct words *w, const char *line, struct rfs_err *err);
 void words_free(struct words *w);
 

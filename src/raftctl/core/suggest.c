@@ -51,8 +51,8 @@ static struct search begin_search(const char *word, size_t len)
 	return s;
 }
 
-/* Add `name` to the candidates in s->best, unless they are more similar to the unknown word. If that word is a prefix
- * of `name`, their distance counts as at most one edit. */
+/* Compare `name` with the unknown word, and keep only the most similar names in s->best. A name that begins with the
+ * unknown word counts as at most one edit away. */
 static void consider(struct search *s, const char *name)
 {
 	unsigned distance = count_edits(s->word, name);

@@ -16,9 +16,9 @@ struct survey *ctl_survey(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_m
 /* Free the results of all surveys that `ctl` has started. */
 void ctl_surveys_end(struct ctl *ctl);
 
-/* Ask all nodes for their status, and pass the answers to `refusal`, which decides whether an action on node `id` is
- * safe. Returns 0 if it is, and otherwise the error. RFS_ENOQUORUM and -EAGAIN may pass after an election or a
- * reconnect, so these are retried for up to `patience_ms`. */
+/* Check that an action on node `id` is safe: ask all nodes for their status, and let `refusal` judge the answers.
+ * Returns 0 or the error of `refusal`. After RFS_ENOQUORUM or -EAGAIN, the check is retried for up to `patience_ms`,
+ * because an election or a reconnect may clear these errors. */
 int ctl_check_refusal(struct ctl *ctl, refusal_fn *refusal, raft_id id, uint64_t patience_ms,
                       struct rfs_err *err);
 

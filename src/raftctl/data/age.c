@@ -369,8 +369,8 @@ int age_parse_recipients(struct buf *recipients, const struct ctl_args *args, st
 	               : 0;
 }
 
-/* Whether the first recipient is a post-quantum key, which age refuses to mix with other kinds. Such a key is
- * recognized by its type prefix, which ends with "pq" and is followed by '1'. */
+/* Whether the first recipient is a post-quantum key, which age refuses to mix with other kinds. The type of such a key
+ * ends with "pq", as in "age1pq1...". */
 static bool is_post_quantum(const struct buf *recipients)
 {
 	char *first = mem_strndup((const char *)recipients->data, recipients->len);

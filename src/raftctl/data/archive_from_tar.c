@@ -80,8 +80,8 @@ static la_ssize_t refuse_input(struct archive *a, const char *why)
 	return ARCHIVE_FATAL;
 }
 
-/* Whether the input continues with a zstd frame. A skippable frame does not count at the start of the
- * input, because lz4 uses the same magic numbers for it. */
+/* Whether the input continues with a zstd frame. zstd's "skippable" frames have the same magic numbers as those of lz4,
+ * so they count only after another zstd frame. */
 static bool is_at_zstd_frame(const struct tar_source *t)
 {
 	uint32_t magic;
@@ -130,9 +130,9 @@ static la_ssize_t decompress_gzip(struct archive *a, struct tar_source *t)
 	return BLOCK_BYTES - z->avail_out;
 }
 
-/* Get the next bytes for libarchive. gzip and zstd are decompressed here, because libarchive ignores the
- * checksums of gzip, and refuses the zeros with which bsdtar pads zstd in a pipe. Zeros may follow the last
- * gzip member or zstd frame. */
+/* Get the next bytes for libarchive. This function decompresses gzip and zstd itself, for two reasons. libarchive
+ * ignores the checksums of gzip. It also rejects the zeros that bsdtar appends to zstd data in a pipe. Here, zeros may
+ * follow the last gzip member or zstd frame. */
 static la_ssize_t read_inflated(struct archive *a, struct tar_source *t, const void **bytes)
 {
 	struct inflate_state *z = &t->gzip;
@@ -346,8 +346,8 @@ static int import_next(struct copying *x, const struct archive_importer *im,
 	               : im->add(im->ctx, e, -1);
 }
 
-/* Read the whole input once. Concatenated tar files are treated as one archive. That option makes libarchive read to
- * the very end, so that the last checksum is verified too. */
+/* Read the whole input once. The option read_concatenated_archives treats concatenated tar files as one archive. It
+ * also makes libarchive read to the very end, so that the last checksum is verified too. */
 static int read_pass(struct tar_source *t, const struct archive_importer *im, bool only_checks)
 {
 	struct copying *x = t->x;

@@ -11,8 +11,8 @@
 #include <errno.h>
 #include <string.h>
 
-/* Says whether a file's etcd key has a leading slash. The cluster reports that in the attribute FS_XATTR_SPELLING,
- * which nobody can set. So an export stores the value under this other name. */
+/* In an export, this attribute says whether a file's etcd key has a leading slash. It is a copy of the cluster's
+ * attribute FS_XATTR_SPELLING. The copy needs another name, because the original is read-only. */
 #define XATTR_SPELLING "user.raftfs.spelling"
 /* For an etcd key that cannot be an ordinary file, this attribute holds the key's path relative to the exported
  * directory. */
@@ -43,8 +43,8 @@ int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t in
 		archive_entry_xattr_add_entry(e, XATTR_SPELLING, spelling.p, spelling.len);
 	if (rc == 0 && key_table_has_path(fs_str_of(archive_key(x)), &name))
 		rc = describe_table_key(x, e, ino);
-	/* An import stores these kinds of keys after all other files, so a hard link to one of them would be created
-	 * before its target. So export them as independent files. */
+	/* Export ARCHIVE_TABLE_KEY and ARCHIVE_NO_KEY without hard links. An import stores these two kinds after all
+	 * other files, so it would try to create a link before its target. */
 	if (archive_key_kind(e) >= ARCHIVE_TABLE_KEY)
 		archive_entry_set_nlink(e, 1);
 	return rc == -ENODATA ? 0 : rc;
@@ -109,8 +109,8 @@ enum archive_key_kind archive_key_kind(struct archive_entry *e)
 	return archive_exact_spelling(e) != ETCD_EITHER ? ARCHIVE_TREE_KEY : ARCHIVE_ORDINARY;
 }
 
-/* Append the etcd key of `e` to `key`. If the export has lost its extended attributes, the key is decoded
- * from the file's name, which fails for long keys. Returns false if the key is unknown. */
+/* Append the etcd key of `e` to `key`. Returns false if the key is unknown. If the exported files have lost their
+ * extended attributes, the key is decoded from the file's name. That does not work for long keys. */
 static bool find_key(struct copying *x, struct archive_entry *e, struct buf *key)
 {
 	const char *name = find_table_name(e);

@@ -97,7 +97,8 @@ static int demote_earlier_cluster(const char *dir, const char *maker,
 	for (size_t i = 0; i < list.n; i++) {
 		struct backup_name *old = &list.at[i];
 
-		/* Skip a backup that another host has begun after `made`, because its index may rightly be higher. */
+		/* Skip a backup that another host has begun after `made`. It is normal for that one to have a higher
+		 * index. */
 		if (!backup_name_is_of(old, maker) && backup_name_compare_dates(old, made) < 0)
 			continue;
 		read_index(dir, old, -1);

@@ -16,8 +16,8 @@ struct backup_output {
 	const char *path; /* "-": standard output */
 	/* The public keys to encrypt to, one on each line. If this is empty, the backup is not encrypted. */
 	const struct buf *recipients;
-	/* Set this to fail when the disk gets nearly full, well before a node on the same disk would run out of
-	 * space. */
+	/* If this is set, the backup fails when the disk gets nearly full. That leaves enough space for a node that
+	 * uses the same disk. */
 	bool spares_disk;
 
 	/* Results: */

@@ -133,8 +133,8 @@ int backup_source_copy(struct backup_source *from, struct ctl *ctl, struct backu
 	int rc = from->stopped_dir != NULL ? read_stopped_node(from, to, err)
 	                                   : receive_backup(from, ctl, to, err);
 
-	/* If a newer release has made the backup, this program cannot read its log index. The daily backups are ordered
-	 * by that index, so use the lowest value that it can have. */
+	/* If the sending node runs a newer release, this program may be unable to read the backup's log index. The
+	 * daily backups need an index for their order, so use min_index, which is a lower bound. */
 	if (to->info.newer_format != 0)
 		to->info.pos.index = from->min_index;
 	return backup_output_end(to, rc, err);

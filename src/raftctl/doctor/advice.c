@@ -173,9 +173,9 @@ void advise_stopping_left_out(struct diagnosis *d, const struct survey_node *n)
 	            ull(n->at.id), n->at.host);
 }
 
-/* Other nodes that `raftctl recover` has excluded may still form a cluster with this one. They could confirm the
- * `raftctl leave`, which would then delete this host's data. So the advice stops them first, unless this host already
- * has proof that its certificate is revoked. */
+/* If `raftctl recover` has excluded several nodes, they may still form a cluster with this host's node. That cluster
+ * could confirm the advised `raftctl leave`, which would then delete this host's data. So the advice is to stop those
+ * nodes first, unless this host has proof that its certificate is revoked. */
 void advise_returning(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;

@@ -23,9 +23,9 @@
 void advise_host_command(struct diagnosis *d, const char *command, const char *comment);
 void advise_doctor_on(struct diagnosis *d, const struct survey_node *n);
 void advise_opening_port(struct diagnosis *d, const struct survey_node *n);
-/* For a node that has not answered, advise checking the firewall "only if" the node is running. That condition also
- * covers any later steps, so call report_only_if() before adding more. advise_if_any_running() gives this advice for
- * every such node. */
+/* If node `n` has not answered, add the advice "only if the node already runs: open its port". Later steps would fall
+ * under the same condition, so start a new one with report_only_if() before adding any. advise_if_any_running() calls
+ * advise_if_running() for each node. */
 void advise_if_running(struct diagnosis *d, const struct survey_node *n);
 void advise_if_any_running(struct diagnosis *d);
 void advise_sudo(struct diagnosis *d, const char *cluster_file);

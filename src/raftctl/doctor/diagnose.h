@@ -34,8 +34,8 @@ struct diagnosis {
 	size_t n_sorted;
 	bool has_quorum;
 
-	/* A check sets one of these flags when it has found the cause of the symptom in the flag's name. Later checks
-	 * then do not report that symptom as a separate problem. */
+	/* A check sets one of these flags when it has reported the cause of a symptom, such as a missing quorum. Later
+	 * checks then do not report that symptom as a separate problem. `explains_all` skips all later checks. */
 	bool explains_all;
 	bool explains_stopped_node;
 	bool explains_stopped_mount;

@@ -18,7 +18,7 @@ struct sides {
 	 * if no such node answers. */
 	const struct survey_node *other;
 	bool has_majority;
-	struct shell_word dir; /* the directory for the backups of both sets of data */
+	struct shell_word dir; /* the directory for the backups of both sides */
 };
 
 static bool says_differs(const struct survey_node *from, raft_id id)
@@ -95,8 +95,8 @@ static void advise_saving(struct diagnosis *d, const struct node_facts *node,
 
 /* ---- continuing with the data of the diverged node ---- */
 
-/* Whether node `n` would still count as diverged after `raftctl recover` on the diverged node. A recovery only resolves
- * conflicts with the recovered node, but the data of `n` may also conflict with that of a third node. */
+/* Whether node `n` would still count as diverged after `raftctl recover` has been run on sides->diverged. The recovery
+ * only resolves conflicts with that node, and `n` may also conflict with a third node. */
 static bool would_stay_diverged(const struct sides *sides, const struct survey_node *n)
 {
 	for (size_t i = 0; i < n->status.n_members; i++)
@@ -323,9 +323,9 @@ static bool is_any_silent(const struct diagnosis *d)
 	return false;
 }
 
-/* Report a node that was rolled back to an old disk image. Such a node votes again once it has heard from all voters.
- * So it is blamed for a missing quorum only if some node does not answer. Otherwise later checks find the real
- * cause. */
+/* Report a node that was rolled back to an old disk image. Such a node does not vote until it has heard from all
+ * voters. So it can be the cause of a missing quorum only if some node does not answer. If all nodes answer, later
+ * checks find the real cause. */
 static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
 {
 	const bool has_leader = n->status.leader_id != 0;
@@ -360,9 +360,9 @@ static const struct survey_node *find_main_diverged(const struct facts *f)
 	return found;
 }
 
-/* Report a node that still runs although `raftctl recover` has excluded it, and so may belong to a second cluster. If
- * `recover` was run in both clusters, doctor reports this in both, and only the administrator can choose between
- * them. */
+/* Report a node that still runs although `raftctl recover` has excluded it. That node may belong to a second cluster.
+ * If `recover` was run there too, doctor reports the same problem in both clusters, and the administrator must choose
+ * which one to keep. */
 static void report_outsider(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;

@@ -98,9 +98,9 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 
 /* Decide whether a certificate that expires within `days` is a problem or only a warning.
  *
- * A cluster that issues its own certificates still accepts an expired one, and renews it. So there the expiry is a
- * problem only if this host's mount is connected, because then the renewal should have happened. A service's
- * certificate is renewed by hand, so its expiry is always a warning. */
+ * A cluster that issues its own certificates accepts an expired one, and renews it when the host connects. In such a
+ * cluster, the expiry is a problem only if this host's mount is connected, because the renewal has then failed. It is
+ * never a problem for a service's certificate, which is renewed by hand. */
 static enum finding_result judge_expiry(const struct facts *f, int64_t days)
 {
 	bool is_running = !is_service(f) && f->n_mounts > 0 && f->mounts[0].code == 0 &&

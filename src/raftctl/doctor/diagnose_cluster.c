@@ -31,15 +31,15 @@ static bool hears(const struct survey_node *n, const struct survey_node *sender)
 	       wire_find_contact(&n->status.reports[0], sender->at.id) != NULL;
 }
 
-/* Whether the messages of node `from` arrive at node `to`. A TCP connection stays open for a while after the network
- * has failed, so the receiver's status must confirm that they arrive. If `from` does not list `to` as a member, the
- * result can be true only with `if_no_member`. */
+/* Whether the messages of node `from` arrive at node `to`. An open connection is not enough, because TCP notices a
+ * network failure late. So the status of `to` must confirm that they arrive. If `from` does not list `to` as a member,
+ * the result is false unless `if_no_member` is set. */
 static bool reaches(const struct survey_node *from, const struct survey_node *to, bool if_no_member)
 {
 	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
 
-	/* Although `from` does not list `to` as a member, it answers the messages of `to`. So if `from` hears `to`,
-	 * then `to` should hear `from`. */
+	/* `from` does not list `to` as a member, so it only sends answers to `to`. The connection counts as broken only
+	 * if `from` receives messages from `to`, but `to` receives no answers. */
 	if (m == NULL)
 		return if_no_member &&
 		       (!hears(from, to) || hears(to, from) || to->status.n_reports == 0);
@@ -57,9 +57,8 @@ static bool is_reached_by_a_node(const struct survey *s, const struct survey_nod
 
 /* ---- ports ---- */
 
-/* If node `n` refuses this host's certificate, `raftctl recover` may have been run there without this host. Add advice
- * for that case. It is possible even if this host sees a quorum, because several excluded hosts can elect their own
- * leader. */
+/* If node `n` refuses this host's certificate, add advice for the case that `raftctl recover` on `n` has excluded this
+ * host. A quorum on this side does not rule that out, because several excluded nodes can elect their own leader. */
 static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 {
 	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record)
@@ -177,7 +176,8 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 		           found > 1 ? "s" : "", (int)ids.len, (const char *)ids.data,
 		           ull(to->at.id), to->address,
 		           to->status.last == 0 ? ". It has no data" : "");
-		/* The other nodes refuse a node that has lost its data, so the cause may be on that host. */
+		/* Node `to` has an empty log. If it has lost its data, the other nodes refuse it, and doctor on its
+		 * host will say so. */
 		if (to->status.last == 0)
 			advise_doctor_on(d, to);
 		advise_opening_port(d, to);
@@ -207,9 +207,9 @@ static bool connects_to_none(const struct survey *s, const struct survey_node *f
 	return missed >= 2;
 }
 
-/* Whether this host's outgoing connections seem to be blocked: it reaches no other node, although it receives data from
- * the host of one. If that host actively refuses connections, nothing is blocked. Its node is probably stopped, and the
- * data comes from its mount. */
+/* Whether this host's outgoing connections seem to be blocked: it reaches no other node, but it receives data from the
+ * host of f->heard_node. ECONNREFUSED from that host shows that nothing is blocked. In that case, the node there is
+ * probably stopped, and the data comes from that host's mount. */
 static bool is_blocked_here(const struct facts *f)
 {
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
@@ -268,9 +268,9 @@ static bool check_outgoing(struct diagnosis *d)
 	return blocked != NULL;
 }
 
-/* Report the nodes that cannot be reached, except in two cases that other checks cover. diagnose_services() reports
- * this host's nodes if they do not answer or have no data. If there is no quorum, diagnose_quorum() lists all missing
- * nodes in one finding. */
+/* Report the nodes that cannot be reached. Two cases are left to other checks. diagnose_services() reports a node of
+ * this host that does not answer or has no data. Without a quorum, diagnose_quorum() reports all missing nodes in one
+ * finding. */
 void diagnose_ports(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;

@@ -17,9 +17,9 @@ struct other_voters {
 	bool is_any_hidden;
 	/* The voter with the newest log among those on which `raftctl recover` could be run. NULL if there is none. */
 	const struct survey_node *newest;
-	/* Two lists of node ids, such as "4,5". `running` has the running voters that have data. `kept` has those of
-	 * them that should stay voters in `raftctl recover`. It omits nodes that were rolled back to an old disk image,
-	 * because they would wait for ever to hear from the lost voters. */
+	/* Two lists of node ids, such as "4,5". `running` lists the running voters that have data. `kept` lists those
+	 * that should stay voters after `raftctl recover`. A node that was rolled back to an old disk image is not
+	 * kept: before it votes, it would wait for ever to hear from the lost voters. */
 	char running[ID_LIST_BYTES], kept[ID_LIST_BYTES];
 };
 
@@ -126,9 +126,9 @@ static void advise_new_data(struct diagnosis *d, const struct node_facts *node, 
 	d->explains_no_quorum = true;
 }
 
-/* Whether node `id` has lost its data, which shows as a voter with an empty log. In a cluster from `raftctl init`, that
- * is proof, because a node becomes a voter only after it has received data. A cluster that is set up by hand begins
- * with empty voters, so there it is proof only if the cluster has a quorum. */
+/* Whether node `id` has lost its data: it is a voter, but its log is empty. In a cluster from `raftctl init`, a node
+ * becomes a voter only after it has received data. In a cluster that is set up by hand, all voters begin with an empty
+ * log, so the test also requires a quorum. */
 static bool has_lost_data(const struct facts *f, raft_id id)
 {
 	const struct survey_node *n = facts_answer_of(f, id);
@@ -137,8 +137,8 @@ static bool has_lost_data(const struct facts *f, raft_id id)
 	       (f->has_record || tolerance_of_survey(f->survey).has_quorum);
 }
 
-/* Whether the node has exited because its data is corrupt, and keeps doing so. If it has been running since its next
- * start, the data may have been repaired. */
+/* Whether the node keeps exiting because its data is corrupt. An old failure does not count if the node has been
+ * restarted and has kept running, because the data may have been repaired. */
 static bool has_damaged_data(const struct facts *f, const struct node_facts *node)
 {
 	if (node->lock.failure.code != RFS_ECORRUPT)
@@ -266,8 +266,8 @@ void diagnose_stores(struct diagnosis *d)
 
 /* ---- a lost majority ---- */
 
-/* Count the voters whose log is newer than that of `candidate`, the best node that could lead. These are witnesses, or
- * nodes with a damaged store. They cannot lead, and they will not vote for the candidate either. */
+/* Count the voters that will not vote for `candidate`, because their log is newer. `candidate` has the newest log among
+ * the nodes that can lead, so these voters are witnesses, or nodes with a damaged store. */
 static unsigned count_voters_ahead(const struct survey *s, const struct wire_status *candidate)
 {
 	unsigned count = 0;

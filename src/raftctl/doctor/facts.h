@@ -80,7 +80,7 @@ struct mount_facts {
 /* A mount that lacks the option nosuid or nodev. */
 struct unsafe_mount {
 	char path[PATH_MAX];
-	/* Both are false if a mount with nosuid and nodev was later mounted on top of this one. */
+	/* These describe the topmost mount at `path`. Both are false if a safe mount now covers the unsafe one. */
 	bool allows_suid, allows_devices;
 };
 
@@ -143,8 +143,8 @@ struct facts {
 	bool is_being_changed; /* a command such as join or rebuild is running */
 	bool is_supervised;    /* `raftctl --foreground` is running this host's programs */
 	bool lacks_key;        /* the host's private key does not exist */
-	/* Whether the host has lost its host.json or its cluster file. If it has, `host` and `is_supervised` are valid
-	 * even without `has_record`. */
+	/* Whether the host has lost its host.json or its cluster file. After such a loss, `host` and `is_supervised`
+	 * are valid even if `has_record` is false. */
 	enum host_loss loss;
 	char hostname[HOST_NAME_MAX + 1];
 	bool has_services; /* systemd runs the node and the mount */
@@ -170,8 +170,8 @@ struct facts {
 	struct access_table *rights;
 	/* The name of raftctl's certificate. It is set only if `rights_id` is not 0. */
 	char cert_name[CERT_WORD_MAX + 1];
-	/* The id by which the access rules refer to raftctl's certificate. It is 0 if the leader could not be asked,
-	 * and `rights` is then the copy that a mount has saved. */
+	/* The id by which the access rules refer to raftctl's certificate, or 0 if the leader was not asked or has not
+	 * answered. With 0, `rights` is NULL or comes from the copy that a mount has saved. */
 	uint64_t rights_id;
 
 	struct node_facts nodes[CONFIG_NODES_MAX];
@@ -200,8 +200,7 @@ struct facts {
 	/* A node that still runs although `raftctl recover` has excluded it from the cluster. Its id is 0 if there is
 	 * none. */
 	struct config_node outsider;
-	/* A witness that still runs although `raftctl recover` has excluded it. Unlike `outsider`, it cannot form a
-	 * second cluster. */
+	/* Like `outsider`, but for a witness, which cannot form a second cluster. */
 	struct config_node former_witness;
 	/* The quota of the whole cluster; its `path` is not set. All zeros if there is no quota, or if it is not
 	 * known. */

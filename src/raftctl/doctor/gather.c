@@ -214,7 +214,7 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	f->user = geteuid();
 	(void)gethostname(f->hostname, sizeof(f->hostname) - 1);
 	gather_host(f, &connection->args);
-	/* host_has_original() needs this, because it may ask the nodes again. */
+	/* host_has_original() may use this connection to ask the nodes again. */
 	f->host.ctl = connection;
 	gather_own_nodes(f);
 	gather_locks(f, timeout_ms);

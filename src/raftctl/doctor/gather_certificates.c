@@ -75,8 +75,9 @@ static int become_user(uid_t uid)
 	return setuid(uid) == 0 ? 0 : -errno;
 }
 
-/* Find out why a certificate fails verification: it or the CA has expired, it is not valid yet, or a CA that was since
- * replaced has signed it. Loading gives no error in these cases if the cluster manages the certificate. */
+/* Find out why a certificate that has loaded without an error fails verification. That can happen if the cluster
+ * manages the certificate. The certificate or its CA may have expired, the certificate may not be valid yet, or the
+ * cluster may have replaced the CA. */
 static void examine_unconfirmed(struct identity_facts *who, int64_t ends_s)
 {
 	struct rfs_err ignored = {0};

@@ -152,9 +152,9 @@ static void gather_owners(const struct facts *f, struct node_facts *node, uint64
 
 /* ---- addresses ---- */
 
-/* Returns a port of the node that another program is using, or 0. A node in a restart loop briefly holds the ports that
- * it opens before the busy one. So the ports are tried in the opposite order, which finds the other program's port
- * first. */
+/* Returns a port of the node that another program is using, or 0. The ports are tried in the reverse of the order in
+ * which the node opens them. Otherwise this could find a port that the node itself holds: in a restart loop, it briefly
+ * opens each port that comes before the busy one. */
 static uint16_t find_busy_port(const struct config_node *at, bool has_failed)
 {
 	if (listen_try(config_listen_host(at), config_listen_port(at), NULL) == -EADDRINUSE)

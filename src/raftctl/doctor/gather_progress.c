@@ -14,9 +14,9 @@ static struct progress_facts *find_progress(struct facts *f, raft_id id)
 	return &f->progress[f->n_progress++];
 }
 
-/* Record the progress of member `m`, and return whether it has yet to apply the log up to its goal. A follower's goal
- * is the leader's commit index when doctor first asked. The leader's goal is the end of its own log at that time. The
- * goal is lowered if a new leader has a lower index. */
+/* Record the progress of member `m`. Returns whether it still lags, which means that it has not applied the log up to
+ * the index p->goal. The goal is set when doctor first asks: for a follower to the leader's commit index, and for the
+ * leader to its last log index. The goal is lowered if a new leader has a lower index. */
 static bool follow_member(struct facts *f, const struct wire_status *leader,
                           const struct wire_member *m, uint64_t now_ms)
 {

@@ -11,7 +11,7 @@
  * no line for it. */
 struct mount_status {
 	char version[32];
-	/* The path at which raftfs has mounted. It differs from the examined path if that is a bind mount. */
+	/* The mount point that raftfs was started with. If doctor examines a bind mount, this is another path. */
 	char mount_point[PATH_MAX];
 	/* Reads may return old data. This is never set for a mount with the option read=local, where that is
 	 * intended. */

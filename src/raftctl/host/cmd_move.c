@@ -135,8 +135,8 @@ static bool has_same_listener(const struct config_node *a, const struct config_n
 static int check_api_address(const struct config_node *old, const struct config_node *node,
                              struct rfs_err *err)
 {
-	/* If this host still has the old address, the port is not tested, because the running node may be holding
-	 * it. */
+	/* Test the port at the new address only if this host has lost the old address. Otherwise the running node may
+	 * be holding the port. */
 	if (node->api_port == 0 || strcmp(old->api_host, node->api_host) == 0 ||
 	    listen_probe(old->api_host) == 0 ||
 	    listen_try(node->api_host, node->api_port, NULL) == 0)
@@ -195,8 +195,8 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	*out = (struct outlook){0};
 	if (client == NULL)
 		return err->code;
-	/* Ask this host's node at its new address. If the announced address does not change, keep the entry from the
-	 * cluster file, which may have a local address for the node. */
+	/* nodes[0] is this host's node. Ask it at its new address. If its announced address stays the same, keep
+	 * nodes[0] as the cluster file has it, because that may be a local address. */
 	if (host_has_node(h) && !config_same_address(&client->nodes[0], &m->node))
 		client->nodes[0] = m->node;
 	if (old != NULL && !config_same_address(old, &m->node) &&
@@ -223,9 +223,9 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	return host_check_interrupt(err);
 }
 
-/* Whether the new listening address is busy only because this host's running node holds it. That is the case if the
- * port stays the same, and the old or the new address is a wildcard. It applies even if the host has lost the old
- * address, because the node then listens on a loopback address. */
+/* Whether this host's running node is what keeps the new listening address busy: the port stays the same, and the old
+ * or the new address is a wildcard such as 0.0.0.0. The node holds the port even if the host has lost the old address,
+ * because it then listens on a loopback address. */
 static bool overlaps_listener(const struct host *h, const struct config_node *old,
                               const struct config_node *node)
 {

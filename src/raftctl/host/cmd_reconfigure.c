@@ -15,10 +15,10 @@
 #include "host.h"
 #include "host_runner.h"
 
-/* Choose the node's addresses if no copy of the settings exists. Only its announced address is still known, from the
- * cluster's list of hosts. If this host lacks that address, it has moved or is behind NAT, and the user must name the
- * right one. A node that does not serve etcd's API is accepted anyway, because `raftctl move` can correct its address
- * later. */
+/* Choose the node's addresses if no copy of the settings exists. The cluster's list of hosts still has the address that
+ * the node has announced. If this host does not have that address, it has moved or is behind NAT, so fail and ask the
+ * user for the right one. A node that does not serve etcd's API skips this check, because `raftctl move` can correct
+ * its address later. */
 static int choose_addresses(struct host *h, struct rfs_err *err)
 {
 	const char *api_port = host_option(h, "api-port");

@@ -64,8 +64,8 @@ static void find_variables_of_service(struct buf *text)
 	buf_put(text, "PATH=" SYSTEMD_PATH, sizeof("PATH=" SYSTEMD_PATH));
 }
 
-/* Under `raftctl --foreground`, the nightly backup inherits the environment of that process. So has the running node,
- * whose environment is read from /proc. */
+/* The nightly backup inherits the environment of `raftctl --foreground`. The running node has inherited the same
+ * environment, so read the node's from /proc. */
 static void find_variables_of_supervisor(const struct host *h, struct buf *text)
 {
 	char file[PATH_MAX], *entry = NULL;

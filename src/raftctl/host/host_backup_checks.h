@@ -13,9 +13,9 @@ int host_backups_check_keys(const struct host *h, const struct buf *recipients,
 /* Check that the encryption program age is installed on the other hosts that make daily backups. Hosts whose nodes do
  * not answer are skipped. */
 int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err);
-/* Run `step` with the environment variables that the nightly backup will have. If it fails, the message becomes "the
- * nightly backup could not WHAT: ...". The message also shows the backup's $PATH, unless `step` returns -EREMOTEIO to
- * say that the fault is at the remote end. */
+/* Run `step` with the environment variables that the nightly backup will have. If `step` fails, the message in `err`
+ * becomes "the nightly backup could not WHAT: ...", and shows the backup's $PATH. `step` returns -EREMOTEIO for a fault
+ * at the remote end; $PATH is then left out. */
 int host_backups_rehearse(const struct host *h, const char *what,
                           int (*step)(const struct host *h, const void *ctx, struct rfs_err *err),
                           const void *ctx, struct rfs_err *err);

@@ -148,9 +148,9 @@ static int run_job(struct job *j, struct rfs_err *err)
 	struct ctl *client;
 	int rc;
 
-	/* The order matters. First make sure that this host is no clone, which may share the directory with the
-	 * original and would delete its files. Then delete unfinished backups, because a full disk may otherwise have
-	 * no room for the report file. */
+	/* Check for a clone before deleting anything: a clone may share the directory with the original, and would
+	 * delete the original's files. Delete unfinished backups before writing the report, because the disk may be
+	 * full. */
 	if (host_check_not_clone(j->host, err) != 0 ||
 	    host_backup_maker(j->host, j->maker, err) != 0 ||
 	    backup_dir_delete_partial(j->plan.dir, j->maker, err) != 0)
@@ -218,8 +218,8 @@ int host_backup_run(const struct host *h, struct rfs_err *err)
 		rc = run_job(&j, err);
 	}
 	host_backups_read_report(h, &now);
-	/* The user may have changed the settings during the backup, so keep these fields as the report file has them
-	 * now. */
+	/* If the user has changed the settings during the backup, these two fields of the report file have changed too.
+	 * Do not overwrite them with the old values. */
 	if (j.running >= 0) {
 		j.report.enabled_s = now.enabled_s;
 		j.report.copy = now.copy;

@@ -51,10 +51,10 @@ static bool is_backup_due(const struct host *h)
 	buf_free(&plan.recipients);
 	if (plan.enabled_s == 0)
 		return false;
-	/* The next backup is due in the first night after the last attempt, or after the backups were turned on. If the
-	 * clock was set back, these times may lie in the future. An attempt in the future makes a backup due at once,
-	 * which records a new time. A future time in the settings is ignored, because no backup would ever correct
-	 * it. */
+	/* The next backup is due in the first night after the last attempt, or after the backups were turned on.
+	 *
+	 * If the clock was set back, both times may lie in the future. If `tried_s` does, a backup is due at once, and
+	 * that backup corrects `tried_s`. If `enabled_s` does, it is ignored, because no backup would correct it. */
 	last_s = report.tried_s;
 	if (plan.enabled_s > last_s && plan.enabled_s <= now_s + PAUSE_S)
 		last_s = plan.enabled_s;
@@ -81,8 +81,8 @@ void host_backup_start_if_due(const struct host *h)
 	next_look_ms = clock_mono_ms() + LOOK_MS;
 	if (!is_backup_due(h))
 		return;
-	/* Pause after each start. The backup may be unable to record its attempt, and would otherwise be due again at
-	 * once. */
+	/* Do not check again for PAUSE_S. If the backup fails to record its attempt, the next one would otherwise start
+	 * at once. */
 	next_look_ms += PAUSE_S * 1000ull;
 	/* The caller reaps the child, through supervisor_collect(). */
 	if (subprocess_fork(SIGTERM) == 0)

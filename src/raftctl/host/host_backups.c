@@ -42,8 +42,8 @@ static int parse_dir(const struct host *h, const char *given, struct backup_plan
 
 	if (host_resolve_dir("--backup-dir", given, dir, err) != 0)
 		return err->code;
-	/* Keep backups out of the mount and of the data directory, except for the default place. `leave` deletes parts
-	 * of the data directory, and the node's user can change all of it. */
+	/* Backups must not be inside the mount. Nor may they be inside the data directory, except at the default place:
+	 * `leave` deletes parts of that directory, and the node's user can change all of it. */
 	if (host_is_inside(dir, h->mount) ||
 	    (host_is_inside(dir, h->data_dir) &&
 	     !host_is_inside(dir, host_backups_default_dir(h, path))))
@@ -99,8 +99,8 @@ static void move_to_policy(const struct host *h, struct backup_plan *plan,
 
 int host_backups_check_options(const struct host *h, struct rfs_err *err)
 {
-	/* Only a new host is tested here. A host that is already set up must start even if its backups would fail, and
-	 * prints a warning later. */
+	/* Test the keys and the directory only on a new host. A host that is already set up must start even if its
+	 * backups would fail; it prints a warning later. */
 	const bool is_new = h->state != HOST_READY;
 	struct backup_plan plan = {0};
 	int rc;
@@ -285,8 +285,8 @@ static int change_plan(const struct host *h, struct backup_plan *plan, struct ba
 	backup_plan_follow(plan, policy);
 	if (rc == 0 && (rc = host_backups_check_keys(h, &plan->recipients, err)) != 0 && !may_ask &&
 	    !plan->has_own_keys) {
-		/* This host cannot encrypt to the cluster's keys. During its setup, only warn, and turn the backups on
-		 * anyway, so that their failures are reported. */
+		/* This host cannot encrypt to the cluster's keys. During the host's setup, that is only a warning. The
+		 * backups are turned on anyway, so that each failed backup is reported. */
 		host_print_step("warning: %s", err->msg);
 		rc = 0;
 	}

@@ -10,9 +10,9 @@ bool host_has_backup_options(const struct host *h);
 /* Check the backup options of init or join. Call this before the command changes anything else. It creates the
  * directory of --backup-dir. */
 int host_backups_check_options(const struct host *h, struct rfs_err *err);
-/* Set up the daily backups during init, join or upgrade, according to the options. Without options, a new host gets
- * backups with the default settings, and any other host has its timer enabled again if its backups are on. Errors are
- * only printed, because the host works without backups. */
+/* Set up the daily backups during init, join or upgrade, according to the options. Without options, a host that has no
+ * backup settings gets the defaults. A host that has settings keeps them, and its timer is enabled again if its backups
+ * are on. Errors are only printed, because the host works without backups. */
 void host_backups_set_up(const struct host *h);
 /* Apply the backup options, and turn the daily backups on or off. Warns if the new settings will delete backups or drop
  * an encryption key. With `may_ask`, the user is asked, and declining gives -ECANCELED. */

@@ -19,8 +19,8 @@
 
 /* ---- clones of a host without a node ---- */
 
-/* Search for a mount that uses this host's certificate on another machine. Mounts with the same host name but another
- * mount point do not count, because one machine may use its certificate for several mounts. */
+/* Search for a mount that uses this host's certificate on another machine. One machine may use its certificate for
+ * several mounts. So a mount with this machine's host name is ignored if it has another mount point. */
 static enum host_original find_other_mount(const struct host *h, struct ctl *client,
                                            const struct survey *s)
 {

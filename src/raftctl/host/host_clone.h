@@ -13,9 +13,9 @@
  * they are not conclusive, the nodes are asked again. */
 bool host_has_original(const struct host *h, const struct survey *s);
 
-/* Ask the nodes, and fail with -ENOTUNIQ and advice if this host is a clone. It is one if another machine runs its node
- * or, for a host without a node, mounts with its key. The check also fails if this host's node has recorded that it is
- * a clone, because the original may just be restarting. */
+/* Ask the nodes, and fail with -ENOTUNIQ and advice if this host is a clone. A host with a node is a clone if another
+ * machine runs that node. A host without a node is a clone if another machine mounts with the same key. The check also
+ * fails if this host's node has earlier recorded that it is a clone, because the original may just be restarting. */
 int host_check_not_clone(const struct host *h, struct rfs_err *err);
 
 /* Ask the nodes, and fail with -EBUSY if this machine runs the node that the cluster really uses. That keeps `leave

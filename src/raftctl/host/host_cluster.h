@@ -34,8 +34,8 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err);
 /* Print the warnings about the nodes, and how many failures the cluster survives. */
 void host_print_verdict(const struct host *h);
-/* Ask the nodes for their status, and pass the answers to `refusal`, which decides whether an action on this host's
- * node is safe. Returns 0 if it is, and otherwise the error. */
+/* Check that an action on this host's node is safe: ask the nodes for their status, and let `refusal` judge the
+ * answers. Returns 0 or the error. */
 int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err *err);
 /* Ask the leader to add or remove node `id`, depending on `kind`. Removing a node that is not a member counts as
  * success. */
@@ -47,8 +47,9 @@ int host_take_top_directory(const struct host *h, struct rfs_err *err);
 
 enum host_original {
 	HOST_ORIGINAL_NONE,
-	/* Other nodes receive messages with this node's id from a process that is not running on this host. That is no
-	 * proof of a clone, because it also holds for a moment after this host has lost power or its address. */
+	/* Other nodes report messages with this node's id from a process that does not run on this host. This does not
+	 * prove that there is a clone. The nodes report the same for a moment after this host has lost power or its
+	 * address. */
 	HOST_ORIGINAL_HEARD,
 	HOST_ORIGINAL_ANSWERS, /* another machine answers requests with this node's id */
 };

@@ -13,9 +13,9 @@ struct host_setup {
 	 * earlier attempt, or is NULL. */
 	int (*follow_token)(struct host *h, const struct host *saved, void *ctx,
 	                    struct rfs_err *err);
-	/* Called if the host is already set up, with the settings `saved`, and has no node. Returns 1 if its old
-	 * cluster is lost and another cluster has accepted it; the setup then starts from scratch. Returns 0 if the
-	 * host stays in its cluster. */
+	/* Lets a host without a node switch to another cluster. Called if such a host is already set up; `saved` has
+	 * its settings. Returns 1 if the old cluster is lost and another cluster has accepted the host. The setup then
+	 * starts from scratch. Returns 0 if the host stays in its cluster. */
 	int (*change_cluster)(struct host *h, const struct host *saved, void *ctx,
 	                      struct rfs_err *err);
 	/* Called before a host that is already set up starts again. Fails if the command line is meant for another

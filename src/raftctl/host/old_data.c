@@ -17,7 +17,7 @@
 
 struct search {
 	const struct host *host;
-	/* If this is set, search only for backups, and skip this directory, which is still in use. */
+	/* The present backup directory, or NULL. If it is set, the search is only for backups outside of it. */
 	const char *used_dir;
 	/* The cluster's list of hosts. It is empty if this host has left the cluster. */
 	struct roster roster;
@@ -83,9 +83,9 @@ static void note_renamed(struct search *s, const char *data_dir, const char *nam
 
 /* ---- backups ---- */
 
-/* Whether this host may have made the backups whose names contain `maker`, which is CLUSTER@HOST~ID. Backups of other
- * hosts and clusters in a shared directory must not be reported, because they are still needed. This host may have had
- * another name earlier, so any host name that its cluster no longer lists also counts. */
+/* Whether this host may have made the backups whose names contain `maker`, which is CLUSTER@HOST~ID. In a shared
+ * directory, other hosts and clusters still need their backups, so those must not be reported as old data. A host name
+ * that this cluster no longer lists counts as this host's, because this host may have had that name earlier. */
 static bool may_be_own_maker(const struct search *s, const char *maker)
 {
 	char cluster[NAME_MAX + 1], name[NAME_MAX + 1], id[16] = "", own_id[16] = "";
@@ -156,8 +156,8 @@ static int probe_host(const void *search, void *found)
 	if (s.used_dir == NULL)
 		scan_dir(&s, h->data_dir, note_renamed);
 	find_backups(&s, h->data_dir, host_data_path(h, BACKUP_FOREGROUND_DIR, path));
-	/* Also search the directories of a host under systemd. Skip them if this host uses --foreground and another
-	 * host on the same machine is set up there. */
+	/* Also search the directories that a host under systemd uses. Skip them if they belong to another host on this
+	 * machine, which is possible if this host uses --foreground. */
 	if (!h->foreground || !datadir_has(HOST_ETC_DIR, HOST_RECORD_FILE))
 		find_backups(&s, HOST_ETC_DIR, BACKUP_DEFAULT_DIR);
 	roster_free(&s.roster);

@@ -11,8 +11,8 @@
  * costly plan_estimate_share(). */
 #define SMALL_PART 256u
 #define GRACE_MS   200u
-/* Old contents up to this size always fit into the disk space that the history may use. For those, the nodes need not
- * be asked how full their disks are. */
+/* Old contents of up to this many bytes are assumed to fit on the nodes' disks, so the nodes are not asked for their
+ * free space. plan.needs_no_room overrides this. */
 #define SURVEY_BYTES (1u << 20)
 
 enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mode,

@@ -26,7 +26,8 @@ struct plan_file {
 	bool vanishes;
 	/* Why the file's old contents will not be recoverable from the history, or NULL if they will be. */
 	const char *loss;
-	/* The loss is not certain, because the history has room for some of the plan's files. */
+	/* `loss` is only possible, and not certain: the history has room for some of the plan's files, but not for
+	 * all. */
 	bool may_stay;
 };
 
@@ -39,8 +40,8 @@ struct plan {
 	/* The command makes a snapshot before its first change, so the old contents are kept even if the history is
 	 * short of space. */
 	bool has_snapshot;
-	/* The command also works when the disks are full, but the history then keeps nothing. So the disks must always
-	 * be checked. */
+	/* Set this for a command such as `undo` that succeeds even when the disks are full. The history then keeps no
+	 * old contents, so the free space is checked however small the files are. */
 	bool needs_no_room;
 
 	struct plan_file *files;
@@ -62,8 +63,8 @@ int plan_show(struct plan *plan);
 /* Whether the user should be asked for confirmation: there is a terminal, and the command has none of --yes, --force
  * and --dry-run. */
 bool plan_can_ask(const struct plan *plan);
-/* Ask the user whether to continue, if any warning was printed. Without a terminal, the command continues, unless
- * `needs_force` is set and it lacks --force or --yes. Returns an exit code. */
+/* On a terminal, ask the user whether to continue if a warning was printed. Without a terminal, continue, or fail if
+ * `needs_force` is set. With --yes, --force or --dry-run, always continue without asking. Returns an exit code. */
 int plan_confirm(const struct plan *plan, bool needs_force);
 /* Add the arrays "lost", "locked" and "warnings" to the command's JSON output `o`. */
 void plan_put_json(const struct plan *plan, json_t *o);

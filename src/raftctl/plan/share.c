@@ -53,9 +53,9 @@ static void add_usage(struct rival **rivals, struct fs_str own, const struct fs_
 	r->bytes += usage->bytes;
 }
 
-/* Divide `of_dir` bytes of history space among the entries of one ancestor directory, whose path has the length
- * `shared`. Returns the part for the entry that leads to the files to be changed. All entries get equal parts, and what
- * one does not use goes to the others. */
+/* Divide `of_dir` bytes of history space among the entries of one ancestor directory. `shared` is the length of that
+ * directory's path. All entries get equal parts, and the space that one entry does not use goes to the others. Returns
+ * the part of the entry that contains the files to be changed. */
 static uint64_t divide(const struct rival *rivals, uint32_t shared, uint64_t of_dir)
 {
 	uint64_t share = 0, before;

@@ -113,7 +113,8 @@ void manager_receive(struct manager *m)
 {
 	while (m->is_open) {
 		char text[MESSAGE_BYTES];
-		/* This has room for one descriptor. If a message carries more, the kernel closes the others. */
+		/* The control buffer has room for one descriptor. If a message carries more, the kernel closes the
+		 * others. */
 		union {
 			struct cmsghdr head;
 			char bytes[CMSG_LEN(sizeof(int))];
