@@ -11,8 +11,8 @@
 struct rocks_scrub {
 	/* The number (mark) of the last scrub that has rewritten all table files. */
 	uint64_t compacted;
-	/* The highest number of a table file right after that rewrite. The replaced files are among those up to this
-	 * number. */
+	/* The highest number of a table file right after that rewrite. No file that the rewrite has replaced has a
+	 * higher number. */
 	uint64_t last_table;
 };
 

@@ -15,8 +15,8 @@
 struct term_span {
 	raft_term term;
 	raft_index first, last;
-	/* Tells this term from another one with the same number. It is made of the index and the checksum of the term's
-	 * first command, or is 0 if these are not known. */
+	/* After a rollback, two different terms can have the same number. This id distinguishes them. It is made of the
+	 * index and the checksum of the term's first command, or is 0 if these are not known. */
 	uint64_t id;
 	/* This node has itself applied all entries of the term up to `last`, and has skipped none through a Raft
 	 * snapshot. */
@@ -27,7 +27,7 @@ struct term_span {
  * to an old image. */
 struct progress {
 	raft_term term;
-	/* The position of a committed entry that the node has on its disk. */
+	/* The node has the committed log entries up to this position on its disk. */
 	struct raft_pos held;
 };
 
@@ -36,13 +36,13 @@ struct peer_record {
 	uint64_t incarnation;
 	/* The term and the log position that this node has seen the peer reach. */
 	struct progress theirs;
-	/* The term and the log position that the peer has seen this node reach. Only set if they prove that this node
-	 * has lost data since. */
+	/* The term and the log position that this node must reach before it votes again. They are set only if the peer
+	 * has proved that this node was rolled back. They are usually what the peer remembers of this node. */
 	struct progress ours;
 	/* The index of a log entry after which the peer's state differed from this node's; 0 if no difference is
 	 * known. */
 	raft_index differs_at;
-	/* The peer has confirmed this node's state since this node last found a difference from any peer. */
+	/* The peer has confirmed this node's state. A difference from any peer clears this flag for all peers. */
 	bool agrees;
 	bool was_member; /* this node has seen the peer in a Raft configuration */
 };
@@ -56,8 +56,8 @@ struct lineage_records {
 	size_t n_peers;
 	/* The applied index after this node last replaced its damaged store by a Raft snapshot. */
 	raft_index repaired;
-	/* The id of a node that has joined the cluster, but that this node does not know, because this node's disk was
-	 * rolled back to a time when it was the only voter. 0 if there is no such node. */
+	/* If this node's disk is rolled back to a time when it was the only voter, it forgets the nodes that have
+	 * joined since. This is the id of the first such node that it has noticed, or 0. */
 	raft_id forgotten;
 	/* This node's data conflicts with a peer's, and no majority agrees with it. The flag is stored only for the
 	 * tools, which read it with datadir_is_diverged(). */

@@ -1,9 +1,11 @@
 /* Caches the sorted keys of large ranges (the *listings*), and brings them up to date.
  *
  * A client that lists keys page by page first asks for the whole range, and then for ever smaller parts of it. So the
- * listing made for the first page serves all later pages. A read-only view of the store (store_reader_open()) may run
- * on another thread, so it has listings of its own. It borrows those that its request needs, and returns them together
- * with the new ones. */
+ * listing made for the first page serves all later pages.
+ *
+ * A read-only view of the store (store_reader_open()) may run on another thread, so it cannot share the store's cache.
+ * The view borrows the listings that its request needs. Afterwards it returns them to the store, together with any
+ * listings that it has made. */
 #include "listings.h"
 
 #include <errno.h>
@@ -28,7 +30,8 @@
 /* A search counts as wasteful if it costs more than this for each key that it finds. Such a search has read many names
  * outside its range. */
 #define WASTEFUL_COST 16u
-/* To cache more keys than were asked for, a second search may cost this many times as much as the first. */
+/* add_wider_listing() searches a wider range than the client has asked for, in order to cache it. That search may cost
+ * this many times as much as the client's own. */
 #define WIDER_COST_FACTOR  4u
 #define KEY_BYTES_PER_COST 128u
 

@@ -2,8 +2,8 @@
  * evicted. This file decides whether the watch has missed an event.
  *
  * For most ranges, the summary of the evicted events (../watch_backlog/summary.h) answers that. If the summary is too
- * coarse, the revisions of the existing keys reveal missed puts. They cannot reveal a deletion; they only prove that a
- * key which has existed all the time was not deleted. */
+ * coarse, this file examines the keys that exist now. Their revisions reveal missed puts, but not missed deletions. A
+ * deletion can be ruled out only for a key that has existed all the time. */
 #include "../inodes/file.h"
 #include "../lifetime/load.h"
 #include "../watch_backlog/backlog.h"
@@ -24,8 +24,8 @@ struct old_keys {
 	bool has_older;
 };
 
-/* Count one key in `keys`, unless it got this state only after the oldest event in the watch backlog. Returns true if
- * the watch has missed the key's last put; keys->put then describes that put. */
+/* Update `keys` with the revisions of one key. A key that has changed since keys->start is ignored. Returns true if the
+ * watch has missed the key's last put; keys->put then describes that put. */
 static bool note_key(struct old_keys *keys, const struct etcd_key *key, bool lacks_value)
 {
 	if (key->version == 0 || key->mod_revision >= keys->start)

@@ -40,9 +40,8 @@ void store_removal_end(struct store *s, struct store_removal *r)
 	free(r->pending);
 }
 
-/* Whether updating the inode of the removed file `n` may be left to a later log entry (a pending unlink). A file that a
- * session owns qualifies only if that session is ending, because an open session must not own a file whose unlink is
- * pending. */
+/* Whether a later log entry may update the inode of the removed file `n` (a pending unlink). An open session must not
+ * own a file whose unlink is pending. So a file with an owning session qualifies only if that session is ending. */
 static bool may_defer_unlink(const struct store *s, const struct store_removal *r,
                              const struct store_inode *n)
 {

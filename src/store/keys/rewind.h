@@ -24,8 +24,8 @@ int store_rewind_collect(struct store *s, struct store_rewind *rw, struct store_
                          const struct etcd_step *step);
 /* Replace the sorted keys that `q` has found by the keys as they were at the revision. The results point into `rw`.
  *
- * A caller that wants only the first (or last) n keys need not search the whole range. The first (or last) n +
- * rw->n_now present keys are enough. */
+ * A caller that wants only the first n old keys need not search the whole range: the first (n + rw->n_now) present keys
+ * are enough. The same holds for the last n keys. */
 void store_rewind_merge(const struct store_rewind *rw, struct store_search *q);
 
 #endif

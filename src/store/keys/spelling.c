@@ -1,12 +1,12 @@
 /* Decides under which keys etcd's API shows the files that mounts create. The *spelling* of the file `a` says whether
  * it is the key `a`, the key `/a`, both, or no key.
  *
- * A new file gets the spelling that its directory prescribes, normally both (ETCD_EITHER). But in a directory that is
- * reserved for etcd's API (ops/etcd_put.c), a new file is no key, so that a swap file or a note cannot break a
- * program's lists.
+ * A new file gets the default spelling of its directory, normally both (ETCD_EITHER). But in a directory that is
+ * reserved for etcd's API (ops/etcd_put.c), a new file is no key. Otherwise an editor's swap file could break a program
+ * that lists the keys there.
  *
  * Text editors replace a file in two ways: they rename a new file over it, or rename it away and create its name again.
- * The key survives both. */
+ * In both cases the new file gets the spelling of the old one. */
 #include "spelling.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* Reads inodes, and corrects them for large removals that are still under way. */
+/* Reads inodes. A large removal updates inode records only later, so this file makes the removed files and directories
+ * look removed meanwhile. */
 #include "load.h"
 
 #include <errno.h>

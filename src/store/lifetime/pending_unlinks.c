@@ -1,12 +1,13 @@
 /* Pending unlinks: files that have lost their only name, but whose inode records are not changed yet.
  *
  * A log entry that removes thousands of keys must remove all their names, so that nobody sees only some of the keys.
- * But also updating each inode, and queuing it to be freed (linger.h), would double the time for which the other
- * clients wait. So the entry only lists the inode numbers in P records, and later TRIM entries do the rest.
+ * Each inode must also be updated, and queued to be freed (linger.h). But doing that in the same entry would double the
+ * time for which the other clients wait. So the entry only lists the inode numbers in P records, and later TRIM entries
+ * do the rest.
  *
- * Meanwhile a read gets the inode of such a file without its name. A change that reads the inode first finishes the
- * unlink, so no operation has to know about pending unlinks. Until then the file counts for quotas, like the files in a
- * large removed tree (tree.c). */
+ * No operation has to know about pending unlinks. A read gets a corrected copy of the inode, which has no name. If a
+ * change loads the inode, the unlink is finished first. Until the unlink is finished, the file counts for quotas, like
+ * the files in a large removed tree (tree.c). */
 #include "pending_unlinks.h"
 
 #include <stdlib.h>

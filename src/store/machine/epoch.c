@@ -12,12 +12,13 @@
 #include "../lifetime/load.h"
 #include "apply.h"
 
-/* After a restore, log indexes and inode numbers continue at a number that comes from the date: the time since 2023, in
- * ticks of this many microseconds. It stays below 10^14, because Lua's JSON encoder writes only 14 digits. */
+/* After a restore, log indexes and inode numbers continue at a number that comes from the date: the time since
+ * DATE_US_MIN, in ticks of this many microseconds. That number stays below 10^14, because Lua's JSON encoder writes
+ * only 14 digits. */
 #define TICK_US     10u
 #define DATE_US_MIN 1700000000000000ull /* in 2023; a clock that shows less is wrong */
 #define DATE_US_END 2600000000000000ull /* in 2052 */
-/* If the date is of no use, skip at least this many numbers. They are the ticks of 16 days. */
+/* If the date gives no number above those in use, skip at least this many. This equals 16 days in ticks. */
 #define GAP_MIN (1ull << 37)
 /* Releases up to 0.2.0 used the date in microseconds as the first log index after a restore. This limit keeps such
  * indexes below 2^53, so that programs that read JSON numbers as doubles get them exactly. */
@@ -35,7 +36,7 @@ uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t ra
 		if ((date_us - DATE_US_MIN) / TICK_US > used)
 			return (date_us - DATE_US_MIN) / TICK_US;
 		/* The numbers in use are ahead of the date, because an earlier restore ran with a wrong clock. So skip
-		 * the minimum, plus as many ticks as have passed since the last time that the store has recorded. */
+		 * GAP_MIN numbers, plus one for each tick since the last time that the store has recorded. */
 		if (steady_us >= DATE_US_MIN && date_us > steady_us)
 			return used + GAP_MIN + (date_us - steady_us) / TICK_US;
 	}

@@ -1,10 +1,10 @@
-/* Caches the paths of directories, so that the cost of a change does not grow with its depth.
+/* Caches the paths of directories, so that the cost of a change does not grow with the depth of its file.
  *
- * Each cached directory has its own name and points to its parent, so the store reads each directory
- * once, however many paths lead through it. Only one path exists as text: the current path, which was
- * used last. The next path usually begins like it, and only the remainder is built or searched.
+ * Each cached directory stores its own name and points to its parent. So the store reads each directory once, however
+ * many paths lead through it. Only the most recently used path, the *current* path, exists as text. The next path
+ * usually shares a prefix with the current one, so only the remainder must be built or searched.
  *
- * The results do not depend on what is cached, because all nodes must get the same. */
+ * All nodes must get the same results, so no result depends on what is cached. */
 #include "dir_paths.h"
 
 #include <stdlib.h>
@@ -18,8 +18,8 @@
 
 /* If the cache has more directories than this, it is emptied before the next operation. */
 #define DIRS_KEPT 16384u
-/* Listing this many names of a directory takes about as long as one search for a name with the same hash, which each
- * removal of a name needs. */
+/* Each removal of a name searches for another name with the same hash. One such search takes about as long as listing
+ * this many names of the directory. */
 #define LISTED_PER_SEARCH 16u
 #define DEPTH_MAX         (FS_PATH_BYTES_MAX / 2)
 
@@ -167,9 +167,9 @@ static void place_below(struct cached_dir *dir, struct cached_dir *parent)
 	dir->path_since = max_u64(parent->path_since, dir->name_since);
 }
 
-/* Find out whether the directory has a path, is removed, or lies too deep, and store that in dir->place. Follow the
- * parents up to a directory whose path is known, but stop when the path gets too long. If `dir` turns out to have no
- * path, its path_since covers only the names that were visited. */
+/* Find out whether the directory has a path, is removed, or lies too deep, and store the answer in dir->place. The
+ * search climbs to the first parent whose path is known, or until the path gets too long. If `dir` has no path,
+ * dir->path_since is the newest creation index among only the names that the search has visited. */
 static void find_place(struct store *s, struct cached_dir *dir)
 {
 	struct cached_dir *at = dir;
@@ -226,8 +226,8 @@ static void make_current(struct store *s, struct cached_dir *dir)
 	all->depth = dir->depth;
 }
 
-/* It is enough to cut the freed directory off the most recently used path. It may stay in the hash table, because inode
- * numbers are never reused. */
+/* If the most recently used path leads through the freed directory, shorten that path. The directory may stay in the
+ * hash table, because inode numbers are never reused. */
 void store_paths_remove_dir(struct store *s, uint64_t ino)
 {
 	const struct cached_dir *dir = find_dir(paths_of(s), ino);
@@ -337,9 +337,9 @@ static bool has_collision(struct store *s, uint64_t dir)
 	return rc != 0;
 }
 
-/* Removing a name needs a search for another name with the same hash, which hardly ever exists. When one log entry has
- * spent as much on these searches as a listing of the directory costs, list the directory once. If no two of its names
- * have the same hash, all further searches are skipped. */
+/* Each removal of a name searches for another name with the same hash, which hardly ever exists. These searches add up
+ * if one log entry removes many names. Once they have cost as much as listing the directory would, this function lists
+ * the directory. If all hashes differ, the further removals need no search. */
 bool store_paths_may_collide(struct store *s, const struct store_inode *dir)
 {
 	struct cached_dir *cached = find_dir(paths_of(s), dir->attr.ino);
@@ -353,8 +353,9 @@ bool store_paths_may_collide(struct store *s, const struct store_inode *dir)
 	}
 	if (cached->hashes == HASHES_UNKNOWN && ++cached->removed >= LISTED_PER_SEARCH &&
 	    cached->removed * LISTED_PER_SEARCH >= dir->entries) {
-		/* Each removal so far has caused one cache miss, by searching for a name that does not exist. Many more
-		 * misses mean that the directory's names are not in memory, so read them ahead. */
+		/* Each removal so far has searched for a name that does not exist, which causes one cache miss. If
+		 * there were many more misses than removals, the directory's names are not in memory. So prefetch
+		 * them. */
 		if (s->e->misses - cached->misses_before > cached->removed * 3 / 2)
 			store_read_ahead_names(s, dir);
 		cached->hashes = has_collision(s, dir->attr.ino) ? HASHES_COLLIDE : HASHES_DIFFER;

@@ -36,8 +36,9 @@ void store_paths_free(struct store *s);
 /* Skip the leading directories of `path` that are cached, so that the search can begin after them. Only `dir`, `since`
  * and `rest` are set in the result. If a directory was skipped, `rest` begins with a slash. */
 struct store_path store_paths_skip_known(struct store *s, struct fs_str path);
-/* Call this for each name that is removed from `dir`. Returns false if it is certain that no two names in `dir`
- * have the same hash. Call store_paths_forget() when two names do get the same hash. */
+/* Returns false if all names in `dir` certainly have different hashes. Call this once for each name that is removed
+ * from `dir`. The answer is cached, so call store_paths_forget() when a new name has the same hash as an existing
+ * one. */
 bool store_paths_may_collide(struct store *s, const struct store_inode *dir);
 /* The inode number of the hidden directory .raft/keys (the table of keys), or 0 if it does not exist. The result is
  * cached, so call store_paths_forget() after creating the directory. */

@@ -4,8 +4,9 @@
 
 #include "dir_paths.h"
 
-/* Each further hard link of a file has a record (N), whose key contains the index of the log entry that created the
- * link, in this many bits. The higher bits distinguish the links that one entry gives to the same inode. */
+/* A file has an N record for each hard link after the first. The lowest STORE_NAME_INDEX_BITS bits of the key's second
+ * number are the index of the log entry that created the link. The higher bits distinguish several links that one entry
+ * gives to the same inode. */
 #define STORE_NAME_INDEX_BITS 50u
 #define STORE_NEW_NAMES_MAX   64u
 

@@ -1,8 +1,8 @@
 /* Reports changes to opts.on_change.
  *
- * The change of a file's content or attributes is reported under each of its names, so that a watch
- * of any name sees it. The number of events in a log entry must be the same on all nodes, so protocol
- * version 1 reports only one name. */
+ * A change of a file's content or attributes is reported under each of the file's names, so that a watch of any name
+ * sees it. Under protocol version 1, only one name is reported. Old nodes do the same, and all nodes must make the same
+ * number of events for a log entry. */
 #include "report.h"
 
 #include <stdlib.h>

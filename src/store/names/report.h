@@ -17,7 +17,8 @@ struct store_reports {
 	bool removes_owned;
 };
 
-/* Report a change of the inode `n` to opts.on_change. `c` must have its kind, paths and parents. */
+/* Report a change of the inode `n` to opts.on_change. The caller sets the kind, the paths and the parents in `c`. This
+ * function adds the log index, the author and the fields that describe the inode. */
 void store_emit(struct store *s, const struct store_inode *n, struct store_change c);
 /* Report a change of the inode `n` under the name `name`. If `name` is NULL, use the inode's oldest name, if it has
  * one. */

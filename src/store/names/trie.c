@@ -1,13 +1,13 @@
-/* A radix tree that branches on seven bytes at a time, because the engine's keys are too short for whole
- * strings.
+/* A radix tree that branches on seven bytes at a time, because the engine's keys are too short for whole strings.
  *
- * A node is the set of records whose keys have the same first number. The second number is a *digit*: the next
- * seven bytes of a string. So the engine keeps the records of a node sorted. A record is either a *leaf*, which
- * has the rest of one string, or a *link* to a lower node. A link has all further digits that the strings of
- * the lower node share, so long common prefixes need few nodes.
+ * The key of each record has two numbers. The first identifies the node to which the record belongs. The second is a
+ * *digit*: the next seven bytes of a string. So the engine keeps the records of a node sorted.
  *
- * A node has a single record only if a text is too long for one record. That size limit ensures that adding a
- * short string never rewrites much of a long one. */
+ * A record is either a *leaf* or a *link*. The text of a leaf is the rest of one string. A link points to a lower node,
+ * and its text is all further digits that the strings of that node share. So long common prefixes need few nodes.
+ *
+ * The text of a record has a size limit, so that adding a short string never rewrites much of a long one. A longer text
+ * continues in a lower node. Only in that case does a node below the root have a single record. */
 #include "trie.h"
 
 #include <string.h>
@@ -19,8 +19,8 @@
 #define TEXT_BYTES_MAX ETCD_REQUEST_BYTES_MAX
 
 struct item {
-	/* The record's text and, for a leaf, the data of its name. entry.name begins with the bytes that are in the
-	 * record's key. entry.type is 0 if the record is a link to a lower node. */
+	/* entry.name is the record's text, including the seven bytes that are in the record's key. In a leaf, the other
+	 * fields describe the directory entry. In a link to a lower node, entry.type is 0. */
 	struct record_dentry entry;
 	/* These fields are used only in a link to a lower node: that node, its number of records, and the XOR of their
 	 * digits (the seven string bytes in each key). So when only one record is left, `digits` tells its key. */
@@ -178,8 +178,9 @@ static bool descend(struct store *s, struct descent *d)
 	return false;
 }
 
-/* The node p.node has gained or lost the record for p.rest. Update the count and the XOR of its records, which are
- * stored in the link from its parent. Returns false if the node is the root. Otherwise d->item is the updated link. */
+/* Call this after the node p.node has gained or lost the record for p.rest. The parent's link to a node stores the
+ * number of the node's records and the XOR of their digits. This function updates both, and leaves the link in d->item.
+ * Returns false for the root, which has no such link. */
 static bool update_link(struct store *s, struct descent *d, struct place p, bool has_gained)
 {
 	if (p.above == 0 || !load_item(s, p.above, p.digit, &d->copy, &d->item))
@@ -234,8 +235,8 @@ void store_trie_add(struct store *s, uint64_t root, const struct record_dentry *
 	buf_free(&d.copy);
 }
 
-/* The node p.node has only one record left. Merge that record into the link from the parent and so remove the node,
- * unless the joined text would be too long for one record. */
+/* Remove the node p.node, which has only one record left. That record replaces the parent's `link` to the node, and
+ * gets the texts of both. Does nothing if the joined text would be too long for one record. */
 static void dissolve_node(struct store *s, struct place p, const struct item *link)
 {
 	char text[ITEM_BYTES_MAX];
@@ -260,8 +261,8 @@ void store_trie_remove(struct store *s, uint64_t root, struct fs_str text)
 
 	if (!descend(s, &d))
 		fail_trie(s, root);
-	/* From the last node that branches (d.fork) down to the leaf, the records on the way belong only to this
-	 * string. So delete them all. */
+	/* Delete all records from the last branching node (d.fork) down to the leaf, because no other string uses
+	 * them. */
 	for (struct place p = d.fork; load_item(s, p.node, digit_of(p.rest), &d.copy, &d.item);
 	     p = follow_link(p, &d.item)) {
 		delete_item(s, p.node, digit_of(p.rest));

@@ -26,16 +26,17 @@ enum store_feature {
 	/* In earlier protocol versions, a change does not reset a file's time to the present if that time is far in the
 	 * future. */
 	FEATURE_TIME_CORRECTION = FS_VERSION_0_2,
-	/* In earlier protocol versions, an access control list is encoded in the buffer for results, where it
-	 * overwrites the result of a request of etcd's API. */
+	/* In earlier protocol versions, an access control list is encoded in s->out. That overwrites the result if the
+	 * list is written during a request of etcd's API. */
 	FEATURE_ACL_BUFFER = FS_VERSION_0_2,
 	/* In earlier protocol versions, only the operation WRITE obeys the flag FS_F_TRUNC. */
 	FEATURE_TRUNCATE_FIRST = FS_VERSION_0_2,
-	/* Earlier protocol versions do not record which mount has last released a lock. So any mount may declare that
-	 * it has taken the lock again locally, and such a declaration can fail at the limits on the number of locks. */
+	/* Earlier protocol versions do not record which mount has last released a lock. So any mount may send a claim:
+	 * a request for a lock that the mount has already given to a process. A claim can also fail there because of
+	 * the limits on the number of locks. */
 	FEATURE_LOCK_KEEPER = FS_VERSION_0_2,
-	/* In earlier protocol versions, a client can choose an etcd lease id that a session will need after a
-	 * restore. */
+	/* etcd's API shows each session as a lease. In earlier protocol versions, the lease ids of the sessions after a
+	 * restore are not reserved, so a client can choose one for its own lease. */
 	FEATURE_EPOCH_LEASES = FS_VERSION_0_2,
 	/* In earlier protocol versions, a change of a file with several hard links is reported under only one of its
 	 * names. */

@@ -60,15 +60,15 @@ void store_loads_assign(struct store *s, struct record_load *l, struct past_subj
 /* If the history is too large because of one job (store_past_must_shed()), discard some of the old file contents that
  * this job has added. */
 void store_loads_shed(struct store *s);
-/* Whether a dropped history point after `point` still holds an old value of the record. That value will later move to
- * `point`. */
+/* Whether an old value of the record will later move to `point`, because a dropped history point after `point` still
+ * holds one. */
 bool store_image_is_on_its_way(struct store *s, struct past_subject of,
                                const struct record_point *point);
 
 /* ---- load_limits.c: compares what each job has added to the history with its size limit, and reads no records ---- */
 
-/* A running job may let the history exceed its size limit for a while, but only if the job has added at least 1/16 of
- * that limit. For a smaller job, the leader discards old history at once. */
+/* The history may exceed its size limit for a while to make room for a running job, but only if the job has added at
+ * least 1/16 of that limit. For a smaller job, the leader discards old history at once. */
 #define LOAD_SMALL_PART 16u
 
 /* Find the load (one job's part of the history) that a before-image is marked with. `mark` is record_image.load.
@@ -81,8 +81,8 @@ bool store_time_is_within(uint64_t then_ns, uint64_t span_ns, uint64_t now_ns);
 /* Whether the old values that one job has added (its load) have filled most of the history's size limit. After the
  * limit is raised, the load no longer counts as large. */
 bool store_load_is_large(const struct store *s, const struct record_load *l);
-/* Whether the job of `l` has added to the history so recently that more may follow, when the files that it has removed
- * are freed. */
+/* Whether the job of `l` has added to the history so recently that its load may still grow. The contents of removed
+ * files enter the history only when the files are freed. */
 bool store_load_is_recent(const struct record_load *l, uint64_t now_ns);
 /* Find the newest job that has filled most of the history and still has file contents there to discard. Returns its
  * index in s->past.loads, or RECORD_LOADS if there is none. */

@@ -20,8 +20,8 @@
 #define FIRST_CHANGES 8u
 /* Only the first EARLY_CHANGES changes of a job (terminal or script) can each be kept as a point in the history. */
 #define EARLY_CHANGES 64u
-/* After a user's command with this many changes, the history keeps the tree before the job's next command changes
- * it. */
+/* After a user's command has made this many changes, the history keeps its result: a point is made before the job's
+ * next command. */
 #define LARGE_COMMAND 32u
 /* After a job (terminal or script) has made this many changes, the history keeps its changes of frequently written
  * files only once a minute. */
@@ -105,8 +105,8 @@ static struct record_account *find_place(struct store *s, uint64_t id, uint64_t 
 	return unused != NULL ? unused : least[OF_JOB];
 }
 
-/* Whether what is already in the leaky bucket `a` counts against `id`. Hosts and programs may share a bucket, but a job
- * always begins with an empty one. */
+/* Whether `id` must pay for what is already in the leaky bucket `a`. Several hosts or programs may share a bucket, and
+ * then share its level. A job never inherits the level of another job. */
 static bool is_filled_by(const struct record_account *a, uint64_t id, uint64_t now_ns)
 {
 	return is_open(a, now_ns) && (a->id == id || a->id % ACCOUNT_KINDS != OF_JOB);
@@ -195,8 +195,8 @@ static bool is_rare(struct store *s, const struct job_payer *payer)
 
 /* ---- choosing the history points ---- */
 
-/* The current change overwrites another job's file version, and its own job has no credit left for a history point that
- * would keep that version. Try to charge the point to the other job. */
+/* Try to charge a history point to another job, whose file version the current change overwrites. The point keeps that
+ * version. Call this if the current job cannot pay for the point. */
 static void ask_replaced_job(struct store *s, enum job_need need, struct job_points *points)
 {
 	const struct store_replaced *replaced = &s->notes->of_other_job;
@@ -210,9 +210,10 @@ static void ask_replaced_job(struct store *s, enum job_need need, struct job_poi
 	points->charges_program = !pays;
 }
 
-/* Whether the history should keep the result of this change, or only an occasional sample of such changes. That depends
- * on how often the files change. A long burst of changes (PACE_QUICK) is probably a deployment, and is kept unless its
- * job overwrites versions that are in no point, or has used up its credit. */
+/* Whether the history should keep the result of this change, and not only an occasional sample of such changes. That
+ * depends on how often the files change. A job's changes at human pace are kept. A burst of changes (PACE_QUICK) is
+ * probably a deployment, and is kept from the job's change number FIRST_CHANGES up to LONG_JOB. But a burst is not kept
+ * if it `replaces` versions that no point contains, or if the job has no credit left. */
 static bool is_precious(struct store *s, const struct job_payer *own, uint64_t number,
                         bool replaces)
 {
@@ -259,8 +260,8 @@ struct job_points store_jobs_choose(struct store *s, const struct record_point *
 }
 
 /* Charge a job's rate limits for the history points and the `bytes` of old values that one log entry has caused. An
- * entry without a point is charged a little too, because every new point makes a busy job save its files' old values
- * again. */
+ * entry without a point still pays for a quarter of its bytes, because a busy job saves the old values of its files
+ * again after every new point. */
 void store_jobs_charge(struct store *s, const struct job_points *points, uint64_t bytes)
 {
 	const struct job_payer *payer = &points->payer;

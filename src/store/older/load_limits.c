@@ -68,9 +68,8 @@ static uint64_t growing_bytes(const struct store *s, uint64_t now_ns)
 	return MIN(bytes, s->settings.bytes_max / 4 * 3);
 }
 
-/* Two things may take the history beyond its size limit. One is what jobs that are still running have added. The other
- * is the names and attributes that very large jobs have added, because those of very many files can exceed the limit
- * even without contents. */
+/* The history may exceed its size limit by two amounts. The first is what running jobs have added. The second is the
+ * names and attributes that very large jobs have added. With very many files, these alone can exceed the limit. */
 uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
 {
 	const struct record_load *l;

@@ -145,9 +145,10 @@ static struct record_load *find_load_of_pending_unlinks(struct store *s)
 	               : NULL;
 }
 
-/* Find the job that is responsible for a change by the background cleanup, which empties large removed trees and frees
- * the contents of files, and return its load. Chunks are assigned to a job only if they are stored under their file's
- * inode number, as they usually are. A wrong guess could discard old contents of another job. */
+/* The background cleanup empties large removed trees, and frees the contents of files. Find the job that has caused
+ * such a change, and return its load. A chunk is assigned to a job only in the usual case that it is stored under its
+ * file's inode number. This function does not guess, because a wrong guess could discard old contents of another
+ * job. */
 static struct record_load *find_load_of_cleanup(struct store *s, const struct store_note *note)
 {
 	if (note->tree_job == 0 && note->kind == RECORD_INODE && s->notes->unlinked_at != 0)

@@ -14,11 +14,11 @@
 #define SAMPLE_NS (60 * NS_PER_S)
 /* If a session makes changes without a pause, only the first RUN_MAX of them get history points. */
 #define RUN_MAX 64u
-/* This many changes after a session's pause may use all of the cluster's credit for history points. Later ones must
- * leave a reserve. */
+/* The first SHORT_RUN changes after a session's pause may use up the cluster's credit (its rate limit for history
+ * points). Later changes must leave three quarters of it. */
 #define SHORT_RUN 8u
-/* When a session switches between removing and writing, its changes are counted anew, as after a pause. But that needs
- * at least this many commands since the previous switch. */
+/* When a session switches between removing and writing, its count of changes restarts, as after a pause. The count does
+ * not restart if the previous switch was fewer than this many commands ago. */
 #define TURN_SEQS_MIN 32u
 /* Each history point costs this much credit, plus the bytes of the old values that it saves. */
 #define POINT_CREDIT     512u

@@ -136,8 +136,8 @@ static int put_in_tree(struct store *s, struct put *put)
 	rc = store_tree_walk(s, takes_any ? put->path : put->key, &put->at);
 	if ((rc == 0 && S_ISDIR(put->at.slot.type)) || (rc == -ENOTDIR && takes_any))
 		return put_in_taken_place(s, put);
-	/* The key does not exist, yet a regular file has its path. That file is the key with the leading slash added or
-	 * removed, or is no key at all. It must not be overwritten. */
+	/* The key does not exist, yet a regular file has its path. For example, the new key is `/a`, and the file is
+	 * only the key `a`, or no key at all. That file must not be overwritten. */
 	if (rc == 0 && S_ISREG(put->at.slot.type))
 		return -EEXIST;
 	return rc != 0 ? rc : put_at(s, put, &put->at);

@@ -37,8 +37,9 @@ static inline size_t store_old_file_bytes(const struct store_old_file *old)
 /* Compare the old file with the present inode `n`. Sets *has_content if both have the same content. */
 enum restore_likeness store_old_file_compare(struct store *s, const struct store_old_file *old,
                                              const struct store_inode *n, bool *has_content);
-/* Whether the regular file `n` is now another etcd key than the old file was, so that only a new copy can restore it.
- * Renaming it back would not do, because a rename decides anew whether the key has a leading slash. */
+/* Whether the regular file `n` is a different etcd key than the old file was, such as `/a` instead of `a`. If so, only
+ * a new copy can restore the old file. Renaming `n` back is not enough, because a rename chooses anew whether the key
+ * has a leading slash. */
 bool store_old_file_is_other_key(struct store *s, const struct store_old_file *old,
                                  const struct store_inode *n);
 /* The first function gives `n` the content of the old file. The second gives it the old attributes and extended

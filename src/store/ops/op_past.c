@@ -210,8 +210,8 @@ int store_op_past_list(struct store *s, const struct fs_op *op, struct fs_result
 }
 
 /* Returns `stamp` with a plausible date, because the leader that wrote it may have had a wrong clock. `later` describes
- * a later log entry. A date after that of `later`, or before `first_ns`, is replaced: by the date of `later`, minus the
- * time that the steady clock has measured between the two entries. */
+ * a later log entry. A date is implausible if it is after the date of `later`, or before `first_ns`. The corrected date
+ * is that of `later`, minus the time that the steady clock has measured between the two entries. */
 static struct record_stamp with_likely_date(struct record_stamp stamp,
                                             const struct record_stamp *later, uint64_t first_ns)
 {
@@ -227,8 +227,8 @@ static const struct record_point *find_by_date(const struct store *s,
                                                const struct record_point *pending, uint64_t date_ns)
 {
 	const struct record_point *oldest = store_point_after(s, 0);
-	/* Go backwards in time, and check each point's date against the next later one. The first reference is the last
-	 * applied command, whose date is 0 (not known) after a restart. */
+	/* Go backwards in time, and correct each point's date with that of the next later point. The newest point is
+	 * compared with the last applied command, whose date is 0 (not known) after a restart. */
 	struct record_stamp later = store_stamp_now(s);
 
 	for (size_t i = s->points->n + 1; oldest != NULL && i-- > 0;) {

@@ -18,8 +18,8 @@ struct store_put {
 	bool keeps_value;
 	bool sets_owner;
 	uint64_t owner;
-	/* This and the following fields apply only to a new file. If it is set, `spelling` and not the directory's
-	 * default decides whether the file's etcd key has a leading slash. */
+	/* The fields from here on apply only to a new file. If `has_spelling` is set, `spelling` decides whether the
+	 * file's etcd key has a leading slash. Otherwise the directory's default does. */
 	bool has_spelling;
 	enum etcd_spelling spelling;
 	/* Reserve the file's directories for etcd's API, so that files which mounts create there later are not shown as

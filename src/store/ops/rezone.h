@@ -6,8 +6,8 @@
 #include "../../model/access.h"
 #include "../records/state.h"
 
-/* The directory that an ACCESS_SET operation changes. No other directory may get its first access rule in the new
- * table. */
+/* The directory that an ACCESS_SET operation changes. It is the only directory that may get its first access rule from
+ * store_rezone(). */
 struct store_rezoning {
 	struct fs_str path; /* relative to the root, without a leading slash */
 	uint32_t uid, gid;  /* owner of the directories in `path` that must be created */

@@ -69,8 +69,9 @@ struct table_members {
 	struct store_full_path path; /* the path of `top` */
 };
 
-/* Whether the keys in the hidden table of keys (.raft/keys) belong to the tree by their quota number instead of their
- * path. When a directory with a quota is renamed, such a key stays in the quota but keeps its old path. */
+/* Whether to select the tree's keys in the hidden table of keys (.raft/keys) by their quota number instead of their
+ * path. Their paths can be out of date: when a directory with a quota is renamed, these keys stay in the quota but keep
+ * their old paths. */
 static bool is_by_quota(const struct table_members *t)
 {
 	return !t->all->within_zone && t->top.quota != 0;
@@ -101,8 +102,8 @@ static int add_table_keys(struct store *s, uint64_t top, struct store_subtree *a
 	                              &t);
 }
 
-/* Read the inodes of the tree into memory in one pass. Leave out the top directory, because its inode number
- * may be far below the others. */
+/* Prefetch the inodes of the tree by reading one range of inode numbers. Leave out the top directory, because its
+ * number may be far below the others, which would make the range large. */
 static void read_members_ahead(struct store *s, const struct store_subtree *all)
 {
 	uint64_t lowest = UINT64_MAX, highest = 0;

@@ -1,19 +1,20 @@
 /* Lists the changes of files between two points of the history (FS_OP_PAST_CHANGES).
  *
- * Two trees differ only in the records that have before-images (saved old values) at the points between them, and the
+ * Two trees differ only in the records that have before-images (saved old values) at the points between them. The
  * journal (the j records) lists these images. So the cost of a comparison depends on what has changed, and not on the
  * size of the tree.
  *
- * The points are read from the newest to the oldest. Dropping a point moves its images to an older one, so a client
- * that reads page by page misses none of them.
+ * A client reads the result page by page, and a point may be dropped between two pages. Its images then move to an
+ * older point. So the points are read from the newest to the oldest, and no image is missed.
  *
  * The *filter* is the path whose changes the client wants. It also selects the etcd keys at or below this path that are
- * stored in the hidden table of keys. Creating that table is not reported: before it existed, it counts as empty.
+ * stored in the hidden table of keys. The creation of that table is not reported, because a missing table counts as
+ * empty.
  *
- * If several user commands have changed a file between two points, the reported change is that of the last one, and
- * *covers* the others (covered.h). With FS_F_EACH and FS_F_NAMES, each covered command gets an item without attributes,
- * which precedes the change. Changes that cancel each other out are then listed too, without attributes and with
- * is_sampled. */
+ * Several user commands may have changed a file between two points. Only the last one's change is reported, and it
+ * *covers* the others (covered.h). With FS_F_EACH and FS_F_NAMES, the result has two more kinds of items, both without
+ * attributes. Each covered command gets an item, which precedes the reported change. Changes that cancel each other out
+ * get an item with is_sampled. */
 #include "pages.h"
 #include "past_rights.h"
 
@@ -25,8 +26,9 @@
 #include "../records/authors.h"
 #include "covered.h"
 
-/* These two special values of past_cursor.first occur in no record. With either, past_cursor.point is the older of the
- * two compared history points. AFTER_POINT means that their comparison is complete. */
+/* Two special values of past_cursor.first, which occur in no record. With either, past_cursor.point is the older of the
+ * two compared history points. AFTER_POINT means that their comparison is complete. With AFTER_POINT, past_cursor.point
+ * may also be lower, to skip the points that find_earlier_change() has ruled out. */
 #define AFTER_POINT PAST_CURSOR_MAX
 /* The cursor is in a newly created table of keys (.raft/keys), and past_cursor.second is the position of the next name
  * to list. */
@@ -43,7 +45,7 @@ struct comparison {
 	/* Several log entries have changed files between the two history points, so a later change may hide an earlier
 	 * one. */
 	bool may_cover;
-	/* A change was left out for lack of rights to its inode, although the caller may read its path. */
+	/* A change was left out because the caller may not read its inode, although the caller may read its path. */
 	bool hides_change;
 	struct past_tree from, to;
 	/* The index, the time and the author of the last change that the newer tree contains. */
@@ -99,9 +101,9 @@ static bool is_between(const struct comparison *c, uint64_t index)
 	return index > c->from.point && index <= c->to.point;
 }
 
-/* Find the log entry to report as the cause of a change. `image` is the saved old value of the changed record. If a
- * path has changed only because a directory above it has, the exact entry is not known, and the last one of the newer
- * tree is reported. */
+/* Find the log entry to report as the cause of a change. `image` is the saved old value of the changed record. The
+ * exact entry is not known if a path has changed only through a directory above it, for example by a rename. The result
+ * is then the last change that the newer tree contains. */
 static struct record_stamp find_stamp(const struct comparison *c, const struct record_image *image)
 {
 	const struct store_inode *n = &c->after.n;
@@ -143,9 +145,9 @@ static void put_covered(struct comparison *c, const struct record_image *image,
 		                              .stamp = store_stamp_export(c->s, &covered.at[i])});
 }
 
-/* Report that several user commands have changed something in `dir`, but have left it as it was. The item gets the path
- * of `dir`, because the history does not know a name that was created and removed between two of its points. Call
- * compares_dir() for `dir` first. */
+/* Report changes in `dir` that cancel each other out, as when one user command creates a file and another removes it.
+ * The history does not know a name that existed only between two of its points, so the item gets the path of `dir`.
+ * Call compares_dir() for `dir` first. */
 static void put_cancelled(struct comparison *c, uint64_t dir, const struct record_image *image,
                           struct record_stamp last)
 {
@@ -193,8 +195,8 @@ static void put_change(struct comparison *c, const struct record_image *image)
 	if (c->may_cover)
 		put_covered(c, image, &stamp, &out);
 	else if (c->is_log)
-		/* Only one visible change lies between the two points, so no version is missing. An earlier write of
-		 * the record was internal, such as a lock operation. */
+		/* Only one visible change lies between the two points, so no version is missing. If the record was also
+		 * written earlier, that write was internal, as for a lock. */
 		out.is_sampled = false;
 	out.is_written = out.before.ino == out.after.ino && !S_ISDIR(out.after.mode) &&
 	                 (out.before.size != out.after.size ||
@@ -441,8 +443,9 @@ static void load_differing_name(struct comparison *c, struct record_image *image
 	}
 }
 
-/* Read the saved old value that tells when the file at the requested path has changed. If the file was created or
- * removed together with a directory above it, that is the old value of this directory's name. */
+/* Read the saved old value that says when the file at the requested path has changed. This is normally the old value of
+ * the file's inode or name. But if the file was created or removed together with a directory above it, this reads the
+ * old value of that directory's name. */
 static void load_filter_image(struct comparison *c, struct record_image *image)
 {
 	const struct store_inode *a = &c->before.n;
@@ -526,9 +529,9 @@ static bool compare_trees(struct comparison *c)
 	return c->table < c->from.next_ino || list_new_table(c);
 }
 
-/* `name` does not exist in `dir` in the older tree. Find a log index from which on it has been missing: the one after
- * the last earlier history point that has an old value of the name. Returns that index, or `index` if this is
- * higher. */
+/* `name` is missing from `dir` in the older tree. Returns a log index since which it has been missing, but at least
+ * `index`. The name last changed after the newest earlier history point that has an old value of it, so the result is
+ * that point plus 1. */
 static uint64_t find_name_change(struct comparison *c, uint64_t dir, struct fs_str name,
                                  uint64_t index)
 {
@@ -546,9 +549,9 @@ static uint64_t find_name_change(struct comparison *c, uint64_t dir, struct fs_s
 	return index;
 }
 
-/* Returns a log index since which the requested file has not changed, up to the older tree c->from. The caller can then
- * skip the history points in between. Only the names on the file's path are examined. So nothing can be skipped if the
- * path is a directory, or if keys in the hidden table of keys may match it. */
+/* Lets the caller skip history points at which the requested file did not change. Returns a log index from which the
+ * file stayed the same up to the older tree c->from. This examines only the file's inode and the names on its path. So
+ * nothing can be skipped if the path is a directory, or if keys in the hidden table of keys may match it. */
 static uint64_t find_earlier_change(struct comparison *c)
 {
 	struct past_inode *at = &c->before;

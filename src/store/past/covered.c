@@ -37,7 +37,8 @@ static void add_stamp(struct covered_commands *c, struct record_stamp stamp)
 		c->at[c->n++] = stamp;
 }
 
-/* Ignore the log entries after the reported change (c->last), because they only free what that change has removed. */
+/* Log entries after the reported change (c->last) are ignored. Such an entry is only cleanup, which frees what that
+ * change has removed. */
 void store_covered_add_image(struct covered_commands *c, const struct record_image *image)
 {
 	if (image->first_change < c->last.index)

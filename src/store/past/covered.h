@@ -8,8 +8,8 @@
 
 #define COVERED_COMMANDS_MAX 64u
 
-/* The earlier user commands whose results the change `last` has overwritten between the trees `from` and `to`. The
- * caller sets these three fields, and zeroes the rest. */
+/* Collects the user commands between the trees `from` and `to` whose results the later change `last` has overwritten.
+ * The caller sets `from`, `to` and `last`, and zeroes the rest. */
 struct covered_commands {
 	const struct past_tree *from, *to;
 	struct record_stamp last;

@@ -1,10 +1,10 @@
 /* Drops points from the history. A point keeps before-images: the old values of the records that changed after it.
- * Earlier points may rely on these images too. So each image of a dropped point moves to the previous point, unless
- * that point has its own image of the record, or is older than the record. All other points stay correct after each
- * step.
+ * Earlier points may rely on these images too, so each image of a dropped point moves to the previous point. The image
+ * is deleted instead if the previous point has its own image of the record, or is older than the record. All other
+ * points stay correct after each step.
  *
- * The oldest dropped point is processed first, so the previous point is never a dropped one. The next step follows from
- * the records alone. */
+ * The oldest dropped point is processed first, so the previous point is never a dropped one. The records alone
+ * determine where the work continues. */
 #include "drop.h"
 
 #include <sys/param.h>
@@ -21,9 +21,9 @@ void store_point_drop(struct store *s, struct record_point *p)
 	store_point_save(s, p);
 }
 
-/* Both the dropped history point and the previous one have an old value of the same name. The previous point keeps its
- * own value. But it takes over the note of when and by whom the name was removed, because its period now includes that
- * of the dropped point. */
+/* The dropped history point and the previous one both have an old value of the same name, and the previous point keeps
+ * its own. Copy only the stamp that says when and by whom the name was removed, because the previous point now also
+ * covers the time after the dropped one. */
 static void pass_on_removal(struct store *s, struct past_subject of,
                             const struct record_point *dropped, struct record_point *previous)
 {
@@ -151,8 +151,8 @@ bool store_image_empty(struct store *s, struct past_subject of, struct record_po
 		image.value.len = store_image_bare_bytes(of, &image);
 		image.state = IMAGE_NOT_KEPT;
 	}
-	/* The lowest bit of `load` says that the image has contents to discard, so clear it. The result must not be 0,
-	 * because 0 marks an image that may have such contents. */
+	/* Clear the lowest bit of `load`, which says that the image has contents to discard. Avoid the value 0, because
+	 * an image with `load` 0 is assumed to have such contents. */
 	image.load = MAX(image.load & ~1ull, 2);
 	store_image_replace(s, of, point, &image);
 	return loses;

@@ -1,11 +1,11 @@
-/* A read at a time between two neighbouring history points can use the older point if the key changed only later, and
- * the newer one if it changed only earlier (model/exact.h). This file finds the key's first and last change between the
- * two points.
+/* Finds a key's first and last change between two neighbouring history points. A read at a time between the points
+ * needs them (model/exact.h). If the first change is after that time, the read can use the older point. If the last
+ * change is before that time, the read can use the newer point.
  *
- * Every change at or below a key updates an inode there, even if a name is created and removed again. So the
- * before-image (saved old value) of an inode at the older point tells the first change, and the inode's version at the
- * newer point is the last change. Only the inodes that have images, and new inodes, can differ. Above the key, only the
- * names on its path matter.
+ * Every change at or below a key updates an inode there, even if a name is created and removed again. So it is enough
+ * to examine inodes. An inode's before-image (saved old value) at the older point records its first change. Its version
+ * at the newer point is its last change. An inode has not changed unless it has an image or is new. In the directories
+ * above the key, only the names on the key's path matter.
  *
  * If a date is not known, the search errs on the safe side: it takes an earlier date for a first change, and a later
  * date for a last change. */
@@ -56,8 +56,8 @@ static struct exact_moment first_change_of(const struct gap_search *g,
 }
 
 /* Returns the log index and the date of the change that the entry `index` has made, or all 0 if the older history point
- * already contains it. The date is an upper bound. It comes from the ctime of `n`, which that entry or a later one has
- * set. */
+ * already contains that change. The date is only an upper bound, because it comes from the ctime of `n`, which a later
+ * entry may have set. */
 static struct exact_moment last_change_of(const struct gap_search *g, uint64_t index,
                                           const struct store_inode *n)
 {
@@ -125,9 +125,9 @@ static bool load_linked(struct past_tree *t, uint64_t ino, struct past_inode *ou
 	return store_past_inode(t, ino, out) == 0 && out->n.attr.nlink > 0;
 }
 
-/* Add to the result when an inode first and last changed between the two history points. If `counts_at` is not NULL,
- * the caller has found the inode on the requested path in that tree. Otherwise this function checks for each tree
- * whether the inode lies below the requested key. */
+/* Find the inode's first and last change between the two history points, and add them to the result. `counts_at` is the
+ * tree in which the caller has found the inode on the requested path. If `counts_at` is NULL, this function checks for
+ * each tree whether the inode lies below the requested key. */
 static void visit_inode(struct gap_search *g, uint64_t ino, const struct past_tree *counts_at)
 {
 	const struct store_inode *a = &g->old.n, *b = &g->now.n;
@@ -229,8 +229,8 @@ static void visit_listed(void *gap_search, struct past_subject of)
 }
 
 /* Examine the records whose old values are saved at the older history point, or at dropped points between the two.
- * Begin with the newest point, because dropping moves these values to older points, and none may be missed between two
- * pages. */
+ * Between two pages of the search, old values may move from a dropped point to an older one. So begin with the newest
+ * point, in order to miss none. */
 static bool visit_lists(struct gap_search *g)
 {
 	struct past_cursor *next = &g->gap.cursor;

@@ -6,9 +6,8 @@
 #include <sys/param.h>
 #include "../older/history.h"
 
-/* The kinds of records whose old values the history keeps. In the key of a journal record, a kind is encoded as its
- * position in this string. That position fills the lowest KIND_BITS bits of a number whose other bits are
- * past_subject.first. */
+/* The kinds of records whose old values the history keeps. A journal record's key stores a kind as its position in this
+ * string, in the number past_subject.first << KIND_BITS | position. */
 static const char journal_kinds[] = "CDINX";
 #define KIND_BITS 3u
 

@@ -12,9 +12,11 @@
 
 /* ---- saving the old values of records ---- */
 
-/* Whether a later history point than `point` already has an old value of the record. Reads at `point` then use that
- * value, so saving a newer one at `point` would make them wrong. This happens in a directory whose history is off, for
- * chunks that were queued for deletion before the directory got settings of its own (became a zone). */
+/* Whether a history point after `point` already has an old value of the record. If so, reads at `point` use that value,
+ * and saving a newer value at `point` would make them wrong.
+ *
+ * This happens in a directory whose history is off. It affects the chunks that were already queued for deletion when
+ * the directory got settings of its own (became a zone). */
 static bool has_later_image(struct store *s, struct past_subject of,
                             const struct record_point *point)
 {
@@ -74,7 +76,8 @@ static bool removes_name(const struct store_note *note, const struct engine_reco
 }
 
 /* Whether the name that the current log entry has removed existed before this entry. If not, one transaction has both
- * created and removed it, and the history must keep its note of the name's earlier removal. */
+ * created and removed the name. Such a removal must not overwrite the stamp of an earlier removal in the name's
+ * before-image. */
 static bool had_name_before_entry(struct store *s, const struct store_note *note)
 {
 	const struct store_note *first = s->notes->at;
@@ -155,9 +158,9 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	return true;
 }
 
-/* Whether an earlier log entry has changed the record after the history point `point`, and so has already saved its old
- * value there. Background cleanup that ran before the point was created does not count, because it saved the value at
- * an older point. */
+/* Whether the record's old value is already saved at the history point `point`, because an earlier log entry has
+ * changed the record since. Background cleanup may have changed the record after the point's index, but before the
+ * point was created. That does not count, because the cleanup saved the value at an older point. */
 static bool has_changed_since(const struct store *s, const struct store_note *note,
                               const struct record_point *point)
 {
@@ -201,9 +204,9 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 
 /* ---- updating the history for one log entry ---- */
 
-/* Creating a name that another user command has removed overwrites that command's result, which the history may want to
- * keep. No inode records the removal. So look for it in the saved old value of each new name, and pass it to
- * store_note_replaced(). */
+/* Suppose that one user command removes a name, and another creates it again. The second command overwrites the result
+ * of the first, which the history may want to keep. No inode records the removal, but the saved old value of the name
+ * does. So for each new name, pass the removal in its old value to store_note_replaced(). */
 static void note_reused_names(struct store *s, const struct record_point *newest)
 {
 	struct record_image image;

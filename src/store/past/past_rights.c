@@ -14,7 +14,7 @@ struct access_inode store_past_access(const struct past_tree *t, const struct pa
 	                             n->attr.nlink == 0 ? n->last_zone : t->last_zone};
 }
 
-/* A lower bound for the caller's access level to an old inode in the history. The bound is safe wherever the inode has
+/* A lower bound for the caller's access level to an old inode in the history. The bound holds even if the inode has
  * been moved since. */
 static enum access_level lowest_level(const struct past_tree *t, const struct past_inode *file)
 {
@@ -28,9 +28,10 @@ static enum access_level level_of_zone(const struct store *s, uint64_t zone)
 	return access_level_of_inode(s->view, &(struct access_inode){.zone = zone});
 }
 
-/* An upper bound for the caller's access level to an old inode, from the access rules (the zone) that apply to it now,
- * or did when it was removed. A removed inode whose zone has not changed gives no limit. An inode that still has a name
- * may have moved to another directory, so its present zone always counts. */
+/* An upper bound for the caller's access level to the old inode `then`, from the zone (the access rules) that the inode
+ * has had last. If the inode still has a name, it may have moved to another directory, so its present zone always sets
+ * the bound. If the inode is removed, its last zone sets the bound only if it differs from then->zone. Otherwise there
+ * is no bound, and the result is ACCESS_WRITE. */
 static enum access_level level_since(struct past_tree *t, const struct store_inode *then)
 {
 	const struct past_subject of = {RECORD_INODE, then->attr.ino, 0};
@@ -70,9 +71,9 @@ static bool put_in_front(const char *begin, char **at, struct fs_str name)
 	return true;
 }
 
-/* The caller's access level under today's rules for the path that a file had in the old tree `t`. The path is built
- * upwards, to the nearest directory that is in the table of access rules. The level is lowered if the file, or a
- * directory on the way, is now under stricter rules, or was when it was removed. Overwrites *file. */
+/* Apply today's access rules to the path that a file had in the old tree `t`, and return the caller's level. The path
+ * is built upwards, to the nearest directory that is in the table of access rules. level_since() lowers the result if
+ * the file, or a directory on the way, has come under stricter rules since. Overwrites *file. */
 static enum access_level level_of_place(struct past_tree *t, struct past_inode *file)
 {
 	const struct access_table *table = store_access_table(t->s);
@@ -103,9 +104,9 @@ static enum access_level level_of_place(struct past_tree *t, struct past_inode *
 	                                       (struct fs_str){at + 1, (uint32_t)(end - at - 1)}));
 }
 
-/* Whether the rights for the old inode `n` can be derived from its path. That is needed if directories have got their
- * own access rules (zones) since the time of the tree `t`. It is possible if the table of rules still describes all
- * these zones, and that of `n`. */
+/* Whether the rights for the old inode `n` must and can be derived from its path. They must be if some directory has
+ * got its own access rules (become a zone) since the time of the tree `t`. They can be if the table of rules still
+ * describes all these later zones, and the zone of `n`. */
 static bool knows_later_zones(const struct past_tree *t, const struct store_inode *n)
 {
 	const struct access_table *table = store_access_table(t->s);
@@ -122,8 +123,8 @@ static bool knows_later_zones(const struct past_tree *t, const struct store_inod
 	return true;
 }
 
-/* The caller's access level for an old inode itself. Unlike store_past_level(), this grants nothing for being allowed
- * to read the inode's directory. Overwrites *file. */
+/* The caller's access level for an old inode. store_past_level() also shows an inode to a caller who may read its
+ * directory, but this function does not. Overwrites *file. */
 static enum access_level find_level(struct past_tree *t, struct past_inode *file)
 {
 	const enum access_level lowest = lowest_level(t, file);

@@ -163,8 +163,8 @@ int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 	return bad != NULL ? fail_record(t, of, bad) : 0;
 }
 
-/* Move `t` to the last history point before the requested log index t->between. Returns whether the record exists
- * there, and has not changed up to that index. */
+/* Whether the last history point before the requested log index t->between has the right version of a record. That is
+ * so if the record exists at the point, and has not changed up to that index. Moves `t` to the point. */
 static bool is_changed_later(struct past_tree *t, struct past_subject of)
 {
 	struct record_image image;
@@ -183,11 +183,11 @@ static bool is_removed(struct past_tree *t, const struct fs_attr *attr)
 }
 
 /* If a directory's names have changed both before and after the requested log index, neither neighbouring history point
- * shows it exactly. It is still returned, with is_busy set, because paths must lead through it.
+ * shows the directory exactly. It is still returned, with is_busy set, because paths must lead through it.
  *
- * While the history is off for a directory, changes there save no old values. So the older point may give a later
- * version of an inode, which is why the version is checked. And a directory whose history is off at the older point
- * counts as not kept up to the next point. */
+ * While the history is off for a directory, changes there save no old values. This has two effects. First, the older
+ * point may return a version of an inode from after the requested index, so the version is checked. Second, if the
+ * history is off for a directory at the older point, the directory counts as not kept until the next point. */
 int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 {
 	struct fs_attr old = {0};
@@ -272,9 +272,11 @@ static int find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
 }
 
 /* Find a name at a log index between two history points, in a directory that has changed both before and after that
- * index. If both points lack the name, it may still have existed in between, so the result is RFS_ENOTKEPT. A name that
- * only the newer point has counts only if its inode has not changed after the index either, because the name's own log
- * index (d.since) comes without a date. */
+ * index.
+ *
+ * If both points lack the name, it may still have existed in between, so the result is RFS_ENOTKEPT. If only the newer
+ * point has the name, its inode must be unchanged since the requested index too. The name's own log index (d.since) is
+ * not enough, because no date is stored with it. */
 static int look_up_in_busy_dir(struct past_tree *t, uint64_t dir, struct fs_str name,
                                struct past_inode *out, uint64_t *cookie)
 {
@@ -451,8 +453,8 @@ void store_past_walk_open(struct past_tree *t, struct past_walk *w, struct past_
 	open_images(w, from.second, 0);
 }
 
-/* Advance the walk over the saved old values to the next record, the first one from w->of.second on. The walk also
- * stops at a record whose old values are all too old for this tree, so that the caller gets a chance to end a long
+/* Advance the walk over the saved old values to the first record whose second number is at least w->of.second. A record
+ * is not skipped even if all its old values are too old for this tree, so that the caller gets a chance to end a long
  * search. */
 static int find_image(struct past_walk *w)
 {

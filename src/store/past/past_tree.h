@@ -33,9 +33,9 @@ struct past_inode {
 	bool is_busy;
 };
 
-/* Open the tree of files as it was at the history point `point`. `point` may also be PAST_NOW, or the index of the last
- * change that is in no point yet. A read may also pass any log index that is marked with EXACT_BETWEEN. Returns -ESTALE
- * if there is no such point. Call store_past_close() even after an error. */
+/* Open the tree of files as it was at the history point `point`. Three other values are allowed: PAST_NOW; the index of
+ * the last change, if no point contains that change yet; and, only in a read, any log index that is marked with
+ * EXACT_BETWEEN. Returns -ESTALE if there is no such point. Call store_past_close() even after an error. */
 int store_past_open(struct store *s, uint64_t point, struct past_tree *t);
 void store_past_open_same(const struct past_tree *t, struct past_tree *out);
 void store_past_close(struct past_tree *t);
@@ -52,9 +52,9 @@ bool store_past_visit_list(struct store *s, struct past_cursor *next, uint64_t w
 int store_past_record(struct past_tree *t, struct past_subject of, struct record_image *image);
 /* Read an inode as it was in the old tree `t`. Returns -ENOENT if it did not exist. */
 int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out);
-/* Like store_past_inode(), but also for a read at a log index between two history points. It first moves `t` to the
- * point that shows this inode as it was at that index, and returns RFS_ENOTKEPT if neither does. The functions that
- * find a name or a path use this one. */
+/* Like store_past_inode(), but also supports a read at a log index between two history points. This function moves `t`
+ * to whichever of the two points has the inode as it was at that index. Returns RFS_ENOTKEPT if neither point has. The
+ * lookups of names and paths use this function. */
 int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out);
 /* Read the old directory entry at the position `cookie` in `dir`. d->ino is 0 if there was none. d->name is borrowed
  * until the next record is read. */

@@ -31,8 +31,8 @@ struct known_number {
 struct store_locator {
 	struct known_number *known;
 	struct buf copy;
-	/* The history point, and in `first` the inode or content number, that store_locator_find() was last called for.
-	 * Its result is still in `place`. */
+	/* The argument of the last call of store_locator_find(): last.point is the history point, and last.first the
+	 * inode or content number. `place` is the result of that call. */
 	struct past_cursor last;
 	struct store_place place;
 };
@@ -140,9 +140,9 @@ static void find_place(struct store_locator *l, struct store *s, struct name nam
 	*p = (struct store_place){.is_unnamed = true};
 }
 
-/* Consecutive old values of one file belong to the same path, so the previous result is reused. This also holds for the
- * inode of a directory, which changes whenever one of its names does, and is listed after these names. So its old value
- * counts for the last of these names. */
+/* Consecutive old values of one file have the same path, so the previous result is reused. The old value of a
+ * directory's inode reuses the previous result too. That inode changes because one of its names does, and the journal
+ * lists it after these names. So its old value is attributed to the last of these names. */
 const struct store_place *store_locator_find(struct store_locator *l, struct store *s,
                                              struct past_cursor image)
 {

@@ -45,8 +45,9 @@ struct record_point *store_point_at(const struct store *s, uint64_t index);
 /* The oldest readable history point after the log index `index`, or NULL if there is none. */
 struct record_point *store_point_after(const struct store *s, uint64_t index);
 bool store_point_has_name(const struct store *s, uint64_t index);
-/* The id of the job (an *owner*, model/past.h) that has made the change at the log index `index`. If no history point
- * directly follows that change, the result is the job of a later change. */
+/* The id of the job (an *owner*, model/past.h) that has made the change at the log index `index`. Only history points
+ * record a job. So if there is no point at `index`, the result is the job of the next point, or else of the last
+ * change. */
 uint64_t store_past_owner_at(const struct store *s, uint64_t index);
 
 /* Add a new point at the end of the history. Its tree contains the inodes with numbers below `next_ino`. */

@@ -1,9 +1,9 @@
-/* The scans of `raftctl destroy`: PAST_TRACE finds the records that may contain the values of a key, and PAST_FORGET
+/* The scans of `raftctl destroy`. PAST_TRACE finds the records that may contain the values of a key. PAST_FORGET
  * removes these values from the before-images, the old values that the history keeps.
  *
  * Both operations visit records in the order of their keys, page by page. Between two pages, dropping a history point
- * may move an image to an older point, which the cursor has already passed. But an image never moves past a point that
- * is not dropped. So each page begins again at the last such point before the cursor. */
+ * may move an image to an older point, which the cursor has already passed. But an image moves no further than the
+ * nearest point that is not dropped. So each page begins again at the last undropped point before the cursor. */
 #include "pages.h"
 
 #include <errno.h>
@@ -22,7 +22,8 @@ struct scan {
 	enum record_kind kind;
 	/* Scan the old values in the history instead of the present records. */
 	bool is_old;
-	/* Visit only the keys whose second number is in this range. That selects one name in a directory. */
+	/* Visit only the keys whose second number is from `second` to `last`. This is used to select one name in a
+	 * directory. */
 	uint64_t second, last;
 	struct past_cursor next; /* the first record that is not visited yet */
 	/* The work done, and its limit for one page. Both depend only on the records, so all nodes stop at the

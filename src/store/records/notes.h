@@ -28,7 +28,7 @@ struct store_note {
 	uint64_t changed_at;
 	/* Users do not see this change, for instance because it only frees what an earlier entry has removed. */
 	bool is_cleanup;
-	/* The values that these fields of struct store_notes had when the record was changed. */
+	/* Copies of store_notes.tree_job and store_notes.owner from the time of this change. */
 	uint64_t tree_job, owner;
 };
 

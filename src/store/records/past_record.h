@@ -55,8 +55,8 @@ struct record_load {
 	uint64_t bytes, sheddable_bytes;
 	/* The size of all old values that the job has ever added, including discarded ones. */
 	uint64_t total_bytes;
-	/* If the job has filled more than three quarters of the history's size limit, this is that limit (the highest
-	 * one, if it has changed). Otherwise it is 0. */
+	/* The highest size limit of the history of which this job has filled more than three quarters; 0 if it never
+	 * has. The job counts as large while the limit is no higher than this. */
 	uint64_t large_for;
 	uint64_t has_lost; /* 1 if some of the job's old file contents were discarded */
 	/* The position in the history's journal at which discarding the job's old contents continues. */
@@ -123,8 +123,8 @@ struct record_point {
 	/* The next free inode number at that time. The point's tree contains no inode or content with a number from
 	 * this one on. */
 	uint64_t next_ino;
-	/* The highest zone number at that time. It tells which directories have got their own access rules only
-	 * later. */
+	/* The highest zone number at that time. A directory with a higher number has got its own access rules after
+	 * this point. */
 	uint64_t last_zone;
 	/* The size of the old values that the point keeps, with their journal records. */
 	uint64_t bytes;

@@ -11,7 +11,7 @@ struct store_queue {
 	enum record_kind kind;
 	uint64_t first;
 	uint64_t n;
-	/* No item has a lower second number in its key, so the search for the first item begins here. */
+	/* A lower bound for the second number in the keys of all items. The search for the first item begins here. */
 	uint64_t lowest;
 };
 

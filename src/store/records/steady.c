@@ -3,9 +3,9 @@
  * Each leader advances this clock with its own monotonic clock, and writes the result into its commands
  * (src/replica/core/core.c). So no node's date matters. One record (E) keeps the clock for restarts and Raft snapshots.
  *
- * Commands of protocol version 1 have only the leader's date, and the expiry times that they have stored (T records)
- * are dates. So the date takes the place of the steady clock until a command has a steady time, and the steady clock
- * begins at the date of that command's leader. */
+ * Commands of protocol version 1 carry only the leader's date, so the expiry times that they have stored (T records)
+ * are dates. The store therefore uses the date until the first command with a steady time arrives. The steady clock
+ * begins at the leader's date at that moment, so the stored expiry times stay valid. */
 #include "steady.h"
 
 #include "../../base/check.h"

@@ -13,7 +13,9 @@ const struct lock *lock_blocker(const struct lock_file *f, const struct record_l
 /* Whether a session other than that of `ask` has mapped the file into memory and holds a byte-range lock on it. */
 bool lock_is_mapped_by_other(struct store *s, const struct lock_file *f,
                              const struct record_lock *ask);
-int lock_map(struct store *s, const struct lock_file *f, uint64_t session); /* for FS_OP_LOCK_MAP */
+/* Execute FS_OP_LOCK_MAP: record that `session` has mapped a file on which it holds a byte-range lock. Returns -ENOLCK
+ * if another session has done the same first. */
+int lock_map(struct store *s, const struct lock_file *f, uint64_t session);
 
 /* Grant the request `ask`. If that is impossible and `wait` is set, let the request wait. Returns
  * 0, RFS_EWAITING, -EAGAIN, -EDEADLK or -ENOLCK, as the operation LOCK does. If a flock(2) lock

@@ -139,8 +139,8 @@ void nameless_blank(struct nameless *nl, const struct record_key_parts *key,
 
 /* ---- finding the removed files ---- */
 
-/* Add a removed file that is still open, or waits to be freed, to nl->inodes. Like the next two functions, this adds an
- * inode once for each name that it has lost, so that select_inodes() can tell whether any name is left. */
+/* Add a removed file that is still open, or waits to be freed, to nl->inodes. This function and the next two add an
+ * inode once for each name that it has lost. select_inodes() counts these items to see whether any name is left. */
 
 static void visit_lingering(struct nameless *nl, const struct record_key_parts *key,
                             struct engine_bytes value)
