@@ -21,7 +21,7 @@ struct file {
 	unsigned links;
 	int fd[2]; /* for each mount, the main process's descriptor of this file, or -1 */
 	bool appends[2];
-	/* For each mount, a size that its kernel is sure to know the file has reached. */
+	/* For each mount, a lower bound for the file size that its kernel has cached. */
 	uint32_t known_size[2];
 	bool has_value;
 	uint32_t value; /* the value of the extended attribute user.x */

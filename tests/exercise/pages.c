@@ -1,8 +1,8 @@
 /* sendfile(2), splice(2) and mappings read a file through the kernel's page cache. They must see a change that is made
  * through the other mount at once, however long the descriptor has been open.
  *
- * They may follow a moment later if the file has no name, or if it was empty when it was opened. A program must call
- * fstat(2) before it reads only beyond the former end of a file. */
+ * They may see the change a moment late if the file has no name, or if it was empty when it was opened. After the file
+ * has grown, a program must call fstat(2) before it reads the new part through a mapping, or begins a read there. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>

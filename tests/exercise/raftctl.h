@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-/* The usual quota of the directory. Only the writes that must be refused reach it. */
+/* The usual quota of the test directory. Only writes that are meant to fail with EDQUOT reach it. */
 #define QUOTA_BYTES ((int64_t)1 << 30)
 
 /* The path of raftctl, and the test directory's path within raftfs. Both are NULL if that directory is on another file

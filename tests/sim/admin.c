@@ -9,8 +9,8 @@
 #define ROUNDS     2
 #define FOREVER_US 1000000000000u
 
-/* Turn off most other workloads, because they would only cost time. Half of the seeds still roll nodes back to old disk
- * images, if they have chosen that fault. */
+/* Turn off most other workloads, because they would only cost time. Rollbacks of nodes to old disk images are turned
+ * off for only half of the seeds. */
 void admin_adjust_plan(struct sim_plan *p, uint64_t seed)
 {
 	static const unsigned sizes[] = {2, 3, 3, 3, 4, 5, 5};

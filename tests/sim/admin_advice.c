@@ -143,7 +143,7 @@ static const struct condition {
         {"they elect none", has_no_leader},
         {"the port is open there", has_found_nothing},
         {"that firewall allows them", has_found_nothing},
-        /* Doctor then advises a restart as a guess, which no simulated fault needs. */
+        /* Under these conditions, doctor only guesses that a restart may help. No simulated fault needs that. */
         {"that names no cause", NULL},
         {"no log and no other host names a cause", NULL},
         {"the node is still stuck", NULL},

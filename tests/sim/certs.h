@@ -18,7 +18,8 @@
 /* All simulated hosts. The first sim_plan.nodes of them run a node, and the others only mount. */
 #define CERT_HOSTS_MAX (SIM_NODES_MAX + 3)
 #define IDENTITIES_MAX 128
-/* Limits the join tokens, so that the roster, which lists them, stays smaller than the largest write of a client. */
+/* The most join tokens in one simulation. The roster lists them all, and must stay smaller than the largest write of a
+ * client. */
 #define TOKENS_MAX 24
 #define DAY_S      ((int64_t)86400)
 
@@ -32,7 +33,7 @@ struct sim_token {
 	bool is_created; /* the cluster has acknowledged the creation of the token */
 	bool is_dead; /* the token's revocation was acknowledged, or the token expired long ago */
 	const struct sim_identity *holder; /* the last host that has joined with this token */
-	/* Copied into the fields of these names in struct roster_token. */
+	/* See the fields of the same names in struct roster_token. */
 	uint32_t uses, ephemeral_s;
 };
 

@@ -106,8 +106,8 @@ static unsigned draw_contact(struct sim *s)
 	return node_is_witness(&s->nodes[at]) ? 0 : at;
 }
 
-/* The node has caught up, so the leader is about to promote it. If the host is waiting to undo its join, send that
- * request now, at the worst moment. */
+/* The node has caught up, so the leader is about to make it a voter. If the host is waiting to undo its join, send that
+ * request now, so that it races with the promotion. */
 void errand_note_caught_up(struct cert_host *h)
 {
 	if (h->step != NULL && *h->step == STEP_UNDO_JOIN)

@@ -152,8 +152,8 @@ static struct fs_op remove_name(struct sim *s)
 	                      .entry = {f->dir, fs_str_of(copied_name(f))}};
 }
 
-/* Make a transaction on several files. The store first executes a transaction on trial, and this tests that a failed
- * one leaves no old values in the history. */
+/* Make a transaction on several files. The store first executes each transaction as a dry run, which it undoes. This
+ * tests that a failed dry run leaves no old values in the history. */
 static struct fs_op change_several(struct sim *s)
 {
 	struct buf *steps = &s->editors->steps;

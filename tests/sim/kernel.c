@@ -12,7 +12,7 @@
 #include "../../fuse/core/saved_core.h"
 
 #define MESSAGE_BYTES_MAX 512u
-/* Libfuse wants a descriptor of /dev/fuse, but here it only ever closes it. */
+/* libfuse requires a descriptor of /dev/fuse. With custom I/O it only closes that, so an invalid one will do. */
 #define NO_DESCRIPTOR INT_MAX
 
 static struct kernel *kernel_of(const struct mount *m)

@@ -295,9 +295,10 @@ static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)
 	c->may_hold = !is_refusal(c, r->err);
 }
 
-/* Record when the session was last known to be renewed; on_session_lost() checks that it does not end too soon after
- * that. An answered change counts, because a leader has received it. An answer after the session timeout does not
- * count: the leader may already have proposed to end the session, and that entry may merely be delayed. */
+/* Record when the session was last known to be renewed. on_session_lost() checks that the session does not end too soon
+ * after that. An answered change has renewed the session, because a leader has received it. Ignore an answer that comes
+ * after the session timeout: the leader may already have proposed to end the session, in an entry that is merely
+ * delayed. */
 static void note_heard(struct sim *s, const struct sim_worker *c)
 {
 	struct sim_program *p = c->program;
@@ -342,8 +343,9 @@ static void on_result(void *ctx, const struct fs_result *r)
 	/* Rarely, a worker is idle for so long that only keep-alives preserve its session. */
 	uint64_t think_us = sim_chance(s, 3) ? 3000000 : s->plan.client_think_us;
 
-	/* After ENOSPC, often pause for long. This tests that a delayed duplicate of the refused change is not applied.
-	 * The client's next change would make the nodes ignore such duplicates, and so hide a bug. */
+	/* After ENOSPC, often pause for long, to test that a delayed duplicate of the refused change is not applied.
+	 * Without the pause, the client's next change would make the nodes ignore the duplicate anyway, and so hide a
+	 * bug. */
 	if (r->err == -ENOSPC && sim_chance(s, 500))
 		think_us = 2000000;
 	sim_trace(s, "%s: worker %u: result %d", h->name, c->at, r->err);

@@ -13,9 +13,9 @@
 
 /* ---- access levels for reading old versions (docs/internals/rights.md, "The past") ---- */
 
-/* Returns the access level of `user` for the old version of a file in the earlier state `then`. A removed file is
- * readable if one of its paths in `then` would be readable now. That does not apply if the file still has a name, or
- * came under other access rules before its removal. */
+/* Returns the access level of `user` for the version that a file had in the earlier state `then`. This is usually the
+ * file's present level. A removed file is also readable if one of its paths in `then` would be readable now. That does
+ * not apply if the file was moved to a directory with other access rules before its removal. */
 static enum access_level level_by_old_names(const struct rights_history *h,
                                             const struct model_state *m, unsigned user,
                                             uint64_t ino, const struct model_state *then)

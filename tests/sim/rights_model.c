@@ -394,8 +394,9 @@ static void need_etcd(struct trial *t, struct reader steps)
 	}
 }
 
-/* Listing the changes between two points of the history may fail with EACCES if the list would have to omit a change.
- * That can happen only if the access rules have changed since the older point. */
+/* A comparison of two points of the history fails with EACCES if the access rules hide a change of a path that the user
+ * may read. That is possible only if the rules have changed since the older point, so accept any result in that
+ * case. */
 static void need_comparison(struct trial *t, const struct fs_op *op)
 {
 	if ((op->flags & FS_F_EACH) == 0 && t->m->rules.changed_at > op->past.from)

@@ -50,8 +50,8 @@ bool rollbacks_pauses_faults(const struct sim *s)
 }
 
 /* Whether a rollback blocks the traffic between two nodes. Rolled-back followers are cut off from other followers until
- * their leader has reached them, because they could otherwise fork the log. Nodes that are meant to miss a rollback are
- * cut off from those that are not. */
+ * their leader has reached them, because they could otherwise fork the log. In addition, absent nodes (away_until_us)
+ * can reach only each other. */
 bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to)
 {
 	const struct sim_rollbacks *all = s->rollbacks;

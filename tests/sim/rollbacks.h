@@ -24,7 +24,8 @@ struct fork_state;
 /* What the simulator tracks about a node across rollbacks. Unlike struct sim_node, this is not rolled back with the
  * node. */
 struct rollback_node {
-	/* The node's last rollback has closed all its connections with numbers below this one. */
+	/* Connections are numbered in the order of their creation. Those of this node with a lower number were closed
+	 * by its last rollback. */
 	uint64_t first_connection;
 
 	/* Only in simulations with the setting `rollback`: */
@@ -46,7 +47,7 @@ struct rollback_node {
 	const struct fork_state *state; /* the present state of the node's store */
 	/* The newest state that the node's store has ever reached. After a restart, `state` can be older than this. */
 	const struct fork_state *best;
-	/* A restart has undone the state in which the node differed from other nodes. */
+	/* A restart has undone applied entries, and the node has then continued on another branch of the fork. */
 	bool has_changed_side;
 
 	/* Only in simulations with the setting `recover`: */
@@ -72,7 +73,7 @@ struct sim_rollbacks {
 
 	struct fork_state *states; /* a hash table of all states that any node has had */
 	uint64_t quiet_since_us;   /* when the last fault has ended */
-	/* The last time at which the nodes were reporting every difference between their states. */
+	/* When await_reports() last found that the nodes had reported all differences between their states. */
 	uint64_t reported_us;
 	/* The final check is done: the nodes agree, or have reported that their states differ. */
 	bool is_judged;

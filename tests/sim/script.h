@@ -51,8 +51,8 @@ struct script {
 	const struct step *steps;
 };
 
-/* Choose which scripts a simulation uses; bit i stands for script i. It gets only a few, mostly for the same files, so
- * that the same scripts often run concurrently. */
+/* Choose which scripts a simulation uses; bit i stands for script i. Only a few are chosen, mostly for the same files,
+ * so that the same scripts often run concurrently. */
 uint64_t script_draw_mask(struct rng *r);
 /* Choose one of the scripts in `mask`. Scripts for FILE_OWNED are chosen only if `may_own`. Returns NULL if
  * there is none. */

@@ -59,9 +59,9 @@ static bool is_named(struct sim *s, uint64_t content)
 	return false;
 }
 
-/* Find versions of the secret whose chunks are in the history although no old inode refers to them, because they were
- * replaced between two points. Add their content numbers (the keys of their chunks) to `numbers`. Only those count that
- * `raftctl destroy` would erase: chunks under the secret's inode number, and chunks of files without a name. */
+/* A version of the secret that was replaced between two points can leave chunks in the history to which no old inode
+ * refers. Find such chunks, and add their content numbers (the keys of the chunks) to `numbers`. Add only what `raftctl
+ * destroy` would erase: chunks under the secret's inode number, and chunks of files without a name. */
 static void add_nameless_contents(struct sim *s)
 {
 	struct sim_secret *k = &s->editors->secret;

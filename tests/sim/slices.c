@@ -193,8 +193,8 @@ static void check_cache_leases(struct sim *s, bool is_mid_entry)
 	}
 }
 
-/* Whether to transfer the leadership now, in the middle of a slow entry. No node may be behind the leader, because a
- * client would have to wait for a new leader that has not yet applied what the client has seen. */
+/* Whether to transfer the leadership now, in the middle of a slow entry. All nodes must have applied as much as the
+ * leader. Otherwise a client would have to wait until the new leader has applied what the client has already seen. */
 static bool is_time_to_transfer(const struct sim_node *v)
 {
 	const struct sim *s = v->sim;

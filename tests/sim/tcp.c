@@ -17,7 +17,7 @@
 struct stream {
 	struct buf bytes;
 	size_t delivered;   /* bytes */
-	uint64_t latest_us; /* when its last scheduled item is delivered */
+	uint64_t latest_us; /* the time of the last delivery that is scheduled */
 	bool greeted;       /* the handshake has arrived */
 	bool shut;          /* the sender has closed its side */
 	bool ended;         /* the receiver accepts nothing more */

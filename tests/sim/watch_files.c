@@ -29,8 +29,8 @@ struct shared_file {
 	uint64_t ino;       /* 0 until the file is created */
 	uint64_t *versions; /* the file's successive contents, as indexes in files_watch.records */
 	size_t n_versions, cap_versions;
-	/* The file may become empty as long as it has at most this many versions, because a script has opened it with
-	 * O_TRUNC and closed it without writing. */
+	/* A script has opened the file with O_TRUNC, and closed it without writing. So a log entry may empty the file
+	 * while n_versions is at most this. */
 	size_t may_empty_at;
 	uint64_t n_breaks; /* how often an administrator has broken the file's locks */
 };
@@ -387,9 +387,9 @@ static bool shows_other_descriptor(const struct process *p, bool or_similar)
 	return false;
 }
 
-/* Note that the file may now become empty, because its last descriptor is closed after O_TRUNC without a write. Before
- * protocol version 3, that happens even if others have changed the file since open(2). The truncation may come a moment
- * after close(2) if /proc shows another descriptor that the mount cannot tell from this one. */
+/* Allow the file to become empty: it was opened with O_TRUNC, and its last descriptor is now closed without a write.
+ * Before protocol version 3, the file is emptied even if others have changed it since open(2). The truncation must be
+ * done when close(2) returns, unless /proc shows another descriptor that the mount cannot tell from this one. */
 static void allow_emptying(struct script_watch *sw, const struct process *p)
 {
 	struct shared_file *f = file_of_script(sw);

@@ -181,9 +181,9 @@ static bool has_reported(const struct sim_node *v)
 	return n_same > s->plan.nodes / 2;
 }
 
-/* Whether the state of `v` shows the other nodes which branch of a fork it is on. It does not if `v` has applied no
- * entries, or if a restart has undone some. The other nodes still remember a difference that they found before such a
- * restart. */
+/* Whether the other nodes can tell from the state of `v` which branch of a fork it is on. They cannot if `v` has
+ * applied no entries, or if a restart of `v` has undone applied entries. After such a restart, they still remember the
+ * differences that they had found before it. */
 static bool shows_side(const struct sim_node *v)
 {
 	const struct rollback_node *n = find_record(v);
@@ -202,8 +202,8 @@ static raft_index find_known_difference(const struct sim_node *v, const struct s
 }
 
 /* Whether `v` can recognize the state of `other` as one of its own earlier states. After a Raft snapshot or a power
- * cut, it may remember too little for that. If `v` has recorded that it differs from `other` at some index, it needs
- * equal checksums of the data at or after that index. */
+ * cut, `v` may remember too little for that. If `v` has recorded a difference from `other` at some index, only equal
+ * checksums of the data at or after that index prove that the two agree again. */
 static bool remembers_state_of(const struct sim_node *v, const struct sim_node *other)
 {
 	const raft_index differs_at = find_known_difference(v, other);
@@ -230,9 +230,8 @@ static bool has_majority(const struct sim_node *v)
 	for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o)) {
 		const bool sees_agreement = can_see_agreement(v, o);
 
-		/* `v` may once have recorded that it differs from `o`, and the two may be unable to prove that they now
-		 * agree. `v` then also distrusts all other nodes with the state of `o`, so do not expect it to find a
-		 * majority. */
+		/* `v` and `o` agree now, but `v` has recorded an earlier difference, and neither can prove that it is
+		 * gone. So `v` distrusts every node with the state of `o`, and need not find a majority. */
 		if (!sees_agreement && find_known_difference(v, o) != 0 &&
 		    is_same_side(find_record(v)->state, find_record(o)->state))
 			return false;
@@ -246,8 +245,9 @@ static bool is_serving(const struct sim_node *v)
 	return !replica_is_diverged(v->replica);
 }
 
-/* Whether a majority of the nodes is on one branch of the fork, counting only nodes for which counts() is true. A node
- * whose state is from before the fork is on both branches, unless its log has shown a difference. */
+/* Whether a majority of the nodes is on one branch of the fork. Only nodes for which counts() is true are counted. A
+ * node whose state is from before the fork counts for both branches, unless a node of that branch has recorded a
+ * difference from it. */
 static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_node *v))
 {
 	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v)) {
@@ -351,7 +351,8 @@ void watch_forks_judge(struct sim *s)
 	all->is_judged = true;
 	s->totals.splits += all->is_split;
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		/* Skip healthy nodes. Also never rebuild a node twice, because it must not diverge again. */
+		/* Skip healthy nodes. Also skip a node that has already got a new disk (and so a new incarnation): a
+		 * rebuilt node must not diverge again, and a second rebuild would hide that. */
 		if (!replica_is_diverged(v->replica) || v->incarnation != v->id)
 			continue;
 		s->totals.diverged++;

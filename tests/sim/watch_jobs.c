@@ -24,8 +24,9 @@ static const struct copied_file *find_version(const struct past_watch *w, raft_i
 	return tree_find_name(&w->entries[index].tree, name);
 }
 
-/* Whether the store may have stopped adding points to the history because a budget is used up. It charges a point to
- * the job that replaces a version, and to the job that wrote the version only if the first has no budget left. */
+/* Whether the store may have stopped adding points to the history because a budget is used up. The store charges a
+ * point to the job that replaces a version. It charges the job that wrote the version only if the replacing job has no
+ * budget left, so only the replacing job is checked here. */
 static bool may_have_reached_limit(const struct past_watch *w, uint64_t replacing_job)
 {
 	uint64_t of_job = 0, of_all = 0;

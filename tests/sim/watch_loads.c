@@ -62,7 +62,8 @@ static void note_emptied(struct past_watch *w, const struct fs_op *op)
 		sim_fail(w->sim, "contents are removed, although the limits allow them to stay");
 	while (reader_left(&r) > 0) {
 		const struct past_cursor at = past_cursor_get(&r);
-		/* The inode or content number, as store_journal_key() has encoded it. */
+		/* Extract the inode or content number. store_journal_key() puts the kind of the record into the lowest
+		 * three bits. */
 		const uint64_t number = at.first >> 3;
 		raft_index *emptied_at = tree_find_inode(&w->entries[at.point].tree, number) != NULL
 		                                 ? &w->inodes[number].emptied_at

@@ -39,7 +39,7 @@ struct watched_entry {
 	bool may_be_shed;
 	/* For watch_undo.c: the number of the user's command that made this change. */
 	uint32_t command;
-	/* For watch_undo.c: the date of the latest change that the history had recorded by this entry. */
+	/* For watch_undo.c: the value of past_watch.last_change.date_ns after this entry. */
 	int64_t date_ns;
 	/* When the leader accepted the change, on the cluster's monotonic (steady) clock; 0: not known. */
 	uint64_t accepted_ns;
@@ -80,9 +80,10 @@ struct past_watch {
 	raft_index modes_at; /* the last entry that may have changed a directory's history mode */
 	/* The last entry after which some directory's history kept no file contents. */
 	raft_index metadata_at;
-	/* The last entry at which the store was allowed to omit old contents, whatever the history mode. That happens
-	 * if the disks are full. It also happens when a directory loses its own rules or mode, because the mode of its
-	 * removed files is then unknown. */
+	/* The last entry at which the store was allowed to omit old contents, whatever the history mode. That is
+	 * allowed while the disks are full. It is also allowed when a directory loses its own mode or rules, because
+	 * the mode of its removed files is then unknown. The checks assume that any change of rules or groups may be
+	 * such a loss. */
 	raft_index omitted_at;
 
 	/* watch_points.c */
@@ -99,8 +100,8 @@ struct past_watch {
 		uint64_t point;
 	} names[PAST_NAMES_MAX];
 	struct {
-		/* The latest change that the history has recorded. `index` is 0 if there was none since it was turned
-		 * on. */
+		/* The latest change that the history has recorded. `index` is 0 if there was no change since the
+		 * history was turned on. */
 		uint64_t index, date_ns, steady_ns;
 	} last_change;
 	uint64_t saved_bytes; /* the total of all bytes that were ever added to the history */
@@ -111,7 +112,8 @@ struct past_watch {
 
 	/* For watch_loads.c: the store's counts of history bytes for each job, as they were before the newest entry. */
 	struct record_load loads[RECORD_LOADS];
-	/* The newest history point from which PAST_DROP has removed chunks that cannot be attributed to a file. */
+	/* Like watched_inode.emptied_at, for chunks that belong to no inode in the tree of that point. They could be
+	 * the contents of any file. */
 	raft_index emptied_at;
 	bool was_too_large;
 };

@@ -113,8 +113,8 @@ static void check_absent(const struct check *c, uint64_t point)
 	                                         .tree;
 	uint64_t last_ino = w->entries[point].last_ino;
 
-	/* Between the point and the next recorded change, entries may create inodes without a path. Allow those to be
-	 * visible at the point. */
+	/* The history does not record an entry that only creates inodes without a path. Such inodes may be visible at
+	 * `point` if they were created before the next recorded change. */
 	for (raft_index i = point + 1; i < w->n_entries && !w->entries[i].is_in_history; i++)
 		last_ino = w->entries[i].last_ino;
 	for (const struct copied_file *f = later->files; f < later->files + later->n; f++) {
@@ -203,9 +203,9 @@ static raft_index find_only_removal(const struct difference *d, const struct cop
 	return removal;
 }
 
-/* Whether `change` is listed only because it is a directory whose history is off. `raftctl diff` lists each such
- * directory, because its files may differ. If nothing was recorded since the older tree, the listed change carries that
- * tree's index. */
+/* Whether `change` is no real change, but only reports a directory whose history is off. `raftctl diff` lists each such
+ * directory, because its files may differ. This function covers the case that the history has recorded nothing between
+ * the two trees, in which `change` has the index of the older tree. */
 static bool is_only_unkept(const struct difference *d, const struct copied_file *old,
                            const struct past_change *change)
 {
@@ -390,8 +390,8 @@ static void check_no_content(const struct check *c, uint64_t point, const struct
 		         ull(point), f->path);
 }
 
-/* Check that the history has saved no needless old record (image) for `f`. No read would show such a record, but it
- * costs space. `point` is the newest point, so any image for it comes from the changes since then. */
+/* Check that the history has saved no needless image (old value of a record) for `f`. Reads would not reveal such an
+ * image, but it costs space. `point` is the newest point, so its images were all caused by changes after it. */
 static void check_no_image(const struct check *c, uint64_t point, const struct copied_file *f,
                            const struct copied_file *now)
 {

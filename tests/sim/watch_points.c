@@ -11,12 +11,12 @@
 #include "watch_past.h"
 
 #define MINUTE_NS (60 * NS_PER_S)
-/* The leader need not drop the newest point of a history that is too large if that point is smaller than this. */
+/* Even if the history is too large, the leader may keep the newest point if it takes fewer bytes than this. */
 #define NEWEST_BYTES 1024u
 /* A change may wait this long in the leader before it is appended to the log. */
 #define WAIT_S 3u
-/* Before protocol version 5, the store may stop making a history point for each change once there have been PAUSES_MAX
- * pauses between changes, or the history has grown by SAVED_BYTES_MAX. */
+/* Before protocol version 5, the store limits the history's growth. It need not make a point for each change any more
+ * after PAUSES_MAX pauses between changes, or after the history has grown by SAVED_BYTES_MAX. */
 #define PAUSES_MAX      90u
 #define SAVED_BYTES_MAX (900u << 10)
 /* From protocol version 5 on, the leader rate-limits new history points with a leaky bucket for each file and
@@ -88,8 +88,8 @@ static enum difference find_difference(const struct tree_copy *a, const struct t
 	return found;
 }
 
-/* Whether a change comes as slowly as a person's, so that it must get its own point in the history. That is so if
- * nothing has changed for two seconds, and no rate limit for points can have been reached. */
+/* Whether changes are so rare, like the edits of a person, that `cmd` must get its own point in the history. That is so
+ * if nothing has changed for two seconds, and no rate limit for points can have been reached. */
 static bool is_at_human_pace(const struct past_watch *w, const struct store_cmd *cmd)
 {
 	return cmd != NULL && cmd->session != 0 && w->last_change.index != 0 &&
@@ -207,9 +207,10 @@ static void check_names(struct past_watch *w)
 
 /* ---- checking which points the leader drops from the history ---- */
 
-/* Estimate when the leader accepted the change of entry `index`. The time of appending it to the log is not enough,
- * because the simulator can skip days in between. So also extrapolate from the first change that the leader accepted in
- * the second before, and return the earlier of the two times. */
+/* Estimate the simulated time at which the leader accepted the change of entry `index`. That is usually when it
+ * appended the entry, but the simulator can skip days between accepting and appending. So make a second estimate: take
+ * the first entry that was accepted at most a second earlier, and add that interval to the time of its append. Returns
+ * the earlier estimate. */
 static uint64_t find_accepted_us(const struct past_watch *w, raft_index index)
 {
 	const uint64_t accepted_ns = w->entries[index].accepted_ns;
@@ -272,8 +273,8 @@ static bool add_contents(void *watch, const struct store_listed *image)
 }
 
 /* If the history is too large, allow the leader to drop any point; person.c checks that it picks the right ones.
- * Returns whether the leader must still discard old contents. That test has a margin, because old names and attributes
- * may exceed the limit, and the leader measures the history only now and then. */
+ * Returns whether the leader must still discard old contents. This is demanded only if the contents are well above the
+ * limit: old names and attributes may exceed the limit, and the leader measures the history only now and then. */
 static bool mark_any_point(struct past_watch *w)
 {
 	w->removable_bytes = 0;

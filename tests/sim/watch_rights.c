@@ -143,8 +143,9 @@ void watch_rights_sent(const struct sim_host *h, const struct wire_request *q)
 		HASH_ADD(hh_seq, us->by_seq, number, sizeof(r->number), r);
 }
 
-/* Whether `r` tries to unlock a file that its user may not write, or to remove such a file that is tied to another
- * session. These operations need no right, but they must not make the leader revoke other clients' cached data. */
+/* Whether `r` targets a file that its user may not write, and either unlocks it, or removes it although it is tied to
+ * another session. These operations need no right, but they must not make the leader revoke other clients' cached
+ * data. */
 static bool meddles(const struct model_state *m, const struct sent_request *r)
 {
 	const struct model_file f = model_file(m, r->op->ino);

@@ -1,6 +1,7 @@
 /* Checks reads of the history at a moment between two of its points. Such a read is answered from one of the two
- * points, and watch_past_reads.c already checks the points. So this file only compares the simulator's own copies of
- * the tree: at and below the path that is read, the chosen point must equal the moment. */
+ * points. watch_past_reads.c already checks what the points contain, so this file checks only the choice of the point.
+ * It uses the simulator's copies of the tree: the path that is read, and all files below it, must be the same at the
+ * chosen point as at the moment. */
 #include "watch_times.h"
 
 #include <sys/param.h>
@@ -96,8 +97,8 @@ static bool is_in_unkept_dir(const struct tree_copy *t, const char *path)
 }
 
 /* Returns a file at or below `key` in the tree `a` that is missing or different in `b`, or NULL. Set `is_b_shown` if
- * `b` is the tree that the history returns. A name may then be missing in a directory whose history is off, because a
- * read there fails with "not kept". */
+ * `b` is the tree that the history returns. `b` may then lack names in a directory whose history is off, because
+ * reading them fails with "not kept" and so gives no wrong answer. */
 static const struct copied_file *find_other(const struct tree_copy *a, const struct tree_copy *b,
                                             struct fs_str key, bool is_b_shown)
 {

@@ -249,9 +249,9 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 	    (now != NULL ? !S_ISDIR(now->attr.mode) && now->attr.nlink > 1
 	                 : S_ISDIR(got->attr.mode)))
 		return true;
-	/* The undo may also leave a path alone if the history has no trace of the command's change. Either others have
-	 * overwritten it before the next point, or it has just reverted what others had changed since the previous
-	 * point. */
+	/* The undo may also leave a path alone if the history has no trace of the command's change. That happens if
+	 * others have overwritten the change before the next point. It also happens if the command has only reverted
+	 * what others had changed since the previous point. */
 	return is_alike(got, now) &&
 	       (is_changed_in(w, t->last + 1, t->to, path) ||
 	        (is_changed_in(w, t->from + 1, t->first - 1, path) &&
@@ -351,9 +351,9 @@ static void try_undo(struct past_watch *w, raft_index index)
 	buf_free(&t.steps);
 }
 
-/* Choose a random change that follows one of another command, with no history point between them. Returns 0 if there is
- * none. Only there can the history lack a version that undo needs, and a uniform choice would rarely hit such a
- * change. */
+/* Choose a random change that directly follows a change of another command, with no history point between the two.
+ * Returns 0 if there is none. Only for such a change can the history lack a version that undo needs, and a uniform
+ * choice would rarely hit one. */
 static raft_index draw_merged_change(const struct past_watch *w, struct rng *rng)
 {
 	raft_index drawn = 0, previous = 0;

@@ -62,8 +62,8 @@ bool witness_is_full(const struct sim *s)
 	return s->plan.full_witness != 0 && !s->calm && s->now_us > s->plan.run_us / 2;
 }
 
-/* Report the size and free space of a node's disk. The servers get small disks, too: while a disk is full, the history
- * may keep 1/512 of the disk's size, so with large disks the leader would never have to trim it. */
+/* Report the size and free space of a node's disk. The servers' disks are small so that the leader has to trim the
+ * history: while any disk is full, the history may use only 1/512 of a disk's size. */
 void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes)
 {
 	*total_bytes = node_is_witness(v) ? 64u << 10 : 2u << 20;

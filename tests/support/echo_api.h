@@ -3,7 +3,7 @@
  *
  *   /echo      a stream that sends each message back
  *   /once      sends the first message back, and ends
- *   /size/N    answers with N bytes, which the transport pulls
+ *   /size/N    answers with N bytes, which are generated only as the transport sends them
  *   /hold      a stream that receives nothing
  *   /wait      never answers
  *   /leader    answers "yes" if the client has sent "hasleader: true", or else "no"

@@ -5,8 +5,8 @@
 #include "../../src/config/address_options.h"
 #include "../../src/config/page_address.h"
 
-/* `before` and `after` have a node's announced address, and then its listening address if that differs. No machine has
- * an address in 192.0.2.0/24. */
+/* `before` and `after` are a node's addresses before and after the options are applied: the announced address, followed
+ * by the listening address if that differs. No machine has an address in 192.0.2.0/24. */
 static const struct {
 	const char *before, *listen, *advertise;
 	/* The expected addresses or, if the options are invalid, the one that the error names. */

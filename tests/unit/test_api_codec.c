@@ -100,8 +100,8 @@ START_TEST(test_the_last_field_of_a_oneof_wins)
 	ck_assert(etcd_step_next(&r, &step) && etcd_step_next(&r, &step));
 	ck_assert(step.kind == ETCD_PUT && is_text(step.range.key, "p") && reader_left(&r) == 0);
 
-	/* Of two fields of a protobuf oneof, the last one counts. The comparison's target is VERSION, which is field
-	 * 4. */
+	/* Fields 4 and 5 belong to one protobuf oneof, so only the last of them counts. The comparison's target is
+	 * VERSION, so it uses the number in field 4, or 0 if field 5 has replaced that. */
 	ck_assert_int_eq(PARSE(ETCD_COMPARE, "\032\001k\050\002\040\007").number, 7);
 	ck_assert_int_eq(PARSE(ETCD_COMPARE, "\032\001k\040\007\050\002").number, 0);
 }

@@ -17,7 +17,8 @@ static void start_expecting(uint64_t likely)
 	client_turn(client);
 }
 
-/* Like start_expecting(), but no timer makes the client connect to the other nodes. Only an event does. */
+/* Like start_expecting(), but disable the timer after which the client connects to the other nodes too. If the client
+ * still connects to them, an event has caused that. */
 static void start_without_time_limit(uint64_t likely)
 {
 	start_expecting(likely);

@@ -110,7 +110,8 @@ static void count_file(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes)
 	++*(unsigned *)ctx;
 }
 
-/* List about one lingering file after the log index *index, and advance *index. Returns the number of listed files. */
+/* List the lingering files of the first log entry after *index that has any, and advance *index. Returns the number of
+ * listed files. */
 static unsigned list_page(uint64_t *index)
 {
 	unsigned n = 0;

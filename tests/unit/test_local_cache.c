@@ -122,8 +122,8 @@ static void ask_node(void)
 
 static void fill(struct fs_op op)
 {
-	/* Make a change first. The node has not recorded the entries that other test helpers have applied, and needs a
-	 * recent one. */
+	/* Make a change first. Other test helpers apply entries without record(), and the node sends no list of changes
+	 * unless it has recorded the newest entry. */
 	overwrite("other");
 	read_from_node(op);
 	ck_assert(hits(op));

@@ -98,8 +98,8 @@ START_TEST(test_only_a_later_roster_without_the_key_is_a_proof)
 	/* An older roster of certificates proves nothing: the node has only missed this host's join. */
 	ck_assert(!hear(LACKS_KEY, generation, OWN_VERSION - 1));
 	ck_assert(!hear(LACKS_KEY, generation - 1, OWN_VERSION + 1));
-	/* Nor does the same version of the roster in a later generation: the node's cluster was restored from a
-	 * backup. */
+	/* The same version of the roster in a later generation proves nothing either: the node's cluster was restored
+	 * from a backup. */
 	ck_assert(!hear(LACKS_KEY, generation + 1, OWN_VERSION));
 	ck_assert(!hear(ACCEPTS, generation, OWN_VERSION + 2));
 	ck_assert(!hear(LACKS_KEY, generation, OWN_VERSION + 1));

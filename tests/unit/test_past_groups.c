@@ -10,7 +10,7 @@
  * sizes, or -1 if it does not exist. */
 struct row {
 	uint64_t from, index;
-	/* The client's session; a value from 100 on instead means 100 * job + command. */
+	/* Below 100: the client's session. Otherwise this encodes a job and a command: 203 is command 3 of job 2. */
 	uint64_t session;
 	/* The times of the file's first and last change after the index `from`. begin_ms is 0 if there was only one
 	 * change. */

@@ -1,7 +1,7 @@
 /* Applies logs of random commands that the releases have recorded, and compares the states. tests/samples/README.md
  * says how they were made. RELEASED_LOG=FILE tests another log.
  *
- * A log is a sequence of items: a letter, a length of 4 bytes, and this many bytes.
+ * A log is a sequence of items: a letter, a length of 4 bytes, and this many bytes. Two releases had the number 0.1.0.
  *
  *   C  a command, the next entry of the log
  *   D  since the second 0.1.0: the checksum of the store after the last entry
@@ -231,8 +231,8 @@ static void apply_old_command(struct store *s, uint8_t version, struct engine_by
 	buf_free(&payload);
 }
 
-/* Two nodes must agree after an upgrade, although one had flushed its store before these commands and replays them, and
- * the other after them. */
+/* Two nodes must agree after an upgrade. One has flushed its store before these commands, so the new release replays
+ * them. The other has flushed after them, so the new release converts their result. */
 START_TEST(test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result)
 {
 	struct buf all = read_log("tests/samples/5a7681b/log.xz");

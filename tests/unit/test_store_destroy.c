@@ -317,8 +317,8 @@ static void check_paths(const struct destroy_paths *paths, const char *expected)
 	buf_free(&text);
 }
 
-/* One program replaces two files again and again, each by renaming a temporary file. The history keeps a moment at
- * which both temporary files exist. */
+/* One program replaces db/key and db/other again and again, each by renaming a temporary file. The history has points
+ * at which both temporary files exist. Destroying db/key must erase its temporary file, and keep the other. */
 START_TEST(test_a_temporary_file_that_no_point_shows_as_the_key_is_destroyed)
 {
 	uint64_t point = 0;

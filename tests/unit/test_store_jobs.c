@@ -10,7 +10,7 @@
 /* History points that one file gets before it counts as busy (constantly changing). */
 #define FILE_POINTS 128u
 #define DIR_POINTS  1366u /* history points that one directory gets before it counts as busy */
-/* Further history points that each job (terminal or script) gets for a busy file. */
+/* Once a file is busy, each job (terminal or script) that changes it still gets this many history points. */
 #define GUEST_POINTS 32u
 /* History points that a fast series of short jobs of one program gets in total. */
 #define STORM_POINTS 72u

@@ -311,8 +311,8 @@ static enum etcd_spelling read_spelling(struct fs_str key)
 	return etcd_key_next(&r, &found) ? found.spelling : ETCD_NO_KEY;
 }
 
-/* Find the inode of a new key. If the key was put through the JSON API and is an ordinary file, it is found both with
- * and without a leading slash, unless the other form is taken. */
+/* Find the inode of a new key. An ordinary file that was put through the JSON API is both the key "a" and the key "/a",
+ * unless another file already has one of these keys. */
 static void locate(struct name *n, enum etcd_dialect dialect)
 {
 	char text[KEY_TABLE_PATH_BYTES_MAX];
@@ -408,8 +408,8 @@ static struct place random_place(void)
 	return p;
 }
 
-/* Add to the dictionary a file that a mount has created. Its key works both with and without a leading slash, unless
- * another key already has one of these forms. */
+/* Add to the dictionary a file that a mount has created. The file a is both the key "a" and the key "/a", unless
+ * another file already has one of these keys. */
 static void add_file(struct fs_str path, struct name n)
 {
 	const struct fs_str with_slash = join(FS_STR("/"), path);

@@ -57,7 +57,7 @@ static void finish_removals(void)
 		OK(administer(&(struct fs_op){.kind = FS_OP_TRIM}));
 		trim();
 	}
-	/* A mount that has a removed file open can delay its freeing for more than 30 s. */
+	/* Free the removed files only after more than 30 s, as if a mount had kept them open. */
 	wait_s(31);
 	trim();
 	for (; store_lingering(k.s) > 0; buf_clear(&inos)) {
@@ -142,8 +142,8 @@ START_TEST(test_a_large_job_loses_only_its_own_contents)
 }
 END_TEST
 
-/* Two trees are removed, and later log entries free both. The large tree is removed last; in the second case, only its
- * removal names a job (a terminal or script). */
+/* A tree of tiny files is removed, and then a large tree. Later log entries free both, and the history must keep the
+ * tiny files. With _i == 1, the first removal names no job (terminal or script). */
 START_TEST(test_a_large_job_does_not_lose_the_tree_of_another)
 {
 	const uint64_t other = fill("other/below", 200, 1);
@@ -163,8 +163,8 @@ START_TEST(test_a_large_job_does_not_lose_the_tree_of_another)
 }
 END_TEST
 
-/* Fill the history up to its limit. Returns a point such that the versions after it take a little less than half of the
- * space. */
+/* Fill the history up to its limit. Returns the point after which the versions take a little less than half of the
+ * history's space. */
 static uint64_t fill_history(void)
 {
 	uint64_t middle = 0;
@@ -207,8 +207,8 @@ static void overwrite_busily(enum mix mix, unsigned count, size_t size)
 	as = before;
 }
 
-/* Each edit of "notes" adds a point to the history. After each point, a constantly writing program makes the history
- * save all its files again. */
+/* Each edit of "notes" adds a point to the history. After each point, a busy program overwrites all its files, so the
+ * history must save another version of each. That must not displace the versions of "notes". */
 START_TEST(test_a_busy_program_displaces_no_small_change)
 {
 	uint64_t edits[30];

@@ -273,8 +273,8 @@ static void take_step(void)
 START_TEST(test_each_point_shows_the_tree_that_it_had)
 {
 	static const uint64_t pauses_s[] = {0, 0, 2, 70, 5000};
-	/* Pause at about one in this many steps. With few pauses, files count as constantly changing, and the history
-	 * omits versions. */
+	/* On average, the test pauses once in this many steps. With few pauses, files count as constantly changing, and
+	 * the history omits versions. */
 	const uint64_t pause_in = _i % 3 == 0 ? 2 : 40;
 	struct store_point p;
 

@@ -100,8 +100,8 @@ START_TEST(test_a_failed_step_leaves_everything_as_it_was)
 }
 END_TEST
 
-/* Each log entry first frees a few old chunks, and adds them to the history only when it ends. A restore in that entry
- * must still find them. */
+/* Each log entry begins by freeing a few old chunks, and adds them to the history only at its end. A restore runs in
+ * between, and must still find these chunks. */
 START_TEST(test_a_file_is_restored_while_its_chunks_are_being_freed)
 {
 	const char *text = text_of(PAST_CONTENT_BYTES_MAX);
