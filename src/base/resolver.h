@@ -1,11 +1,11 @@
 /* Looks up host names without blocking.
  *
- * getaddrinfo(3) cannot be cancelled, and waits 5 seconds for each name server that is down. So each
- * name has its own thread, which all lookups of that name share, and which nobody waits for at
- * exit. libuv's pool would run only two lookups at a time.
+ * getaddrinfo(3) cannot be cancelled, and waits 5 seconds for each name server that is down. libuv's thread pool would
+ * run only two such calls at a time. So each name gets its own thread, which all lookups of that name share. The
+ * process does not wait for these threads when it exits.
  *
- * Each lookup asks the resolver again. If the resolver is slow or fails, the result is
- * the addresses that the name had last. Thread: any. */
+ * Each lookup asks the resolver again. If the resolver is slow or fails, the lookup returns the last known addresses of
+ * the name. Thread: any. */
 #ifndef RFS_BASE_RESOLVER_H
 #define RFS_BASE_RESOLVER_H
 

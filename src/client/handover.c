@@ -246,7 +246,8 @@ static void load_change(struct client *c, const struct saved_change *s, const st
 	if (s->r.err != 0)
 		req_end(r, s->r.err);
 	else if (session_is_over(&c->session, r))
-		/* Fail a change of an ended session: only the old connection could have brought its reply. */
+		/* The change's session has ended, so its reply could only have arrived on the old process's
+		 * connection. */
 		req_end(r, RFS_ESESSION);
 	else
 		req_move(r, c->session.state == SESSION_OPEN ? REQ_OUTBOX : REQ_PARKED);

@@ -1,11 +1,13 @@
-/* Takes the flock(2) lock of a file, and knows until when no other client can get it.
+/* Takes the flock(2) lock of a file, and computes until when no other client can get it.
  *
- * The nodes release the lock when the leader has heard nothing of the session for its timeout. The
- * answer to a keep-alive does not show when that is: a deposed leader also answers, and so does a
- * leader that has already proposed the session's end. So after each keep-alive, the holder asks how
- * much time the session has left (FS_OP_ETCD_LEASE). The leader answers after a majority has confirmed
- * that it still leads. So any later leader begins to count a whole timeout after the question was sent.
- * The deadlines count from sending the question, because the answer can be delayed.
+ * The nodes release the lock when the leader has received nothing from the session for the session timeout. An answered
+ * keep-alive does not prove that this timeout has restarted: a deposed leader also answers, and so does a leader that
+ * has already proposed the session's end.
+ *
+ * So after each keep-alive, the holder asks how much time the session has left (FS_OP_ETCD_LEASE). The leader answers
+ * only after a majority has confirmed that it still leads. Any later leader therefore starts a full timeout after the
+ * question was sent. The holder counts its deadlines from the time when it sent the question, because the answer can be
+ * delayed.
  *
  * The holder is not notified if an administrator breaks the lock (LOCK_BREAK), or if another file replaces the one at
  * the path. So it polls for both. */
@@ -63,7 +65,8 @@ struct client_req *holder_begin(struct holder *h);
 /* Whether the lock request is waiting in the lock's queue. */
 bool holder_is_queued(const struct holder *h);
 void holder_work(struct holder *h);
-/* Check a held lock for the last time, and release it. HOLDER_ENDED follows if the nodes answer. */
+/* Check once more that the lock was not lost, and then release it. The state becomes HOLDER_ENDED when the nodes have
+ * answered. */
 void holder_release(struct holder *h);
 /* Stop using `h`, in any state. The client withdraws the request or releases the lock as soon as it can. */
 void holder_end(struct holder *h);

@@ -55,7 +55,7 @@ void leader_work(struct leader *ld, struct leader_need need)
 
 	if (ld->core->closing != CLOSE_NOT || (ld->target != NULL && !is_target_silent(ld, need)))
 		return;
-	/* Ask for the leader earlier than planned if a new request has shortened the interval. */
+	/* A new request may have shortened the interval. If so, ask earlier than planned. */
 	if (ld->ask_at_ms > next_ms)
 		ld->ask_at_ms = next_ms;
 	if (ld->ask_at_ms > now)
@@ -149,8 +149,8 @@ static void handle_leader_claim(struct leader *ld, struct link *l, uint64_t term
 	}
 	if (!l->usable || ld->core->closing != CLOSE_NOT)
 		return;
-	/* The node that should forward to the leader is now the leader itself. Ignore its messages
-	 * on the forwarding connection: the client also has a direct one. */
+	/* The node that was to forward messages to the leader has become the leader itself. Do not send requests on the
+	 * forwarding connection, because the client also has a direct connection to this node. */
 	if (link_is_forwarded(l) && l->id == l->through)
 		return;
 	/* A term has only one leader. So a node that claims the known term is the known leader,
@@ -207,8 +207,9 @@ static bool is_checked(const struct leader *ld, const struct link *l, const stru
 	return st->seen.verdict == WIRE_SEEN_FITS && (!has_seen || st->id > ld->outdated_id);
 }
 
-/* Plan another status request to a leader that has not yet confirmed the states that this client has seen. The first
- * pauses are short: a new leader lags only for a moment, and it delays changes until each mount has contacted it. */
+/* Node `l` leads, but has not yet confirmed that it has the states that this client has seen (seen.h). Schedule another
+ * status request. The first pauses are short, for two reasons: a new leader lags only for a moment, and it delays all
+ * changes until each mount has contacted it. */
 static void check_again(struct leader *ld, const struct link *l, const struct wire_status *st)
 {
 	if (ld->target != NULL && (ld->target == l || st->term > ld->term))

@@ -22,16 +22,16 @@ struct leader {
 	/* When the leader last reported that it is busy (wire_status.is_busy); 0: never. */
 	uint64_t busy_ms;
 	uint64_t ask_at_ms; /* time when the client will ask all nodes who leads */
-	/* How long to wait before asking a leader again that has not yet reached the state that this client has
-	 * seen. */
+	/* The pause before the next status request to a leader that still lacks a state that this client has seen
+	 * (seen.h). */
 	uint64_t check_again_ms;
 	/* Answers to status requests with ids up to this one are outdated, so the client does not choose its leader
 	 * from them. */
 	uint64_t outdated_id;
 };
 
-/* What the client expects from the leader apart from the operations in `requests`: answers to keep-alives and to
- * administrative requests. */
+/* Besides file operations (`requests`), the client also needs the leader for keep-alives and administrative requests.
+ * This is their state. */
 struct leader_need {
 	bool is_waiting; /* a keep-alive or an administrative request has no answer yet */
 	bool in_doubt;   /* the leader is late to answer a keep-alive */
@@ -41,8 +41,8 @@ void leader_take_status(struct leader *ld, struct link *l, const struct wire_sta
 /* Look for the leader after node `l` has refused a request because it does not lead. `leader`: the
  * leader that this node names; 0: none. */
 void leader_refused(struct leader *ld, struct link *l, raft_id leader, const char *leader_address);
-/* Forget the leader, and ask all nodes again. Call this when the states that a leader must confirm (links.question)
- * have changed. */
+/* Forget the leader, and ask all nodes again. A leader must confirm that it has the states in links.question (seen.h),
+ * so call this after replacing those states. */
 void leader_choose_again(struct leader *ld);
 void leader_link_lost(struct leader *ld, const struct link *l);
 void leader_work(struct leader *ld, struct leader_need need);

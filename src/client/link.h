@@ -17,7 +17,8 @@ struct link {
 	char other_host[CONFIG_HOST_MAX + 1];
 	uint16_t other_port;
 	char address[CLIENT_NAME_BYTES]; /* host:port */
-	/* The program has named this node itself, so the client never forgets it. */
+	/* The address comes from the calling program, and not from another node. Such a link is never reused for
+	 * another address when links.nodes is full. */
 	bool given;
 
 	struct client_conn *conn; /* NULL: not connected; the client connects at dial_at_ms */
@@ -64,7 +65,7 @@ struct links {
 	struct link *nodes[CONFIG_NODES_MAX];
 	size_t n;
 	struct link forward; /* the connection to the leader through another node; not in `nodes` */
-	/* The node that other nodes name as the leader, while no node says so of itself. */
+	/* The leader according to other nodes, while no node has reported that it leads itself. */
 	struct link *hinted;
 	/* Until this time the client connects only to client_opts.likely_leader. */
 	uint64_t others_at_ms;
@@ -102,7 +103,8 @@ void link_dial(struct link *l);
 void links_dial_others(struct links *ls);
 /* Shorten the pause before the next attempt to connect to at most CLIENT_REDIAL_HINT_MS. */
 void link_dial_soon(struct link *l);
-/* Node `id` was found at this address. Unless the client is connected to that node, it connects there next. */
+/* Node `id` was found at `host` and `port`. Unless the client is connected to that node, its next attempt to connect
+ * uses this address. */
 void link_redirect(struct links *ls, raft_id id, const char *host, uint16_t port);
 void link_connected(struct link *l, raft_id node, uint32_t version);
 /* link_close() closes the connection, and link_disconnected() records that it has ended. The link connects again later.

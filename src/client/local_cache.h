@@ -9,8 +9,8 @@
 
 #include "nearest.h"
 
-/* The cache answers reads for this time after a reply. That covers the requests of a few system calls. With a
- * longer time, a path would often lead into a directory that another host has just replaced and emptied. */
+/* After a reply, the cache answers reads for this long, which is enough for a few system calls. With a longer time, a
+ * cached path would often lead into a directory that another host has just replaced and emptied. */
 #define LOCAL_CACHE_FRESH_US 1000u
 /* If a reply took longer than this, the cache does not resume answering reads. The reply may be old, because it may
  * have waited while the process was stopped. */

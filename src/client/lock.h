@@ -24,7 +24,7 @@ void lock_withdraw(struct session *s, const struct client_req *r);
 void lock_queued(struct session *s, struct client_req *r, struct link *l, uint64_t asked);
 /* lock_gone() and lock_cancel_ended() may call the callback of the lock request. */
 
-/* Handle the reply that a node has neither this lock nor the request for it any more. */
+/* Handle the reply that the lock request `r` no longer holds the lock, and no longer waits in its queue. */
 void lock_gone(struct client_req *r);
 /* Handle a reply that grants the lock to `r` while the LOCK_CANCEL for `r` is unanswered. This only saves `token`: the
  * reply to LOCK_CANCEL decides how `r` ends. */

@@ -17,9 +17,9 @@ struct nearest {
 };
 
 bool nearest_answers(const struct nearest *n, const struct client_req *r);
-/* Returns the node for local reads: the one that answered a status request fastest. The client
- * keeps it until it fails: another node may lack changes that the client has already seen, and
- * refuses its reads until it has them. */
+/* Returns the node for local reads: the one that answered a status request fastest. The client keeps this node until it
+ * fails, because switching can delay reads. Another node may lack changes that the client has already seen, and refuses
+ * the client's reads until it has applied them. */
 struct link *nearest_choose(struct nearest *n);
 /* Record that node `l` has answered `r` from its state at log index `index`. Later local reads must not be older. */
 void nearest_note_index(struct nearest *n, struct link *l, const struct client_req *r,

@@ -8,8 +8,11 @@
 
 #define SLOTS 256u
 
-/* Contents are prefetched only for files up to these sizes. The three limits are for the reply to the file's own
- * lookup, for a batch of attributes, and for a batch of contents. */
+/* Contents are prefetched only for small files. These are the largest sizes:
+ *
+ *   WITH_LOOKUP_BYTES      for the file that a lookup names
+ *   WITH_ATTRIBUTES_BYTES  for the files in a batch that a lookup requests
+ *   WITH_CONTENTS_BYTES    for the files in a batch that a read requests */
 #define WITH_LOOKUP_BYTES     4096u
 #define WITH_ATTRIBUTES_BYTES 1024u
 #define WITH_CONTENTS_BYTES   (128u << 10)
@@ -17,11 +20,10 @@
 #define BATCH_NAMES      256u
 #define BATCH_BYTES      (512u << 10)
 #define BATCH_CACHE_PART 16u
-/* After the first batch, prefetch at most this many names for each lookup that programs have made in the directory. */
+/* Request a further batch only while at most this many names were prefetched per lookup in the directory. */
 #define NAMES_PER_LOOKUP 16u
 
-/* A listing and the cache misses after it count as one pass through the directory only if they are at most this far
- * apart. */
+/* A cache miss suggests a walk only if it follows a listing or another miss in the same directory within this time. */
 #define SOON_MS 1000u
 /* After its last batch, a directory is not prefetched again for this long. */
 #define REST_MS 2000u
@@ -109,8 +111,8 @@ static void note_found(struct prefetch *p, const struct fs_op *op, const struct 
 
 static void note_listed(struct walk *w, uint64_t now_ms)
 {
-	/* At the first listing, allow prefetching again at once: the leader may have refused a batch only because the
-	 * directory had not been listed. */
+	/* The leader may have refused an earlier batch only because the client had not listed the directory. So the
+	 * first listing ends the pause in prefetching. */
 	if (w->listed_ms == 0)
 		w->attributes.rests_until_ms = w->contents.rests_until_ms = 0;
 	w->listed_ms = now_ms;
@@ -127,8 +129,10 @@ void prefetch_note_read(struct prefetch *p, const struct fs_op *op, const struct
 		note_found(p, op, hit);
 }
 
-/* Whether to request a batch now. Prefetching begins with the first lookup of an uncached name after a listing, with
- * the third lookup without a listing (as in `git status`), or with the second file that is read. */
+/* Whether to request a batch now. Each of these starts prefetching in a directory:
+ * - a lookup of an uncached name soon after a listing;
+ * - the third lookup that misses the cache, even without a listing (as in `git status`);
+ * - the second file whose read misses the cache. */
 static bool wants_batch(const struct walk *w, const struct pass *pass, bool is_new, uint64_t now_ms)
 {
 	if (now_ms < pass->rests_until_ms)

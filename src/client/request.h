@@ -1,7 +1,7 @@
 /* Requests: their lists, their deadlines, and how they end.
  *
- * Public functions only put their request into a list, and schedule client_turn(). So all requests that arise until
- * then are sent in one write. A request that cannot be sent yet waits in one of the lists of `enum req_where`. */
+ * A public function only puts its request into a list, and schedules client_turn(). That call then sends all new
+ * requests in one write. A request that cannot be sent yet waits in one of the lists of `enum req_where`. */
 #ifndef RFS_CLIENT_REQUEST_H
 #define RFS_CLIENT_REQUEST_H
 
@@ -51,7 +51,8 @@ struct client_req {
 	uint64_t session, seq;
 	bool is_outstanding; /* a change without a reply; listed in requests.by_seq */
 	bool sent;           /* the request has been sent at least once */
-	/* When the request was first sent. Set only for the cache of read=local, which distrusts slow replies. */
+	/* When the request was first sent. Set only with read=local, whose cache must recognize a slow reply
+	 * (LOCAL_CACHE_REPLY_US_MAX). */
 	uint64_t first_sent_us;
 	/* The nodes that have this request and have not answered it, as bits (1 << link.slot). */
 	uint32_t open_mask;
@@ -98,8 +99,8 @@ bool req_is_change(const struct client_req *r);
 void req_set_deadline(struct client_req *r, uint64_t timeout_ms);
 void req_restart_timeout(struct client_req *r, uint64_t from_ms);
 void req_move(struct client_req *r, enum req_where where);
-/* Allow the nodes to delete their stored reply to this change, because the client has received one, or because the
- * session has ended. If `patient` is set, also remove the request's deadline. */
+/* Allow the nodes to delete their stored reply to this change. Call this when the client has received a reply, or when
+ * the session has ended. `patient` also removes the request's deadline, for a request that waits in a lock's queue. */
 void req_acknowledge(struct client_req *r, bool patient);
 /* Give a change the next sequence number of `session`, unless it has a number. */
 void req_number(struct client_req *r, uint64_t session);

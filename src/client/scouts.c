@@ -73,8 +73,8 @@ void scouts_disconnected(struct scouts *ss, const struct client_conn *conn)
 
 /* ---- work in client_turn() ---- */
 
-/* Whether the client has lost a node that might be found at a new address. With the option only_given_nodes, the client
- * adds no nodes, so only a node whose id it already knows counts. */
+/* Whether a connection to a node is down, so that the node may have moved to a new address. With only_given_nodes, the
+ * client adds no nodes, and can recognize a moved node only by its id. Links without an id then do not count. */
 static bool is_link_down(const struct links *ls)
 {
 	for (size_t i = 0; i < ls->n; i++)

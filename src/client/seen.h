@@ -15,8 +15,8 @@
 struct client;
 
 void seen_note_state(struct links *ls, const struct wire_fingerprint *state);
-/* Take over the states that the previous process had seen when it handed its session over. The leader must confirm that
- * the cluster still has them before this client sends a change. */
+/* After a handover, load the cluster states that the previous process had seen. This client sends no change until the
+ * leader has confirmed that the cluster has not lost these states. */
 void seen_inherit(struct client *c, const struct wire_fingerprint *newest,
                   const struct wire_fingerprint *elsewhere);
 /* Forget all that the client knows of the cluster's state, and continue from `state`. The caller must

@@ -16,13 +16,15 @@ struct session {
 	/* After the cluster has refused to open a session: until this time, the client requests one only when a change
 	 * needs it, and not just to get a cache lease. */
 	uint64_t retry_at_ms;
-	/* Another process is about to hand its session over, so the client opens none merely to get a cache lease. */
+	/* Another process is about to hand its session over. Until then, wanting a cache lease is no reason to open a
+	 * session. */
 	bool is_awaited;
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
 	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
 	bool keep_alive_open; /* a keep-alive has no answer yet */
 	uint64_t keep_alives; /* number of keep-alives sent */
-	/* The last seen value of leader.targets. A different value there means that the leader has changed. */
+	/* A copy of the counter leader.targets, which grows each time the client accepts a leader. The session compares
+	 * the two to notice a change of leader. */
 	uint64_t targets;
 };
 

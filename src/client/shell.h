@@ -57,10 +57,11 @@ struct client_shell {
 	/* End the connection. No further frames arrive. May be called several times. */
 	void (*close)(struct client_conn *conn);
 
-	/* These two keep the host's certificate and its roster of certificates up to date. They are NULL unless the
-	 * cluster manages the certificate, and no node of this host renews it. describe_roster() says what the host
-	 * has. take_roster() stores what a node has sent, and returns whether the roster has changed; it sets `err` if
-	 * the message is damaged. */
+	/* These two keep the host's certificate and its roster of certificates up to date. They are set only if the
+	 * cluster manages the certificate and no node on this host renews it; otherwise they are NULL.
+	 *
+	 * describe_roster() describes the host's present roster and certificate. take_roster() stores what a node has
+	 * sent, and returns whether the roster has changed. It sets `err` if the message is damaged. */
 	struct wire_renewal (*describe_roster)(void *ctx);
 	bool (*take_roster)(void *ctx, const struct wire_roster *m, struct rfs_err *err);
 

@@ -10,12 +10,14 @@ struct address_options {
 	const char *listen, *advertise;
 };
 
-/* Change the addresses of `node` as the options say. A node that has no address yet has the host "",
- * and its default port.
+/* Change the addresses of `node` as the options say. For a node that has no address yet, pass the host "" and the
+ * node's default port.
  *
- * --listen alone also changes the announced address, unless the node has a separate one already.
- * With --advertise alone, the node keeps listening where it did. If it has no address to listen on,
- * it listens on all addresses. Looking up a name blocks. Error: RFS_ECONFIG. */
+ * --listen alone also changes the announced address, unless the node has a separate one already. With --advertise
+ * alone, the node keeps listening where it did. It listens on all addresses instead if it had no address, or if its
+ * listening host is the advertised one and is not an address of this machine.
+ *
+ * Blocks while it looks up a name. Error: RFS_ECONFIG. */
 int address_options_apply(struct address_options given, struct config_node *node,
                           struct rfs_err *err);
 

@@ -67,9 +67,9 @@ int config_parse_listen(const char *text, char host[CONFIG_HOST_MAX + 1], uint16
 /* Write "host:port", with brackets around an IPv6 address. */
 void config_format_endpoint(const char *host, uint16_t port, char *out, size_t out_size);
 
-/* Compute a node's *spare address*, a loopback address 127.82.x.y. While no network interface of the host has the
- * node's own address, the node listens on the spare one, with its usual port, so that the host's mounts still reach it.
- * All releases must compute the same address. */
+/* Compute a node's *spare address*, a loopback address 127.82.x.y. The host may lack the node's own address for a
+ * while. The node then listens on the spare address, with its usual port, so that the host's mounts still reach it. All
+ * releases must compute the same address. */
 void config_spare_host(const char *cluster, raft_id id, char host[CONFIG_HOST_MAX + 1]);
 
 #endif

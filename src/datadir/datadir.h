@@ -38,8 +38,9 @@ struct datadir {
 	bool is_witness;
 	/* The data was migrated from the first release, at this start or at an earlier one. */
 	bool was_migrated;
-	/* Whether this node turns the history of files on, provided that the cluster has never had a file. True if a
-	 * release that has the history created this directory, unless the node was started to join a cluster. */
+	/* Whether this node turns the history of files on in a cluster that has never had a file. This is true if the
+	 * directory was created by a release that supports the history, and the node was not started to join a
+	 * cluster. */
 	bool starts_history;
 };
 

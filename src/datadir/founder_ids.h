@@ -29,8 +29,9 @@ int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err 
 raft_id founder_ids_to_conf(const struct founder_ids *founders, const struct config *cfg,
                             struct raft_conf *conf);
 
-/* Whether node `id` was added to the cluster file after the cluster's first start, and has never run here. That is so
- * if it has no directory in cfg->data_directory, and the file `founders` of another node there does not list it. */
+/* Whether node `id` was added to the cluster file after the cluster's first start, and has never run on this machine.
+ * Two things show that: the node has no directory in cfg->data_directory, and another node's directory there has a file
+ * `founders` without `id`. */
 bool founder_ids_is_stranger(const struct config *cfg, raft_id id);
 
 #endif

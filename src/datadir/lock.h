@@ -31,7 +31,7 @@ struct datadir_lock_state {
 	uid_t owner;
 	long pid;               /* the process id of the node that started last; 0: not known */
 	struct rfs_err failure; /* the error with which the node last ended; code 0: none */
-	/* `failure` says only that the node could not repair its damaged store. */
+	/* According to `failure`, the node ended because it could not repair its damaged store. */
 	bool has_damaged_store;
 	/* The node's own log has all changes, so the damaged store can be rebuilt from it. */
 	bool has_whole_log;

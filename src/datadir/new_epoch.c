@@ -15,7 +15,8 @@ static int flush_store(struct store *s, struct rfs_err *err)
 	struct raft_pos durable;
 
 	if (flush == NULL)
-		/* Either there is nothing to flush, or the store has failed. store_commit() returns 0 or that error. */
+		/* No flush has begun: either nothing needs flushing, or the store has failed. store_commit() returns
+		 * the store's error, or 0. */
 		return store_commit(s, err);
 	store_flush_work(flush);
 	return store_flush_end(flush, &durable, err);
@@ -41,9 +42,9 @@ int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
 		rc = wal_reset(wal, store_applied(s), err);
 	if (rc != 0)
 		return rc;
-	/* Append the Raft configuration to the new log, although the store has it too. Only when a node commits a
-	 * configuration entry does it forget the incarnations (the random ids of the data directories) of former
-	 * members. */
+	/* Append the Raft configuration to the new log, although the store has it too. Committing this entry makes the
+	 * node forget the incarnations (the random ids of the data directories) of former members. Nothing else does
+	 * that. */
 	members.pos = (struct raft_pos){store_applied(s).index + 1, e->term};
 	wal_append(wal, &members, 1, 1);
 	return wal_write_queue(wal, err);

@@ -20,9 +20,9 @@ struct new_epoch {
 int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
                     struct rfs_err *err);
 
-/* raftd usually runs as a special user. If root runs raftctl, call `work` as the owner of the
- * nearest existing directory above the absolute `path`, so that raftd can use the new files.
- * Returns the result of `work`, or a negative errno. */
+/* Call `work`. If root runs raftctl, first become the owner of the nearest existing directory above the absolute
+ * `path`. raftd usually runs as a user of its own, and could not use new files that belong to root. Returns the result
+ * of `work`, or a negative errno. */
 int new_epoch_as_owner(const char *path, int (*work)(void *ctx, struct rfs_err *err), void *ctx,
                        struct rfs_err *err);
 

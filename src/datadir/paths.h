@@ -54,8 +54,9 @@ int datadir_check_has_data(const char *dir, struct rfs_err *err);
 /* Whether the node of `dir` has recorded that its data conflicts with that of the other nodes
  * (replica/agreement/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);
-/* Whether data that was set aside, because it conflicted with the cluster's or was replaced, still lies in or beside
- * `dir`. */
+/* Whether an old copy of the node's data still exists in or beside `dir`. Such a copy is kept when the data has
+ * conflicted with the cluster's, or was replaced. It is DIR.sides-…, DIR/store.replaced-…, or a diverged
+ * DIR.damaged-…. */
 bool datadir_has_other_side(const char *dir);
 
 #endif

@@ -277,9 +277,9 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
 
 /* ---- rewriting the directory ---- */
 
-/* Delete the lineage file, which records the node's recent digests and whether it has diverged. They are from before
- * the recovery, when the remaining nodes may have differed from this one. This is the last step, so that a diverged
- * node stays marked as diverged if the recovery fails. */
+/* Delete the lineage file, which records the node's recent digests and whether it has diverged. These records are
+ * outdated: before the recovery, the remaining nodes may have had other data than this one. This is the last step, so
+ * that a diverged node stays marked as diverged if the recovery fails. */
 static int forget_lineage(const struct survivor *s, struct rfs_err *err)
 {
 	char path[DATADIR_PATH_MAX];

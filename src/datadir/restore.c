@@ -38,8 +38,8 @@ static int delete_restored_roster(struct store *s, struct rfs_err *err)
 	return roster.len > 0 ? store_apply(s, pos, &cmd, &result, err) : 0;
 }
 
-/* Create the log of the new node, which is the only voter. Move the restored store `s` to the index at which that log
- * begins. */
+/* Create the log of the new node, which is the only voter. Advance the applied index of the restored store `s` to the
+ * beginning of that log. */
 static int write_log(const struct restoring *r, const char *dir, struct store *s,
                      struct rfs_err *err)
 {

@@ -11,9 +11,11 @@
 	"nodes, mounts and raftctl together"
 
 /* Whether a hello message comes from the first release. Only that release offers FS_VERSION_RETIRED as its highest
- * protocol version. But if its nodes are configured with protocol_version_max = 1, they look like nodes of the second
- * release. `was_migrated` decides that case: if this node has migrated its data from the first release, no node of the
- * second release can be in its cluster. */
+ * protocol version.
+ *
+ * With protocol_version_max = 1, its nodes send the same hello as those of the second release. Such a peer counts as
+ * the first release if this node has migrated its data from that release (`was_migrated`). No node of the second
+ * release can be in such a cluster. */
 static inline bool legacy_is_hello(const struct wire_hello *h, bool was_migrated)
 {
 	/* The peer is a client. Clients of the first release leave the field `incarnation` 0. */

@@ -56,8 +56,8 @@ static void free_chunks(struct store *s, uint64_t most)
 		store_content_free_part(s, highest, upto - s->contents->freed);
 }
 
-/* Execute TRIM as the first release did. It freed the deleted files that are kept for open descriptors (lingering
- * files) by their age alone, and deleted more chunks than today's TRIM. */
+/* Execute TRIM as the first release did. Lingering files (deleted, but kept for open descriptors) are freed by their
+ * age alone. More chunks are deleted than in today's TRIM. */
 static void trim_leftovers(struct store *s, uint64_t age_ms)
 {
 	uint64_t age_ns = age_ms < UINT64_MAX / 1000000 ? age_ms * 1000000 : UINT64_MAX;
@@ -145,8 +145,8 @@ static bool is_same_or_above(struct fs_str a, struct fs_str b)
 	       (b.len == a.len || b.p[a.len] == '/');
 }
 
-/* Whether each change of a transaction would succeed by itself, and no change has the same key as another one,
- * or a key above it. */
+/* Whether each change of a transaction would succeed by itself, and no two changes overlap. Two changes overlap if they
+ * have the same key, or keys such as "a" and "a/b". */
 static bool are_changes_independent(struct store *s, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->txn.steps, op->txn.steps_len);
@@ -251,8 +251,8 @@ static void take_content(struct store *s, struct store_inode *n, const struct st
 	n->content = from->content;
 	if (is_small)
 		memcpy(n->data, from->data, n->attr.size);
-	/* If chunks beyond the end of these contents still wait to be deleted, queue them under the file that now has
-	 * the contents. */
+	/* These contents may have chunks beyond their end that still wait to be deleted. Queue those chunks under the
+	 * inode `n`, which now has the contents. */
 	if (tail != UINT64_MAX)
 		store_content_cut(s, store_content_of(n), n->attr.ino, tail);
 }
@@ -367,8 +367,8 @@ static void apply_old_command(struct store *s, const struct old_command *old)
 	                       STORE_FREED_BESIDE_A_CHUNK * (old->op.data.len / STORE_CHUNK_BYTES));
 	if (store_session_enter(s, &cmd, &res, &ticket) == 1) {
 		execute_old(s, &old->op, &op);
-		/* Store an empty reply, so that the record equals what convert_reply() in records.c makes of an old
-		 * reply. */
+		/* Store an empty reply. convert_reply() in records.c also drops the result, and both must produce the
+		 * same record. */
 		store_session_leave(s, &cmd, &(struct fs_result){0}, &ticket);
 	}
 	inodes_rewrite_changed(s, n_batch, may_change_names(op.kind));
@@ -388,8 +388,8 @@ int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *er
 		rc = store_begin(s, e->pos, err);
 	if (rc != 0)
 		return rc;
-	/* Lift the limits for an entry of the old protocol version 1, in which the first release freed all chunks of a
-	 * file at once. */
+	/* In its protocol version 1, the first release freed all chunks of a file at once. So lift the limits on
+	 * freeing for such an entry. */
 	if (bytes[0] == 1)
 		s->limits.freed_max = s->limits.freed_at_once = UINT32_MAX;
 	apply_old_command(s, &old);

@@ -94,7 +94,7 @@ struct access_former {
 	uint64_t last_point;
 	/* What the history kept of the zone's files: its own mode, or the inherited one. */
 	enum past_mode history;
-	/* The zone's rules denied a right that the enclosing directory gave (access_closes()). */
+	/* The zone was stricter than the directory around it: its rules denied a right (access_closes()). */
 	bool is_closed;
 	/* The access level that each certificate or group had in the zone, encoded by access_levels_put(). */
 	struct fs_str levels;
@@ -185,10 +185,11 @@ bool access_change_next(struct reader *r, struct access_change *c);
 /* Says which access was denied. It contains only arguments of the refused operation, so it reveals no name that the
  * caller did not know. If -EACCES comes without these data, the certificate's role forbids the operation. */
 struct access_refusal {
-	/* The level that the caller lacks. ACCESS_NONE means that the operation names an etcd lease of another
-	 * certificate. */
+	/* The level that the caller lacks. ACCESS_NONE: the operation was refused for another reason, namely that it
+	 * uses an etcd lease that belongs to another certificate. */
 	enum access_level needed;
-	/* The inode that was denied. If `path` is set, this is the directory that contains that name. 0: none. */
+	/* The inode to which access was denied; 0: none. If `path` is set too, access was denied to the name `path` in
+	 * the directory `ino`. */
 	uint64_t ino;
 	struct fs_str path;
 };

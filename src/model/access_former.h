@@ -17,8 +17,9 @@ enum access_level access_levels_get(const struct access_table *t, struct fs_str 
 bool access_exceeds_levels(const struct access_dir *dir, struct fs_str levels);
 /* Whether any certificate or group has a higher access level in `dir` than in `other`. */
 bool access_exceeds_dir(const struct access_dir *dir, const struct access_dir *other);
-/* Whether `dir` is stricter than its ancestor `above`. That is so if the rules between them deny a right that `above`
- * gives now, or that a later rule in `above` could give. */
+/* Whether `dir` is stricter than its ancestor `above`. It is if any certificate or group has a lower level in `dir`. It
+ * also is if a rule below `above`, down to `dir`, has the level ACCESS_NONE. Such a rule would deny any right that
+ * `above` gives later. */
 bool access_closes(const struct access_dir *dir, const struct access_dir *above);
 
 /* Append `f` to an encoded list of former zones. */

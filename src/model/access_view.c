@@ -86,7 +86,7 @@ enum access_level access_level_of_dir(const struct access_view *v, const struct 
 	return v != NULL ? (enum access_level)v->levels[position_of(v->t, dir)] : ACCESS_WRITE;
 }
 
-/* Returns the access level for the files below `dir` that the table of rights does not list themselves. */
+/* Returns the access level for the files in `dir` that have no entry of their own in the table of rights. */
 static enum access_level level_inside(const struct access_view *v, const struct access_dir *dir)
 {
 	enum access_level level = access_level_of_dir(v, dir);
@@ -203,8 +203,9 @@ bool access_sees_name(const struct access_view *v, const struct access_inode *di
 
 static bool range_meets_dir(const struct etcd_range *range, const struct access_dir *dir)
 {
-	/* In etcd's JSON API, a range covers only the keys that are written like its first key, with or without a
-	 * leading slash. So compare it with the directory in the dialect ETCD_PATHS. */
+	/* In etcd's JSON API, a range that begins at "/a" covers only keys with a leading slash, and one that begins at
+	 * "a" only keys without. etcd_range_overlaps() applies that rule for the dialect ETCD_PATHS, so use it for all
+	 * JSON requests. */
 	const struct etcd_range asked = {range->key, range->end,
 	                                 range->dialect == ETCD_EXACT ? ETCD_EXACT : ETCD_PATHS};
 	char prefix[FS_PATH_BYTES_MAX + 1];

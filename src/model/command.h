@@ -53,8 +53,8 @@ void wire_put_command(struct buf *b, const struct store_cmd *c);
 /* Like wire_put_command(), for an operation that is encoded already. c->op and the fields after it are not used. */
 void wire_put_encoded_command(struct buf *b, const struct store_cmd *c, const void *op_bytes,
                               uint32_t op_len);
-/* wire_put_stamp() completes a payload from wire_put_encoded_command(): it appends `steady_ns` and `origin`, in at most
- * this many bytes. These fields exist since FS_VERSION_0_2. */
+/* Complete a payload from wire_put_encoded_command() by appending `steady_ns` and `origin`. They take at most
+ * WIRE_STAMP_BYTES_MAX bytes, and exist since FS_VERSION_0_2. */
 #define WIRE_STAMP_BYTES_MAX 220u
 void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into

@@ -1,16 +1,16 @@
-/* A deployment changes many files in one log entry. The client sends the new contents as files without
- * names (FS_OP_STAGE), and then a plan (FS_OP_DEPLOY).
+/* A deployment changes many files in one log entry. The client sends the new contents as files without names
+ * (FS_OP_STAGE), and then a plan (FS_OP_DEPLOY).
  *
- * The plan walks the tree from the root. The steps (file_step.h) for the names in a directory follow the
- * step for that directory, and are sorted by name. A name has one step, or a REMOVE and then a PUT.
+ * The plan walks the tree from the root. The steps (file_step.h) for the names in a directory follow the step for that
+ * directory, and are sorted by name. A name has one step, or a REMOVE and then a PUT.
  *
- *   PUT     Create a directory unless it exists. Create a symbolic link. Give the name to the staged file
- *           `ino`, which may replace a regular file; these numbers must ascend.
- *   RIGHTS  Change an existing file or directory in place.
- *   REMOVE  Remove a file, or a directory whose names all have such a step.
+ *   PUT     Create a directory unless it exists, or create a symbolic link, or give the name to the staged file
+ *           `ino`. A staged file may replace a regular file. The staged files must come in ascending order of `ino`.
+ *   RIGHTS  Set the permissions, the user and the group of an existing file or directory.
+ *   REMOVE  Remove a file or a directory. Each name in the directory must have its own REMOVE.
  *
- * So no step depends on the result of another, and a node can check them all before it changes anything. The
- * limits and functions in this header are part of the protocol: changing one needs a new protocol version. */
+ * So no step depends on the result of another, and a node can check them all before it changes anything. The limits and
+ * functions in this header are part of the protocol: changing one needs a new protocol version. */
 #ifndef RFS_MODEL_DEPLOY_H
 #define RFS_MODEL_DEPLOY_H
 
@@ -26,11 +26,12 @@
 #define DEPLOY_MATCH_WORK_MAX (64u << 20)
 #define DEPLOY_CHECKSUM_BYTES 16u
 
-/* Whether one of the patterns in `excluded` matches `path`, which is relative to the deployed directory. Each pattern
- * ends with a NUL. A pattern that begins with a slash must match the whole path; any other must match its last
- * components. A pattern that ends with a slash matches only directories. *, ? and [a-z] work as in a shell, but on
- * bytes; fnmatch(3) could differ between nodes. Adds the number of matching steps to *work, so that the caller can
- * limit the time. */
+/* Whether one of the patterns in `excluded` matches `path`, which is relative to the deployed directory. Adds the
+ * number of matching steps to *work, so that the caller can limit the time.
+ *
+ * Each pattern ends with a NUL. A pattern that begins with a slash must match the whole path; any other must match the
+ * path's last components. A pattern that ends with a slash matches only directories. *, ? and [a-z] work as in a shell,
+ * but on bytes. fnmatch(3) is not used, because its results could differ between nodes. */
 bool deploy_excludes(struct fs_str excluded, struct fs_str path, bool is_dir, uint64_t *work);
 
 /* Whether a deployment leaves this file alone. It does if the file is removed with a session or has a time to live,

@@ -138,8 +138,9 @@ int exact_search_take(struct exact_search *s, const struct fs_result *res)
 
 /* ---- explaining a failed search ---- */
 
-/* Format a time between `near_ns` and `far_ns` that is as near to `near_ns` as possible, for the user to type. Prefer a
- * whole second. The parser takes such a time as the end of that second, so that end must be in the interval. */
+/* Format a time for the user to type. The time lies between `near_ns` and `far_ns`, as near to `near_ns` as possible.
+ * Prefer a time without a fraction. The parser reads 18:00:11 as 18:00:11.999999999, so that moment must be in the
+ * interval. */
 static const char *format_between(uint64_t near_ns, uint64_t far_ns, char out[TIME_BYTES])
 {
 	const uint64_t second =

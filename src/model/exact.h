@@ -2,13 +2,15 @@
  * The history keeps the tree only at certain points, and that time lies between two of them. Either point is *exact* if
  * the key did not change between that point and the time.
  *
- * From FS_VERSION_0_3 on, FS_OP_PAST_FIND returns pages of a struct exact_gap if it has one of two flags:
+ * The search uses FS_OP_PAST_FIND with one of two flags, from FS_VERSION_0_3 on. The result is a struct exact_gap,
+ * which may take several requests (pages) to complete. fs_result.value is 1 for the last page.
  *
- *   FS_F_RECURSIVE  for the changes at and below past.path. With past.name: only for the names in that
- *                   directory that begin with it.
- *   FS_F_EACH       for exact_gap.next_index. Set past.to to the next_index of the previous page.
+ *   FS_F_RECURSIVE  Find the changes at and below past.path. If past.name is set, only the names in that directory
+ *                   that begin with past.name count.
+ *   FS_F_EACH       Find the first change of any file after the time (exact_gap.next_index). Set past.to to the
+ *                   next_index of the previous page.
  *
- * fs_result.value is 1 for the last page. The caller sends the operations. */
+ * These functions do no I/O: the caller sends the operations. */
 #ifndef RFS_MODEL_EXACT_H
 #define RFS_MODEL_EXACT_H
 
@@ -34,9 +36,9 @@ struct exact_gap {
 	/* The points in the history before and after the requested time. */
 	struct exact_moment before, after;
 	bool is_present; /* `after` is the present tree, which the history has not kept yet */
-	/* When the first change after the later point was made; 0: there is none. */
+	/* The date of the first change after the point `after`; 0: there is none. */
 	uint64_t until_ns;
-	/* Between the two points in the history, all changes of the key lie from `first` to `last`. */
+	/* The key's changes between `before` and `after` are no earlier than `first`, and no later than `last`. */
 	struct exact_moment first, last;
 	bool has_first;      /* `first` is final: later pages of the result do not change it */
 	uint64_t next_index; /* the log index of the oldest known change after the requested time */
@@ -56,19 +58,19 @@ bool exact_is_later(const struct fs_op *op, struct exact_moment m);
 struct exact_search {
 	struct fs_op op; /* the next operation to send */
 	struct exact_gap gap;
-	/* The result: the value of fs_op.at that reads the key as it was, or 0 if the history has not kept that
-	 * version. It has the bit EXACT_BETWEEN after a search with FS_F_EACH, and also if the answer is the present
-	 * tree, which is not a point in the history yet. */
+	/* The result: the value of fs_op.at that reads the key as it was; 0: the history has not kept that version. It
+	 * has the bit EXACT_BETWEEN if it need not be a kept point. That happens in a search with FS_F_EACH, and if the
+	 * answer is the present tree. */
 	uint64_t at;
 };
 
-/* Whether files have changed between the history point `found`, the result of when_find_op(), and the time that `w`
- * names. If so, only a search can tell which point shows a key as it was then. */
+/* `found` is the history point that when_find_op() has found for the time `w`. Returns whether files have changed
+ * between that point and the time. If so, only a search can tell which point shows a key as it was at that time. */
 bool exact_needs_search(const struct when *w, const struct past_point *found);
 /* Begin a search for the version of `key` at the time `w`. The key has no leading slash, and is borrowed. */
 struct exact_search exact_search_key(const struct when *w, struct fs_str key, bool is_prefix);
-/* Begin a search for the log index that corresponds to the time `w`. A read at the result gets each file as it was then
- * (EXACT_BETWEEN). The whole state of this search is in its member `op`. */
+/* Begin a search for the log index that corresponds to the time `w`. A read with the result as fs_op.at gets each file
+ * as it was at that time (EXACT_BETWEEN). To continue this search, a caller needs to save only its member `op`. */
 struct exact_search exact_search_each(const struct when *w);
 /* Process the result of s->op. Returns 1 if s->op must be sent again for the next page, 0 if the search has ended, or
  * an error. */

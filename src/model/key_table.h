@@ -5,8 +5,9 @@
 
 #include "etcd.h"
 
-/* The name of the hidden directory in the root, and so also its path. It is the only name that contains a slash. LOOKUP
- * finds it once it has held a key, but READDIR lists it only with FS_F_EACH. */
+/* The name of the hidden directory. This is a single entry of the root directory, although it contains a slash; no
+ * other name may contain one. LOOKUP finds the directory once it has held a key. READDIR lists it only with
+ * FS_F_EACH. */
 #define KEY_TABLE_NAME           ".raft/keys"
 #define KEY_TABLE_PATH_BYTES_MAX (sizeof(KEY_TABLE_NAME) + FS_NAME_BYTES_MAX)
 
@@ -16,10 +17,12 @@ bool key_table_is_name(uint64_t dir, struct fs_str name);
 /* Whether the etcd key with this path can be stored as an ordinary file at that path. */
 bool key_table_allows_file(struct fs_str path);
 
-/* Write to `out` the file name under which the hidden directory stores a key, and return it. The name has %XX for a
- * slash, for a leading dot, and for each byte other than letters, digits and "+,-.:=@_". If that is too long, the name
- * is its beginning, a '~' and a hash of the key. The key is `path` if `spelling` is ETCD_BARE, and has a leading slash
- * if it is ETCD_SLASH. */
+/* Write to `out` the file name under which the hidden directory stores a key, and return it. The key is `path` if
+ * `spelling` is ETCD_BARE, and `path` with a leading slash if it is ETCD_SLASH.
+ *
+ * The name is the key, with %XX for a slash, for a leading dot, and for each byte other than letters, digits and
+ * "+,-.:=@_". For example, "app/db" becomes "app%2Fdb". A name that is too long is cut short, and ends with a '~' and a
+ * hash of the key. */
 struct fs_str key_table_name(struct fs_str path, enum etcd_spelling spelling,
                              char out[FS_NAME_BYTES_MAX]);
 /* Like key_table_name(), but returns the file's whole path, ".raft/keys/NAME". */

@@ -46,8 +46,8 @@ static bool has_etcd_put(const struct fs_op *op)
                              NUMBER(m.uid), NUMBER(m.gid)
 #define END                  {FS_ARG_END, NULL, 0, 0, 0, ACCESS_NONE}
 
-/* The last column of a row. `m` is the member of struct fs_op that belongs to this kind of operation. The list of its
- * arguments follows. */
+/* The last column of a row. `m` is the member of struct fs_op that this kind of operation uses. The other parameters of
+ * the macro describe the operation's arguments. */
 #define ARGS(m, ...)     (AT(m), AT(m) + SIZE(m)), (__VA_ARGS__, END)
 #define COMMON_ARGS(...) (0, 0), (__VA_ARGS__, END)
 #define NO_ARGS          (0, 0), (END)

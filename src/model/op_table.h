@@ -36,8 +36,8 @@ enum fs_op_trait {
 	FS_TESTS_LOCKS = 1u << 9,
 	FS_RETURNS_ATTR = 1u << 10,    /* the attributes of an inode are the whole result */
 	FS_RETURNS_SESSION = 1u << 11, /* returns the session that it has opened or ended */
-	/* The state machine returns the id of a session. The leader replaces it with the time until that session
-	 * expires. */
+	/* The state machine's result is the id of a session. Before replying, the leader replaces this id with the time
+	 * until that session expires. */
 	FS_RETURNS_TIME_LEFT = 1u << 12,
 	FS_READS_PAST = 1u << 13, /* reads from the history if fs_op.at is set */
 	FS_REMOVES_NAME = 1u << 14,
@@ -117,9 +117,9 @@ struct fs_arg {
 	uint32_t at;      /* offset in struct fs_op of the number, or of the pointer to the bytes */
 	uint32_t size;    /* the size of a number, 4 or 8 bytes; 0: the argument is a byte string */
 	uint32_t len_at;  /* offset in struct fs_op of a byte string's uint32_t length */
-	/* The access level that a caller needs for this inode, path or directory; store/ops/permit.c checks it. For the
-	 * directory of a name, ACCESS_STAT means that the caller must be allowed to see that name. The steps of a
-	 * transaction are checked one by one instead. */
+	/* The access level that a caller needs for this inode, path or directory; store/ops/permit.c checks it. With
+	 * FS_ARG_DIR, ACCESS_STAT means that the caller must be allowed to see the name in the next argument. This
+	 * member is not used for the steps of a transaction, which are checked one by one. */
 	enum access_level needs;
 };
 
@@ -141,9 +141,9 @@ struct fs_op_row {
 	enum fs_right right;
 	uint32_t traits; /* a set of enum fs_op_trait */
 
-	/* The flags and the arguments that affect this operation. Other flags are accepted and ignored. So are the
-	 * other common fields of struct fs_op, and the other fields within `member`. In addition, every change obeys
-	 * FS_F_FENCED, which uses ino and the fields lock_…. */
+	/* The flags and the arguments that affect this operation. Nodes accept and ignore other flags, other common
+	 * fields of struct fs_op, and other fields within `member`. FS_F_FENCED is the exception: it affects every
+	 * change without being listed here, and uses ino and the fields lock_…. */
 	uint32_t flags;
 	const struct fs_arg *args;
 

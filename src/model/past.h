@@ -13,8 +13,8 @@
 #define PAST_NOW UINT64_MAX
 /* The history does not keep the contents of files that are larger than this. */
 #define PAST_CONTENT_BYTES_MAX (1u << 20)
-/* The history keeps the contents of files up to this larger size once etcd's API has stored a value above
- * PAST_CONTENT_BYTES_MAX. The log entries before that one are still applied with the smaller limit. */
+/* A higher limit, for large values of etcd's API. It applies from the first log entry in which that API stores a value
+ * above PAST_CONTENT_BYTES_MAX. */
 #define PAST_LARGE_BYTES_MAX (3u << 19)
 #define PAST_NAMES_MAX       64u
 #define PAST_NAME_BYTES_MAX  63u
@@ -76,8 +76,9 @@ enum past_keep {
 	PAST_KEEP_UNKNOWN = 0,
 	/* Keep neither tree, because the file or directory changes too often. */
 	PAST_KEEP_NOTHING = 1,
-	/* Keep the tree before the change, but only if the change replaces a version that another of the users'
-	 * commands has made, and that the history does not have yet. */
+	/* Keep the tree before the change only if a version of a file would be lost otherwise. That is so if the change
+	 * replaces a version that a different command (change_source.command) has written, and that the history does
+	 * not have yet. */
 	PAST_KEEP_VERSIONS = 2,
 	PAST_KEEP_TREE = 3,   /* keep the tree from before the change */
 	PAST_KEEP_CHANGE = 4, /* keep the trees from before and from after the change */
@@ -85,16 +86,16 @@ enum past_keep {
 
 struct point_policy {
 	enum past_keep keep;
-	/* Whatever `keep` says, keep the tree before the change if the history's newest point is at least this old; 0:
-	 * never. */
+	/* If the history's newest point is at least this many seconds old, keep the tree before the change, regardless
+	 * of `keep`. 0: never. */
 	uint32_t sample_s;
 	/* Who is charged for the old versions that this change adds to the history: a result of past_owner_of(). */
 	uint64_t owner;
 };
 
-/* Combine two hashes into the *owner* of old versions, the number by which the history accounts for their space.
- * `author` is the hash of one program of one user on one host. `job` identifies the terminal or script in which it ran.
- * The result is even, and past_author_of() never returns 0 for it. */
+/* Returns the *owner* of old versions: the number to which the history charges their space. It combines two hashes.
+ * `author` stands for one program of one user on one host, and `job` for the terminal or script in which that program
+ * ran. The result is always even, and past_author_of() of it is never 0. */
 static inline uint64_t past_owner_of(uint64_t author, uint64_t job)
 {
 	return (author >> 44 | 1u << 20) << 28 | job >> 37 << 1;
@@ -109,15 +110,16 @@ static inline uint64_t past_author_of(uint64_t owner)
 
 /* Why the history has kept this state of the tree. The numbers are part of the protocol and of the store's records. */
 enum past_point_kind {
-	/* A sample, kept once a minute while all changes go to files that change too often to keep each version. */
+	/* A periodic sample. If files change too often to keep each version, and no other files change, the history
+	 * keeps one tree a minute. */
 	PAST_SAMPLE = 1,
 	/* The tree from just before a change of a file that changes rarely, or a user's snapshot. */
 	PAST_BEFORE = 2,
 	PAST_CHANGE = 3, /* the tree from just after a change of a file that changes rarely */
 	/* The tree with which the history begins; its log entry has changed no file. */
 	PAST_START = 4,
-	/* The present tree, if the history has not kept it yet. Until the next change, reads can use its index like
-	 * that of a kept point. The index stays valid if the history keeps this tree before that change. */
+	/* The present tree, which the history has not kept yet. Until the next change, reads can use its index like
+	 * that of a kept point. After that change, the index stays valid only if the history has kept this tree. */
 	PAST_PENDING = 5,
 };
 
@@ -129,8 +131,8 @@ struct past_point {
 	 * the tree was exactly as the point shows it. */
 	uint64_t until_index;
 	int64_t until_ns;
-	/* The space that the history needs for this point: the size of the old records that later changes have saved
-	 * for it. */
+	/* The space that this point takes. Later changes save the old value of each record that they overwrite; this is
+	 * the size of the values saved for this point. */
 	uint64_t bytes;
 	/* The name of a user's snapshot, and when it was given. Set only if the point was listed or found by its
 	 * name. */
@@ -159,9 +161,9 @@ struct past_status {
 	bool is_sampling;
 	/* The history is far above its limit of bytes or of points, and keeps no new versions. */
 	bool is_full;
-	/* Set if, during the last day, a user's job (a terminal or script) replaced more data than the history can
-	 * hold, so that old contents were lost. These say when the newest such job began, and how many bytes it
-	 * replaced. Otherwise both are 0. */
+	/* Set if old contents were lost during the last day, because one job (a user's terminal or script) replaced
+	 * more data than the history can hold. `lost_ns` is when the newest such job began, and `lost_bytes` is how
+	 * much it replaced. Otherwise both are 0. */
 	int64_t lost_ns;
 	uint64_t lost_bytes;
 };
@@ -182,8 +184,8 @@ struct past_change {
 	 * client reported the source of that change (change_source.job). */
 	uint64_t first_index;
 	int64_t first_ns;
-	/* Other commands of users have also changed the file between the two points, and the history has not kept their
-	 * versions. */
+	/* Versions are missing: more than one command has changed the file between the two points, and the history has
+	 * not kept the versions in between. */
 	bool is_sampled;
 	/* The inode is the same at both points, and was written or truncated in between, even if its mtime is
 	 * unchanged. */
@@ -209,11 +211,12 @@ enum past_records {
 	PAST_OLD_CHUNKS = 8,
 };
 
-/* One record that FS_OP_PAST_TRACE has found, described by the inode or the contents that it belongs to. */
+/* A record that FS_OP_PAST_TRACE has found. The members describe the inode or the contents to which the record
+ * belongs. */
 struct past_trace {
 	uint64_t number; /* the inode number; for a chunk of contents, the content number */
-	/* For an inode whose contents are stored in chunks: the content number in the keys of these chunks. Otherwise
-	 * 0. */
+	/* The content number: the number in the store's keys of this inode's chunks. 0 if the inode's contents are not
+	 * stored in chunks. */
 	uint64_t content;
 	bool is_dir;
 	bool has_name; /* the record is an inode that has at least one link */
@@ -222,8 +225,8 @@ struct past_trace {
 	struct fs_str path;
 	/* The following members are 0 if they are not known. */
 	bool has_value; /* a non-empty regular file whose contents the history has */
-	/* A log index. For an inode, that of its last change. For an old directory entry, that of its first change
-	 * after the history point that shows it. */
+	/* For an inode: the log index of its last change. For an old directory entry, which was saved for a history
+	 * point: the log index of its first change after that point. */
 	uint64_t changed_at;
 	/* For an old directory entry: the log index of its last removal before the next history point. */
 	uint64_t removed_at;

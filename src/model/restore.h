@@ -8,21 +8,25 @@
 
 /* The limits of one FS_OP_RESTORE, besides FS_TXN_STEPS_MAX. An operation that exceeds one fails with -E2BIG. */
 #define RESTORE_BYTES_MAX (4u << 20) /* bytes of old contents and extended attributes */
-/* The higher limits for steps that were uploaded beforehand (RESTORE_STAGED). They are enough to undo a `raftctl
- * deploy`, unless its files are large: each node reads the old contents into its memory. */
+/* The higher limits for steps that were uploaded beforehand (RESTORE_STAGED). They are enough to undo a
+ * `raftctl deploy`, unless its files are large. The bytes are limited because each node reads the old contents into its
+ * memory. */
 #define RESTORE_STAGED_STEPS_MAX (3 * DEPLOY_CHANGES_MAX)
 #define RESTORE_STAGED_BYTES_MAX (64u << 20)
-/* The most steps in one operation that create a hard link, or that rename a directory or a file with several hard
- * links. */
+/* One operation may have at most this many steps of these kinds together: creating a hard link, renaming a directory,
+ * and renaming a file that has several hard links. */
 #define RESTORE_LINKS_MAX 63u
 
 /* What a step does. The numbers are part of the protocol and of the log. They continue those of enum fs_txn_kind. */
 enum restore_kind {
 	/* Create the path `key` as a copy of the inode `old_ino` at the history point `point`. The copy has the old
 	 * type, contents, mode, owner, times and extended attributes, but no owning session and no time to live. A
-	 * directory is created empty. A file becomes the same etcd key as before, with or without a leading slash; the
-	 * step fails with -EEXIST if that key is now stored elsewhere. From FS_VERSION_0_4 on, a regular file replaces
-	 * the regular file `ino`, as by a rename. */
+	 * directory is created empty.
+	 *
+	 * In etcd's API, the copy has the same key as the old file, including whether that key has a leading slash. The
+	 * step fails with -EEXIST if that key is now stored elsewhere.
+	 *
+	 * From FS_VERSION_0_4 on, a regular file replaces the existing regular file `ino`, as by a rename. */
 	RESTORE_CREATE = 7,
 	/* Like RESTORE_CREATE, but change the existing file in place, so that open descriptors, locks and hard links
 	 * stay valid. A directory keeps its entries and its mtime. Fails with -EINVAL if the two files are too
@@ -55,8 +59,8 @@ void restore_step_put(struct buf *b, const struct restore_step *step);
 /* Read the next step. Its paths point into the reader's bytes. Returns false at the end or on an error (r->bad). */
 bool restore_step_next(struct reader *r, struct restore_step *step);
 
-/* How a present inode compares with an old one. Numbers of links, atime and ctime do not count, and
- * neither does the mtime of a directory. */
+/* How a present inode compares with an old one. The comparison ignores the link count, atime, ctime, and the mtime of a
+ * directory. */
 enum restore_likeness {
 	RESTORE_SAME = 0,
 	RESTORE_DIFFERS = 1,

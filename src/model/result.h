@@ -46,8 +46,8 @@ struct fs_dirent {
 	struct fs_str name;
 };
 
-/* fs_name_cookie() hashes a name to the first of FS_COOKIE_ORDINALS consecutive READDIR cookies. The name gets one of
- * them, so names with the same hash can have different cookies. */
+/* Each hash of a name has FS_COOKIE_ORDINALS consecutive READDIR cookies, so that names with the same hash can have
+ * different cookies. fs_name_cookie() returns the first of them. */
 #define FS_COOKIE_ORDINALS 256u
 uint64_t fs_name_cookie(struct fs_str name);
 
@@ -91,8 +91,8 @@ void fs_quota_put(struct buf *b, const struct fs_quota *q);
 bool fs_quota_next(struct reader *r, struct fs_quota *q);
 
 struct fs_statfs {
-	/* Size and free space of the disk with the answering node's data directory, or less if the
-	 * whole raftfs file system has a limit (QUOTA_SET). */
+	/* Size and free space of the disk that holds the answering node's data directory. A quota for the whole raftfs
+	 * file system (QUOTA_SET) can lower both. */
 	uint64_t bytes_total, bytes_free;
 	uint64_t inodes_used;
 	uint64_t bytes_used; /* sum of the sizes of all files */

@@ -268,8 +268,8 @@ static bool to_wall_time(const struct date *d, struct wall_time *t)
 	       checked.tm_min == d->tm.tm_min && checked.tm_hour == d->tm.tm_hour;
 }
 
-/* For a date without a year, find the latest year in which it is not in the future. Search eight years back,
- * because the last February 29 can be that long ago. */
+/* Complete a date without a year: choose the latest year in which the date is not in the future. Search eight years
+ * back, because the last February 29 can be that long ago. */
 static bool to_latest_wall_time(struct date d, int64_t now_ns, struct wall_time *t)
 {
 	const time_t now = (time_t)(now_ns / (int64_t)NS_PER_S);
@@ -370,8 +370,8 @@ static bool parse_date(struct fs_str text, int64_t now_ns, struct when *out, str
 		        time_zone_unknown_name(), d.has_time ? " or an offset such as +01:00" : "");
 		return false;
 	}
-	/* Refuse a time of day that a change of the clocks repeats or skips. A day without a time is accepted: if the
-	 * clocks change at midnight, it begins with the old offset. */
+	/* Refuse a time of day that occurs twice or never, as when daylight saving time ends or begins. A date without
+	 * a time is always accepted. If the clocks change at midnight, that day begins with the old offset. */
 	if (d.has_time && t.old_offset_s != t.new_offset_s) {
 		explain_clock_change(&t, why);
 		return false;

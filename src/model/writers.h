@@ -1,11 +1,10 @@
-/* The messages by which one mount learns that programs on another mount have closed a file. The log
- * knows nothing of close(2), so each mount reports its open files to the leader
- * (fuse/core/writing.h), and mounts with `-o notify` ask the leader (fuse/notify/closes.h).
+/* The messages by which one mount learns that programs on another mount have closed a file. The log does not record
+ * close(2). So each mount reports its open files to the leader (fuse/core/writing.h), and mounts with `-o notify` ask
+ * the leader (fuse/notify/closes.h).
  *
- * Both messages are an FS_OP_IN_USE whose linger.inos is one byte for the kind of message, and then
- * pairs of numbers with 8 bytes each. A leader of raftfs 0.2.0 refuses a list of this length with
- * -EINVAL, whereas an unknown operation would make it close the connection. So the messages need no
- * protocol version of their own. */
+ * Both messages reuse the operation FS_OP_IN_USE. Its field linger.inos holds one byte for the kind of message, and
+ * then pairs of 8-byte numbers. A leader of raftfs 0.2.0 refuses a list of this length with -EINVAL, whereas an unknown
+ * operation would make it close the connection. So the messages need no protocol version of their own. */
 #ifndef RFS_MODEL_WRITERS_H
 #define RFS_MODEL_WRITERS_H
 
@@ -19,14 +18,14 @@
 #define WRITERS_ALL_CHANGES UINT64_MAX
 
 enum writers_message {
-	/* A mount reports which files it has open for writing. linger.mount is its session. Each pair is the inode of
-	 * such a file and a log index: all changes that the session has made to the file up to that index were followed
-	 * by a close(2). For all files that are not listed, the same holds up to the index linger.seen. The leader
-	 * replies with a committed log index. */
+	/* A mount reports which files it has open for writing. linger.mount is the mount's session. Each pair is the
+	 * inode of such a file and a log index. Up to that index, a close(2) has followed each of the session's changes
+	 * to the file. For files that are not listed, the index is linger.seen. The leader replies with a committed log
+	 * index. */
 	WRITERS_REPORT = 1,
 	/* A mount asks whether other mounts have closed files. Each pair is a session and an inode. For each pair, the
-	 * leader returns an enum writer_state (1 byte), and the log index up to which the session's changes were
-	 * followed by a close(2) (8 bytes). */
+	 * leader returns an enum writer_state (1 byte) and a log index (8 bytes). Up to that index, a close(2) has
+	 * followed each of the session's changes to the file. */
 	WRITERS_QUESTION = 2,
 };
 

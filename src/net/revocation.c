@@ -90,8 +90,8 @@ static int write_proof(const struct revocation *r, struct rfs_err *err)
 	return fsdir_finish_file(f, temporary, r->path, 0, err);
 }
 
-/* Take over a revocation or a roster that another program of this host has stored. Delete the file that records a
- * revocation if a newer roster lists the certificate again. */
+/* Load the revocation or the roster that another program of this host may have stored. If a newer roster lists the
+ * certificate again, delete the file that records the revocation. */
 static void check_files(struct revocation *r)
 {
 	const struct roster_mark stored = read_proof(r);

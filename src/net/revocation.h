@@ -1,14 +1,15 @@
 /* Finds out whether the cluster has revoked the certificate of this host, and remembers it.
  *
- * A refused connection alone proves nothing, because the node's roster, its list of the accepted certificates
- * (roster/roster.h), may be from before this host joined. So each node names the version of its roster in its answer to
- * a hello. The certificate is revoked if an authenticated node's roster lacks it, and is newer than every roster that
- * is known to list it. The host's own copy of the roster always lists it. A still newer roster that lists the
- * certificate ends the revocation. No clock is used.
+ * A node accepts the certificates in its roster (roster/roster.h). A refused connection alone proves nothing, because
+ * that roster may be from before this host joined. So each node names the version of its roster in its answer to a
+ * hello.
  *
- * The file "revoked" beside the host's key records the revocation, for restarts and for the other programs
- * of the host. It is one line: the generation and the version of the roster that lacks the certificate,
- * and the host's public key.
+ * The certificate is revoked if the roster of an authenticated node lacks it, and that roster is newer than every
+ * roster that is known to list it. The host's own copy of the roster always lists it. A still newer roster that lists
+ * the certificate ends the revocation. No clock is used.
+ *
+ * The file "revoked" beside the host's key records the revocation, for restarts and for the other programs of the host.
+ * It is one line: the generation and the version of the roster that lacks the certificate, and the host's public key.
  *
  * Thread: the loop's thread. */
 #ifndef RFS_NET_REVOCATION_H

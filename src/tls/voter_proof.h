@@ -1,10 +1,11 @@
 /* Lets a node accept voters that joined while the node was down, and so are missing from its roster of certificates.
  *
- * Only voters have the private key of the certificate authority, and removing a voter replaces the authority. So a peer
- * that has the key of the authority in this node's roster is a voter, and was not removed before that roster was
- * written. The peer proves this in each hello message: with the authority's key, it signs the text "raftfs voter "
- * followed by its own public key. A certificate would not be enough, because a learner keeps a valid one after its
- * removal. */
+ * Only voters have the private key of the certificate authority, and removing a voter replaces the authority. The
+ * node's roster names an authority. A peer that has this authority's private key is therefore a voter, and was not
+ * removed before the roster was written.
+ *
+ * The peer proves this in each hello message: with the authority's key, it signs the text "raftfs voter " followed by
+ * its own public key. A certificate would not be enough, because a learner keeps a valid one after its removal. */
 #ifndef RFS_TLS_VOTER_PROOF_H
 #define RFS_TLS_VOTER_PROOF_H
 

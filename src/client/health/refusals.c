@@ -69,8 +69,8 @@ int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 
 	if (node == 0 || !view_find(&v, id)->runs || tolerance_survives(&v, node, find_need(&v)))
 		return 0;
-	/* Allow the restart if waiting would not help: all voters run, and either every majority needs this node,
-	 * or the cluster is already unable to commit. */
+	/* Allow the restart if waiting would not help. That is so if all voters already run, and either no majority
+	 * exists without this node, or the cluster cannot commit even now. */
 	if (do_all_voters_run(&v) &&
 	    (!view_is_majority(&v, ~node) ||
 	     (v.leader == NULL && !tolerance_survives(&v, 0, NEED_COMMITS))))
@@ -78,9 +78,9 @@ int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 	return refuse(&v, id, "the cluster would stop during the restart", err);
 }
 
-/* Whether all voters would stop serving if the nodes in `removed` were gone. While one voter's data conflicts with the
- * others' (it has diverged), they serve only if a majority has the same data. A witness has no data, so it does not
- * count for that majority. */
+/* Whether all voters would stop serving if the nodes in `removed` were gone. While any voter is diverged (its data
+ * conflicts with that of the others), the voters serve only if a majority of them has the same data. A witness has no
+ * data, so it does not count for that majority. */
 static bool would_all_diverge(const struct view *v, node_set removed)
 {
 	unsigned voters = 0, agreeing = 0, diverged = 0;

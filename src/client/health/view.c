@@ -5,8 +5,9 @@
 #include <errno.h>
 #include <string.h>
 
-/* A node counts as behind if it lacks more committed entries than this. The limit applies only to a leader of an older
- * release, which does not report its commit index of some seconds ago (earlier_commit). */
+/* A node counts as behind if it lacks entries that were committed some seconds ago (earlier_commit). A leader of an
+ * older release does not report that index. With such a leader, a node is behind if it lacks more committed entries
+ * than this. */
 #define LAG_ENTRIES_MAX 10000u
 
 _Static_assert(WIRE_MEMBERS_MAX <= 8 * sizeof(node_set), "each member needs a bit");
@@ -30,8 +31,9 @@ const char *node_health_name(enum node_health health)
 
 /* ---- reports ---- */
 
-/* Whether a node that sends no health report receives messages from the member `m`. Since FS_VERSION_0_3, its status
- * then has the id of that member's process (`run`). Before, it only says whether the connection is up. */
+/* Whether the node with the status `st` receives messages from the member `m`. This is for older releases, which send
+ * no health report. From FS_VERSION_0_3 on, m->run (the id of the member's process) is set if messages arrive. An
+ * earlier status only says whether the connection is up. */
 static bool old_node_hears(const struct wire_status *st, const struct wire_member *m)
 {
 	return st->protocol_version >= FS_VERSION_0_3 && st->run != 0 ? m->run != 0 : m->up;
@@ -182,8 +184,10 @@ static bool is_behind(const struct view *v, const struct view_node *n)
 }
 
 /* Whether the node's data conflicts with that of the majority. A damaged store does not count, because it will be
- * repaired. For a member without a report, trust another node's finding that the two differ only if that node has a
- * leader, and so is in the majority. */
+ * repaired.
+ *
+ * If the node has no report, use `differs`. That flag says that the node's data differs from that of the node that sent
+ * the list of members. The flag counts only if that sender has a leader, because the sender is then in the majority. */
 static bool is_diverged(const struct view *v, const struct view_node *n)
 {
 	if (n->report.id != 0)
@@ -201,8 +205,9 @@ static enum node_health judge_silent_node(const struct view *v, const struct vie
 	               : NODE_DOWN;
 }
 
-/* Whether enough is known to judge the node's health. That normally needs its report. Older releases send none, so it
- * is also enough that the node is connected to the leader, and that one of the two has answered this host. */
+/* Whether enough is known to judge the node's health. That normally needs the node's report, but older releases send
+ * none. So it is also enough if the node is connected to the leader, and either the node or the leader has answered
+ * this host. */
 static bool is_known(const struct view *v, const struct view_node *n)
 {
 	for (const struct view_node *other = v->nodes; other < v->nodes + v->n; other++)

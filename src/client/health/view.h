@@ -16,10 +16,10 @@
 /* Whether a node can take writes, or the first reason why it cannot. */
 enum node_health {
 	NODE_WORKS,
-	/* No other node receives messages from this node. In addition, either its address refuses connections, or the
-	 * nodes without a report are too few to form a majority of their own. */
+	/* No other node receives messages from this node, and it is probably not just cut off from this host. Either
+	 * its address refuses connections, or the nodes without a report are too few to form a majority elsewhere. */
 	NODE_DOWN,
-	NODE_UNREACHABLE, /* this host has no report about the node, which may be working */
+	NODE_UNREACHABLE, /* no report has reached this host, but the node may be working */
 	NODE_CUT_OFF,     /* the node runs, but has no contact with the leader */
 	NODE_DISK_HANGS,
 	/* The node's store is damaged, so it cannot lead until it has received a Raft snapshot. */
@@ -85,8 +85,8 @@ static inline unsigned node_set_count(node_set nodes)
 
 /* ---- shortcuts that answer one question without a struct view ---- */
 
-/* Returns the status that has the best list of members: the leader's, or without a leader the one that
- * survey_membership() picks. */
+/* Returns the status from which to take the list of members. That is the leader's status. Without a leader,
+ * survey_membership() picks one. */
 const struct wire_status *view_members(const struct survey *s);
 enum node_health view_health_of(const struct survey *s, raft_id id);
 bool view_node_runs(const struct survey *s, raft_id id);

@@ -84,7 +84,7 @@ static void close_handles(void *ctx)
 {
 	struct shell *sh = shell_of(ctx);
 
-	/* Take the text about a revoked certificate away from the client, because revocation_stop() frees it. */
+	/* revocation_stop() frees the text that the client has borrowed, so clear the client's pointer first. */
 	client_set_revoked(sh->client, NULL);
 	revocation_stop(sh->revocation);
 	sh->revocation = NULL;
@@ -178,8 +178,8 @@ static void shell_on_node_list(void *ctx, const struct config_node *nodes, size_
 	client_list_nodes(sh->client, nodes, n);
 }
 
-/* If `to` is the public address of a node on this machine, connect to that node's listening address instead. Many
- * routers do not let a machine reach its own public address, and the client knows no other. */
+/* If `to` is the public address of a node on this machine, return that node's listening address instead. The client
+ * knows only public addresses, and many routers do not let a machine reach its own. */
 static struct client_dial bypass_nat(const struct shell *sh, struct client_dial to)
 {
 	for (size_t i = 0; i < sh->n_local; i++) {
