@@ -118,7 +118,7 @@ static void answer_client(struct replica *r, const struct raft_entry *e,
 	if (res->data_len > ETCD_RESULT_BYTES_MAX) /* see kept_results.h */
 		reply.result.data_len = 0;
 	if (res->err == RFS_EWAITING)
-		lock_waits_add(&r->lock_waits, c, reply.id, cmd, res);
+		lock_waits_add(r->lock_waits, c, reply.id, cmd, res);
 	else
 		client_reply_with(c, &reply);
 }
@@ -133,7 +133,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	struct fs_result res = {0};
 	int rc;
 
-	changed_objects_add(&r->clients.changed, core_store(r->core), e, cmd, core_now_ms(r->core));
+	clients_note_entry(r->clients, e, cmd);
 	rc = e->kind == RAFT_ENTRY_MIGRATED
 	             ? legacy_apply(core_store(r->core), e, err)
 	             : store_apply_entry(core_store(r->core), e, cmd, &res, err);
@@ -143,18 +143,18 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 		return 0;
 	if (sh->applied != NULL)
 		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? cmd : NULL, &res);
-	compaction_note_applied(&r->compaction, e->len);
+	compaction_note_applied(r->compaction, e->len);
 	lineage_note_applied(r->lineage, before, e);
 	if (e->kind == RAFT_ENTRY_VERSION)
 		replica_report_version(r);
 	if (e->kind == RAFT_ENTRY_COMMAND) {
 		core_follow_steady_clock(r->core);
 		space_note_applied(r->space, cmd->op);
-		lingering_note_applied(&r->lingering, cmd->op);
+		lingering_note_applied(r->lingering, cmd->op);
 		trimming_note_applied(r->trimming, cmd->op);
-		sessions_applied(&r->sessions, cmd, &res);
-		keepers_note_applied(&r->keepers, cmd->op);
-		kept_results_add(&r->kept_results, cmd->op, &res, core_now_ms(r->core));
+		sessions_applied(r->sessions, cmd, &res);
+		keepers_note_applied(r->keepers, cmd->op);
+		kept_results_add(r->kept_results, cmd->op, &res, core_now_ms(r->core));
 	}
 	answer_client(r, e, cmd, &res);
 	return 0;
@@ -234,7 +234,7 @@ static bool begin_group(struct replica *r)
 		a->fiber = fiber_new();
 	}
 	a->err.code = 0;
-	a->rc = tentative_judge_next(&r->tentative, &fate, &a->err);
+	a->rc = tentative_judge_next(r->tentative, &fate, &a->err);
 	if (a->rc == 0 && fate == DECISION_OPEN)
 		return false;
 	if (a->rc == 0)

@@ -18,6 +18,21 @@ struct postponed_item {
 	struct postponed_item *prev, *next;
 };
 
+struct postponed {
+	struct postponed_item *first;
+	size_t bytes;
+};
+
+struct postponed *postponed_new(void)
+{
+	return mem_zalloc(sizeof(struct postponed));
+}
+
+void postponed_free(struct postponed *p)
+{
+	free(p);
+}
+
 bool postponed_is_full(const struct postponed *p, size_t data_bytes)
 {
 	return data_bytes > SMALL_BYTES && p->bytes >= QUEUE_BYTES_MAX;

@@ -19,13 +19,10 @@ struct postponed_event {
 	struct replica_job *job;
 };
 
-struct postponed_item;
+struct postponed;
 
-/* All zeros: an empty queue. */
-struct postponed {
-	struct postponed_item *first;
-	size_t bytes;
-};
+struct postponed *postponed_new(void);
+void postponed_free(struct postponed *p); /* the queue must be empty */
 
 /* Whether the queue is too full for another message with `data_bytes` of contents. Small messages always fit,
  * because they count as unanswered requests of their client, and the shell limits those. */

@@ -28,16 +28,16 @@
 static void handle_notice(struct replica *r, const struct raft_notice *note)
 {
 	if (note->kind == RAFT_NOTE_CONF || note->kind == RAFT_NOTE_INSTALLED) {
-		members_conf_changed(&r->members);
+		members_conf_changed(r->members);
 	} else if (note->kind == RAFT_NOTE_CONF_COMMITTED &&
-	           members_conf_committed(&r->members, note->index)) {
+	           members_conf_committed(r->members, note->index)) {
 		r->send_status = true;
 	} else if (note->kind == RAFT_NOTE_REMOVED) {
-		r->members.removed = true;
+		members_note_removed(r->members);
 	} else if (note->kind == RAFT_NOTE_TRANSFER_END && note->text != NULL) {
-		members_transfer_failed(&r->members, note->text);
+		members_transfer_failed(r->members, note->text);
 	} else if (note->kind == RAFT_NOTE_LEADER && note->peer != 0) {
-		members_leader_elected(&r->members, note->peer);
+		members_leader_elected(r->members, note->peer);
 		reads_probe(r->reads);
 	}
 }
@@ -47,13 +47,13 @@ static void stop_leading(struct replica *r)
 	changes_fail_all(r->changes, RFS_EUNKNOWN);
 	gate_close(r->gate);
 	leases_clear(r->leases);
-	readers_clear(&r->readers);
-	tentative_clear(&r->tentative);
-	keepers_clear(&r->keepers);
-	lingering_clear(&r->lingering);
-	writers_clear(&r->writers);
-	lock_waits_fail_all(&r->lock_waits, RFS_ENOTLEADER);
-	members_fail_all(&r->members, RFS_ENOTLEADER);
+	readers_clear(r->readers);
+	tentative_clear(r->tentative);
+	keepers_clear(r->keepers);
+	lingering_clear(r->lingering);
+	writers_clear(r->writers);
+	lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
+	members_fail_all(r->members, RFS_ENOTLEADER);
 }
 
 static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
@@ -65,14 +65,14 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 	for (size_t i = 0; i < out->n_reads; i++)
 		reads_on_ready(r->reads, &out->reads[i]);
 	if (was != RAFT_LEADER && core_leads(r->core)) {
-		sessions_begin(&r->sessions);
-		writers_begin(&r->writers, core_now_ms(r->core));
+		sessions_begin(r->sessions);
+		writers_begin(r->writers, core_now_ms(r->core));
 		r->send_status = true; /* changes wait for mounts to report to the new leader */
 	} else if (was == RAFT_LEADER && !core_leads(r->core)) {
 		stop_leading(r); /* for a damaged leader, in the step of repair_begin() */
 	}
 	for (size_t i = 0; i < out->n_snapshot_to; i++)
-		snapshots_start(&r->snapshots, out->snapshot_to[i]);
+		snapshots_start(r->snapshots, out->snapshot_to[i]);
 }
 
 static void on_change(void *ctx, const struct store_change *c)
@@ -80,7 +80,7 @@ static void on_change(void *ctx, const struct store_change *c)
 	struct replica *r = ctx;
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	events_add(&r->events, c);
+	events_add(r->events, c);
 }
 
 static void on_lock(void *ctx, const struct store_lock_news *news)
@@ -88,7 +88,7 @@ static void on_lock(void *ctx, const struct store_lock_news *news)
 	struct replica *r = ctx;
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	lock_waits_notify(&r->lock_waits, news);
+	lock_waits_notify(r->lock_waits, news);
 }
 
 void replica_stop_serving(struct replica *r)
@@ -96,31 +96,31 @@ void replica_stop_serving(struct replica *r)
 	const bool has_just_diverged = core_is_diverged(r->core) && !r->was_diverged;
 
 	r->was_diverged = core_is_diverged(r->core);
-	if (!repair_begin(&r->repair) && !has_just_diverged)
+	if (!repair_begin(r->repair) && !has_just_diverged)
 		return;
 	reads_fail_all(r->reads, RFS_ENOTLEADER);
 	reads_catch_up_again(r->reads);
-	long_reads_fail_all(&r->long_reads, RFS_ESHUTDOWN);
-	backups_end_all(&r->backups, RFS_EBUSYLIMIT,
+	long_reads_fail_all(r->long_reads, RFS_ESHUTDOWN);
+	backups_end_all(r->backups, RFS_EBUSYLIMIT,
 	                replica_is_damaged(r) ? CHUNKS_DAMAGED : "this node has diverged");
-	snapshots_end_all(&r->snapshots);
+	snapshots_end_all(r->snapshots);
 }
 
 static void on_installed(void *ctx, const struct raft_conf *conf)
 {
 	struct replica *r = ctx;
 
-	compaction_reset(&r->compaction);
-	scrubbing_reset(&r->scrubbing);
+	compaction_reset(r->compaction);
+	scrubbing_reset(r->scrubbing);
 	lineage_note_store(r->lineage);
-	if (repair_end(&r->repair)) {
-		checking_repeat_soon(&r->checking);
+	if (repair_end(r->repair)) {
+		checking_repeat_soon(r->checking);
 		comparison_note_repair(r->comparison);
 	}
 	if (conf != NULL)
 		incarnations_update(r->incarnations, conf);
 	replica_report_version(r);
-	events_begin(&r->events);
+	events_begin(r->events);
 }
 
 /* ---- start ---- */
@@ -132,7 +132,7 @@ static int open_store(struct replica *r, const struct wal_recovered *rec, struct
 	int rc = core_open_store(r->core, &damage);
 
 	if (rc == 0 && core_applied(r->core) >= rec->base.index) {
-		checking_begin(&r->checking);
+		checking_begin(r->checking);
 		return 0;
 	}
 	if (rc == 0) {
@@ -257,10 +257,9 @@ static void set_defaults(struct replica_opts *o)
 		o->log.ops = &file_ops_posix;
 }
 
-static void make_parts(struct replica *r, const struct replica_shell *shell)
+static void make_core(struct replica *r, const struct replica_shell *shell)
 {
 	const struct replica_opts *o = &r->opts;
-	struct core *core = r->core = core_new(o, shell, &r->store_opts, on_step, r);
 
 	r->store_opts = (struct store_opts){.version_max = o->protocol_version_max,
 	                                    .memory_bytes = o->memory_bytes -
@@ -272,58 +271,64 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	                                    .on_slice_end = replica_end_slice,
 	                                    .slice_records = o->slice_records,
 	                                    .ctx = r};
-	r->clients = (struct clients){.core = core};
-	r->keepers = (struct keepers){.core = core};
-	r->leases = leases_new(core, &r->keepers);
-	r->gate = gate_new(core, r->leases, &r->keepers);
-	r->readers = (struct readers){.core = core, .leases = r->leases};
-	r->grants = (struct grants){
-	        .core = core, .leases = r->leases, .readers = &r->readers, .gate = r->gate};
-	r->tentative = (struct tentative){.core = core, .leases = r->leases};
-	r->changes = changes_new(core, r->gate, &r->grants, &r->tentative);
-	r->sessions = (struct sessions){.core = core, .changes = r->changes};
-	r->long_reads = (struct long_reads){.core = core};
-	r->reads = reads_new(core, &r->grants, &r->sessions, &r->long_reads, &r->tentative);
-	r->lock_waits = (struct lock_waits){.core = core};
-	r->space = space_new(core, r->changes, &r->sessions, &r->opts);
-	r->slow_disk = slow_disk_new(core, r->space);
-	r->lingering = (struct lingering){.core = core, .changes = r->changes, .space = r->space};
-	r->trimming = trimming_new(core, r->changes, r->space);
-	r->snapshots = (struct snapshots){.core = core, .changes = r->changes};
-	r->receiver = (struct receiver){
-	        .core = core, .store_opts = &r->store_opts, .installed = on_installed, .ctx = r};
-	r->backups = (struct backups){.core = core, .changes = r->changes};
-	r->compaction =
-	        (struct compaction){.core = core, .space = r->space, .snapshots = &r->snapshots};
-	r->scrubbing = (struct scrubbing){.core = core,
-	                                  .compaction = &r->compaction,
-	                                  .snapshots = &r->snapshots,
-	                                  .receiver = &r->receiver};
-	r->events = (struct events){.core = core};
+	r->core = core_new(o, shell, &r->store_opts, on_step, r);
+}
+
+/* No constructor can fail, or needs the log or the store. So all parts exist if the recovery fails. */
+static void make_parts(struct replica *r)
+{
+	struct core *core = r->core;
+
+	r->clients = clients_new(core);
+	r->events = events_new(core);
+	r->lock_waits = lock_waits_new(core);
+	r->mounts = mount_table_new(r->started_ms);
+	r->kept_results = kept_results_new();
+	r->writers = writers_new();
+	r->postponed = postponed_new();
+
+	r->keepers = keepers_new(core);
+	r->leases = leases_new(core, r->keepers);
+	r->gate = gate_new(core, r->leases, r->keepers);
+	r->readers = readers_new(core, r->leases);
+	r->grants = grants_new(core, r->leases, r->readers, r->gate);
+	r->tentative = tentative_new(core, r->leases);
+
+	r->changes = changes_new(core, r->gate, r->grants, r->tentative);
+	r->sessions = sessions_new(core, r->changes);
+	r->long_reads = long_reads_new(core);
+	r->reads = reads_new(core, r->grants, r->sessions, r->long_reads, r->tentative);
+
 	r->incarnations = incarnations_new(core);
-	r->checking = (struct checking){.core = core};
-	r->repair = (struct repair){.core = core,
-	                            .changes = r->changes,
-	                            .snapshots = &r->snapshots,
-	                            .receiver = &r->receiver,
-	                            .incarnations = r->incarnations};
-	r->lineage_file = (struct lineage_file){.core = core};
-	r->lineage = lineage_new(core, &r->lineage_file.records);
-	r->comparison = comparison_new(core, &r->lineage_file, r->lineage, &r->checking,
+	r->members = members_new(core, r->incarnations);
+	r->addresses = addresses_new(core, r->incarnations, r->members);
+	r->settings = settings_new(core, r->changes, r->incarnations);
+	if (core_shell(core)->keyring != NULL) {
+		r->trust = trust_new(core);
+		r->registrar = registrar_new(core, r->changes, r->members, r->trust);
+	}
+	r->roster_requests = roster_requests_new(core, r->trust, r->registrar, r->settings);
+
+	r->space = space_new(core, r->changes, r->sessions, &r->opts);
+	r->slow_disk = slow_disk_new(core, r->space);
+	r->snapshots = snapshots_new(core, r->changes);
+	r->receiver = receiver_new(core, &r->store_opts, on_installed, r);
+	r->backups = backups_new(core, r->changes);
+	r->compaction = compaction_new(core, r->space, r->snapshots);
+	r->scrubbing = scrubbing_new(core, r->compaction, r->snapshots, r->receiver);
+	r->repair = repair_new(core, r->changes, r->snapshots, r->receiver, r->incarnations);
+
+	r->lingering = lingering_new(core, r->changes, r->space);
+	r->trimming = trimming_new(core, r->changes, r->space);
+
+	r->checking = checking_new(core);
+	r->lineage_file = lineage_file_new(core);
+	r->lineage = lineage_new(core, lineage_file_records(r->lineage_file));
+	r->comparison = comparison_new(core, r->lineage_file, r->lineage, r->checking,
 	                               replica_get_health, r);
 	r->peer_health = peer_health_new(core);
-	r->members = (struct members){.core = core, .incarnations = r->incarnations};
-	r->addresses = addresses_new(core, r->incarnations, &r->members);
 	r->runs = runs_new(core);
-	r->settings = (struct settings){
-	        .core = core, .changes = r->changes, .incarnations = r->incarnations};
-	r->trust = shell->keyring != NULL ? trust_new(core) : NULL;
-	r->registrar = (struct registrar){
-	        .core = core, .changes = r->changes, .members = &r->members, .trust = r->trust};
-	r->roster_requests = (struct roster_requests){.core = core,
-	                                              .trust = r->trust,
-	                                              .registrar = &r->registrar,
-	                                              .settings = &r->settings};
+	r->last_change = last_change_new(core);
 }
 
 static int recover(struct replica *r, struct rfs_err *err)
@@ -342,17 +347,17 @@ static int recover(struct replica *r, struct rfs_err *err)
 	if (rc == 0)
 		rc = get_conf(r, state, err);
 	if (rc == 0) {
-		events_begin(&r->events);
+		events_begin(r->events);
 		log_recovered(r, &rec);
 		r->opts.raft.incarnation = rec.identity.incarnation;
 		state->applied = core_applied(r->core);
 		state->commit = rec.commit;
 		reads_set_saved_commit(r->reads, rec.commit);
-		r->tentative.recovered = rec.commit;
+		tentative_set_recovered(r->tentative, rec.commit);
 		rc = core_start(r->core, &rec, state, err);
 	}
 	free(state);
-	return rc == 0 ? repair_check_possible(&r->repair, err) : rc;
+	return rc == 0 ? repair_check_possible(r->repair, err) : rc;
 }
 
 int replica_open(struct replica **out, const struct replica_opts *opts,
@@ -366,10 +371,10 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	RFS_MAGIC_SET(r, REPLICA_MAGIC);
 	r->opts = *opts;
 	set_defaults(&r->opts);
-	make_parts(r, shell);
+	make_core(r, shell);
 	core_set_time(r->core, mono_ns, date_ns);
 	r->started_ms = core_now_ms(r->core);
-	r->mounts.began_ms = r->started_ms;
+	make_parts(r);
 	rc = recover(r, err);
 	if (rc != 0) {
 		core_stop(r->core);
@@ -379,12 +384,12 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	*out = r;
 	store_find_set_aside(core_store(r->core), set_aside, sizeof(set_aside));
 	r->had_set_aside = set_aside[0] != '\0';
-	lineage_file_load(&r->lineage_file);
+	lineage_file_load(r->lineage_file);
 	lineage_note_store(r->lineage);
 	incarnations_begin(r->incarnations);
 	comparison_begin(r->comparison);
 	replica_report_version(r);
-	members_conf_changed(&r->members);
+	members_conf_changed(r->members);
 	return 0;
 }
 
@@ -394,12 +399,12 @@ static void end_requests(struct replica *r)
 {
 	/* End waiting requests with an error, so that the clients try another node at once. */
 	changes_fail_all(r->changes, RFS_EUNKNOWN);
-	lock_waits_fail_all(&r->lock_waits, RFS_ESHUTDOWN);
+	lock_waits_fail_all(r->lock_waits, RFS_ESHUTDOWN);
 	reads_fail_all(r->reads, RFS_ESHUTDOWN);
-	long_reads_fail_all(&r->long_reads, RFS_ESHUTDOWN);
-	members_fail_all(&r->members, RFS_ESHUTDOWN);
-	backups_end_all(&r->backups, RFS_ESHUTDOWN, "the node is shutting down");
-	snapshots_end_all(&r->snapshots);
+	long_reads_fail_all(r->long_reads, RFS_ESHUTDOWN);
+	members_fail_all(r->members, RFS_ESHUTDOWN);
+	backups_end_all(r->backups, RFS_ESHUTDOWN, "the node is shutting down");
+	snapshots_end_all(r->snapshots);
 }
 
 void replica_stop(struct replica *r)
@@ -409,40 +414,69 @@ void replica_stop(struct replica *r)
 	if (core_store(r->core) != NULL) /* a job that frees disk space or scrubs could take long */
 		store_reclaim_stop(core_store(r->core));
 	(void)reads_save_commit(r->reads, true);
-	lineage_file_save_now(&r->lineage_file);
+	lineage_file_save_now(r->lineage_file);
 	core_stop(r->core);
+}
+
+/* In the reverse order of make_parts(), so that each part is freed before those that it uses. */
+static void free_parts(struct replica *r)
+{
+	last_change_free(r->last_change);
+	runs_free(r->runs);
+	peer_health_free(r->peer_health);
+	comparison_free(r->comparison);
+	lineage_free(r->lineage);
+	lineage_file_free(r->lineage_file);
+	checking_free(r->checking);
+
+	trimming_free(r->trimming);
+	lingering_free(r->lingering);
+
+	repair_free(r->repair);
+	scrubbing_free(r->scrubbing);
+	compaction_free(r->compaction);
+	backups_free(r->backups);
+	receiver_free(r->receiver);
+	snapshots_free(r->snapshots);
+	slow_disk_free(r->slow_disk);
+	space_free(r->space);
+
+	roster_requests_free(r->roster_requests);
+	registrar_free(r->registrar);
+	trust_free(r->trust);
+	settings_free(r->settings);
+	addresses_free(r->addresses);
+	members_free(r->members);
+	incarnations_free(r->incarnations);
+
+	reads_free(r->reads);
+	long_reads_free(r->long_reads);
+	sessions_free(r->sessions);
+	changes_free(r->changes);
+
+	tentative_free(r->tentative);
+	grants_free(r->grants);
+	readers_free(r->readers);
+	gate_free(r->gate);
+	leases_free(r->leases);
+	keepers_free(r->keepers);
+
+	postponed_free(r->postponed);
+	writers_free(r->writers);
+	kept_results_free(r->kept_results);
+	mount_table_free(r->mounts);
+	lock_waits_free(r->lock_waits);
+	events_free(r->events);
+	clients_free(r->clients);
 }
 
 void replica_free(struct replica *r, struct store **store)
 {
-	clients_disconnect(&r->clients);
+	clients_disconnect(r->clients);
 	replica_finish_entry(r);
 	end_requests(r);
 	stop_leading(r);
-	mount_table_clear(&r->mounts);
-	trust_free(r->trust);
-	free(r->addresses);
-	free(r->runs);
-	free(r->peer_health);
-	free(r->comparison);
-	free(r->lineage);
-	lineage_file_clear(&r->lineage_file);
-	checking_close(&r->checking);
-	free(r->incarnations);
-	events_clear(&r->events);
-	receiver_clear(&r->receiver);
-	trimming_free(r->trimming);
-	free(r->slow_disk);
-	space_free(r->space);
-	session_table_clear(&r->sessions.table);
-	ending_leases_clear(&r->sessions.ending);
-	free(r->reads);
-	kept_results_expire(&r->kept_results, UINT64_MAX);
-	changes_free(r->changes);
-	grants_clear(&r->grants);
-	gate_free(r->gate);
-	free(r->leases);
-	clients_clear(&r->clients);
+	free_parts(r);
 	core_free(r->core, store);
 	replica_free_applier(r);
 	free(r);

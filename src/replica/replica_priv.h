@@ -1,90 +1,113 @@
-/* The struct replica, and its parts: one for each header below. Four files pass events between the
- * parts: replica.c (start, stop, and what parts report to each other), request.c (messages from
- * clients and nodes), apply.c (committed entries) and turn.c (the steps of a turn). A part knows only
- * the parts that make_parts() gives it.
+/* struct replica, which owns the parts of a replica. Five files pass events between the parts: replica.c (start,
+ * stop, and what parts report to each other), request.c (messages from clients and nodes), apply.c (committed
+ * entries), turn.c (the other steps of a turn of the event loop) and status.c (status and metrics).
  *
- * Most parts are members of this struct. make_parts() sets their pointers to the parts that they use, and
- * all their other fields begin as zeros. The other parts keep their struct private, and have a constructor. */
+ * Every part is opaque: its struct is in its .c file. Its constructor, PART_new(), takes the parts that it uses,
+ * and it knows no others. make_parts() in replica.c creates the parts in the order of the members below, so a part
+ * can use only those above it. free_parts() calls each PART_free() in the reverse order.
+ *
+ * Plain values, such as struct session_table or struct digests, are not parts. Their structs are public, begin as
+ * zeros, and are embedded in their owner. */
 #ifndef RFS_REPLICA_REPLICA_PRIV_H
 #define RFS_REPLICA_REPLICA_PRIV_H
 
 #include "../base/log.h"
-#include "members/addresses.h"
-#include "disk/backups.h"
 #include "agreement/checking.h"
-#include "disk/compaction.h"
 #include "agreement/comparison.h"
-#include "clients/events.h"
-#include "members/incarnations.h"
-#include "clients/kept_results.h"
 #include "agreement/last_change.h"
-#include "expiry/lingering.h"
-#include "clients/lock_waits.h"
-#include "members/members.h"
-#include "clients/mount_table.h"
-#include "leases/readers.h"
-#include "requests/reads.h"
-#include "disk/receiver.h"
-#include "disk/repair.h"
-#include "members/roster_requests.h"
+#include "agreement/lineage.h"
+#include "agreement/lineage_file.h"
 #include "agreement/peer_health.h"
 #include "agreement/runs.h"
+#include "clients/client.h"
+#include "clients/events.h"
+#include "clients/kept_results.h"
+#include "clients/lock_waits.h"
+#include "clients/mount_table.h"
+#include "clients/writers.h"
+#include "core/core.h"
+#include "disk/backups.h"
+#include "disk/compaction.h"
+#include "disk/receiver.h"
+#include "disk/repair.h"
 #include "disk/scrubbing.h"
-#include "requests/sessions.h"
-#include "members/settings.h"
 #include "disk/slow_disk.h"
 #include "disk/snapshots.h"
 #include "disk/space.h"
+#include "expiry/lingering.h"
 #include "expiry/trimming.h"
-#include "clients/writers.h"
+#include "leases/gate.h"
+#include "leases/grants.h"
+#include "leases/keepers.h"
+#include "leases/leases.h"
+#include "leases/readers.h"
+#include "leases/tentative.h"
+#include "members/addresses.h"
+#include "members/incarnations.h"
+#include "members/members.h"
+#include "members/registrar.h"
+#include "members/roster_requests.h"
+#include "members/settings.h"
+#include "members/trust.h"
 #include "postponed.h"
+#include "requests/changes.h"
+#include "requests/long_reads.h"
+#include "requests/reads.h"
+#include "requests/sessions.h"
 
 #define REPLICA_MAGIC 0x7265706cu
 
 struct replica {
 	uint32_t magic;
 	struct core *core;
-	struct incarnations *incarnations;
-	struct members members;
-	struct addresses *addresses;
-	struct runs *runs;
-	struct clients clients;
-	struct keepers keepers;
+
+	struct clients *clients;
+	struct events *events;
+	struct lock_waits *lock_waits;
+	struct mount_table *mounts;
+	struct kept_results *kept_results;
+	struct writers *writers;
+	struct postponed *postponed;
+
+	struct keepers *keepers;
 	struct leases *leases;
-	struct readers readers;
 	struct gate *gate;
-	struct grants grants;
-	struct tentative tentative;
+	struct readers *readers;
+	struct grants *grants;
+	struct tentative *tentative;
+
 	struct changes *changes;
+	struct sessions *sessions;
+	struct long_reads *long_reads;
 	struct reads *reads;
-	struct long_reads long_reads;
-	struct sessions sessions;
-	struct lock_waits lock_waits;
-	struct settings settings;
+
+	struct incarnations *incarnations;
+	struct members *members;
+	struct addresses *addresses;
+	struct settings *settings;
+	struct trust *trust; /* NULL: the cluster does not manage its certificates */
+	struct registrar *registrar; /* NULL without `trust` */
+	struct roster_requests *roster_requests;
+
 	struct space *space;
 	struct slow_disk *slow_disk;
-	struct lingering lingering;
+	struct snapshots *snapshots;
+	struct receiver *receiver;
+	struct backups *backups;
+	struct compaction *compaction;
+	struct scrubbing *scrubbing;
+	struct repair *repair;
+
+	struct lingering *lingering;
 	struct trimming *trimming;
-	struct snapshots snapshots;
-	struct receiver receiver;
-	struct backups backups;
-	struct compaction compaction;
-	struct scrubbing scrubbing;
-	struct checking checking;
-	struct repair repair;
-	struct lineage_file lineage_file;
+
+	struct checking *checking;
+	struct lineage_file *lineage_file;
 	struct lineage *lineage;
 	struct comparison *comparison;
 	struct peer_health *peer_health;
-	struct events events;
-	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
-	struct registrar registrar;  /* not used without `trust` */
-	struct roster_requests roster_requests;
-	struct mount_table mounts;
-	struct kept_results kept_results;
-	struct writers writers;
-	struct last_change last_change;
-	struct postponed postponed;
+	struct runs *runs;
+	struct last_change *last_change;
 
 	struct store_opts store_opts;
 	struct replica_opts opts; /* `dir` is not valid */

@@ -30,14 +30,14 @@ static int check_addresses(const struct replica *r, raft_id sender, raft_id from
 static void handle_snapshot_message(struct replica *r, const struct wire_message *m)
 {
 	if (core_is_mid_entry(r->core))
-		postponed_add(&r->postponed,
+		postponed_add(r->postponed,
 		              (struct postponed_event){POSTPONED_SNAPSHOT, .message = *m});
 	else if (m->type == FRAME_SNAPSHOT)
-		receiver_handle(&r->receiver, m->snapshot);
+		receiver_handle(r->receiver, m->snapshot);
 	else if (m->snapshot_ack->is_damaged)
-		repair_take_report(&r->repair, m->snapshot_ack);
+		repair_take_report(r->repair, m->snapshot_ack);
 	else
-		snapshots_handle_ack(&r->snapshots, m->snapshot_ack);
+		snapshots_handle_ack(r->snapshots, m->snapshot_ack);
 }
 
 int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
@@ -121,7 +121,7 @@ void replica_lost_node(struct replica *r, raft_id id)
 
 void replica_set_revoked(struct replica *r, bool revoked)
 {
-	r->members.revoked = revoked;
+	members_set_revoked(r->members, revoked);
 }
 
 /* ---- addresses ---- */
@@ -207,7 +207,7 @@ bool replica_is_clone(const struct replica *r)
 struct replica_client *replica_add_client(struct replica *r, void *link, enum fs_right right,
                                           uint64_t id, const char *name)
 {
-	return client_add(&r->clients, r, link, right, id, name);
+	return client_add(r->clients, r, link, right, id, name);
 }
 
 void replica_lost_client(struct replica_client *c)
@@ -216,31 +216,31 @@ void replica_lost_client(struct replica_client *c)
 
 	if (core_is_mid_entry(r->core)) {
 		c->link = NULL;
-		postponed_add(&r->postponed,
+		postponed_add(r->postponed,
 		              (struct postponed_event){POSTPONED_LOST_CLIENT, .client = c});
 		return;
 	}
-	lock_waits_client_lost(&r->lock_waits, c);
-	events_client_lost(&r->events, c);
-	backups_client_lost(&r->backups, c);
-	mount_table_conn_lost(&r->mounts, c);
+	lock_waits_client_lost(r->lock_waits, c);
+	events_client_lost(r->events, c);
+	backups_client_lost(r->backups, c);
+	mount_table_conn_lost(r->mounts, c);
 	client_lost(c);
 }
 
 bool replica_get_value(struct replica_client *c, uint64_t request, uint64_t ino, uint64_t offset,
                        uint64_t len, struct buf *out)
 {
-	return long_reads_get_value(&c->replica->long_reads, c, request, ino, offset, len, out);
+	return long_reads_get_value(c->replica->long_reads, c, request, ino, offset, len, out);
 }
 
 void replica_release_values(struct replica_client *c, uint64_t request)
 {
-	long_reads_release_values(&c->replica->long_reads, c, request);
+	long_reads_release_values(c->replica->long_reads, c, request);
 }
 
 bool replica_take_result(struct replica *r, raft_index index, struct buf *out)
 {
-	return kept_results_take(&r->kept_results, index, out);
+	return kept_results_take(r->kept_results, index, out);
 }
 
 /* Whether the request names a session if its operation needs one, and none if it must not. */
@@ -270,7 +270,7 @@ static bool is_foreign_session(const struct replica *r, const struct replica_cli
                                uint64_t session)
 {
 	if (is_reader(c))
-		return session != 0 && !readers_owns_session(&r->readers, c, session);
+		return session != 0 && !readers_owns_session(r->readers, c, session);
 	return store_session_is_foreign(core_store(r->core), session, client_caller(c));
 }
 
@@ -297,7 +297,7 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		return RFS_ENOTLEADER;
 	rc = fs_op_fits(&q->op, store_version(core_store(r->core)))
 	             ? 0
-	             : settings_check_version(&r->settings, fs_op_version(&q->op));
+	             : settings_check_version(r->settings, fs_op_version(&q->op));
 	if (rc == -EOPNOTSUPP &&
 	    log_limit_allows(&r->unknown_ops, "messages about unknown operations"))
 		log_warn("%s: refused operation %u with flags %x, which the cluster's protocol "
@@ -313,7 +313,7 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 	if (r->opts.accepts_plain && may_restrict(&q->op))
 		return -EPERM;
 	/* A change that is rejected because of full disks also keeps the session open. */
-	sessions_heard(&r->sessions, q->session);
+	sessions_heard(r->sessions, q->session);
 	rc = space_check_change(r->space, q, history_makes_room, r->trimming);
 	if (rc == -ENOSPC)
 		trimming_explain_refusal(r->trimming);
@@ -321,7 +321,7 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		rc = changes_add(r->changes, c, q);
 	if (rc != 0)
 		return rc;
-	sessions_note_proposed(&r->sessions, q->session, q->seq);
+	sessions_note_proposed(r->sessions, q->session, q->seq);
 	return 0;
 }
 
@@ -357,7 +357,7 @@ static int check_role(struct replica *r, struct replica_client *c, struct wire_r
 	if (!core_leads(r->core))
 		return RFS_ENOTLEADER;
 	q->origin.caller = readers_session_owner(c);
-	return readers_check_change(&r->readers, c, q);
+	return readers_check_change(r->readers, c, q);
 }
 
 /* The result has no index, because a client with local reads would refuse older states. */
@@ -372,7 +372,7 @@ static void answer_about_writers(struct replica *r, struct replica_client *c,
 	};
 	struct buf out = {0};
 	int rc = !core_is_up_to_date(r->core) ? RFS_EBUSYLIMIT
-	                                      : writers_handle(&r->writers, &context, &q->op, &out);
+	                                      : writers_handle(r->writers, &context, &q->op, &out);
 
 	if (rc != 0)
 		client_refuse(c, q->id, rc);
@@ -399,18 +399,18 @@ static void handle_request(struct replica *r, struct replica_client *c,
 	if (rc == 0)
 		rc = check_role(r, c, q);
 	if ((rc == 0 || rc == -EOPNOTSUPP) && !q->local &&
-	    settings_delays_request(&r->settings, &q->op))
+	    settings_delays_request(r->settings, &q->op))
 		rc = RFS_EBUSYLIMIT;
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
-		lock_waits_await(&r->lock_waits, c, q);
+		lock_waits_await(r->lock_waits, c, q);
 	} else if (rc == 0 && writers_is_message(&q->op)) {
 		answer_about_writers(r, c, q);
 	} else if (rc == 0 && q->op.kind == FS_OP_IN_USE) {
-		lingering_handle_report(&r->lingering, c, q);
+		lingering_handle_report(r->lingering, c, q);
 	} else if (rc == 0 && !fs_op_is_write(q->op.kind)) {
 		if (!q->local)
 			reads_add(r->reads, c, q);
-		else if (members_is_removed(&r->members) || /* it receives no changes any more */
+		else if (members_is_removed(r->members) || /* it receives no changes any more */
 		         seen_check_differs(&c->seen))
 			client_refuse(c, q->id, RFS_ENOTLEADER);
 		else
@@ -437,7 +437,7 @@ static void handle_keep_alive(struct replica *r, struct replica_client *c, uint6
 	reply.expired = is_foreign_session(r, c, session) ||
 	                !store_session_has_client(core_store(r->core), session);
 	if (!reply.expired)
-		sessions_heard(&r->sessions, session);
+		sessions_heard(r->sessions, session);
 	if (!reply.expired && client_caller(c).id != 0 && !core_is_mid_entry(r->core) &&
 	    store_version(core_store(r->core)) >= FS_VERSION_0_2 &&
 	    store_session_caller(core_store(r->core), session) == 0)
@@ -451,17 +451,17 @@ static void suspend_node(struct replica *r, struct replica_client *c, const stru
 	uint64_t ms = ask->period_ms;
 
 	if (!r->opts.allow_suspend) {
-		members_reply(&r->members, c, ask->id, -EPERM,
+		members_reply(r->members, c, ask->id, -EPERM,
 		              "node %llu may not be suspended: its configuration does not have "
 		              "[debug] allow_suspend = true",
 		              ull(core_id(r->core)));
 	} else if (ms == 0 || ms > SUSPEND_MS_MAX) {
-		members_reply(&r->members, c, ask->id, -EINVAL,
+		members_reply(r->members, c, ask->id, -EINVAL,
 		              "a node can be suspended for 1 ms to %u s, not for %llu ms",
 		              SUSPEND_MS_MAX / 1000, ull(ms));
 	} else {
 		log_warn("an operator has suspended this node for %llu ms", ull(ms));
-		members_reply(&r->members, c, ask->id, 0, "node %llu is suspended for %llu ms",
+		members_reply(r->members, c, ask->id, 0, "node %llu is suspended for %llu ms",
 		              ull(core_id(r->core)), ull(ms));
 		r->resume_ms = core_now_ms(r->core) + ms;
 		core_suspend(r->core, true);
@@ -477,7 +477,7 @@ static const char *host_of(const struct replica *r, struct replica_client *c)
 static void take_mount_report(struct replica *r, struct replica_client *c,
                               const struct wire_mount *report)
 {
-	if (!mount_table_take_report(&r->mounts, c, host_of(r, c), report, core_now_ms(r->core)) &&
+	if (!mount_table_take_report(r->mounts, c, host_of(r, c), report, core_now_ms(r->core)) &&
 	    log_limit_allows(&r->unlisted_mounts, "messages about too many mounts"))
 		log_warn("%s: 'raftctl status' will not show this mount: a node lists %u mounts, "
 		         "and "
@@ -491,7 +491,7 @@ static void send_mounts(struct replica *r, struct replica_client *c, uint64_t re
 	struct wire_admin_reply reply = {.id = request};
 	struct buf list = {0};
 
-	mount_table_put_list(&r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL,
+	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL,
 	                     client_has_right(c, FS_RIGHT_ADMIN) ? NULL : host_of(r, c),
 	                     core_now_ms(r->core), &list);
 	reply.roster = list.data;
@@ -511,11 +511,11 @@ static void change_members(struct replica *r, struct replica_client *c,
 
 	ask.is_witness = h != NULL ? h->is_witness : ask.is_witness || c->witness != 0;
 	if (ask.kind == WIRE_ADMIN_ADD && ask.is_witness && core_leads(r->core))
-		rc = settings_check_version(&r->settings, FS_VERSION_0_4);
+		rc = settings_check_version(r->settings, FS_VERSION_0_4);
 	if (rc != 0)
-		members_reply(&r->members, c, ask.id, rc, ROSTER_WITNESS_NEEDS_UPGRADE);
+		members_reply(r->members, c, ask.id, rc, ROSTER_WITNESS_NEEDS_UPGRADE);
 	else
-		members_handle(&r->members, c, &ask);
+		members_handle(r->members, c, &ask);
 }
 
 static void handle_admin(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
@@ -527,11 +527,11 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 	client_begin_request(c);
 	if (client_check_right(c, FS_RIGHT_ADMIN, "administration") != 0)
 		members_reply(
-		        &r->members, c, ask->id, -EACCES,
+		        r->members, c, ask->id, -EACCES,
 		        "permission denied: this needs an admin certificate (--cert FILE --key "
 		        "FILE)");
-	else if (ask->kind == WIRE_ADMIN_TRANSFER && repair_is_needed_by(&r->repair, ask->member))
-		members_reply(&r->members, c, ask->id, -EINVAL,
+	else if (ask->kind == WIRE_ADMIN_TRANSFER && repair_is_needed_by(r->repair, ask->member))
+		members_reply(r->members, c, ask->id, -EINVAL,
 		              "node %llu cannot lead, because its store is damaged",
 		              ull(ask->member));
 	else if (ask->kind == WIRE_ADMIN_SUSPEND)
@@ -561,7 +561,7 @@ static void send_status(struct replica *r, struct replica_client *c,
 	struct wire_status st = {.id = q->id, .seen = check_seen(r, &c->seen, q)};
 
 	replica_get_status(r, &st);
-	last_change_get_status(&r->last_change, r->core, client_has_right(c, FS_RIGHT_ADMIN), &st);
+	last_change_get_status(r->last_change, client_has_right(c, FS_RIGHT_ADMIN), &st);
 	if (sh->backup_report != NULL)
 		sh->backup_report(sh->ctx, &st.backup);
 	client_send(c, &(struct wire_message){.type = FRAME_STATUS, .status = &st});
@@ -573,7 +573,7 @@ static bool answer_about_certs(struct replica *r, struct replica_client *c,
                                const struct wire_message *m)
 {
 	if (m->type == FRAME_ADMIN)
-		return roster_requests_answer_admin(&r->roster_requests, c, m->admin);
+		return roster_requests_answer_admin(r->roster_requests, c, m->admin);
 	if (m->type != FRAME_RENEWAL || r->trust == NULL)
 		return false;
 	trust_answer_renewal(r->trust, c, m->renewal);
@@ -598,7 +598,7 @@ static bool answer_witness(struct replica *r, struct replica_client *c,
 		client_refuse(c, m->request->id, -EACCES);
 	} else if (m->type == FRAME_ADMIN) {
 		client_begin_request(c);
-		members_reply(&r->members, c, m->admin->id, -EACCES,
+		members_reply(r->members, c, m->admin->id, -EACCES,
 		              "permission denied: " CERT_WITNESS_REFUSAL);
 	}
 	return true;
@@ -617,12 +617,12 @@ static bool needs_whole_entries(const struct wire_message *m)
 static void postpone_request(struct replica *r, struct replica_client *c,
                              const struct wire_message *m)
 {
-	if (m->type == FRAME_REQUEST && postponed_is_full(&r->postponed, m->request->op_len)) {
+	if (m->type == FRAME_REQUEST && postponed_is_full(r->postponed, m->request->op_len)) {
 		client_begin_request(c);
 		client_refuse(c, m->request->id, RFS_EBUSYLIMIT);
 		return;
 	}
-	postponed_add(&r->postponed, (struct postponed_event){POSTPONED_REQUEST, c, .message = *m});
+	postponed_add(r->postponed, (struct postponed_event){POSTPONED_REQUEST, c, .message = *m});
 }
 
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,
@@ -650,10 +650,10 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 			return 0;
 		if (seen_check_differs(&c->seen) && !m->watch->stop)
 			return 0;
-		return events_handle(&r->events, c, m->watch, reads_was_current(r->reads), err);
+		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:
-		backups_handle(&r->backups, c, m->backup,
-		               receiver_is_busy(&r->receiver) || core_is_witness(r->core));
+		backups_handle(r->backups, c, m->backup,
+		               receiver_is_busy(r->receiver) || core_is_witness(r->core));
 		return 0;
 	case FRAME_RAFT:
 	case FRAME_SNAPSHOT:
@@ -682,7 +682,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 
 void replica_enroll(struct replica *r, const struct replica_enrollment *e, struct buf *out)
 {
-	roster_requests_enroll(&r->roster_requests, e, out);
+	roster_requests_enroll(r->roster_requests, e, out);
 }
 
 /* ---- jobs, and postponed events ---- */
@@ -690,7 +690,7 @@ void replica_enroll(struct replica *r, const struct replica_enrollment *e, struc
 void replica_end_job(struct replica *r, struct replica_job *job)
 {
 	if (core_is_mid_entry(r->core))
-		postponed_add(&r->postponed, (struct postponed_event){POSTPONED_JOB, .job = job});
+		postponed_add(r->postponed, (struct postponed_event){POSTPONED_JOB, .job = job});
 	else
 		job->done(job);
 }
@@ -715,7 +715,7 @@ static void handle_postponed(void *replica, const struct postponed_event *e)
 void replica_run_postponed(struct replica *r)
 {
 	rfs_check(!core_is_mid_entry(r->core));
-	postponed_run(&r->postponed, handle_postponed, r);
+	postponed_run(r->postponed, handle_postponed, r);
 }
 
 /* ---- administration ---- */

@@ -48,7 +48,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->is_refused = !m->up && sh->is_refused != NULL && sh->is_refused(sh->ctx, id);
 	m->is_witness = id == raft_conf_witness(conf);
 	m->is_full = space_is_full_at(r->space, id);
-	snapshots_get_status(&r->snapshots, m);
+	snapshots_get_status(r->snapshots, m);
 	runs_get_status(r->runs, m);
 	if (host != NULL)
 		copy_text(m->name, sizeof(m->name), host->name);
@@ -128,7 +128,7 @@ static void fill_members(struct replica *r, struct wire_status *st)
 
 static const char *role_name(const struct replica *r, enum raft_role role)
 {
-	if (members_is_removed(&r->members))
+	if (members_is_removed(r->members))
 		return "removed";
 	if (core_conf(r->core)->n_voters == 0)
 		return "waiting";
@@ -164,7 +164,7 @@ static void fill_load(struct replica *r, struct wire_status *st)
 	st->n_commit_classes = HISTOGRAM_CLASSES + 1;
 	st->reads = counts.reads + counts.local_reads;
 	st->leases = counts.leases;
-	st->clients = r->clients.connected;
+	st->clients = clients_connected(r->clients);
 	st->store_bytes = store_bytes(r);
 	space_get_status(r->space, st);
 	slow_disk_get_status(r->slow_disk, st);
@@ -261,8 +261,8 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->digest = st->is_witness ? 0 : digest.value;
 	st->sessions = counts.sessions;
 	st->inodes = counts.inodes;
-	st->checked_s = r->checking.good_s;
-	repair_get_status(&r->repair, st);
+	st->checked_s = checking_last_good_s(r->checking);
+	repair_get_status(r->repair, st);
 	st->scrubbed = store_scrubbed(core_store(r->core));
 	if (st->scrubbed != 0 || st->repairs != 0 || r->had_set_aside)
 		store_find_set_aside(core_store(r->core), st->set_aside, sizeof(st->set_aside));
@@ -294,7 +294,7 @@ void replica_get_counts(const struct replica *r, struct replica_counts *out)
 
 void replica_put_mounts(const struct replica *r, struct buf *out)
 {
-	mount_table_put_list(&r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL, NULL,
+	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL, NULL,
 	                     core_now_ms(r->core), out);
 }
 

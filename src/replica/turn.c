@@ -72,11 +72,11 @@ static void work_periodically(struct replica *r)
 	if (now < r->period_ms)
 		return;
 	r->period_ms = now + PERIOD_MS;
-	sessions_expire(&r->sessions);
-	keepers_check(&r->keepers);
-	readers_work(&r->readers);
+	sessions_expire(r->sessions);
+	keepers_check(r->keepers);
+	readers_work(r->readers);
 	reads_probe(r->reads);
-	kept_results_expire(&r->kept_results, now);
+	kept_results_expire(r->kept_results, now);
 	replica_mark_commit(r);
 }
 
@@ -84,7 +84,7 @@ static void add_reservations(struct replica *r)
 {
 	struct fs_op op;
 
-	while (keepers_next_change(&r->keepers, &op))
+	while (keepers_next_change(r->keepers, &op))
 		changes_add_own(r->changes, &op);
 }
 
@@ -108,32 +108,33 @@ void replica_propose(struct replica *r)
 	if (core_is_inactive(r->core))
 		return;
 	/* A node that was left out may be recovered in turn. It must then lead, to make its own roster. */
-	comparison_work(r->comparison, r->members.revoked && !trust_lists_former_voter(r->trust));
+	comparison_work(r->comparison,
+	                members_is_revoked(r->members) && !trust_lists_former_voter(r->trust));
 	if (core_is_mid_entry(r->core)) {
 		keep_talking(r);
 		return;
 	}
 	r->was_mid_entry = false;
 	replica_stop_serving(r);
-	repair_work(&r->repair);
+	repair_work(r->repair);
 	core_tick(r->core);
 	work_periodically(r);
-	sessions_expire_files(&r->sessions);
+	sessions_expire_files(r->sessions);
 	space_work(r->space);
-	lingering_work(&r->lingering);
-	settings_propose(&r->settings);
+	lingering_work(r->lingering);
+	settings_propose(r->settings);
 	trimming_work(r->trimming);
 	leases_expire(r->leases);
 	add_reservations(r);
 	changes_propose(r->changes);
 	slow_disk_work(r->slow_disk, !replica_refuses_reads(r));
 	reads_start_round(r->reads);
-	if (r->trust == NULL || registrar_is_idle(&r->registrar)) {
-		members_promote(&r->members);
+	if (r->trust == NULL || registrar_is_idle(r->registrar)) {
+		members_promote(r->members);
 		addresses_record(r->addresses);
 	}
 	addresses_share(r->addresses);
-	snapshots_work(&r->snapshots);
+	snapshots_work(r->snapshots);
 	flush_raft(r);
 }
 
@@ -141,14 +142,14 @@ void replica_propose(struct replica *r)
 
 static void receive_snapshot(struct replica *r)
 {
-	if (receiver_waits_for_state(&r->receiver)) {
+	if (receiver_waits_for_state(r->receiver)) {
 		/* Stop reading the state machine that will be replaced. */
-		snapshots_end_all(&r->snapshots);
-		long_reads_close_readers(&r->long_reads);
-		backups_end_all(&r->backups, RFS_EBUSYLIMIT,
+		snapshots_end_all(r->snapshots);
+		long_reads_close_readers(r->long_reads);
+		backups_end_all(r->backups, RFS_EBUSYLIMIT,
 		                "this node is replacing its data by a snapshot");
 	}
-	receiver_work(&r->receiver);
+	receiver_work(r->receiver);
 }
 
 static void send_status_to_all(struct replica *r)
@@ -160,7 +161,7 @@ static void send_status_to_all(struct replica *r)
 	r->send_status = false;
 	st = (struct wire_status){0};
 	replica_get_status(r, &st);
-	clients_send_all(&r->clients, &(struct wire_message){.type = FRAME_STATUS, .status = &st});
+	clients_send_all(r->clients, &(struct wire_message){.type = FRAME_STATUS, .status = &st});
 }
 
 /* Returns true if the next turn must begin at once. */
@@ -169,14 +170,14 @@ static bool manage_certs(struct replica *r)
 	if (r->trust == NULL)
 		return false;
 	trust_work(r->trust);
-	return registrar_work(&r->registrar);
+	return registrar_work(r->registrar);
 }
 
 static bool must_check_yield(const struct replica *r)
 {
 	const struct store *store = core_store(r->core);
 
-	return replica_is_damaged(r) || receiver_is_busy(&r->receiver) ||
+	return replica_is_damaged(r) || receiver_is_busy(r->receiver) ||
 	       store_scrub_wanted(store) > store_scrubbed(store);
 }
 
@@ -186,17 +187,17 @@ static uint64_t use_store(struct replica *r)
 	const bool must_tidy = store_tidy(core_store(r->core));
 	uint64_t wake;
 
-	long_reads_work(&r->long_reads);
-	backups_work(&r->backups);
-	scrubbing_work(&r->scrubbing);
-	compaction_work(&r->compaction);
+	long_reads_work(r->long_reads);
+	backups_work(r->backups);
+	scrubbing_work(r->scrubbing);
+	compaction_work(r->compaction);
 	send_status_to_all(r);
-	wake = must_tidy ? 0 : scrubbing_wake_ms(&r->scrubbing);
+	wake = must_tidy ? 0 : scrubbing_wake_ms(r->scrubbing);
 	if (replica_is_diverged(r)) /* a client that gets no events asks another node */
 		return wake;
-	return events_send(&r->events, reads_was_current(r->reads))
+	return events_send(r->events, reads_was_current(r->reads))
 	               ? 0
-	               : min_u64(wake, events_wake_ms(&r->events));
+	               : min_u64(wake, events_wake_ms(r->events));
 }
 
 static void end_turn_mid_entry(struct replica *r)
@@ -212,7 +213,7 @@ static void end_turn_mid_entry(struct replica *r)
 	}
 	if (!replica_refuses_reads(r)) {
 		reads_answer_renewals(r->reads);
-		events_send_heartbeats(&r->events);
+		events_send_heartbeats(r->events);
 	}
 	if (!replica_is_damaged(r))
 		send_status_to_all(r);
@@ -237,25 +238,25 @@ void replica_end_turn(struct replica *r)
 	if (!replica_refuses_reads(r) && store_is_full(core_store(r->core)))
 		reads_answer_renewals(r->reads);
 	replica_stop_serving(r);
-	checking_work(&r->checking, must_check_yield(r));
+	checking_work(r->checking, must_check_yield(r));
 	receive_snapshot(r);
 	if (core_is_inactive(r->core)) /* installing the snapshot has failed */
 		return;
-	wake = replica_is_damaged(r) ? repair_wake_ms(&r->repair) : use_store(r);
+	wake = replica_is_damaged(r) ? repair_wake_ms(r->repair) : use_store(r);
 	if (manage_certs(r) || r->was_mid_entry)
 		wake = 0;
-	wake = min_u64(wake, snapshots_wake_ms(&r->snapshots));
+	wake = min_u64(wake, snapshots_wake_ms(r->snapshots));
 	wake = min_u64(wake, changes_wake_ms(r->changes));
-	wake = min_u64(wake, tentative_wake_ms(&r->tentative));
+	wake = min_u64(wake, tentative_wake_ms(r->tentative));
 	wake = min_u64(wake, space_wake_ms(r->space));
-	wake = min_u64(wake, lingering_wake_ms(&r->lingering));
-	wake = min_u64(wake, settings_wake_ms(&r->settings));
+	wake = min_u64(wake, lingering_wake_ms(r->lingering));
+	wake = min_u64(wake, settings_wake_ms(r->settings));
 	wake = min_u64(wake, trimming_wake_ms(r->trimming));
-	wake = min_u64(wake, checking_wake_ms(&r->checking));
+	wake = min_u64(wake, checking_wake_ms(r->checking));
 	wake = min_u64(wake, comparison_wake_ms(r->comparison));
 	wake = min_u64(wake, reads_save_commit(r->reads, false));
 	wake = min_u64(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
-	wake = min_u64(wake, keepers_have_work(&r->keepers) ? 0 : r->period_ms);
+	wake = min_u64(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);
 	r->wake_ms = min_u64(wake, core_end_turn(r->core));
 }
 

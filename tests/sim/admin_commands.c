@@ -59,7 +59,7 @@ static void request_change(struct sim_node *leader, const struct sim_node *v, bo
 	if (leader == v)
 		(void)replica_transfer(leader->replica, 0);
 	else
-		(void)members_change(&leader->replica->members, &next);
+		(void)members_change(leader->replica->members, &next);
 	node_end_turn(leader);
 }
 

@@ -72,7 +72,7 @@ static void change_all(struct sim *s, struct rng *r)
 		if (raft_conf_fault(&conf) != NULL)
 			continue;
 		node_begin_turn(leader);
-		s->totals.changes += members_change(&leader->replica->members, &conf) == 0;
+		s->totals.changes += members_change(leader->replica->members, &conf) == 0;
 		node_end_turn(leader);
 	}
 }

@@ -193,7 +193,7 @@ static bool shows_side(const struct sim_node *v)
 
 static raft_index find_known_difference(const struct sim_node *v, const struct sim_node *other)
 {
-	const struct lineage_records *all = &v->replica->lineage_file.records;
+	const struct lineage_records *all = lineage_file_records(v->replica->lineage_file);
 
 	for (size_t i = 0; i < all->n_peers; i++)
 		if (all->peers[i].id == other->id)

@@ -74,7 +74,7 @@ START_TEST(test_a_new_incarnation_is_accepted_once_its_removal_is_in_the_log)
 	ck_assert_int_eq(request_vote(in, 200), 0);
 	core.conf.n_voters = 3; /* a new leader has replaced that entry */
 	ck_assert_int_eq(request_vote(in, 200), RFS_EIDENTITY);
-	free(in);
+	incarnations_free(in);
 	ck_assert_int_eq(fsdir_remove_tree(core.dir), 0);
 }
 END_TEST

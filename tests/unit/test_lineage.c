@@ -45,7 +45,7 @@ static struct core one, other;
  * ones. */
 static void restart(struct core *c)
 {
-	free(c->lineage);
+	lineage_free(c->lineage);
 	c->lineage = lineage_new(c, &c->records);
 	lineage_note_store(c->lineage);
 }
@@ -82,7 +82,7 @@ static void open_node(struct core *c)
 
 static void close_node(struct core *c)
 {
-	free(c->lineage);
+	lineage_free(c->lineage);
 	raft_free(c->raft);
 	store_close(c->kit.s);
 }

@@ -8,7 +8,7 @@
 #include "../../src/raftctl/admin/mount_list.h"
 #include "../../src/replica/clients/mount_table.h"
 
-static struct mount_table nodes[2];
+static struct mount_table *nodes[2];
 static struct roster roster;
 static struct mount_list list;
 static struct buf text;
@@ -16,13 +16,14 @@ static char conns[2 * MOUNT_TABLE_MAX]; /* dummies whose pointers serve as the i
 
 static void setup(void)
 {
-	nodes[0] = nodes[1] = (struct mount_table){0};
+	nodes[0] = mount_table_new(0);
+	nodes[1] = mount_table_new(0);
 }
 
 static void teardown(void)
 {
-	mount_table_clear(&nodes[0]);
-	mount_table_clear(&nodes[1]);
+	mount_table_free(nodes[0]);
+	mount_table_free(nodes[1]);
 	roster_free(&roster);
 	free(list.at);
 	list = (struct mount_list){0};
@@ -35,7 +36,7 @@ static bool report(size_t node, size_t conn, const char *host, const char *mount
 	struct wire_mount m = {.state = state, .host = "forged", .silent_ms = 999999};
 
 	(void)snprintf(m.mount_point, sizeof(m.mount_point), "%s", mount_point);
-	return mount_table_take_report(&nodes[node], &conns[conn], host, &m, now_ms);
+	return mount_table_take_report(nodes[node], &conns[conn], host, &m, now_ms);
 }
 
 static bool report_numbered(size_t conn, size_t host)
@@ -56,7 +57,7 @@ static size_t fetch(const char *only_host, uint64_t now_ms)
 	struct reader r;
 
 	for (size_t i = 0; i < 2; i++)
-		mount_table_put_list(&nodes[i], roster.n_hosts > 0 ? &roster : NULL, only_host,
+		mount_table_put_list(nodes[i], roster.n_hosts > 0 ? &roster : NULL, only_host,
 		                     now_ms, &bytes);
 	r = reader_of(bytes.data, bytes.len);
 	for (list.n = 0; fields_next_item(&r, &wire_mount_fields, &m); list.at[list.n++] = m)
@@ -81,7 +82,7 @@ START_TEST(test_a_mount_is_lost_when_no_node_hears_from_it)
 {
 	report(0, 0, "web", "/mnt", WIRE_MOUNT_STALE, 1000);
 	report(1, 0, "web", "/mnt", WIRE_MOUNT_STALE, 999);
-	mount_table_conn_lost(&nodes[0], &conns[0]);
+	mount_table_conn_lost(nodes[0], &conns[0]);
 	ck_assert_str_eq(only_state(999 + MOUNT_LOST_MS), "stale");
 	ck_assert_str_eq(list.at[0].host, "web");
 	ck_assert_str_eq(only_state(301000), "lost");
@@ -108,7 +109,7 @@ START_TEST(test_the_end_of_a_process_does_not_hide_its_successor)
 	report(0, 0, "web", "/mnt", WIRE_MOUNT_OK, 0);
 	report(0, 1, "web", "/mnt", WIRE_MOUNT_OK, 1);
 	report(0, 0, "web", "/mnt", WIRE_MOUNT_UNMOUNTED, 2);
-	mount_table_conn_lost(&nodes[0], &conns[0]);
+	mount_table_conn_lost(nodes[0], &conns[0]);
 	ck_assert_str_eq(only_state(3), "ok");
 }
 END_TEST
@@ -117,7 +118,7 @@ static void report_run(size_t node, size_t run, uint64_t now_ms)
 {
 	const struct wire_mount m = {.mount_point = "/mnt", .run = run};
 
-	ck_assert(mount_table_take_report(&nodes[node], &conns[run], "web", &m, now_ms));
+	ck_assert(mount_table_take_report(nodes[node], &conns[run], "web", &m, now_ms));
 }
 
 START_TEST(test_clones_are_listed_while_they_run_and_a_restart_leaves_no_lost_mount)
@@ -126,7 +127,7 @@ START_TEST(test_clones_are_listed_while_they_run_and_a_restart_leaves_no_lost_mo
 		report_run(i % 2, 1 + i / 2, 0);
 	ck_assert_uint_eq(fetch(NULL, 1), 2);
 	for (size_t i = 0; i < 4; i++)
-		mount_table_conn_lost(&nodes[i % 2], &conns[1 + i / 2]);
+		mount_table_conn_lost(nodes[i % 2], &conns[1 + i / 2]);
 	ck_assert_str_eq(only_state(2), "lost");
 	report_run(0, 3, 3);
 	ck_assert_str_eq(only_state(4), "ok");
@@ -195,7 +196,7 @@ START_TEST(test_the_table_is_bounded_for_a_connection_a_host_and_all_hosts)
 	for (; conn < MOUNT_TABLE_MAX; conn++)
 		ck_assert(report_numbered(conn, conn));
 	ck_assert(!report_numbered(conn, conn));
-	mount_table_conn_lost(&nodes[0], &conns[MOUNT_TABLE_MAX - 1]);
+	mount_table_conn_lost(nodes[0], &conns[MOUNT_TABLE_MAX - 1]);
 	/* A host at its limit must not displace the entries of other hosts. */
 	ck_assert(!report_numbered(conn, 0));
 	ck_assert(report_numbered(conn, conn));

@@ -63,7 +63,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-	free(runs);
+	runs_free(runs);
 }
 
 START_TEST(test_a_clone_is_refused_and_reported_while_the_original_answers)

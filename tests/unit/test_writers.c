@@ -7,7 +7,7 @@
 
 #define START_MS 1000000u
 
-static struct writers table;
+static struct writers *table;
 static struct closes closes;
 /* The paths for which IN_CLOSE_WRITE was raised, each followed by a space. */
 static struct buf raised;
@@ -21,14 +21,15 @@ static void setup(void)
 	OK(put("d/f", ""));
 	ino = ino_of("d/f");
 	writer = k.session;
-	writers_begin(&table, START_MS);
+	table = writers_new();
+	writers_begin(table, START_MS);
 	now_ms = START_MS + WRITERS_GRACE_MS;
 }
 
 static void teardown(void)
 {
 	kit_close(&k);
-	writers_clear(&table);
+	writers_free(table);
 	closes_clear(&closes);
 	buf_free(&raised);
 }
@@ -43,7 +44,7 @@ static int send_message(struct buf *message, uint64_t seen, struct buf *answer)
 	int rc;
 
 	ck_assert(writers_is_message(&op));
-	rc = writers_handle(&table, &c, &op, answer);
+	rc = writers_handle(table, &c, &op, answer);
 	buf_free(message);
 	return rc;
 }
@@ -177,7 +178,7 @@ START_TEST(test_a_silent_session_has_a_moment_and_more_with_a_new_leader)
 	ck_assert_str_eq(events_after(CLOSES_DOUBT_MS - 1), "");
 	ck_assert_str_eq(events_after(1), "f ");
 	change("f", 11);
-	writers_begin(&table, now_ms);
+	writers_begin(table, now_ms);
 	ck_assert_str_eq(events_after(WRITERS_GRACE_MS - 1), "");
 	ck_assert_str_eq(events_after(1), "");
 	ck_assert_str_eq(events_after(CLOSES_DOUBT_MS), "f ");

@@ -1,6 +1,8 @@
 /* Decides when a node checks its store, and how fast. */
 #include "checking.h"
 
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../store/check.h"
 
@@ -12,6 +14,28 @@
 #define IDLE_PAUSES  3u
 #define PAUSE_MS_MAX 500u
 #define RETRY_MS     100u /* until the next attempt to begin a check */
+
+struct checking {
+	struct replica_job job; /* one step */
+	struct core *core;
+
+	struct store_check *check; /* NULL: none is in progress */
+	bool is_in_step;
+	uint64_t due_ms; /* when the next step may begin */
+	uint64_t began_ms, step_began_ns;
+	raft_index applied; /* the applied index at the end of the last step */
+	uint64_t good_s;    /* the date of the last good check */
+	int rc;             /* result of the last step; 1: the check is not finished */
+	struct rfs_err err;
+};
+
+struct checking *checking_new(struct core *core)
+{
+	struct checking *ck = mem_zalloc(sizeof(*ck));
+
+	ck->core = core;
+	return ck;
+}
 
 static bool is_enabled(const struct checking *ck)
 {
@@ -28,7 +52,7 @@ static bool open_check(struct checking *ck)
 	return true;
 }
 
-void checking_close(struct checking *ck)
+static void close_check(struct checking *ck)
 {
 	if (ck->check == NULL)
 		return;
@@ -37,9 +61,15 @@ void checking_close(struct checking *ck)
 	ck->check = NULL;
 }
 
+void checking_free(struct checking *ck)
+{
+	close_check(ck);
+	free(ck);
+}
+
 static void finish_check(struct checking *ck)
 {
-	checking_close(ck);
+	close_check(ck);
 	ck->due_ms = core_now_ms(ck->core) + core_opts(ck->core)->check_interval_ms;
 	if (ck->rc == 0) {
 		ck->good_s = (uint64_t)core_date_s(ck->core);
@@ -101,7 +131,7 @@ void checking_work(struct checking *ck, bool must_yield)
 	if (ck->is_in_step)
 		return;
 	if (must_yield)
-		checking_close(ck);
+		close_check(ck);
 	if (now < checking_wake_ms(ck))
 		return;
 	if (must_yield || (ck->check == NULL && !open_check(ck))) {
@@ -117,4 +147,9 @@ void checking_work(struct checking *ck, bool must_yield)
 uint64_t checking_wake_ms(const struct checking *ck)
 {
 	return ck->is_in_step || !is_enabled(ck) ? UINT64_MAX : ck->due_ms;
+}
+
+uint64_t checking_last_good_s(const struct checking *ck)
+{
+	return ck->good_s;
 }

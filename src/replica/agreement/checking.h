@@ -8,21 +8,10 @@
 
 #include "../core/core.h"
 
-struct checking {
-	struct replica_job job; /* one step */
-	struct core *core;
+struct checking;
 
-	struct store_check *check; /* NULL: none is in progress */
-	bool is_in_step;
-	uint64_t due_ms; /* when the next step may begin */
-	uint64_t began_ms, step_began_ns;
-	raft_index applied; /* the applied index at the end of the last step */
-	uint64_t good_s;    /* the date of the last good check */
-	int rc;             /* result of the last step; 1: the check is not finished */
-	struct rfs_err err;
-};
-
-void checking_close(struct checking *ck); /* abandon the check; its job must have ended */
+struct checking *checking_new(struct core *core);
+void checking_free(struct checking *ck); /* after the end of its job; abandons the check */
 
 /* Begin the first check of a store that was just opened. Blocks. */
 void checking_begin(struct checking *ck);
@@ -31,5 +20,7 @@ void checking_begin(struct checking *ck);
 void checking_work(struct checking *ck, bool must_yield);
 uint64_t checking_wake_ms(const struct checking *ck);
 void checking_repeat_soon(struct checking *ck);
+/* When a check last found the store intact, in seconds since 1970; 0: not since the start. */
+uint64_t checking_last_good_s(const struct checking *ck);
 
 #endif

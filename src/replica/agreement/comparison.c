@@ -1,6 +1,7 @@
 /* Exchanges fingerprints with the other nodes, and decides whether this node has diverged. */
 #include "comparison.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
@@ -35,7 +36,7 @@ struct comparison {
 	void *ctx;
 
 	struct link links[LINEAGE_PEERS_MAX];
-	struct rollback rollback;
+	struct rollback *rollback;
 	struct raft_abstention abstention; /* the one that Raft currently obeys */
 	uint64_t challenges;               /* number of challenges created so far */
 	uint64_t due_ms, doubt_until_ms;
@@ -56,13 +57,19 @@ struct comparison *comparison_new(struct core *core, struct lineage_file *file,
 
 	cm->core = core;
 	cm->file = file;
-	cm->records = &file->records;
+	cm->records = lineage_file_records(file);
 	cm->lineage = lineage;
 	cm->checking = checking;
 	cm->get_health = get_health;
 	cm->ctx = ctx;
-	cm->rollback = (struct rollback){.core = core, .records = cm->records};
+	cm->rollback = rollback_new(core, cm->records);
 	return cm;
+}
+
+void comparison_free(struct comparison *cm)
+{
+	rollback_free(cm->rollback);
+	free(cm);
 }
 
 /* ---- the table of peers ---- */
@@ -166,7 +173,7 @@ static bool has_diverged(const struct comparison *cm)
 static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 {
 	const struct raft_conf *conf = core_conf(cm->core);
-	const raft_term own_term = rollback_own_term(&cm->rollback);
+	const raft_term own_term = rollback_own_term(cm->rollback);
 	const struct raft_abstention never = {.term = RAFT_TERM_NEVER, .own_term = own_term};
 	struct raft_abstention a = {.term = own_term};
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
@@ -225,7 +232,7 @@ static void decide(struct comparison *cm)
 	}
 	if (is_diverged || cm->is_left_out)
 		a.term = RAFT_TERM_NEVER;
-	else if (cm->rollback.is_behind)
+	else if (rollback_is_behind(cm->rollback))
 		a = abstention_after_rollback(cm);
 	yield_to_recovery(cm, &a);
 	if (memcmp(&a, &cm->abstention, sizeof(a)) != 0 &&
@@ -286,7 +293,7 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	                            .term = st.term,
 	                            .last = st.last,
 	                            .is_damaged = core_damage(cm->core) != NULL,
-	                            .is_rolled_back = cm->rollback.is_behind,
+	                            .is_rolled_back = rollback_is_behind(cm->rollback),
 	                            .is_diverged = core_is_diverged(cm->core),
 	                            .your_term = peer->theirs.term,
 	                            .your_held = peer->theirs.held,
@@ -433,7 +440,7 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 	if (m->differs_at != 0)
 		return;
 	peer->agrees = peer->agrees || m->confirms || link_of(cm, peer)->confirms;
-	rollback_take_message(&cm->rollback, peer, m);
+	rollback_take_message(cm->rollback, peer, m);
 	if (raft_pos_is_older(ours.held, peer->ours.held))
 		expire_other_links(cm, link_of(cm, peer));
 	/* Save the evidence of a rollback at once. After a crash of this node, the peer that has supplied it may
@@ -483,7 +490,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		return;
 	if (peer->incarnation != incarnation)
 		begin_incarnation(cm, peer, incarnation);
-	rollback_check_log_end(&cm->rollback, from, m->last);
+	rollback_check_log_end(cm->rollback, from, m->last);
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
@@ -535,7 +542,7 @@ void comparison_note_repair(struct comparison *cm)
 void comparison_work(struct comparison *cm, bool is_left_out)
 {
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
-	const bool was_behind = cm->rollback.is_behind;
+	const bool was_behind = rollback_is_behind(cm->rollback);
 	size_t n;
 
 	cm->is_left_out = is_left_out;
@@ -543,8 +550,8 @@ void comparison_work(struct comparison *cm, bool is_left_out)
 	 * replaces the store. */
 	for (size_t i = 0; core_damage(cm->core) != NULL && i < cm->records->n_peers; i++)
 		cm->records->peers[i].differs_at = 0;
-	rollback_work(&cm->rollback);
-	if (was_behind && !cm->rollback.is_behind)
+	rollback_work(cm->rollback);
+	if (was_behind && !rollback_is_behind(cm->rollback))
 		lineage_file_work(cm->file, true);
 	decide(cm);
 	if (core_now_ms(cm->core) < comparison_wake_ms(cm))
@@ -571,14 +578,14 @@ uint64_t comparison_wake_ms(const struct comparison *cm)
 
 bool comparison_is_rolled_back(const struct comparison *cm)
 {
-	return cm->rollback.is_behind;
+	return rollback_is_behind(cm->rollback);
 }
 
 void comparison_get_status(const struct comparison *cm, struct wire_status *st)
 {
 	st->is_diverged = core_is_diverged(cm->core);
-	st->is_rolled_back = cm->rollback.is_behind;
-	st->rollbacks = cm->rollback.count;
+	st->is_rolled_back = rollback_is_behind(cm->rollback);
+	st->rollbacks = rollback_count(cm->rollback);
 	for (size_t i = 0; i < st->n_members; i++) {
 		const struct peer_record *peer = find_peer(cm, st->members[i].id);
 

@@ -23,10 +23,11 @@ struct comparison;
 /* Fill in the report about this node that each comparison carries (peer_health.h). */
 typedef void comparison_health_fn(void *ctx, struct wire_health *health);
 
-/* Borrows all parts. Free the returned struct with free(). */
+/* Borrows all parts. */
 struct comparison *comparison_new(struct core *core, struct lineage_file *file,
                                   const struct lineage *lineage, struct checking *checking,
                                   comparison_health_fn *get_health, void *ctx);
+void comparison_free(struct comparison *cm);
 /* Call this after core_start() and lineage_file_load(). */
 void comparison_begin(struct comparison *cm);
 

@@ -1,6 +1,11 @@
 /* A ring of digests, in which a log index selects the slot. */
 #include "digests.h"
 
+void digests_clear(struct digests *d)
+{
+	d->first = d->next = 0;
+}
+
 void digests_record(struct digests *d, const struct store *store)
 {
 	struct store_digest now;

@@ -13,6 +13,7 @@ struct digests {
 	uint64_t values[DIGESTS_MAX];
 };
 
+void digests_clear(struct digests *d);
 /* Record the present digest of `store`. */
 void digests_record(struct digests *d, const struct store *store);
 /* Get the digest after entry `index`. Returns false if it is not known. */

@@ -2,12 +2,33 @@
 #include "last_change.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../model/etcd.h"
 #include "../../model/txn.h"
 
 /* The search blocks the event loop, so it is limited. */
 #define SEARCH_ENTRIES_MAX 10000u
 #define SEARCH_BYTES_MAX   (16u << 20)
+
+struct last_change {
+	struct core *core;
+	struct wire_change found; /* the result of the latest search */
+	struct raft_pos last;     /* the end of the log at the time of that search */
+};
+
+struct last_change *last_change_new(struct core *core)
+{
+	struct last_change *lc = mem_zalloc(sizeof(*lc));
+
+	lc->core = core;
+	return lc;
+}
+
+void last_change_free(struct last_change *lc)
+{
+	free(lc);
+}
 
 /* The first key that a transaction changes; empty: none. */
 static struct fs_str find_changed_key(const struct fs_op *op)
@@ -121,10 +142,9 @@ static struct wire_change search_log(struct core *core, raft_index last)
 	return found;
 }
 
-void last_change_get_status(struct last_change *lc, struct core *core, bool with_names,
-                            struct wire_status *st)
+void last_change_get_status(struct last_change *lc, bool with_names, struct wire_status *st)
 {
-	const struct raft_pos last = core_status(core).last;
+	const struct raft_pos last = core_status(lc->core).last;
 	bool nodes_differ = st->is_diverged;
 
 	for (size_t i = 0; i < st->n_members; i++)
@@ -132,8 +152,10 @@ void last_change_get_status(struct last_change *lc, struct core *core, bool with
 	if (!nodes_differ || st->is_damaged)
 		return;
 	if ((last.index != lc->last.index || last.term != lc->last.term) &&
-	    !core_is_mid_entry(core))
-		*lc = (struct last_change){last, search_log(core, last.index)};
+	    !core_is_mid_entry(lc->core)) {
+		lc->last = last;
+		lc->found = search_log(lc->core, last.index);
+	}
 	st->last_change =
 	        with_names ? lc->found : (struct wire_change){.date_ns = lc->found.date_ns};
 }

@@ -8,15 +8,13 @@
 
 #include "../core/core.h"
 
-/* The result of the latest search. All zeros: there was none. */
-struct last_change {
-	struct raft_pos last; /* the end of the log at that time */
-	struct wire_change found;
-};
+struct last_change;
+
+struct last_change *last_change_new(struct core *core);
+void last_change_free(struct last_change *lc);
 
 /* Set st->last_change if the rest of `st` says that nodes differ. `with_names`: also the path and the
  * author. */
-void last_change_get_status(struct last_change *lc, struct core *core, bool with_names,
-                            struct wire_status *st);
+void last_change_get_status(struct last_change *lc, bool with_names, struct wire_status *st);
 
 #endif

@@ -1,6 +1,7 @@
 /* Records the digests and the terms of applied entries, and compares fingerprints with them. */
 #include "lineage.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include "../../base/crc.h"
 #include "../../base/mem.h"
@@ -19,6 +20,11 @@ struct lineage *lineage_new(struct core *core, struct lineage_records *records)
 	l->core = core;
 	l->records = records;
 	return l;
+}
+
+void lineage_free(struct lineage *l)
+{
+	free(l);
 }
 
 /* ---- recording ---- */
@@ -60,7 +66,7 @@ void lineage_note_store(struct lineage *l)
 
 	if (span != NULL)
 		span->is_whole = false;
-	l->digests.first = l->digests.next = 0; /* the old store may have been damaged */
+	digests_clear(&l->digests); /* the old store may have been damaged */
 	digests_record(&l->digests, core_store(l->core));
 }
 

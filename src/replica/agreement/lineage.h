@@ -19,8 +19,9 @@ enum lineage_result {
 	LINEAGE_OTHER,   /* the state is certainly not in this node's past */
 };
 
-/* Borrows `records`. Free the returned struct with free(). */
+/* Borrows `records`. */
 struct lineage *lineage_new(struct core *core, struct lineage_records *records);
+void lineage_free(struct lineage *l);
 
 /* Call this after the entry `e` was applied. `before` is the entry before it. */
 void lineage_note_applied(struct lineage *l, struct raft_pos before, const struct raft_entry *e);

@@ -3,14 +3,43 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include "../../base/mem.h"
 
 #define SAVE_EVERY_MS 1000u
 
-void lineage_file_clear(struct lineage_file *lf)
+struct lineage_file {
+	struct replica_job job;
+	struct core *core;
+	struct lineage_records records;
+
+	struct buf bytes; /* what the job writes */
+	struct buf saved; /* what the file has */
+	bool is_writing, is_urgent, has_warned;
+	uint64_t due_ms;
+	int rc; /* result of the job */
+	struct rfs_err err;
+};
+
+struct lineage_file *lineage_file_new(struct core *core)
+{
+	struct lineage_file *lf = mem_zalloc(sizeof(*lf));
+
+	lf->core = core;
+	return lf;
+}
+
+void lineage_file_free(struct lineage_file *lf)
 {
 	buf_free(&lf->bytes);
 	buf_free(&lf->saved);
+	free(lf);
+}
+
+struct lineage_records *lineage_file_records(struct lineage_file *lf)
+{
+	return &lf->records;
 }
 
 /* ---- reading ---- */

@@ -12,20 +12,14 @@
 
 _Static_assert(LINEAGE_PEERS_MAX == RAFT_MEMBERS_MAX + 1, "a leader need not be a known member");
 
-struct lineage_file {
-	struct replica_job job;
-	struct core *core;
-	struct lineage_records records; /* lineage.c, comparison.c and rollback.c change them */
+struct lineage_file;
 
-	struct buf bytes; /* what the job writes */
-	struct buf saved; /* what the file has */
-	bool is_writing, is_urgent, has_warned;
-	uint64_t due_ms;
-	int rc; /* result of the job */
-	struct rfs_err err;
-};
+struct lineage_file *lineage_file_new(struct core *core);
+void lineage_file_free(struct lineage_file *lf); /* after the end of its job */
 
-void lineage_file_clear(struct lineage_file *lf); /* after the end of its job */
+/* The contents of the file in memory, borrowed until lineage_file_free(). lineage.c, comparison.c and rollback.c
+ * change them in place. */
+struct lineage_records *lineage_file_records(struct lineage_file *lf);
 
 /* Read the file. The records stay empty if it is not valid, or is from another incarnation. */
 void lineage_file_load(struct lineage_file *lf);

@@ -1,6 +1,7 @@
 /* Keeps the time of each other node's last message, and its last report. */
 #include "peer_health.h"
 
+#include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../raft/conf.h"
 
@@ -27,6 +28,11 @@ struct peer_health *peer_health_new(struct core *core)
 
 	ph->core = core;
 	return ph;
+}
+
+void peer_health_free(struct peer_health *ph)
+{
+	free(ph);
 }
 
 /* A new peer replaces the one that has been silent for the longest time. */

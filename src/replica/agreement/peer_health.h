@@ -9,8 +9,8 @@
 
 struct peer_health;
 
-/* Free the returned struct with free(). */
 struct peer_health *peer_health_new(struct core *core);
+void peer_health_free(struct peer_health *ph);
 
 /* Call this for each message of node `from`. */
 void peer_health_receive(struct peer_health *ph, raft_id from, const struct wire_message *m);

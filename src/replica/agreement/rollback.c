@@ -1,7 +1,30 @@
 /* Remembers the progress of the other nodes, and compares this node's with what they remember. */
 #include "rollback.h"
 
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../base/minmax.h"
+
+struct rollback {
+	struct core *core;
+	struct lineage_records *records;
+	bool is_behind;
+	uint64_t count;
+};
+
+struct rollback *rollback_new(struct core *core, struct lineage_records *records)
+{
+	struct rollback *rb = mem_zalloc(sizeof(*rb));
+
+	rb->core = core;
+	rb->records = records;
+	return rb;
+}
+
+void rollback_free(struct rollback *rb)
+{
+	free(rb);
+}
 
 static void raise_progress(struct progress *p, raft_term term, struct raft_pos held)
 {
@@ -160,4 +183,14 @@ raft_term rollback_own_term(const struct rollback *rb)
 	for (size_t i = 0; i < rb->records->n_peers; i++)
 		term = max_u64(term, rb->records->peers[i].ours.term);
 	return term;
+}
+
+bool rollback_is_behind(const struct rollback *rb)
+{
+	return rb->is_behind;
+}
+
+uint64_t rollback_count(const struct rollback *rb)
+{
+	return rb->count;
 }

@@ -12,13 +12,11 @@
 
 #include "lineage_file.h"
 
-/* Initialize `core` and `records`; both are borrowed. */
-struct rollback {
-	struct core *core;
-	struct lineage_records *records;
-	bool is_behind; /* this node has gone back, and has not caught up yet */
-	uint64_t count; /* rollbacks noticed since the process started */
-};
+struct rollback;
+
+/* Borrows `records`. */
+struct rollback *rollback_new(struct core *core, struct lineage_records *records);
+void rollback_free(struct rollback *rb);
 
 /* Peer `id` says that its log ends at `last`. If the peer had acknowledged more than that, a leader stops counting
  * those acknowledgements. Call this before answering the peer. The answer reports only committed entries, so a
@@ -31,5 +29,9 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
 void rollback_work(struct rollback *rb);
 /* The highest term that this node had before its rollback, according to its peers; 0 unless the node is behind. */
 raft_term rollback_own_term(const struct rollback *rb);
+/* Whether this node has gone back in time, and has not caught up yet. */
+bool rollback_is_behind(const struct rollback *rb);
+/* The number of rollbacks that this node has noticed since the process started. */
+uint64_t rollback_count(const struct rollback *rb);
 
 #endif

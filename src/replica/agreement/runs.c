@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
 
@@ -53,6 +54,11 @@ struct runs *runs_new(struct core *core)
 
 	rs->core = core;
 	return rs;
+}
+
+void runs_free(struct runs *rs)
+{
+	free(rs);
 }
 
 static void add_refusal(const struct runs *rs, struct refusals *r)

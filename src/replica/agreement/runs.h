@@ -19,8 +19,8 @@
 
 struct runs;
 
-/* Free the returned struct with free(). */
 struct runs *runs_new(struct core *core);
+void runs_free(struct runs *rs);
 
 /* ---- other nodes; replica.h describes these ---- */
 

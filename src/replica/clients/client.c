@@ -10,8 +10,25 @@
 #include "../../base/mem.h"
 #include "../../roster/callers.h"
 #include "../core/witness.h"
+#include "changed_objects.h"
 
 #define DENIED_LOG_MS 1000u /* between two log lines */
+
+struct clients {
+	struct core *core;
+	struct replica_client *first;
+	unsigned connected;
+	uint64_t denied_logged_ms;
+	struct changed_objects changed;
+};
+
+struct clients *clients_new(struct core *core)
+{
+	struct clients *cs = mem_zalloc(sizeof(*cs));
+
+	cs->core = core;
+	return cs;
+}
 
 void clients_disconnect(struct clients *cs)
 {
@@ -21,7 +38,7 @@ void clients_disconnect(struct clients *cs)
 		c->link = NULL;
 }
 
-void clients_clear(struct clients *cs)
+void clients_free(struct clients *cs)
 {
 	struct replica_client *c, *next;
 
@@ -30,6 +47,7 @@ void clients_clear(struct clients *cs)
 		free(c);
 	}
 	changed_objects_clear(&cs->changed);
+	free(cs);
 }
 
 struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
@@ -198,6 +216,18 @@ void client_list_changes_after(struct replica_client *c, raft_index index)
 		c->listed_index = index;
 }
 
+void client_grant_local_read(struct replica_client *c, struct fs_caller caller,
+                             const struct fs_op *op, struct wire_reply *reply)
+{
+	changed_objects_grant(&c->all->changed, core_store(c->all->core), caller, op, reply);
+}
+
+void client_grant_changed_inode(struct replica_client *c, uint64_t ino, struct wire_reply *reply)
+{
+	changed_objects_grant_changed(&c->all->changed, core_store(c->all->core), client_caller(c),
+	                              ino, reply);
+}
+
 /* A replica has no store after it has failed to install a snapshot. */
 static void send_reply(struct replica_client *c, struct wire_reply *reply)
 {
@@ -271,4 +301,14 @@ void clients_send_all(struct clients *cs, const struct wire_message *m)
 
 	DL_FOREACH (cs->first, c)
 		client_send(c, m);
+}
+
+unsigned clients_connected(const struct clients *cs)
+{
+	return cs->connected;
+}
+
+void clients_note_entry(struct clients *cs, const struct raft_entry *e, const struct store_cmd *cmd)
+{
+	changed_objects_add(&cs->changed, core_store(cs->core), e, cmd, core_now_ms(cs->core));
 }

@@ -7,15 +7,8 @@
 
 #include "../../store/access.h"
 #include "../agreement/seen_check.h"
-#include "changed_objects.h"
 
-struct clients {
-	struct core *core;
-	struct replica_client *first;
-	unsigned connected;
-	uint64_t denied_logged_ms;
-	struct changed_objects changed;
-};
+struct clients;
 
 struct replica_client {
 	struct clients *all;
@@ -39,9 +32,9 @@ struct replica_client {
 	struct seen_check seen;
 };
 
+struct clients *clients_new(struct core *core);
+void clients_free(struct clients *cs); /* also frees the clients that are still referenced */
 void clients_disconnect(struct clients *cs); /* send no answers any more */
-/* Free all clients, even those that are still referenced. */
-void clients_clear(struct clients *cs);
 
 struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
                                   enum fs_right right, uint64_t id, const char *name);
@@ -69,6 +62,11 @@ size_t client_unsent_bytes(const struct replica_client *c);
 /* The client caches local reads, and has seen the state at `index`. Let its replies list the objects
  * that have changed since. */
 void client_list_changes_after(struct replica_client *c, raft_index index);
+/* For such a client: changed_objects_grant() for a local read, and changed_objects_grant_changed()
+ * for a change. */
+void client_grant_local_read(struct replica_client *c, struct fs_caller caller,
+                             const struct fs_op *op, struct wire_reply *reply);
+void client_grant_changed_inode(struct replica_client *c, uint64_t ino, struct wire_reply *reply);
 
 /* Begin a request. It ends with client_answer(), client_refuse() or client_end_request(). */
 void client_begin_request(struct replica_client *c);
@@ -86,5 +84,9 @@ void client_send_result(struct replica_client *c, uint64_t request, const struct
                         bool hint);
 
 void clients_send_all(struct clients *cs, const struct wire_message *m);
+unsigned clients_connected(const struct clients *cs); /* their number */
+/* Call this before the entry `e` is applied: see changed_objects_add(). */
+void clients_note_entry(struct clients *cs, const struct raft_entry *e,
+                        const struct store_cmd *cmd);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "../../base/fifo.h"
 #include "../../base/mem.h"
 #include "../../base/sparse.h"
 #include "../../model/key_table.h"
@@ -59,6 +60,28 @@ struct watch {
 	uint32_t prefix_len;
 	char prefix[];
 };
+
+struct events {
+	struct core *core;
+	struct fifo memory;
+	struct buf encoded; /* the event that is being added */
+	struct event *first;
+	size_t n, bytes;
+	raft_index start; /* the events of all log entries from this index on are in memory */
+	raft_index index; /* index of the log entry that made the last change */
+	uint32_t sub;     /* the number that the next new event of the log entry `index` will get */
+	struct watch *watches;
+	uint64_t resume_ms; /* events_send() does nothing before this time */
+	bool is_postponed;  /* it was called before */
+};
+
+struct events *events_new(struct core *core)
+{
+	struct events *ev = mem_zalloc(sizeof(*ev));
+
+	ev->core = core;
+	return ev;
+}
 
 /* ---- the latest events ---- */
 
@@ -207,13 +230,14 @@ void events_client_lost(struct events *ev, const struct replica_client *c)
 			end_watch(ev, w);
 }
 
-void events_clear(struct events *ev)
+void events_free(struct events *ev)
 {
 	while (ev->watches != NULL)
 		end_watch(ev, ev->watches);
 	while (ev->n > 0)
 		drop_oldest(ev);
 	buf_free(&ev->encoded);
+	free(ev);
 }
 
 /* ---- sending ---- */

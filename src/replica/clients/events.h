@@ -11,23 +11,11 @@
 #define RFS_REPLICA_EVENTS_H
 
 #include "client.h"
-#include "../../base/fifo.h"
 
-struct events {
-	struct core *core;
-	struct fifo memory;
-	struct buf encoded; /* the event that is being added */
-	struct event *first;
-	size_t n, bytes;
-	raft_index start; /* the events of all log entries from this index on are in memory */
-	raft_index index; /* index of the log entry that made the last change */
-	uint32_t sub;     /* the number that the next new event of the log entry `index` will get */
-	struct watch *watches;
-	uint64_t resume_ms; /* events_send() does nothing before this time */
-	bool is_postponed;  /* it was called before */
-};
+struct events;
 
-void events_clear(struct events *ev);
+struct events *events_new(struct core *core);
+void events_free(struct events *ev);
 
 /* The state machine was opened or replaced: drop all events. */
 void events_begin(struct events *ev);

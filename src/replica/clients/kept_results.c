@@ -16,6 +16,22 @@ struct kept_result {
 	struct kept_result *prev, *next;
 };
 
+struct kept_results {
+	struct kept_result *list; /* the oldest one first */
+	size_t bytes;
+};
+
+struct kept_results *kept_results_new(void)
+{
+	return mem_zalloc(sizeof(struct kept_results));
+}
+
+void kept_results_free(struct kept_results *all)
+{
+	kept_results_expire(all, UINT64_MAX);
+	free(all);
+}
+
 static struct buf remove_result(struct kept_results *all, struct kept_result *k)
 {
 	const struct buf data = k->data;

@@ -7,11 +7,10 @@
 
 #include "../core/core.h"
 
-/* Initialize this with zeros. */
-struct kept_results {
-	struct kept_result *list; /* the oldest one first */
-	size_t bytes;
-};
+struct kept_results;
+
+struct kept_results *kept_results_new(void);
+void kept_results_free(struct kept_results *all);
 
 /* Call this for each applied command. */
 void kept_results_add(struct kept_results *all, const struct fs_op *op, const struct fs_result *res,

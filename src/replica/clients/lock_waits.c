@@ -20,6 +20,24 @@ struct lock {
 	UT_hash_handle hh;
 };
 
+struct lock_waits {
+	struct core *core;
+	struct lock *locks;
+};
+
+struct lock_waits *lock_waits_new(struct core *core)
+{
+	struct lock_waits *lw = mem_zalloc(sizeof(*lw));
+
+	lw->core = core;
+	return lw;
+}
+
+void lock_waits_free(struct lock_waits *lw)
+{
+	free(lw);
+}
+
 static void drop_waiting(struct lock *l, struct waiting *w)
 {
 	LL_DELETE(l->waiting, w);

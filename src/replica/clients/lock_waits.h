@@ -9,10 +9,10 @@
 
 #include "client.h"
 
-struct lock_waits {
-	struct core *core;
-	struct lock *locks;
-};
+struct lock_waits;
+
+struct lock_waits *lock_waits_new(struct core *core);
+void lock_waits_free(struct lock_waits *lw); /* after lock_waits_fail_all() */
 
 /* Call this when the LOCK request `cmd` was applied and must wait for the lock. Answers that the
  * client must wait, and notifies the client later. */

@@ -23,16 +23,30 @@ struct mount_entry {
 	UT_hash_handle hh;
 };
 
+struct mount_table {
+	struct mount_entry *entries;
+	uint64_t began_ms;
+};
+
+struct mount_table *mount_table_new(uint64_t began_ms)
+{
+	struct mount_table *t = mem_zalloc(sizeof(*t));
+
+	t->began_ms = began_ms;
+	return t;
+}
+
 static void remove_entry(struct mount_table *t, struct mount_entry *e)
 {
 	HASH_DEL(t->entries, e);
 	free(e);
 }
 
-void mount_table_clear(struct mount_table *t)
+void mount_table_free(struct mount_table *t)
 {
 	while (t->entries != NULL)
 		remove_entry(t, t->entries);
+	free(t);
 }
 
 /* ---- reports ---- */

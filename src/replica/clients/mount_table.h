@@ -21,12 +21,11 @@
 #define MOUNT_LOST_MS        (3 * WIRE_MOUNT_REPORT_MS) /* a mount that is silent for longer is lost */
 #define MOUNT_FORGET_MS      (24 * 3600 * 1000ull)
 
-struct mount_table {
-	struct mount_entry *entries;
-	uint64_t began_ms; /* the caller sets only this field */
-};
+struct mount_table;
 
-void mount_table_clear(struct mount_table *t);
+/* `began_ms` is the time from which this node can receive reports. */
+struct mount_table *mount_table_new(uint64_t began_ms);
+void mount_table_free(struct mount_table *t);
 
 /* Record a report of a mount on `host`. `conn` only identifies its connection, which has
  * one entry at most. At a limit, the entry that has been without a connection for the longest time is

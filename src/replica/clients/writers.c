@@ -19,6 +19,22 @@ struct writers_report {
 	struct open_file files[]; /* sorted by inode */
 };
 
+struct writers {
+	struct writers_report *by_session; /* the oldest first */
+	uint64_t complete_ms;              /* the end of WRITERS_GRACE_MS */
+};
+
+struct writers *writers_new(void)
+{
+	return mem_zalloc(sizeof(struct writers));
+}
+
+void writers_free(struct writers *w)
+{
+	writers_clear(w);
+	free(w);
+}
+
 static void remove_report(struct writers *w, struct writers_report *report)
 {
 	HASH_DEL(w->by_session, report);

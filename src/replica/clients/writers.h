@@ -11,10 +11,7 @@
 #define WRITERS_EXPIRY_MS 10000u /* a report is forgotten after this time */
 #define WRITERS_GRACE_MS  3000u  /* mounts have this time to report to a new leader */
 
-struct writers {
-	struct writers_report *by_session; /* the oldest first */
-	uint64_t complete_ms;              /* the end of WRITERS_GRACE_MS */
-};
+struct writers;
 
 /* What the leader knows when a message arrives. */
 struct writers_context {
@@ -23,6 +20,9 @@ struct writers_context {
 	struct fs_caller caller;
 	bool may_change; /* the caller has FS_RIGHT_CHANGE */
 };
+
+struct writers *writers_new(void);
+void writers_free(struct writers *w);
 
 void writers_begin(struct writers *w, uint64_t now_ms); /* this node has become the leader */
 void writers_clear(struct writers *w);

@@ -19,6 +19,26 @@ struct backup {
 	struct backup *prev, *next;
 };
 
+struct backups {
+	struct core *core;
+	const struct changes *changes;
+	struct backup *first;
+};
+
+struct backups *backups_new(struct core *core, const struct changes *changes)
+{
+	struct backups *bs = mem_zalloc(sizeof(*bs));
+
+	bs->core = core;
+	bs->changes = changes;
+	return bs;
+}
+
+void backups_free(struct backups *bs)
+{
+	free(bs);
+}
+
 static void send_part(struct replica_client *c, const struct wire_backup_part *part)
 {
 	client_send(c, &(struct wire_message){.type = FRAME_BACKUP_PART, .backup_part = part});

@@ -5,11 +5,10 @@
 #include "chunks.h"
 #include "../clients/client.h"
 
-struct backups {
-	struct core *core;
-	const struct changes *changes;
-	struct backup *first;
-};
+struct backups;
+
+struct backups *backups_new(struct core *core, const struct changes *changes);
+void backups_free(struct backups *bs); /* after backups_end_all() */
 
 /* Handle the message with which a client begins, continues or stops a backup. `busy`: this node is
  * receiving a snapshot, and therefore cannot begin a backup. */

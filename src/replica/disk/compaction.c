@@ -2,10 +2,41 @@
 #include "compaction.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 
 #define RETRY_MS 1000u /* pause after a flush that failed because the disk was full */
 /* The log is also cut between flushes, because a node needs memory for each of its entries. */
 #define CUTS_PER_FLUSH 4u
+
+struct compaction {
+	struct replica_job job;
+	struct core *core;
+	struct space *space;
+	const struct snapshots *snapshots;
+
+	struct store_flush *flush; /* NULL: none is running */
+	uint64_t bytes, entries;   /* applied since the last flush began */
+	uint64_t not_before_ms;
+	raft_index cut_at; /* the applied index when the log was last cut */
+	raft_index wanted; /* a flush is due while this entry is applied and not flushed */
+};
+
+struct compaction *compaction_new(struct core *core, struct space *space,
+                                  const struct snapshots *snapshots)
+{
+	struct compaction *cp = mem_zalloc(sizeof(*cp));
+
+	cp->core = core;
+	cp->space = space;
+	cp->snapshots = snapshots;
+	return cp;
+}
+
+void compaction_free(struct compaction *cp)
+{
+	free(cp);
+}
 
 static void flush_work(struct replica_job *job)
 {

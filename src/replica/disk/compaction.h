@@ -8,18 +8,11 @@
 #include "snapshots.h"
 #include "space.h"
 
-struct compaction {
-	struct replica_job job;
-	struct core *core;
-	struct space *space;
-	const struct snapshots *snapshots;
+struct compaction;
 
-	struct store_flush *flush; /* NULL: none is running */
-	uint64_t bytes, entries;   /* applied since the last flush began */
-	uint64_t not_before_ms;
-	raft_index cut_at; /* the applied index when the log was last cut */
-	raft_index wanted; /* a flush is due while this entry is applied and not flushed */
-};
+struct compaction *compaction_new(struct core *core, struct space *space,
+                                  const struct snapshots *snapshots);
+void compaction_free(struct compaction *cp); /* after the end of its job */
 
 /* Count an applied entry with `bytes` of payload. The counts decide when the next flush starts. */
 void compaction_note_applied(struct compaction *cp, size_t bytes);

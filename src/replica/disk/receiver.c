@@ -37,6 +37,26 @@ struct incoming {
 	struct rfs_err err;
 };
 
+struct receiver {
+	struct core *core;
+	const struct store_opts *store_opts;
+	receiver_installed_fn *installed;
+	void *ctx;
+	struct incoming *in; /* NULL: none */
+};
+
+struct receiver *receiver_new(struct core *core, const struct store_opts *store_opts,
+                              receiver_installed_fn *installed, void *ctx)
+{
+	struct receiver *rv = mem_zalloc(sizeof(*rv));
+
+	rv->core = core;
+	rv->store_opts = store_opts;
+	rv->installed = installed;
+	rv->ctx = ctx;
+	return rv;
+}
+
 /* ---- answers ---- */
 
 static void send_ack(struct core *core, raft_id to, struct raft_pos pos,
@@ -102,10 +122,11 @@ static void abandon(struct incoming *in)
 	free(in);
 }
 
-void receiver_clear(struct receiver *rv)
+void receiver_free(struct receiver *rv)
 {
 	if (rv->in != NULL)
 		abandon(rv->in);
+	free(rv);
 }
 
 bool receiver_is_busy(const struct receiver *rv)

@@ -13,16 +13,14 @@
 
 #include "../core/core.h"
 
-struct receiver {
-	struct core *core;
-	const struct store_opts *store_opts;
-	/* Called after a snapshot was installed. `conf`: its configuration, or NULL. */
-	void (*installed)(void *ctx, const struct raft_conf *conf);
-	void *ctx;
-	struct incoming *in; /* NULL: none */
-};
+struct receiver;
 
-void receiver_clear(struct receiver *rv);
+/* Called after a snapshot was installed. `conf`: its configuration, or NULL. */
+typedef void receiver_installed_fn(void *ctx, const struct raft_conf *conf);
+
+struct receiver *receiver_new(struct core *core, const struct store_opts *store_opts,
+                              receiver_installed_fn *installed, void *ctx);
+void receiver_free(struct receiver *rv); /* after the end of its job */
 
 /* Handle an offer of a snapshot, or one of its chunks. */
 void receiver_handle(struct receiver *rv, const struct wire_snapshot *s);

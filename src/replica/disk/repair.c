@@ -2,6 +2,8 @@
 #include "repair.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../model/repair_failure.h"
 #include "../../raft/conf.h"
 
@@ -9,6 +11,40 @@
 #define REPORTS_MS 1000u  /* a node counts as damaged for this time after its last report */
 #define GIVE_UP_MS 30000u /* stop after this time without a healthy leader */
 #define REMIND_MS  30000u /* between two warnings that the leader sends no Raft snapshot */
+
+struct repair {
+	struct core *core;
+	struct changes *changes;
+	struct snapshots *snapshots;
+	const struct receiver *receiver;
+	const struct incarnations *incarnations;
+
+	bool is_running;
+	uint64_t reported_ms;
+	uint64_t led_ms;      /* when a healthy node was last known to lead */
+	uint64_t received_ms; /* when a Raft snapshot was last arriving */
+	uint64_t repairs;
+	char damage[WIRE_TEXT_MAX];
+	struct node_report damaged[RAFT_MEMBERS_MAX]; /* other nodes */
+};
+
+struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
+                          const struct receiver *receiver, const struct incarnations *incarnations)
+{
+	struct repair *rp = mem_zalloc(sizeof(*rp));
+
+	rp->core = core;
+	rp->changes = changes;
+	rp->snapshots = snapshots;
+	rp->receiver = receiver;
+	rp->incarnations = incarnations;
+	return rp;
+}
+
+void repair_free(struct repair *rp)
+{
+	free(rp);
+}
 
 /* ---- other nodes ---- */
 

@@ -16,21 +16,11 @@
 #include "receiver.h"
 #include "snapshots.h"
 
-struct repair {
-	struct core *core;
-	struct changes *changes;
-	struct snapshots *snapshots;
-	const struct receiver *receiver;
-	const struct incarnations *incarnations;
+struct repair;
 
-	bool is_running;
-	uint64_t reported_ms;
-	uint64_t led_ms;      /* when a healthy node was last known to lead */
-	uint64_t received_ms; /* when a Raft snapshot was last arriving */
-	uint64_t repairs;
-	char damage[WIRE_TEXT_MAX];
-	struct node_report damaged[RAFT_MEMBERS_MAX]; /* other nodes */
-};
+struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
+                          const struct receiver *receiver, const struct incarnations *incarnations);
+void repair_free(struct repair *rp);
 
 /* Returns RFS_ECORRUPT, with advice for the operator in `err`, if the store is damaged and no other node can lead. */
 int repair_check_possible(const struct repair *rp, struct rfs_err *err);

@@ -2,6 +2,8 @@
 #include "scrubbing.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../raft/conf.h"
 #include "../../store/scrub.h"
 
@@ -11,6 +13,44 @@
 #define DELETION_MS  100u  /* pause while old files are still in use */
 #define RETRY_MS     5000u /* shortest pause after a failure */
 #define RETRY_PAUSES 10u   /* after a failed job, also pause for 10 times its duration */
+
+enum scrub_step {
+	SCRUB_IDLE,
+	SCRUB_CUTTING,   /* flush, and delete the log */
+	SCRUB_WAITING,   /* for old readers of the database, or for the end of a pause */
+	SCRUB_REWRITING, /* the job runs */
+};
+
+struct scrubbing {
+	struct replica_job job;
+	struct core *core;
+	struct compaction *compaction;
+	struct snapshots *snapshots;
+	const struct receiver *receiver;
+
+	enum scrub_step step;
+	raft_index index; /* log index of the FS_OP_SCRUB in progress */
+	uint64_t began_ms, job_began_ms, not_before_ms;
+	int rc; /* result of the job */
+	struct rfs_err err;
+};
+
+struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction,
+                                struct snapshots *snapshots, const struct receiver *receiver)
+{
+	struct scrubbing *sc = mem_zalloc(sizeof(*sc));
+
+	sc->core = core;
+	sc->compaction = compaction;
+	sc->snapshots = snapshots;
+	sc->receiver = receiver;
+	return sc;
+}
+
+void scrubbing_free(struct scrubbing *sc)
+{
+	free(sc);
+}
 
 void scrubbing_reset(struct scrubbing *sc)
 {

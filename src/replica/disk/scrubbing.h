@@ -9,26 +9,11 @@
 #include "compaction.h"
 #include "receiver.h"
 
-enum scrub_step {
-	SCRUB_IDLE,
-	SCRUB_CUTTING,   /* flush, and delete the log */
-	SCRUB_WAITING,   /* for old readers of the database, or for the end of a pause */
-	SCRUB_REWRITING, /* the job runs */
-};
+struct scrubbing;
 
-struct scrubbing {
-	struct replica_job job;
-	struct core *core;
-	struct compaction *compaction;
-	struct snapshots *snapshots;
-	const struct receiver *receiver;
-
-	enum scrub_step step;
-	raft_index index; /* log index of the FS_OP_SCRUB in progress */
-	uint64_t began_ms, job_began_ms, not_before_ms;
-	int rc; /* result of the job */
-	struct rfs_err err;
-};
+struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction,
+                                struct snapshots *snapshots, const struct receiver *receiver);
+void scrubbing_free(struct scrubbing *sc); /* after the end of its job */
 
 void scrubbing_reset(struct scrubbing *sc); /* a Raft snapshot has replaced the state machine */
 

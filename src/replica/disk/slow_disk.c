@@ -65,6 +65,11 @@ struct slow_disk *slow_disk_new(struct core *core, struct space *space)
 	return s;
 }
 
+void slow_disk_free(struct slow_disk *s)
+{
+	free(s);
+}
+
 static bool is_much_slower(uint64_t us, uint64_t than_us)
 {
 	return us > 2 * than_us + NOISE_US;

@@ -13,8 +13,8 @@
 struct slow_disk;
 struct space;
 
-/* Free the returned struct with free(). */
 struct slow_disk *slow_disk_new(struct core *core, struct space *space);
+void slow_disk_free(struct slow_disk *s);
 
 /* A sync of the log has taken `us` microseconds. 0: there was none. */
 void slow_disk_note_sync(struct slow_disk *s, uint64_t us);

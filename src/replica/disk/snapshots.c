@@ -36,6 +36,28 @@ struct transfer {
 	struct transfer *prev, *next;
 };
 
+struct snapshots {
+	struct core *core;
+	const struct changes *changes;
+	struct transfer *first;
+	/* The members that receive a snapshot from another node, and that snapshot's index. */
+	struct node_report busy[RAFT_MEMBERS_MAX];
+};
+
+struct snapshots *snapshots_new(struct core *core, const struct changes *changes)
+{
+	struct snapshots *ss = mem_zalloc(sizeof(*ss));
+
+	ss->core = core;
+	ss->changes = changes;
+	return ss;
+}
+
+void snapshots_free(struct snapshots *ss)
+{
+	free(ss);
+}
+
 /* ---- the end of a transfer ---- */
 
 static void close_chunks(struct transfer *s)

@@ -12,13 +12,10 @@
 
 #include "chunks.h"
 
-struct snapshots {
-	struct core *core;
-	const struct changes *changes;
-	struct transfer *first;
-	/* The members that receive a snapshot from another node, and that snapshot's index. */
-	struct node_report busy[RAFT_MEMBERS_MAX];
-};
+struct snapshots;
+
+struct snapshots *snapshots_new(struct core *core, const struct changes *changes);
+void snapshots_free(struct snapshots *ss); /* after snapshots_end_all() */
 
 /* Begin to send a snapshot to node `to`, as requested by raft_out.snapshot_to. */
 void snapshots_start(struct snapshots *ss, raft_id to);

@@ -323,7 +323,7 @@ bool space_is_needed(struct space *s)
 static bool is_new(const struct space *s, const struct wire_request *r)
 {
 	return core_is_up_to_date(s->core) &&
-	       session_table_proposed(&s->sessions->table, r->session) < r->seq &&
+	       sessions_last_proposed(s->sessions, r->session) < r->seq &&
 	       store_session_is_new(core_store(s->core), r->session, r->seq);
 }
 

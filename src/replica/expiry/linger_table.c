@@ -146,6 +146,11 @@ static struct progress least_progress(const struct linger_table *t, uint64_t now
 
 /* ---- deciding ---- */
 
+void linger_table_hurry(struct linger_table *t, uint64_t until_ms)
+{
+	t->hurry_until_ms = until_ms;
+}
+
 /* A file is unused again when each living mount has sent a report without it. */
 static void end_uses(struct linger_table *t, uint64_t now_ms, uint64_t reported_ms)
 {

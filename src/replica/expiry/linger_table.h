@@ -50,6 +50,8 @@ void linger_table_report(struct linger_table *t, const struct fs_op *report, uin
  * report. */
 void linger_table_wait_for_mounts(struct linger_table *t, uint64_t now_ms);
 
+/* Until `until_ms`, free files after the shorter times, as under pressure. */
+void linger_table_hurry(struct linger_table *t, uint64_t until_ms);
 /* Append the numbers of up to FS_FREE_MAX files that may be freed to `inos`, 8 bytes each. They
  * stay in the table. */
 void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_full,

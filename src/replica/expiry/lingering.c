@@ -2,7 +2,10 @@
 #include "lingering.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "linger_table.h"
 
 #define WORK_MS      200u
 #define FREE_LOST_MS 2000u /* if a FREE entry is not applied by then, propose another */
@@ -13,6 +16,40 @@
  * wait meanwhile. */
 #define FREE_BYTES (2u << 20)
 #define HURRY_MS   1000u /* files are freed early for this time after a PAST_DRAIN */
+
+struct lingering {
+	struct core *core;
+	struct changes *changes;
+	struct space *space;
+	bool has_begun;
+	struct linger_table table;
+	raft_index added;   /* the table has the files of all entries up to this one */
+	uint64_t worked_ms; /* last call of lingering_work() */
+	uint64_t due_ms;    /* when to search for files to free */
+	struct {
+		uint64_t proposed_ms;
+		uint64_t appended_bytes; /* core_appended_bytes() at that time */
+		bool is_full;            /* it had FS_FREE_MAX files, so more may be due */
+		bool is_cut;             /* more were due, but they had too many bytes */
+	} last;                          /* the last FREE entry */
+	struct buf out;                  /* an answer, or the files of a FREE entry */
+	const struct access_view *view;  /* rights of the mount whose report is being handled */
+};
+
+struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space)
+{
+	struct lingering *l = mem_zalloc(sizeof(*l));
+
+	l->core = core;
+	l->changes = changes;
+	l->space = space;
+	return l;
+}
+
+void lingering_free(struct lingering *l)
+{
+	free(l);
+}
 
 void lingering_clear(struct lingering *l)
 {
@@ -192,7 +229,7 @@ void lingering_note_applied(struct lingering *l, const struct fs_op *op)
 	struct reader r = reader_of(op->linger.inos, op->linger.inos_len);
 
 	if (op->kind == FS_OP_PAST_DRAIN && l->has_begun)
-		l->table.hurry_until_ms = core_now_ms(l->core) + HURRY_MS;
+		linger_table_hurry(&l->table, core_now_ms(l->core) + HURRY_MS);
 	if (op->kind != FS_OP_FREE || !l->has_begun)
 		return;
 	l->due_ms = core_now_ms(l->core) + choose_pause_ms(l);

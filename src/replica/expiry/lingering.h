@@ -7,26 +7,11 @@
 #define RFS_REPLICA_LINGERING_H
 
 #include "../disk/space.h"
-#include "linger_table.h"
 
-struct lingering {
-	struct core *core;
-	struct changes *changes;
-	struct space *space;
-	bool has_begun;
-	struct linger_table table;
-	raft_index added;   /* the table has the files of all entries up to this one */
-	uint64_t worked_ms; /* last call of lingering_work() */
-	uint64_t due_ms;    /* when to search for files to free */
-	struct {
-		uint64_t proposed_ms;
-		uint64_t appended_bytes; /* core_appended_bytes() at that time */
-		bool is_full;            /* it had FS_FREE_MAX files, so more may be due */
-		bool is_cut;             /* more were due, but they had too many bytes */
-	} last;                          /* the last FREE entry */
-	struct buf out;                  /* an answer, or the files of a FREE entry */
-	const struct access_view *view;  /* rights of the mount whose report is being handled */
-};
+struct lingering;
+
+struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space);
+void lingering_free(struct lingering *l); /* after lingering_clear() */
 
 /* This node no longer leads: forget all files and mounts. */
 void lingering_clear(struct lingering *l);

@@ -2,6 +2,8 @@
 #include "grants.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../base/minmax.h"
 
 #define CHANGE_ITEMS_MAX 16u /* the reply to a change grants at most this many objects */
@@ -12,12 +14,38 @@
 /* Lookups in a larger directory are no sign of a walk, unless a program has listed it. */
 #define UNLISTED_NAMES_MAX 4096u
 
-void grants_clear(struct grants *gr)
+struct grants {
+	struct core *core;
+	struct leases *leases;
+	struct readers *readers;
+	struct gate *gate;
+	/* Of the current reply: */
+	const struct replica_client *client;
+	struct buf inodes, entries;
+	uint64_t bytes_left; /* for contents in `entries` */
+	/* Copies, because the store's next read overwrites its result. */
+	struct buf result, listing;
+};
+
+struct grants *grants_new(struct core *core, struct leases *leases, struct readers *readers,
+                          struct gate *gate)
+{
+	struct grants *gr = mem_zalloc(sizeof(*gr));
+
+	gr->core = core;
+	gr->leases = leases;
+	gr->readers = readers;
+	gr->gate = gate;
+	return gr;
+}
+
+void grants_free(struct grants *gr)
 {
 	buf_free(&gr->inodes);
 	buf_free(&gr->entries);
 	buf_free(&gr->result);
 	buf_free(&gr->listing);
+	free(gr);
 }
 
 /* ---- objects ---- */
@@ -271,8 +299,7 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 	const struct fs_result *res = &reply->result;
 
 	if (c != NULL && c->listed_index != 0) /* read=local */
-		changed_objects_grant_changed(&c->all->changed, core_store(gr->core), client_caller(c),
-		                              op->ino, reply);
+		client_grant_changed_inode(c, op->ino, reply);
 	if (l == NULL || res->err != 0)
 		return;
 	begin_grant(gr, c);

@@ -7,20 +7,11 @@
 #include "gate.h"
 #include "readers.h"
 
-struct grants {
-	struct core *core;
-	struct leases *leases;
-	struct readers *readers;
-	struct gate *gate;
-	/* Of the current reply: */
-	const struct replica_client *client;
-	struct buf inodes, entries;
-	uint64_t bytes_left; /* for contents in `entries` */
-	/* Copies, because the store's next read overwrites its result. */
-	struct buf result, listing;
-};
+struct grants;
 
-void grants_clear(struct grants *gr);
+struct grants *grants_new(struct core *core, struct leases *leases, struct readers *readers,
+                          struct gate *gate);
+void grants_free(struct grants *gr);
 
 /* For a read whose result was just taken from the state machine. FS_OP_RENEW must have waited for
  * a read round that began after its arrival. */

@@ -19,6 +19,28 @@ struct planned_change {
 	struct planned_change *prev, *next;
 };
 
+struct keepers {
+	struct core *core;
+	struct doubt *doubts;
+	bool has_begun;
+	bool must_search; /* search for reservations that can end, as their doubt is over */
+	struct planned_change *planned;
+	uint64_t progress;
+};
+
+struct keepers *keepers_new(struct core *core)
+{
+	struct keepers *ks = mem_zalloc(sizeof(*ks));
+
+	ks->core = core;
+	return ks;
+}
+
+void keepers_free(struct keepers *ks)
+{
+	free(ks);
+}
+
 /* ---- doubts ---- */
 
 static struct doubt *find_doubt(const struct keepers *ks, uint64_t session)

@@ -11,14 +11,10 @@
 
 #include "../core/core.h"
 
-struct keepers {
-	struct core *core;
-	struct doubt *doubts;
-	bool has_begun;
-	bool must_search; /* search for reservations that can end, as their doubt is over */
-	struct planned_change *planned;
-	uint64_t progress;
-};
+struct keepers;
+
+struct keepers *keepers_new(struct core *core);
+void keepers_free(struct keepers *ks); /* after keepers_clear() */
 
 /* Call this once the leader has called keepers_doubt() for all sessions that have not reported in its term. */
 void keepers_begin(struct keepers *ks);

@@ -92,6 +92,11 @@ struct leases *leases_new(struct core *core, struct keepers *keepers)
 	return ls;
 }
 
+void leases_free(struct leases *ls)
+{
+	free(ls);
+}
+
 static void wake_by(struct leases *ls, uint64_t at_ms)
 {
 	if (at_ms < ls->wake_ms)

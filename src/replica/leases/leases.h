@@ -21,8 +21,8 @@ struct lease_delay {
 	uint64_t longest_ms; /* for one object */
 };
 
-/* Free the returned struct with free(), after leases_clear(). */
 struct leases *leases_new(struct core *core, struct keepers *keepers);
+void leases_free(struct leases *ls); /* after leases_clear() */
 void leases_clear(struct leases *ls); /* this node no longer leads */
 
 /* ---- for requests of mounts ---- */

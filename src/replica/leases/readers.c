@@ -22,6 +22,27 @@ struct account {
 	UT_hash_handle hh;
 };
 
+struct readers {
+	struct core *core;
+	struct leases *leases;
+	struct account *accounts;
+	struct log_limit pause_log, session_log;
+};
+
+struct readers *readers_new(struct core *core, struct leases *leases)
+{
+	struct readers *rs = mem_zalloc(sizeof(*rs));
+
+	rs->core = core;
+	rs->leases = leases;
+	return rs;
+}
+
+void readers_free(struct readers *rs)
+{
+	free(rs);
+}
+
 void readers_clear(struct readers *rs)
 {
 	struct account *a = rs->accounts, *next;

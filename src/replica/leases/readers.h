@@ -11,12 +11,10 @@
 #define READER_SESSIONS_MAX   1024u /* of one certificate, which many hosts may share */
 #define READER_SESSION_MS_MAX 60000u
 
-struct readers {
-	struct core *core;
-	struct leases *leases;
-	struct account *accounts;
-	struct log_limit pause_log, session_log;
-};
+struct readers;
+
+struct readers *readers_new(struct core *core, struct leases *leases);
+void readers_free(struct readers *rs); /* after readers_clear() */
 
 void readers_clear(struct readers *rs); /* after leases_clear() */
 

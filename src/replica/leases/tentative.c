@@ -14,6 +14,35 @@
 #define GRACE_MS     5u
 #define PAUSE_LEASES 2u
 
+struct tentative {
+	struct core *core;
+	struct leases *leases;
+
+	/* The number of read rounds so far, and the shortest round in each of the last two series of rounds. */
+	uint64_t rounds, shortest_ns[2];
+	uint64_t paused_until_ms;
+	struct buf decisions; /* encoded decisions that are not proposed yet */
+
+	raft_index recovered; /* this node had applied the entries up to here before it restarted */
+	/* From `ended_ms` on, no mount can use a cache lease of a term before `term`. */
+	raft_term term;
+	uint64_t ended_ms;
+};
+
+struct tentative *tentative_new(struct core *core, struct leases *leases)
+{
+	struct tentative *t = mem_zalloc(sizeof(*t));
+
+	t->core = core;
+	t->leases = leases;
+	return t;
+}
+
+void tentative_free(struct tentative *t)
+{
+	free(t);
+}
+
 /* ---- the leader ---- */
 
 void tentative_note_round(struct tentative *t, uint64_t took_ns)
@@ -68,6 +97,11 @@ void tentative_clear(struct tentative *t)
 }
 
 /* ---- applying ---- */
+
+void tentative_set_recovered(struct tentative *t, raft_index index)
+{
+	t->recovered = index;
+}
 
 /* Whether the cache leases of `term` have ended. This node must have an entry of a later term, so another
  * leader was elected after the mounts had asked for these leases. */

@@ -9,20 +9,10 @@
 #include "../../wal/decision.h"
 #include "leases.h"
 
-struct tentative {
-	struct core *core;
-	struct leases *leases;
+struct tentative;
 
-	/* The number of read rounds so far, and the shortest round in each of the last two series of rounds. */
-	uint64_t rounds, shortest_ns[2];
-	uint64_t paused_until_ms;
-	struct buf decisions; /* encoded decisions that are not proposed yet */
-
-	raft_index recovered; /* this node had applied the entries up to here before it restarted */
-	/* From `ended_ms` on, no mount can use a cache lease of a term before `term`. */
-	raft_term term;
-	uint64_t ended_ms;
-};
+struct tentative *tentative_new(struct core *core, struct leases *leases);
+void tentative_free(struct tentative *t); /* after tentative_clear() */
 
 /* ---- for the leader ---- */
 
@@ -39,6 +29,8 @@ void tentative_clear(struct tentative *t); /* this node no longer leads */
 
 /* ---- for applying ---- */
 
+/* Call this at the start: before its restart, this node had applied the entries up to `index`. */
+void tentative_set_recovered(struct tentative *t, raft_index index);
 /* Get the fate of the next entry to apply, which must be committed. DECISION_OPEN: it must not be
  * applied yet. Other entries than tentative ones are valid. Errors: as wal_read(). */
 int tentative_judge_next(struct tentative *t, enum decision *fate, struct rfs_err *err);

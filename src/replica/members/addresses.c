@@ -2,6 +2,7 @@
 #include "addresses.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
@@ -59,6 +60,11 @@ struct addresses *addresses_new(struct core *core, struct incarnations *incarnat
 	as->incarnations = incarnations;
 	as->members = members;
 	return as;
+}
+
+void addresses_free(struct addresses *as)
+{
+	free(as);
 }
 
 /* ---- addresses and routes ---- */

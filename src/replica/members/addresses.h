@@ -14,9 +14,9 @@
 
 struct addresses;
 
-/* Free the returned struct with free(). */
 struct addresses *addresses_new(struct core *core, struct incarnations *incarnations,
                                 struct members *members);
+void addresses_free(struct addresses *as);
 
 /* These implement the functions of replica.h that have similar names. */
 void addresses_set_own(struct addresses *as, const char *address, bool is_configured);

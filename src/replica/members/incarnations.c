@@ -37,6 +37,11 @@ struct incarnations *incarnations_new(struct core *core)
 	return in;
 }
 
+void incarnations_free(struct incarnations *in)
+{
+	free(in);
+}
+
 /* ---- the file ---- */
 
 static bool parse_line(const char *line, struct record *m)

@@ -16,8 +16,8 @@
 
 struct incarnations;
 
-/* Free the returned struct with free(). */
 struct incarnations *incarnations_new(struct core *core);
+void incarnations_free(struct incarnations *in);
 /* Read the file if it exists. Errors: RFS_ECORRUPT, -errno. */
 int incarnations_load(struct incarnations *in, struct rfs_err *err);
 

@@ -20,6 +20,29 @@ struct waiting {
 	struct waiting *next;
 };
 
+struct members {
+	struct core *core;
+	struct incarnations *incarnations;
+	bool removed;    /* according to the log, or to another node */
+	bool revoked;    /* see replica_set_revoked() */
+	bool was_member; /* this node has been a member at some time since it started */
+	struct waiting *waiting;
+};
+
+struct members *members_new(struct core *core, struct incarnations *incarnations)
+{
+	struct members *ms = mem_zalloc(sizeof(*ms));
+
+	ms->core = core;
+	ms->incarnations = incarnations;
+	return ms;
+}
+
+void members_free(struct members *ms)
+{
+	free(ms);
+}
+
 /* ---- answers ---- */
 
 void members_reply(struct members *ms, struct replica_client *c, uint64_t request, int code,
@@ -178,6 +201,21 @@ void members_conf_changed(struct members *ms)
 		ms->removed = false;
 		ms->was_member = true;
 	}
+}
+
+void members_note_removed(struct members *ms)
+{
+	ms->removed = true;
+}
+
+void members_set_revoked(struct members *ms, bool revoked)
+{
+	ms->revoked = revoked;
+}
+
+bool members_is_revoked(const struct members *ms)
+{
+	return ms->revoked;
 }
 
 bool members_is_removed(const struct members *ms)

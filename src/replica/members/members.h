@@ -11,14 +11,10 @@
 #include "../clients/client.h"
 #include "incarnations.h"
 
-struct members {
-	struct core *core;
-	struct incarnations *incarnations;
-	bool removed;    /* according to the log, or to another node */
-	bool revoked;    /* see replica_set_revoked() */
-	bool was_member; /* this node has been a member at some time since it started */
-	struct waiting *waiting;
-};
+struct members;
+
+struct members *members_new(struct core *core, struct incarnations *incarnations);
+void members_free(struct members *ms); /* after members_fail_all() with RFS_ESHUTDOWN */
 
 /* Change the configuration to `conf`. Errors: those of RAFT_EV_CHANGE. */
 int members_change(struct members *ms, const struct raft_conf *conf);
@@ -41,6 +37,10 @@ void members_conf_changed(struct members *ms);
  * false if it is joint, because the membership change is then not complete. */
 bool members_conf_committed(struct members *ms, raft_index index);
 
+/* Another node has reported that this node was removed (RAFT_NOTE_REMOVED). */
+void members_note_removed(struct members *ms);
+void members_set_revoked(struct members *ms, bool revoked); /* see replica_set_revoked() */
+bool members_is_revoked(const struct members *ms);
 /* Whether this node is no member any more. It then rejects local reads. */
 bool members_is_removed(const struct members *ms);
 

@@ -2,6 +2,8 @@
 #include "registrar.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../roster/callers.h"
 #include "../../store/access.h"
 
@@ -9,6 +11,41 @@
 #define CHECK_MS         1000u /* interval of the check for expired hosts and authorities */
 #define NO_KEY_MS        3000u /* how long a leader waits for the authority's key */
 #define AUTHORITY_LEFT_S (365 * 86400) /* replace an authority that expires within this time */
+
+/* The state of this leader at the time `at_ms`. */
+struct registrar_moment {
+	raft_term term;
+	uint64_t roster_hash;
+	raft_index conf_index, last_index;
+	uint64_t at_ms;
+};
+
+struct registrar {
+	struct core *core;
+	struct changes *changes;
+	struct members *members;
+	struct trust *trust;
+	struct registrar_moment proposed; /* when this leader last proposed a roster */
+	struct registrar_moment checked;  /* when the roster last agreed with the members */
+	uint64_t no_key_since_ms; /* 0: this node has the authority's key, or does not lead */
+};
+
+struct registrar *registrar_new(struct core *core, struct changes *changes, struct members *members,
+                                struct trust *trust)
+{
+	struct registrar *rg = mem_zalloc(sizeof(*rg));
+
+	rg->core = core;
+	rg->changes = changes;
+	rg->members = members;
+	rg->trust = trust;
+	return rg;
+}
+
+void registrar_free(struct registrar *rg)
+{
+	free(rg);
+}
 
 static struct registrar_moment get_moment(const struct registrar *rg)
 {

@@ -8,23 +8,11 @@
 #include "members.h"
 #include "trust.h"
 
-/* The state of this leader at the time `at_ms`. */
-struct registrar_moment {
-	raft_term term;
-	uint64_t roster_hash;
-	raft_index conf_index, last_index;
-	uint64_t at_ms;
-};
+struct registrar;
 
-struct registrar {
-	struct core *core;
-	struct changes *changes;
-	struct members *members;
-	struct trust *trust;
-	struct registrar_moment proposed; /* when this leader last proposed a roster */
-	struct registrar_moment checked;  /* when the roster last agreed with the members */
-	uint64_t no_key_since_ms; /* 0: this node has the authority's key, or does not lead */
-};
+struct registrar *registrar_new(struct core *core, struct changes *changes, struct members *members,
+                                struct trust *trust);
+void registrar_free(struct registrar *rg); /* `rg` may be NULL */
 
 /* Call this after trust_work(). Returns true if it has proposed something: then the next turn must
  * begin at once. */

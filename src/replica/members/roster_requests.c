@@ -3,8 +3,36 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include "../../base/mem.h"
 #include "../core/witness.h"
+
+struct roster_requests {
+	struct core *core;
+	struct trust *trust; /* NULL: the cluster does not manage its certificates */
+	struct registrar *registrar;
+	const struct settings *settings;
+	struct log_limit refusals;
+};
+
+struct roster_requests *roster_requests_new(struct core *core, struct trust *trust,
+                                            struct registrar *registrar,
+                                            const struct settings *settings)
+{
+	struct roster_requests *rr = mem_zalloc(sizeof(*rr));
+
+	rr->core = core;
+	rr->trust = trust;
+	rr->registrar = registrar;
+	rr->settings = settings;
+	return rr;
+}
+
+void roster_requests_free(struct roster_requests *rr)
+{
+	free(rr);
+}
 
 static void set_outcome(const struct roster_requests *rr, struct wire_admin_reply *reply,
                         const struct rfs_err *err)

@@ -10,13 +10,13 @@
 #include "registrar.h"
 #include "settings.h"
 
-struct roster_requests {
-	struct core *core;
-	struct trust *trust; /* NULL: the cluster does not manage its certificates */
-	struct registrar *registrar;
-	const struct settings *settings;
-	struct log_limit refusals;
-};
+struct roster_requests;
+
+/* `trust` and `registrar` are NULL if the cluster does not manage its certificates. */
+struct roster_requests *roster_requests_new(struct core *core, struct trust *trust,
+                                            struct registrar *registrar,
+                                            const struct settings *settings);
+void roster_requests_free(struct roster_requests *rr);
 
 /* See replica_enroll(). */
 void roster_requests_enroll(struct roster_requests *rr, const struct replica_enrollment *e,

@@ -3,6 +3,8 @@
 #include "settings.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../raft/conf.h"
 #include "../../store/past.h"
 
@@ -10,6 +12,31 @@
 #define RETRY_MS 1000u /* how long to wait before the same change is proposed again */
 /* How long the leader of a new cluster waits for members while a client's request is delayed. */
 #define SHORT_WAIT_MS 1000u
+
+struct settings {
+	struct core *core;
+	struct changes *changes;
+	const struct incarnations *incarnations;
+	uint64_t not_before_ms, history_not_before_ms;
+	/* While the cluster is new: */
+	bool has_delayed_request, has_seen_older_member;
+};
+
+struct settings *settings_new(struct core *core, struct changes *changes,
+                              const struct incarnations *incarnations)
+{
+	struct settings *st = mem_zalloc(sizeof(*st));
+
+	st->core = core;
+	st->changes = changes;
+	st->incarnations = incarnations;
+	return st;
+}
+
+void settings_free(struct settings *st)
+{
+	free(st);
+}
 
 static bool is_new_cluster(const struct settings *st)
 {

@@ -21,14 +21,11 @@
 #include "../requests/changes.h"
 #include "incarnations.h"
 
-struct settings {
-	struct core *core;
-	struct changes *changes;
-	const struct incarnations *incarnations;
-	uint64_t not_before_ms, history_not_before_ms;
-	/* While the cluster is new: */
-	bool has_delayed_request, has_seen_older_member;
-};
+struct settings;
+
+struct settings *settings_new(struct core *core, struct changes *changes,
+                              const struct incarnations *incarnations);
+void settings_free(struct settings *st);
 
 /* In each turn of a leader: propose a new protocol version, quota or history if one is needed. */
 void settings_propose(struct settings *st);

@@ -25,6 +25,30 @@ struct long_read {
 	struct long_read *prev, *next;
 };
 
+struct long_reads {
+	struct replica_job job;
+	struct core *core;
+	struct long_read *waiting, *running;
+	struct long_read *answered; /* their readers are open for deferred values */
+
+	/* While the background job runs, no other thread uses `running` and the fields below. */
+	struct fs_result result;
+	struct rfs_err err;
+};
+
+struct long_reads *long_reads_new(struct core *core)
+{
+	struct long_reads *lr = mem_zalloc(sizeof(*lr));
+
+	lr->core = core;
+	return lr;
+}
+
+void long_reads_free(struct long_reads *lr)
+{
+	free(lr);
+}
+
 /* ---- deferred values ---- */
 
 static void close_reader(struct long_reads *lr, struct long_read *r)

@@ -12,16 +12,10 @@
  * decides in which order the long reads of its clients run. */
 #define LONG_READS_RESULT_BYTES_MIN (256u << 10)
 
-struct long_reads {
-	struct replica_job job;
-	struct core *core;
-	struct long_read *waiting, *running;
-	struct long_read *answered; /* their readers are open for deferred values */
+struct long_reads;
 
-	/* While the background job runs, no other thread uses `running` and the fields below. */
-	struct fs_result result;
-	struct rfs_err err;
-};
+struct long_reads *long_reads_new(struct core *core);
+void long_reads_free(struct long_reads *lr); /* after long_reads_fail_all() and the end of its job */
 
 /* If store_read() has returned `res` because the read is too long, take the request and return
  * true. It is answered later, from the present state or a newer one. `op` is copied. */

@@ -70,6 +70,11 @@ struct reads *reads_new(struct core *core, struct grants *grants, struct session
 	return rd;
 }
 
+void reads_free(struct reads *rd)
+{
+	free(rd);
+}
+
 static void free_read(struct read *r)
 {
 	free(r->op);
@@ -330,8 +335,7 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 		core_counts(rd->core)->local_reads++;
 		res->index = core_applied(rd->core);
 		if (r->caches_local)
-			changed_objects_grant(&c->all->changed, core_store(rd->core), r->origin.caller,
-			                      &r->op, &reply);
+			client_grant_local_read(c, r->origin.caller, &r->op, &reply);
 		client_reply_with(c, &reply);
 	}
 }

@@ -14,9 +14,10 @@
 
 struct reads;
 
-/* raft_opts.seed must differ at each start. Free the returned struct with free(), after reads_fail_all(). */
+/* raft_opts.seed must differ at each start. */
 struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
                         struct long_reads *long_reads, struct tentative *tentative);
+void reads_free(struct reads *rd); /* after reads_fail_all() */
 
 /* Answer a linearizable read after the next read round, or a local read at once. The caller must
  * have called client_begin_request(). */

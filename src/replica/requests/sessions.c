@@ -2,6 +2,10 @@
 #include "sessions.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "ending_leases.h"
+#include "session_table.h"
 
 /* If sessions_expire() was not called for longer than this, the process was suspended and may have
  * unread messages of clients. Then all timeouts begin again. */
@@ -10,6 +14,34 @@
  * but not for longer than EXPIRING_MS. */
 #define EXPIRING_MAX 256u
 #define EXPIRING_MS  2000u
+
+struct sessions {
+	struct core *core;
+	struct changes *changes;
+	struct session_table table;
+	bool complete;        /* the table contains all sessions */
+	uint64_t expired_ms;  /* last call of sessions_expire() */
+	size_t expiring;      /* removals of expired files that are not applied yet */
+	uint64_t expiring_ms; /* when they were proposed */
+	struct log_limit log;
+	struct ending_leases ending;
+};
+
+struct sessions *sessions_new(struct core *core, struct changes *changes)
+{
+	struct sessions *ss = mem_zalloc(sizeof(*ss));
+
+	ss->core = core;
+	ss->changes = changes;
+	return ss;
+}
+
+void sessions_free(struct sessions *ss)
+{
+	session_table_clear(&ss->table);
+	ending_leases_clear(&ss->ending);
+	free(ss);
+}
 
 void sessions_begin(struct sessions *ss)
 {
@@ -73,6 +105,11 @@ void sessions_note_proposed(struct sessions *ss, uint64_t id, uint64_t seq)
 	if (!complete_table(ss))
 		add_session(ss, id, core_opts(ss->core)->session_timeout_ms);
 	session_table_set_proposed(&ss->table, id, seq);
+}
+
+uint64_t sessions_last_proposed(const struct sessions *ss, uint64_t id)
+{
+	return session_table_proposed(&ss->table, id);
 }
 
 static void propose_session_end(void *ctx, uint64_t id)

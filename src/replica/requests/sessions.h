@@ -5,20 +5,11 @@
 #define RFS_REPLICA_SESSIONS_H
 
 #include "changes.h"
-#include "ending_leases.h"
-#include "session_table.h"
 
-struct sessions {
-	struct core *core;
-	struct changes *changes;
-	struct session_table table;
-	bool complete;        /* the table contains all sessions */
-	uint64_t expired_ms;  /* last call of sessions_expire() */
-	size_t expiring;      /* removals of expired files that are not applied yet */
-	uint64_t expiring_ms; /* when they were proposed */
-	struct log_limit log;
-	struct ending_leases ending;
-};
+struct sessions;
+
+struct sessions *sessions_new(struct core *core, struct changes *changes);
+void sessions_free(struct sessions *ss);
 
 /* This node has become leader: the timeouts of all sessions begin again. */
 void sessions_begin(struct sessions *ss);
@@ -30,6 +21,7 @@ void sessions_applied(struct sessions *ss, const struct store_cmd *cmd,
 
 /* Record the highest sequence number that this leader has proposed for a session. */
 void sessions_note_proposed(struct sessions *ss, uint64_t id, uint64_t seq);
+uint64_t sessions_last_proposed(const struct sessions *ss, uint64_t id); /* 0: none */
 
 /* Propose the end of all sessions that have been silent for too long. Call this regularly. */
 void sessions_expire(struct sessions *ss);
