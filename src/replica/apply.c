@@ -6,6 +6,7 @@
 #include "replica_priv.h"
 
 #include <stdlib.h>
+#include "../base/check.h"
 #include "../base/fiber.h"
 #include "../base/mem.h"
 #include "../base/minmax.h"
@@ -41,6 +42,7 @@ static void copy_payloads(struct apply_group *g, size_t n)
 {
 	const uint8_t *at;
 
+	rfs_check(n <= APPLY_ENTRIES);
 	buf_clear(&g->payloads);
 	(void)buf_reserve(&g->payloads, 1); /* so that `data` is not NULL */
 	for (size_t i = 0; i < n; i++)
@@ -58,6 +60,7 @@ static void copy_payloads(struct apply_group *g, size_t n)
 static ssize_t decode_group(struct apply_group *g, size_t n, enum decision fate,
                             struct rfs_err *err)
 {
+	rfs_check(fate != DECISION_OPEN);
 	if (n > 0 && g->entries[0].kind == RAFT_ENTRY_TENTATIVE && fate == DECISION_VALID)
 		g->entries[0].kind = RAFT_ENTRY_COMMAND;
 	for (size_t i = 0; i < n; i++) {
@@ -176,6 +179,8 @@ static void apply_group(void *replica)
 	struct store *store = core_store(r->core);
 	const uint64_t work_end = store_work(store) + APPLY_WORK;
 
+	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
+	rfs_check(a->rc == 0);
 	store_prefetch(store, g->ops, g->n);
 	for (size_t i = 0; i < g->n && a->rc == 0 && may_go_on(r, work_end); i++)
 		a->rc = apply_entry(r, &g->entries[i], &g->cmds[i], &a->err);
@@ -187,6 +192,7 @@ void replica_end_slice(void *replica)
 {
 	struct replica *r = replica;
 
+	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
 	/* There is no fiber to pause while a new store commits its root directory. */
 	if (r->applier == NULL || !fiber_is_running(r->applier->fiber))
 		return;
@@ -229,6 +235,7 @@ static bool begin_group(struct replica *r)
 	struct applier *a = r->applier;
 	enum decision fate;
 
+	rfs_check(!core_is_mid_entry(r->core));
 	if (a == NULL) {
 		a = r->applier = mem_zalloc(sizeof(*a));
 		a->fiber = fiber_new();

@@ -30,6 +30,7 @@ struct postponed *postponed_new(void)
 
 void postponed_free(struct postponed *p)
 {
+	rfs_check(p->first == NULL && p->bytes == 0);
 	free(p);
 }
 
@@ -68,6 +69,9 @@ void postponed_add(struct postponed *p, struct postponed_event event)
 {
 	struct postponed_item *item = mem_zalloc(sizeof(*item));
 
+	rfs_check((event.job != NULL) == (event.kind == POSTPONED_JOB));
+	rfs_check((event.client != NULL) ==
+	          (event.kind == POSTPONED_REQUEST || event.kind == POSTPONED_LOST_CLIENT));
 	if (event.message.type == FRAME_REQUEST)
 		copy_request(item, event.message.request);
 	else if (event.message.any != NULL)
@@ -86,6 +90,7 @@ void postponed_run(struct postponed *p, postponed_fn *handle, void *ctx)
 		struct postponed_item *item = p->first;
 
 		DL_DELETE(p->first, item);
+		rfs_check(p->bytes >= item->bytes.len);
 		p->bytes -= item->bytes.len;
 		handle(ctx, &item->event);
 		if (item->event.kind == POSTPONED_REQUEST)

@@ -60,6 +60,7 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 {
 	struct replica *r = ctx;
 
+	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
 	for (size_t i = 0; i < out->n_notices; i++)
 		handle_notice(r, &out->notices[i]);
 	for (size_t i = 0; i < out->n_reads; i++)
@@ -95,6 +96,7 @@ void replica_stop_serving(struct replica *r)
 {
 	const bool has_just_diverged = core_is_diverged(r->core) && !r->was_diverged;
 
+	rfs_check(!core_is_mid_entry(r->core));
 	r->was_diverged = core_is_diverged(r->core);
 	if (!repair_begin(r->repair) && !has_just_diverged)
 		return;
@@ -110,6 +112,7 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 {
 	struct replica *r = ctx;
 
+	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
 	compaction_reset(r->compaction);
 	scrubbing_reset(r->scrubbing);
 	lineage_note_store(r->lineage);

@@ -520,6 +520,7 @@ static void change_members(struct replica *r, struct replica_client *c,
 
 static void handle_admin(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
 {
+	rfs_check(!core_is_mid_entry(r->core));
 	if (ask->kind == WIRE_ADMIN_MOUNTS) {
 		send_mounts(r, c, ask->id);
 		return;
@@ -617,6 +618,7 @@ static bool needs_whole_entries(const struct wire_message *m)
 static void postpone_request(struct replica *r, struct replica_client *c,
                              const struct wire_message *m)
 {
+	rfs_check(core_is_mid_entry(r->core));
 	if (m->type == FRAME_REQUEST && postponed_is_full(r->postponed, m->request->op_len)) {
 		client_begin_request(c);
 		client_refuse(c, m->request->id, RFS_EBUSYLIMIT);
@@ -682,6 +684,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 
 void replica_enroll(struct replica *r, const struct replica_enrollment *e, struct buf *out)
 {
+	rfs_check(r->trust != NULL);
 	roster_requests_enroll(r->roster_requests, e, out);
 }
 
@@ -699,6 +702,7 @@ static void handle_postponed(void *replica, const struct postponed_event *e)
 {
 	struct replica *r = replica;
 
+	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
 	switch (e->kind) {
 	case POSTPONED_REQUEST: /* no message that is postponed can be an error */
 		rfs_check(replica_receive_request(e->client, &e->message, NULL) == 0);

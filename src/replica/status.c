@@ -4,6 +4,7 @@
 #include "replica_priv.h"
 
 #include <stdio.h>
+#include "../base/check.h"
 #include "../raft/conf.h"
 
 #define STORE_BYTES_MS 2000u /* how often to measure the size of the state machine on disk */
@@ -87,6 +88,7 @@ void replica_get_health(void *replica, struct wire_health *h)
 	const struct raft_status rs = core_status(r->core);
 	raft_id heard[WIRE_CONTACTS_MAX];
 
+	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
 	*h = (struct wire_health){.id = rs.id,
 	                          .last = rs.last,
 	                          .term = rs.term,

@@ -2,6 +2,7 @@
 #include "checking.h"
 
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../store/check.h"
@@ -44,6 +45,7 @@ static bool is_enabled(const struct checking *ck)
 
 static bool open_check(struct checking *ck)
 {
+	rfs_check(ck->check == NULL);
 	ck->check = store_check_open(core_store(ck->core));
 	if (ck->check == NULL)
 		return false;
@@ -54,6 +56,7 @@ static bool open_check(struct checking *ck)
 
 static void close_check(struct checking *ck)
 {
+	rfs_check(!ck->is_in_step);
 	if (ck->check == NULL)
 		return;
 	store_check_close(ck->check);
@@ -69,6 +72,7 @@ void checking_free(struct checking *ck)
 
 static void finish_check(struct checking *ck)
 {
+	rfs_check(ck->check != NULL && ck->rc != 1);
 	close_check(ck);
 	ck->due_ms = core_now_ms(ck->core) + core_opts(ck->core)->check_interval_ms;
 	if (ck->rc == 0) {
@@ -114,6 +118,7 @@ static void on_records_read(struct replica_job *job)
 	const uint64_t pauses = core_applied(ck->core) != ck->applied ? BUSY_PAUSES : IDLE_PAUSES;
 	const uint64_t pause_ms = (core_now_ns(ck->core) - ck->step_began_ns) * pauses / 1000000;
 
+	rfs_check(ck->is_in_step && ck->check != NULL);
 	ck->is_in_step = false;
 	ck->applied = core_applied(ck->core);
 	ck->due_ms = core_now_ms(ck->core) + min_u64(pause_ms, PAUSE_MS_MAX);
@@ -128,6 +133,7 @@ void checking_work(struct checking *ck, bool must_yield)
 {
 	const uint64_t now = core_now_ms(ck->core);
 
+	rfs_check(!core_is_mid_entry(ck->core));
 	if (ck->is_in_step)
 		return;
 	if (must_yield)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../raft/conf.h"
@@ -84,6 +85,7 @@ static struct peer_record *find_peer(const struct comparison *cm, raft_id id)
 
 static struct link *link_of(struct comparison *cm, const struct peer_record *peer)
 {
+	rfs_check(peer >= cm->records->peers && peer < cm->records->peers + cm->records->n_peers);
 	return &cm->links[peer - cm->records->peers];
 }
 
@@ -178,6 +180,7 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 	struct raft_abstention a = {.term = own_term};
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 
+	rfs_check(rollback_is_behind(cm->rollback));
 	for (size_t i = raft_conf_members(conf, ids); i-- > 0;)
 		if (ids[i] != core_id(cm->core) && raft_conf_is_voter(conf, ids[i]) &&
 		    find_peer(cm, ids[i]) == NULL)
@@ -333,6 +336,7 @@ void comparison_reached_node(struct comparison *cm, raft_id id)
  * count. */
 static void begin_difference(struct comparison *cm, struct peer_record *peer, raft_index index)
 {
+	rfs_check(index != 0 && peer->differs_at == 0);
 	log_error("the data of this node and of node %llu differ after entry %llu. Perhaps virtual "
 	          "machines were rolled back. Type 'raftctl doctor'",
 	          ull(peer->id), ull(index));
@@ -434,6 +438,7 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 {
 	const struct progress ours = peer->ours;
 
+	rfs_check(link_of(cm, peer)->has_checked);
 	if (peer->differs_at != 0)
 		log_info("node %llu no longer differs from this node", ull(peer->id));
 	peer->differs_at = 0;
@@ -536,6 +541,7 @@ void comparison_begin(struct comparison *cm)
 
 void comparison_note_repair(struct comparison *cm)
 {
+	rfs_check(core_damage(cm->core) == NULL);
 	cm->records->repaired = core_applied(cm->core);
 }
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/crc.h"
 #include "../../base/mem.h"
 #include "digests.h"
@@ -54,6 +55,7 @@ void lineage_note_applied(struct lineage *l, struct raft_pos before, const struc
 {
 	struct term_span *span = add_position(l->records, e->pos, before.term < e->pos.term);
 
+	rfs_check(before.index <= e->pos.index);
 	digests_record(&l->digests, core_store(l->core));
 	if (span != NULL && span->is_whole && span->id == 0 && e->kind == RAFT_ENTRY_COMMAND)
 		span->id = e->pos.index << 32 | crc32c(0, e->data, e->len);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 
 #define SAVE_EVERY_MS 1000u
@@ -32,6 +33,7 @@ struct lineage_file *lineage_file_new(struct core *core)
 
 void lineage_file_free(struct lineage_file *lf)
 {
+	rfs_check(!lf->is_writing);
 	buf_free(&lf->bytes);
 	buf_free(&lf->saved);
 	free(lf);
@@ -50,6 +52,7 @@ void lineage_file_load(struct lineage_file *lf)
 	char path[CORE_DIR_MAX + 64];
 	int rc;
 
+	rfs_check(!lf->is_writing && lf->saved.len == 0);
 	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(lf->core), o->lineage_name);
 	rc = lineage_format_read(o->log.ops, path, &lf->saved, &lf->records);
 	if (rc != 0 && rc != -ENOENT)
@@ -63,6 +66,7 @@ void lineage_file_load(struct lineage_file *lf)
 /* Encode the records. Returns whether they differ from those in the file. */
 static bool encode_changed_records(struct lineage_file *lf)
 {
+	rfs_check(!lf->is_writing);
 	lineage_format_encode(&lf->records, &lf->bytes);
 	return lf->bytes.len != lf->saved.len ||
 	       memcmp(lf->bytes.data, lf->saved.data, lf->bytes.len) != 0;
@@ -82,6 +86,7 @@ static void on_file_written(struct replica_job *job)
 {
 	struct lineage_file *lf = (struct lineage_file *)job;
 
+	rfs_check(lf->is_writing);
 	lf->is_writing = false;
 	lf->due_ms = core_now_ms(lf->core) + SAVE_EVERY_MS;
 	if (lf->rc == 0) {

@@ -2,6 +2,7 @@
 #include "rollback.h"
 
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 
@@ -115,6 +116,7 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
 	const struct raft_status st = core_status(rb->core);
 	const struct progress remembered = {m->your_term, m->your_held};
 
+	rfs_check(peer->differs_at == 0 && m->differs_at == 0);
 	raise_progress(&peer->theirs, m->term, m->state.pos);
 	if (is_behind(&st, &remembered))
 		raise_progress(&peer->ours, remembered.term, remembered.held);
@@ -128,6 +130,7 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
 static void begin_rollback(struct rollback *rb, const struct raft_status *st,
                            const struct peer_record *peer)
 {
+	rfs_check(!rb->is_behind && peer->ours.term != 0);
 	rb->is_behind = true;
 	rb->count++;
 	log_warn(

@@ -2,10 +2,12 @@
 #include "seen_check.h"
 
 #include <string.h>
+#include "../../base/check.h"
 
 static enum wire_seen_verdict judge_state(const struct seen_check *s,
                                           const struct wire_fingerprint *state)
 {
+	rfs_check(s->core != NULL && s->lineage != NULL);
 	if (state->pos.index == 0)
 		return WIRE_SEEN_FITS;
 	if (state->pos.index > core_applied(s->core))

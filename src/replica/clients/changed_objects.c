@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../store/access.h"
 
@@ -51,6 +52,7 @@ static void add_footprint(struct changed_objects *co, struct store *s, const str
 {
 	struct footprint *f = &co->footprint;
 
+	rfs_check(co->ring != NULL);
 	f->n = 0;
 	store_add_footprint(s, cmd->session, cmd->op, f);
 	for (const struct footprint_item *item = f->items; item < f->items + f->n; item++) {
@@ -113,6 +115,7 @@ void changed_objects_list(struct changed_objects *co, struct store *s, struct fs
 
 	if (co->ring == NULL || after < co->after || reply->result.index > co->last)
 		return;
+	rfs_check(co->after <= co->last);
 	if (caller.is_limited && access_is_restricted(store_access_table(s))) {
 		/* Send no list while an entry is half applied, because the rights cannot be read from the store
 		 * then. That happens for the reply that grants a lock to a waiting request. */

@@ -55,6 +55,7 @@ struct replica_client *client_add(struct clients *cs, struct replica *r, void *l
 {
 	struct replica_client *c = mem_zalloc(sizeof(*c));
 
+	rfs_check(link != NULL);
 	c->all = cs;
 	c->replica = r;
 	c->link = link;
@@ -69,6 +70,7 @@ struct replica_client *client_add(struct clients *cs, struct replica *r, void *l
 
 void client_ref(struct replica_client *c)
 {
+	rfs_check(c->refs > 0);
 	c->refs++;
 }
 
@@ -77,12 +79,15 @@ void client_unref(struct replica_client *c)
 	rfs_check(c->refs > 0);
 	if (--c->refs > 0)
 		return;
+	rfs_check(c->link == NULL && c->unanswered == 0);
+	rfs_check(c->waiting_bytes == 0);
 	DL_DELETE(c->all->first, c);
 	free(c);
 }
 
 void client_lost(struct replica_client *c)
 {
+	rfs_check(c->all->connected > 0);
 	c->link = NULL;
 	c->all->connected--;
 	client_unref(c);
@@ -258,6 +263,7 @@ void client_send_result(struct replica_client *c, uint64_t request, const struct
 
 void client_begin_request(struct replica_client *c)
 {
+	rfs_check(c->refs > 0);
 	c->refs++;
 	c->unanswered++;
 }
@@ -265,6 +271,7 @@ void client_begin_request(struct replica_client *c)
 void client_end_request(struct replica_client *c)
 {
 	rfs_check(c->unanswered > 0);
+	rfs_check(c->refs >= c->unanswered);
 	c->unanswered--;
 	client_unref(c);
 }
@@ -283,6 +290,7 @@ void client_reply_with(struct replica_client *c, struct wire_reply *reply)
 
 void client_refuse(struct replica_client *c, uint64_t request, int code)
 {
+	rfs_check(code != 0);
 	core_counts(c->all->core)->refused++;
 	client_send_result(c, request, &(struct fs_result){.err = code}, true);
 	client_end_request(c);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/fifo.h"
 #include "../../base/mem.h"
 #include "../../base/sparse.h"
@@ -151,6 +152,7 @@ static void drop_oldest(struct events *ev)
 {
 	struct event *e = ev->first;
 
+	rfs_check(ev->n > 0 && ev->bytes >= event_bytes(e));
 	if (e->index >= ev->start)
 		ev->start = e->index + 1;
 	DL_DELETE(ev->first, e);
@@ -208,6 +210,7 @@ static const struct event *find_event(const struct events *ev, raft_index index,
 
 void events_begin(struct events *ev)
 {
+	rfs_check(!core_is_mid_entry(ev->core));
 	while (ev->n > 0)
 		drop_oldest(ev);
 	ev->start = core_applied(ev->core) + 1;
@@ -236,6 +239,7 @@ void events_free(struct events *ev)
 		end_watch(ev, ev->watches);
 	while (ev->n > 0)
 		drop_oldest(ev);
+	rfs_check(ev->first == NULL && ev->bytes == 0);
 	buf_free(&ev->encoded);
 	free(ev);
 }
@@ -331,6 +335,7 @@ static void send_lost(struct events *ev, struct watch *w)
 	                        .lost_from = w->next_index,
 	                        .lost_to = ev->start - 1};
 
+	rfs_check(w->next_index < ev->start);
 	send_events(ev, w->client, &m);
 	end_watch(ev, w);
 }
@@ -386,6 +391,7 @@ bool events_send(struct events *ev, bool was_current)
 	uint64_t visited = 0;
 	bool more = false;
 
+	rfs_check(!core_is_mid_entry(ev->core));
 	ev->is_postponed = core_now_ms(ev->core) < ev->resume_ms;
 	if (ev->is_postponed)
 		return false;
@@ -429,6 +435,7 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 	size_t most = q->recent < FRAME_EVENTS_MAX ? q->recent : FRAME_EVENTS_MAX, bytes = 0;
 	const struct event *e = NULL;
 
+	rfs_check(!core_is_mid_entry(ev->core));
 	while (!waits && m.n < most && bytes < FRAME_BYTES_MAX &&
 	       (e = event_before(ev, e)) != NULL) {
 		const struct wire_event decoded = decode_event(ev, e);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/etcd.h"
 
@@ -29,6 +30,7 @@ struct kept_results *kept_results_new(void)
 void kept_results_free(struct kept_results *all)
 {
 	kept_results_expire(all, UINT64_MAX);
+	rfs_check(all->list == NULL && all->bytes == 0);
 	free(all);
 }
 
@@ -36,6 +38,7 @@ static struct buf remove_result(struct kept_results *all, struct kept_result *k)
 {
 	const struct buf data = k->data;
 
+	rfs_check(all->bytes >= data.len);
 	DL_DELETE(all->list, k);
 	all->bytes -= data.len;
 	free(k);
@@ -69,6 +72,7 @@ bool kept_results_take(struct kept_results *all, raft_index index, struct buf *o
 {
 	struct kept_result *k;
 
+	rfs_check(out->len == 0);
 	DL_SEARCH_SCALAR(all->list, k, index, index);
 	if (k != NULL)
 		*out = remove_result(all, k);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 
@@ -35,6 +36,7 @@ struct lock_waits *lock_waits_new(struct core *core)
 
 void lock_waits_free(struct lock_waits *lw)
 {
+	rfs_check(lw->locks == NULL);
 	free(lw);
 }
 
@@ -47,6 +49,7 @@ static void drop_waiting(struct lock *l, struct waiting *w)
 
 static void drop_lock(struct lock_waits *lw, struct lock *l)
 {
+	rfs_check(l->waiting == NULL);
 	HASH_DEL(lw->locks, l);
 	free(l);
 }
@@ -106,6 +109,7 @@ void lock_waits_add(struct lock_waits *lw, struct replica_client *c, uint64_t re
 {
 	struct fs_op await = *cmd->op;
 
+	rfs_check(res->err == RFS_EWAITING && c->unanswered > 0);
 	await.kind = FS_OP_LOCK_AWAIT;
 	await.lock_session = cmd->session;
 	await.lock_token = res->value;
@@ -114,6 +118,7 @@ void lock_waits_add(struct lock_waits *lw, struct replica_client *c, uint64_t re
 
 void lock_waits_await(struct lock_waits *lw, struct replica_client *c, const struct wire_request *r)
 {
+	rfs_check(r->op.kind == FS_OP_LOCK_AWAIT && c->unanswered > 0);
 	if (!core_leads(lw->core))
 		client_refuse(c, r->id, RFS_ENOTLEADER);
 	else if (core_applied(lw->core) < r->op.lock_token)
@@ -146,6 +151,7 @@ void lock_waits_notify(struct lock_waits *lw, const struct store_lock_news *news
 
 void lock_waits_fail_all(struct lock_waits *lw, int code)
 {
+	rfs_check(code != 0);
 	while (lw->locks != NULL)
 		end_waits(lw, lw->locks, &(struct fs_result){.err = code}, true);
 }

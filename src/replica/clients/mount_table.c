@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/fields.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
@@ -55,6 +56,7 @@ static struct mount_entry *entry_of_conn(const struct mount_table *t, const void
 {
 	struct mount_entry *e = t->entries;
 
+	rfs_check(conn != NULL);
 	while (e != NULL && e->conn != conn)
 		e = e->hh.next;
 	return e;
@@ -129,6 +131,7 @@ static struct mount_entry *claim_entry(struct mount_table *t, const void *conn,
 			return NULL;
 		found = mem_zalloc(sizeof(*found));
 		found->key = *key;
+		rfs_check(HASH_COUNT(t->entries) < MOUNT_TABLE_MAX);
 		HASH_ADD(hh, t->entries, key, sizeof(*key), found);
 	}
 	found->conn = conn;
@@ -214,6 +217,7 @@ void mount_table_put_list(const struct mount_table *t, const struct roster *rost
 	const uint64_t known_ms = now_ms - t->began_ms;
 	bool has_report[ROSTER_HOSTS_MAX] = {false};
 
+	rfs_check(now_ms >= t->began_ms);
 	for (const struct mount_entry *e = t->entries; e != NULL; e = e->hh.next) {
 		const struct roster_host *h;
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
@@ -123,6 +124,7 @@ int writers_handle(struct writers *w, const struct writers_context *c, const str
 	struct reader pairs = reader_of(op->linger.inos, op->linger.inos_len);
 	const uint8_t kind = reader_u8(&pairs);
 
+	rfs_check(writers_is_message(op));
 	while (w->by_session != NULL && c->now_ms - w->by_session->received_ms >= WRITERS_EXPIRY_MS)
 		remove_report(w, w->by_session);
 	if (reader_left(&pairs) / WRITERS_PAIR_BYTES > WRITERS_PAIRS_MAX)

@@ -60,6 +60,8 @@ struct core *core_new(const struct replica_opts *opts, const struct replica_shel
 
 void core_free(struct core *c, struct store **store)
 {
+	rfs_check(c->stopped && !c->is_mid_entry);
+	rfs_check(c->store_users == 0);
 	if (store != NULL)
 		*store = c->store;
 	else
@@ -75,6 +77,7 @@ int core_open_log(struct core *c, struct wal_recovered *rec, struct rfs_err *err
 {
 	char dir[CORE_DIR_MAX + 64];
 
+	rfs_check(c->wal == NULL && !c->stopped);
 	(void)snprintf(dir, sizeof(dir), "%s/%s", c->dir, c->opts->log_name);
 	return wal_open(&c->wal, dir, &c->opts->log, rec, err);
 }
@@ -102,6 +105,7 @@ int core_start(struct core *c, const struct wal_recovered *rec, struct raft_reco
 	struct raft_entry *entries = mem_calloc(n, sizeof(*entries));
 	int rc;
 
+	rfs_check(c->raft == NULL && c->wal != NULL && c->store != NULL);
 	for (size_t i = 0; i < n; i++)
 		rfs_check(wal_entry_at(c->wal, rec->base.index + 1 + i, &entries[i]));
 	state->base = rec->base;
@@ -132,8 +136,10 @@ static void read_steady_clock(struct core *c)
 
 int core_open_store(struct core *c, struct rfs_err *err)
 {
-	int rc = c->shell.store_open(c->shell.ctx, c->store_opts, &c->store, err);
+	int rc;
 
+	rfs_check(c->store == NULL);
+	rc = c->shell.store_open(c->shell.ctx, c->store_opts, &c->store, err);
 	if (rc == 0)
 		read_steady_clock(c);
 	return rc;
@@ -143,6 +149,7 @@ int core_open_stand_in(struct core *c, struct rfs_err *err)
 {
 	struct store_opts opts = *c->store_opts;
 
+	rfs_check(c->raft == NULL && c->store_users == 0);
 	store_close(c->store);
 	c->store = NULL;
 	opts.is_stand_in = true;
@@ -155,6 +162,7 @@ int core_replace_store(struct core *c, struct rfs_err *err)
 	/* The mark decides whether the old store is kept. A full disk may have prevented it before. */
 	int rc = store_set_damage_mark(old, c->damage.code != 0, err);
 
+	rfs_check(!c->is_mid_entry);
 	rfs_check(c->store_users == 0);
 	if (rc != 0)
 		return rc;
@@ -213,11 +221,13 @@ bool core_is_mid_entry(const struct core *c)
 
 void core_set_mid_entry(struct core *c, bool is_mid_entry)
 {
+	rfs_check(c->is_mid_entry != is_mid_entry);
 	c->is_mid_entry = is_mid_entry;
 }
 
 void core_hold_store(struct core *c)
 {
+	rfs_check(c->store != NULL);
 	c->store_users++;
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 
 #define BACKUPS_MAX 4u
@@ -36,6 +37,7 @@ struct backups *backups_new(struct core *core, const struct changes *changes)
 
 void backups_free(struct backups *bs)
 {
+	rfs_check(bs->first == NULL);
 	free(bs);
 }
 
@@ -62,6 +64,7 @@ static void end_backup(struct backup *b)
 
 void backups_end_all(struct backups *bs, int code, const char *why)
 {
+	rfs_check(code != 0);
 	while (bs->first != NULL) {
 		send_error(bs->first->client, bs->first->id, code, why);
 		end_backup(bs->first);
@@ -170,6 +173,7 @@ void backups_handle(struct backups *bs, struct replica_client *c, const struct w
 {
 	struct backup *b;
 
+	rfs_check(!core_is_mid_entry(bs->core));
 	DL_FOREACH (bs->first, b)
 		if (b->client == c && b->id == ask->id)
 			break;
@@ -187,6 +191,7 @@ void backups_work(struct backups *bs)
 {
 	struct backup *b, *next;
 
+	rfs_check(!core_is_mid_entry(bs->core));
 	DL_FOREACH_SAFE (bs->first, b, next) {
 		if (core_now_ms(bs->core) - b->heard_ms <= SILENCE_MS) {
 			chunks_work(b->chunks);

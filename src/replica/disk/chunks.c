@@ -82,6 +82,7 @@ static void give_chunk(struct chunks *ch)
 {
 	uint64_t seq = ch->next++;
 
+	rfs_check(!ch->ended && !ch->closed);
 	if (ch->next > ch->known)
 		ch->known = ch->next;
 	if (seq < ch->acknowledged)
@@ -96,6 +97,7 @@ static void chunk_read(struct replica_job *job)
 	struct chunks *ch = (struct chunks *)job;
 	const struct chunks_reader *r = &ch->reader;
 
+	rfs_check(ch->reading);
 	if (ch->rc == RFS_ECORRUPT)
 		core_fail_store(ch->core, &ch->err);
 	if (core_is_inactive(ch->core) || core_damage(ch->core) != NULL) {
@@ -118,6 +120,7 @@ static void chunk_read(struct replica_job *job)
 
 void chunks_work(struct chunks *ch)
 {
+	rfs_check(!ch->closed && ch->next <= ch->known);
 	if (ch->reading || ch->ended || ch->next >= ch->acknowledged + WINDOW ||
 	    core_now_ms(ch->core) < ch->not_before_ms)
 		return;
@@ -134,6 +137,7 @@ void chunks_acknowledge(struct chunks *ch, uint64_t next)
 
 int chunks_seek(struct chunks *ch, uint64_t next)
 {
+	rfs_check(!ch->closed);
 	if (ch->reading)
 		return -EAGAIN;
 	/* The receiver may have chunks from an earlier transfer. To reach chunk `next`, this node

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 
 #define RETRY_MS 1000u /* pause after a flush that failed because the disk was full */
@@ -35,6 +36,7 @@ struct compaction *compaction_new(struct core *core, struct space *space,
 
 void compaction_free(struct compaction *cp)
 {
+	rfs_check(cp->flush == NULL);
 	free(cp);
 }
 
@@ -69,6 +71,7 @@ void compaction_cut_log(struct compaction *cp, raft_index upto)
 {
 	struct wal *wal = core_wal(cp->core);
 
+	rfs_check(upto <= store_durable(core_store(cp->core)).index);
 	wal_cut(wal, upto);
 	if (wal_base(wal).index > core_status(cp->core).base.index)
 		(void)core_step(cp->core, (struct raft_event){.kind = RAFT_EV_LOG_CUT,
@@ -117,6 +120,7 @@ void compaction_note_applied(struct compaction *cp, size_t bytes)
 
 void compaction_reset(struct compaction *cp)
 {
+	rfs_check(cp->flush == NULL);
 	cp->bytes = cp->entries = 0;
 }
 
@@ -139,6 +143,7 @@ static bool is_flush_due(const struct compaction *cp)
 
 void compaction_work(struct compaction *cp)
 {
+	rfs_check(!core_is_mid_entry(cp->core));
 	if (core_applied(cp->core) >
 	    cp->cut_at + core_opts(cp->core)->flush_entries / CUTS_PER_FLUSH)
 		cut_log(cp);

@@ -115,6 +115,7 @@ static void abandon(struct incoming *in)
 	in->abandoned = true;
 	if (in->writing)
 		return;
+	rfs_check(in->rv->in == in);
 	in->rv->in = NULL;
 	store_import_abandon(in->import);
 	LL_FOREACH_SAFE(in->queue, c, next)
@@ -126,6 +127,7 @@ void receiver_free(struct receiver *rv)
 {
 	if (rv->in != NULL)
 		abandon(rv->in);
+	rfs_check(rv->in == NULL);
 	free(rv);
 }
 
@@ -176,6 +178,7 @@ static void chunk_written(struct replica_job *job)
 {
 	struct incoming *in = (struct incoming *)job;
 
+	rfs_check(in->writing && in->written < in->expected);
 	in->writing = false;
 	free(in->chunk);
 	if (in->abandoned || core_is_inactive(in->rv->core)) {
@@ -219,6 +222,7 @@ static void handle_offer(struct receiver *rv, const struct wire_snapshot *s)
 	/* A former leader may finish sending a snapshot, but not begin to send one. */
 	bool led_before = !is_from_leader(rv, s) && s->term <= st.term && st.leader != 0;
 
+	rfs_check(rv->in == NULL);
 	if (led_before || fate_of(rv, s->pos) == RAFT_SNAPSHOT_USELESS) {
 		send_ack(rv->core, s->from, s->pos, WIRE_SNAPSHOT_USELESS, 0, false);
 		return;
@@ -268,6 +272,7 @@ void receiver_handle(struct receiver *rv, const struct wire_snapshot *s)
 	bool is_offer = s->data == NULL;
 	struct incoming *in = rv->in;
 
+	rfs_check(!core_is_mid_entry(rv->core));
 	if (in != NULL &&
 	    (in->from != s->from || in->pos.index != s->pos.index || in->pos.term != s->pos.term))
 		handle_other(rv, s);
@@ -352,6 +357,7 @@ void receiver_work(struct receiver *rv)
 	enum raft_snapshot_fate fate;
 	struct rfs_err err = {0};
 
+	rfs_check(!core_is_mid_entry(rv->core));
 	if (in == NULL || in->abandoned)
 		return;
 	fate = fate_of(rv, in->pos);
@@ -368,6 +374,7 @@ void receiver_work(struct receiver *rv)
 	if (!in->complete || core_store_is_held(rv->core) ||
 	    core_status(rv->core).role != RAFT_FOLLOWER)
 		return;
+	rfs_check(!in->writing && in->pos.index > core_applied(rv->core));
 	if (install_snapshot(rv, in->pos, fate, &err) != 0) {
 		core_fail(rv->core, &err);
 		return;

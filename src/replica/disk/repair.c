@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/repair_failure.h"
 #include "../../raft/conf.h"
@@ -68,6 +69,7 @@ void repair_take_report(struct repair *rp, const struct wire_snapshot_ack *repor
 	const struct fs_op harmless = {.kind = FS_OP_TRIM, .age_ms = UINT64_MAX};
 	struct core *core = rp->core;
 
+	rfs_check(report->is_damaged && !core_is_mid_entry(core));
 	*core_find_report(rp->damaged, report->from) =
 	        (struct node_report){report->from, report->next, core_now_ms(core)};
 	if (!core_leads(core) || !raft_conf_is_member(core_conf(core), report->from))
@@ -199,6 +201,7 @@ void repair_work(struct repair *rp)
 {
 	if (core_now_ms(rp->core) < repair_wake_ms(rp))
 		return;
+	rfs_check(rp->is_running && core_damage(rp->core) != NULL);
 	rp->reported_ms = core_now_ms(rp->core);
 	report_damage(rp);
 	hand_over(rp);
@@ -212,6 +215,7 @@ uint64_t repair_wake_ms(const struct repair *rp)
 
 bool repair_end(struct repair *rp)
 {
+	rfs_check(core_damage(rp->core) == NULL);
 	if (!rp->is_running)
 		return false;
 	rp->is_running = false;

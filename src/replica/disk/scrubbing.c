@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../raft/conf.h"
 #include "../../store/scrub.h"
@@ -49,11 +50,13 @@ struct scrubbing *scrubbing_new(struct core *core, struct compaction *compaction
 
 void scrubbing_free(struct scrubbing *sc)
 {
+	rfs_check(sc->step != SCRUB_REWRITING);
 	free(sc);
 }
 
 void scrubbing_reset(struct scrubbing *sc)
 {
+	rfs_check(sc->step != SCRUB_REWRITING);
 	sc->step = SCRUB_IDLE;
 }
 
@@ -81,6 +84,7 @@ static bool cut_log_after_scrub(struct scrubbing *sc)
 	const bool is_in_log = wal_base(wal).index < sc->index;
 	const raft_index upto = is_in_log ? wal_split_after(wal, sc->index) : sc->index;
 
+	rfs_check(sc->step == SCRUB_CUTTING);
 	if (!compaction_flush_upto(sc->compaction, upto))
 		return false;
 	if (is_in_log && !waits_for_followers(sc, upto))
@@ -102,6 +106,7 @@ static void on_store_rewritten(struct replica_job *job)
 	struct scrubbing *sc = (struct scrubbing *)job;
 	const uint64_t now = core_now_ms(sc->core);
 
+	rfs_check(sc->step == SCRUB_REWRITING);
 	core_release_store(sc->core);
 	sc->step = sc->rc == 0 ? SCRUB_IDLE : SCRUB_WAITING;
 	if (sc->rc == 0) {
@@ -120,6 +125,7 @@ static void on_store_rewritten(struct replica_job *job)
 /* A Raft snapshot that is being received may be older than the scrub. It is installed or deleted first. */
 static void start_rewriting(struct scrubbing *sc)
 {
+	rfs_check(sc->step == SCRUB_WAITING);
 	if (core_now_ms(sc->core) < sc->not_before_ms || receiver_is_busy(sc->receiver) ||
 	    store_scrub_must_wait(core_store(sc->core)))
 		return;
@@ -137,6 +143,7 @@ void scrubbing_work(struct scrubbing *sc)
 	struct store *store = core_store(sc->core);
 	const raft_index wanted = store_scrub_wanted(store);
 
+	rfs_check(!core_is_mid_entry(sc->core));
 	if (sc->step == SCRUB_REWRITING || wanted <= store_scrubbed(store))
 		return;
 	if (sc->step == SCRUB_IDLE || wanted != sc->index) {

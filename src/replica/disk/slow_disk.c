@@ -2,6 +2,7 @@
 #include "slow_disk.h"
 
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../raft/conf.h"
@@ -278,6 +279,7 @@ static void hand_over(struct slow_disk *s)
 	const uint64_t now = core_now_ms(s->core), since_ms = now - s->handover_ms;
 	const raft_id to = choose_successor(s);
 
+	rfs_check(core_leads(s->core));
 	if (to == 0 || since_ms < s->pause_ms || now - core_led_since_ms(s->core) < ROUND_MS ||
 	    core_step(s->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to}) != 0)
 		return;

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../store/past.h"
 
@@ -55,6 +56,7 @@ struct snapshots *snapshots_new(struct core *core, const struct changes *changes
 
 void snapshots_free(struct snapshots *ss)
 {
+	rfs_check(ss->first == NULL);
 	free(ss);
 }
 
@@ -76,6 +78,7 @@ static void end_transfer(struct transfer *s)
 
 static void fail_transfer(struct transfer *s, const char *why)
 {
+	rfs_check(s->state != INSTALLED && s->state != FAILED);
 	log_warn("snapshot of entry %llu for node %llu abandoned: %s", ull(s->pos.index),
 	         ull(s->to), why);
 	s->state = FAILED;
@@ -121,6 +124,7 @@ static void on_chunk(void *ctx, uint64_t seq, const struct buf *chunk)
 {
 	struct transfer *s = ctx;
 
+	rfs_check(s->state == OFFERING || s->state == SENDING);
 	if (s->state == SENDING && chunk != NULL)
 		send_message(s, seq, chunk);
 }
@@ -137,6 +141,8 @@ static void begin_transfer(struct transfer *s)
 	const struct store_snapshot_info *info;
 	struct rfs_err err = {0};
 
+	rfs_check(s->state == WAITING && s->chunks == NULL);
+	rfs_check(!core_is_mid_entry(ss->core));
 	if (core_damage(ss->core) == NULL)
 		store_save_events(core_store(ss->core));
 	if (chunks_open(&s->chunks, ss->core, ss->changes, core_opts(ss->core)->chunk_bytes,
@@ -240,6 +246,7 @@ void snapshots_handle_ack(struct snapshots *ss, const struct wire_snapshot_ack *
 {
 	struct transfer *s = find_transfer(ss, ack->from);
 
+	rfs_check(!ack->is_damaged);
 	if (ack->state == WIRE_SNAPSHOT_BUSY) {
 		handle_busy(ss, ack);
 		return;
@@ -299,6 +306,7 @@ static void update_transfer(struct transfer *s)
 	bool known = raft_get_peer(core_raft(ss->core), s->to, &ps);
 	raft_id to = s->to;
 
+	rfs_check((s->chunks != NULL) == (s->state == OFFERING || s->state == SENDING));
 	switch (s->state) {
 	case WAITING:
 		if (known && !ps.snapshot)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../raft/conf.h"
@@ -115,6 +116,7 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 
 void space_free(struct space *s)
 {
+	rfs_check(!s->reclaiming);
 	refusals_forget(&s->refusals, NULL, NULL);
 	free(s);
 }
@@ -341,6 +343,7 @@ int space_check_change(struct space *s, const struct wire_request *r,
 {
 	enum room least = fs_op_grows(&r->op) ? ROOM_ENOUGH : ROOM_SHORT;
 
+	rfs_check(core_leads(s->core));
 	if (r->session == 0 || fs_op_has(r->op.kind, FS_URGENT) || object_op_is_claim(&r->op))
 		return 0;
 	if (refusals_has(&s->refusals, r))
@@ -473,6 +476,7 @@ static void reclaim_done(struct replica_job *job)
 {
 	struct space *s = (struct space *)job;
 
+	rfs_check(s->reclaiming);
 	s->reclaiming = false;
 	s->reclaims_ended++;
 	s->reclaim_ended_ms = core_now_ms(s->core);
@@ -495,6 +499,7 @@ static bool reclaim_is_due(const struct space *s)
 
 static void start_reclaim(struct space *s)
 {
+	rfs_check(!s->reclaiming);
 	s->reclaiming = true;
 	s->reclaim_requested = false;
 	s->reclaim_began_ms = core_now_ms(s->core);
@@ -558,6 +563,7 @@ void space_work(struct space *s)
 	uint64_t now = core_now_ms(s->core);
 	bool trimmed = s->trim_applied;
 
+	rfs_check(!core_is_mid_entry(s->core));
 	s->trim_applied = false;
 	if (core_leads(s->core))
 		limit_copies(s);

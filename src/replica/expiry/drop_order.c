@@ -2,6 +2,7 @@
 #include "drop_order.h"
 
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/minmax.h"
 
 #define EMPTIED_BYTES_MAX (4u << 20) /* of the contents that one entry removes */
@@ -57,6 +58,7 @@ void drop_order_add_image(struct drop_order *order, const struct store_listed *i
 	struct large_job *job = find_job(jobs, image->owner);
 	const bool has_lost = image->owner == jobs->lost_owner;
 
+	rfs_check(drop_order_can_empty(image));
 	past_cursor_put(buf_reserve(&order->images, PAST_CURSOR_BYTES), &image->at);
 	order->images.len += PAST_CURSOR_BYTES;
 	order->emptied_bytes += image->bytes;

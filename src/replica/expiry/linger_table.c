@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 
@@ -46,6 +47,7 @@ static void leave_list(struct linger_table *t, struct linger_file *f)
 		DL_DELETE(t->used, f);
 		return;
 	}
+	rfs_check(t->n_unused > 0 && t->unused_bytes >= f->bytes);
 	DL_DELETE(t->unused, f);
 	t->n_unused--;
 	t->unused_bytes -= f->bytes;
@@ -194,6 +196,7 @@ size_t linger_table_count_first(const struct linger_table *t, size_t n_due, uint
 	const struct linger_file *f = t->unused;
 	size_t n = 0;
 
+	rfs_check(n_due <= t->n_unused);
 	for (uint64_t bytes = 0; n < n_due && bytes < bytes_max; f = f->next, n++)
 		bytes += f->bytes < PAST_CONTENT_BYTES_MAX ? f->bytes : PAST_CONTENT_BYTES_MAX;
 	return n;
@@ -203,6 +206,7 @@ void linger_table_clear(struct linger_table *t)
 {
 	while (t->by_ino != NULL)
 		linger_table_remove(t, t->by_ino->ino);
+	rfs_check(t->used == NULL && t->n_unused == 0 && t->unused_bytes == 0);
 	forget_silent_mounts(t, UINT64_MAX);
 	*t = (struct linger_table){0};
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "linger_table.h"
@@ -48,6 +49,7 @@ struct lingering *lingering_new(struct core *core, struct changes *changes, stru
 
 void lingering_free(struct lingering *l)
 {
+	rfs_check(!l->has_begun);
 	free(l);
 }
 
@@ -88,6 +90,7 @@ static void add_to_table(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes
 
 static void add_new_files(struct lingering *l)
 {
+	rfs_check(l->has_begun);
 	l->added = store_each_lingering(core_store(l->core), l->added, UINT64_MAX, add_to_table, l);
 }
 
@@ -146,6 +149,7 @@ void lingering_handle_report(struct lingering *l, struct replica_client *c,
 	struct fs_result res = {0};
 	int rc = check_report(l, &report);
 
+	rfs_check(q->op.kind == FS_OP_IN_USE && c->unanswered > 0);
 	if (rc != 0) {
 		client_refuse(c, q->id, rc);
 		return;
@@ -193,6 +197,7 @@ void lingering_work(struct lingering *l)
 	struct fs_op op = {.kind = FS_OP_FREE};
 	size_t n_due, n;
 
+	rfs_check(!core_is_mid_entry(l->core));
 	if (!begin_lingering(l))
 		return;
 	if (now - l->worked_ms > LATE_MS)
@@ -206,6 +211,7 @@ void lingering_work(struct lingering *l)
 	n_due = linger_table_count_first(&l->table, l->out.len / 8,
 	                                 space_freeing_bytes_max(l->space));
 	n = linger_table_count_first(&l->table, n_due, choose_entry_bytes(l));
+	rfs_check(n <= n_due && n_due <= FS_FREE_MAX);
 	l->last.proposed_ms = now;
 	l->last.appended_bytes = core_appended_bytes(l->core);
 	l->last.is_full = n == FS_FREE_MAX;

@@ -8,6 +8,7 @@
  * Snapshots (points with names) are never dropped. */
 #include "retention.h"
 
+#include "../../base/check.h"
 #include "../../base/minmax.h"
 #include "../../base/units.h"
 
@@ -66,6 +67,7 @@ bool retention_choose(struct store *s, struct thinning *thinning, const struct r
 	struct thinning_rest rest = {0};
 	bool goes_on = false;
 
+	rfs_check(drop_order_is_empty(order));
 	choose_old(s, limits, &order->points);
 	if (order->points.len > 0)
 		return true;

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
@@ -36,6 +37,7 @@ struct shares {
 	struct share root;
 	struct share *others; /* each comes after its parent */
 	unsigned depth;
+	bool is_divided;
 };
 
 struct shares *shares_new(void)
@@ -104,6 +106,7 @@ static struct share *walk_to(struct shares *all, const struct store_place *place
 void shares_add(struct shares *all, const struct store_place *place, uint64_t weight,
                 uint64_t version)
 {
+	rfs_check(!all->is_divided);
 	for (struct share *at = walk_to(all, place, true); at != NULL; at = at->key.parent) {
 		at->weight += weight;
 		at->last_version = max_u64(at->last_version, version);
@@ -150,6 +153,8 @@ static void divide_among_children(struct share *dir)
 
 void shares_divide(struct shares *all, uint64_t limit)
 {
+	rfs_check(!all->is_divided);
+	all->is_divided = true;
 	all->root.share = limit;
 	all->root.was_above = all->root.weight > limit;
 	divide_among_children(&all->root);

@@ -5,6 +5,7 @@
 #include "thinning.h"
 
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../base/units.h"
@@ -135,6 +136,7 @@ static bool visit_image(void *thinning, const struct store_listed *image)
 	struct round *r = &t->round;
 	const struct store_place *place = store_locator_find(r->locator, t->store, image->at);
 
+	rfs_check(r->phase != PHASE_IDLE && t->steps_left > 0);
 	if (r->phase == PHASE_COUNTING) {
 		shares_add(r->shares, place, weigh_image(r, image),
 		           image->is_chunk ? 0 : image->at.point);
@@ -218,6 +220,7 @@ static bool begin_round(struct thinning *t, const struct retention *limits)
 	const struct past_status st = store_past_status(t->store);
 	struct round *r = &t->round;
 
+	rfs_check(r->phase == PHASE_IDLE && r->shares == NULL);
 	if (!is_round_due(t, &st, limits) || !store_get_point(t->store, st.n_points - 1, &r->point))
 		return false;
 	r->shares = shares_new();
@@ -252,6 +255,7 @@ static bool end_round(struct thinning *t, uint64_t now_ns, struct thinning_rest 
 	const uint64_t excess =
 	        left > r->hard_limit ? left - r->hard_limit + r->limit / SHARES_SLACK_PART : 0;
 
+	rfs_check(left <= r->counted);
 	rest->bytes = r->by_points ? 0 : excess;
 	rest->points = r->by_points ? excess / POINT_WEIGHT : 0;
 	t->poor_rounds =
@@ -267,6 +271,7 @@ bool thinning_step(struct thinning *t, struct store *s, const struct retention *
 {
 	struct round *r = &t->round;
 
+	rfs_check(drop_order_is_empty(order));
 	if (limits->bytes_max != t->bytes_max)
 		thinning_restart(t);
 	t->bytes_max = limits->bytes_max;

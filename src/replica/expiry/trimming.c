@@ -2,6 +2,7 @@
 #include "trimming.h"
 
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../base/text.h"
@@ -128,6 +129,7 @@ void trimming_explain_refusal(struct trimming *t)
 	const bool is_witness_full = space_waits_for_witness(t->space);
 	struct buf names = {0};
 
+	rfs_check(core_leads(t->core));
 	if (core_now_ms(t->core) < t->explain_at_ms ||
 	    (!is_witness_full && store_past_status(s).n_names == 0))
 		return;
@@ -203,6 +205,7 @@ void trimming_work(struct trimming *t)
 {
 	const uint64_t now = core_now_ms(t->core);
 
+	rfs_check(!core_is_mid_entry(t->core));
 	if (!core_leads(t->core))
 		thinning_restart(t->thinning);
 	if (now < t->due_ms)

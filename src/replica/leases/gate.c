@@ -2,6 +2,7 @@
 #include "gate.h"
 
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 
@@ -57,6 +58,7 @@ struct gate *gate_new(struct core *core, struct leases *leases, struct keepers *
 
 void gate_free(struct gate *g)
 {
+	rfs_check(g->pins == NULL && g->unexamined == 0);
 	free(g->recent);
 	free(g);
 }
@@ -99,6 +101,8 @@ static void unpin_all(struct gate *g, const struct gate_ticket *t)
 		struct pin *p = find_pin(g, t->footprint.items[i].object);
 		bool touches = t->footprint.items[i].use == FOOTPRINT_TOUCHES;
 
+		rfs_check(p != NULL && p->users > 0);
+		rfs_check(!touches || (p->touching > 0 && (!t->admitted || p->proposed > 0)));
 		p->touching -= touches;
 		if (touches && t->admitted && --p->proposed == 0 &&
 		    (p->waited_in[FOOTPRINT_DEPENDS] == g->pass || p->object == OBJECT_ALL))
@@ -253,6 +257,7 @@ static void record_outcome(struct gate *g, const struct gate_ticket *t)
 
 bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op)
 {
+	rfs_check(!t->admitted);
 	/* Admit a claim (a request to log a lock that a mount has granted locally) at once. Waiting
 	 * could deadlock: the mount confirms a revocation or a new leader only after its claims are
 	 * answered. A reservation stands for a claim. */
@@ -295,6 +300,7 @@ bool gate_has_news(struct gate *g)
 
 void gate_begin_pass(struct gate *g)
 {
+	rfs_check(core_leads(g->core));
 	g->is_open = true;
 	g->pass++;
 	g->has_news = false;
@@ -313,6 +319,7 @@ void gate_close(struct gate *g)
 
 void gate_release(struct gate *g, struct gate_ticket *t)
 {
+	rfs_check(!t->unexamined || g->unexamined > 0);
 	unpin_all(g, t);
 	if (t->unexamined && --g->unexamined == 0)
 		g->has_news = true;

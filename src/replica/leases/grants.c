@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 
@@ -233,6 +234,7 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 	const struct fs_result *res = &reply->result;
 	struct wire_grant *grant = &reply->grant;
 
+	rfs_check(op->kind == FS_OP_RENEW || !core_is_mid_entry(gr->core));
 	if (op->kind == FS_OP_RENEW)
 		renew_lease(gr, c, report, grant);
 	if (l == NULL || !object_read_is_cacheable(op) || res->err == -EACCES)

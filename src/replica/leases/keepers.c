@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../../store/footprint.h"
@@ -38,6 +39,7 @@ struct keepers *keepers_new(struct core *core)
 
 void keepers_free(struct keepers *ks)
 {
+	rfs_check(ks->doubts == NULL && ks->planned == NULL);
 	free(ks);
 }
 
@@ -84,6 +86,7 @@ void keepers_take_report(struct keepers *ks, const struct wire_lease *report)
 {
 	struct doubt *d = find_doubt(ks, report->session);
 
+	rfs_check(core_leads(ks->core));
 	if (d != NULL &&
 	    (report->epoch > d->epoch || (report->epoch == d->epoch && report->seen >= d->serial)))
 		end_doubt(ks, d);
@@ -100,6 +103,7 @@ static void plan_change(struct keepers *ks, const struct fs_op *op)
 {
 	struct planned_change *c = mem_zalloc(sizeof(*c));
 
+	rfs_check(op->kind == FS_OP_LOCK_RESERVE);
 	c->op = *op;
 	DL_APPEND(ks->planned, c);
 }
@@ -160,6 +164,7 @@ bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, u
 	struct store_staying_lock lock;
 	const struct doubt *d;
 
+	rfs_check(ks->has_begun);
 	if (kind == FS_OP_UNLOCK || !store_get_staying_lock(core_store(ks->core), ino, &lock))
 		return true;
 	if (lock.keeper == 0)
@@ -203,6 +208,7 @@ void keepers_check(struct keepers *ks)
 
 void keepers_begin(struct keepers *ks)
 {
+	rfs_check(core_leads(ks->core) && !ks->has_begun);
 	ks->has_begun = ks->must_search = true;
 }
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
@@ -94,6 +95,7 @@ struct leases *leases_new(struct core *core, struct keepers *keepers)
 
 void leases_free(struct leases *ls)
 {
+	rfs_check(ls->by_session == NULL && ls->confirmed == NULL);
 	free(ls);
 }
 
@@ -151,6 +153,7 @@ static void stop_aging(struct hold *h)
 {
 	if (h->age_prev == NULL)
 		return;
+	rfs_check(h->lease->pool->n_aging > 0);
 	DL_DELETE2(h->lease->pool->by_age, h, age_prev, age_next);
 	h->age_prev = NULL;
 	h->lease->pool->n_aging--;
@@ -173,6 +176,7 @@ static void end_delay(const struct leases *ls, const struct hold *h)
 
 	if (h->awaited_ms == 0)
 		return;
+	rfs_check(d->n_awaited > 0);
 	d->longest_ms = max_u64(d->longest_ms, core_now_ms(ls->core) - h->awaited_ms);
 	if (--d->n_awaited == 0)
 		d->total_ns += core_now_ns(ls->core) - d->since_ns;
@@ -183,6 +187,7 @@ static void free_hold(struct leases *ls, struct hold *h)
 	struct object *o = h->object;
 	struct lease *l = h->lease;
 
+	rfs_check(l->pool->n_holds > 0);
 	stop_aging(h);
 	end_delay(ls, h);
 	if (h->until_ms != 0)
@@ -220,6 +225,7 @@ static void revoke_hold(struct leases *ls, struct hold *h)
 	struct lease *l = h->lease;
 	const struct wire_revoke m = {l->epoch, ++l->serial, h->object->number};
 
+	rfs_check(h->until_ms == 0);
 	stop_aging(h);
 	DL_DELETE(l->granted, h);
 	DL_APPEND(l->revoked, h);
@@ -301,6 +307,7 @@ static struct lease *find_session(const struct leases *ls, uint64_t session)
 static void end_lease(struct leases *ls, struct lease *l)
 {
 	free_all_holds(ls, l);
+	rfs_check(l->by_object == NULL && l->n_locks == 0);
 	HASH_DEL(ls->by_session, l);
 	client_unref(l->client);
 	free(l);
@@ -321,6 +328,7 @@ struct lease *leases_renew(struct leases *ls, struct replica_client *c,
 {
 	struct lease *l = leases_find(ls, c, report);
 
+	rfs_check(core_leads(ls->core));
 	if (l == NULL && find_session(ls, report->session) != NULL)
 		return NULL;
 	if (l == NULL) {
@@ -419,6 +427,7 @@ bool leases_of_others_ended(struct leases *ls)
 {
 	uint64_t ended_ms = core_led_since_ms(ls->core) + ls->hold_ms;
 
+	rfs_check(core_leads(ls->core));
 	if (ls->others_ended || !core_is_up_to_date(ls->core))
 		return ls->others_ended;
 	ls->others_ended = core_now_ms(ls->core) >= ended_ms || leases_of_others_given_up(ls);
@@ -527,5 +536,7 @@ void leases_clear(struct leases *ls)
 		HASH_DEL(ls->confirmed, c);
 		free(c);
 	}
+	rfs_check(ls->objects == NULL);
+	rfs_check(ls->of_writers.n_holds == 0 && ls->of_readers.n_holds == 0);
 	ls->others_ended = false;
 }

@@ -1,6 +1,7 @@
 /* A leaky bucket for the time by which a reader has delayed changes. */
 #include "reader_throttle.h"
 
+#include "../../base/check.h"
 #include "../../base/units.h"
 
 #define DRAINED_PART  20u
@@ -29,6 +30,7 @@ bool reader_throttle_add(struct reader_throttle *d, uint64_t lease_ms, uint64_t 
 	const uint64_t pause_ms = PAUSE_LEASES * lease_ms, was_until_ms = d->pause_until_ms;
 	const bool has_stalled = longest_ms > level_max_ms(lease_ms);
 
+	rfs_check(d->stalls <= DOUBLINGS_MAX);
 	d->level_ns = d->level_ns + delay_ns > drained_ns ? d->level_ns + delay_ns - drained_ns : 0;
 	d->at_ms = now_ms;
 	if (now_ms >= d->pause_until_ms) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
@@ -40,6 +41,7 @@ struct readers *readers_new(struct core *core, struct leases *leases)
 
 void readers_free(struct readers *rs)
 {
+	rfs_check(rs->accounts == NULL);
 	free(rs);
 }
 
@@ -49,6 +51,7 @@ void readers_clear(struct readers *rs)
 
 	HASH_CLEAR(hh, rs->accounts);
 	for (; a != NULL; a = next) {
+		rfs_check(a->delay.n_awaited == 0);
 		next = a->hh.next;
 		free(a);
 	}
@@ -78,6 +81,7 @@ static struct account *find_or_add_account(struct readers *rs, const struct repl
 
 struct fs_caller readers_session_owner(const struct replica_client *c)
 {
+	rfs_check(is_reader(c));
 	return (struct fs_caller){~c->id, .is_limited = true};
 }
 
@@ -136,6 +140,8 @@ int readers_check_change(struct readers *rs, const struct replica_client *c,
 {
 	struct session_count count = {rs, c, 0};
 
+	rfs_check(core_leads(rs->core) && is_reader(c));
+	rfs_check(readers_may_send(&q->op));
 	/* An older leader would refuse the reader's reports, and so wait for its cache lease. */
 	if (store_version(core_store(rs->core)) < FS_VERSION_0_2)
 		return -EOPNOTSUPP;
@@ -173,6 +179,7 @@ struct lease *readers_renew(struct readers *rs, struct replica_client *c,
 	struct account *a = find_or_add_account(rs, c);
 	const uint64_t now_ms = core_now_ms(rs->core);
 
+	rfs_check(is_reader(c));
 	charge_delays(rs, a);
 	if (now_ms < a->throttle.pause_until_ms) {
 		grant->epoch = report->epoch;

@@ -2,6 +2,7 @@
 #include "tentative.h"
 
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 
@@ -40,6 +41,7 @@ struct tentative *tentative_new(struct core *core, struct leases *leases)
 
 void tentative_free(struct tentative *t)
 {
+	rfs_check(t->decisions.data == NULL);
 	free(t);
 }
 
@@ -49,6 +51,7 @@ void tentative_note_round(struct tentative *t, uint64_t took_ns)
 {
 	uint64_t *shortest_ns = &t->shortest_ns[t->rounds / ROUNDS % 2];
 
+	rfs_check(core_leads(t->core));
 	if (t->rounds++ % ROUNDS == 0 || took_ns < *shortest_ns)
 		*shortest_ns = took_ns;
 }
@@ -67,6 +70,7 @@ uint64_t tentative_offer_ms(const struct tentative *t)
 
 void tentative_decide(struct tentative *t, raft_index index, enum decision fate)
 {
+	rfs_check(index > 0 && fate != DECISION_OPEN);
 	decision_put(&t->decisions, index, fate);
 	if (fate == DECISION_VOID)
 		t->paused_until_ms = core_now_ms(t->core) +
@@ -80,6 +84,7 @@ void tentative_propose(struct tentative *t)
 
 	if (n == 0)
 		return;
+	rfs_check(t->decisions.len % DECISION_BYTES == 0);
 	entries = mem_calloc(n, sizeof(*entries));
 	for (size_t i = 0; i < n; i++)
 		entries[i] = (struct raft_entry){.kind = RAFT_ENTRY_DECISION,
@@ -128,6 +133,7 @@ int tentative_judge_next(struct tentative *t, enum decision *fate, struct rfs_er
 	*fate = DECISION_VALID;
 	if (!wal_entry_at(wal, core_applied(t->core) + 1, &e) || e.kind != RAFT_ENTRY_TENTATIVE)
 		return 0;
+	rfs_check(e.pos.index <= core_may_apply(t->core));
 	rc = decision_find(wal, e.pos, fate, &at, err);
 	if (rc != 0)
 		return rc;

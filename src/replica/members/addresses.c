@@ -142,6 +142,7 @@ void addresses_add_listed(struct addresses *as, raft_id id, const char *address)
 
 static const char *address_from(const struct addresses *as, const struct route *rt, unsigned source)
 {
+	rfs_check(source < SOURCES);
 	switch (source) {
 	case FROM_LOG: return recorded_address(as, rt->id);
 	case FROM_NODE: return rt->announced;
@@ -181,6 +182,7 @@ static bool is_worth_trying(const struct addresses *as, const struct route *rt, 
 /* The first source from `source` on that is worth trying, or SOURCES. */
 static unsigned find_source(const struct addresses *as, const struct route *rt, unsigned source)
 {
+	rfs_check(source <= SOURCES);
 	while (source < SOURCES && !is_worth_trying(as, rt, source))
 		source++;
 	return source;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/crc.h"
 #include "../../base/mem.h"
 
@@ -87,6 +88,7 @@ int incarnations_load(struct incarnations *in, struct rfs_err *err)
 	ssize_t got;
 	int fd, rc;
 
+	rfs_check(in->n == 0);
 	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(in->core),
 	               core_opts(in->core)->incarnations_name);
 	rc = f->open(f->ctx, path, false, &fd);
@@ -113,6 +115,7 @@ static int write_records(const struct incarnations *in, struct rfs_err *err)
 	size_t len = 0;
 	int rc;
 
+	rfs_check(in->n <= RAFT_MEMBERS_MAX);
 	for (size_t i = 0; i < in->n; i++)
 		len += (size_t)snprintf(text + len, sizeof(text) - len, "%llu %016llx\n",
 		                        ull(in->records[i].id), ull(in->records[i].incarnation));

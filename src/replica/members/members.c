@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../core/witness.h"
 
@@ -40,6 +41,7 @@ struct members *members_new(struct core *core, struct incarnations *incarnations
 
 void members_free(struct members *ms)
 {
+	rfs_check(ms->waiting == NULL);
 	free(ms);
 }
 
@@ -91,6 +93,7 @@ static void add_waiting(struct members *ms, struct replica_client *c, const stru
 {
 	struct waiting *w = mem_zalloc(sizeof(*w));
 
+	rfs_check(c->unanswered > 0);
 	w->client = c;
 	w->request = ask->id;
 	w->conf_at = conf_at;
@@ -123,6 +126,7 @@ void members_fail_all(struct members *ms, int code)
 {
 	struct waiting *w, *next;
 
+	rfs_check(code != 0);
 	LL_FOREACH_SAFE(ms->waiting, w, next)
 	if (w->conf_at != 0 || code != RFS_ENOTLEADER)
 		answer_waiting(ms, w, code, rfs_strerror(code));
@@ -263,6 +267,7 @@ change_members(struct members *ms, struct replica_client *c, const struct wire_a
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
+	rfs_check(core_leads(ms->core));
 	rc = members_change(ms, next);
 	if (rc == 0)
 		add_waiting(ms, c, ask, core_out(ms->core)->append[0].pos.index, text);
@@ -394,6 +399,7 @@ static void transfer_leadership(struct members *ms, struct replica_client *c,
 
 void members_handle(struct members *ms, struct replica_client *c, const struct wire_admin *ask)
 {
+	rfs_check(c->unanswered > 0);
 	if (!core_leads(ms->core)) {
 		members_reply(ms, c, ask->id, RFS_ENOTLEADER, "node %llu is not the leader",
 		              ull(core_id(ms->core)));

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../roster/callers.h"
 #include "../../store/access.h"
@@ -35,6 +36,7 @@ struct registrar *registrar_new(struct core *core, struct changes *changes, stru
 {
 	struct registrar *rg = mem_zalloc(sizeof(*rg));
 
+	rfs_check(trust != NULL);
 	rg->core = core;
 	rg->changes = changes;
 	rg->members = members;
@@ -134,6 +136,7 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 
 	if (roster_equal(next, trust_applied(rg->trust)))
 		return 0;
+	rfs_check(can_propose(rg));
 	if (next->authority[0] == '\0' && create_authority(rg, next, err) != 0)
 		return err->code;
 	next->version++;
@@ -253,6 +256,7 @@ bool registrar_work(struct registrar *rg)
 {
 	uint64_t now_ms = core_now_ms(rg->core);
 
+	rfs_check(!core_is_mid_entry(rg->core));
 	if (is_proposal_recent(rg)) /* a proposal reaches the log only in a later turn */
 		rg->proposed.last_index = core_status(rg->core).last.index;
 	if (!core_leads(rg->core) || trust_can_sign(rg->trust))

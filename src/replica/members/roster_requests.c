@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../core/witness.h"
 
@@ -22,6 +23,7 @@ struct roster_requests *roster_requests_new(struct core *core, struct trust *tru
 {
 	struct roster_requests *rr = mem_zalloc(sizeof(*rr));
 
+	rfs_check((trust == NULL) == (registrar == NULL));
 	rr->core = core;
 	rr->trust = trust;
 	rr->registrar = registrar;
@@ -218,6 +220,7 @@ static void administer(struct roster_requests *rr, struct replica_client *from,
 	struct roster next;
 	int rc;
 
+	rfs_check(core_leads(rr->core) && client_has_right(from, FS_RIGHT_ADMIN));
 	roster_copy(&next, trust_applied(rr->trust));
 	rc = change_roster(rr, &next, ask, err);
 	/* An earlier attempt of this request has already removed the token or host. */

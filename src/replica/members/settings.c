@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../raft/conf.h"
 #include "../../store/past.h"
@@ -93,6 +94,7 @@ int settings_check_version(const struct settings *st, uint32_t needed)
 {
 	uint32_t common;
 
+	rfs_check(core_leads(st->core));
 	if (needed <= store_version(core_store(st->core)))
 		return 0;
 	if (needed > core_opts(st->core)->protocol_version_max)
@@ -185,6 +187,7 @@ void settings_propose(struct settings *st)
 	uint64_t now = core_now_ms(st->core);
 	bool proposed;
 
+	rfs_check(!core_is_mid_entry(st->core));
 	if (is_new_cluster(st))
 		look_for_older_member(st);
 	if (now >= settings_wake_ms(st)) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../roster/absences.h"
 
@@ -210,6 +211,7 @@ struct trust *trust_new(struct core *core)
 	struct trust *t = mem_zalloc(sizeof(*t));
 	char key[ROSTER_PEM_BYTES] = "";
 
+	rfs_check(core_shell(core)->keyring != NULL);
 	t->core = core;
 	t->keyring = core_shell(core)->keyring;
 	t->ctx = core_shell(core)->ctx;
@@ -381,6 +383,7 @@ void trust_work(struct trust *t)
 {
 	const struct store_roster stored = store_get_roster(core_store(t->core));
 
+	rfs_check(!core_is_mid_entry(t->core));
 	if (stored.hash != t->applied_hash) {
 		struct rfs_err err = {0};
 

@@ -111,6 +111,7 @@ static void refuse_all(struct changes *ch, struct change **list, int code)
 
 void changes_free(struct changes *ch)
 {
+	rfs_check(ch->waiting == NULL && ch->next == NULL && ch->proposed == NULL);
 	buf_free(&ch->bytes);
 	buf_free(&ch->refusal);
 	free(ch->entries);
@@ -186,6 +187,7 @@ static void count_waiting(struct changes *ch, const struct change *c, int sign)
 {
 	int64_t bytes = sign * (int64_t)(sizeof(*c) + sizeof(*c->op) + c->payload.cap);
 
+	rfs_check(bytes > 0 || ch->waiting_bytes >= (uint64_t)-bytes);
 	ch->waiting_bytes += (uint64_t)bytes;
 	if (c->client != NULL)
 		c->client->waiting_bytes += (uint64_t)bytes;
@@ -214,6 +216,7 @@ static void put_waiting_command(struct changes *ch, struct change *c)
 
 static void decide_entry(struct changes *ch, struct change *c, enum decision fate)
 {
+	rfs_check(c->void_at_ms != 0 && ch->n_open > 0);
 	tentative_decide(ch->tentative, c->pos.index, fate);
 	c->void_at_ms = 0;
 	ch->n_open--;
@@ -224,6 +227,7 @@ static void validate_entry(struct changes *ch, struct change *c)
 {
 	struct change *later = ch->proposed;
 
+	rfs_check(c->ticket.admitted && c->was_tentative);
 	decide_entry(ch, c, DECISION_VALID);
 	while (later != NULL && later->pos.index < c->pos.index)
 		later = later->next;
@@ -323,6 +327,8 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	size_t start = ch->bytes.len;
 	struct change *change;
 
+	rfs_check(core_leads(ch->core) && !core_is_mid_entry(ch->core));
+	rfs_check(c->unanswered > 0);
 	if (object_op_is_claim(&r->op) ? must_retry_claim(ch, r) : !has_room_for(ch, c))
 		return RFS_EBUSYLIMIT;
 	change = new_change(ch);
@@ -351,6 +357,7 @@ void changes_add_own(struct changes *ch, const struct fs_op *op)
 	const struct store_cmd cmd = {.time_ns = core_date_ns(ch->core), .op = op};
 	size_t start = ch->bytes.len;
 
+	rfs_check(core_status(ch->core).role == RAFT_LEADER && !core_is_mid_entry(ch->core));
 	rfs_check(fs_op_version(op) <= store_version(core_store(ch->core)));
 	wire_put_command(&ch->bytes, &cmd);
 	add_or_wait(ch, start, new_change(ch), op);
@@ -361,6 +368,7 @@ void changes_add_session_owner(struct changes *ch, uint64_t session, struct fs_c
 {
 	struct change *c = new_change(ch);
 
+	rfs_check(core_leads(ch->core) && owner.id != 0);
 	c->origin.caller = owner;
 	add_without_gate(ch, c, &(struct wire_request){.session = session},
 	                 (struct fs_op){.kind = FS_OP_RELEASE});
@@ -370,6 +378,7 @@ void changes_add_version(struct changes *ch, uint32_t version)
 {
 	size_t start = ch->bytes.len;
 
+	rfs_check(core_leads(ch->core) && version > store_version(core_store(ch->core)));
 	wire_put_version(&ch->bytes, version);
 	add_entry(ch, RAFT_ENTRY_VERSION, start, new_change(ch));
 }
@@ -390,6 +399,7 @@ static void propose_next(struct changes *ch)
 		ch->entries[i].data = at;
 		at += ch->entries[i].len;
 	}
+	rfs_check(ch->n > 0 && at == ch->bytes.data + ch->bytes.len);
 	rc = core_step(ch->core, (struct raft_event){.kind = RAFT_EV_PROPOSE,
 	                                             .propose = {ch->entries, ch->n}});
 	budget_settle(ch->budget, rc == 0);
@@ -427,6 +437,8 @@ static void propose_tentative(struct changes *ch, struct change *c, uint64_t voi
 	struct raft_entry e = {.kind = RAFT_ENTRY_TENTATIVE};
 	int rc;
 
+	rfs_check(ch->n == 0 && ch->bytes.len == 0);
+	rfs_check(!c->ticket.admitted && c->void_at_ms == 0);
 	put_waiting_command(ch, c);
 	put_stamp(ch, c, c->op);
 	e.data = ch->bytes.data;
@@ -462,6 +474,7 @@ static void void_late_entries(struct changes *ch)
 
 	ch->void_at_ms = UINT64_MAX;
 	for (struct change *c = ch->waiting; left > 0; c = c->next) {
+		rfs_check(c != NULL);
 		if (c->void_at_ms == 0)
 			continue;
 		left--;
@@ -474,6 +487,7 @@ static void void_late_entries(struct changes *ch)
 
 void changes_propose(struct changes *ch)
 {
+	rfs_check(!core_is_mid_entry(ch->core));
 	if (gate_has_news(ch->gate))
 		admit_waiting(ch);
 	if (ch->n > 0 && (ch->is_urgent || !waits_for_more(ch)))
@@ -516,6 +530,7 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct 
 		return false;
 	}
 	rfs_check(first->pos.term == pos.term);
+	rfs_check(ch->n_proposed > 0);
 	DL_DELETE(ch->proposed, first);
 	ch->n_proposed--;
 	ch->applied_ns = core_now_ns(ch->core);
@@ -539,6 +554,7 @@ void changes_fail_all(struct changes *ch, int code)
 
 	DL_FOREACH (ch->waiting, c)
 		count_waiting(ch, c, -1);
+	rfs_check(ch->waiting_bytes == 0);
 	refuse_all(ch, &ch->proposed, code);
 	refuse_all(ch, &ch->next, RFS_ENOTLEADER);
 	refuse_all(ch, &ch->waiting, RFS_ENOTLEADER);

@@ -35,6 +35,7 @@ static bool read_log(struct ending_leases *el, struct core *core)
 		el->applied = el->read = core_applied(core);
 		buf_clear(&el->found);
 	}
+	rfs_check(el->applied <= el->read);
 	for (uint64_t bytes = 0; el->read < st.last.index && bytes < READ_BYTES_MAX; el->read++) {
 		uint64_t lease;
 

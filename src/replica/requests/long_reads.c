@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../store/watch_backlog.h"
 
@@ -46,6 +47,7 @@ struct long_reads *long_reads_new(struct core *core)
 
 void long_reads_free(struct long_reads *lr)
 {
+	rfs_check(lr->waiting == NULL && lr->running == NULL && lr->answered == NULL);
 	free(lr);
 }
 
@@ -53,6 +55,7 @@ void long_reads_free(struct long_reads *lr)
 
 static void close_reader(struct long_reads *lr, struct long_read *r)
 {
+	rfs_check(r->reader != NULL && r != lr->running);
 	DL_DELETE(lr->answered, r);
 	store_reader_close(r->reader);
 	core_release_store(lr->core);
@@ -129,6 +132,7 @@ static void read_done(struct replica_job *job)
 	struct long_reads *lr = (struct long_reads *)job;
 	struct long_read *r = lr->running;
 
+	rfs_check(r != NULL);
 	lr->running = NULL;
 	if (core_damage(lr->core) != NULL)
 		lr->result = (struct fs_result){.err = RFS_ESHUTDOWN};
@@ -153,6 +157,7 @@ bool long_reads_take(struct long_reads *lr, struct replica_client *c, uint64_t r
 	if (op->kind != FS_OP_ETCD_READ || res->err != -E2BIG ||
  (op->etcd.bytes_max != 0 && op->etcd.bytes_max <= LONG_READS_RESULT_BYTES_MIN))
 		return false;
+	rfs_check(c->unanswered > 0);
 	r = mem_alloc(sizeof(*r));
 	*r = (struct long_read){c, request, caller, .op = fs_op_dup(op)};
 	DL_APPEND(lr->waiting, r);
@@ -161,6 +166,7 @@ bool long_reads_take(struct long_reads *lr, struct replica_client *c, uint64_t r
 
 static void fail_read(struct long_reads *lr, struct long_read *r, int code)
 {
+	rfs_check(r->reader == NULL && code != 0);
 	DL_DELETE(lr->waiting, r);
 	client_answer(r->client, r->request, &(struct fs_result){.err = code});
 	free(r->op);
@@ -169,6 +175,7 @@ static void fail_read(struct long_reads *lr, struct long_read *r, int code)
 
 static void start_read(struct long_reads *lr, struct long_read *r)
 {
+	rfs_check(lr->running == NULL && r->reader == NULL);
 	DL_DELETE(lr->waiting, r);
 	lr->running = r;
 	r->reader = store_reader_open(core_store(lr->core));
@@ -183,6 +190,7 @@ void long_reads_work(struct long_reads *lr)
 {
 	struct long_read *r, *next;
 
+	rfs_check(!core_is_mid_entry(lr->core));
 	close_unused_readers(lr);
 	DL_FOREACH_SAFE (lr->waiting, r, next) {
 		if (lr->running != NULL)

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 
 /* Storing the commit index syncs the disk, which delays new entries. So the index is stored when
@@ -72,6 +73,7 @@ struct reads *reads_new(struct core *core, struct grants *grants, struct session
 
 void reads_free(struct reads *rd)
 {
+	rfs_check(rd->next_batch == NULL && rd->started == NULL);
 	free(rd);
 }
 
@@ -146,6 +148,7 @@ void reads_add(struct reads *rd, struct replica_client *c, const struct wire_req
 	struct batch *b;
 	struct read *read;
 
+	rfs_check(!r->local && c->unanswered > 0);
 	core_counts(rd->core)->reads += r->op.kind != FS_OP_RENEW;
 	if (answer_under_lease(rd, c, r))
 		return;
@@ -167,6 +170,7 @@ void reads_start_round(struct reads *rd)
 	if (b == NULL)
 		return;
 	rd->next_batch = NULL;
+	rfs_check(b->ctx == 0 && !b->ready);
 	b->ctx = ++rd->last_ctx;
 	b->started_ns = core_now_ns(rd->core);
 	DL_APPEND(rd->started, b);
@@ -234,6 +238,7 @@ static bool answer_batch(struct reads *rd, struct batch *b)
 {
 	struct read **at = &b->reads;
 
+	rfs_check(b->ready);
 	while (*at != NULL) {
 		struct read *r = *at;
 
@@ -253,6 +258,8 @@ void reads_answer_ready(struct reads *rd)
 {
 	struct batch *b, *next;
 
+	rfs_check(!core_is_mid_entry(rd->core));
+	rfs_check(core_damage(rd->core) == NULL && !core_is_diverged(rd->core));
 	if (rd->saved_commit != 0 && core_applied(rd->core) >= rd->saved_commit)
 		rd->was_current = true; /* the node had caught up before its restart */
 	DL_FOREACH_SAFE (rd->started, b, next) {
@@ -322,6 +329,7 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 	struct fs_result *res = &reply.result;
 	struct rfs_err err = {0};
 
+	rfs_check(r->local && c->unanswered > 0);
 	if (!rd->was_current) {
 		client_refuse(c, r->id, RFS_ENOTLEADER);
 	} else if (core_applied(rd->core) < r->min_index) {
@@ -344,6 +352,7 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 
 void reads_set_saved_commit(struct reads *rd, raft_index commit)
 {
+	rfs_check(rd->saved_commit == 0 && !rd->was_current);
 	rd->saved_commit = commit;
 }
 
@@ -392,6 +401,7 @@ void reads_probe(struct reads *rd)
 
 void reads_fail_all(struct reads *rd, int code)
 {
+	rfs_check(code != 0);
 	if (rd->next_batch != NULL)
 		DL_APPEND(rd->started, rd->next_batch);
 	rd->next_batch = NULL;

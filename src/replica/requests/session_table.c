@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <utlist.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 
@@ -51,6 +52,7 @@ void session_table_remove(struct session_table *t, uint64_t id)
 
 	if (e == NULL)
 		return;
+	rfs_check(t->n > 0);
 	HASH_DEL(t->by_id, e);
 	DL_DELETE(t->oldest, e);
 	free(e);
@@ -62,6 +64,7 @@ void session_table_clear(struct session_table *t)
 {
 	while (t->oldest != NULL)
 		session_table_remove(t, t->oldest->id);
+	rfs_check(t->n == 0 && t->by_id == NULL);
 }
 
 void session_table_heard(struct session_table *t, uint64_t id, uint64_t now_ms)

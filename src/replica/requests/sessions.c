@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "ending_leases.h"
 #include "session_table.h"
@@ -45,6 +46,7 @@ void sessions_free(struct sessions *ss)
 
 void sessions_begin(struct sessions *ss)
 {
+	rfs_check(core_leads(ss->core));
 	session_table_clear(&ss->table);
 	ss->complete = false;
 	ss->expired_ms = core_now_ms(ss->core);
@@ -61,6 +63,7 @@ static void add_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 static bool complete_table(struct sessions *ss)
 {
 	if (!ss->complete && core_is_up_to_date(ss->core)) {
+		rfs_check(core_leads(ss->core));
 		store_each_session(core_store(ss->core), add_session, ss);
 		ss->complete = true;
 	}
@@ -130,6 +133,7 @@ void sessions_expire(struct sessions *ss)
 {
 	uint64_t now = core_now_ms(ss->core), since = now - ss->expired_ms;
 
+	rfs_check(!core_is_mid_entry(ss->core));
 	if (!core_leads(ss->core) || !complete_table(ss))
 		return;
 	ss->expired_ms = now;
@@ -182,6 +186,7 @@ bool sessions_answer_early(struct sessions *ss, struct fs_caller caller, const s
 	const uint64_t id = store_find_permitted_lease(store, caller, op),
 	               timeout_ms = store_session_timeout_ms(store, id);
 
+	rfs_check(fs_op_has(op->kind, FS_RETURNS_TIME_LEFT));
 	if (id == 0 || op->flags != 0 || session_table_is_ending(&ss->table, id) ||
 	    ending_leases_may_have(&ss->ending, ss->core, op->lease.id, id))
 		return false;
