@@ -7,25 +7,25 @@
 #include "../../base/minmax.h"
 #include "../../store/check.h"
 
-#define FIRST_STEP_BYTES (32u << 20) /* about 40,000 small files */
-/* The pause after a step, as a multiple of the step's duration. BUSY_PAUSES applies if entries were applied
- * meanwhile, and IDLE_PAUSES otherwise. The pause has a limit, because an open check keeps old database files on
- * the disk. */
+#define FIRST_STEP_BYTES (32u << 20) /* checked at the start; about 40,000 small files */
+/* The pause after each step of a check, as a multiple of the step's duration. BUSY_PAUSES applies if entries were
+ * applied meanwhile, and IDLE_PAUSES otherwise. The pause has a limit, because an unfinished check keeps old database
+ * files on the disk. */
 #define BUSY_PAUSES  50u
 #define IDLE_PAUSES  3u
 #define PAUSE_MS_MAX 500u
-#define RETRY_MS     100u /* until the next attempt to begin a check */
+#define RETRY_MS     100u /* if a check cannot begin, try again after this time */
 
 struct checking {
-	struct replica_job job; /* one step */
+	struct replica_job job; /* runs one step of the check in the background */
 	struct core *core;
 
-	struct store_check *check; /* NULL: none is in progress */
+	struct store_check *check; /* NULL if no check is in progress */
 	bool is_in_step;
 	uint64_t due_ms; /* when the next step may begin */
 	uint64_t began_ms, step_began_ns;
-	raft_index applied; /* the applied index at the end of the last step */
-	uint64_t good_s;    /* the date of the last good check */
+	raft_index applied; /* the store's applied index when the last step ended */
+	uint64_t good_s;    /* when a check last found no damage, in seconds since 1970 */
 	int rc;             /* result of the last step; 1: the check is not finished */
 	struct rfs_err err;
 };
@@ -146,7 +146,7 @@ void checking_work(struct checking *ck, bool must_yield)
 	}
 	ck->is_in_step = true;
 	ck->step_began_ns = core_now_ns(ck->core);
-	ck->rc = 1; /* the result if the job is cancelled before it runs */
+	ck->rc = 1; /* this result remains if the background job is cancelled */
 	core_start_job(ck->core, &ck->job, REPLICA_JOB_READ, read_records, on_records_read);
 }
 

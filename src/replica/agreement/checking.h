@@ -1,8 +1,8 @@
-/* Checks this node's store (src/store/check.h): at the start, and then regularly.
+/* Verifies this node's database against its checksum (src/store/check.h), at the start and then regularly.
  *
- * A small store, and one that was marked as damaged, is checked before the node answers anything. Of a large
- * store, only the beginning is checked then. Background jobs check the rest in steps, with a pause after each
- * step. Damage goes to core_fail_store(). */
+ * A small store, or one that was marked as damaged, is checked completely before the node answers anything. Of a large
+ * store, only the beginning is checked at that time. Background jobs check the rest in steps, with a pause after each
+ * step. Damage is reported to core_fail_store(). */
 #ifndef RFS_REPLICA_CHECKING_H
 #define RFS_REPLICA_CHECKING_H
 
@@ -11,12 +11,13 @@
 struct checking;
 
 struct checking *checking_new(struct core *core);
-void checking_free(struct checking *ck); /* after the end of its job; abandons the check */
+/* Abandons an unfinished check. Its background job must have ended. */
+void checking_free(struct checking *ck);
 
 /* Begin the first check of a store that was just opened. Blocks. */
 void checking_begin(struct checking *ck);
-/* Call this at the end of each turn. `must_yield`: another part of the replica needs all readers of the store's
- * present files to finish. The check is then abandoned, and begins again later. */
+/* Call this at the end of each turn of the event loop. Set `must_yield` if the store's files are about to be replaced
+ * or rewritten. A check keeps them open, so it is then abandoned, and begins again later. */
 void checking_work(struct checking *ck, bool must_yield);
 uint64_t checking_wake_ms(const struct checking *ck);
 void checking_repeat_soon(struct checking *ck);

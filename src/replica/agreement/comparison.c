@@ -1,4 +1,5 @@
-/* Exchanges fingerprints with the other nodes, and decides whether this node has diverged. */
+/* Exchanges fingerprints of the state with the other nodes, and decides whether this node's data conflicts with that of
+ * the majority. */
 #include "comparison.h"
 
 #include <stdlib.h>
@@ -11,19 +12,26 @@
 
 #define PERIOD_MS 250u
 #define HEARD_MS  1000u /* a peer's message counts as current for this time */
-#define DOUBT_MS  2000u /* after a difference was found, a quorum has this time to agree */
-#define REPLAY_MS 5000u /* limit for applying the log again after a restart */
+/* Once this node finds a peer with conflicting data, a quorum must agree with this node within this time. Otherwise
+ * this node counts as diverged. */
+#define DOUBT_MS 2000u
+/* After a restart, comparisons wait at most this long for the node to apply its log again. */
+#define REPLAY_MS 5000u
 
-/* The state of the comparison with one peer. It has the same index in `links` as the peer's struct peer_record has
- * in records->peers. */
+/* The state of the comparison with one peer. It has the same index in `links` as the peer's struct peer_record has in
+ * records->peers.
+ *
+ * Each node sends the other a unique number, the *challenge*, and the other returns it as the *echo*. That proves that
+ * its message was sent after the challenge was chosen. */
 struct link {
-	uint64_t challenge, echo; /* see struct wire_comparison */
-	bool has_checked;         /* a message with the right echo has arrived */
-	bool is_admitted;         /* the peer has also received the right echo */
-	bool confirms;            /* see struct wire_comparison */
-	/* the peer's term in its first message with the right echo */
+	/* The number that the peer must return, and the one to return to it. */
+	uint64_t challenge, echo;
+	bool has_checked; /* the peer has returned `challenge` */
+	bool is_admitted; /* each of the two nodes has returned the other's challenge */
+	bool confirms;    /* this node has once had the state that the peer last reported */
+	/* The peer's term in the first message that has returned `challenge`. */
 	raft_term first_term;
-	struct wire_comparison latest; /* the last message with the right echo */
+	struct wire_comparison latest; /* the last message that has returned `challenge` */
 	uint64_t heard_ms;
 };
 
@@ -38,14 +46,14 @@ struct comparison {
 
 	struct link links[LINEAGE_PEERS_MAX];
 	struct rollback *rollback;
-	struct raft_abstention abstention; /* the one that Raft currently obeys */
-	uint64_t challenges;               /* number of challenges created so far */
+	struct raft_abstention abstention; /* the limits on voting that Raft obeys now */
+	uint64_t challenges;               /* counts the calls of renew_challenge() */
 	uint64_t due_ms, doubt_until_ms;
-	/* The commit index at the start. The node compares nothing until it has applied this entry again, because
-	 * an earlier state could match both sides of a difference. */
+	/* The commit index when the node started. The node compares nothing until it has applied this entry again. An
+	 * earlier state could be from before a fork, and so match the nodes on both sides of it. */
 	raft_index replay_end;
 	uint64_t replay_until_ms;
-	/* Term of a peer on which `raftctl recover` has run after this node's last entry. */
+	/* The term of a peer on which `raftctl recover` has run after this node's last entry; 0: there is none. */
 	raft_term recovered_term;
 	bool is_left_out;
 };
@@ -94,8 +102,8 @@ static bool is_member(const struct comparison *cm, raft_id id)
 	return raft_conf_is_member(core_conf(cm->core), id);
 }
 
-/* Choose a new challenge. It includes the date, because a virtual machine that is rolled back with its memory
- * repeats the same counter values. */
+/* Choose a new number that the peer must return to prove that its message is recent. The number includes the date,
+ * because a virtual machine that is rolled back with its memory repeats the same counter values. */
 static void renew_challenge(struct comparison *cm, struct link *link)
 {
 	link->challenge = (core_opts(cm->core)->raft.seed ^ core_date_ns(cm->core)) +
@@ -134,8 +142,8 @@ static struct peer_record *find_or_add_peer(struct comparison *cm, raft_id id)
 
 /* ---- what this node may do ---- */
 
-/* 2: node `id` agrees; 1: it may still agree; 0: it differs. A witness never gets 2, because it has no digests and
- * would agree with both sides. */
+/* Rate node `id` for raft_conf_quorum(): 2 if its data agrees with this node's, 0 if it conflicts, and 1 if that is not
+ * known. A witness never gets 2, because it has no data and would agree with both sides. */
 static uint64_t count_agreement(const void *ctx, raft_id id)
 {
 	const struct comparison *cm = ctx;
@@ -148,7 +156,7 @@ static uint64_t count_agreement(const void *ctx, raft_id id)
 	return peer != NULL && peer->agrees && id != raft_conf_witness(core_conf(cm->core)) ? 2 : 1;
 }
 
-/* Whether this node differs from a member, and no quorum agrees with it yet. */
+/* Whether this node's data conflicts with that of a member, and no quorum has agreed with this node yet. */
 static bool is_in_doubt(const struct comparison *cm)
 {
 	bool differs = false;
@@ -168,10 +176,12 @@ static bool has_diverged(const struct comparison *cm)
 	        raft_conf_quorum(core_conf(cm->core), count_agreement, cm) == 0);
 }
 
-/* Decide in which elections this rolled-back node may vote (rollback.h). It needs a recent message from every
- * voter, and then votes only for a log that is as new as theirs. The logs of nodes that differ or have diverged do
- * not count. The voters may have changed in the time that this node has lost, so a peer that remembers a later
- * state of this node also counts as a voter. */
+/* Decide in which elections this node may vote after it was rolled back to an old disk image (rollback.h). It needs a
+ * recent message from every voter, and then votes only for a log that is as new as theirs. The logs of nodes with
+ * conflicting data do not count.
+ *
+ * The voters may have changed in the time that this node has forgotten. So a peer that remembers a later state of this
+ * node also counts as a voter. */
 static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 {
 	const struct raft_conf *conf = core_conf(cm->core);
@@ -198,13 +208,15 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 		if (!link->latest.is_diverged && raft_pos_is_older(a.floor, link->latest.last))
 			a.floor = link->latest.last;
 	}
-	a.own_term = a.term; /* so that this node campaigns in a later term than that */
+	/* This node's own candidacy must also use a later term than any of these peers had. */
+	a.own_term = a.term;
 	return a;
 }
 
-/* After `raftctl recover` has run on one node, the other nodes may still form a majority. They must not elect one
- * of themselves, because that would continue the data that the operator has given up. So they vote only for a log
- * from after the recovery. A node's own term shows that it knows of the recovery, even after a restart. */
+/* After `raftctl recover` has run on one node, the other nodes may still form a majority. They must not elect one of
+ * themselves, because that would continue the data that the operator has given up. So they vote only for a log from
+ * after the recovery. A recovery raises the term by a large step, so a node's own term shows that it knows of one, even
+ * after a restart. */
 static void yield_to_recovery(const struct comparison *cm, struct raft_abstention *a)
 {
 	const struct raft_status st = core_status(cm->core);
@@ -243,11 +255,12 @@ static void decide(struct comparison *cm)
 		cm->abstention = a;
 }
 
-/* A peer that got its state from a Raft snapshot has no old digests, so it may miss a difference. So while this
- * node may be in the minority, it admits only peers that have confirmed its state.
+/* While this node's data conflicts with a member's and no quorum has agreed with it, it accepts Raft messages only from
+ * peers that have confirmed its state. It is not enough that a peer reports no conflict: one that got its state from a
+ * Raft snapshot has no old digests, and may miss the conflict.
  *
- * Peers before FS_VERSION_0_3 send no comparisons, so they are admitted without one. So is a peer whose version is
- * not known yet, as long as the cluster's protocol version is below FS_VERSION_0_3. */
+ * Peers before FS_VERSION_0_3 send no comparisons, so they are admitted without one. So is a peer whose version is not
+ * known yet, as long as the cluster's protocol version is below FS_VERSION_0_3. */
 bool comparison_admits(struct comparison *cm, raft_id id)
 {
 	const struct peer_record *peer = find_peer(cm, id);
@@ -263,8 +276,8 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 	        store_version(core_store(cm->core)) < FS_VERSION_0_3);
 }
 
-/* While is_in_doubt(), a peer that does not differ still counts as linked. That state normally ends with the
- * peer's next message, and at the latest after DOUBT_MS. */
+/* While is_in_doubt() is true, a peer without conflicting data still counts as linked. The doubt normally ends with
+ * that peer's next message, and at the latest after DOUBT_MS. */
 bool comparison_is_linked(struct comparison *cm, raft_id id)
 {
 	const struct peer_record *peer = find_peer(cm, id);
@@ -282,8 +295,8 @@ static bool is_replaying(const struct comparison *cm)
 	       core_now_ms(cm->core) < cm->replay_until_ms;
 }
 
-/* An answer is sent even if this node has no connection to the peer. That message is lost, but it makes the shell
- * connect, also to a node that is not a member. */
+/* Send this node's fingerprint to `peer`. An answer is sent even if this node has no connection to the peer. That
+ * message is lost, but it makes src/node/ connect to the peer, even if the peer is not a member. */
 static void send_comparison(struct comparison *cm, const struct peer_record *peer, bool is_answer)
 {
 	const uint32_t version = core_version_of(cm->core, peer->id);
@@ -331,9 +344,9 @@ void comparison_reached_node(struct comparison *cm, raft_id id)
 
 /* ---- receiving ---- */
 
-/* Record that the peer differs from this node. Undetected damage of the store could be the cause, so check the
- * store soon. Renew the challenge, so that only answers that the peer has sent after learning of the difference
- * count. */
+/* Record that the peer's data conflicts with this node's after entry `index`. Undetected damage of the store could be
+ * the cause, so check the store soon. Choose a new challenge, so that the peer's messages count only once it has
+ * learned of the conflict. */
 static void begin_difference(struct comparison *cm, struct peer_record *peer, raft_index index)
 {
 	rfs_check(index != 0 && peer->differs_at == 0);
@@ -351,17 +364,18 @@ static void begin_difference(struct comparison *cm, struct peer_record *peer, ra
 	lineage_file_work(cm->file, true);
 }
 
-/* Whether a difference at `index` applies to the present store. It does not if the store is damaged, or was
- * repaired or recovered after that index. */
+/* Whether a conflict with a peer at entry `index` still says something about this node's store. It does not if the
+ * store is damaged, or was replaced by a repair or by `raftctl recover` after that entry. */
 static bool concerns_own_store(const struct comparison *cm, raft_index index)
 {
 	return core_damage(cm->core) == NULL && index >= cm->records->repaired &&
 	       index >= store_epoch(core_store(cm->core));
 }
 
-/* A restarted peer has no old digests, so it cannot see that this node differs. But if its state `f` equals that
- * of a node that is known to differ, the peer differs too. Returns the index of that difference, or 0. This works
- * even if this node has not applied that entry again since its own restart. */
+/* Check whether a peer's fingerprint `f` equals that of a third node whose data is known to conflict with this node's.
+ * Then the peer's data conflicts too. Returns the index of that conflict, or 0.
+ *
+ * This is needed after restarts, when neither the peer nor this node may have a digest of that entry. */
 static raft_index find_shared_difference(const struct comparison *cm,
                                          const struct wire_fingerprint *f)
 {
@@ -393,8 +407,8 @@ static bool log_contradicts(const struct comparison *cm, const struct wire_compa
 	                                 : term != 0 && term != theirs.term;
 }
 
-/* Returns the index after which this node and the sender of `m` differ; 0: no difference is known. `result` is
- * what lineage_compare() has returned for m->state. */
+/* Returns the index of an entry after which this node and the sender of `m` have different states, or 0 if none is
+ * known. `result` is what lineage_compare() has returned for m->state. */
 static raft_index find_difference(const struct comparison *cm, const struct peer_record *peer,
                                   const struct wire_comparison *m, enum lineage_result result)
 {
@@ -402,8 +416,8 @@ static raft_index find_difference(const struct comparison *cm, const struct peer
 		return m->state.pos.index;
 	if (result == LINEAGE_SAME && m->state.pos.index >= m->differs_at)
 		return 0;
-	/* A difference that was found earlier remains, even if this node has not applied that entry yet, as after
-	 * a restart. */
+	/* Accept the peer's report of a conflict. If this node has not applied that entry yet, as after a restart, the
+	 * report only keeps a known conflict alive. */
 	if (m->differs_at > core_applied(cm->core)
 	            ? peer->differs_at != 0
 	            : m->differs_at != 0 && concerns_own_store(cm, m->differs_at))
@@ -411,8 +425,8 @@ static raft_index find_difference(const struct comparison *cm, const struct peer
 	return find_shared_difference(cm, &m->state);
 }
 
-/* Whether the logs show that both nodes have the same past. This is used only if one of them has applied nothing,
- * which can last after a crash until a leader reaches that node. */
+/* Whether this node's log contains the peer's last entry, which shows that the two agree. This replaces the comparison
+ * of states if one of them has applied nothing. After a crash, a node can stay like that until a leader reaches it. */
 static bool log_confirms(const struct comparison *cm, const struct wire_comparison *m)
 {
 	if (m->is_damaged || core_damage(cm->core) != NULL || m->last.index == 0)
@@ -430,9 +444,9 @@ static void expire_other_links(struct comparison *cm, const struct link *kept)
 			link->heard_ms = core_now_ms(cm->core) - HEARD_MS;
 }
 
-/* Handle a message that is newer than the connection, and shows no difference. The peer counts as agreeing only if
- * one of the two nodes has found the other's state in its own past. Otherwise a new member that knows too little
- * could give a diverged node a quorum. */
+/* Handle a recent message of a peer in which this node has found no conflict. The peer counts as agreeing only if one
+ * of the two nodes has verified that it once had the other's state. Otherwise a new member that knows too little could
+ * give a diverged node a quorum. */
 static void take_agreement(struct comparison *cm, struct peer_record *peer,
                            const struct wire_comparison *m)
 {
@@ -448,14 +462,14 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 	rollback_take_message(cm->rollback, peer, m);
 	if (raft_pos_is_older(ours.held, peer->ours.held))
 		expire_other_links(cm, link_of(cm, peer));
-	/* Save the evidence of a rollback at once. After a crash of this node, the peer that has supplied it may
-	 * be down. */
+	/* If the message shows that this node was rolled back, save that at once. After a crash of this node, the peer
+	 * that knows it may be down. */
 	if (memcmp(&ours, &peer->ours, sizeof(ours)) != 0)
 		lineage_file_work(cm->file, true);
 }
 
-/* A single voter is its own quorum, so comparisons never show that it has diverged. It detects a rollback instead
- * when node `id` belongs to its cluster, although its log has never added that node. */
+/* A single voter is its own quorum, so comparisons never show that it has diverged. Instead, it detects that it was
+ * rolled back when it meets a node `id` of its cluster that its log has never added. */
 void comparison_note_stranger(struct comparison *cm, raft_id id)
 {
 	const struct raft_conf *conf = core_conf(cm->core);
@@ -470,8 +484,8 @@ void comparison_note_stranger(struct comparison *cm, raft_id id)
 	decide(cm);
 }
 
-/* Handle the first message of a peer's incarnation. Discard what the peer has acknowledged so far, because an
- * earlier incarnation may have sent that. */
+/* Handle the first message from a new incarnation (a new data directory) of a peer. Discard what the peer has
+ * acknowledged so far, because those entries may have been in its old data directory. */
 static void begin_incarnation(struct comparison *cm, struct peer_record *peer, uint64_t incarnation)
 {
 	if (peer->incarnation != 0)
@@ -501,7 +515,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
 	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);
-	/* Keep the lowest index, because a restart may have cost one of the nodes its later entries. */
+	/* The conflict is already known. Keep its lowest index, because a node can lose later entries in a restart. */
 	else if (differs_at != 0)
 		peer->differs_at = min_u64(peer->differs_at, differs_at);
 	else if (raft_has_recovery_between(core_status(cm->core).last.term, m->state.pos.term))
@@ -526,7 +540,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		send_comparison(cm, peer, true);
 }
 
-/* ---- turns ---- */
+/* ---- the start, and the event loop ---- */
 
 void comparison_begin(struct comparison *cm)
 {
@@ -552,7 +566,7 @@ void comparison_work(struct comparison *cm, bool is_left_out)
 	size_t n;
 
 	cm->is_left_out = is_left_out;
-	/* Forget all differences while the store is damaged: the damage may have caused them, and the repair
+	/* Forget all conflicts with peers while the store is damaged. The damage may have caused them, and the repair
 	 * replaces the store. */
 	for (size_t i = 0; core_damage(cm->core) != NULL && i < cm->records->n_peers; i++)
 		cm->records->peers[i].differs_at = 0;

@@ -11,7 +11,7 @@ void digests_record(struct digests *d, const struct store *store)
 	struct store_digest now;
 
 	store_get_digest(store, &now);
-	if (now.pos.index > d->next) /* after the start, or after a Raft snapshot */
+	if (now.pos.index > d->next) /* a restart or a Raft snapshot has skipped entries */
 		d->first = now.pos.index;
 	d->next = now.pos.index + 1;
 	d->values[now.pos.index % DIGESTS_MAX] = now.value;

@@ -1,5 +1,5 @@
-/* The digests of the state after each of the latest entries. With them, nodes can be compared at
- * the same entry while the cluster goes on changing. */
+/* Remembers the digest (the checksum of the whole state machine) after each of the latest entries. So two nodes can be
+ * compared at the same entry while the cluster goes on changing. */
 #ifndef RFS_REPLICA_DIGESTS_H
 #define RFS_REPLICA_DIGESTS_H
 

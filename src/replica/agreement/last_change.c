@@ -31,7 +31,7 @@ void last_change_free(struct last_change *lc)
 	free(lc);
 }
 
-/* The first key that a transaction changes; empty: none. */
+/* Returns the first key that the transaction `op` changes, or an empty string if it changes none. */
 static struct fs_str find_changed_key(const struct fs_op *op)
 {
 	const bool is_etcd = op->kind == FS_OP_ETCD_CHANGE;
@@ -51,7 +51,7 @@ static struct fs_str find_changed_key(const struct fs_op *op)
 
 static void put_place(struct store *s, const struct fs_place *place, struct buf *path)
 {
-	/* The directory may be new, or removed by now. */
+	/* The store may not have the directory, because it was created by an unapplied entry or has been removed. */
 	if (!store_find_path(s, place->dir, path))
 		buf_printf(path, "...");
 	if (path->len > 0)
@@ -59,7 +59,7 @@ static void put_place(struct store *s, const struct fs_place *place, struct buf 
 	buf_put(path, place->name.p, place->name.len);
 }
 
-/* Returns whether `op` changes a file, and then appends its path to `path`, if that is known. */
+/* Returns whether `op` changes a file. If so, appends the file's path to `path`, unless the path is unknown. */
 static bool find_changed_file(struct store *s, const struct fs_op *op, struct buf *path)
 {
 	struct fs_place places[FS_OP_PLACES_MAX];
@@ -110,8 +110,9 @@ static void describe_change(const struct store_cmd *cmd, const struct buf *path,
 	buf_free(&author);
 }
 
-/* Find the newest change of a file. A write to a file that is not in the store has no known path. The search then
- * continues backwards, and takes the path from the same session's creation of a file. */
+/* Search the log backwards from entry `last` for the newest change of a file. A write names only an inode, so its path
+ * is unknown if the store lacks that file. The search then continues, and takes the path from the entry in which the
+ * same session has created a file. */
 static struct wire_change search_log(struct core *core, raft_index last)
 {
 	struct wire_change found = {0};

@@ -1,4 +1,5 @@
-/* Records the digests and the terms of applied entries, and compares fingerprints with them. */
+/* Records the digests and the terms of the applied entries, and compares the states of other nodes and clients with
+ * them. */
 #include "lineage.h"
 
 #include <stdlib.h>
@@ -30,7 +31,8 @@ void lineage_free(struct lineage *l)
 
 /* ---- recording ---- */
 
-/* Add `pos` to the span of its term, and return that span. NULL: `pos` was added before a restart. */
+/* Extend the recorded range of indexes of the term of `pos`, and return that range. Returns NULL if `pos` is already
+ * recorded, because the node applies its log again after a restart. */
 static struct term_span *add_position(struct lineage_records *rs, struct raft_pos pos,
                                       bool begins_term)
 {
@@ -68,7 +70,8 @@ void lineage_note_store(struct lineage *l)
 
 	if (span != NULL)
 		span->is_whole = false;
-	digests_clear(&l->digests); /* the old store may have been damaged */
+	/* Forget the digests of the previous store, because it may have been damaged. */
+	digests_clear(&l->digests);
 	digests_record(&l->digests, core_store(l->core));
 }
 
@@ -92,8 +95,8 @@ void lineage_get_fingerprint(const struct lineage *l, struct wire_fingerprint *f
 		f->term_id = rs->terms[n - 1].id;
 }
 
-/* Whether the position in `f` cannot be in the same log as `span`. Terms never decrease along a log, so a span
- * also limits the terms of the entries before and after it. */
+/* Whether the index and term in `f` cannot be in the same log as the range of entries `span`. Terms never decrease
+ * along a log, so `span` also limits the terms of the entries before and after it. */
 static bool span_contradicts(const struct term_span *span, const struct wire_fingerprint *f)
 {
 	if (span->term < f->pos.term)

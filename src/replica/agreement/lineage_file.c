@@ -15,11 +15,11 @@ struct lineage_file {
 	struct core *core;
 	struct lineage_records records;
 
-	struct buf bytes; /* what the job writes */
-	struct buf saved; /* what the file has */
+	struct buf bytes; /* the encoded records that the background job writes */
+	struct buf saved; /* the present contents of the file */
 	bool is_writing, is_urgent, has_warned;
 	uint64_t due_ms;
-	int rc; /* result of the job */
+	int rc; /* the result of the last write */
 	struct rfs_err err;
 };
 
@@ -93,7 +93,8 @@ static void on_file_written(struct replica_job *job)
 		buf_clear(&lf->saved);
 		buf_put(&lf->saved, lf->bytes.data, lf->bytes.len);
 	} else if (lf->rc < 0 && lf->rc != -ENOSPC && lf->rc != -EDQUOT && !lf->has_warned) {
-		log_warn("%s", lf->err.msg); /* space.c reports a full disk */
+		/* A full disk is not logged here, because space.c reports it. */
+		log_warn("%s", lf->err.msg);
 	}
 	lf->has_warned = lf->rc != 0;
 	if (lf->is_urgent && !core_is_inactive(lf->core))
@@ -109,7 +110,7 @@ void lineage_file_work(struct lineage_file *lf, bool is_urgent)
 	if (!encode_changed_records(lf))
 		return;
 	lf->is_writing = true;
-	lf->rc = 1; /* the result if the job is cancelled before it runs */
+	lf->rc = 1; /* this result remains if the background job is cancelled */
 	core_start_job(lf->core, &lf->job, REPLICA_JOB_WRITE, write_file, on_file_written);
 }
 

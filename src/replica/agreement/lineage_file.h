@@ -1,9 +1,9 @@
-/* The file `lineage` in a node's directory: what the node remembers of its own past (lineage.h) and of
- * the other nodes (comparison.h, rollback.h).
+/* The file `lineage` in a node's directory: which terms the node has applied (lineage.h), and what it remembers of the
+ * other nodes (comparison.h, rollback.h).
  *
- * The file is a struct lineage_records as a protobuf message, and then its CRC32C. A job replaces it at
- * most once a second. It is only evidence: if it is missing, old or damaged, the node may overlook a
- * rollback, but never reports a false one. */
+ * The file is a struct lineage_records as a protobuf message, and then its CRC32C. A background job replaces it at most
+ * once a second. It is only evidence: if it is missing, old or damaged, the node may overlook that a node was rolled
+ * back to an old disk image, but never reports a false one. */
 #ifndef RFS_REPLICA_LINEAGE_FILE_H
 #define RFS_REPLICA_LINEAGE_FILE_H
 
@@ -15,16 +15,19 @@ _Static_assert(LINEAGE_PEERS_MAX == RAFT_MEMBERS_MAX + 1, "a leader need not be 
 struct lineage_file;
 
 struct lineage_file *lineage_file_new(struct core *core);
-void lineage_file_free(struct lineage_file *lf); /* after the end of its job */
+void lineage_file_free(struct lineage_file *lf); /* its background write must have ended */
 
 /* The contents of the file in memory, borrowed until lineage_file_free(). lineage.c, comparison.c and rollback.c
  * change them in place. */
 struct lineage_records *lineage_file_records(struct lineage_file *lf);
 
-/* Read the file. The records stay empty if it is not valid, or is from another incarnation. */
+/* Read the file. The records stay empty if the file is not valid, or belongs to another data directory (its incarnation
+ * differs). */
 void lineage_file_load(struct lineage_file *lf);
-/* Call this regularly: it begins to write the file if the records have changed. */
+/* Call this regularly. If the records have changed, it starts writing the file in the background, but at most once a
+ * second unless `is_urgent` is set. */
 void lineage_file_work(struct lineage_file *lf, bool is_urgent);
-void lineage_file_save_now(struct lineage_file *lf); /* when the node stops; blocks */
+/* Write the file when the node stops. Blocks. */
+void lineage_file_save_now(struct lineage_file *lf);
 
 #endif

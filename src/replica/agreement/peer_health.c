@@ -5,14 +5,14 @@
 #include "../../base/mem.h"
 #include "../../raft/conf.h"
 
-/* A node counts as silent after this time plus an election timeout. It would have sent at least four comparisons
- * by then. */
+/* A node counts as silent after this time plus an election timeout. A running node sends at least four periodic
+ * messages (comparison.h) in that time. */
 #define SILENT_MS 1000u
 
 struct peer {
-	raft_id id; /* 0: this place is free */
+	raft_id id; /* 0: this slot is unused */
 	uint64_t heard_ms, reported_ms;
-	struct wire_health report; /* id 0: none has arrived */
+	struct wire_health report; /* report.id is 0 until the first report arrives */
 };
 
 struct peer_health {
@@ -74,7 +74,8 @@ bool peer_health_is_recent(const struct peer_health *ph, uint64_t heard_ms)
 	       heard_ms + SILENT_MS + core_opts(ph->core)->raft.election_max_ms;
 }
 
-/* Before FS_VERSION_0_3, followers send each other no comparisons, so an open connection counts as a sign of life. */
+/* Before FS_VERSION_0_3, followers send each other no periodic messages. For such a pair, an open connection counts as
+ * a sign of life. */
 static bool is_connected_without_comparisons(const struct peer_health *ph, raft_id id)
 {
 	const uint32_t version = id != core_id(ph->core) ? core_version_of(ph->core, id) : 0;

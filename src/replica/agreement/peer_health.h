@@ -14,14 +14,14 @@ void peer_health_free(struct peer_health *ph);
 
 /* Call this for each message of node `from`. */
 void peer_health_receive(struct peer_health *ph, raft_id from, const struct wire_message *m);
-/* The connection on which node `id` has sent its messages has ended. */
+/* Call this when the connection on which node `id` has sent its messages has ended. */
 void peer_health_forget(struct peer_health *ph, raft_id id);
 
-/* Whether a node that was last heard at `heard_ms`, by core_raft_ms(), still counts as running. */
+/* Whether a node still counts as running if its last message arrived at `heard_ms`, on the clock of core_raft_ms(). */
 bool peer_health_is_recent(const struct peer_health *ph, uint64_t heard_ms);
 /* Get the nodes from which messages arrive. Returns their number. */
 size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CONTACTS_MAX]);
-/* Returns the recent report of node `id`, or NULL. Releases before 1.0.0 send none. */
+/* Returns the last health report of node `id`, or NULL if there is no recent one. Releases before 1.0.0 send none. */
 const struct wire_health *peer_health_of(const struct peer_health *ph, raft_id id);
 
 #endif

@@ -1,4 +1,5 @@
-/* Remembers the progress of the other nodes, and compares this node's with what they remember. */
+/* Remembers the term and the log position of each other node, and checks this node's own against what the others
+ * remember. */
 #include "rollback.h"
 
 #include <stdlib.h>
@@ -36,8 +37,8 @@ static void raise_progress(struct progress *p, raft_term term, struct raft_pos h
 
 /* ---- the other nodes ---- */
 
-/* The position of the last entry that peer `id` has acknowledged to this leader, but at most `index_max`. Zeros:
- * not known. */
+/* Returns the position of the last entry that peer `id` has acknowledged to this leader, but not beyond `index_max`.
+ * Returns zeros if that is not known. */
 static struct raft_pos acknowledged_by(const struct rollback *rb, raft_id id, raft_index index_max)
 {
 	struct raft_peer_status peer;
@@ -50,8 +51,8 @@ static struct raft_pos acknowledged_by(const struct rollback *rb, raft_id id, ra
 	return pos;
 }
 
-/* On a leader, record the committed entries that each peer has acknowledged. That is more recent than what the
- * peers report in their comparisons. */
+/* On a leader, record the last committed entry that each peer has acknowledged. That is more recent than what the peers
+ * report in their periodic messages. */
 static void remember_acknowledgements(struct rollback *rb, raft_index commit)
 {
 	for (size_t i = 0; i < rb->records->n_peers; i++) {
@@ -63,8 +64,8 @@ static void remember_acknowledgements(struct rollback *rb, raft_index commit)
 	}
 }
 
-/* Whether peer `id` has acknowledged more than its log, which ends at `last`, now has. The indexes are compared
- * too, because the term of an entry is unknown once this leader has compacted its log. */
+/* Whether peer `id`, whose log now ends at `last`, has lost entries that it had acknowledged. Besides the positions,
+ * the bare indexes are compared, because the term of an entry is unknown once this leader has compacted its log. */
 static bool counts_lost_entries(const struct rollback *rb, raft_id id, struct raft_pos last)
 {
 	struct raft_peer_status peer;
@@ -97,8 +98,8 @@ static bool has_forgotten_commits(const struct raft_status *st, struct raft_pos 
 	return st->role == RAFT_LEADER && applied.term == st->term && applied.index > st->commit;
 }
 
-/* Whether the leader was rolled back too: a peer remembers this node with a committed entry of the leader's term
- * that the leader's log lacks. This node could then never catch up in that term. */
+/* Whether the leader has gone back in time as well. That is so if a peer remembers that this node had a committed entry
+ * of the leader's term, and the leader's log lacks that entry. This node could then never catch up in that term. */
 static bool has_leader_gone_back(const struct rollback *rb, const struct wire_comparison *leaders)
 {
 	for (size_t i = 0; i < rb->records->n_peers; i++) {
@@ -142,8 +143,8 @@ static void begin_rollback(struct rollback *rb, const struct raft_status *st,
 	        ull(st->last.index), ull(st->term));
 }
 
-/* Whether this node has on its disk all that the present leader has committed, and all that its peers remember of
- * it. */
+/* Whether this node's disk has every entry that the present leader has committed, and every entry that a peer remembers
+ * this node to have had. */
 static bool has_caught_up(const struct rollback *rb, struct raft_status st)
 {
 	const struct raft *raft = core_raft(rb->core);
@@ -168,7 +169,9 @@ void rollback_work(struct rollback *rb)
 		if (rb->records->peers[i].ours.term != 0)
 			peer_ahead = &rb->records->peers[i];
 	if (peer_ahead == NULL) {
-		rb->is_behind = false; /* the peer that proved the rollback may now differ */
+		/* No peer remembers a later state of this node, or the record of that was dropped because the peer's
+		 * data conflicts. */
+		rb->is_behind = false;
 	} else if (!rb->is_behind) {
 		begin_rollback(rb, &st, peer_ahead);
 	} else if (has_caught_up(rb, st)) {

@@ -1,4 +1,4 @@
-/* Decides which process is accepted as a node. runs.h explains how. */
+/* If several processes claim to be the same node, decides which one is accepted. runs.h explains how. */
 #include "runs.h"
 
 #include <errno.h>
@@ -7,7 +7,7 @@
 #include <string.h>
 #include "../../base/mem.h"
 
-#define RECORDS_MAX (2u * RAFT_MEMBERS_MAX) /* nodes that are no members also connect */
+#define RECORDS_MAX (2u * RAFT_MEMBERS_MAX) /* nodes that are not members connect too */
 /* A process counts as alive for this time after its last message. Each node sends a message at least once a
  * second. */
 #define ANSWER_MS 1500u
@@ -24,16 +24,19 @@ struct refusals {
 };
 
 struct sighting {
-	char from[WIRE_CLONE_AT_BYTES]; /* "": no clone was seen */
+	char from[WIRE_CLONE_AT_BYTES]; /* the clone's IP address; "" if no clone was seen */
 	uint64_t seen_ms;
 };
 
-/* What this node knows about the processes of one incarnation of another node. Processes with different
- * incarnations are not clones of each other. */
+/* What this node knows about the processes that claim to be one other node. Processes with different incarnations (ids
+ * of the data directory) are not clones of each other, and get separate records. */
 struct record {
-	struct replica_run accepted; /* `conn` NULL: its connection has ended */
+	/* The accepted process; accepted.conn is NULL once it disconnects. */
+	struct replica_run accepted;
 	uint64_t heard_ms;
-	bool is_reached; /* this node has opened a connection, to the process `reached` */
+	/* Whether this node has an outgoing connection to that node. `reached` is the random id of the process at its
+	 * other end. */
+	bool is_reached;
 	uint64_t reached;
 	struct refusals refusals;
 	struct sighting clone;
@@ -45,7 +48,7 @@ struct runs {
 	/* How long others have refused this node since it last connected successfully. */
 	struct refusals refusals;
 	bool is_refused, is_original_found;
-	struct sighting clone; /* of this node */
+	struct sighting clone; /* where a clone of this node was last seen */
 };
 
 struct runs *runs_new(struct core *core)
@@ -128,8 +131,8 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
 
 	if (may_connect(rs, r, run->number))
 		return 0;
-	/* The same run does not prove a clone. Over a slow link, the old connection can deliver data long after
-	 * the sender has closed it and connected again. */
+	/* A second connection from a process with the same random id (run->number) does not prove a clone. Over a slow
+	 * link, the old connection can deliver data long after the sender has closed it and connected again. */
 	if (r->accepted.conn != NULL && r->accepted.number == run->number)
 		return rfs_err_set(err, -EALREADY, "node %llu has another connection to this node",
 		                   ull(run->id));
@@ -148,8 +151,8 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
 bool runs_accept(struct runs *rs, const struct replica_run *run)
 {
 	struct record *r = get_record(rs, run);
-	/* If this node's outgoing connection leads to a different process, forget that process: it may have lost
-	 * power. Otherwise may_connect() would admit a clone that has the same run. */
+	/* If this node's outgoing connection leads to a different process than `run`, forget that process: it may have
+	 * lost power. Otherwise may_connect() would admit a clone of it that has the same random id. */
 	const bool has_reached_other = r->is_reached && r->reached != run->number;
 
 	r->accepted = *run;
@@ -206,8 +209,8 @@ void runs_lose(struct runs *rs, raft_id id)
 void runs_note_refusal(struct runs *rs)
 {
 	add_refusal(rs, &rs->refusals);
-	/* A process that has a leader does not count as a clone, even if other nodes refuse it: the leader's
-	 * choice wins. */
+	/* This process concludes that it is a clone only if it knows no leader. If the leader accepts it, refusals of
+	 * other nodes do not count. */
 	rs->is_refused |= proves_clone(&rs->refusals) && core_status(rs->core).leader == 0;
 }
 

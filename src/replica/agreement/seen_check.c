@@ -1,4 +1,4 @@
-/* Compares the fingerprints of a client with the past of this node. */
+/* Compares the states that a client has seen with those that this node has had. */
 #include "seen_check.h"
 
 #include <string.h>
@@ -29,8 +29,9 @@ static enum wire_seen_verdict judge_all(struct seen_check *s)
 	return worst;
 }
 
-/* Everything that the client has seen was committed before it sent the request. So once a later read round has
- * completed, the leader must have applied all of it. A state that is still missing then is lost. */
+/* Everything that the client has seen was committed before it sent the request. So once a linearizable read that began
+ * after the request has completed, the leader must have applied all of it. A state that is still missing then is
+ * lost. */
 struct wire_seen_answer seen_check_answer(struct seen_check *s, struct core *core,
                                           const struct lineage *lineage,
                                           const struct wire_status_request *q,
