@@ -1,12 +1,13 @@
-/* Encodes what the leader drops from the history, and counts the contents that very large jobs lose. */
+/* Encodes what the leader drops from the history, and counts how many bytes of old versions a very large job of a user
+ * loses. */
 #include "drop_order.h"
 
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/minmax.h"
 
-#define EMPTIED_BYTES_MAX (4u << 20) /* of the contents that one entry removes */
-#define CONTENTS_LEAST    512u       /* a smaller image keeps its contents */
+#define EMPTIED_BYTES_MAX (4u << 20) /* one log entry removes about this much at most */
+#define CONTENTS_LEAST    512u       /* an old version below this size is not worth emptying */
 
 bool drop_order_is_empty(const struct drop_order *order)
 {
@@ -25,7 +26,8 @@ bool drop_order_can_empty(const struct store_listed *image)
 	return image->has_contents && image->bytes >= CONTENTS_LEAST;
 }
 
-/* Returns the job of this owner, or else the smallest one. */
+/* Returns the entry of the job with the id `owner`. If there is none, returns the entry with the fewest bytes, which
+ * may be replaced. */
 static struct large_job *find_job(struct large_jobs *jobs, uint64_t owner)
 {
 	struct large_job *found = jobs->at;

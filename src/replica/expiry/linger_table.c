@@ -1,4 +1,5 @@
-/* The lingering files that the leader knows, and the reports of the mounts. */
+/* The leader's table of the files that are removed but not yet freed, and of the mounts that may still have them
+ * open. */
 #include "linger_table.h"
 
 #include <stdlib.h>
@@ -7,7 +8,8 @@
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 
-/* The most mounts that are tracked. A further mount protects its files only while its reports arrive on time. */
+/* At most this many mounts are tracked. The open files of a further mount are safe from being freed only while its
+ * reports arrive on time. */
 #define MOUNTS_MAX 65536u
 
 struct linger_file {
@@ -19,10 +21,10 @@ struct linger_file {
 	UT_hash_handle hh;
 };
 
-/* What a report says about the files that it does not list. */
+/* A mount's report lists the removed files that the mount has open. This is what it says about all the others. */
 struct progress {
-	uint64_t seen;        /* the mount has checked the files up to this log index */
-	uint64_t reported_ms; /* time of the report; the mount did not use them then */
+	uint64_t seen;        /* the mount has checked the files removed up to this log index */
+	uint64_t reported_ms; /* when the mount reported that it does not use them */
 };
 
 struct linger_mount {
@@ -127,7 +129,7 @@ void linger_table_wait_for_mounts(struct linger_table *t, uint64_t now_ms)
 	t->missed_ms = now_ms;
 }
 
-/* The least progress of all mounts that have been silent for less than `silent_ms`. */
+/* Returns the lowest checked index and the oldest report among the mounts that have reported within `silent_ms`. */
 static struct progress least_progress(const struct linger_table *t, uint64_t now_ms,
                                       uint64_t silent_ms)
 {
@@ -153,7 +155,7 @@ void linger_table_hurry(struct linger_table *t, uint64_t until_ms)
 	t->hurry_until_ms = until_ms;
 }
 
-/* A file is unused again when each living mount has sent a report without it. */
+/* Move files back to the unused ones once every living mount has sent a report that does not list them. */
 static void end_uses(struct linger_table *t, uint64_t now_ms, uint64_t reported_ms)
 {
 	struct linger_file *f;

@@ -28,36 +28,40 @@ struct linger_mount;
 /* All zeros is an empty table. */
 struct linger_table {
 	struct linger_file *by_ino;
-	struct linger_file *unused; /* the next one to be freed is first */
-	struct linger_file *used;   /* the least recently reported one is first */
+	/* Files that no mount uses, in the order in which to free them. */
+	struct linger_file *unused;
+	struct linger_file *used; /* files in use, the least recently reported one first */
 	uint64_t n_unused, unused_bytes;
 	struct linger_mount *mounts;
-	bool misses_mounts; /* reports of mounts may have been missed up to `missed_ms` */
+	/* Whether this leader may have missed reports of mounts until `missed_ms`, because it is new or was
+	 * suspended. */
+	bool misses_mounts;
 	uint64_t missed_ms;
-	uint64_t hurry_until_ms; /* use the shorter times until then */
+	uint64_t hurry_until_ms; /* until then, files are freed after the shorter delays */
 };
 
 void linger_table_clear(struct linger_table *t);
 
-/* Add a file that began to linger at log entry `index`. Add files in the order of their entries. */
+/* Add a file whose last name was removed by log entry `index`. Files must be added in the order of these entries. */
 void linger_table_add(struct linger_table *t, uint64_t ino, uint64_t index, uint64_t bytes,
                       uint64_t now_ms);
-void linger_table_remove(struct linger_table *t, uint64_t ino); /* ignores unknown files */
+/* Remove a file from the table, if it is there. */
+void linger_table_remove(struct linger_table *t, uint64_t ino);
 
-/* Record a mount's report, which is an FS_OP_IN_USE. */
+/* Record a mount's report (an FS_OP_IN_USE) of the removed files that it still has open. */
 void linger_table_report(struct linger_table *t, const struct fs_op *report, uint64_t now_ms);
-/* Call this if reports could not arrive until now. No file is freed until all mounts have had the full time to
- * report. */
+/* Call this if the mounts' reports could not reach this node until now, as after an election. No file is then freed
+ * until all mounts have had the full time to report. */
 void linger_table_wait_for_mounts(struct linger_table *t, uint64_t now_ms);
 
-/* Until `until_ms`, free files after the shorter times, as under pressure. */
+/* Until `until_ms`, free files after the shorter delays that apply when the disks are full. */
 void linger_table_hurry(struct linger_table *t, uint64_t until_ms);
-/* Append the numbers of up to FS_FREE_MAX files that may be freed to `inos`, 8 bytes each. They
- * stay in the table. */
+/* Append to `inos` the inode numbers (8 bytes each) of up to FS_FREE_MAX files that may be freed. The files stay in the
+ * table. */
 void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_full,
                           struct buf *inos);
-/* How many of the first `n_due` files from linger_table_get_due() to free in one entry, so that the history copies
- * at most about `bytes_max` of their contents. */
+/* Returns how many of the first `n_due` files from linger_table_get_due() to free in one log entry. Freeing copies
+ * their contents into the history, and one entry should copy at most about `bytes_max`. */
 size_t linger_table_count_first(const struct linger_table *t, size_t n_due, uint64_t bytes_max);
 
 #endif

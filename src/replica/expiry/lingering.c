@@ -1,4 +1,5 @@
-/* Connects the table of lingering files to the state machine, the mounts and the log. */
+/* Frees removed files once no mount has them open. This file feeds linger_table.c from the state machine and the
+ * mounts' reports, and proposes FS_OP_FREE. */
 #include "lingering.h"
 
 #include <errno.h>
@@ -9,14 +10,15 @@
 #include "linger_table.h"
 
 #define WORK_MS      200u
-#define FREE_LOST_MS 2000u /* if a FREE entry is not applied by then, propose another */
+#define FREE_LOST_MS 2000u /* if an FS_OP_FREE is not applied within this time, propose another */
 /* If lingering_work() was not called for longer than this, the process was suspended and may have
  * unread reports. */
 #define LATE_MS 2000u
-/* The usual limit for the contents in one FREE entry. The history copies the freed contents, and other clients
- * wait meanwhile. */
+/* One FS_OP_FREE normally frees at most this many bytes. The history copies the freed contents, and other clients wait
+ * meanwhile. */
 #define FREE_BYTES (2u << 20)
-#define HURRY_MS   1000u /* files are freed early for this time after a PAST_DRAIN */
+/* Removed files are freed early for this time after an FS_OP_PAST_DRAIN, because `raftctl destroy` waits for them. */
+#define HURRY_MS 1000u
 
 struct lingering {
 	struct core *core;
@@ -24,17 +26,17 @@ struct lingering {
 	struct space *space;
 	bool has_begun;
 	struct linger_table table;
-	raft_index added;   /* the table has the files of all entries up to this one */
-	uint64_t worked_ms; /* last call of lingering_work() */
+	raft_index added;   /* `table` has the files that were removed up to this entry */
+	uint64_t worked_ms; /* when lingering_work() was last called */
 	uint64_t due_ms;    /* when to search for files to free */
 	struct {
 		uint64_t proposed_ms;
-		uint64_t appended_bytes; /* core_appended_bytes() at that time */
-		bool is_full;            /* it had FS_FREE_MAX files, so more may be due */
-		bool is_cut;             /* more were due, but they had too many bytes */
-	} last;                          /* the last FREE entry */
-	struct buf out;                  /* an answer, or the files of a FREE entry */
-	const struct access_view *view;  /* rights of the mount whose report is being handled */
+		uint64_t appended_bytes; /* core_appended_bytes() at `proposed_ms` */
+		bool is_full;            /* the entry had FS_FREE_MAX files, so more may be due */
+		bool is_cut; /* the entry omitted files that were due, to limit its bytes */
+	} last;              /* the last FS_OP_FREE that was proposed */
+	struct buf out;      /* scratch space for an answer, or for the inodes of an FS_OP_FREE */
+	const struct access_view *view; /* rights of the mount whose report is being handled */
 };
 
 struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space)
@@ -61,7 +63,8 @@ void lingering_clear(struct lingering *l)
 	l->added = 0;
 }
 
-/* Begin as soon as this node leads, and has applied the entries of earlier terms. False: not yet. */
+/* Begin to track removed files as soon as this node leads and has applied the entries of earlier terms. Returns false
+ * until then. */
 static bool begin_lingering(struct lingering *l)
 {
 	const struct store *store = core_store(l->core);
@@ -112,8 +115,8 @@ static void add_to_answer(void *ctx, uint64_t ino, uint64_t index, uint64_t byte
 	buf_put_u64(&l->out, bytes);
 }
 
-/* Remove from `report` the files that the mount may not read, so that it cannot keep them from being freed. The
- * report then points to l->out. */
+/* Remove from `report` the files that the mount has no right to read, so that the mount cannot keep them from being
+ * freed. The report then points into l->out. */
 static void drop_unreadable(struct lingering *l, struct fs_op *report)
 {
 	struct reader r = reader_of(report->linger.inos, report->linger.inos_len);
@@ -140,8 +143,9 @@ static int check_report(struct lingering *l, const struct fs_op *op)
 	return begin_lingering(l) ? 0 : -EOPNOTSUPP;
 }
 
-/* Answering a report needs no read round: a deposed leader cannot commit a FREE entry, and soon steps down. The
- * result has no log index, because a client with read=local would afterwards refuse states older than that index. */
+/* The leader answers without confirming its leadership first. That is safe, because a deposed leader cannot commit an
+ * FS_OP_FREE, and soon steps down. The result has no log index, because a client with read=local would afterwards
+ * refuse states older than that index. */
 void lingering_handle_report(struct lingering *l, struct replica_client *c,
                              const struct wire_request *q)
 {
@@ -154,7 +158,9 @@ void lingering_handle_report(struct lingering *l, struct replica_client *c,
 		client_refuse(c, q->id, rc);
 		return;
 	}
-	if (report.linger.seen > core_applied(l->core)) /* the cluster was restored from a backup */
+	/* A mount can be ahead of the leader only if the cluster was restored from a backup. It must then check all
+	 * files again. */
+	if (report.linger.seen > core_applied(l->core))
 		report.linger.seen = 0;
 	add_new_files(l);
 	l->view = client_view(c);
@@ -171,8 +177,8 @@ void lingering_handle_report(struct lingering *l, struct replica_client *c,
 
 /* ---- freeing ---- */
 
-/* The limit for the contents in the next FREE entry. If the last entry could not take all due files, the limit
- * grows with the bytes written since, so that freeing keeps up with clients that replace files. */
+/* Returns how many bytes the next FS_OP_FREE may free. If the last one could not take all due files, the limit grows
+ * with the bytes written since, so that freeing keeps up with clients that replace files. */
 static uint64_t choose_entry_bytes(const struct lingering *l)
 {
 	const uint64_t written = core_appended_bytes(l->core) - l->last.appended_bytes;
@@ -180,8 +186,8 @@ static uint64_t choose_entry_bytes(const struct lingering *l)
 	return FREE_BYTES + (l->last.is_cut ? 2 * written : 0);
 }
 
-/* The pause before the next FREE entry. After a large deployment, freeing at full speed would leave the nodes no
- * time for clients. */
+/* Returns the pause before the next FS_OP_FREE. After a large tree was replaced, freeing at full speed would leave the
+ * nodes no time for clients. */
 static uint64_t choose_pause_ms(const struct lingering *l)
 {
 	if (!l->last.is_cut)

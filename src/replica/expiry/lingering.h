@@ -1,8 +1,9 @@
 /* Frees lingering files (removed, but perhaps still open) when no mount uses them any more (linger_table.h has the
- * rules). Mounts report only to the leader, so that opening a file needs no log entry. The leader proposes
- * FS_OP_FREE, and nothing else frees such a file. So an outage or a wrong date frees nothing.
+ * rules). Mounts report only to the leader, so that opening a file needs no log entry. The leader proposes FS_OP_FREE,
+ * and nothing else frees such a file. So an outage or a wrong date frees nothing.
  *
- * With protocol version 1, this part does nothing: see store/lifetime/linger.c. */
+ * Under protocol version 1 this part does nothing, because the state machine frees such files by their age
+ * (store/lifetime/linger.c). */
 #ifndef RFS_REPLICA_LINGERING_H
 #define RFS_REPLICA_LINGERING_H
 
@@ -11,16 +12,17 @@
 struct lingering;
 
 struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space);
-void lingering_free(struct lingering *l); /* after lingering_clear() */
+void lingering_free(struct lingering *l); /* call lingering_clear() first */
 
-/* This node no longer leads: forget all files and mounts. */
+/* Forget all files and mounts. Call this when this node stops leading. */
 void lingering_clear(struct lingering *l);
 
-/* Answer an FS_OP_IN_USE at once. The caller must have called client_begin_request(). */
+/* Record a mount's report (FS_OP_IN_USE) of the removed files that it has open, and answer it at once. The caller must
+ * have called client_begin_request(). */
 void lingering_handle_report(struct lingering *l, struct replica_client *c,
                              const struct wire_request *q);
 
-/* Propose to free the files that are due. Call this in every turn. */
+/* Propose to free the removed files that no mount can have open any more. Call this in each turn of the event loop. */
 void lingering_work(struct lingering *l);
 uint64_t lingering_wake_ms(const struct lingering *l);
 /* Call this for each applied change. */

@@ -1,8 +1,10 @@
-/* Chooses the points to drop. The first of these rules that finds a point applies:
+/* Chooses which *points* (saved states of the tree) to drop from the history. The first of these rules that finds a
+ * point applies:
  *
  *   1. Drop the points that are older than retention.keep_s.
  *   2. If the history is too large, drop from the files and directories that exceed their shares (thinning.h).
- *   3. If that is not enough, drop samples, the oldest first. They hold only changes of busy files.
+ *   3. If that is not enough, drop samples, the oldest first. A *sample* is a point that only records a file which
+ *      changes all the time.
  *   4. If there are none, drop the oldest points.
  *
  * Snapshots (points with names) are never dropped. */
@@ -12,7 +14,8 @@
 #include "../../base/minmax.h"
 #include "../../base/units.h"
 
-#define FEW_BYTES 1024u /* the newest point is not dropped if it is smaller */
+/* The newest point of the history is not dropped if it takes fewer bytes than this. */
+#define FEW_BYTES 1024u
 
 static bool has_room(const struct buf *out)
 {
@@ -24,8 +27,8 @@ static bool is_older(uint64_t then_ns, uint64_t age_ns, uint64_t now_ns)
 	return now_ns > then_ns && now_ns - then_ns > age_ns;
 }
 
-/* Choose the points that are too old. A point shows the tree until the next point, so its age counts from then.
- * For the newest point, it counts from the first later change. */
+/* Choose the history points that are too old. A point stands for the tree until the next point was made, so its age
+ * counts from that moment. The age of the newest point counts from the first change after it. */
 static void choose_old(const struct store *s, const struct retention *limits, struct buf *out)
 {
 	struct store_point p, next;
@@ -41,7 +44,8 @@ static void choose_old(const struct store *s, const struct retention *limits, st
 	}
 }
 
-/* Choose the oldest points, until their sizes add up to `bytes` and there are at least `count` of them. */
+/* Choose the oldest points of the history, until their sizes add up to `bytes` and there are at least `count` of
+ * them. */
 static void choose_oldest(const struct store *s, bool only_samples, uint64_t bytes, uint64_t count,
                           struct buf *out)
 {

@@ -1,4 +1,4 @@
-/* Keeps a tree of weights, and computes its max-min fair shares. */
+/* Keeps a tree with the amount of history that each file and directory uses, and computes their max-min fair shares. */
 #include "shares.h"
 
 #include <stdlib.h>
@@ -8,15 +8,17 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 
-/* These limits bound the memory. After the first CHILDREN_MAX names of a directory, the rest are hashed into
- * GROUPS places. Once there are PLACES_MAX places, a new place counts as its nearest known directory, unless it is
- * directly in the root. */
+/* These limits bound the memory of the tree. After the first CHILDREN_MAX names of a directory, the others are hashed
+ * into GROUPS shared nodes. Once the tree has PLACES_MAX nodes, a new file or directory is counted in its nearest known
+ * ancestor, unless it is directly in the root. */
 #define CHILDREN_MAX 4096u
-#define GROUPS       1021u /* a prime, because most cookies end in zeros */
+#define GROUPS       1021u /* a prime, because the ids of most names end in zero bits */
 #define PLACES_MAX   131072u
 
-/* Special values of share_key.name. The GROUPS groups of a large directory use the values just below UNNAMED. */
-#define ITSELF  UINT64_MAX /* the place's own images */
+/* Special values of share_key.name. ITSELF is a child that holds its parent's own old versions. UNNAMED holds the files
+ * that have no name anywhere in the history. The GROUPS shared nodes of a large directory use the values just below
+ * UNNAMED. */
+#define ITSELF  UINT64_MAX
 #define UNNAMED (UINT64_MAX - 1)
 
 struct share {
@@ -26,7 +28,7 @@ struct share {
 	} key;
 	struct share *children, *sibling;
 	unsigned n_children, depth;
-	uint64_t weight; /* including all places below this one */
+	uint64_t weight; /* includes all files and directories below this one */
 	uint64_t share;
 	uint64_t last_version;
 	bool was_above; /* `weight` exceeded `share` in shares_divide() */
@@ -35,7 +37,7 @@ struct share {
 
 struct shares {
 	struct share root;
-	struct share *others; /* each comes after its parent */
+	struct share *others; /* all nodes but the root; each comes after its parent */
 	unsigned depth;
 	bool is_divided;
 };
@@ -162,7 +164,7 @@ void shares_divide(struct shares *all, uint64_t limit)
 		divide_among_children(at);
 }
 
-/* ---- taking ---- */
+/* ---- queries, and subtracting what is dropped ---- */
 
 uint64_t shares_weight(const struct shares *all)
 {

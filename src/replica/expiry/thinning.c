@@ -1,6 +1,7 @@
-/* Adds up the history's size for each file and directory, and chooses what those that exceed their shares lose.
+/* Adds up the history's size for each file and directory, and chooses which old versions to remove from those that
+ * exceed their shares. thinning.h explains points, images and rounds.
  *
- * The weight of an image is normally its size in bytes. If the history has too many points, each point has
+ * The *weight* of an image is normally its size in bytes. If the history has too many points, each point weighs
  * POINT_WEIGHT instead, divided among its images. */
 #include "thinning.h"
 
@@ -12,19 +13,21 @@
 #include "shares.h"
 
 #define IMAGES_PER_STEP 512u
-#define POINT_STEPS     4u /* starting on a point counts as this many images */
-#define POINT_WEIGHT    (1u << 20)
-/* For this time, a point that has the last old version of a file is not dropped, but only loses contents. So
- * `raftctl log` still shows who has removed a tree that was too large for the history. */
+/* Towards IMAGES_PER_STEP, starting on a history point counts as visiting this many of its old records. */
+#define POINT_STEPS  4u
+#define POINT_WEIGHT (1u << 20)
+/* For this time, a history point that has the last old version of a file is not dropped, but only loses file contents.
+ * So `raftctl log` still shows who has removed a tree that was too large for the history. */
 #define RECENT_NS (86400 * NS_PER_S)
-#define REST_NS   (3600 * NS_PER_S) /* longest pause after rounds that freed little */
+/* After searches that have freed little, the next search begins after this time at the latest. */
+#define REST_NS (3600 * NS_PER_S)
 
 enum phase {
 	PHASE_IDLE,
 	PHASE_COUNTING,
-	PHASE_JUDGING,  /* decides whether the point may be dropped */
-	PHASE_DROPPING, /* subtracts the point's images from their places */
-	PHASE_EMPTYING, /* removes contents from a point that stays */
+	PHASE_JUDGING,  /* decide whether the present history point may be dropped */
+	PHASE_DROPPING, /* the point is dropped: subtract its sizes from its files */
+	PHASE_EMPTYING, /* the point stays: remove only file contents from it */
 };
 
 struct round {
@@ -32,33 +35,37 @@ struct round {
 	struct shares *shares;
 	struct store_locator *locator;
 	bool by_points;
-	uint64_t limit, hard_limit; /* in units of weight */
-	uint64_t newest;            /* later points are left to the next round */
+	/* The size that the history should have, and the size that it must not exceed. If `by_points` is set, each
+	 * point counts as POINT_WEIGHT; otherwise these are bytes. */
+	uint64_t limit, hard_limit;
+	uint64_t newest; /* the last history point that this search visits */
 	uint64_t counted;
-	/* If a pass over all points leaves more than `hard_limit`, an urgent pass follows. Each further pass
-	 * ignores the shares of one more level of the tree, from the bottom. So the neighbours of a large place
-	 * lose versions before distant places do. */
+	/* If a pass over the whole history leaves more than `hard_limit`, urgent passes follow. Each further pass
+	 * ignores the shares of one more level of the directory tree, from the bottom. So the neighbours of a large
+	 * file or directory lose versions before distant files do. */
 	bool is_urgent;
 	unsigned depth;
 	bool has_visited_all;
 
 	struct store_point point;
-	struct past_cursor next; /* the next image of `point` */
-	/* Whether this point, or the previous one, has an image of a place that is within its share. */
+	struct past_cursor next; /* the next old record of `point` to visit */
+	/* Whether the present history point, and the previous one, have an old version of a file that is within its
+	 * share. */
 	bool has_modest, follows_modest;
 	bool has_last_version;
-	uint64_t emptied; /* at.first of the last image that has lost its contents */
+	/* Identifies the old version of a file (image->at.first) whose contents were removed last. */
+	uint64_t emptied;
 };
 
 struct thinning {
 	struct round round;
 	struct large_jobs jobs;
 	uint64_t bytes_max;
-	unsigned poor_rounds; /* successive rounds that have freed little */
-	/* When the last round ended, and the smallest size of the history since then. */
+	unsigned poor_rounds; /* how many searches in a row have freed little */
+	/* When the last search for versions to drop ended, and the smallest size of the history since then. */
 	uint64_t ended_ns, bytes_least;
 
-	/* During a step: */
+	/* These fields are valid only during thinning_step(). */
 	struct store *store;
 	struct drop_order *order;
 	uint64_t steps_left;
@@ -89,9 +96,10 @@ void thinning_free(struct thinning *t)
 	free(t);
 }
 
-/* ---- one image ---- */
+/* ---- one old record ---- */
 
-/* The weight of an image includes a part of the weight of its point, in proportion to the image's size. */
+/* Returns how much the old record `image` counts against its file's share. The fixed cost of its history point is
+ * divided among the point's records, in proportion to their sizes. */
 static uint64_t weigh_image(const struct round *r, const struct store_listed *image)
 {
 	const uint64_t of_images = max_u64(r->point.bytes - STORE_POINT_BYTES, image->bytes);
@@ -147,7 +155,7 @@ static bool visit_image(void *thinning, const struct store_listed *image)
 	return --t->steps_left > 0 && !drop_order_is_full(t->order);
 }
 
-/* ---- one point ---- */
+/* ---- one point of the history ---- */
 
 static bool may_drop_point(const struct round *r, uint64_t now_ns)
 {
@@ -157,7 +165,7 @@ static bool may_drop_point(const struct round *r, uint64_t now_ns)
 	       r->point.until_steady_ns + RECENT_NS < now_ns;
 }
 
-/* Returns false if the round has no later point. */
+/* Move on to the first history point after `index`. Returns false if no such point is left to visit. */
 static bool begin_point_after(struct round *r, const struct store *s, uint64_t index)
 {
 	if (!store_get_point_after(s, index, &r->point) || r->point.index > r->newest)
@@ -169,7 +177,8 @@ static bool begin_point_after(struct round *r, const struct store *s, uint64_t i
 	return true;
 }
 
-/* Call this after the last image of a point. Returns false if the pass over the points has ended too. */
+/* Call this after the last old record of a history point was visited. It begins the next phase for that point, or moves
+ * on to the next point. Returns false at the end of the pass over the history. */
 static bool end_list(struct thinning *t, uint64_t now_ns)
 {
 	struct round *r = &t->round;
@@ -191,7 +200,7 @@ static bool end_list(struct thinning *t, uint64_t now_ns)
 	return !is_done(r) && begin_point_after(r, t->store, r->point.index);
 }
 
-/* ---- one round ---- */
+/* ---- one search through the whole history ---- */
 
 static bool begin_visit(struct round *r, const struct store *s, enum phase phase)
 {
@@ -202,8 +211,8 @@ static bool begin_visit(struct round *r, const struct store *s, enum phase phase
 	return begin_point_after(r, s, 0);
 }
 
-/* Whether to begin a round. After two rounds that freed little, wait until the history has grown or REST_NS has
- * passed. Otherwise data that cannot be dropped would be counted again every second. */
+/* Whether to begin a search for versions to drop. After two searches that freed little, wait until the history has
+ * grown or REST_NS has passed. Otherwise data that cannot be dropped would be measured again every second. */
 static bool is_round_due(struct thinning *t, const struct past_status *st,
                          const struct retention *limits)
 {
@@ -232,7 +241,7 @@ static bool begin_round(struct thinning *t, const struct retention *limits)
 	return begin_visit(r, t->store, PHASE_COUNTING);
 }
 
-/* Returns false if the round has ended. */
+/* Begin the next pass over the history. Returns false if the history is small enough, or another pass cannot help. */
 static bool begin_next_visit(struct round *r, const struct store *s)
 {
 	if (r->phase == PHASE_COUNTING) {
@@ -247,7 +256,8 @@ static bool begin_next_visit(struct round *r, const struct store *s)
 	return begin_visit(r, s, PHASE_JUDGING);
 }
 
-/* Returns whether the round has freed anything. */
+/* End the search, and set `rest` to how much the history must still shrink. Returns whether the search has freed
+ * anything. */
 static bool end_round(struct thinning *t, uint64_t now_ns, struct thinning_rest *rest)
 {
 	struct round *r = &t->round;
@@ -279,7 +289,8 @@ bool thinning_step(struct thinning *t, struct store *s, const struct retention *
 	t->order = order;
 	if (r->phase == PHASE_IDLE && !begin_round(t, limits))
 		return false;
-	/* The next pass begins in a step of its own, after the last drop order of the previous pass was applied. */
+	/* Begin the next pass over the history in a call of its own, so that all drops of the previous pass have been
+	 * applied. */
 	if (r->has_visited_all) {
 		r->has_visited_all = false;
 		if (!begin_next_visit(r, s))

@@ -1,4 +1,4 @@
-/* Proposes PAST_DROP, one entry at a time. */
+/* Proposes the FS_OP_PAST_DROP entries that shrink the history, one at a time. */
 #include "trimming.h"
 
 #include <stdlib.h>
@@ -10,18 +10,18 @@
 #include "retention.h"
 
 #define CHECK_MS            1000u
-#define LOST_MS             2000u /* if an entry is not applied by then, propose another */
-#define STEP_MS             3u    /* between two steps of a search in the history */
+#define LOST_MS             2000u /* if a proposal is not applied within this time, propose another */
+#define STEP_MS             3u    /* the pause between two steps of a search for versions to drop */
 #define EXCUSED_BYTES_LEAST (32ull << 20)
 
-/* After the disks have become full: */
-#define WHOLE_MS   1000u /* drop nothing for this time: a compaction needs space briefly */
-#define HALF_MS    3000u /* keep half of the history for this time */
-#define DELAY_MS   7000u /* changes are delayed for this time; clients give up after 10 s */
+/* These times count from the moment at which the disks have become full. */
+#define WHOLE_MS   1000u /* until then drop nothing, as a compaction needs space only briefly */
+#define HALF_MS    3000u /* until then keep half of the history */
+#define DELAY_MS   7000u /* until then clients must retry changes; they give up after 10 s */
 #define EXPLAIN_MS 10000u
-/* Fractions of the disk's reserve. Changes are accepted again when 1/8 of the reserve is freed. So changes wait
- * for dropped points only if the history can free more than 1/16 of it. A history of 1/64 of it is too small to be
- * worth dropping. */
+/* Fractions of the *reserve*, the disk space that a node keeps free for deletions. Changes are accepted again when 1/8
+ * of the reserve has been freed. So clients wait for the history to shrink only if that can free more than 1/16 of the
+ * reserve. A history below 1/64 of the reserve is not worth dropping. */
 #define DELAY_PART 16u
 #define KEPT_PART  64u
 
@@ -71,8 +71,8 @@ static bool may_propose(const struct trimming *t)
 
 /* ---- full disks ---- */
 
-/* Whether dropping all points except snapshots frees enough space to be worth waiting for. A snapshot inherits the
- * old records that it needs from dropped points, so the result can become false while points are dropped. */
+/* Whether dropping the whole history, except the users' snapshots, frees enough space to be worth waiting for. The
+ * answer can become false during the drop, because a snapshot takes over the old records that it still needs. */
 static bool can_make_room(const struct trimming *t)
 {
 	uint64_t kept_bytes = 0;
@@ -151,8 +151,8 @@ void trimming_explain_refusal(struct trimming *t)
 
 /* ---- dropping ---- */
 
-/* Reduce `wanted`, a limit for the history's size, according to the size of the disk and to how long the disks
- * have been full. */
+/* Returns the limit for the history's size. That is `wanted`, or less if the disk is small, or if the disks have been
+ * full for some time. */
 static uint64_t limit_by_disks(const struct trimming *t, uint64_t wanted)
 {
 	const uint64_t of_disk = space_total_bytes(t->space) / PAST_DISK_PART,
@@ -177,8 +177,9 @@ static struct retention choose_limits(const struct trimming *t, const struct pas
 	                                  bytes_max};
 }
 
-/* Propose a PAST_DROP if one is needed, and return whether it was. One without arguments continues a drop that is
- * in progress. With full disks, thinning (thinning.h) would take too long, so the oldest points are dropped. */
+/* Propose an FS_OP_PAST_DROP if one is needed, and return whether it was. An entry without arguments continues a drop
+ * that is in progress. With full disks, dropping by fair shares (thinning.h) would take too long, so the oldest history
+ * is dropped instead. */
 static bool propose_drop(struct trimming *t)
 {
 	struct store *s = core_store(t->core);
@@ -218,7 +219,7 @@ void trimming_work(struct trimming *t)
 		                                     : CHECK_MS);
 }
 
-/* Ask for a turn only for urgent work. The replica's periodic turns are frequent enough for the regular checks. */
+/* Wake the event loop only for urgent work. It wakes often enough anyway for the regular checks. */
 uint64_t trimming_wake_ms(const struct trimming *t)
 {
 	return (t->due_ms == 0 || t->is_searching) && may_propose(t) ? t->due_ms : UINT64_MAX;
