@@ -1,4 +1,4 @@
-/* Records which objects the log entries touch, and lists them for mounts with read=local. */
+/* Records which inodes and names the log entries change, and lists them for mounts with read=local. */
 #include "changed_objects.h"
 
 #include <errno.h>
@@ -10,7 +10,7 @@
 struct changed_object {
 	raft_index index;
 	uint64_t object;
-	uint64_t dir; /* if the object is a name: its directory; otherwise 0 */
+	uint64_t dir; /* the directory of a changed name; 0 for a changed inode */
 };
 
 void changed_objects_clear(struct changed_objects *co)
@@ -72,7 +72,7 @@ void changed_objects_add(struct changed_objects *co, struct store *s, const stru
 	}
 	if (co->ring == NULL)
 		return;
-	if (e->pos.index != co->last + 1) /* the node has installed a Raft snapshot */
+	if (e->pos.index != co->last + 1) /* a Raft snapshot has skipped entries */
 		begin_after(co, e->pos.index - 1);
 	co->last = e->pos.index;
 	if (e->kind == RAFT_ENTRY_COMMAND)
@@ -85,9 +85,10 @@ void changed_objects_add(struct changed_objects *co, struct store *s, const stru
 
 enum listing_choice { LIST_OBJECT, SKIP_OBJECT, LIST_NOTHING };
 
-/* Decide whether to list a changed object for a mount with limited rights. A name is listed as a hash, from which
- * a short name can be guessed. So it is listed only if the mount may read the directory. Skipping an object that
- * the mount may not see is safe, because each change of the rights empties its cache. */
+/* Decide whether a mount with limited rights may learn that an inode or name has changed. A name is listed as a hash,
+ * from which a short name can be guessed. So it is listed only if the mount may read the directory. The mount cannot
+ * have cached what it may not see, because each change of the rights empties its cache. So such an object is
+ * skipped. */
 static enum listing_choice choose_for_view(struct store *s, const struct access_view *view,
                                            const struct changed_object *c)
 {
@@ -100,7 +101,8 @@ static enum listing_choice choose_for_view(struct store *s, const struct access_
 	level = store_level_of_inode(s, view, ino);
 	if (level >= (c->dir != 0 ? ACCESS_READ : ACCESS_STAT))
 		return LIST_OBJECT;
-	/* A freed inode has no level any more, but the mount may have cached it. */
+	/* Skip a hidden inode only if it still exists. The rights of a freed inode are unknown, so the mount may have
+	 * cached it. */
 	if (level < ACCESS_PASS && store_get_cacheable(s, ino, &n))
 		return SKIP_OBJECT;
 	return c->dir != 0 ? LIST_NOTHING : LIST_OBJECT;
@@ -117,8 +119,8 @@ void changed_objects_list(struct changed_objects *co, struct store *s, struct fs
 		return;
 	rfs_check(co->after <= co->last);
 	if (caller.is_limited && access_is_restricted(store_access_table(s))) {
-		/* Send no list while an entry is half applied, because the rights cannot be read from the store
-		 * then. That happens for the reply that grants a lock to a waiting request. */
+		/* Send no list while an entry is half applied, because the rights cannot be read from the store then.
+		 * This case occurs for the reply that grants a lock to a waiting request. */
 		if (store_applied(s).index < co->last)
 			return;
 		view = store_view_of(s, caller);
@@ -174,13 +176,15 @@ void changed_objects_grant(struct changed_objects *co, struct store *s, struct f
 	if (!res->has_attr)
 		return;
 	n.attr.limit = res->attr.limit;
-	if (level < ACCESS_READ) /* the mount must not conclude that a hidden name is absent */
+	/* Hide the number of entries, or the mount could conclude that a name which is hidden from it does not
+	 * exist. */
+	if (level < ACCESS_READ)
 		n.entries = UINT64_MAX;
 	grant_inode(co, &n, &reply->grant);
 }
 
-/* Grant the inode only if the reply shows the present state. The stored reply to a repeated change has an older
- * index. */
+/* The mount may cache the inode only if the reply shows the present state. A retried change gets the stored reply of
+ * its first attempt, which has an older index. */
 void changed_objects_grant_changed(struct changed_objects *co, struct store *s,
                                    struct fs_caller caller, uint64_t ino, struct wire_reply *reply)
 {

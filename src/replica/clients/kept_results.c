@@ -7,7 +7,8 @@
 #include "../../base/mem.h"
 #include "../../model/etcd.h"
 
-#define KEPT_MS        10000u /* longer than the API waits for a change */
+/* A result is kept for longer than etcd's API waits for the reply to a change. */
+#define KEPT_MS        10000u
 #define KEPT_BYTES_MAX ETCD_LARGE_RESULT_BYTES_MAX
 
 struct kept_result {

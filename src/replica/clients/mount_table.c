@@ -9,8 +9,8 @@
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 
-/* Containers can share a certificate and a mount point, but have different host names. Clones even have the same
- * host name, and differ only in `run`. */
+/* Identifies a mount. Containers can share a certificate and a mount point, but have different host names. Cloned
+ * machines even have the same host name, and differ only in `run`, the random id of the mount's process. */
 struct mount_key {
 	char host[ROSTER_KEY_BYTES], hostname[WIRE_AUTHOR_BYTES], mount_point[WIRE_TEXT_MAX];
 	uint64_t run;
@@ -19,7 +19,7 @@ struct mount_key {
 struct mount_entry {
 	struct mount_key key;
 	struct wire_mount report;
-	const void *conn; /* NULL: closed */
+	const void *conn; /* the mount's connection; NULL once that is closed */
 	uint64_t heard_ms;
 	UT_hash_handle hh;
 };
@@ -67,7 +67,7 @@ static struct mount_entry *older_closed(struct mount_entry *oldest, struct mount
 	return e->conn == NULL && (oldest == NULL || e->heard_ms < oldest->heard_ms) ? e : oldest;
 }
 
-/* Returns whether there is room for another entry of `host`. */
+/* Evict a disconnected entry if another entry of `host` would exceed a limit. Returns whether there is room. */
 static bool make_room(struct mount_table *t, const char *host)
 {
 	struct mount_entry *oldest = NULL, *oldest_of_host = NULL;
@@ -100,7 +100,8 @@ static bool are_clones(const struct mount_entry *a, const struct mount_entry *b)
 	return a != b && memcmp(&a->key, &b->key, offsetof(struct mount_key, run)) == 0;
 }
 
-/* Remove the ended mounts that differ from `e` only in their run. Such a mount was probably restarted as `e`. */
+/* Remove the mounts that have ended and differ from `e` only in the random id of their process (key.run). Such a mount
+ * was probably restarted as `e`. */
 static void remove_ended_clones(struct mount_table *t, const struct mount_entry *e, uint64_t now_ms)
 {
 	for (struct mount_entry *clone = t->entries, *next; clone != NULL; clone = next) {
@@ -118,7 +119,8 @@ static bool has_connected_clone(const struct mount_table *t, const struct mount_
 	return false;
 }
 
-/* Returns the entry for `key`, which then belongs to `conn`; NULL: there is no room. */
+/* Assign the entry for `key` to the connection `conn`, and return it. `found` is that entry, or NULL if it must be
+ * created. Returns NULL if there is no room. */
 static struct mount_entry *claim_entry(struct mount_table *t, const void *conn,
                                        const struct mount_key *key, struct mount_entry *found)
 {
@@ -144,14 +146,15 @@ bool mount_table_take_report(struct mount_table *t, const void *conn, const char
 	struct mount_key key;
 	struct mount_entry *e;
 
-	memset(&key, 0, sizeof(key)); /* also the padding */
+	memset(&key, 0, sizeof(key)); /* the padding is hashed too */
 	key.run = report->run;
 	(void)snprintf(key.host, sizeof(key.host), "%s", host);
 	(void)snprintf(key.hostname, sizeof(key.hostname), "%s", report->hostname);
 	(void)snprintf(key.mount_point, sizeof(key.mount_point), "%s", report->mount_point);
 	HASH_FIND(hh, t->entries, &key, sizeof(key), e);
 	if (e == NULL || e->conn != conn) {
-		/* The last report of a process can arrive after the first one of its successor. */
+		/* Ignore "unmounted" if another connection now has the entry: the last report of an old process can
+		 * arrive after the first report of its successor. */
 		if (report->state == WIRE_MOUNT_UNMOUNTED && e != NULL && e->conn != NULL)
 			return true;
 		e = claim_entry(t, conn, &key, e);
@@ -194,8 +197,8 @@ static bool is_selected(const char *host, const char *only_host)
 	return only_host == NULL || strcmp(host, only_host) == 0;
 }
 
-/* List the hosts of the roster that have sent no report. Each should have a mount, because `raftctl init` and
- * `join` set one up. `has_report` has one flag for each host. */
+/* List the hosts that have joined the cluster, but have reported no mount. Each should have one, because `raftctl init`
+ * and `raftctl join` set it up. `has_report` has one flag for each host of `roster`. */
 static void put_silent_hosts(const struct roster *roster, const bool *has_report,
                              const char *only_host, uint64_t silent_ms, struct buf *out)
 {

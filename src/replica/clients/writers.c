@@ -9,7 +9,7 @@
 #include "../../base/minmax.h"
 
 struct open_file {
-	uint64_t ino; /* first, for compare_u64_items() */
+	uint64_t ino; /* must be the first field, because compare_u64_items() sorts by it */
 	uint64_t closed_index;
 };
 
@@ -21,8 +21,8 @@ struct writers_report {
 };
 
 struct writers {
-	struct writers_report *by_session; /* the oldest first */
-	uint64_t complete_ms;              /* the end of WRITERS_GRACE_MS */
+	struct writers_report *by_session; /* the latest report of each session, the oldest first */
+	uint64_t complete_ms; /* by then, all mounts should have reported to this leader */
 };
 
 struct writers *writers_new(void)
@@ -93,7 +93,8 @@ static void put_answer(struct buf *out, enum writer_state state, uint64_t closed
 	buf_put_u64(out, closed_index);
 }
 
-/* The end of a session closes its files. A file that the caller may not see also counts as closed. */
+/* Answer whether the next session in `pairs` still has the next inode open. The files of an ended session count as
+ * closed. So does a file that the caller may not see. */
 static void answer_pair(const struct writers *w, const struct writers_context *c,
                         struct reader *pairs, struct buf *out)
 {

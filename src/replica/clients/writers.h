@@ -1,7 +1,8 @@
 /* The leader's table of the files that mounts have open for writing (model/writers.h).
  *
- * The table is only in memory. Answers need no read round, because an outdated report is still true: it only
- * describes the changes up to the log indexes that it names. Times are milliseconds of a monotonic clock. */
+ * The table is only in memory. The leader answers from it without confirming its leadership. That is safe because a
+ * report only describes the changes up to the log indexes that it names, and so stays true when it is outdated. Times
+ * are milliseconds of a monotonic clock. */
 #ifndef RFS_REPLICA_WRITERS_H
 #define RFS_REPLICA_WRITERS_H
 
@@ -15,20 +16,22 @@ struct writers;
 
 /* What the leader knows when a message arrives. */
 struct writers_context {
-	struct store *store; /* has applied all entries of earlier terms */
+	struct store *store; /* must have applied all entries of earlier terms */
 	uint64_t now_ms;
 	struct fs_caller caller;
-	bool may_change; /* the caller has FS_RIGHT_CHANGE */
+	bool may_change; /* the client's certificate allows changes */
 };
 
 struct writers *writers_new(void);
 void writers_free(struct writers *w);
 
-void writers_begin(struct writers *w, uint64_t now_ms); /* this node has become the leader */
+/* Call this when this node becomes the leader. */
+void writers_begin(struct writers *w, uint64_t now_ms);
 void writers_clear(struct writers *w);
 
-/* Handle an `op` for which writers_is_message() is true, and append the returned bytes to `out`.
- * Errors: -EINVAL; -EACCES: the caller reports for a session that is not its own, or has ended. */
+/* Handle a mount's report of its open files, or its question about those of other mounts. writers_is_message() must be
+ * true for `op`. The answer is appended to `out`.
+ * Errors: -EINVAL; -EACCES: the caller reports for a session that is not its own, or that has ended. */
 int writers_handle(struct writers *w, const struct writers_context *c, const struct fs_op *op,
                    struct buf *out);
 

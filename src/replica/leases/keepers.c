@@ -8,10 +8,13 @@
 #include "../../base/mem.h"
 #include "../../store/footprint.h"
 
-/* A session in doubt, and the report that ends the doubt: see keepers_doubt(). */
+/* A session whose mount may hold locks that the log does not show. `epoch` and `serial` identify the message that the
+ * mount must confirm to end this doubt. */
 struct doubt {
 	uint64_t session, epoch, serial;
-	uint64_t reserve_at_ms; /* until then, requests for its locks wait for the report */
+	/* Until then, requests for the mount's locks wait for its report. Afterwards, the leader reserves these locks
+	 * for it. */
+	uint64_t reserve_at_ms;
 	UT_hash_handle hh;
 };
 
@@ -24,7 +27,8 @@ struct keepers {
 	struct core *core;
 	struct doubt *doubts;
 	bool has_begun;
-	bool must_search; /* search for reservations that can end, as their doubt is over */
+	/* A lock may still be reserved for a mount that has reported meanwhile, so search for reservations to undo. */
+	bool must_search;
 	struct planned_change *planned;
 	uint64_t progress;
 };
@@ -68,9 +72,9 @@ void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_
 	if (d == NULL) {
 		d = mem_zalloc(sizeof(*d));
 		d->session = session;
-		/* Wait half a cache lease before reserving. A cache lease also expires if the leader itself was
-		 * paused. The mount then reports soon, and a reservation would only make requests for a free lock
-		 * fail. */
+		/* Wait for half a cache lease before reserving the mount's locks. The lease may have expired only
+		 * because the leader itself was paused. The mount then reports soon, and a reservation would make
+		 * requests for a free lock fail needlessly. */
 		d->reserve_at_ms = core_now_ms(ks->core) + core_opts(ks->core)->lease_ms / 2;
 		HASH_ADD(hh, ks->doubts, session, sizeof(d->session), d);
 	}
@@ -80,8 +84,8 @@ void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_
 	}
 }
 
-/* A report ends the doubt, because a mount sends it only after the log has an entry (a claim) for each lock that
- * the mount had granted by itself and may no longer keep. */
+/* A recent enough report shows that the mount holds no unlogged lock. Before a mount sends it, the mount gets a log
+ * entry for each lock that it has granted by itself and may no longer keep. */
 void keepers_take_report(struct keepers *ks, const struct wire_lease *report)
 {
 	struct doubt *d = find_doubt(ks, report->session);
@@ -147,8 +151,8 @@ bool keepers_have_work(const struct keepers *ks)
 
 /* ---- requests for locks ---- */
 
-/* An UNLOCK of protocol version 1 does not record the keeper. So any session that was opened before the UNLOCK at
- * `index` may be the keeper. */
+/* Whether a session that is older than the UNLOCK at `index` may hold unlogged locks. Under protocol version 1, an
+ * UNLOCK does not record which mount keeps the lock, so it could be any such session. */
 static bool doubts_older_session(const struct keepers *ks, raft_index index, uint64_t except)
 {
 	for (const struct doubt *d = ks->doubts; d != NULL; d = d->hh.next)
@@ -157,8 +161,8 @@ static bool doubts_older_session(const struct keepers *ks, raft_index index, uin
 	return false;
 }
 
-/* The keeper's own request is always allowed, because a mount claims a lock before it asks for it
- * again. LOCK_BREAK waits for the reservation, so that it has a lock to remove. */
+/* The mount that has kept the lock may always ask for it, because it first enters its local grants into the log.
+ * LOCK_BREAK waits until the lock is reserved for that mount, so that there is a lock to break. */
 bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, uint64_t ino)
 {
 	struct store_staying_lock lock;
@@ -188,7 +192,8 @@ void keepers_note_applied(struct keepers *ks, const struct fs_op *op)
 {
 	bool reserves = op->kind == FS_OP_LOCK_RESERVE && (op->flags & FS_F_LOCK_UNDO) == 0;
 
-	ks->must_search |= reserves; /* the keeper may have reported meanwhile */
+	/* If the mount has reported since this reservation was proposed, the reservation must be undone. */
+	ks->must_search |= reserves;
 	ks->progress += reserves || (ks->doubts != NULL && object_op_is_claim(op));
 }
 

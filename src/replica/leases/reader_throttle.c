@@ -1,4 +1,4 @@
-/* A leaky bucket for the time by which a reader has delayed changes. */
+/* A leaky bucket for the time by which a read-only mount has delayed changes. */
 #include "reader_throttle.h"
 
 #include "../../base/check.h"
@@ -7,7 +7,7 @@
 #define DRAINED_PART  20u
 #define PAUSE_LEASES  10u
 #define DOUBLINGS_MAX 6u
-/* Earlier stalls are forgotten after this many cache leases without a pause. */
+/* A mount's earlier long delays are forgotten if its cache was not paused for this many lease periods. */
 #define FORGIVE_LEASES 3600u
 
 static uint64_t level_max_ms(uint64_t lease_ms)
@@ -20,9 +20,9 @@ uint64_t reader_lease_ms(uint64_t lease_ms)
 	return lease_ms - level_max_ms(lease_ms);
 }
 
-/* A distant reader confirms each revocation a little late. With busy writers these small delays fill the bucket,
- * and cause pauses of the shortest length. A broken reader stalls single changes for a long time, so each of its
- * pauses is twice as long as the one before. */
+/* A distant mount confirms each revocation a little late. With busy writers these small delays fill the bucket, and the
+ * mount loses its cache for the shortest pause. A broken mount delays single changes for a long time. Each time that
+ * happens, its pause is twice as long as before. */
 bool reader_throttle_add(struct reader_throttle *d, uint64_t lease_ms, uint64_t delay_ns,
                          uint64_t longest_ms, uint64_t now_ms)
 {
@@ -46,6 +46,6 @@ bool reader_throttle_add(struct reader_throttle *d, uint64_t lease_ms, uint64_t 
 		d->stalls += d->stalls < DOUBLINGS_MAX;
 		d->pause_has_stall = true;
 	}
-	d->level_ns = 0; /* a pause empties the bucket */
+	d->level_ns = 0; /* pausing the mount's cache empties the bucket */
 	return d->pause_until_ms != was_until_ms;
 }

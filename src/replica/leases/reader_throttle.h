@@ -1,9 +1,10 @@
-/* Decides when a reader (a mount with the role reader) gets no cache lease, because it has delayed changes.
+/* Decides when a *reader* (a mount with a read-only certificate) gets no cache lease, because it has delayed changes by
+ * confirming revocations late.
  *
- * The time for which changes have waited for a reader fills a leaky bucket. The bucket drains by 1 ms every 20 ms.
- * When it holds more than a quarter of `lease_ms`, a *pause* begins, in which the reader's cache leases are not
- * renewed. A reader's cache lease lasts only three quarters of `lease_ms`. So until the pause, a reader delays
- * changes for no longer than one cache lease of another mount.
+ * The time for which changes have waited for a reader fills a leaky bucket. The bucket drains by 1 ms every 20 ms. When
+ * it holds more than a quarter of `lease_ms`, a *pause* begins, in which the reader's cache leases are not renewed. A
+ * reader's cache lease lasts only three quarters of `lease_ms`. So until the pause, a reader delays changes for no
+ * longer than one cache lease of another mount.
  *
  * In all functions, `lease_ms` is the length of the cache lease of other mounts. */
 #ifndef RFS_REPLICA_READER_THROTTLE_H
@@ -15,14 +16,15 @@
 struct reader_throttle {
 	uint64_t level_ns, at_ms;
 	uint64_t pause_until_ms;
-	/* Number of recent pauses with a stall: a single change has waited for more than a quarter of `lease_ms`. */
+	/* The number of recent pauses in which the reader had *stalled* a change, that is, delayed it by more than a
+	 * quarter of `lease_ms`. */
 	unsigned stalls;
-	bool pause_has_stall; /* `stalls` includes the latest pause */
+	bool pause_has_stall; /* the latest pause is already counted in `stalls` */
 };
 
 uint64_t reader_lease_ms(uint64_t lease_ms);
-/* Add the delays since the last call: their sum, and the longest one that has ended. Returns true if
- * a pause has begun or has become longer. */
+/* Record how long the reader has delayed changes since the last call: `delay_ns` in total, and `longest_ms` for a
+ * single change. Returns true if its cache is now paused, or paused for longer than before. */
 bool reader_throttle_add(struct reader_throttle *d, uint64_t lease_ms, uint64_t delay_ns,
                          uint64_t longest_ms, uint64_t now_ms);
 

@@ -1,4 +1,5 @@
-/* Keeps the accounts of readers: their sessions, and how long they have delayed changes. */
+/* Keeps an account for each read-only certificate: how often it opens sessions, and how long its mounts have delayed
+ * changes. */
 #include "readers.h"
 
 #include <errno.h>
@@ -10,16 +11,17 @@
 #include "../../base/mem.h"
 #include "reader_throttle.h"
 
-/* A reader's certificate may add one log entry every ENTRY_EVERY_MS on average, and ENTRY_BURST entries at once. */
+/* A read-only certificate may cause one log entry every ENTRY_EVERY_MS on average, and a burst of ENTRY_BURST
+ * entries. */
 #define ENTRY_EVERY_MS 50u
 #define ENTRY_BURST    256u
 
 struct account {
-	uint64_t id; /* of the certificate */
+	uint64_t id; /* the id of the certificate */
 	char name[WIRE_AUTHOR_BYTES];
 	struct lease_delay delay;
 	struct reader_throttle throttle;
-	uint64_t burst_ms; /* from this time on, a whole burst is allowed again */
+	uint64_t burst_ms; /* from this time on, a whole ENTRY_BURST is allowed again */
 	UT_hash_handle hh;
 };
 
@@ -85,8 +87,8 @@ struct fs_caller readers_session_owner(const struct replica_client *c)
 	return (struct fs_caller){~c->id, .is_limited = true};
 }
 
-/* Sessions that an older release has opened have no owner. Other clients may use such a session, but a reader may
- * not. */
+/* A session that an older release has opened has no owner. Other clients may use such a session, but a read-only client
+ * may not. */
 bool readers_owns_session(const struct readers *rs, const struct replica_client *c,
                           uint64_t session)
 {
@@ -142,7 +144,8 @@ int readers_check_change(struct readers *rs, const struct replica_client *c,
 
 	rfs_check(core_leads(rs->core) && is_reader(c));
 	rfs_check(readers_may_send(&q->op));
-	/* An older leader would refuse the reader's reports, and so wait for its cache lease. */
+	/* A node of an older release could become the leader. It would refuse the reports of a read-only mount, so
+	 * changes would have to wait until the mount's cache lease expires. */
 	if (store_version(core_store(rs->core)) < FS_VERSION_0_2)
 		return -EOPNOTSUPP;
 	if (q->op.timeout_ms > READER_SESSION_MS_MAX)
@@ -156,7 +159,8 @@ int readers_check_change(struct readers *rs, const struct replica_client *c,
 
 /* ---- cache leases ---- */
 
-/* Move the delays that the table of cache leases has measured into the throttle. */
+/* leases.c measures how long changes wait for this certificate's mounts. Pass these delays to the throttle, which may
+ * pause the mounts' caches. */
 static void charge_delays(struct readers *rs, struct account *a)
 {
 	const uint64_t now_ns = core_now_ns(rs->core);

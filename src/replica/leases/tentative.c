@@ -1,4 +1,5 @@
-/* Decides when a change enters the log early, and finds out whether such an entry may be applied. */
+/* Decides when the leader replicates a change that still waits for mounts, and finds out whether such a tentative entry
+ * may be applied. */
 #include "tentative.h"
 
 #include <stdlib.h>
@@ -6,12 +7,13 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 
-/* The round trip to a majority is the shortest of the last ROUNDS to 2 * ROUNDS read rounds, because a busy
- * machine makes most rounds longer. A node proposes no tentative entry before it has measured ROUNDS_MIN rounds. */
+/* Each time that a quorum confirms the leadership for reads (a *round*), the leader measures the round trip. It uses
+ * the shortest of the last ROUNDS to 2 * ROUNDS measurements, because a busy machine inflates most of them. It proposes
+ * no tentative entry before it has ROUNDS_MIN measurements. */
 #define ROUNDS     64u
 #define ROUNDS_MIN 8u
-/* An undecided entry delays all later ones, so it becomes void after two round trips and GRACE_MS. The leader then
- * proposes no tentative entry for PAUSE_LEASES times the length of a cache lease. */
+/* No later entry can be applied while a tentative entry is undecided. So the leader declares it void after two round
+ * trips plus GRACE_MS. It then proposes no tentative entry for PAUSE_LEASES times the length of a cache lease. */
 #define GRACE_MS     5u
 #define PAUSE_LEASES 2u
 
@@ -19,10 +21,12 @@ struct tentative {
 	struct core *core;
 	struct leases *leases;
 
-	/* The number of read rounds so far, and the shortest round in each of the last two series of rounds. */
+	/* The number of measured round trips, and the shortest one in each of the last two series of ROUNDS
+	 * measurements. */
 	uint64_t rounds, shortest_ns[2];
 	uint64_t paused_until_ms;
-	struct buf decisions; /* encoded decisions that are not proposed yet */
+	/* The encoded results of tentative_decide() that are not proposed yet. */
+	struct buf decisions;
 
 	raft_index recovered; /* this node had applied the entries up to here before it restarted */
 	/* From `ended_ms` on, no mount can use a cache lease of a term before `term`. */
@@ -108,8 +112,9 @@ void tentative_set_recovered(struct tentative *t, raft_index index)
 	t->recovered = index;
 }
 
-/* Whether the cache leases of `term` have ended. This node must have an entry of a later term, so another
- * leader was elected after the mounts had asked for these leases. */
+/* Whether the cache leases that were granted in `term` have ended. Call this only if the log has an entry of a later
+ * term. That entry proves that the mounts had asked for these leases before now, so their expiry can be counted from
+ * now. */
 static bool have_leases_ended(struct tentative *t, raft_term term)
 {
 	struct raft_entry last;
@@ -137,8 +142,9 @@ int tentative_judge_next(struct tentative *t, enum decision *fate, struct rfs_er
 	rc = decision_find(wal, e.pos, fate, &at, err);
 	if (rc != 0)
 		return rc;
-	/* A tentative entry whose decision is lost in a change of leader counts as valid, because the old leader
-	 * may have applied it. So "valid" may be used before it is committed, but "void" only afterwards. */
+	/* If the decision about a tentative entry is lost in a change of leader, the entry counts as valid, because the
+	 * old leader may have applied it. So a node may act on the decision "valid" before that is committed, but on
+	 * "void" only afterwards. */
 	is_final = at <= core_may_apply(t->core);
 	if (e.pos.index <= t->recovered)
 		*fate = *fate == DECISION_VOID ? DECISION_VOID : DECISION_VALID;

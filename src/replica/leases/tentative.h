@@ -12,29 +12,32 @@
 struct tentative;
 
 struct tentative *tentative_new(struct core *core, struct leases *leases);
-void tentative_free(struct tentative *t); /* after tentative_clear() */
+void tentative_free(struct tentative *t); /* call tentative_clear() first */
 
 /* ---- for the leader ---- */
 
-void tentative_note_round(struct tentative *t, uint64_t took_ns); /* duration of a read round */
-/* Whether to propose a waiting change as a tentative entry now. If so, returns the time at which the
- * caller must declare the entry void if the change still waits; otherwise 0. */
+/* Record how long a quorum has taken to confirm the leadership for a read. This measures the round trip. */
+void tentative_note_round(struct tentative *t, uint64_t took_ns);
+/* Whether a change that still waits for mounts should be replicated now, as a tentative entry. Returns 0 if not.
+ * Otherwise returns a deadline: if the change still waits then, the caller must declare the entry void. */
 uint64_t tentative_offer_ms(const struct tentative *t);
-/* Decide the fate of an entry of this term. DECISION_VALID means that the gate (gate.h) no longer holds the change
- * back. */
+/* Declare a tentative entry of this term valid or void. DECISION_VALID requires that all mounts have dropped what the
+ * change affects (gate.h). */
 void tentative_decide(struct tentative *t, raft_index index, enum decision fate);
-/* Propose the decisions that are not in the log yet. Call this in each turn. */
+/* Propose the results of tentative_decide() that are not in the log yet. Call this in each turn of the event loop. */
 void tentative_propose(struct tentative *t);
-void tentative_clear(struct tentative *t); /* this node no longer leads */
+void tentative_clear(struct tentative *t); /* call this when this node stops leading */
 
 /* ---- for applying ---- */
 
 /* Call this at the start: before its restart, this node had applied the entries up to `index`. */
 void tentative_set_recovered(struct tentative *t, raft_index index);
-/* Get the fate of the next entry to apply, which must be committed. DECISION_OPEN: it must not be
- * applied yet. Other entries than tentative ones are valid. Errors: as wal_read(). */
+/* Find out whether the next entry, which must be committed, may be applied. `fate` becomes DECISION_VALID (apply it),
+ * DECISION_VOID (skip it) or DECISION_OPEN (wait). An entry that is not tentative is always valid. Errors: as
+ * wal_read(). */
 int tentative_judge_next(struct tentative *t, enum decision *fate, struct rfs_err *err);
-/* The time at which an undecided entry may become valid because old cache leases expire; UINT64_MAX: never. */
+/* A tentative entry that an earlier leader has left undecided becomes valid when that leader's cache leases have
+ * expired. Returns that time, or UINT64_MAX if there is nothing to wait for. */
 uint64_t tentative_wake_ms(const struct tentative *t);
 
 #endif

@@ -1,8 +1,9 @@
-/* Limits how many points the changes of each file, directory and job get in the history.
+/* Limits how many history points (saved states of the tree) the changes of each file, directory and job get. A *job* is
+ * what one terminal, script or service does. A *command* is what one of its processes does without a pause.
  *
- * Each of them has an *account*, which is a leaky bucket. The account stores the time at which the bucket will be
- * empty, so it needs no timer. A file or directory with a full bucket is *busy*. Its changes normally get no
- * points, but still keep the bucket full, so it stays busy until the changes slow down. */
+ * Each file, directory, job and command has an *account*, which is a leaky bucket. The account stores the time at which
+ * the bucket will be empty, so it needs no timer. A file or directory with a full bucket is *busy*. Its changes
+ * normally get no points, but still keep the bucket full, so it stays busy until the changes slow down. */
 #include "budget.h"
 
 #include <stdlib.h>
@@ -16,13 +17,15 @@
 #include "../../model/txn.h"
 #include "../../store/places.h"
 
-#define SAMPLE_S      60u
-#define EARLY_CHANGES 15u /* only a command's first changes get a point after them */
+#define SAMPLE_S 60u
+/* Only this many changes of one process get a history point after them. Its later changes can get one only before
+ * them. */
+#define EARLY_CHANGES 15u
 
-/* Costs, in units of a bucket. A command costs COMMAND_COST. Each of its first of_command.units changes costs one
- * more. */
+/* What changes cost, in the units of the leaky buckets. A user's command (the changes of one process) costs
+ * COMMAND_COST. Each of its first of_command.units changes costs one more. */
 #define COMMAND_COST   8u
-#define UNIT_BYTES     1024u /* the first change of a command costs one unit per KiB */
+#define UNIT_BYTES     1024u /* the first change of a process also costs one unit per KiB */
 #define BYTES_COST_MAX 256u
 #define SMALL_BYTES    8192u
 
@@ -42,9 +45,10 @@ static const struct tariff of_file = {128, 600 * NS_PER_S, false, FILE_SLOTS},
                            of_command = {1024, NS_PER_S, true, OTHER_SLOTS},
                            of_job = {4096, NS_PER_S / 4, true, OTHER_SLOTS};
 
-/* A *guest* is a job that changes a busy file or directory. It has a small account there, so that its first
- * commands still get points, and a person's edit can be undone. All guests that run the same program in the same
- * place also share one account (of_all_guests). */
+/* A *guest* is a job (a terminal or script) that changes a file or directory whose own bucket is full. The guest has a
+ * small bucket of its own there. So its first commands still get history points, and a person's edit of a busy file can
+ * be undone. All guests that run the same program on the same file or directory also share one bucket
+ * (of_all_guests). */
 static const struct tariff of_dir_guest = {128, NS_PER_S / 4, true, OTHER_SLOTS},
                            of_file_guest = {32, 60 * NS_PER_S, false, OTHER_SLOTS},
                            of_all_guests = {64, NS_PER_S / 8, false, OTHER_SLOTS};
@@ -52,12 +56,15 @@ static const struct tariff of_dir_guest = {128, NS_PER_S / 4, true, OTHER_SLOTS}
 struct account {
 	uint64_t key;
 	uint64_t paid_ns, used_ns;
-	/* For a file or a guest: the id of its last command. For other accounts: the time at which the account was
-	 * opened. */
+	/* In the account of a file or of a guest: the id of the user's command that has last used it. In other
+	 * accounts: the time at which the account was opened. */
 	uint64_t note;
 	union {
-		uint64_t dir;        /* key of the directory of a file named by inode; 0: unknown */
-		enum past_keep most; /* the points that a guest's last command may get */
+		/* In the account of a file that operations name by its inode: the key of its directory, or 0 if that is
+		 * unknown. */
+		uint64_t dir;
+		/* In the account of a guest: which history points the command in `note` may get. */
+		enum past_keep most;
 	};
 };
 
@@ -70,7 +77,9 @@ struct budget {
 	        jobs[OTHER_SLOTS];
 	struct account dir_guests[OTHER_SLOTS], rewriting_guests[OTHER_SLOTS];
 	struct account file_guests[OTHER_SLOTS], all_guests[OTHER_SLOTS];
-	struct saved_account *saved; /* old values of accounts used since budget_settle() */
+	/* The earlier values of the accounts that were charged since the last budget_settle(), which may restore
+	 * them. */
+	struct saved_account *saved;
 	size_t n_saved, cap_saved;
 };
 
@@ -107,14 +116,15 @@ static uint64_t key_of_author(const struct store_origin *o)
 	        fs_str_of(o->source.program));
 }
 
-/* Clients before 0.3.0 report no jobs, so each of their sessions counts as one job. */
+/* Clients before 0.3.0 do not report which job (terminal or script) makes a change, so each of their sessions counts as
+ * one job. */
 static uint64_t key_of_job(const struct store_origin *origin, uint64_t session, uint64_t author)
 {
 	return hash_number(author, origin->source.job != 0 ? origin->source.job : session);
 }
 
-/* Clients before 0.3.0 report no commands. All removals of such a session count as one command, so that the
- * history keeps the tree before `rm -r`. */
+/* Clients before 0.3.0 do not report which command of a user makes a change. All removals of such a session count as
+ * one command, so that the history keeps the tree from before an `rm -r`. */
 static uint64_t key_of_command(const struct store_origin *origin, const struct fs_op *op,
                                uint64_t job)
 {
@@ -125,7 +135,7 @@ static uint64_t key_of_command(const struct store_origin *origin, const struct f
 /* The hash keys of the file and the directory that an operation changes. If it changes several files, that set of
  * files counts as one file with a key of its own. */
 struct target {
-	uint64_t file, dir; /* dir 0: the operation names only an inode */
+	uint64_t file, dir; /* `dir` is 0 if the operation names only an inode */
 };
 
 static void add_path(struct target *t, struct fs_str key)
@@ -190,7 +200,7 @@ static bool has_credit(const struct account *a, const struct tariff *t, uint64_t
 	return a->paid_ns < a->used_ns + units * t->unit_ns;
 }
 
-/* Add `cost` to the bucket. Returns whether the bucket held less than `units` before. */
+/* Add `cost` to the leaky bucket `a`. Returns whether the bucket had room, that is, held less than `units` before. */
 static bool spend(struct account *a, const struct tariff *t, uint64_t cost, uint64_t units)
 {
 	const bool had_credit = has_credit(a, t, units);
@@ -203,8 +213,8 @@ static bool spend(struct account *a, const struct tariff *t, uint64_t cost, uint
 
 /* ---- changes ---- */
 
-/* Whether `op` changes files in a way that the history keeps. Operations on locks and sessions do not: at most
- * they remove files that vanish by themselves. */
+/* Whether `op` changes files in a way that the history keeps. Operations on locks and sessions do not. At most they
+ * remove temporary files that belong to a session or have a time to live. */
 static bool edits_files(const struct fs_op *op)
 {
 	return fs_op_by(op->kind) == FS_BY_SESSION && op->kind != FS_OP_RELEASE &&
@@ -216,8 +226,9 @@ static uint64_t id_of(const struct account *command)
 	return command->key + command->note;
 }
 
-/* Get the account of a command. A client before 0.3.0 reports no commands, so begin a new one when it changes the
- * same file again, as newer mounts do. */
+/* Get the account of a user's command (the changes of one process). A client before 0.3.0 does not report where a
+ * command ends. For such a client, a second change of the same file begins a new command, as it does in newer
+ * mounts. */
 static struct account *open_command(struct budget *b, const struct store_origin *origin,
                                     uint64_t key, const struct account *file)
 {
@@ -229,18 +240,20 @@ static struct account *open_command(struct budget *b, const struct store_origin 
 	return command;
 }
 
-/* One change, and what its accounts have shown so far. */
+/* A change that is being charged to the accounts, and what is known about it so far. */
 struct charge {
 	struct account *job;
 	uint64_t author, command;
 	struct target target;
-	bool follows_other;    /* another command has made the previous change of the file */
-	bool is_small_rewrite; /* a small change of a file that several commands changed lately */
+	bool follows_other; /* the file's previous change came from another user command */
+	/* The change is small, and several user commands have changed the same file lately. */
+	bool is_small_rewrite;
 	bool is_file_busy;
 };
 
-/* Charge the guest's own account, and return whether it had room. Small rewrites in a directory have a second
- * account, so that they still get points when new or large files have filled the first one. */
+/* Charge the small account that a job has in a busy file or directory (its `guest` account), and return whether it had
+ * room. Small rewrites in a directory have a second account, so that they still get history points when new or large
+ * files have filled the first one. */
 static bool charge_guest(struct budget *b, const struct charge *c, struct account *guest,
                          uint64_t cost)
 {
@@ -257,9 +270,9 @@ static bool charge_guest(struct budget *b, const struct charge *c, struct accoun
 	return is_paid;
 }
 
-/* Choose the points for a job's change in a busy file or directory. In a directory, the replaced versions are kept
- * even if the account that all guests share is full. Otherwise many short jobs would make the other files there
- * lose versions. */
+/* Choose the history points for a change in a file or directory whose own bucket is full. In a directory, the history
+ * keeps the replaced versions even if the bucket that all jobs of this program share is full too. Otherwise many short
+ * jobs would make the other files there lose versions. */
 static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint64_t cost)
 {
 	const struct tariff *t = c->is_file_busy ? &of_file_guest : &of_dir_guest;
@@ -286,8 +299,9 @@ static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint
 	return guest->most;
 }
 
-/* Charge the directory and the job, and choose the points. If only the job's own account is full, the history
- * still keeps each version that the job replaces, and omits only the other points. */
+/* Charge the change to its directory and to its job (the user's terminal or script), and choose its history points. If
+ * only the job's bucket is full, the history still keeps each version that the job replaces, but makes no other points
+ * for it. */
 static enum past_keep pay(struct budget *b, const struct charge *c, uint64_t cost)
 {
 	if (c->is_file_busy ||

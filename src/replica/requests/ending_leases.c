@@ -4,7 +4,7 @@
 #include "../../base/check.h"
 #include "../../model/etcd.h"
 
-#define READ_BYTES_MAX (4u << 20) /* of the log that one call reads */
+#define READ_BYTES_MAX (4u << 20) /* one call reads at most this much of the log */
 
 static uint64_t find_ended_lease(const struct raft_entry *e)
 {
@@ -22,8 +22,8 @@ static uint64_t find_ended_lease(const struct raft_entry *e)
 	return op.kind == FS_OP_ETCD_REVOKE ? op.lease.id : 0;
 }
 
-/* Returns whether all entries were read. A later call continues where this one stopped, which is safe because a
- * leader only appends to its log. */
+/* Search the unapplied entries, and return whether all of them have been read. A later call continues where this one
+ * has stopped. That is safe, because a leader only appends to its log. */
 static bool read_log(struct ending_leases *el, struct core *core)
 {
 	const struct raft_status st = core_status(core);

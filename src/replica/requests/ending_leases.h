@@ -6,15 +6,17 @@
 
 #include "../core/core.h"
 
-/* Begins as all zeros. */
+/* Caches the result of the search in the log. Initialize it with zeros. */
 struct ending_leases {
 	raft_term term;
-	raft_index applied, read; /* `found` is for the entries after `applied`, up to `read` */
-	struct buf found; /* ids of leases; a session counts as ETCD_SESSION_LEASES plus its id */
+	/* `found` covers the entries after `applied`, up to and including `read`. */
+	raft_index applied, read;
+	/* The ids of the leases that these entries end. A session is stored as ETCD_SESSION_LEASES plus its id. */
+	struct buf found;
 };
 
-/* Whether an unapplied entry may end the lease or its session. Each call reads only a part of a long log, and
- * returns true until all unapplied entries have been read. */
+/* Whether an entry that is not applied yet may end the etcd lease `lease` or the session `session`. Each call reads
+ * only a part of a long log. Until all unapplied entries have been read, the answer is true. */
 bool ending_leases_may_have(struct ending_leases *el, struct core *core, uint64_t lease,
                             uint64_t session);
 void ending_leases_clear(struct ending_leases *el);

@@ -5,12 +5,13 @@
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 
-#define REFUSALS_MAX 1024u /* of one session */
+#define REFUSALS_MAX 1024u /* the most refusals that are recorded for one session */
 
 struct refused_session {
 	uint64_t id;
-	uint64_t lowest; /* the client needs no replies to changes below this number any more */
-	uint64_t *seqs;  /* none is below `lowest` */
+	/* The client no longer waits for replies to changes with a lower sequence number than this. */
+	uint64_t lowest;
+	uint64_t *seqs; /* the sequence numbers of the refused changes, all >= `lowest` */
 	size_t n, cap;
 	UT_hash_handle hh;
 };

@@ -14,12 +14,13 @@ struct refusals {
 	struct refused_session *by_id;
 };
 
-/* Record that `r` is refused. Returns false, and does not record it, if its session has too many refusals that the
- * client has not acknowledged. The session's oldest request is always recorded. */
+/* Record that the request `r` is refused with ENOSPC. Returns false, and records nothing, if its session has too many
+ * refusals that the client has not acknowledged. The session's oldest open request is recorded even then. */
 bool refusals_add(struct refusals *t, const struct wire_request *r);
-/* Whether `r` was refused. Also true for a request whose reply the client does not want any more. */
+/* Whether the request `r` was refused earlier. Also returns true for an old request whose reply the client no longer
+ * waits for. */
 bool refusals_has(const struct refusals *t, const struct wire_request *r);
-/* Forget each session for which `is_open` returns false. NULL: forget all. */
+/* Forget each session for which `is_open` returns false. If `is_open` is NULL, forget all sessions. */
 void refusals_forget(struct refusals *t, bool (*is_open)(void *ctx, uint64_t session), void *ctx);
 
 #endif
