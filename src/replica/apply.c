@@ -13,26 +13,27 @@
 #include "../legacy/legacy.h"
 #include "../store/check.h"
 
-/* A group has at most this many log entries and bytes. It also ends once its entries have done APPLY_WORK units of
- * store_work(), which takes a few milliseconds. */
+/* Entries are applied in groups. A group has at most this many log entries and bytes. It also ends once its entries
+ * have done APPLY_WORK units of store_work(), which takes a few milliseconds. */
 #define APPLY_ENTRIES STORE_PREFETCH_MAX
 #define APPLY_BYTES   (1u << 20)
 #define APPLY_WORK    32768u
 
-/* Entries that are committed to the store together. For an entry without a command, `cmds` and `ops` are
- * empty. */
+/* Log entries that are applied together, with one store_commit(). For an entry that is not a command, its elements of
+ * `cmds` and `ops` are empty. */
 struct apply_group {
 	size_t n;
 	struct raft_entry entries[APPLY_ENTRIES];
 	struct store_cmd cmds[APPLY_ENTRIES];
 	struct fs_op ops[APPLY_ENTRIES];
-	struct buf payloads; /* copies, because the log may free its own between two slices */
+	/* Copies of the entries' data, because the log may free its own copies while the fiber is paused. */
+	struct buf payloads;
 };
 
 struct applier {
 	struct fiber *fiber;
 	struct apply_group group;
-	int rc; /* result of the last group */
+	int rc; /* the result of applying the last group */
 	struct rfs_err err;
 };
 
@@ -44,7 +45,8 @@ static void copy_payloads(struct apply_group *g, size_t n)
 
 	rfs_check(n <= APPLY_ENTRIES);
 	buf_clear(&g->payloads);
-	(void)buf_reserve(&g->payloads, 1); /* so that `data` is not NULL */
+	/* Makes payloads.data non-NULL even if all entries are empty. */
+	(void)buf_reserve(&g->payloads, 1);
 	for (size_t i = 0; i < n; i++)
 		buf_put(&g->payloads, g->entries[i].data, g->entries[i].len);
 	at = g->payloads.data;
@@ -54,9 +56,11 @@ static void copy_payloads(struct apply_group *g, size_t n)
 	}
 }
 
-/* Decode the first `n` entries; `fate` says whether the first one is valid, if it is tentative. Returns how many
- * precede the next tentative entry or the first invalid command. Only an invalid first entry is an error, because
- * the entries before an invalid one must be applied first. */
+/* Decode the first `n` entries of the group. If the first one is tentative (leases/tentative.h), `fate` says whether to
+ * apply or to skip it.
+ *
+ * Returns the number of decoded entries. Decoding stops before a later tentative entry, and before a malformed command.
+ * A malformed command is an error only if it is first, because the entries before it must still be applied. */
 static ssize_t decode_group(struct apply_group *g, size_t n, enum decision fate,
                             struct rfs_err *err)
 {
@@ -118,7 +122,8 @@ static void answer_client(struct replica *r, const struct raft_entry *e,
 
 	if (!changes_take_request(r->changes, e->pos, cmd->op, &c, &reply))
 		return;
-	if (res->data_len > ETCD_RESULT_BYTES_MAX) /* see kept_results.h */
+	/* A result that is too large for a reply is left out. The API takes it from kept_results.h instead. */
+	if (res->data_len > ETCD_RESULT_BYTES_MAX)
 		reply.result.data_len = 0;
 	if (res->err == RFS_EWAITING)
 		lock_waits_add(r->lock_waits, c, reply.id, cmd, res);
@@ -142,7 +147,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	             : store_apply_entry(core_store(r->core), e, cmd, &res, err);
 	if (rc != 0)
 		return rfs_err_prefix(err, "log entry %llu", ull(e->pos.index));
-	if (core_is_inactive(r->core)) /* the node has failed between two slices */
+	if (core_is_inactive(r->core)) /* the node failed while the fiber was paused */
 		return 0;
 	if (sh->applied != NULL)
 		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? cmd : NULL, &res);
@@ -193,7 +198,8 @@ void replica_end_slice(void *replica)
 	struct replica *r = replica;
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	/* There is no fiber to pause while a new store commits its root directory. */
+	/* A new store also calls this while it commits its root directory. That happens outside of the fiber, so there
+	 * is nothing to pause. */
 	if (r->applier == NULL || !fiber_is_running(r->applier->fiber))
 		return;
 	core_set_mid_entry(r->core, true);
@@ -213,15 +219,17 @@ static void fail_to_apply(struct replica *r, const struct rfs_err *err)
 		core_fail(r->core, err);
 }
 
-/* After a turn has ended in the middle of an entry, the postponed requests get a whole turn. Otherwise a series
- * of long entries would starve them. */
+/* Whether to apply more entries now. Requests are postponed while an entry is half applied. So once such an entry is
+ * finished, applying stops until the next turn of the event loop. Otherwise a series of long entries would starve these
+ * requests. */
 static bool has_to_apply(const struct replica *r)
 {
 	return !r->was_mid_entry && !core_is_inactive(r->core) && !replica_is_damaged(r) &&
 	       core_applied(r->core) < core_may_apply(r->core);
 }
 
-/* Returns whether there is more to apply. */
+/* Handle an error of the group that was just applied, and then the postponed events. Returns whether there is more to
+ * apply. */
 static bool end_group(struct replica *r)
 {
 	if (r->applier->rc != 0)
@@ -246,7 +254,8 @@ static bool begin_group(struct replica *r)
 		return false;
 	if (a->rc == 0)
 		a->rc = read_group(r, &a->group, fate, &a->err);
-	/* Cache the epoch now, because the store cannot be read between two slices. */
+	/* Make the store cache its epoch now. Message handlers ask for it while the fiber is paused, and no record can
+	 * be read then. */
 	(void)store_epoch(core_store(r->core));
 	if (a->rc == 0 && !fiber_start(a->fiber, apply_group, r))
 		return true;

@@ -11,7 +11,7 @@
 
 struct postponed_item {
 	struct postponed_event event;
-	/* What event.message points to. */
+	/* The copy of the message. event.message points into these three fields. */
 	void *message;
 	struct buf bytes;
 	struct fs_op *op;
@@ -39,13 +39,14 @@ bool postponed_is_full(const struct postponed *p, size_t data_bytes)
 	return data_bytes > SMALL_BYTES && p->bytes >= QUEUE_BYTES_MAX;
 }
 
-/* A request is not encoded again, because its log entry must have the bytes that the client has sent. */
+/* Copy a request field by field. Other messages are copied by encoding them, but a request's log entry must have
+ * exactly the bytes that the client has sent. */
 static void copy_request(struct postponed_item *item, const struct wire_request *from)
 {
 	struct wire_request *q = mem_dup(from, sizeof(*from));
 
 	item->op = fs_op_dup(&from->op);
-	(void)buf_reserve(&item->bytes, 1); /* so that `data` is not NULL */
+	(void)buf_reserve(&item->bytes, 1); /* makes bytes.data non-NULL even if nothing is added */
 	buf_put(&item->bytes, from->op_bytes, from->op_len);
 	buf_put(&item->bytes, from->lease.dropped, from->lease.dropped_len);
 	q->op = *item->op;

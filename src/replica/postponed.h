@@ -6,10 +6,10 @@
 #include "clients/client.h"
 
 enum postponed_kind {
-	POSTPONED_REQUEST,     /* `message` of `client` */
+	POSTPONED_REQUEST,     /* `client` has sent `message` */
 	POSTPONED_LOST_CLIENT, /* `client` has disconnected */
-	POSTPONED_SNAPSHOT,    /* `message` of another node */
-	POSTPONED_JOB,         /* `job` has done its work */
+	POSTPONED_SNAPSHOT,    /* another node has sent `message` about a Raft snapshot */
+	POSTPONED_JOB,         /* the background job `job` has finished */
 };
 
 struct postponed_event {
@@ -24,8 +24,8 @@ struct postponed;
 struct postponed *postponed_new(void);
 void postponed_free(struct postponed *p); /* the queue must be empty */
 
-/* Whether the queue is too full for another message with `data_bytes` of contents. Small messages always fit,
- * because they count as unanswered requests of their client, and the shell limits those. */
+/* Whether the queue is too full for another message with `data_bytes` of contents. Small messages are always accepted.
+ * They count as unanswered requests, and the node stops reading from a client that has too many of those. */
 bool postponed_is_full(const struct postponed *p, size_t data_bytes);
 void postponed_add(struct postponed *p, struct postponed_event event);
 /* Empty the queue, and call `handle` for each event. */

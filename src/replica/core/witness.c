@@ -1,4 +1,4 @@
-/* Decides what a witness may get and send. */
+/* Decides which messages a witness (a voter without data) may receive and send. */
 #include "witness.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* What passes between a witness and the other nodes (docs/internals/witness.md).
  *
- * A witness is a replica whose state machine stays empty. In place of each command it gets an entry of the
+ * A witness is a node that votes, but whose state machine stays empty. In place of each command it gets an entry of the
  * kind RAFT_ENTRY_WITHHELD, and its Raft snapshots have only the members and the protocol version. */
 #ifndef RFS_REPLICA_CORE_WITNESS_H
 #define RFS_REPLICA_CORE_WITNESS_H
@@ -10,15 +10,17 @@
 #define WITNESS_NEEDS_TWO                                                                          \
 	"a witness is of no use beside one node. First add a second node with data"
 
-/* Remove from an entry, a comparison or a status what a witness must not learn. That includes digests,
- * with which it could test guesses of short values. */
+/* These functions remove what a witness must not learn from a log entry, from a message that compares states, and from
+ * a status. That includes the digests of the state, because a witness could use them to test guesses of short
+ * values. */
 void witness_redact_entry(struct raft_entry *e);
 void witness_redact_comparison(struct wire_comparison *m);
 void witness_redact_status(const struct wire_status *all, struct wire_status *st);
 
 /* Whether a node may send `m` to a witness. */
 bool witness_may_get(const struct wire_message *m);
-/* Whether `m` is only for a witness. A node with data would lose changes if it accepted `m`. */
+/* Whether `m` has had its data removed, so that only a witness may receive it. A node with data would lose changes if
+ * it accepted `m`. */
 bool witness_is_only_receiver(const struct wire_message *m);
 
 #endif

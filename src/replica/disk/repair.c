@@ -1,4 +1,4 @@
-/* What a node with a damaged store does to get a copy, and how the leader responds. */
+/* A node with a damaged store asks for a copy of the leader's store. This file has both sides of that exchange. */
 #include "repair.h"
 
 #include <stdio.h>
@@ -11,7 +11,8 @@
 #define REPORT_MS  100u
 #define REPORTS_MS 1000u  /* a node counts as damaged for this time after its last report */
 #define GIVE_UP_MS 30000u /* stop after this time without a healthy leader */
-#define REMIND_MS  30000u /* between two warnings that the leader sends no Raft snapshot */
+/* Warn at most once in this time that the leader sends no Raft snapshot. */
+#define REMIND_MS 30000u
 
 struct repair {
 	struct core *core;
@@ -22,11 +23,12 @@ struct repair {
 
 	bool is_running;
 	uint64_t reported_ms;
-	uint64_t led_ms;      /* when a healthy node was last known to lead */
-	uint64_t received_ms; /* when a Raft snapshot was last arriving */
+	uint64_t led_ms;      /* when a leader with an intact store was last seen */
+	uint64_t received_ms; /* when this node was last receiving a Raft snapshot */
 	uint64_t repairs;
 	char damage[WIRE_TEXT_MAX];
-	struct node_report damaged[RAFT_MEMBERS_MAX]; /* other nodes */
+	/* The other nodes that have reported damage. */
+	struct node_report damaged[RAFT_MEMBERS_MAX];
 };
 
 struct repair *repair_new(struct core *core, struct changes *changes, struct snapshots *snapshots,
@@ -62,8 +64,8 @@ static bool is_healthy_peer(struct repair *rp, raft_id id)
 	       !repair_is_needed_by(rp, id);
 }
 
-/* The Raft snapshot must be newer than the damaged store. If the leader has no newer entry, it first proposes one
- * that changes nothing. */
+/* The leader answers the report with a Raft snapshot, which must be newer than the damaged store. If the leader has no
+ * newer entry, it first proposes one that changes nothing. */
 void repair_take_report(struct repair *rp, const struct wire_snapshot_ack *report)
 {
 	const struct fs_op harmless = {.kind = FS_OP_TRIM, .age_ms = UINT64_MAX};

@@ -24,12 +24,14 @@ void repair_free(struct repair *rp);
 
 /* Returns RFS_ECORRUPT, with advice for the operator in `err`, if the store is damaged and no other node can lead. */
 int repair_check_possible(const struct repair *rp, struct rfs_err *err);
-/* Returns true once after the store was found damaged. The caller must then stop everything that uses the store. */
+/* If the store has been found damaged and no repair runs yet, begin one and return true. The caller must then stop
+ * everything that uses the store. */
 bool repair_begin(struct repair *rp);
-/* Call this in each turn. */
+/* Call this in each turn of the event loop. During a repair, it reports the damage to the other nodes, hands over the
+ * leadership, and gives up if no healthy node leads. */
 void repair_work(struct repair *rp);
 uint64_t repair_wake_ms(const struct repair *rp);
-/* A Raft snapshot has replaced the store. Returns whether that was a repair. */
+/* Call this when a Raft snapshot has replaced the store. Returns whether the old store was damaged. */
 bool repair_end(struct repair *rp);
 
 /* Handle the report of another node that its store is damaged. */

@@ -1,4 +1,4 @@
-/* The steps of a scrub on one node. */
+/* The steps by which one node erases destroyed values from its log and its database. */
 #include "scrubbing.h"
 
 #include <errno.h>
@@ -9,17 +9,18 @@
 #include "../../store/scrub.h"
 
 #define POLL_MS 20u
-/* The leader keeps its log this long for connected followers, so that they need no Raft snapshot. */
+/* Before the leader deletes its log, it waits up to this long for connected followers to catch up, so that they need no
+ * Raft snapshot. */
 #define FOLLOWERS_MS 2000u
-#define DELETION_MS  100u  /* pause while old files are still in use */
+#define DELETION_MS  100u  /* retry after this time if old database files are in use */
 #define RETRY_MS     5000u /* shortest pause after a failure */
-#define RETRY_PAUSES 10u   /* after a failed job, also pause for 10 times its duration */
+#define RETRY_PAUSES 10u   /* after a failed rewrite, also pause for 10 times its duration */
 
 enum scrub_step {
 	SCRUB_IDLE,
-	SCRUB_CUTTING,   /* flush, and delete the log */
-	SCRUB_WAITING,   /* for old readers of the database, or for the end of a pause */
-	SCRUB_REWRITING, /* the job runs */
+	SCRUB_CUTTING,   /* flushing the state machine, and deleting the old log */
+	SCRUB_WAITING,   /* waiting until older readers of the database finish, or to retry */
+	SCRUB_REWRITING, /* a background job rewrites the database */
 };
 
 struct scrubbing {
@@ -32,7 +33,7 @@ struct scrubbing {
 	enum scrub_step step;
 	raft_index index; /* log index of the FS_OP_SCRUB in progress */
 	uint64_t began_ms, job_began_ms, not_before_ms;
-	int rc; /* result of the job */
+	int rc; /* the result of rewriting the database */
 	struct rfs_err err;
 };
 
@@ -77,7 +78,8 @@ static bool waits_for_followers(const struct scrubbing *sc, raft_index upto)
 	return false;
 }
 
-/* Returns whether the scrub's entry is flushed, and no file of the log has it or an earlier one. */
+/* Flush the state machine and delete the log, up to the FS_OP_SCRUB entry. Returns true once no file of the log has
+ * that entry or an earlier one. */
 static bool cut_log_after_scrub(struct scrubbing *sc)
 {
 	struct wal *wal = core_wal(sc->core);
@@ -122,7 +124,8 @@ static void on_store_rewritten(struct replica_job *job)
 	}
 }
 
-/* A Raft snapshot that is being received may be older than the scrub. It is installed or deleted first. */
+/* Start the background job that rewrites the database. Wait while a Raft snapshot is being received, because its files
+ * may still contain the destroyed values. */
 static void start_rewriting(struct scrubbing *sc)
 {
 	rfs_check(sc->step == SCRUB_WAITING);
@@ -131,12 +134,12 @@ static void start_rewriting(struct scrubbing *sc)
 		return;
 	sc->step = SCRUB_REWRITING;
 	sc->job_began_ms = core_now_ms(sc->core);
-	sc->rc = -EAGAIN; /* the result if the job is cancelled before it runs */
+	sc->rc = -EAGAIN; /* this result remains if the background job is cancelled */
 	core_hold_store(sc->core);
 	core_start_job(sc->core, &sc->job, REPLICA_JOB_RECLAIM, rewrite_store, on_store_rewritten);
 }
 
-/* ---- turns ---- */
+/* ---- the event loop ---- */
 
 void scrubbing_work(struct scrubbing *sc)
 {

@@ -8,22 +8,27 @@
 #include "../../raft/conf.h"
 #include "space.h"
 
-#define ROUND_MS 1000u /* the syncs of one round give one sample: their mean */
+/* Time is divided into *rounds* of this length. The mean duration of a round's syncs is one sample. */
+#define ROUND_MS 1000u
 /* The typical time of a sync is the median of this many samples, so a stall of two seconds does not change it. */
 #define SAMPLES 7u
-/* A sample of this length counts twice, because only few such syncs complete in a second. */
+/* A sample of at least this duration is recorded twice. Such slow syncs yield few samples, so the median would
+ * otherwise react too late. */
 #define LONG_SYNC_US    500000u
-#define IDLE_ROUNDS     3u /* rounds between two measurements of an idle disk */
+#define IDLE_ROUNDS     3u /* an idle disk is measured once in this many rounds of ROUND_MS */
 #define REPORT_VALID_MS 2500u
 
-/* "Much slower" is twice as long plus NOISE_US. Above SLOW_US, a disk is slow without a comparison. */
-#define NOISE_US       4000u
-#define SLOW_US        100000u
-#define CONFIRM_ROUNDS 2u /* a disk must be slow in so many successive rounds */
+/* A disk is much slower than another if its syncs take more than twice as long plus NOISE_US. If they take SLOW_US or
+ * longer, the disk is slow whatever the others do. */
+#define NOISE_US 4000u
+#define SLOW_US  100000u
+/* A disk counts as slow only after this many slow samples in a row. */
+#define CONFIRM_ROUNDS 2u
 #define RECOVER_ROUNDS 3u
 
-/* The pause between two handovers of this node doubles each time. So the leadership settles even if
- * leading is what makes a disk slow. After twice the longest pause, it is the shortest one again. */
+/* The shortest and longest pause between two transfers of the leadership by this node. The pause doubles each time, so
+ * the leadership settles even if leading is what makes a disk slow. After twice PAUSE_MS_MAX without a transfer, it is
+ * PAUSE_MS_MIN again. */
 #define PAUSE_MS_MIN 2000u
 #define PAUSE_MS_MAX 600000u
 
@@ -31,29 +36,30 @@
  * double `took_us`. Otherwise one stall would set a high value, which an idle leader would never correct. */
 struct ack_timer {
 	raft_id id;
-	raft_index index; /* 0: no entry is being timed */
+	raft_index index; /* the entry that is being timed; 0: none */
 	uint64_t began_ns;
-	uint64_t took_us; /* UINT32_MAX: not known yet */
+	uint64_t took_us; /* the measured time; UINT32_MAX: not known yet */
 };
 
 struct slow_disk {
 	struct core *core;
 	struct space *space;
 
-	uint64_t round_ms;        /* when the present round ends */
-	uint64_t sum_us, n_syncs; /* of the present round */
+	uint64_t round_ms;        /* when to take the next sample */
+	uint64_t sum_us, n_syncs; /* total time and number of the syncs since the last sample */
 	uint64_t samples[SAMPLES], n_samples;
 	uint64_t latest_us, typical_us;
 	unsigned idle_rounds;
 	bool has_other_changed; /* another node's disk has slowed down, so measure this one */
-	struct node_report others[RAFT_MEMBERS_MAX]; /* their times for a sync, in microseconds */
+	/* How long a sync takes on each other node, in microseconds. */
+	struct node_report others[RAFT_MEMBERS_MAX];
 
 	bool is_slow;
-	unsigned contrary_rounds; /* successive rounds that contradict `is_slow` */
-	unsigned outpaced_rounds; /* successive rounds in which a quorum was much faster */
+	unsigned contrary_rounds; /* for how many seconds in a row `is_slow` has seemed wrong */
+	unsigned outpaced_rounds; /* for how many seconds in a row a quorum was much faster */
 
 	raft_term timed_term;
-	struct ack_timer timers[RAFT_MEMBERS_MAX]; /* in the order of the voters */
+	struct ack_timer timers[RAFT_MEMBERS_MAX]; /* one for each voter, in their order */
 	uint64_t handovers, handover_ms, pause_ms;
 };
 
@@ -76,7 +82,7 @@ static bool is_much_slower(uint64_t us, uint64_t than_us)
 	return us > 2 * than_us + NOISE_US;
 }
 
-/* Sorts `us`. Of two middle values, returns the larger one; 0 if `n` is 0. */
+/* Sort `us`, and return its median, or 0 if `n` is 0. Of two middle values, return the larger one. */
 static uint64_t median_of(uint64_t *us, size_t n)
 {
 	qsort(us, n, sizeof(*us), compare_u64_items);
@@ -109,9 +115,9 @@ static void take_sample(struct slow_disk *s)
 	s->typical_us = median_of(sorted, SAMPLES);
 }
 
-/* Cause a sync in order to measure it. Do so if the disk is idle and either is slow or belongs to the leader, and
- * in each round while its speed seems to change. Skip it on a full disk, because a copy-on-write file system needs
- * free space for the write. */
+/* Cause a sync in order to measure it. That is needed now and then on an idle disk that is slow or belongs to the
+ * leader, and every second while a disk's speed seems to change. Skip it on a full disk, because a copy-on-write file
+ * system needs free space for the write. */
 static void probe_disk(struct slow_disk *s)
 {
 	const bool matters = core_leads(s->core) || s->is_slow;
@@ -126,8 +132,9 @@ static void probe_disk(struct slow_disk *s)
 
 /* ---- reports ---- */
 
-/* The time to report to other nodes. It rises with the first slow sample, before the median does. So if all disks
- * slow down together, each node learns that about the others before it judges its own disk. */
+/* Returns the duration of a sync that this node reports to the others. It rises with the first slow sample, before the
+ * median does. So if all disks slow down together, each node learns that about the others before it judges its own
+ * disk. */
 static uint32_t reported_us(const struct slow_disk *s)
 {
 	return (uint32_t)min_u64(max_u64(s->latest_us, s->typical_us), UINT32_MAX);
@@ -155,7 +162,7 @@ static uint64_t sync_us_of(const struct slow_disk *s, raft_id id)
 	return 0;
 }
 
-/* The median of the voters other than `id`; 0: not known. */
+/* Returns the median duration of a sync on the voters other than `id`, or 0 if none is known. */
 static uint64_t sync_us_without(const struct slow_disk *s, raft_id id)
 {
 	const struct raft_conf *conf = core_conf(s->core);
@@ -171,7 +178,7 @@ static uint64_t sync_us_without(const struct slow_disk *s, raft_id id)
 
 /* ---- judging ---- */
 
-/* The time of a sync that both the median and the latest sample reach: the lower of the two. */
+/* Returns the lower of the median and the latest sample, so that this disk seems slow only if both are high. */
 static uint64_t confirmed_us(const struct slow_disk *s)
 {
 	return s->latest_us < s->typical_us ? s->latest_us : s->typical_us;
@@ -186,7 +193,7 @@ static bool is_slower_than_others(const struct slow_disk *s, raft_id id, uint64_
 
 static void judge_own_disk(struct slow_disk *s)
 {
-	/* Hysteresis: a disk stops counting as slow only when its time is a third below the limit. */
+	/* Hysteresis: a disk stops counting as slow only when the duration of its syncs is a third below the limit. */
 	const uint64_t us = s->is_slow ? s->typical_us + s->typical_us / 2 : confirmed_us(s);
 	const bool seems_slow = us >= SLOW_US || is_slower_than_others(s, core_id(s->core), us);
 
@@ -253,8 +260,8 @@ static void time_acknowledgements(struct slow_disk *s)
 	s->timed_term = own.term;
 }
 
-/* Choose the next leader: among the voters with a much faster disk, the one that acknowledges entries soonest. 0:
- * there is none, or its acknowledgements take longer than a sync of this disk. */
+/* Choose the next leader: among the voters with a much faster disk, the one that acknowledges entries soonest. Returns
+ * 0 if there is none, or if its acknowledgements take longer than a sync of this node's disk. */
 static raft_id choose_successor(const struct slow_disk *s)
 {
 	const uint64_t now_ns = core_now_ns(s->core);

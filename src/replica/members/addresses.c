@@ -8,7 +8,7 @@
 #include "../../base/mem.h"
 
 #define SHARE_MS           1000u
-#define ROUTES_MAX         (2u * RAFT_MEMBERS_MAX) /* nodes that are no members also get answers */
+#define ROUTES_MAX         (2u * RAFT_MEMBERS_MAX) /* a node also connects to nodes that are not members */
 #define CONTACTS_MAX       RAFT_MEMBERS_MAX
 #define ADDRESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:[]%"
 
@@ -16,14 +16,14 @@ _Static_assert(WIRE_MEMBERS_MAX >= RAFT_MEMBERS_MAX, "all members must fit into 
 
 typedef char address_text[RAFT_ADDRESS_MAX + 1];
 
-/* Where an address comes from, in the order of the attempts. The log is first, because a node
- * behind a proxy or NAT announces an address that the others should not use. */
+/* The sources of another node's address, in the order in which they are tried. The address in the log is first, because
+ * a node behind a proxy or NAT announces an address that the others should not use. */
 enum source {
 	FROM_LOG,
 	FROM_NODE,
 	FROM_RUMOR,
 	FROM_FILE,
-	FROM_CONTACT, /* the first of CONTACTS_MAX contacts */
+	FROM_CONTACT, /* the first of CONTACTS_MAX addresses of nodes with unknown ids */
 	SOURCES = FROM_CONTACT + CONTACTS_MAX,
 };
 
@@ -31,11 +31,11 @@ enum source {
 struct route {
 	raft_id id;
 	address_text announced; /* the address that the node has announced for itself */
-	bool is_configured;     /* see replica_set_address() */
-	address_text rumor;     /* where this node or another one has reached it last */
-	address_text listed;    /* in the cluster file */
-	address_text dialed;    /* of the present connection, or of the last attempt */
-	unsigned next;          /* the source for the next attempt */
+	bool is_configured;     /* `announced` comes from that node's own cluster file */
+	address_text rumor;     /* where this node or a third one has last reached that node */
+	address_text listed;    /* the address in this node's cluster file */
+	address_text dialed;    /* the address of the present connection or last attempt */
+	unsigned next;          /* the enum source to try next */
 	bool is_connected;
 };
 
@@ -43,7 +43,7 @@ struct addresses {
 	struct core *core;
 	struct incarnations *incarnations;
 	struct members *members;
-	bool is_configured;      /* the address of this node: see replica_set_address() */
+	bool is_configured;      /* this node's own address comes from its cluster file */
 	address_text reached_at; /* where another node has last reached this one */
 	struct route routes[ROUTES_MAX];
 	address_text contacts[CONTACTS_MAX]; /* addresses of nodes whose ids are unknown */
@@ -74,7 +74,7 @@ static bool is_same(const char *a, const char *b)
 	return strcmp(a, b) == 0;
 }
 
-/* Returns false, and changes nothing, if `from` could not be an address in a configuration. */
+/* Copy an address. Returns false, and copies nothing, if `from` would not be valid in a Raft configuration. */
 static bool copy_address(address_text to, const char *from)
 {
 	size_t n = strspn(from, ADDRESS_CHARACTERS);
@@ -97,7 +97,7 @@ static const char *recorded_address(const struct addresses *as, raft_id id)
 	return m != NULL ? m->address : "";
 }
 
-/* Returns ROUTES_MAX if node `id` has no route. */
+/* Returns the index of node `id` in as->routes, or ROUTES_MAX if it has no entry. */
 static size_t find_route(const struct addresses *as, raft_id id)
 {
 	size_t i = 0;
@@ -107,7 +107,8 @@ static size_t find_route(const struct addresses *as, raft_id id)
 	return i;
 }
 
-/* Find or create a route. If the table is full, it replaces that of a node which is no member. */
+/* Find or create the entry for the addresses of node `id`. If the table is full, replace the entry of a node that is
+ * not a member. */
 static struct route *get_route(struct addresses *as, raft_id id)
 {
 	size_t i = find_route(as, id);
@@ -160,8 +161,8 @@ static bool belongs_to_other_node(const struct addresses *as, const char *addres
 	return is_same(address, core_address_of(as->core, core_id(as->core)));
 }
 
-/* A member that was just added must first appear at the address that the admin has named. At the
- * other addresses, a removed node with the same id may still run. */
+/* Whether member `id` was added but has never connected. Only the address that the admin has named is tried for such a
+ * member, because a removed node with the same id may still run at the other addresses. */
 static bool is_newcomer(const struct addresses *as, raft_id id)
 {
 	return core_status(as->core).conf_index != 0 && is_member(as, id) &&
@@ -179,7 +180,7 @@ static bool is_worth_trying(const struct addresses *as, const struct route *rt, 
 	                                                     !belongs_to_other_node(as, address)));
 }
 
-/* The first source from `source` on that is worth trying, or SOURCES. */
+/* Returns the first source of an address, from `source` on, that is worth trying. Returns SOURCES if there is none. */
 static unsigned find_source(const struct addresses *as, const struct route *rt, unsigned source)
 {
 	rfs_check(source <= SOURCES);
@@ -224,8 +225,8 @@ void addresses_lost(struct addresses *as, raft_id id)
 {
 	struct route *rt = get_route(as, id);
 
-	/* Forget the announced address if the one in the log has worked. Otherwise this node might reconnect to
-	 * the announced one while the other node restarts, and treat that as a move. */
+	/* If the address in the log has worked, forget the one that the other node has announced. Otherwise this node
+	 * might reconnect to the announced address while the other node restarts, and mistake that for a move. */
 	if (rt->is_connected && is_same(rt->dialed, recorded_address(as, id)))
 		rt->announced[0] = '\0';
 	rt->is_connected = false;
@@ -246,7 +247,8 @@ static void take_rumor(struct addresses *as, raft_id id, const char *address)
 		(void)copy_address(rt->rumor, address);
 }
 
-/* A node that has lost its data is not the member with its id, and may not move that member. */
+/* Whether the sender may announce a new address for node `id`. A node that has lost its data (and so has a new
+ * incarnation) may not: it is no longer the member with that id. */
 static bool speaks_for_member(const struct addresses *as, raft_id id, uint64_t incarnation)
 {
 	return !is_member(as, id) || incarnations_find(as->incarnations, id) == incarnation;
@@ -279,8 +281,8 @@ void addresses_receive(struct addresses *as, raft_id from, uint64_t incarnation,
 {
 	struct route *rt = get_route(as, from);
 
-	/* This message and the last hello can arrive in either order. So accept the address in the message only if
-	 * none is known, or if this node is connected to that address. */
+	/* The sender also announces its address when it connects, and that announcement may be newer than this message.
+	 * So accept the address in this message only if none is known, or if this node is connected to that address. */
 	if (rt->announced[0] == '\0' || (rt->is_connected && is_same(rt->dialed, m->own)))
 		(void)addresses_take_hello(as, from, incarnation, m->own);
 	if (speaks_for_member(as, from, incarnation) && is_same(rt->announced, m->own))
@@ -316,8 +318,8 @@ void addresses_share(struct addresses *as)
 
 /* ---- the log ---- */
 
-/* The address that the log should have for member `id`. An address that the member announces is used if it comes
- * from the member's own configuration, or if the address in the log has failed. */
+/* Returns the address that the log should have for member `id`. That is the address which the member announces, if it
+ * comes from the member's cluster file or if the address in the log has failed. Otherwise the log stays as it is. */
 static const char *true_address(const struct addresses *as, raft_id id)
 {
 	const char *recorded = recorded_address(as, id);
@@ -360,7 +362,7 @@ void addresses_record(struct addresses *as)
 	old = *m;
 	next = *core_conf(as->core);
 	rfs_check(raft_conf_set_member(&next, m->id, true_address(as, m->id), m->promote));
-	/* While another change is in progress, this fails, and a later turn tries again. */
+	/* This fails while another membership change is in progress. A later call then tries again. */
 	if (members_change(as->members, &next) == 0)
 		log_info("node %llu has moved from %s to %s", ull(old.id), old.address,
 		         recorded_address(as, old.id));

@@ -66,15 +66,15 @@ static int join_host(const struct roster_requests *rr, struct roster *next,
 	memcpy(applicant.address, e->ask->address, sizeof(applicant.address));
 	if (roster_join(next, e->token_hash, &applicant, core_date_s(rr->core), err) != 0)
 		return err->code;
-	/* Check the node to be replaced only after the token, because the error message reveals the names of the
-	 * nodes. */
+	/* If the host replaces a node, check that this node exists. Do that only after the token was accepted, because
+	 * the error message reveals the names of the nodes. */
 	return e->ask->replaces[0] != '\0' && roster_find_key(applied, e->key) == NULL
 	               ? roster_check_node_named(applied, e->ask->replaces, err)
 	               : 0;
 }
 
-/* Whether a request that changes nothing may succeed while the registrar is busy. A host of a fleet
- * would otherwise wait for its certificate until all other hosts have joined. */
+/* Whether a request that is already fulfilled may be answered while another change of the roster is in progress. If
+ * many hosts join together, each would otherwise wait for its certificate until all have joined. */
 static bool can_answer_at_once(const struct roster_requests *rr, const struct replica_enrollment *e)
 {
 	const struct roster_host *h = roster_find_key(trust_applied(rr->trust), e->key);
@@ -154,8 +154,8 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 	                         .ephemeral_s = ask->ephemeral_s,
 	                         .expires_s = now_s + (int64_t)(ask->period_ms / 1000)};
 
-	/* A node of an older release that became the leader would drop a token's groups and service from the
-	 * roster. */
+	/* Older releases do not know a token's groups and service, and would lose them if one of their nodes became the
+	 * leader. So these need a newer protocol version. */
 	if ((ask->groups[0] != '\0' || ask->service[0] != '\0') &&
 	    require_version(rr, FS_VERSION_0_2, ROSTER_NEEDS_UPGRADE, err) != 0)
 		return err->code;
@@ -223,7 +223,7 @@ static void administer(struct roster_requests *rr, struct replica_client *from,
 	rfs_check(core_leads(rr->core) && client_has_right(from, FS_RIGHT_ADMIN));
 	roster_copy(&next, trust_applied(rr->trust));
 	rc = change_roster(rr, &next, ask, err);
-	/* An earlier attempt of this request has already removed the token or host. */
+	/* If the client retries a removal that has succeeded, the token or host is gone. That is no error. */
 	if (rc == -ENOENT && from->roster_request == ask->id)
 		*err = (struct rfs_err){0};
 	else if (rc == 0 && registrar_propose_if_changed(rr->registrar, &next, err) != 0)
@@ -234,15 +234,15 @@ static void administer(struct roster_requests *rr, struct replica_client *from,
 bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_client *c,
                                   const struct wire_admin *ask)
 {
-	/* Until the roster matches the current members, reject a request to change the members
-	 * with RFS_EBUSYLIMIT. The client then retries. */
+	/* A request to change the Raft members is rejected with RFS_EBUSYLIMIT until the list of permitted hosts
+	 * matches the present members. The client then retries. */
 	bool of_members = ask->kind == WIRE_ADMIN_ADD || ask->kind == WIRE_ADMIN_PROMOTE ||
 	                  ask->kind == WIRE_ADMIN_REMOVE;
 	bool of_roster = ask->kind >= WIRE_ADMIN_ROSTER && ask->kind <= WIRE_ADMIN_EXPECT;
 	struct wire_admin_reply reply = {.id = ask->id};
 	struct rfs_err err = {0};
 
-	if (!client_has_right(c, FS_RIGHT_ADMIN)) /* the caller refuses and logs the request */
+	if (!client_has_right(c, FS_RIGHT_ADMIN)) /* request.c refuses and logs the request */
 		return false;
 	if (!of_roster && !(of_members && rr->trust != NULL))
 		return false;

@@ -1,9 +1,10 @@
-/* Requests that change the roster: those of hosts that join or leave, and those of administrators.
+/* Requests that change the *roster*, the list of the hosts that may connect. They come from hosts that join or leave,
+ * and from administrators.
  *
- * Every request is handled in the same way. The leader carries it out on a copy of the applied roster. If the copy
- * then differs, the leader proposes it and answers "try again". When the client retries, the roster already has
- * the change, so the leader sends the final answer. So no request waits in the leader, and a new leader can
- * complete any request. */
+ * Every request is handled in the same way. The leader carries it out on a copy of the applied roster. If the copy then
+ * differs, the leader proposes it and answers "try again". When the client retries, the roster already has the change,
+ * so the leader sends the final answer. So no request waits in the leader, and a new leader can complete any
+ * request. */
 #ifndef RFS_REPLICA_ROSTER_REQUESTS_H
 #define RFS_REPLICA_ROSTER_REQUESTS_H
 
@@ -18,11 +19,12 @@ struct roster_requests *roster_requests_new(struct core *core, struct trust *tru
                                             const struct settings *settings);
 void roster_requests_free(struct roster_requests *rr);
 
-/* See replica_enroll(). */
+/* Handle the request of a host to join or to leave, and append the answer to `out`. */
 void roster_requests_enroll(struct roster_requests *rr, const struct replica_enrollment *e,
                             struct buf *out);
-/* Answer an administrative request that concerns the roster. Returns false, and sends nothing, if
- * the caller must handle the request. */
+/* Answer an administrator's request about tokens, certificates or the list of hosts. For other requests, and for
+ * changes of the members that may proceed, this sends nothing and returns false. The caller must then handle the
+ * request. */
 bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_client *c,
                                   const struct wire_admin *ask);
 
