@@ -1,9 +1,9 @@
-/* Finds out whether this node is a clone, and then keeps clients and other nodes away from it
- * (src/replica/agreement/runs.h).
+/* Finds out whether this node is a *clone*, a copy of a machine whose original still runs. If so, it keeps clients and
+ * other nodes away from it (src/replica/agreement/runs.h).
  *
- * A node that does not listen on its address in the log has either moved, or is a clone. It connects to
- * that address as a client, with a random number in the hello. If a node with the same id answers, and
- * this process has not received the number, that node is the original. */
+ * A node that does not listen on its address in the log has either moved, or is a clone. It connects to that address as
+ * a client, with a random number in its first message (the hello). If a node with the same id answers, and this process
+ * has not received the number, that node is another process, and so the original. */
 #include "node_priv.h"
 
 #include <errno.h>
@@ -30,7 +30,7 @@ static int explain_clone(const struct node *n, struct rfs_err *err)
 	                   n->probe.has_found ? n->probe.address : "", advice_for_clone(n));
 }
 
-/* ---- hellos ---- */
+/* ---- incoming connections ---- */
 
 struct replica_run clone_run_of(const struct net_conn *c)
 {
@@ -85,8 +85,9 @@ static void probe_on_ready(struct net_conn *c)
 {
 	struct node *n = net_conn_ctx(c);
 
-	/* Without a roster, the node that answers may belong to another cluster with the same name. So it must
-	 * also have this node's incarnation. */
+	/* If the cluster does not issue its own certificates, the node that answers may belong to another cluster with
+	 * the same name. So it counts as the original only if its data directory has the same random id
+	 * (incarnation). */
 	n->probe.has_found =
 	        !n->probe.has_reached_self &&
 	        (n->has_roster || net_conn_peer(c)->incarnation == n->identity.hello.incarnation);
@@ -105,13 +106,14 @@ static void probe_on_close(struct net_conn *c, const struct rfs_err *err)
 	node_closed_one(n);
 }
 
-/* No frame arrives, because probe_on_ready() closes the connection. */
+/* No handler for frames is needed, because probe_on_ready() closes the connection first. */
 static const struct net_handler probe_handler = {
         .on_ready = probe_on_ready,
         .on_close = probe_on_close,
 };
 
-/* Returns false if there is no reason to look for an original. */
+/* Choose the address at which the original of this node would run. Returns false if there is no reason to suspect that
+ * this node is a clone. */
 static bool choose_probed_address(struct node *n)
 {
 	const struct raft_member *m =
@@ -151,7 +153,7 @@ void clone_look_for_original(struct node *n)
 	                   n);
 }
 
-/* ---- the turn ---- */
+/* ---- the event loop ---- */
 
 static void report_change(struct node *n)
 {

@@ -11,7 +11,8 @@
 
 #define NODES_PART 4u /* all nodes of a host together may use 1/4 of its memory */
 
-/* A missing file and the word "max" mean no limit. */
+/* Read a memory limit from the file `name` of a cgroup. Returns UINT64_MAX (no limit) if the file is missing or says
+ * "max". */
 static uint64_t read_limit(const char *top, const char *cgroup, const char *name)
 {
 	char *path = mem_printf("%s%s/%s", top, cgroup, name), text[32], *end;
@@ -23,8 +24,9 @@ static uint64_t read_limit(const char *top, const char *cgroup, const char *name
 	return end != text ? limit : UINT64_MAX;
 }
 
-/* The lowest limit in the file `name` of the cgroup `path` and its ancestors. In a container, `path` may be the
- * host's path, while the container's own cgroup is mounted at the top. Then only the top has the file. */
+/* Returns the lowest limit in the files called `name` of the cgroup `path` and of its ancestors. In a container, `path`
+ * may be the path on the host, while the container's own cgroup is mounted at `mount`. Then only that top directory has
+ * the file. */
 static uint64_t lowest_limit(const char *root, const char *mount, const char *path,
                              const char *name)
 {
@@ -40,7 +42,7 @@ static uint64_t lowest_limit(const char *root, const char *mount, const char *pa
 	return limit;
 }
 
-/* A line of /proc/self/cgroup is ID:CONTROLLERS:PATH. Version 2 names no controllers. */
+/* A line of /proc/self/cgroup is ID:CONTROLLERS:PATH. With cgroup v2, CONTROLLERS is empty. */
 static uint64_t limit_of_line(const char *root, const char *line)
 {
 	const char *rest = strchr(line, ':');

@@ -4,15 +4,16 @@
 
 #include "../config/config.h"
 
-/* The lowest memory limit of this process's cgroup and of the cgroups above it, in version 1 or 2.
- * UINT64_MAX: there is none. `root` is put in front of /proc and /sys; it is "" except in tests. */
+/* Returns the lowest memory limit of this process's cgroup (v1 or v2) and of the cgroups above it, or UINT64_MAX if
+ * there is none. `root` is put in front of /proc and /sys; it is "" except in tests. */
 uint64_t host_memory_cgroup_limit(const char *root);
 
 /* How much of `bytes` the node `self` may use: a quarter, divided by the number of nodes that `c` lists on the
  * same host. */
 uint64_t host_memory_share(uint64_t bytes, const struct config *c, const struct config_node *self);
 
-/* host_memory_share() of this machine's memory, or of the cgroup's limit if that is lower. */
+/* Returns how much memory the node `self` may use: host_memory_share() of this machine's memory, or of the cgroup's
+ * limit if that is lower. */
 uint64_t host_memory_for_node(const struct config *c, const struct config_node *self);
 
 #endif

@@ -10,7 +10,7 @@
 
 _Static_assert(WIRE_PROOF_MAX == ROSTER_PROOF_BYTES, "a proof must fit into a hello");
 
-/* ---- the roster and the connections ---- */
+/* ---- the list of permitted hosts, and the connections ---- */
 
 static const struct roster *get_roster(void *ctx)
 {
@@ -24,13 +24,13 @@ static void use_roster(void *ctx, const struct roster *r)
 	const struct node_conn *c;
 
 	(void)tls_managed_take_roster(n->tls, r);
-	/* Disconnect nodes that the new roster does not list. They were admitted by a voter's proof, and must
-	 * present it again. */
+	/* Disconnect the nodes that the new list of hosts lacks. They were admitted because they proved that they are
+	 * voters (tls/voter_proof.h), and must now prove that again. */
 	DL_FOREACH (n->conns, c)
 		if (c->peer_id != 0 && roster_find_key(r, net_conn_peer(c->net)->key) == NULL)
 			net_conn_close(c->net);
 	DL_FOREACH (n->peers, p)
-		peer_retry_now(p); /* the new roster may list its key */
+		peer_retry_now(p); /* the peer's key may be accepted now */
 }
 
 static bool is_connected(void *ctx, const struct roster_host *h)
@@ -75,7 +75,7 @@ static void use_cert(void *ctx, const char *cert)
 	tls_managed_take_cert(((struct node *)ctx)->tls, cert);
 }
 
-/* ---- the authority ---- */
+/* ---- the certificate authority ---- */
 
 static int create_authority(void *ctx, struct authority *a, struct rfs_err *err)
 {

@@ -8,7 +8,7 @@
 /* The same timeouts as in `raftctl status`, so that the page and the command report the same nodes as down. */
 #define SURVEY_MS 2000u
 #define GRACE_MS  700u
-#define IDLE_MS   10000u /* stop this long after the last request of a page */
+#define IDLE_MS   10000u /* stop asking the nodes when no web page has polled for this time */
 
 static void on_survey_done(void *ctx)
 {
@@ -21,7 +21,7 @@ static void on_survey_done(void *ctx)
 	o->running = NULL;
 }
 
-/* The survey asks this node first, and learns the other members from its answer. */
+/* Ask all nodes for their status. The survey begins with this node, and learns the other members from its answer. */
 static void start_survey(struct overview *o, const struct node *n)
 {
 	o->running = survey_start(o->client, &n->self, 1, SURVEY_MS, GRACE_MS, on_survey_done, o);
@@ -62,6 +62,7 @@ void overview_stop(struct overview *o, struct node *n)
 	if (o->client == NULL)
 		return;
 	n->closing++;
-	client_close(o->client, node_closed_one, n); /* also frees the surveys */
+	/* This also frees o->running, o->latest and o->before. */
+	client_close(o->client, node_closed_one, n);
 	*o = (struct overview){0};
 }

@@ -76,8 +76,9 @@ static int parse_options(struct node *n, const struct node_opts *opts, struct rf
 	return wrong == NULL ? 0 : rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT", wrong);
 }
 
-/* With --listen, `host` in the cluster file may name a proxy or a NAT in front of this node. The other
- * nodes must then keep using that address, even if they could also reach the one of --listen. */
+/* Whether the cluster file and the log agree on an address for this node, which is returned in `proxy`. With --listen,
+ * that address may belong to a proxy or a NAT in front of this node. The other nodes must then keep using it, even if
+ * they could also reach the address of --listen. */
 static bool is_behind_proxy(const struct node *n, char proxy[CONFIG_ENDPOINT_BYTES])
 {
 	const struct raft_member *m =
@@ -138,7 +139,8 @@ int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_er
 	memcpy(opts->missing_host, host, sizeof(self->host));
 	n->is_isolated = true;
 	n->on_leader = NULL;
-	self->metrics_port = self->api_port = 0; /* their addresses may be missing too */
+	/* Serve neither metrics nor the API, because the host may lack their addresses too. */
+	self->metrics_port = self->api_port = 0;
 	return 0;
 }
 

@@ -62,8 +62,8 @@ void node_leader_changed(struct node *n, raft_id leader)
 		(void)uv_timer_start(&n->handover, on_handover_end, 0, 0);
 }
 
-/* Transfer the leadership first, so that the other nodes need not wait for an election timeout
- * (Raft thesis, 3.10). This node stops when another one leads, or after two election timeouts. */
+/* Transfer the leadership first, so that the other nodes need not wait for an election timeout (Raft thesis, 3.10).
+ * This node stops as soon as another one leads, or after two election timeouts. */
 static bool transfer_leadership(struct node *n)
 {
 	struct raft_status st = raft_get_status(replica_raft(n->replica));

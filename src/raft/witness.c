@@ -1,11 +1,11 @@
-/* Decides which entries a leader sends to a witness: a voter that has only the positions of entries.
+/* Decides which entries a leader sends to a *witness*: a voter that stores only the index and term of each entry.
  *
  * Votes and commits are counted as always, so Raft's proof holds; these rules only delay messages.
  *
- * A witness refuses its vote to a node that lacks one of its entries, and cannot supply that entry. So it
- * normally gets only committed entries, and no commit waits for it. It gets uncommitted ones only while
- * the voters with data that keep up are no majority. Even then, it gets only entries that a voter with
- * data has on its disk, because that voter may later be the only node that can be elected. */
+ * A witness refuses its vote to a node that lacks one of its entries, and cannot supply that entry. So it normally gets
+ * only committed entries, and no commit waits for it. It gets uncommitted ones only while too many voters with data are
+ * down or lagging to form a majority. Even then, it gets only entries that a voter with data has on its disk, because
+ * that voter may later be the only node that can be elected. */
 #include "raft_priv.h"
 
 #include "../base/minmax.h"
@@ -23,8 +23,8 @@ static bool is_lap_short(const struct raft *r, const struct raft_peer *p)
 	return r->now_ms - p->lap_since_ms < r->opts.election_min_ms;
 }
 
-/* A new leader assumes that a peer keeps up only if the peer has voted for it, so that commits do not wait for a
- * node that is down. After a leadership transfer (r->force), it assumes that all peers keep up. */
+/* A new leader assumes that a peer replicates fast enough only if the peer has voted for it. So commits do not wait for
+ * a node that is down. After a leadership transfer (r->force), the leader assumes that of all peers. */
 void raft_witness_start_peer(const struct raft *r, struct raft_peer *p)
 {
 	p->had_short_lap = p->vote == RAFT_VOTE_GRANTED || r->force;
@@ -70,8 +70,8 @@ void raft_witness_release(const struct raft *r, struct raft_peer *p)
 	p->released_ms = r->now_ms;
 }
 
-/* The highest index that is committed, or that a voter with data has on its disk. A voter that is being removed
- * does not count, even if it is the leader. */
+/* Returns the highest index that is committed, or that is on the disk of a voter other than the witness. A voter that
+ * is being removed does not count, even if it is the leader. */
 static raft_index find_last_stored(const struct raft *r)
 {
 	raft_index last = r->commit;

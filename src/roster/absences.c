@@ -7,10 +7,10 @@
 #include "../model/access.h"
 
 struct absence {
-	uint64_t id; /* first, for compare_u64_items() */
+	uint64_t id; /* must be the first field, because compare_u64_items() sorts by it */
 	uint64_t absent_ms;
-	bool is_present;  /* in this round */
-	bool must_report; /* present since the last report */
+	bool is_present;  /* the host has made contact since the last count */
+	bool must_report; /* the host has made contact since the last report to the leader */
 };
 
 void absences_free(struct absences *a)

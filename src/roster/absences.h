@@ -1,12 +1,11 @@
-/* Decides when an ephemeral host (one whose token had --ephemeral) has been silent for long enough to be
- * removed from the roster.
+/* Decides when an ephemeral host (one whose token had --ephemeral) has been silent for long enough to be removed from
+ * the cluster's list of hosts, the roster.
  *
  * A running host contacts every node every two seconds (src/client/renewal.h). Once in each *round* of
- * ABSENCES_ROUND_MS, the followers report these hosts to the leader. So a host needs to reach only one
- * node.
+ * ABSENCES_ROUND_MS, the followers report these hosts to the leader. So a host needs to reach only one node.
  *
- * Only the present leader counts the time. It stores nothing, and begins at 0 in each term. A jump of the
- * clock counts as two rounds at most. So a fault of the cluster can delay a removal, but cannot cause one.
+ * Only the present leader counts the time. It stores nothing, and begins at 0 in each term. A jump of the clock counts
+ * as two rounds at most. So a fault of the cluster can delay a removal, but cannot cause one.
  *
  * Times are milliseconds of a monotonic clock. */
 #ifndef RFS_ROSTER_ABSENCES_H
@@ -16,22 +15,23 @@
 
 #define ABSENCES_ROUND_MS 1000ull
 
-/* All zero at first. */
+/* For how long each ephemeral host has been silent. Initialize it with zeros. */
 struct absences {
-	struct absence *hosts; /* the ephemeral hosts of the last round, sorted by id */
+	struct absence *hosts; /* the ephemeral hosts, sorted by id */
 	size_t n_hosts;
-	uint64_t term;     /* as given to the last absences_count() */
-	uint64_t round_ms; /* when the last round ended */
+	uint64_t term;     /* the term in which this node led at the last count, or 0 */
+	uint64_t round_ms; /* when the absences were last counted */
 };
 
 void absences_free(struct absences *a);
 
-/* The host with this key has contacted this node. */
+/* Record that the host with the public key `key` has contacted this node. */
 void absences_note_contact(struct absences *a, const char *key);
-/* Call this in each turn. `term` is the term in which this node leads, or 0. Returns whether a round
- * has ended; a follower then sends its report. */
+/* Call this in each turn of the event loop. It updates the absences once in ABSENCES_ROUND_MS, and then returns true; a
+ * follower must then send its report to the leader. `term` is the term in which this node leads, or 0 if it does not
+ * lead. */
 bool absences_count(struct absences *a, const struct roster *r, uint64_t term, uint64_t now_ms);
-/* Whether the leader must remove the host. */
+/* Whether the ephemeral host `h` has been silent for so long that the leader must remove it. */
 bool absences_is_gone(const struct absences *a, const struct roster_host *h);
 
 /* Append the hosts that have contacted this node since the last call. Each is its

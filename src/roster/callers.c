@@ -1,4 +1,5 @@
-/* Gives certificates their ids, and compares two rosters for hosts that gain or lose groups. */
+/* Gives certificates their ids, and finds the hosts that gain or lose groups when the list of hosts (the roster)
+ * changes. */
 #include "callers.h"
 
 #include <inttypes.h>
@@ -46,8 +47,9 @@ void author_make_printable(char *author)
 
 /* ---- changes of groups ---- */
 
-/* Append an ACCESS_FORGET for each certificate that has a group or a rule, but is not in the roster
- * `next`. Comparing with the old roster would not work, because a restore deletes the old roster. */
+/* Append an ACCESS_FORGET for each certificate that is in a group or has an access rule, but is not in the list of
+ * hosts `next`. Comparing `next` with the previous list would not work, because restoring a backup deletes that
+ * list. */
 static void forget_unlisted_keys(const struct roster *next, const struct access_table *rights,
                                  struct buf *out)
 {
@@ -73,12 +75,13 @@ static void forget_unlisted_keys(const struct roster *next, const struct access_
 	free(named);
 }
 
-/* Returns the host that uses the token `t` of `next`, and did not use it in `old`; NULL: none. A
- * change of the roster admits one host at most. */
+/* Returns the host that has joined with the token `t` between the lists of hosts `old` and `next`, or NULL if none has.
+ * One change of the list admits at most one host. */
 static const struct roster_host *find_new_user(const struct roster *old, const struct roster *next,
                                                const struct roster_token *t)
 {
-	const struct roster_token *before = NULL; /* stays NULL if the roster was restored */
+	/* The same token in `old`. After a backup was restored, `old` does not have it. */
+	const struct roster_token *before = NULL;
 
 	for (size_t i = 0; i < old->n_tokens; i++)
 		if (strcmp(old->tokens[i].hash, t->hash) == 0)
