@@ -182,6 +182,7 @@ static void start_read(struct long_reads *lr, struct long_read *r)
 	store_reader_borrow_history(r->reader, core_store(lr->core), r->op);
 	store_reader_borrow_listings(r->reader, core_store(lr->core), r->caller, r->op);
 	lr->result = (struct fs_result){.err = RFS_ESHUTDOWN}; /* if the job is skipped */
+	lr->err = (struct rfs_err){0};
 	core_hold_store(lr->core);
 	core_start_job(lr->core, &lr->job, REPLICA_JOB_READ, read_work, read_done);
 }

@@ -2,10 +2,12 @@
  *
  * When the file "lose" appears in the node's data directory, a thread deletes the last record whose key
  * begins with the first byte of that file. Then it removes the file. A file that is there at the start
- * takes effect before the node has read a record. */
+ * takes effect before the node has read a record. If the file's second byte is '+', the record stays,
+ * but gets a value that is too long. */
 #include <dlfcn.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,8 +18,9 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static rocksdb_t *store; /* the node's database; NULL while it is not open */
 static char request_path[PATH_MAX];
 
-static void delete_last_record(char kind)
+static void damage_last_record(char kind, bool keeps_record)
 {
+	static const char too_long[100000];
 	rocksdb_readoptions_t *read = rocksdb_readoptions_create();
 	rocksdb_writeoptions_t *write = rocksdb_writeoptions_create();
 	rocksdb_flushoptions_t *flush = rocksdb_flushoptions_create();
@@ -28,7 +31,9 @@ static void delete_last_record(char kind)
 
 	rocksdb_iter_seek_for_prev(it, &next_kind, 1);
 	key = rocksdb_iter_valid(it) ? rocksdb_iter_key(it, &len) : "";
-	if (key[0] == kind)
+	if (key[0] == kind && keeps_record)
+		rocksdb_put(store, write, key, len, too_long, sizeof(too_long), &error);
+	else if (key[0] == kind)
 		rocksdb_delete(store, write, key, len, &error);
 	rocksdb_flush(store, flush, &error);
 	if (key[0] != kind || error != NULL) {
@@ -49,7 +54,9 @@ static void serve_request(void)
 	(void)pthread_mutex_lock(&lock);
 	f = store != NULL ? fopen(request_path, "re") : NULL;
 	if (f != NULL) {
-		delete_last_record((char)fgetc(f));
+		const char kind = (char)fgetc(f);
+
+		damage_last_record(kind, fgetc(f) == '+');
 		(void)fclose(f);
 		(void)unlink(request_path);
 	}

@@ -1,5 +1,7 @@
 """Records vanish from the database of a node. The node must notice that, answer nothing from its store, and get a copy."""
 
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -7,6 +9,7 @@ import socket
 import urllib.request
 from pathlib import Path
 
+from etcd_api import Api
 from harness import Cluster, check, equal, errno_of, free_ports, limit, run, text_of, wait_for
 from load import Load
 
@@ -61,7 +64,7 @@ class Fragile(Cluster):
         return ["env", f"LD_PRELOAD={self.library}"] if isinstance(name, int) else []
 
     def lose(self, id, kind):
-        """Remove a record of this kind now, or at the next start of a stopped node."""
+        """Remove a record of this kind now, or at the next start of a stopped node. With "+", give it an impossible value."""
         request = self.data(id) / "lose"
         request.with_suffix(".new").write_text(kind)
         request.with_suffix(".new").rename(request)
@@ -140,6 +143,30 @@ def test_a_backup_that_meets_damage_heals_its_node_and_comes_from_another(env):
             c.ctl("backup", "--with-history", env.dir / f"backup-{times}")
             c.ctl("check", env.dir / f"backup-{times}")
             c.check_healed(1, times)
+
+
+@limit(60)
+def test_after_a_large_range_has_met_damage_the_repaired_node_answers_large_ranges(env):
+    with Fragile(env) as c:
+        keys = [f"many/{i:04}" for i in range(3000)]  # so many that a background job reads them
+        for first in range(0, len(keys), 1000):
+            c.ctl("txn", "-", data="".join(f"set {key} x\n" for key in keys[first:first + 1000]).encode())
+        c.ctl("set", keys[-1], "x" * 5000)
+        c.wait_agreed()
+        c.stop(1)
+        port, = free_ports(1)
+        c.edit(r"\nid = 1\n", f"\nid = 1\napi_port = {port}\n")
+        c.start(1)
+        wait_for(lambda: c.status().get(1, {}).get("store_check", {}).get("last_good"), 10, "the check of the store at the start")
+        c.lead(1)
+        c.lose(1, "C+")  # the value of the last key
+        whole_range = {"key": b"/many/", "range_end": b"/many0", "serializable": True}
+        with contextlib.suppress(OSError, http.client.HTTPException):  # a damaged node closes its connections
+            Api(port).send("kv/range", whole_range)
+        c.check_healed(1)
+        for _ in range(2):
+            equal(len(Api(port).get(**whole_range)), len(keys), "keys in the range")
+        equal(c.log(1).read_text().count(FOUND), 1, "times that the node has reported damage")
 
 
 @limit(90)
