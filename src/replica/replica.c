@@ -414,9 +414,11 @@ void replica_stop(struct replica *r)
 {
 	replica_finish_entry(r);
 	end_requests(r);
-	if (core_store(r->core) != NULL) /* a job that frees disk space or scrubs could take long */
-		store_reclaim_stop(core_store(r->core));
-	(void)reads_save_commit(r->reads, true);
+	/* There is no store if a Raft snapshot could not be installed. */
+	if (core_store(r->core) != NULL) {
+		store_reclaim_stop(core_store(r->core)); /* freeing or scrubbing could take long */
+		(void)reads_save_commit(r->reads, true);
+	}
 	lineage_file_save_now(r->lineage_file);
 	core_stop(r->core);
 }
