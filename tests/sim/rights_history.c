@@ -15,21 +15,24 @@
 
 /* Returns the access level of `user` for the version that a file had in the earlier state `then`. This is usually the
  * file's present level. A removed file is also readable if one of its paths in `then` would be readable now. That does
- * not apply if the file was moved to a directory with other access rules before its removal. */
+ * not apply if the file was moved to a directory with other access rules before its removal. A move does not count if
+ * the same directory's rules applied to the file in `then` and at its removal. */
 static enum access_level level_by_old_names(const struct rights_history *h,
                                             const struct model_state *m, unsigned user,
                                             uint64_t ino, const struct model_state *then)
 {
 	const struct model_file f = model_file(m, ino);
 	enum access_level level = model_file_level(m, user, ino);
+	const unsigned old_dir = model_file(then, ino).place.dir;
 	const struct model_rules *last;
+	unsigned ruling;
 
 	if (f.kind != MODEL_NAMELESS)
 		return level;
 	last = &past_state(h, f.nameless_at - 1)->rules;
-	if (model_ruling_dir(last, f.place.dir) !=
-	            model_ruling_dir(last, model_file(then, ino).place.dir) &&
-	    level < ACCESS_READ)
+	ruling = model_ruling_dir(last, f.place.dir);
+	if (ruling != model_ruling_dir(last, old_dir) &&
+	    ruling != model_ruling_dir(&then->rules, old_dir) && level < ACCESS_READ)
 		return level;
 	for (size_t i = 0; i < then->n_names; i++)
 		if (then->names[i].ino == ino &&
