@@ -478,7 +478,7 @@ static int answer_op(struct copy *c, struct copy_inode *n, const struct fs_op *o
 	case FS_OP_REMOVE_EXPIRED: case FS_OP_ETCD_CHANGE: case FS_OP_ETCD_GRANT:
 	case FS_OP_ETCD_REVOKE: case FS_OP_LOCK_RESERVE: case FS_OP_FREE: case FS_OP_ACCESS_SET:
 	case FS_OP_GROUPS_SET: case FS_OP_PAST_SET: case FS_OP_PAST_NAME: case FS_OP_PAST_UNNAME:
-	case FS_OP_PAST_DROP: case FS_OP_PAST_DRAIN: case FS_OP_PAST_FORGET: case FS_OP_SCRUB:
+	case FS_OP_PAST_DROP: case FS_OP_PAST_DRAIN: case FS_OP_PAST_DESTROY: case FS_OP_SCRUB:
 	case FS_OP_RESTORE: case FS_OP_ETCD_COMPACT: case FS_OP_IMPORT: case FS_OP_STAGE:
 	case FS_OP_DEPLOY: case FS_OP_BACKUP_POLICY_SET: case FS_OP_LOCK_MAP:
 		break;

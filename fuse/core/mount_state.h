@@ -227,7 +227,7 @@ struct mount_pages {
 	struct pages *all;
 	uint64_t removing;      /* the inode whose pages the shell removes now; 0: none */
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
-	uint64_t twin_bytes;
+	uint64_t clean_bytes;
 	/* When the leader revoked all objects; 0: the change that needed this has been applied. */
 	uint64_t all_revoked_ms;
 	struct client_req *probe; /* the request that finds this out; NULL: none is unanswered */
@@ -306,7 +306,7 @@ struct mount {
 
 	bool has_byte_locks; /* a process has used fcntl(2) locks since the mount began */
 
-	bool kernel_drops_names;      /* see fuse/submounts.h */
+	bool kernel_drops_names;      /* see fuse/proc/submounts.h */
 	bool kernel_refuses_mappings; /* shared ones, of files that are open for direct I/O */
 
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */

@@ -257,7 +257,7 @@ static struct pages *find_or_add(struct mount *m, struct inode *i)
 		i->pages = mem_zalloc(sizeof(*i->pages));
 		i->pages->inode = i;
 		i->pages->checked_size = i->kernel_size;
-		i->pages->clean_pages.total_bytes = &m->pages.twin_bytes;
+		i->pages->clean_pages.total_bytes = &m->pages.clean_bytes;
 		DL_APPEND(m->pages.all, i->pages);
 	}
 	return i->pages;

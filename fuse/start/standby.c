@@ -243,13 +243,13 @@ static bool send_to_next_raftfs(const int *list, size_t n)
 
 static void exec_interim_raftfs(const char *list, char **argv)
 {
-	log_warn("the service has not started the next raftfs yet; starting a stand-in");
+	log_warn("the service has not started the next raftfs yet; starting an interim raftfs");
 	(void)setenv(LIST_VARIABLE, list, true);
 	set_number(DEADLINE_VARIABLE, clock_mono_ms() + GIVE_UP_MS, false);
 	/* Do not let this raftfs notify systemd, which would mistake it for the raftfs that it has started itself. */
 	(void)unsetenv("NOTIFY_SOCKET");
 	(void)subprocess_exec("/proc/self/exe", argv, environ);
-	log_error("cannot start a stand-in: %s", strerror(errno));
+	log_error("cannot start an interim raftfs: %s", strerror(errno));
 }
 
 int standby_main(int argc, char **argv)

@@ -159,16 +159,16 @@ enum fs_op_kind {
 	/* The next three operations destroy values (docs/internals/past.md, "Destroying"). Each does a
 	 * limited amount of work. It returns 1 at the end; otherwise the client repeats it. */
 
-	/* Finish all removals that are under way, and free those of the inodes in forget.numbers that have
+	/* Finish all removals that are under way, and free those of the inodes in destroy.numbers that have
 	 * no name, even if programs use them. The returned bytes are two numbers of 8 bytes: how many files
-	 * still linger since the entry forget.upto or earlier, and how many orphans there are. */
+	 * still linger since the entry destroy.upto or earlier, and how many orphans there are. */
 	FS_OP_PAST_DRAIN = 40,
-	/* Remove the contents from the old records forget.records of the inodes or contents in
-	 * forget.numbers, if the entry forget.upto or an earlier one has made them old. Returns the cursor
+	/* Remove the contents from the old records destroy.records of the inodes or contents in
+	 * destroy.numbers, if the entry destroy.upto or an earlier one has made them old. Returns the cursor
 	 * for the next request as bytes. */
-	FS_OP_PAST_FORGET = 41,
+	FS_OP_PAST_DESTROY = 41,
 	/* Remove the data from all stored replies. At the end, each node begins to remove everything from
-	 * its disk that is not in the present records. The cursor is as for PAST_FORGET. */
+	 * its disk that is not in the present records. The cursor is as for PAST_DESTROY. */
 	FS_OP_SCRUB = 42,
 	/* Bring files of the past back, atomically: txn.steps are those of restore.h. Returns their
 	 * number or, on error, the number of the failed step, counted from 1. -ESTALE: there is no such
@@ -268,8 +268,8 @@ enum fs_op_kind {
 	/* Returns a cursor and pages like PAST_CHANGES. The items (struct fs_quota) have a directory's path
 	 * and an estimate of the bytes that its old files use. The client adds those with the same path. */
 	FS_OP_PAST_USAGE = 94,
-	/* Returns a cursor, and then a struct past_trace for each of the records forget.records of the
-	 * inodes in forget.numbers. Without numbers: of all inodes, and without paths. If forget.name is
+	/* Returns a cursor, and then a struct past_trace for each of the records destroy.records of the
+	 * inodes in destroy.numbers. Without numbers: of all inodes, and without paths. If destroy.name is
 	 * set, other names in directories are omitted. The pages are as for PAST_CHANGES. */
 	FS_OP_PAST_TRACE = 90,
 	/* past.points are pairs of inode numbers: one at the point past.from, and a present one or 0.
@@ -552,14 +552,14 @@ struct fs_op {
 		uint32_t images_len;
 		const void *images;
 	} past;
-	struct { /* for PAST_DRAIN PAST_FORGET SCRUB PAST_TRACE */
+	struct { /* for PAST_DRAIN PAST_DESTROY SCRUB PAST_TRACE */
 		enum past_records records;
 		const void *numbers; /* ascending, 8 bytes each; at most PAST_NUMBERS_MAX */
 		uint32_t numbers_len;
 		struct fs_str name;
 		uint64_t upto;
 		struct past_cursor cursor;
-	} forget;
+	} destroy;
 	struct { /* for ETCD_CHANGE ETCD_READ ETCD_COMPACT: the steps are encoded as in etcd.h */
 		const void *steps;
 		uint32_t steps_len;

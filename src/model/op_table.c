@@ -379,23 +379,23 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_PAST_DRAIN, "history-drain", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
-	   ARGS(forget, BYTES(DATA, forget.numbers), NUMBER(forget.upto)))
-	OP(FS_OP_PAST_FORGET, "history-forget", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   ARGS(destroy, BYTES(DATA, destroy.numbers), NUMBER(destroy.upto)))
+	OP(FS_OP_PAST_DESTROY, "history-forget", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
-	   ARGS(forget, NUMBER(forget.records), BYTES(DATA, forget.numbers), NUMBER(forget.upto),
-	        NUMBER(forget.cursor.point), NUMBER(forget.cursor.first),
-	        NUMBER(forget.cursor.second)))
+	   ARGS(destroy, NUMBER(destroy.records), BYTES(DATA, destroy.numbers), NUMBER(destroy.upto),
+	        NUMBER(destroy.cursor.point), NUMBER(destroy.cursor.first),
+	        NUMBER(destroy.cursor.second)))
 	OP(FS_OP_SCRUB, "scrub", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES | FS_TIDIES,
 	   0,
-	   ARGS(forget, NUMBER(forget.cursor.first), NUMBER(forget.cursor.second)))
+	   ARGS(destroy, NUMBER(destroy.cursor.first), NUMBER(destroy.cursor.second)))
 	OP(FS_OP_PAST_TRACE, "history-trace", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_ADMIN,
 	   FS_NEVER_STALE,
 	   0,
-	   ARGS(forget, NUMBER(forget.records), BYTES(DATA, forget.numbers),
-	        STRING(DATA, forget.name), NUMBER(forget.cursor.point), NUMBER(forget.cursor.first),
-	        NUMBER(forget.cursor.second)))
+	   ARGS(destroy, NUMBER(destroy.records), BYTES(DATA, destroy.numbers),
+	        STRING(DATA, destroy.name), NUMBER(destroy.cursor.point), NUMBER(destroy.cursor.first),
+	        NUMBER(destroy.cursor.second)))
 	OP(FS_OP_PAST_LIST, "history-list", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_NAMES,

@@ -197,7 +197,7 @@ struct past_change {
 /* The most files that one operation of `raftctl destroy` may list, by inode number or by content number. */
 #define PAST_NUMBERS_MAX 256u
 
-/* The kinds of records that FS_OP_PAST_TRACE searches and FS_OP_PAST_FORGET erases. PAST_OLD_* are the old versions in
+/* The kinds of records that FS_OP_PAST_TRACE searches and FS_OP_PAST_DESTROY erases. PAST_OLD_* are the old versions in
  * the history. The numbers are part of the log. */
 enum past_records {
 	PAST_ENTRIES = 1, /* directory entries */

@@ -148,7 +148,7 @@ static int open_store(struct replica *r, const struct wal_recovered *rec, struct
 		*err = damage;
 		return rc;
 	}
-	rc = core_open_stand_in(r->core, err);
+	rc = core_open_placeholder(r->core, err);
 	if (rc == 0)
 		core_fail_store(r->core, &damage);
 	return rc;
@@ -165,7 +165,7 @@ static int check_log(struct replica *r, struct wal_recovered *rec, struct rfs_er
 	struct wal *wal = core_wal(r->core);
 	const char *dir = core_dir(r->core);
 
-	if (applied.index < rec->base.index) /* a stand-in */
+	if (applied.index < rec->base.index) /* the empty store that replaces a damaged one */
 		return 0;
 	if ((applied.index == rec->base.index || wal_entry_at(wal, applied.index, &e)) &&
 	    e.pos.term == applied.term)

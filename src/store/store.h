@@ -101,7 +101,7 @@ struct store_opts {
 	/* Only read the store. `dir` must be the path that store_locate() has found. */
 	bool read_only;
 	/* Open an empty store that keeps nothing, in place of the damaged one in `dir`. */
-	bool is_stand_in;
+	bool is_placeholder;
 	/* Use this engine and ignore `dir`. The caller keeps the engine: store_close() does not
 	 * close it. The simulator uses this to keep a node's disk while the node restarts. */
 	struct store_engine *engine;
@@ -331,7 +331,7 @@ struct store_freeing {
 	uint64_t trees;       /* directories that were removed and still contain names */
 	uint64_t chunks;      /* file chunks deleted since the store was opened */
 	uint64_t chunks_most; /* highest number of file chunks that one log entry has deleted */
-	bool has_departing;   /* some files of a large removal are not lingering files yet */
+	bool has_pending_unlinks;   /* some files of a large removal are not lingering files yet */
 };
 void store_get_freeing(const struct store *s, struct store_freeing *f);
 bool store_has_to_sort(const struct store *s); /* TRIM commands must sort the names of a directory */

@@ -1,7 +1,8 @@
 /* The latest changes of keys with their values, for etcd's API (model/etcd.h). Watches send them,
  * and reads at a past revision undo them.
  *
- * The history belongs to one node: it is not in the digest. Each flush saves its newest part and a
+ * This backlog is not the users' history of files, although its functions are named store_history_*().
+ * The backlog belongs to one node: it is not in the digest. Each flush saves its newest part and a
  * summary of the rest, so that a watch can continue after a restart. A snapshot for a node has the
  * same. Thread: the store's owner. */
 #ifndef RFS_STORE_WATCH_BACKLOG_H

@@ -497,7 +497,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_PAST_UNNAME:
 	case FS_OP_PAST_DROP:
 	case FS_OP_PAST_DRAIN:
-	case FS_OP_PAST_FORGET:
+	case FS_OP_PAST_DESTROY:
 	case FS_OP_PAST_TRACE:
 	case FS_OP_SCRUB:
 	case FS_OP_NONE:

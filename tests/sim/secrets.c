@@ -41,7 +41,7 @@ static int compare_numbers(const void *a, const void *b)
 
 static bool is_named(struct sim *s, uint64_t content)
 {
-	struct fs_op op = {FS_OP_PAST_TRACE, .forget = {PAST_OLD_INODES}};
+	struct fs_op op = {FS_OP_PAST_TRACE, .destroy = {PAST_OLD_INODES}};
 	struct fs_result res;
 
 	do {
@@ -51,7 +51,7 @@ static bool is_named(struct sim *s, uint64_t content)
 		res = tree_read(s, s->newest, &op);
 		rfs_check(res.err == 0);
 		r = reader_of(res.data, res.data_len);
-		op.forget.cursor = past_cursor_get(&r);
+		op.destroy.cursor = past_cursor_get(&r);
 		while (past_trace_next(&r, &trace))
 			if (trace.has_name && (trace.content == content || trace.number == content))
 				return true;
@@ -82,7 +82,7 @@ static void trace_contents(struct sim *s)
 {
 	struct sim_secret *k = &s->editors->secret;
 	uint8_t ino[8];
-	struct fs_op op = {FS_OP_PAST_TRACE, .forget = {PAST_OLD_INODES, ino, sizeof(ino)}};
+	struct fs_op op = {FS_OP_PAST_TRACE, .destroy = {PAST_OLD_INODES, ino, sizeof(ino)}};
 	struct fs_result res;
 
 	put_le64(ino, k->ino);
@@ -93,7 +93,7 @@ static void trace_contents(struct sim *s)
 		res = tree_read(s, s->newest, &op);
 		rfs_check(res.err == 0);
 		r = reader_of(res.data, res.data_len);
-		op.forget.cursor = past_cursor_get(&r);
+		op.destroy.cursor = past_cursor_get(&r);
 		while (past_trace_next(&r, &trace))
 			if (trace.content != 0)
 				put_number(&k->numbers, trace.content);
@@ -110,8 +110,8 @@ static struct fs_op destroy_op(struct sim *s, enum fs_op_kind kind, enum past_re
 		buf_clear(&k->numbers);
 		buf_put_u64(&k->numbers, k->ino);
 	}
-	return (struct fs_op){kind, .forget = {records, k->numbers.data, (uint32_t)k->numbers.len,
-	                                       .upto = PAST_NOW, .cursor = k->cursor}};
+	return (struct fs_op){kind, .destroy = {records, k->numbers.data, (uint32_t)k->numbers.len,
+	                                        .upto = PAST_NOW, .cursor = k->cursor}};
 }
 
 struct fs_op secret_next_op(struct sim *s)
@@ -133,10 +133,10 @@ struct fs_op secret_next_op(struct sim *s)
 		buf_clear(&k->numbers);
 		add_nameless_contents(s);
 		trace_contents(s);
-		return destroy_op(s, FS_OP_PAST_FORGET, PAST_OLD_CHUNKS);
-	case SECRET_DESTROY_XATTRS: return destroy_op(s, FS_OP_PAST_FORGET, PAST_OLD_XATTRS);
-	case SECRET_DESTROY_INODE: return destroy_op(s, FS_OP_PAST_FORGET, PAST_OLD_INODES);
-	case SECRET_SCRUB: return (struct fs_op){FS_OP_SCRUB, .forget.cursor = k->cursor};
+		return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_CHUNKS);
+	case SECRET_DESTROY_XATTRS: return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_XATTRS);
+	case SECRET_DESTROY_INODE: return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_INODES);
+	case SECRET_SCRUB: return (struct fs_op){FS_OP_SCRUB, .destroy.cursor = k->cursor};
 	case SECRET_DESTROYED: break;
 	}
 	return (struct fs_op){.kind = FS_OP_NONE};

@@ -354,13 +354,13 @@ static void aim_at_history(const struct pair *p, struct any_known *st, struct fs
 	op->past.from = from;
 	op->past.to = to;
 	op->past.by = (enum past_find_by)(PAST_BY_INDEX + how % 3);
-	op->forget.records = (enum past_records)(PAST_ENTRIES + how % 8);
-	op->forget.upto = to;
+	op->destroy.records = (enum past_records)(PAST_ENTRIES + how % 8);
+	op->destroy.upto = to;
 	if ((how & 64) == 0)
-		op->past.cursor = op->forget.cursor = (struct past_cursor){0};
+		op->past.cursor = op->destroy.cursor = (struct past_cursor){0};
 	if (op->kind == FS_OP_PAST_DROP)
 		set_numbers(st, op, from, to);
-	if (op->kind == FS_OP_PAST_DRAIN || op->kind == FS_OP_PAST_FORGET ||
+	if (op->kind == FS_OP_PAST_DRAIN || op->kind == FS_OP_PAST_DESTROY ||
 	    op->kind == FS_OP_PAST_TRACE)
 		set_numbers(st, op, op->ino, op->range.from_ino);
 }

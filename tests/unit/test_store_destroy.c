@@ -420,8 +420,8 @@ END_TEST
 START_TEST(test_a_page_returns_to_images_that_have_moved_behind_its_cursor)
 {
 	uint8_t number[8];
-	struct fs_op op = {FS_OP_PAST_FORGET,
-	                   .forget = {PAST_OLD_INODES, number, 8, .upto = PAST_NOW}};
+	struct fs_op op = {FS_OP_PAST_DESTROY,
+	                   .destroy = {PAST_OLD_INODES, number, 8, .upto = PAST_NOW}};
 	struct reader r;
 
 	for (int i = 0; i < 10; i++) {
@@ -430,11 +430,11 @@ START_TEST(test_a_page_returns_to_images_that_have_moved_behind_its_cursor)
 	}
 	(void)edit("key", "");
 	put_le64(number, ino_of("key"));
-	for (; run(&op) == 0 && k.res.value == 0; drop(op.forget.cursor.point)) {
+	for (; run(&op) == 0 && k.res.value == 0; drop(op.destroy.cursor.point)) {
 		r = reader_of(k.res.data, k.res.data_len);
-		op.forget.cursor = past_cursor_get(&r);
+		op.destroy.cursor = past_cursor_get(&r);
 	}
-	ck_assert_uint_ne(op.forget.cursor.point, 0);
+	ck_assert_uint_ne(op.destroy.cursor.point, 0);
 	OK(RUN(FS_OP_SCRUB, .flags = 0));
 	ck_assert_uint_eq(count_marked(), 0);
 }

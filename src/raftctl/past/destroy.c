@@ -44,7 +44,7 @@ static void descend(struct destroy_step *step, struct fs_str name)
 	struct destroy_numbers dirs = step->dirs;
 
 	step->dirs = (struct destroy_numbers){0};
-	step->op.forget.name = name;
+	step->op.destroy.name = name;
 	destroy_run_step(step, PAST_ENTRIES, &dirs);
 	destroy_run_step(step, PAST_OLD_ENTRIES, &dirs);
 	destroy_sort_numbers(&step->dirs);
@@ -78,7 +78,7 @@ static void note_table_entry(struct destroy_step *step, const struct past_trace 
 	                    : fs_str_cmp(path, key) != 0)
 		return;
 	destroy_add_number(&step->found, t->number);
-	if (step->op.forget.records == PAST_ENTRIES)
+	if (step->op.destroy.records == PAST_ENTRIES)
 		destroy_add_path(&f->table_files,
 		                 key_table_path(path, etcd_spelling_of(t->path), file));
 }
@@ -131,7 +131,7 @@ static bool is_own_path(const struct destruction *f, struct fs_str path)
 
 static void note_inode(struct destroy_step *step, const struct past_trace *t)
 {
-	const enum past_records records = step->op.forget.records;
+	const enum past_records records = step->op.destroy.records;
 	struct destroy_paths *paths =
 	        records == PAST_INODES || records == PAST_LINKS ? &step->f->kept : &step->f->former;
 
@@ -176,7 +176,7 @@ static void wait_for_removed_files(struct destroy_step *drain)
 	struct destruction *f = drain->f;
 	uint64_t lingering;
 
-	drain->op.forget.upto = drain->res.index;
+	drain->op.destroy.upto = drain->res.index;
 	do {
 		struct reader r;
 
@@ -226,7 +226,7 @@ static void free_files(struct destruction *f)
 static void destroy_images(struct destruction *f, const struct destroy_numbers *inodes,
                            const struct destroy_numbers *contents, uint64_t upto)
 {
-	struct destroy_step step = {{FS_OP_PAST_FORGET, .forget.upto = upto}, .f = f};
+	struct destroy_step step = {{FS_OP_PAST_DESTROY, .destroy.upto = upto}, .f = f};
 
 	destroy_run_step(&step, PAST_OLD_INODES, inodes);
 	destroy_run_step(&step, PAST_OLD_XATTRS, inodes);

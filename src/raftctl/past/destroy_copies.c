@@ -139,7 +139,7 @@ static void note_name(struct destroy_step *step, const struct past_trace *t)
 	                         !destroy_has_number(&s->versions, t->changed_at);
 	struct candidate *c;
 
-	if (t->is_dir || (!was_renamed && step->op.forget.numbers_len == 0) ||
+	if (t->is_dir || (!was_renamed && step->op.destroy.numbers_len == 0) ||
 	    destroy_has_number(&s->f->inodes, t->number))
 		return;
 	if ((c = find_candidate(s, t->number)) == NULL) {
@@ -196,7 +196,7 @@ static void note_version(struct destroy_step *step, const struct past_trace *t)
 
 	if (c == NULL)
 		return;
-	c->exists |= step->op.forget.records == PAST_INODES && t->has_name;
+	c->exists |= step->op.destroy.records == PAST_INODES && t->has_name;
 	c->has_value |= t->has_value;
 	if (t->path.len == 0)
 		return;

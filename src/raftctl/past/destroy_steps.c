@@ -14,7 +14,7 @@ void destroy_repeat_step(struct destroy_step *step)
 		struct reader r = reader_of(step->res.data, step->res.data_len);
 
 		if (op.kind != FS_OP_PAST_DRAIN && reader_left(&r) >= PAST_CURSOR_BYTES)
-			op.forget.cursor = past_cursor_get(&r);
+			op.destroy.cursor = past_cursor_get(&r);
 		while (op.kind == FS_OP_PAST_TRACE && past_trace_next(&r, &t))
 			step->on_trace(step, &t);
 		f->error = r.bad ? RFS_EPROTO : 0;
@@ -28,7 +28,7 @@ void destroy_run_step(struct destroy_step *step, enum past_records records,
 {
 	uint8_t part[8 * PAST_NUMBERS_MAX];
 
-	step->op.forget.records = records;
+	step->op.destroy.records = records;
 	if (numbers == NULL)
 		destroy_repeat_step(step);
 	for (size_t at = 0; numbers != NULL && at < numbers->n; at += PAST_NUMBERS_MAX) {
@@ -36,10 +36,10 @@ void destroy_run_step(struct destroy_step *step, enum past_records records,
 
 		for (size_t i = 0; i < n; i++)
 			put_le64(part + 8 * i, numbers->at[at + i]);
-		step->op.forget.numbers = part;
-		step->op.forget.numbers_len = (uint32_t)(8 * n);
+		step->op.destroy.numbers = part;
+		step->op.destroy.numbers_len = (uint32_t)(8 * n);
 		destroy_repeat_step(step);
 	}
-	step->op.forget.numbers = NULL;
-	step->op.forget.numbers_len = 0;
+	step->op.destroy.numbers = NULL;
+	step->op.destroy.numbers_len = 0;
 }

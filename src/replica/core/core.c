@@ -145,14 +145,14 @@ int core_open_store(struct core *c, struct rfs_err *err)
 	return rc;
 }
 
-int core_open_stand_in(struct core *c, struct rfs_err *err)
+int core_open_placeholder(struct core *c, struct rfs_err *err)
 {
 	struct store_opts opts = *c->store_opts;
 
 	rfs_check(c->raft == NULL && c->store_users == 0);
 	store_close(c->store);
 	c->store = NULL;
-	opts.is_stand_in = true;
+	opts.is_placeholder = true;
 	return c->shell.store_open(c->shell.ctx, &opts, &c->store, err);
 }
 

@@ -429,7 +429,7 @@ static bool has_to_free(const struct space *s)
 	struct store_freeing f;
 
 	store_get_freeing(store, &f);
-	return f.contents > 0 || f.trees > 0 || f.has_departing ||
+	return f.contents > 0 || f.trees > 0 || f.has_pending_unlinks ||
 	       (store_has_to_sort(store) && !is_tight(s)) ||
 	       (quiet && store_has_to_free(store, core_date_ns(s->core))) ||
 	       (is_tight(s) && store_lingering(store) > 0 && store_version(store) < FS_VERSION_0_2);

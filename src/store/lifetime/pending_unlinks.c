@@ -64,13 +64,14 @@ void store_pending_unlinks_add(struct store *s, uint64_t *inos, size_t n)
 	if (n == 0 || s->trial)
 		return;
 	qsort(inos, n, sizeof(*inos), compare_u64_items);
-	for (size_t at = 0; at < n; at += RECORD_DEPARTING_MAX) {
+	for (size_t at = 0; at < n; at += RECORD_PENDING_UNLINKS_MAX) {
 		const struct store_unlink_part *last =
 		        s->pending_unlinks->parts != NULL ? s->pending_unlinks->parts->prev : NULL;
 		const uint64_t part =
 		        last != NULL && last->index == s->pos.index ? last->part + 1 : 0;
-		const struct record_key k = record_key(RECORD_DEPARTING, s->pos.index, part);
-		const size_t count = n - at < RECORD_DEPARTING_MAX ? n - at : RECORD_DEPARTING_MAX;
+		const struct record_key k = record_key(RECORD_PENDING_UNLINKS, s->pos.index, part);
+		const size_t count =
+		        n - at < RECORD_PENDING_UNLINKS_MAX ? n - at : RECORD_PENDING_UNLINKS_MAX;
 
 		memcpy(add_part(s, s->pos.index, part, count)->inos, inos + at,
 		       count * sizeof(*inos));
@@ -125,7 +126,7 @@ void store_pending_unlinks_finish_some(struct store *s)
 	for (size_t i = 0; i < d->n; i++)
 		if (store_inode_read(s, d->inos[i], -1, &n) == 0)
 			store_pending_unlinks_settle(s, &n);
-	k = record_key(RECORD_DEPARTING, d->index, d->part);
+	k = record_key(RECORD_PENDING_UNLINKS, d->index, d->part);
 	store_state_del(s, &k);
 	remove_first_part(s);
 }
@@ -139,7 +140,7 @@ const char *store_pending_unlinks_load(struct store *s, const struct store_walk 
 	const char *bad;
 
 	(void)ctx;
-	if (n == 0 || n > RECORD_DEPARTING_MAX)
+	if (n == 0 || n > RECORD_PENDING_UNLINKS_MAX)
 		return "wrong length";
 	d = add_part(s, w->key.first, w->key.second, n);
 	bad = record_get_numbers(w->value, d->inos, n * sizeof(d->inos[0]));

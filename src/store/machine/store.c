@@ -97,7 +97,7 @@ static struct store *new_store(void)
 
 static bool is_engine_borrowed(const struct store *s)
 {
-	return s->opts.engine != NULL && !s->opts.is_stand_in;
+	return s->opts.engine != NULL && !s->opts.is_placeholder;
 }
 
 static int create_state(struct store *s)
@@ -154,7 +154,7 @@ static int load_tables(struct store *s)
 	        {RECORD_LOCK, store_lock_load},
 	        {RECORD_MEMBERSHIP, store_membership_load},
 	        {RECORD_ROSTER, store_roster_load},
-	        {RECORD_DEPARTING, store_pending_unlinks_load},
+	        {RECORD_PENDING_UNLINKS, store_pending_unlinks_load},
 	        {RECORD_STEADY, store_steady_load},
 	        {RECORD_ACCESS, store_zones_load},
 	        {RECORD_AUTHOR, store_author_load},
@@ -190,7 +190,7 @@ static int open_engine(struct store *s, const char *dir, struct rfs_err *err)
 {
 	int rc;
 
-	if (s->opts.is_stand_in) {
+	if (s->opts.is_placeholder) {
 		s->dir = s->opts.engine == NULL ? mem_strdup(dir) : NULL;
 		s->e = engine_empty_open();
 		return 0;
@@ -332,7 +332,7 @@ void store_get_freeing(const struct store *s, struct store_freeing *f)
 	*f = (struct store_freeing){
 	        .contents = s->contents->freeing.n,
 	        .trees = s->trees->aside.n,
-	        .has_departing = s->pending_unlinks->parts != NULL,
+	        .has_pending_unlinks = s->pending_unlinks->parts != NULL,
 	        .chunks = s->contents->freed_total,
 	        .chunks_most = s->contents->freed_most,
 	};

@@ -34,7 +34,7 @@ struct seen {
 
 	/* What the inode's own record (I) says. */
 	bool known; /* the record exists */
-	bool is_departing;
+	bool has_pending_unlink;
 	uint32_t xattrs, quota;
 	struct fs_attr attr;
 	uint64_t parent, entries, content, zone;
@@ -158,7 +158,7 @@ static const char *check_name_record(struct verify *v, const struct store_walk *
 static const char *check_owned_record(struct verify *v, const struct store_walk *w)
 {
 	if (!store_session_known(v->s, w->key.first) && w->key.second != 0 &&
-	    !seen_of(v, w->key.second)->is_departing)
+	    !seen_of(v, w->key.second)->has_pending_unlink)
 		return "this file belongs to a session that does not exist";
 	if (w->key.second != 0) {
 		v->owned_left--;
@@ -187,8 +187,8 @@ static const char *check_inode_record(struct verify *v, const struct store_walk 
 
 	if (bad != NULL)
 		return bad;
-	n->is_departing = store_pending_unlinks_correct(v->s, &r);
-	n->orphans += n->is_departing;
+	n->has_pending_unlink = store_pending_unlinks_correct(v->s, &r);
+	n->orphans += n->has_pending_unlink;
 	expect_derived_from_inode(v, &r);
 	n->known = true;
 	n->attr = r.attr;
@@ -384,7 +384,7 @@ static const char *check_linger_record(struct verify *v, const struct store_walk
 	return NULL;
 }
 
-static const char *check_departing_record(struct verify *v, const struct store_walk *w)
+static const char *check_pending_unlinks_record(struct verify *v, const struct store_walk *w)
 {
 	return v->s->pending_unlinks->parts != NULL && w->key.first <= v->s->m.applied.index
 	               ? NULL
@@ -505,7 +505,7 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	        [RECORD_OWNED] = check_owned_record,
 	        [RECORD_TTL] = check_derived_record,
 	        [RECORD_ORPHAN] = check_orphan_record,
-	        [RECORD_DEPARTING] = check_departing_record,
+	        [RECORD_PENDING_UNLINKS] = check_pending_unlinks_record,
 	        [RECORD_QUOTA] = check_quota_record,
 	        [RECORD_REPLY] = check_reply_record,
 	        [RECORD_SESSION] = check_session_record,

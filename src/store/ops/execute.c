@@ -64,7 +64,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_PAST_DROP: return store_op_past_drop(s, op, res);
 	case FS_OP_PAST_DRAIN: return store_op_past_drain(s, op, res);
 	case FS_OP_SCRUB: return store_op_scrub(s, op, res);
-	case FS_OP_PAST_FORGET:
+	case FS_OP_PAST_DESTROY:
 	case FS_OP_PAST_TRACE: return store_op_past_scan(s, op, res);
 	case FS_OP_RESTORE: return store_op_restore(s, op, res);
 	case FS_OP_PAST_COMPARE: return store_op_past_compare(s, op, res);

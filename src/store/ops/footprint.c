@@ -493,7 +493,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_PAST_UNNAME:
 	case FS_OP_PAST_DROP:
 	case FS_OP_PAST_DRAIN:
-	case FS_OP_PAST_FORGET:
+	case FS_OP_PAST_DESTROY:
 	case FS_OP_SCRUB:
 	/* These change nothing. */
 	case FS_OP_NONE:

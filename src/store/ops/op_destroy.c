@@ -1,4 +1,4 @@
-/* The operations with which `raftctl destroy` erases all old values of a file: PAST_TRACE, PAST_DRAIN, PAST_FORGET and
+/* The operations with which `raftctl destroy` erases all old values of a file: PAST_TRACE, PAST_DRAIN, PAST_DESTROY and
  * SCRUB (docs/internals/past.md, "Destroying"). */
 #include "op_fn.h"
 
@@ -36,7 +36,7 @@ int store_op_past_scan(struct store *s, const struct fs_op *op, struct fs_result
 
 static bool is_listed(const struct fs_op *op, uint64_t ino)
 {
-	struct reader r = reader_of(op->forget.numbers, op->forget.numbers_len);
+	struct reader r = reader_of(op->destroy.numbers, op->destroy.numbers_len);
 
 	while (reader_left(&r) > 0)
 		if (reader_u64(&r) == ino)
@@ -44,7 +44,7 @@ static bool is_listed(const struct fs_op *op, uint64_t ino)
 	return false;
 }
 
-/* Take the unlinked files in op->forget.numbers away from the sessions that still hold them open, so that they can be
+/* Take the unlinked files in op->destroy.numbers away from the sessions that still hold them open, so that they can be
  * freed. Returns how many other unlinked files are still held open. */
 static uint64_t take_orphans(struct store *s, const struct fs_op *op)
 {
@@ -72,11 +72,11 @@ static bool finish_removals(struct store *s)
 	return s->trees->aside.n == 0 && s->pending_unlinks->parts == NULL;
 }
 
-/* Free the removed files in op->forget.numbers, and delete the chunks that are queued for deletion. Returns false if
+/* Free the removed files in op->destroy.numbers, and delete the chunks that are queued for deletion. Returns false if
  * work is left, because one log entry may delete only a limited number of chunks. */
 static bool free_listed(struct store *s, const struct fs_op *op)
 {
-	struct reader r = reader_of(op->forget.numbers, op->forget.numbers_len);
+	struct reader r = reader_of(op->destroy.numbers, op->destroy.numbers_len);
 	const uint64_t freed_end = s->contents->freed + STORE_FREED_TRIMMED;
 
 	while (reader_left(&r) > 0 && s->contents->freed < freed_end && s->fail.code == 0)
@@ -97,7 +97,7 @@ int store_op_past_drain(struct store *s, const struct fs_op *op, struct fs_resul
 	orphans = take_orphans(s, op);
 	has_ended = free_listed(s, op) && has_ended;
 	buf_clear(&s->out);
-	buf_put_u64(&s->out, store_linger_count(s, op->forget.upto));
+	buf_put_u64(&s->out, store_linger_count(s, op->destroy.upto));
 	buf_put_u64(&s->out, orphans);
 	return return_progress(s, has_ended, res);
 }
@@ -117,8 +117,8 @@ static void order_scrub(struct store *s)
 
 int store_op_scrub(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	struct past_cursor next = {.first = op->forget.cursor.first,
-	                           .second = op->forget.cursor.second};
+	struct past_cursor next = {.first = op->destroy.cursor.first,
+	                           .second = op->destroy.cursor.second};
 	const int rc = store_replies_scrub(s, &next, s->limits.past_steps);
 
 	if (rc == 1)

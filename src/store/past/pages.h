@@ -13,14 +13,14 @@
 int store_past_changes(struct store *s, const struct fs_op *op);
 /* Estimate how much of the history's space each directory uses (FS_OP_PAST_USAGE). */
 int store_past_usage(struct store *s, const struct fs_op *op);
-/* Find (FS_OP_PAST_TRACE) or erase (FS_OP_PAST_FORGET) the old values of a file, for `raftctl destroy`. */
+/* Find (FS_OP_PAST_TRACE) or erase (FS_OP_PAST_DESTROY) the old values of a file, for `raftctl destroy`. */
 int store_past_scan(struct store *s, const struct fs_op *op);
 /* Find when a key has changed between two neighbouring history points (model/exact.h). This is FS_OP_PAST_FIND with
  * FS_F_RECURSIVE or FS_F_EACH. `before` is the newest point at or before the requested time. It may also be the last
  * change that is in no point yet (PAST_PENDING). */
 int store_past_gap(struct store *s, const struct fs_op *op, const struct record_point *before);
 
-/* Whether the client has sent a valid list of inode or content numbers in op->forget.numbers: at most PAST_NUMBERS_MAX
+/* Whether the client has sent a valid list of inode or content numbers in op->destroy.numbers: at most PAST_NUMBERS_MAX
  * of them, in ascending order. */
 bool store_numbers_are_valid(const struct fs_op *op);
 

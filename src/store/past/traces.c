@@ -1,4 +1,4 @@
-/* The scans of `raftctl destroy`. PAST_TRACE finds the records that may contain the values of a key. PAST_FORGET
+/* The scans of `raftctl destroy`. PAST_TRACE finds the records that may contain the values of a key. PAST_DESTROY
  * removes these values from the before-images, the old values that the history keeps.
  *
  * Both operations visit records in the order of their keys, page by page. Between two pages, dropping a history point
@@ -122,13 +122,13 @@ static bool scan_records(struct scan *sc, struct record_key range, uint64_t firs
 	return true;
 }
 
-/* Visit the records of the inodes or file contents that op->forget.numbers lists, or all records if the list is empty.
+/* Visit the records of the inodes or file contents that op->destroy.numbers lists, or all records if the list is empty.
  * A seek costs as much as reading dozens of records. So numbers that differ only in their last byte are read with one
  * database iterator. */
 static bool scan_numbers(struct scan *sc)
 {
 	const enum record_kind kind = sc->is_old ? store_image_kind(sc->kind) : sc->kind;
-	struct reader r = reader_of(sc->op->forget.numbers, sc->op->forget.numbers_len);
+	struct reader r = reader_of(sc->op->destroy.numbers, sc->op->destroy.numbers_len);
 
 	if (reader_left(&r) == 0)
 		return scan_records(sc, record_prefix(kind), sc->next.first, UINT64_MAX);
@@ -136,7 +136,7 @@ static bool scan_numbers(struct scan *sc)
 		const uint64_t number = reader_u64(&r);
 		struct record_key range = record_prefix_of(kind, number);
 
-		if (sc->op->forget.numbers_len > sizeof(number))
+		if (sc->op->destroy.numbers_len > sizeof(number))
 			range.len--;
 		if (number >= sc->next.first && !scan_records(sc, range, number, number))
 			return false;
@@ -146,7 +146,7 @@ static bool scan_numbers(struct scan *sc)
 
 bool store_numbers_are_valid(const struct fs_op *op)
 {
-	struct reader r = reader_of(op->forget.numbers, op->forget.numbers_len);
+	struct reader r = reader_of(op->destroy.numbers, op->destroy.numbers_len);
 
 	if (reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > PAST_NUMBERS_MAX)
 		return false;
@@ -171,11 +171,11 @@ static int run_scan(struct scan *sc)
 	        [PAST_OLD_XATTRS] = {RECORD_XATTRS, true},
 	        [PAST_OLD_CHUNKS] = {RECORD_CHUNK, true},
 	};
-	const enum past_records records = sc->op->forget.records;
+	const enum past_records records = sc->op->destroy.records;
 	struct store *s = sc->s;
 	bool has_ended;
 
-	sc->next = sc->op->forget.cursor;
+	sc->next = sc->op->destroy.cursor;
 	if (records < PAST_ENTRIES || records > PAST_OLD_CHUNKS ||
 	    !store_numbers_are_valid(sc->op) || sc->next.point > PAST_CURSOR_MAX ||
 	    sc->next.first > PAST_CURSOR_MAX)
@@ -183,9 +183,9 @@ static int run_scan(struct scan *sc)
 	sc->kind = kinds[records].kind;
 	sc->is_old = kinds[records].is_old;
 	sc->last = UINT64_MAX;
-	if (sc->kind == RECORD_DENTRY && sc->op->forget.numbers_len > 0 &&
-	    sc->op->forget.name.len > 0) {
-		sc->second = store_dir_cookie(s, sc->op->forget.name);
+	if (sc->kind == RECORD_DENTRY && sc->op->destroy.numbers_len > 0 &&
+	    sc->op->destroy.name.len > 0) {
+		sc->second = store_dir_cookie(s, sc->op->destroy.name);
 		sc->last = sc->second + STORE_DENTRY_ORDINALS - 1;
 	}
 	buf_clear(&s->out);
@@ -208,7 +208,7 @@ static struct fs_str find_path(struct scan *sc, const struct record_key_parts *k
 	struct past_tree *t = &sc->tree;
 	struct record_dentry d;
 
-	if (sc->op->forget.numbers_len == 0 || at.dir == 0)
+	if (sc->op->destroy.numbers_len == 0 || at.dir == 0)
 		return FS_STR("");
 	sc->steps += 8;
 	if (t->s == NULL || t->point != point) {
@@ -229,7 +229,7 @@ static struct fs_str find_path(struct scan *sc, const struct record_key_parts *k
 
 static void trace_entry(struct scan *sc, const struct record_image *image)
 {
-	const struct fs_str name = sc->op->forget.name;
+	const struct fs_str name = sc->op->destroy.name;
 	struct record_dentry d;
 
 	if (record_get_dentry(image->value, &d) != NULL || d.ino == 0 ||
@@ -280,7 +280,7 @@ static void trace_record(struct scan *sc, const struct record_key_parts *key,
 	past_trace_put(&sc->s->out, &t);
 }
 
-/* ---- PAST_FORGET: erases old values from the history ---- */
+/* ---- PAST_DESTROY: erases old values from the history ---- */
 
 /* Erase the file contents from one old value in the history. An old inode keeps its attributes, such as the size, the
  * times and the author. */
@@ -291,7 +291,7 @@ static void destroy_image(struct scan *sc, const struct record_key_parts *key,
 	const size_t i = store_points_before(s, key->third);
 	size_t head = 0;
 
-	if (image->state == IMAGE_DESTROYED || image->first_change > sc->op->forget.upto)
+	if (image->state == IMAGE_DESTROYED || image->first_change > sc->op->destroy.upto)
 		return;
 	if (i == s->points->n || s->points->at[i].stamp.index != key->third ||
 	    (sc->kind == RECORD_INODE &&
@@ -310,14 +310,14 @@ static void destroy_image(struct scan *sc, const struct record_key_parts *key,
 
 int store_past_scan(struct store *s, const struct fs_op *op)
 {
-	const enum past_records records = op->forget.records;
-	const bool destroys = op->kind == FS_OP_PAST_FORGET;
+	const enum past_records records = op->destroy.records;
+	const bool destroys = op->kind == FS_OP_PAST_DESTROY;
 	struct scan sc = {s, op, .visit = destroys ? destroy_image : trace_record,
 	                  .steps_max =
 	                          destroys ? s->limits.past_steps : s->limits.read_budget / 2 + 1};
 	int rc;
 
-	if (destroys && (op->forget.numbers_len == 0 ||
+	if (destroys && (op->destroy.numbers_len == 0 ||
 	                 (records != PAST_OLD_INODES && records != PAST_OLD_XATTRS &&
 	                  records != PAST_OLD_CHUNKS)))
 		return -EINVAL;

@@ -43,7 +43,7 @@ enum record_kind {
 	RECORD_META = 'M',
 	RECORD_NAME = 'N',
 	RECORD_ORPHAN = 'O',
-	RECORD_DEPARTING = 'P',
+	RECORD_PENDING_UNLINKS = 'P',
 	RECORD_QUOTA = 'Q',
 	RECORD_REPLY = 'R',
 	RECORD_SESSION = 'S',
@@ -254,8 +254,8 @@ struct record_linger {
 	uint64_t bytes;   /* size of the file at that time */
 };
 
-/* Record P: up to this many inode numbers of departing files (pending_unlinks.c). */
-#define RECORD_DEPARTING_MAX 512u
+/* Record P: up to this many inode numbers of files that await their unlink (pending_unlinks.c). */
+#define RECORD_PENDING_UNLINKS_MAX 512u
 
 /* Record F: file chunks that no file uses any more and that must still be deleted. */
 struct record_freeing {

@@ -245,7 +245,7 @@ void nameless_find(struct nameless *nl)
 			              visit_removed_name);
 	visit_records(nl, record_prefix(RECORD_LINGER), visit_lingering);
 	visit_records(nl, record_prefix(RECORD_ORPHAN), visit_lingering);
-	visit_records(nl, record_prefix(RECORD_DEPARTING), visit_pending_unlinks);
+	visit_records(nl, record_prefix(RECORD_PENDING_UNLINKS), visit_pending_unlinks);
 	select_inodes(nl);
 	visit_records(nl, record_prefix(RECORD_FREEING), visit_freeing);
 	sort_ranges(&nl->contents);

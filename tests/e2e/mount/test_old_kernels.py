@@ -118,12 +118,12 @@ def test_a_crash_during_lookups_leaves_inner_mounts_and_working_directories(env)
             wait_for(lambda: sent_lookups() >= before + 2, 20, "both lookups to reach raftfs")
             mount.proc.signal(signal.SIGKILL)
             c.resume(1)
-            stand_in = wait_for(served_by, 30, "the next raftfs")
+            interim = wait_for(served_by, 30, "the next raftfs")
             try:
                 equal([call.result(slow(20)) for call in calls], ["ok", "ok"], "the calls that were looking up their paths")
                 equal((os.listdir(inner), os.readlink(f"/proc/{service.pid}/cwd")), (["data"], str(home)), "the inner mount, and the cwd")
             finally:
-                os.kill(stand_in, signal.SIGINT)
+                os.kill(interim, signal.SIGINT)
 
 
 def test_pread_is_current_if_proc_hides_the_caller(env, shared):

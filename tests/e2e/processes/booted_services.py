@@ -44,9 +44,9 @@ def test_restarts_kills_and_freezes_leave_systemd_and_the_mount_answering(env):
             machine.check_users(has_lock=n < 3)
         machine.must("systemctl stop busy")
         check_path_unit(cluster, machine, "red")
-        stand_ins = machine.must(f"journalctl -u {UNIT}").count("starting a stand-in")
-        env.note(f"{ROUNDS} rounds, {stand_ins} of them with a stand-in")
-        check(stand_ins > 0, "systemd has never waited for the mount, so this test shows nothing")
+        interims = machine.must(f"journalctl -u {UNIT}").count("starting an interim raftfs")
+        env.note(f"{ROUNDS} rounds, {interims} of them with an interim raftfs")
+        check(interims > 0, "systemd has never waited for the mount, so this test shows nothing")
 
 
 def upgrade_with(env, version, way):

@@ -51,23 +51,23 @@ def service(env, options="", **variables):
         equal(mounts_at(m.path), 0, "mounts after a stop")
 
 
-def test_restarts_keep_locks_with_and_without_a_stand_in(env):
+def test_restarts_keep_locks_with_and_without_an_interim_raftfs(env):
     with service(env) as m, open(m / "flag") as held:
         fcntl.flock(held, fcntl.LOCK_EX)
         reader = flag_reader(m.path)
-        for needs_stand_in in (False, True):
+        for needs_interim in (False, True):
             standby = standby_of(m.proc.pid)
             os.kill(standby, signal.SIGTERM)  # `systemctl kill` sends it to both
             m.proc.terminate()
-            if needs_stand_in:
-                stand_in = raftfs_of(m)
+            if needs_interim:
+                interim = raftfs_of(m)
             m.start()
             equal((raftfs_of(m), is_locked(m / "flag"), mounts_at(m.path)), (m.proc.pid, True, 1), "server, lock and mounts")
-        wait_for(lambda: has_ended(stand_in), 5, "the stand-in to end")
+        wait_for(lambda: has_ended(interim), 5, "the interim raftfs to end")
         equal((held.read(), reader.finish()), ("on", set()), "the open file, and what the reader has seen")
 
 
-def test_a_stand_in_follows_a_crash_and_a_hang_while_the_manager_reads_no_message(env):
+def test_an_interim_raftfs_follows_a_crash_and_a_hang_while_the_manager_reads_no_message(env):
     name = f"raftfs-e2e-{os.getpid()}"
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind("\0" + name)
@@ -88,10 +88,10 @@ def test_a_stand_in_follows_a_crash_and_a_hang_while_the_manager_reads_no_messag
                 standby_of(pid)
                 os.kill(pid, number)
                 wait_for(lambda: has_ended(pid), 10, "raftfs to be killed")
-            check(raftfs_of(m) != pid, "no stand-in serves the mount")
+            check(raftfs_of(m) != pid, "no interim raftfs serves the mount")
             m.start()
             equal(([r.finish() - CRASH_ERRORS for r in readers], mounts_at(m.path)), ([set()] * 3, 1), "what readers have seen, and mounts")
-            equal(m.proc.said().count("has died;"), 2, "crashes, which a stand-in would otherwise hide")
+            equal(m.proc.said().count("has died;"), 2, "crashes, which an interim raftfs would otherwise hide")
             container.proc.kill()
 
 
@@ -139,7 +139,7 @@ def test_a_reload_replaces_the_standby_and_keeps_the_watchdog(env):
         pid = raftfs_of(m)
         os.kill(pid, signal.SIGSTOP)
         wait_for(lambda: has_ended(pid), 10, "raftfs to be killed")
-        check(raftfs_of(m) != pid, "no stand-in serves the mount")
+        check(raftfs_of(m) != pid, "no interim raftfs serves the mount")
 
 
 def test_the_notifier_dies_with_raftfs(env):
@@ -166,23 +166,23 @@ def test_watchers_learn_of_the_changes_during_a_crash(env):
             wait_for(lambda: {("CREATE", "meanwhile"), ("CLOSE_WRITE", "meanwhile")} <= set(watch.read()), 10, "the events")
 
 
-def test_a_stand_in_never_mounts(env):
+def test_an_interim_raftfs_never_mounts(env):
     with service(env) as m:
         standby = standby_of(m.proc.pid)
         m.proc.signal(signal.SIGSTOP)
         detach(m.path)
         m.proc.kill()
-        wait_for(lambda: has_ended(standby), 10, "the stand-in to end")
+        wait_for(lambda: has_ended(standby), 10, "the interim raftfs to end")
         equal(mounts_at(m.path), 0, "mounts")
         m.start()
 
 
 @limit(90)
-def test_a_stand_in_gives_up(env):
+def test_an_interim_raftfs_gives_up(env):
     if not FULL:
         raise Skipped("it waits for 30 s; set E2E_FULL=1")
     with service(env) as m:
         m.proc.kill()
-        check(raftfs_of(m) != m.proc.pid, "no stand-in serves the mount")
+        check(raftfs_of(m) != m.proc.pid, "no interim raftfs serves the mount")
         wait_for(lambda: errno_of(os.listdir, m.path) == "ENOTCONN", 40, "calls to fail", every=0.2)
         m.start()
