@@ -26,8 +26,8 @@ static bool is_lookup(const struct journal_slot *s)
 	       s->head.len <= sizeof(*s);
 }
 
-/* Call this after a request was read into the slot j->next. A lookup must be kept, so advance to a slot whose request
- * has been answered. Any other request stays in place, and the next request overwrites it. */
+/* Call this after a request was read into the slot j->next. If it is a lookup, keep it: advance j->next to a slot whose
+ * request has been answered. Otherwise j->next stays, so the next request overwrites the slot. */
 static void choose_next_slot(struct crash_journal *j, const struct mount *m)
 {
 	if (!is_lookup(&j->slots[j->next]))

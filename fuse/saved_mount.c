@@ -139,8 +139,8 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 		return rfs_err_set(err, -EINVAL, "the options of the mount cannot be read");
 	if (differ(old[FIXED_CLUSTER], text_value(cluster)))
 		return rfs_err_set(err, -EINVAL, "the name of the cluster" NEEDS_NEW_MOUNT);
-	/* Accept a change of -o idmap or noidmap, unless the new option contradicts what was agreed with the kernel
-	 * when the directory was mounted. */
+	/* s->idmap is what the kernel agreed to at mount time. Accept any -o idmap or noidmap that does not contradict
+	 * it. */
 	if (o->idmap != (s->idmap ? IDMAP_OFF : IDMAP_ON))
 		old[FIXED_IDMAP].number = o->idmap;
 	for (const struct option_row *row = option_rows; row->words != NULL; row++)

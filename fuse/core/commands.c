@@ -67,7 +67,7 @@ static uint32_t new_number(struct mount *m)
 
 enum mark {
 	MARK_WRITTEN, /* the command has written and closed this inode */
-	MARK_LASTING, /* the same, and the inode is not a temporary file */
+	MARK_LASTING, /* like MARK_WRITTEN, but never for a temporary file */
 	/* The command has written a file under this name, such as f.tmp, and has then renamed it to f. */
 	MARK_TEMP_NAME,
 };
@@ -153,8 +153,8 @@ static bool go_to_program_of_helper(const struct mount *m, struct process *p)
 	return true;
 }
 
-/* If the process `p` is a forked worker, replace it by the ancestor that it works for. Reading the details of an
- * ancestor in /proc could block. So this checks them only for `p`, and accepts an ancestor if it has the same name. */
+/* If the process `p` is a forked worker, replace it by the ancestor that it works for. is_worker() could block in /proc
+ * for an ancestor, so it is called only for `p`. An ancestor counts as the same program if it has the same name. */
 static void go_to_program_of_worker(struct mount *m, struct process *p)
 {
 	struct process up = *p;
@@ -233,8 +233,8 @@ static bool has_named_mark(const struct mount *m, uint32_t command, enum mark ma
 	return has_mark(m, command, mark, inode_number_of(&m->inodes, dir, name));
 }
 
-/* Whether `op` begins to replace a file that was already written in this command (group of changes). A text editor
- * begins before the actual replacement: it first creates f.tmp, or renames f to f~. */
+/* Whether `op` begins to replace a file that was already written in this command (group of changes). The first step of
+ * an editor that saves f also counts: creating f.tmp, or renaming f to f~. */
 static bool begins_second_version(const struct mount *m, uint32_t command, const struct fs_op *op)
 {
 	if (op->kind == FS_OP_MKNOD)
@@ -361,8 +361,8 @@ static struct file *find_written_file(const struct request *r, uint64_t owner)
 	return NULL;
 }
 
-/* Record that the file was written and closed, so that writing it again begins a new command in `raftctl log`. The time
- * of the last write also counts as activity, so a download that has stalled in the middle stays one command. */
+/* Record that the file was written and closed, so that writing it again begins a new command in `raftctl log`. Also
+ * extend the command up to the file's last write, so that a download that stalled in the middle stays one command. */
 void commands_note_release(struct mount *m, const struct file *f)
 {
 	const struct file_command *fc = &f->command;
@@ -404,8 +404,8 @@ void commands_note_start(struct request *r)
 	r->extends_command = c != NULL && mount_now_ms(r->mount) - c->last_ms < PAUSE_MS;
 }
 
-/* A pause between two changes of a program begins a new command in `raftctl log`, even if the program reads meanwhile.
- * But if the read `r` has waited long for the cluster, subtract that time from the pause. */
+/* When a program makes no change for PAUSE_MS, its next change begins a new command in `raftctl log`. A slow cluster
+ * must not cause that. So if the read `r` has waited long, do not count that time as a part of the pause. */
 static void discount_stall(const struct request *r)
 {
 	struct mount *m = r->mount;

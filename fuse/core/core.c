@@ -65,7 +65,7 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                    .gid = s->gid,
 	                    .in_use = {.id = s->id},
 	                    .kernel_cache = {.tick_ms = s->tick_ms},
-	                    /* Begin at random, to avoid the file handles of a crashed raftfs. */
+	                    /* Random: the kernel may still use handles of a crashed raftfs. */
 	                    .last_handle = s->id >> 1,
 	                    .kernel_drops_names = s->kernel_drops_names};
 	m->view.root = s->root;

@@ -72,7 +72,7 @@ static struct event_dir *find_or_add_dir(struct event_list *l, struct event_dir 
 	return d;
 }
 
-/* Returns the directory that contains the last name of `path`. */
+/* Add the directories of `path` to the tree, and return the deepest. For a/b/c, that is a/b. */
 static struct event_dir *add_dirs_of(struct event_list *l, struct fs_str path)
 {
 	struct event_dir *d = l->root;

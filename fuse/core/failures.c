@@ -74,8 +74,8 @@ static bool must_report(const struct request *r, int code)
 	/* A RELEASE that finds no inode is no failure, because its purpose was to free the inode. */
 	if (r->args.op.kind == FS_OP_RELEASE && code == -ENOENT)
 		return false;
-	/* It is no failure if a file that should vanish with this session is already removed, or now belongs to another
-	 * session. */
+	/* The mount tried to remove a file that its session owns (owned.h). That is no failure if the file is already
+	 * gone, or now belongs to another session. */
 	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
 		return false;
 	if (r->args.op.at != 0 && last_error_is_for_past(code))
@@ -100,8 +100,8 @@ void failures_note_end(const struct request *r, const struct fs_result *res)
 		return;
 	has_reason = res->err == -EACCES && res->data_len > 0 &&
 	             access_refusal_get(res->data, res->data_len, &why);
-	/* Do not report an EACCES that only comes from a truncation for which `r` has waited. The truncation's own
-	 * report names the missing right, and must not be overwritten. */
+	/* `r` may have inherited its EACCES from a truncation for which it waited. Keep the truncation's report in that
+	 * case, because only that one names the missing right. */
 	if (res->err != -EACCES || !r->has_failed_with_truncation)
 		report_failure(r, name_of_operation(r), res->err, has_reason ? &why : NULL, NULL);
 }

@@ -119,8 +119,8 @@ void going_back_begin(struct mount *m, uint64_t index)
 	kernel_cache_drop(m, OBJECT_ALL);
 	remove_pages(m);
 	kernel_inodes_lose_all(&m->kernel_inodes);
-	/* The mount's own requests must fail too. Mark them directly, because the kernel may have forgotten their
-	 * inodes, which the call above has then not marked. */
+	/* The requests that the mount has started itself must fail too. The call above marks only inodes that the
+	 * kernel holds, and such a request may concern another inode. So mark the requests directly. */
 	for (struct request *r = m->requests; r != NULL; r = r->next)
 		r->is_lost = r->own;
 	memset(m->lookups, 0, sizeof(m->lookups));

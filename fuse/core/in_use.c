@@ -58,8 +58,8 @@ void in_use_report(struct mount *m)
 /* ---- opening a removed file ---- */
 
 /* As on a local disk, a removed file can still be opened through a bind mount, or through /proc/PID/fd of an O_PATH
- * descriptor. It cannot be opened with open_by_handle_at(2). Nor can it be opened by its name, which the thread may
- * have looked up just before the mount removed the file (owned.h). */
+ * descriptor. It cannot be opened with open_by_handle_at(2), or by name. An open by name gets here if the thread's
+ * lookup came just before the mount removed the file (owned.h). */
 bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr)
 {
 	struct last_lookup *last = &m->lookups[(unsigned)tid % MOUNT_LOOKUPS];

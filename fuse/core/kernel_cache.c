@@ -12,8 +12,8 @@
 #include "../../src/model/object.h"
 
 #define CHECK_EVERY_MS 2u
-/* The mount waits at most this long for a thread to process a reply that lets the kernel cache something. The leader
- * does not wait longer for the mount to confirm a revocation either. */
+/* The mount waits at most this long for a thread to process a reply that lets the kernel cache something. A longer wait
+ * would be useless, because the leader has stopped waiting for the mount's confirmation by then. */
 #define REPLY_AGE_MS_MAX 1200u
 /* The kernel may cache the name of a directory only after this many lookups in quick succession, during which the
  * directory has not changed. Caching rarely used names is not worth it, because a rename or removal must wait until the
@@ -152,10 +152,11 @@ static bool includes(uint64_t dropped, uint64_t object)
 	return object != 0 && (dropped == object || dropped == OBJECT_ALL);
 }
 
-/* Invalidate `object` (an inode or a name) in a reply that the calling thread may not have processed yet. If the kernel
- * already has the inode, it is enough to expire its attributes, because the kernel then ignores earlier replies. But
- * the kernel may create the inode only when the thread processes the reply. In that case, and for a name, the mount
- * must wait until the reply's timeout has passed. */
+/* The reply `t` lets the kernel cache `object` (an inode or a name), but its thread may not have processed it yet. Make
+ * sure that the kernel stops using `object` before the mount confirms the revocation:
+ *   - If the kernel already has the inode, expire its attributes. The kernel then ignores those of earlier replies.
+ *   - For a name, or an inode that the kernel will only create from this reply, there is nothing to expire. Delay the
+ *     confirmation until the reply's timeout has passed. */
 static void drop_from_reply(struct mount *m, struct timed_reply *t, uint64_t object)
 {
 	if (includes(object, t->inode) && expire_attributes(m, t->inode))
@@ -237,9 +238,9 @@ static bool may_move_directory(const struct mount *m, uint64_t now_ms)
 	return now_ms < m->kernel_cache.moved_until_ms;
 }
 
-/* The kernel may cache only names of directories. With -o notify it may cache none, because the helper process that
- * raises inotify events needs each of its lookups to reach the mount. Nor may the kernel cache a directory that the
- * mount's certificate may not list, because opendir(3) relies on the lookup to find that out. */
+/* Whether the kernel may cache the name that `r` has looked up. It may cache only names of directories, except:
+ *   - With -o notify. Each lookup of the helper process that raises inotify events must reach the mount.
+ *   - If the mount's certificate may not list the directory. op_opendir() learns that from the preceding lookup. */
 static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
 {
 	return r->args.op.kind == FS_OP_LOOKUP && S_ISDIR(attr->mode) &&
@@ -260,9 +261,11 @@ static bool has_varying_size(struct mount *m, uint64_t ino)
 	return false;
 }
 
-/* With -o acl, the kernel may cache no attributes, because it would then also keep an access control list that it has
- * read earlier. Nor may it cache those of a file that the mount's certificate may not write, because the mount can
- * refuse access(2) only by failing its GETATTR. */
+/* Whether the kernel may cache these attributes. With -o acl it never may, because it would also keep an access control
+ * list that it has read earlier.
+ *
+ * A file that the mount's certificate may not write is not cached either. The kernel answers access(2) itself, so the
+ * mount can refuse W_OK only by failing the GETATTR that comes first. */
 static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 {
 	const struct mount_options *o = m->options;

@@ -78,8 +78,8 @@ void kernel_inodes_lose_all(struct kernel_inodes *t)
 }
 
 /* After the cluster has gone back to an older state, a directory that still exists keeps the number under which the
- * kernel knows it. All other inodes get the count of such events in their ALIAS_BITS, so that they differ from the
- * inodes that the kernel got before. */
+ * kernel knows it. Any other inode gets t->n_losses in its ALIAS_BITS, so that its number differs from those that the
+ * kernel got before. */
 uint64_t kernel_inodes_number(const struct kernel_inodes *t, uint64_t ino)
 {
 	if (ino <= FS_ROOT_INO)

@@ -2,8 +2,10 @@
  * stores them as files in a hidden directory, the *key table* (src/model/key_table.h).
  *
  * .raft/keys itself is virtual, so it exists before the key table does, and belongs to the user of this mount. The
- * files in it are ordinary inodes. Only root and the user of raftfs may enter it, because the mode of a directory a
- * does not protect a key a/b that is stored here. With -o subdir=, it shows only the keys below that directory. */
+ * files in it are ordinary inodes. With -o subdir=, it shows only the keys below that directory.
+ *
+ * Only root and the user of raftfs may enter .raft/keys. Other users could bypass permissions there: if the key
+ * `app/db` is stored here, the mode of the directory `app` does not protect it. */
 #ifndef RFS_FUSE_KEYS_DIR_H
 #define RFS_FUSE_KEYS_DIR_H
 

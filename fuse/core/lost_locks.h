@@ -6,8 +6,8 @@
 
 void lost_locks_note_grant(const struct request *r, struct held_lock *l);
 /* Call this when a program releases `l`. If no leader has answered for a whole session timeout, the lock may have
- * expired while the program relied on it, and this reports that. It is the last chance, because the mount forgets a
- * released lock. */
+ * expired while the program relied on it. This function then reports a possible loss. The report cannot wait for the
+ * leader, because the mount forgets a released lock. */
 void lost_locks_note_release(struct mount *m, struct held_lock *l);
 /* Report the loss of `l`, unless that was done before. */
 void lost_locks_report(struct mount *m, struct held_lock *l);

@@ -12,8 +12,8 @@ static bool needs_reply(uint32_t opcode)
 	return opcode != FUSE_FORGET && opcode != FUSE_BATCH_FORGET && opcode != FUSE_INTERRUPT;
 }
 
-/* Whether the kernel may send such a request in the background, long after the thread that it names has caused it. The
- * request then does not prove that this thread has processed its previous reply. */
+/* Whether the kernel may send such a request in the background. The thread in the request's header may have caused it
+ * long ago. So the request does not prove that this thread has processed its latest reply. */
 static bool may_be_delayed(uint32_t opcode)
 {
 	return opcode == FUSE_READ || opcode == FUSE_WRITE || opcode == FUSE_RELEASE ||

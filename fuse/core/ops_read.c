@@ -104,10 +104,11 @@ static const struct held_lock *find_lock_of_bytes(const struct inode *i)
 	return l;
 }
 
-/* Handle the result of FS_OP_LOCK_MAP, which asks the nodes to let this host map a locked file. If they refuse, failing
- * the read of the page would give the program SIGBUS. So fail it only if the program has waited for its lock, as LMDB
- * does, which takes no further lock that could fail instead. SQLite never waits. It gets the page, and then ENOLCK from
- * its next lock, before it changes anything. */
+/* Handle the result of FS_OP_LOCK_MAP, which asks the nodes to let this host map a locked file. If they refuse, the
+ * program must be stopped. A failed read of a page causes SIGBUS, so the mount avoids that where it can:
+ *   - A program with non-blocking locks, such as SQLite, gets the page. Its next lock fails with ENOLCK, before it
+ *     changes anything.
+ *   - For a program with a blocking lock, such as LMDB, the read fails. LMDB takes no further lock that could fail. */
 static void mapped_done(struct request *r, const struct fs_result *res)
 {
 	const struct held_lock *l = find_lock_of_bytes(r->inode);

@@ -80,8 +80,9 @@ static void try_later(struct request *r)
 		request_start(r->mount, request_take(r), &a);
 }
 
-/* If there is no quorum, a blocking lock request keeps waiting, as it does for ordinary locks. But it fails if the
- * mount already serves stale reads, because the error then means that the local data could not answer either. */
+/* A blocking lock request keeps waiting after RFS_ENOQUORUM, as it does for ordinary locks. The exception is a mount
+ * that serves stale reads. There the error means that this host's own copy cannot answer either, so the request
+ * fails. */
 static void handle_error(struct request *r, int code)
 {
 	if (code == RFS_ENOQUORUM && waits(r) && !r->mount->stale)
@@ -92,8 +93,8 @@ static void handle_error(struct request *r, int code)
 
 /* ---- step 2: check that the file has not changed ---- */
 
-/* Whether the file has not changed since LOCK_TEST found it unlocked. A stale read may come from data that is older
- * than that test, so it must also show a log index at least as new. */
+/* Whether the file has not changed since LOCK_TEST found it unlocked. A stale read may return data from before that
+ * test. So a stale result counts only if its log index is at least that of the test. */
 static bool is_unchanged_since_test(const struct request *r, const struct fs_result *file)
 {
 	return file->attr.version <= r->args.lock.free_index &&
@@ -145,8 +146,9 @@ static void read_file(struct request *r, uint64_t free_index)
 /* Whether the shared lock may be granted although a writer holds the lock `blocker`. The reader then gets the version
  * of the file from before that lock. The writer has held locks on the file since log index `since`; 0 means unknown.
  *
- * This is allowed if the writer came after this request, because writers that pass the lock to each other would starve
- * the reader. It is also allowed in an outage, because no lock is released then. */
+ * The request must be a blocking one, and `blocker` must cover its whole range. It may then pass in two cases:
+ *   - The writer came after this request. Writers that pass the lock to each other would otherwise starve the reader.
+ *   - The cluster has no quorum, so the writer cannot release its lock. */
 static bool may_pass(const struct request *r, const struct fs_lock *blocker, uint64_t since)
 {
 	const struct request_args *a = &r->args;

@@ -203,8 +203,8 @@ static bool show_locked_version(const struct optimistic_lock *l, const struct fs
 	res->attr.version = l->version;
 	res->attr.size = l->size;
 	res->attr.mtime_ns = l->mtime_ns;
-	/* A GETATTR cannot show the size of the locked version if that differs and the kernel has pages of the file.
-	 * The kernel would cut the mappings of all processes at that size. */
+	/* If the kernel has pages of the file, a GETATTR must not report another size than the current one. The kernel
+	 * would cut the mappings of all processes at that size. */
 	if (op->kind == FS_OP_GETATTR)
 		return has_same_size || pages == NULL || !pages->was_read;
 	if (op->kind != FS_OP_READ || l->bytes || l->copy.len != l->size)

@@ -321,8 +321,9 @@ void pages_note_written(const struct mount *m, struct inode *i, const struct fs_
 	rfs_check(p != NULL && res->err == 0);
 	if (p->version == res->value)
 		p->version = res->attr.version;
-	/* A page was dirtied again during the removal, so the kernel has kept it. Version 1 makes the next check treat
-	 * it as outdated. */
+	/* Version 0 says that the kernel has no pages, yet it has just written one back. A program dirtied that page
+	 * during the removal, so the kernel kept it. Record the oldest version, 1, so that the next poll removes the
+	 * page. */
 	else if (p->version == 0 && m->pages.removing != i->ino)
 		p->version = 1;
 }

@@ -21,17 +21,18 @@ void pages_start(struct mount *m);
 /* Poll the files that are due, and remove outdated pages. Call this when MOUNT_TIMER_PAGES expires. */
 void pages_check(struct mount *m);
 /* Call this when the client has dropped an inode or a name from its cache (client_on_drop()). `is_revoked` means that
- * another host's change waits until this mount has confirmed that. */
+ * another host's change waits until this mount has confirmed the drop to the leader. */
 void pages_note_dropped(struct mount *m, uint64_t object, bool is_revoked);
 /* Call this when the removal that mount_kernel.remove_pages() has started is finished. */
 void pages_note_removed(struct mount *m);
 
 /* Make the kernel believe that the file has at least `size` bytes. */
 void pages_tell_size(struct mount *m, struct inode *i, uint64_t size);
-/* Call this before the reply to a GETATTR. If the file has grown, this sends the new size to the kernel in a message of
- * its own, because the kernel ignores the size in the reply if pages are removed meanwhile. Returns false, and sends
- * nothing, while the kernel still has outdated pages: with a larger size, it would show the zeros at their end as
- * data. */
+/* Call this before the reply to a GETATTR. If the file has grown, this sends the new size to the kernel separately. The
+ * size in the reply is not enough, because the kernel ignores it if pages are removed meanwhile.
+ *
+ * Returns false, and sends nothing, while the kernel still has outdated pages. The last of them is padded with zeros,
+ * which a larger size would expose as data. */
 bool pages_try_growing(struct mount *m, struct inode *i, const struct fs_attr *attr);
 /* Returns the flags for a READ that fills the kernel's page cache: FS_F_LEASED, if the cluster supports it. */
 uint32_t pages_read_flags(const struct mount *m);

@@ -67,8 +67,8 @@ static void continue_with(struct request *r, struct fs_op op, request_done done)
 	request_start(r->mount, request_take(r), &next);
 }
 
-/* Returns `op`, or a STATFS instead if the cluster seems too old to have a history. An old node does not know `op`. But
- * the client may just not have learned the cluster's protocol version yet, and the reply to the STATFS shows it. */
+/* Returns `op` if the cluster is known to have a history. Otherwise the cluster is too old for `op`, or the client has
+ * not learned its protocol version yet. Returns a STATFS then, whose reply carries that version. */
 static struct fs_op first_op(const struct mount *m, struct fs_op op)
 {
 	return client_protocol_version(m->client) >= FS_VERSION_0_2
@@ -154,8 +154,8 @@ static uint64_t base_of(const struct mount *m, uint64_t point, const char *name)
 }
 
 /* Continue a lookup in .raft/history with the history point that the cluster has found. The name may mean a moment
- * between two kept points. The lookup succeeds anyway, because it cannot know which files the caller wants. Each file
- * later either shows its contents of that moment, or fails (model/exact.h). */
+ * between two kept points. The lookup succeeds anyway, because it cannot know which files the caller wants. A later
+ * read of a file returns its contents at that moment, or fails (model/exact.h). */
 static void point_found_done(struct request *r, const struct fs_result *res)
 {
 	struct rfs_err why = {0};

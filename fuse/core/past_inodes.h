@@ -45,14 +45,14 @@ bool past_is_top(const struct mount *m, uint64_t ino);
  * the offset of the inode numbers in that point's tree. `req` may be NULL.
  *
  * Returns -EROFS if `op` is a change or concerns locks, -EACCES if the user may not use .raft/history, and -ESTALE if
- * the inode is unknown. */
+ * the inode is unknown or the cluster is too old to have a history. */
 int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op, uint64_t *base);
 /* Prepare the attributes of a file in the history for the kernel: convert the inode number, and remove
  * the set-id bits and the device number. */
 void past_convert_attr(uint64_t base, struct fs_attr *attr);
 
 /* The inode numbers of old files are derived from hashes, which can collide. Returns whether the kernel already uses
- * `ino` for a file of another tree than the one that `r` has read. */
+ * `ino` for a file in a different tree of .raft/history than the file that `r` has found. */
 bool past_collides(const struct request *r, uint64_t ino);
 
 #endif

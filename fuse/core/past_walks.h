@@ -1,10 +1,10 @@
 /* Keeps a name such as .raft/history/2h-ago pointing to the same past state while a program traverses the tree below
  * it.
  *
- * `cp -r` and `diff -r` open each file by its whole path, so the kernel looks up "2h-ago" again for each file, and that
- * time moves. A *walk* begins when a thread lists a directory below such a name. From then on, the name leads this
- * thread to the same history point. The walk ends when the thread has not read that tree for PAST_WALK_IDLE_MS, or
- * opens the first directory again. */
+ * `cp -r` and `diff -r` open each file by its whole path, so the kernel looks up "2h-ago" again for each file. Each
+ * lookup means a later time, and could find another history point. A *walk* begins when a thread lists a directory
+ * below such a name. From then on, the name leads this thread to the same history point. The walk ends when the thread
+ * has not read that tree for PAST_WALK_IDLE_MS, or opens the first directory again. */
 #ifndef RFS_FUSE_PAST_WALKS_H
 #define RFS_FUSE_PAST_WALKS_H
 

@@ -35,9 +35,11 @@ static enum process_answer reads_at_offset(const struct read_call *c)
 	return c->mount->shell->processes->reads_at_offset(c->mount, c->tid, c->ino);
 }
 
-/* Whether a read that seems to continue a sequential read is a pread(2), which must get the current version of the file
- * instead of the kept one. If /proc hides the caller, assume that it is. But make an exception for the read at the end
- * of a version that was just fetched, so that cat(1) does not append the rest of a longer version. */
+/* Whether this read must get the current version of the file, although its offset continues the previous read. That is
+ * so for a pread(2).
+ *
+ * If /proc hides the caller, assume a pread(2), except at the end of a version that was just fetched. cat(1) must get
+ * its end of file there, and not the tail of a longer version. */
 static bool needs_current(const struct read_call *c)
 {
 	const enum process_answer answer = reads_at_offset(c);

@@ -16,8 +16,9 @@
 struct requester requester_of(fuse_req_t req);
 /* Returns the id of the user behind `r`. */
 uid_t requester_uid(const struct request *r);
-/* Call this when `req` locks or removes the inode `i`. Read-only open files of `i` whose user is unknown get the user
- * of `req`. The changes that the mount later sends for these files, such as an UNLOCK, then name a user. */
+/* Call this when `req` locks or removes the inode `i`. The mount may not know who has opened `i` for reading. This
+ * function attributes such open files to the user of `req`, so that a later UNLOCK or RELEASE for them can name a
+ * user. */
 void requester_adopt_files(fuse_req_t req, struct inode *i);
 
 #endif

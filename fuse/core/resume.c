@@ -47,10 +47,11 @@ static bool has_sent_change(const struct request *r)
 	return r->is_change && r->sent != NULL;
 }
 
-/* Whether `r` must be passed to the process that takes over the mount. All requests of the kernel must be, and most of
- * the mount's own. The exceptions are the mount's own reads and unsent truncations, which the next process starts by
- * itself when it needs them. An own request without an operation (a barrier) is passed on, because its end frees a
- * closed file. */
+/* Whether `r` must be passed to the process that takes over the mount. Requests of the kernel always are. Of the
+ * requests that the mount has started itself:
+ *   - Reads and unsent truncations are not. The next process starts them again when it needs them.
+ *   - All other changes are.
+ *   - A barrier (a request that only waits for others) is, because its end frees a closed file. */
 static bool must_move(const struct request *r)
 {
 	if (!r->own || has_sent_change(r) || request_is_barrier(r))
@@ -242,7 +243,8 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 	m->resumed = NULL;
 	rfs_check(!list.bad);
 	client_abandon_unadopted_locks(m->client);
-	/* Release the loaded inodes again. They come first in the table, before those that the requests have added. */
+	/* Drop the references that were taken above. The table is in the order of insertion, so the loaded inodes are
+	 * its first `n_loaded`. */
 	for (i = m->inodes.by_ino; n_loaded-- > 0; i = next) {
 		rfs_check(i != NULL && i->n_users > 0);
 		next = i->hh.next;

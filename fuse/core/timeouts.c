@@ -74,8 +74,8 @@ void timeouts_note_end(const struct request *r, int code)
 {
 	if (code != RFS_ENOQUORUM && code != RFS_EUNKNOWN)
 		return;
-	/* While the mount serves stale reads, it fails some requests before their timeout has passed. These do not
-	 * shorten the wait of the thread's next request. */
+	/* While the mount serves stale reads, it fails some requests before their timeout has passed. Such a failure
+	 * does not count as a timeout. */
 	if (r->mount->stale && (r->args.has_default || mount_now_ms(r->mount) < r->deadline_ms))
 		return;
 	note_timeout(r, target_of(r), r->failure_is_ignored);

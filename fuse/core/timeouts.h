@@ -7,9 +7,9 @@
  *   - The mount has answered a failed lookup with the last known directory; see ops_meta.c. The
  *     next lookup may belong to another path, because rename(2) and link(2) have two.
  *
- * Any other request belongs to a new system call, which must succeed if a majority is back. But libraries repeat calls
- * by themselves: the C library writes after a failed fstat(2), and Python writes again before it closes. So if calls on
- * one file keep timing out, every second call waits only half as long. */
+ * Any other request belongs to a new system call, and needs enough time to succeed if the quorum is back. But libraries
+ * turn one call of the program into two: the C library writes after a failed fstat(2), and Python repeats a failed
+ * write before it closes. So if calls on one file keep timing out, every second call waits only half as long. */
 #ifndef RFS_FUSE_TIMEOUTS_H
 #define RFS_FUSE_TIMEOUTS_H
 

@@ -53,9 +53,8 @@ static void on_report_answered(void *ctx, const struct fs_result *res)
 	rfs_check(w->sent != NULL);
 	w->sent = NULL;
 	if (res->err == 0 && res->value > w->index) {
-		/* A process that has just taken over the mount knows no committed log index. Its first report therefore
-		 * cannot say that any change was followed by a close(2). Send another report with the index from this
-		 * answer. */
+		/* A process that has just taken over the mount knows no committed log index. With the index 0, its
+		 * first report has told the leader of no close(2). So report again, with the index from this answer. */
 		w->has_news = w->has_news || w->index == 0;
 		w->index = res->value;
 	}

@@ -19,7 +19,7 @@ struct pending_close {
 	uint64_t first_index;
 	uint64_t last_index;  /* log index of the latest change */
 	uint64_t moved_index; /* log index of the latest rename */
-	/* Since when an event has been due but delayed, or 0 if none is due. */
+	/* When the mount began to delay an IN_CLOSE_WRITE that is due (CLOSES_DOUBT_MS), or 0 if it delays none. */
 	uint64_t due_ms;
 	/* The file's position, from 1, in the latest query to the leader. It is 0 if the query did not include the
 	 * file. */

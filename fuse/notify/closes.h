@@ -12,7 +12,7 @@
 #include "../../src/base/buf.h"
 #include "../../src/model/writers.h"
 
-/* The mount first asks the leader whether a changed file was closed after this time. */
+/* This long after a change, the mount first asks the leader whether the file was closed. */
 #define CLOSES_FIRST_MS 25u
 #define CLOSES_PAUSE_MS 400u /* the longest pause between two queries */
 /* For files that stay open and unchanged, the mount asks the leader about at most this many files per second. */

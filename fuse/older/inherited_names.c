@@ -7,9 +7,9 @@
 #include <uv.h>
 #include "../core/kernel_cache.h"
 
-/* Wait until the names that release 0.2.0 has let the kernel cache have expired. The loop waits until the kernel has
- * started the timeout of the last such name, but it assumes this release's shorter timeout. So also sleep for the
- * timeout of 0.2.0. */
+/* Wait until the names that release 0.2.0 has let the kernel cache have expired. After the loop, the kernel has started
+ * the timeouts of all these names. The loop only waits for this release's shorter timeout, so sleep for that of 0.2.0
+ * as well. */
 static void await_expiry(struct mount *m)
 {
 	while (m->kernel_cache.hold_until_ms != 0) {

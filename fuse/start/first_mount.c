@@ -118,8 +118,9 @@ static void on_search_result(void *ctx, const struct fs_result *res)
 }
 
 /* The history has no state of all files at exactly the time or index of -o at=, only one before and one after it
- * (model/exact.h). With -o subdir=, check whether one of the two shows that whole directory as it was then. Without it,
- * mount anyway: each file later either shows its contents of that moment, or fails. */
+ * (model/exact.h). With -o subdir=, check whether either state shows that whole directory as it was at the wanted
+ * moment. Without -o subdir=, mount anyway. A later read of a file then returns its contents at that moment, or
+ * fails. */
 static void start_search(struct program *p)
 {
 	const char *subdir = p->options.subdir;

@@ -119,7 +119,7 @@ void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx)
 
 /* The next three functions print why raftfs cannot mount, and call program_stop(). */
 
-/* This one does nothing, and returns false, unless the host's certificate is revoked. */
+/* Report that the host's certificate is revoked. If it is not, this does nothing and returns false. */
 bool program_stop_if_revoked(struct program *p);
 /* Report that this host may read nothing in the directory of -o subdir=. */
 void program_report_closed_subdir(struct program *p);

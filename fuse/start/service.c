@@ -25,7 +25,7 @@ static const char *const names[SERVICE_FDS] = {[SERVICE_STATE] = "state",
 /* systemd gives this variable the same value in all processes of one run of a service. */
 #define INVOCATION "INVOCATION_ID"
 
-/* The mount id of a mount of a dead raftfs that this mount covers, or -1. */
+/* If this mount is on top of one whose raftfs has died, the id of that lower mount. Otherwise -1. */
 static int covered_id = -1;
 static struct standby_owner self;
 static const struct mount *served;
@@ -51,10 +51,9 @@ bool service_can_store(void)
 	return standby_is_wanted() || service_manager_can_store();
 }
 
-/* Store the descriptors in the service manager. The state must go before the descriptor of /dev/fuse, in case this
- * process dies in between. The manager then has the full state and the clone of /dev/fuse that was stored earlier,
- * which is harmless. In the other order, it could have the original descriptor without the state. The requests that
- * were read from that descriptor would then wait for ever. */
+/* Store the descriptors in the service manager. This process may die halfway, so the state must go before the
+ * descriptor of /dev/fuse. The new state beside the clone that was stored earlier (service.h) is harmless. The original
+ * descriptor without the new state is not: the requests that were read from it would wait for ever. */
 static int store_in_manager(const int *fds, size_t n)
 {
 	for (size_t i = 0; i < n; i++)

@@ -6,8 +6,9 @@
  *
  *   - In case of a crash, the keeper holds a *clone* of the descriptor, and a state without open files and locks. When
  *     a descriptor is closed, the kernel fails the requests that were read from it. So the requests that the dead
- *     process had read end with ECONNABORTED, and the others wait. If the keeper has room, it also holds the original
- *     descriptor, which the next process closes after it has answered the lookups (../crash_journal.h).
+ *     process had read end with ECONNABORTED, and the others wait. If the keeper may store enough descriptors, it also
+ *     holds the original one. The next process answers the dead process's lookups on that descriptor, and then closes
+ *     it (../crash_journal.h).
  *   - For a planned restart (restart.c), the keeper gets the original descriptor and the whole state.
  *
  * We rejected sending the requests again after a crash with FUSE_NOTIFY_RESEND. That needs Linux 6.9, and a change

@@ -42,8 +42,8 @@
  * standby. */
 #define DEATH_SIGNAL SIGCONT
 
-/* When the standby executes raftfs itself, it passes on its list of descriptors and the time at which that raftfs must
- * give up in these environment variables. The next standby inherits that time. */
+/* The standby sets these environment variables when it executes an interim raftfs. The first lists the descriptors. The
+ * second is the time at which that raftfs must give up; the next standby inherits it. */
 #define LIST_VARIABLE     "RAFTFS_STAND_IN_FDS"
 #define DEADLINE_VARIABLE "RAFTFS_STAND_IN_UNTIL"
 
@@ -176,8 +176,8 @@ static bool wait_until_readable(int fd)
 	return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, TICK_MS) > 0;
 }
 
-/* Abort the FUSE connection, so that all calls in the mount fail. The open descriptor keeps the mount
- * busy, so MNT_FORCE only aborts, and does not unmount. */
+/* Abort the FUSE connection, so that all calls in the mount fail. Open the mountpoint first, to keep the mount busy.
+ * MNT_FORCE then only aborts, and does not unmount. */
 static void abort_connection(const char *mountpoint, int mount_id)
 {
 	log_error("a killed raftfs waits for its own mount; calls in %s now fail", mountpoint);
@@ -196,9 +196,9 @@ static bool take_signal(int number)
 	return sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
 }
 
-/* Wait until raftfs has ended, and kill it if it hangs. Returns false if its main thread has ended but the process
- * cannot. That happens if a thread in page_cache_remove() waits for a page that raftfs itself should have read, because
- * such a thread cannot be killed. */
+/* Wait until raftfs has ended, and kill it if it hangs. Returns false if the main thread has ended, but another thread
+ * cannot be killed. That happens to a thread in page_cache_remove() that waits for a page, because only the main thread
+ * could have answered the READ of that page. */
 static bool wait_for_end(int raftfs, const char *mountpoint)
 {
 	const uint64_t limit_ms = standby_watchdog_ms();
@@ -279,9 +279,11 @@ int standby_main(int argc, char **argv)
 
 static struct accept_pause listener_pause;
 
-/* systemd has started another raftfs. So either a standby has started this one for the interim, or systemd has lost
- * track of it. Save the mount and exit, as in a restart. The accepted socket stays open until this process ends. The
- * other process waits for that, and then connects to the standby. */
+/* A raftfs that systemd has started connects to this process. So this process is an interim raftfs, or systemd has lost
+ * track of it. Save the mount and exit, as in a restart.
+ *
+ * The accepted socket stays open on purpose. The new raftfs waits until the exit closes it, and then connects to the
+ * standby. */
 static void on_next_raftfs(uv_poll_t *readable, int status, int events)
 {
 	pid_t pid;

@@ -1,7 +1,8 @@
 /* The standby: a second process that keeps a mount's descriptors while no raftfs runs.
  *
- * systemd could keep them, but it also reads the mount, for path units and EnvironmentFile=. It would
- * then wait for a raftfs that only systemd can start. So with $RAFTFS_STANDBY, recovery needs no manager:
+ * systemd could keep the descriptors too, but that can deadlock. systemd reads files in the mount, for path units and
+ * EnvironmentFile=. Such a read waits for the next raftfs, which the blocked systemd never starts. So with
+ * $RAFTFS_STANDBY, the mount recovers without systemd:
  *
  *   - Each raftfs starts a standby. When raftfs has ended, the standby sends the descriptors to the next
  *     raftfs that connects, and exits.

@@ -18,7 +18,7 @@ enum takeover_kind {
 	TAKEOVER_OFFER = 'O',
 	/* The new process asks the old one to stop its node and the helper process of -o notify. */
 	TAKEOVER_PREPARE = 'P',
-	/* The old process has stopped them. */
+	/* The old process has stopped its node and the helper process. */
 	TAKEOVER_PREPARED = 'p',
 	/* The new process asks the old one to stop serving, and to send its state. */
 	TAKEOVER_PAUSE = 'S',
@@ -33,7 +33,7 @@ enum takeover_kind {
 	TAKEOVER_KEPT = 'K',
 };
 
-/* The socket of a raftfs and that of a standby begin with these names. */
+/* The values of `socket_name` below: how the socket's name begins for a raftfs, and for a standby. */
 #define TAKEOVER_SERVER  "raftfs"
 #define TAKEOVER_STANDBY "raftfs-standby"
 
