@@ -143,7 +143,7 @@ static bool read_requests(struct linux_mount *m)
 	bool follows_request = false;
 	unsigned n_requests = 0;
 
-	while (!m->core.closing) {
+	while (!m->is_drained && !m->core.closing) {
 		int n = fuse_session_receive_buf(m->session, &d->request);
 
 		if (n > 0) {

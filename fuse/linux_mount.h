@@ -96,6 +96,8 @@ struct linux_mount {
 	uv_timer_t stop_timer;
 	uv_work_t unmount_work;
 	bool unmounting;
+	/* The stopping mount has answered all requests. It reads no further one, and closes in a moment. */
+	bool is_drained;
 	/* Counts the open libuv handles, plus 1 while -o notify is running. The mount is freed when this reaches 0. */
 	unsigned n_handles;
 	void (*stopped)(void *ctx);

@@ -112,19 +112,22 @@ static void close_mount(struct linux_mount *m)
 	uv_close((uv_handle_t *)&m->stop_timer, on_handle_closed);
 }
 
-/* Close a stopping mount as soon as it has no unanswered request. */
+static void on_stop_timer(uv_timer_t *t)
+{
+	close_mount(t->data);
+}
+
+/* Close a stopping mount as soon as it has no unanswered request. A request can end inside a
+ * function that still uses the mount, so the event loop closes it, and not this call. */
 static void close_if_idle(struct mount *core)
 {
 	struct linux_mount *m = linux_mount_of(core);
 
 	if (!core->closing && !m->unmounting && core->requests == NULL &&
-	    core->pages.removing == 0 && core->kernel_cache.hold_until_ms == 0)
-		close_mount(m);
-}
-
-static void on_stop_timer(uv_timer_t *t)
-{
-	close_mount(t->data);
+	    core->pages.removing == 0 && core->kernel_cache.hold_until_ms == 0) {
+		m->is_drained = true;
+		(void)uv_timer_start(&m->stop_timer, on_stop_timer, 0, 0);
+	}
 }
 
 /* Unmount in the thread pool, because the event loop must answer the kernel's last requests. */
@@ -158,8 +161,8 @@ void mount_stop(struct mount *core, void (*stopped)(void *ctx), void *ctx)
 		close_mount(m);
 		return;
 	}
-	kernel_cache_drop(core, OBJECT_ALL); /* the lease ends with the client */
 	m->unmounting = true;
+	kernel_cache_drop(core, OBJECT_ALL); /* the lease ends with the client */
 	(void)uv_queue_work(m->loop, &m->unmount_work, unmount_work, unmount_done);
 }
 
