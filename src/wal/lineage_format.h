@@ -25,7 +25,7 @@ struct term_span {
 
 /* The term and the log position that a node has reached. Both values only grow, unless the node's disk is rolled back
  * to an old image. */
-struct progress {
+struct node_progress {
 	raft_term term;
 	/* The node has the committed log entries up to this position on its disk. */
 	struct raft_pos held;
@@ -35,10 +35,10 @@ struct peer_record {
 	raft_id id;
 	uint64_t incarnation;
 	/* The term and the log position that this node has seen the peer reach. */
-	struct progress theirs;
+	struct node_progress theirs;
 	/* The term and the log position that this node must reach before it votes again. They are set only if the peer
 	 * has proved that this node was rolled back. They are usually what the peer remembers of this node. */
-	struct progress ours;
+	struct node_progress ours;
 	/* The index of a log entry after which the peer's state differed from this node's; 0 if no difference is
 	 * known. */
 	raft_index differs_at;

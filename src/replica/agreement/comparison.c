@@ -353,7 +353,7 @@ static void begin_difference(struct comparison *cm, struct peer_record *peer, ra
 	log_error("the data of this node and of node %llu differ after entry %llu. Perhaps virtual "
 	          "machines were rolled back. Type 'raftctl doctor'",
 	          ull(peer->id), ull(index));
-	peer->theirs = peer->ours = (struct progress){0};
+	peer->theirs = peer->ours = (struct node_progress){0};
 	peer->differs_at = index;
 	for (size_t i = 0; i < cm->records->n_peers; i++)
 		cm->records->peers[i].agrees = false;
@@ -450,7 +450,7 @@ static void expire_other_links(struct comparison *cm, const struct link *kept)
 static void take_agreement(struct comparison *cm, struct peer_record *peer,
                            const struct wire_comparison *m)
 {
-	const struct progress ours = peer->ours;
+	const struct node_progress ours = peer->ours;
 
 	rfs_check(link_of(cm, peer)->has_checked);
 	if (peer->differs_at != 0)
@@ -491,7 +491,7 @@ static void begin_incarnation(struct comparison *cm, struct peer_record *peer, u
 	if (peer->incarnation != 0)
 		reset_peer(cm, peer, peer->id);
 	peer->incarnation = incarnation;
-	peer->theirs = (struct progress){0};
+	peer->theirs = (struct node_progress){0};
 	(void)core_step(cm->core,
 	                (struct raft_event){.kind = RAFT_EV_PEER_FORGOT, .peer = peer->id});
 }

@@ -28,7 +28,7 @@ void rollback_free(struct rollback *rb)
 	free(rb);
 }
 
-static void raise_progress(struct progress *p, raft_term term, struct raft_pos held)
+static void raise_progress(struct node_progress *p, raft_term term, struct raft_pos held)
 {
 	p->term = max_u64(p->term, term);
 	if (raft_pos_is_older(p->held, held))
@@ -85,7 +85,7 @@ void rollback_check_log_end(struct rollback *rb, raft_id id, struct raft_pos las
 
 /* ---- this node ---- */
 
-static bool is_behind(const struct raft_status *st, const struct progress *remembered)
+static bool is_behind(const struct raft_status *st, const struct node_progress *remembered)
 {
 	return st->term < remembered->term || raft_pos_is_older(st->last, remembered->held);
 }
@@ -115,7 +115,7 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
                            const struct wire_comparison *m)
 {
 	const struct raft_status st = core_status(rb->core);
-	const struct progress remembered = {m->your_term, m->your_held};
+	const struct node_progress remembered = {m->your_term, m->your_held};
 
 	rfs_check(peer->differs_at == 0 && m->differs_at == 0);
 	raise_progress(&peer->theirs, m->term, m->state.pos);
@@ -177,7 +177,7 @@ void rollback_work(struct rollback *rb)
 	} else if (has_caught_up(rb, st)) {
 		log_info("this node has caught up after going back in time, and votes again");
 		for (size_t i = 0; i < rb->records->n_peers; i++)
-			rb->records->peers[i].ours = (struct progress){0};
+			rb->records->peers[i].ours = (struct node_progress){0};
 		rb->is_behind = false;
 	}
 }

@@ -18,7 +18,7 @@
 
 /* A series of refused connections. All times are on the clock of core_raft_ms(), so a pause of this
  * node does not make the others seem silent. */
-struct refusals {
+struct refusal_series {
 	bool has_begun;
 	uint64_t first_ms, last_ms;
 };
@@ -38,7 +38,7 @@ struct record {
 	 * other end. */
 	bool is_reached;
 	uint64_t reached;
-	struct refusals refusals;
+	struct refusal_series refusals;
 	struct sighting clone;
 };
 
@@ -46,7 +46,7 @@ struct runs {
 	struct core *core;
 	struct record records[RECORDS_MAX];
 	/* How long others have refused this node since it last connected successfully. */
-	struct refusals refusals;
+	struct refusal_series refusals;
 	bool is_refused, is_original_found;
 	struct sighting clone; /* where a clone of this node was last seen */
 };
@@ -64,16 +64,16 @@ void runs_free(struct runs *rs)
 	free(rs);
 }
 
-static void add_refusal(const struct runs *rs, struct refusals *r)
+static void add_refusal(const struct runs *rs, struct refusal_series *r)
 {
 	const uint64_t now_ms = core_raft_ms(rs->core);
 
 	if (!r->has_begun || now_ms - r->last_ms > FORGET_MS)
-		*r = (struct refusals){.has_begun = true, .first_ms = now_ms};
+		*r = (struct refusal_series){.has_begun = true, .first_ms = now_ms};
 	r->last_ms = now_ms;
 }
 
-static bool proves_clone(const struct refusals *r)
+static bool proves_clone(const struct refusal_series *r)
 {
 	return r->has_begun && r->last_ms - r->first_ms >= PROOF_MS;
 }

@@ -22,14 +22,14 @@ struct linger_file {
 };
 
 /* A mount's report lists the removed files that the mount has open. This is what it says about all the others. */
-struct progress {
+struct mount_progress {
 	uint64_t seen;        /* the mount has checked the files removed up to this log index */
 	uint64_t reported_ms; /* when the mount reported that it does not use them */
 };
 
 struct linger_mount {
 	uint64_t id;
-	struct progress progress;
+	struct mount_progress progress;
 	UT_hash_handle hh;
 };
 
@@ -110,7 +110,7 @@ void linger_table_report(struct linger_table *t, const struct fs_op *report, uin
 		HASH_ADD(hh, t->mounts, id, sizeof(m->id), m);
 	}
 	if (m != NULL)
-		m->progress = (struct progress){report->linger.seen, now_ms};
+		m->progress = (struct mount_progress){report->linger.seen, now_ms};
 	while (reader_left(&r) >= 8) {
 		struct linger_file *f = find_file(t, reader_u64(&r));
 
@@ -130,13 +130,13 @@ void linger_table_wait_for_mounts(struct linger_table *t, uint64_t now_ms)
 }
 
 /* Returns the lowest checked index and the oldest report among the mounts that have reported within `silent_ms`. */
-static struct progress least_progress(const struct linger_table *t, uint64_t now_ms,
-                                      uint64_t silent_ms)
+static struct mount_progress least_progress(const struct linger_table *t, uint64_t now_ms,
+                                            uint64_t silent_ms)
 {
-	struct progress least = {UINT64_MAX, now_ms};
+	struct mount_progress least = {UINT64_MAX, now_ms};
 
 	if (t->misses_mounts && now_ms - t->missed_ms < silent_ms)
-		return (struct progress){0};
+		return (struct mount_progress){0};
 	for (const struct linger_mount *m = t->mounts; m != NULL; m = m->hh.next) {
 		if (now_ms - m->progress.reported_ms >= silent_ms)
 			continue;
@@ -171,8 +171,8 @@ static void end_uses(struct linger_table *t, uint64_t now_ms, uint64_t reported_
 void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_full,
                           struct buf *inos)
 {
-	const struct progress patient = least_progress(t, now_ms, LINGER_LONG_MS),
-	                      hurried = least_progress(t, now_ms, LINGER_SILENT_MS);
+	const struct mount_progress patient = least_progress(t, now_ms, LINGER_LONG_MS),
+	                            hurried = least_progress(t, now_ms, LINGER_SILENT_MS);
 	uint64_t n, bytes;
 
 	forget_silent_mounts(t, now_ms);

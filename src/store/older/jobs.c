@@ -145,7 +145,7 @@ static void charge_account(struct store *s, uint64_t id, uint64_t bytes)
 }
 
 /* The counters of a job (terminal or script), unpacked from record_account.changes. */
-struct progress {
+struct job_progress {
 	uint64_t changes;
 	/* The id of the user's command that has made the job's last change. */
 	uint64_t command;
@@ -154,12 +154,12 @@ struct progress {
 
 /* Count one more change for the job (terminal or script) whose account is `id`. Returns the job's counters before this
  * change. */
-static struct progress count_change(struct store *s, uint64_t id)
+static struct job_progress count_change(struct store *s, uint64_t id)
 {
 	const uint64_t now_ns = store_timer_ns(s), command = s->source.command;
 	struct record_account *a = open_account(s, id, now_ns);
-	const struct progress old = {a->changes & 0xffff, a->changes >> 32,
-	                             a->changes >> 16 & 0xffff};
+	const struct job_progress old = {a->changes & 0xffff, a->changes >> 32,
+	                                 a->changes >> 16 & 0xffff};
 	const uint64_t in_a_row = command == old.command ? MIN(old.in_a_row + 1, LARGE_COMMAND) : 1;
 
 	a->last_ns = now_ns;
@@ -228,8 +228,8 @@ struct job_points store_jobs_choose(struct store *s, const struct record_point *
 	const struct store_notes *notes = s->notes;
 	const struct job_payer own =
 	        make_payer(&s->source, s->author, s->seq > YOUNG_SEQ_MAX ? s->session : 0);
-	const struct progress done =
-	        own.job != 0 ? count_change(s, own.job) : (struct progress){.changes = LONG_JOB};
+	const struct job_progress done = own.job != 0 ? count_change(s, own.job)
+	                                              : (struct job_progress){.changes = LONG_JOB};
 	const uint64_t number = done.changes;
 	const bool is_slow = notes->pace > PACE_QUICK,
 	           replaces_other = notes->of_other_job.version > newest->stamp.index,
