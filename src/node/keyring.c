@@ -30,7 +30,7 @@ static void use_roster(void *ctx, const struct roster *r)
 		if (c->peer_id != 0 && roster_find_key(r, net_conn_peer(c->net)->key) == NULL)
 			net_conn_close(c->net);
 	DL_FOREACH (n->peers, p)
-		peer_retry_now(p); /* the peer's key may be accepted now */
+		peer_retry_now(p); /* the new list may have this peer's key */
 }
 
 static bool is_connected(void *ctx, const struct roster_host *h)

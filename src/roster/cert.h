@@ -18,8 +18,8 @@ struct cert_renewal {
 	uint64_t not_before_ms;
 };
 
-/* Whether the host should ask for a new certificate now. `expiry_s` is when its present one expires, or 0 if the
- * cluster's present authority has not signed that. `now_s` is the date, and `now_ms` is monotonic. */
+/* Whether the host should ask for a new certificate now. `expiry_s` is when the host's certificate expires. Pass 0 if
+ * that certificate is not from the cluster's present authority. `now_s` is the date, and `now_ms` is monotonic. */
 bool cert_renewal_is_due(const struct cert_renewal *rn, int64_t expiry_s, int64_t now_s,
                          uint64_t now_ms);
 /* Call this after the host has received a certificate, even if it could not save it. */

@@ -7,7 +7,7 @@
 #include "../../base/minmax.h"
 #include "../../store/check.h"
 
-#define FIRST_STEP_BYTES (32u << 20) /* checked at the start; about 40,000 small files */
+#define FIRST_STEP_BYTES (32u << 20) /* checked before serving; about 40,000 small files */
 /* The pause after each step of a check, as a multiple of the step's duration. BUSY_PAUSES applies if entries were
  * applied meanwhile, and IDLE_PAUSES otherwise. The pause has a limit, because an unfinished check keeps old database
  * files on the disk. */

@@ -53,7 +53,8 @@ struct comparison {
 	 * earlier state could be from before a fork, and so match the nodes on both sides of it. */
 	raft_index replay_end;
 	uint64_t replay_until_ms;
-	/* The term of a peer on which `raftctl recover` has run after this node's last entry; 0: there is none. */
+	/* If a peer's state shows that `raftctl recover` has run since this node's last log entry, this is the term of
+	 * that state. Otherwise it is 0. */
 	raft_term recovered_term;
 	bool is_left_out;
 };
@@ -208,7 +209,8 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 		if (!link->latest.is_diverged && raft_pos_is_older(a.floor, link->latest.last))
 			a.floor = link->latest.last;
 	}
-	/* This node's own candidacy must also use a later term than any of these peers had. */
+	/* Raise this node's own term too, so that it becomes a candidate only in a term that none of these peers
+	 * had. */
 	a.own_term = a.term;
 	return a;
 }
@@ -295,8 +297,8 @@ static bool is_replaying(const struct comparison *cm)
 	       core_now_ms(cm->core) < cm->replay_until_ms;
 }
 
-/* Send this node's fingerprint to `peer`. An answer is sent even if this node has no connection to the peer. That
- * message is lost, but it makes src/node/ connect to the peer, even if the peer is not a member. */
+/* Send this node's fingerprint to `peer`. If `is_answer` is set, send it even without a connection to the peer. The
+ * message is then lost, but the attempt makes src/node/ open a connection, even to a node that is not a member. */
 static void send_comparison(struct comparison *cm, const struct peer_record *peer, bool is_answer)
 {
 	const uint32_t version = core_version_of(cm->core, peer->id);
@@ -416,8 +418,8 @@ static raft_index find_difference(const struct comparison *cm, const struct peer
 		return m->state.pos.index;
 	if (result == LINEAGE_SAME && m->state.pos.index >= m->differs_at)
 		return 0;
-	/* Accept the peer's report of a conflict. If this node has not applied that entry yet, as after a restart, the
-	 * report only keeps a known conflict alive. */
+	/* Accept the peer's report of a conflict. After a restart, this node may not have applied the reported entry
+	 * yet. It then accepts the report only if it already knows of a conflict with this peer. */
 	if (m->differs_at > core_applied(cm->core)
 	            ? peer->differs_at != 0
 	            : m->differs_at != 0 && concerns_own_store(cm, m->differs_at))
@@ -435,8 +437,8 @@ static bool log_confirms(const struct comparison *cm, const struct wire_comparis
 	       raft_term_at(core_raft(cm->core), m->last.index) == m->last.term;
 }
 
-/* Treat the last messages of all peers except `kept` as outdated. If this node was rolled back together with its
- * memory, their old timestamps would look recent. */
+/* Treat the last messages of all peers except `kept` as outdated. A virtual machine that is rolled back with its memory
+ * gets its old clock back, so old messages would look recent. */
 static void expire_other_links(struct comparison *cm, const struct link *kept)
 {
 	for (struct link *link = cm->links; link < cm->links + cm->records->n_peers; link++)
@@ -462,8 +464,8 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 	rollback_take_message(cm->rollback, peer, m);
 	if (raft_pos_is_older(ours.held, peer->ours.held))
 		expire_other_links(cm, link_of(cm, peer));
-	/* If the message shows that this node was rolled back, save that at once. After a crash of this node, the peer
-	 * that knows it may be down. */
+	/* If the message shows that this node was rolled back, save that at once. This node may crash, and the peer
+	 * that has reported the rollback may be down afterwards. */
 	if (memcmp(&ours, &peer->ours, sizeof(ours)) != 0)
 		lineage_file_work(cm->file, true);
 }

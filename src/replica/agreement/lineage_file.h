@@ -1,9 +1,9 @@
 /* The file `lineage` in a node's directory: which terms the node has applied (lineage.h), and what it remembers of the
  * other nodes (comparison.h, rollback.h).
  *
- * The file is a struct lineage_records as a protobuf message, and then its CRC32C. A background job replaces it at most
- * once a second. It is only evidence: if it is missing, old or damaged, the node may overlook that a node was rolled
- * back to an old disk image, but never reports a false one. */
+ * The file is a struct lineage_records as a protobuf message, and then its CRC32C. A background job replaces it,
+ * normally at most once a second. If the file is missing, old or damaged, this node may overlook that a node was rolled
+ * back to an old disk image. But it never reports a rollback that has not happened. */
 #ifndef RFS_REPLICA_LINEAGE_FILE_H
 #define RFS_REPLICA_LINEAGE_FILE_H
 

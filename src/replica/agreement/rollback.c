@@ -98,8 +98,9 @@ static bool has_forgotten_commits(const struct raft_status *st, struct raft_pos 
 	return st->role == RAFT_LEADER && applied.term == st->term && applied.index > st->commit;
 }
 
-/* Whether the leader has gone back in time as well. That is so if a peer remembers that this node had a committed entry
- * of the leader's term, and the leader's log lacks that entry. This node could then never catch up in that term. */
+/* Whether the leader has gone back in time as well. Suppose that a peer remembers this node with committed entry 90 of
+ * the leader's term, but the leader's log ends at entry 80. Then the leader has lost entries, and this node could never
+ * catch up in that term. */
 static bool has_leader_gone_back(const struct rollback *rb, const struct wire_comparison *leaders)
 {
 	for (size_t i = 0; i < rb->records->n_peers; i++) {

@@ -21,8 +21,9 @@ void rollback_free(struct rollback *rb);
 /* Peer `id` says that its log ends at `last`. If it had acknowledged more than that, it has lost entries, and a leader
  * stops counting these acknowledgements.
  *
- * Call this before answering the peer. The answer names only the committed entries that the peer once had. If a lost
- * entry were committed after the answer, the peer would not learn of its loss. */
+ * Call this before sending the peer a struct wire_comparison. That message reveals only the loss of committed entries.
+ * If the old acknowledgements still counted, they could commit a lost entry later, and the peer would not learn of that
+ * loss. */
 void rollback_check_log_end(struct rollback *rb, raft_id id, struct raft_pos last);
 /* Record the progress that a peer reports in `m`, and check what it remembers of this node. The peer's data must not
  * conflict with this node's. */

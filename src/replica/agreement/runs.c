@@ -151,8 +151,9 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
 bool runs_accept(struct runs *rs, const struct replica_run *run)
 {
 	struct record *r = get_record(rs, run);
-	/* If this node's outgoing connection leads to a different process than `run`, forget that process: it may have
-	 * lost power. Otherwise may_connect() would admit a clone of it that has the same random id. */
+	/* This node's outgoing connection may lead to an earlier process than `run`, whose host has lost power. Forget
+	 * that process. Otherwise may_connect() would still prefer its random id, and so admit a clone that has the
+	 * same id. */
 	const bool has_reached_other = r->is_reached && r->reached != run->number;
 
 	r->accepted = *run;

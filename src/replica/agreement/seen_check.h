@@ -30,8 +30,8 @@ struct wire_seen_answer seen_check_answer(struct seen_check *s, struct core *cor
 /* Whether the client has seen a state that this node has certainly never had. The node must then send it no data. */
 bool seen_check_differs(struct seen_check *s);
 /* Get the fingerprint of this node's state, to send with a reply or an event. `out` stays empty if the client has it
- * already. It also stays empty until this node has confirmed the client's own last fingerprint, because the client
- * would overwrite that evidence of a rollback. */
+ * already. It also stays empty until this node has verified that it once had the state that the client saw last. The
+ * client would replace its old fingerprint by the new one, and so lose the evidence of a rollback. */
 void seen_check_get_news(struct seen_check *s, struct wire_fingerprint *out);
 
 #endif

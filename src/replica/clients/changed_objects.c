@@ -176,8 +176,8 @@ void changed_objects_grant(struct changed_objects *co, struct store *s, struct f
 	if (!res->has_attr)
 		return;
 	n.attr.limit = res->attr.limit;
-	/* Hide the number of entries, or the mount could conclude that a name which is hidden from it does not
-	 * exist. */
+	/* A mount uses the number of a directory's entries to conclude that an uncached name does not exist. A mount
+	 * that may not read the directory must not conclude that, so hide the number. */
 	if (level < ACCESS_READ)
 		n.entries = UINT64_MAX;
 	grant_inode(co, &n, &reply->grant);

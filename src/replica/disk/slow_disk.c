@@ -55,11 +55,11 @@ struct slow_disk {
 	struct node_report others[RAFT_MEMBERS_MAX];
 
 	bool is_slow;
-	unsigned contrary_rounds; /* for how many seconds in a row `is_slow` has seemed wrong */
+	unsigned contrary_rounds; /* seconds in a row in which the samples contradicted `is_slow` */
 	unsigned outpaced_rounds; /* for how many seconds in a row a quorum was much faster */
 
 	raft_term timed_term;
-	struct ack_timer timers[RAFT_MEMBERS_MAX]; /* one for each voter, in their order */
+	struct ack_timer timers[RAFT_MEMBERS_MAX]; /* indexed like raft_conf.voters */
 	uint64_t handovers, handover_ms, pause_ms;
 };
 
@@ -115,9 +115,9 @@ static void take_sample(struct slow_disk *s)
 	s->typical_us = median_of(sorted, SAMPLES);
 }
 
-/* Cause a sync in order to measure it. That is needed now and then on an idle disk that is slow or belongs to the
- * leader, and every second while a disk's speed seems to change. Skip it on a full disk, because a copy-on-write file
- * system needs free space for the write. */
+/* Cause a sync in order to measure it. An idle node does so every IDLE_ROUNDS seconds if it leads or its disk is slow.
+ * Any node does so every second while a disk's speed seems to change. Skip the sync on a full disk, because a
+ * copy-on-write file system needs free space for the write. */
 static void probe_disk(struct slow_disk *s)
 {
 	const bool matters = core_leads(s->core) || s->is_slow;

@@ -1,5 +1,5 @@
-/* Encodes what the leader drops from the history, and counts how many bytes of old versions a very large job of a user
- * loses. */
+/* Encodes what the leader drops from the history. If one terminal or script has replaced more data than the history can
+ * hold, this file also counts the bytes that can no longer be restored. */
 #include "drop_order.h"
 
 #include <string.h>

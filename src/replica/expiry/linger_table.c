@@ -21,10 +21,11 @@ struct linger_file {
 	UT_hash_handle hh;
 };
 
-/* A mount's report lists the removed files that the mount has open. This is what it says about all the others. */
+/* A mount's report lists the removed files that the mount has open. So at `reported_ms`, the mount used no other file
+ * that was removed up to the log index `seen`. */
 struct mount_progress {
-	uint64_t seen;        /* the mount has checked the files removed up to this log index */
-	uint64_t reported_ms; /* when the mount reported that it does not use them */
+	uint64_t seen;
+	uint64_t reported_ms;
 };
 
 struct linger_mount {

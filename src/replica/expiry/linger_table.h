@@ -33,8 +33,8 @@ struct linger_table {
 	struct linger_file *used; /* files in use, the least recently reported one first */
 	uint64_t n_unused, unused_bytes;
 	struct linger_mount *mounts;
-	/* Whether this leader may have missed reports of mounts until `missed_ms`, because it is new or was
-	 * suspended. */
+	/* Set if this leader is new or was suspended. It may then have missed the mounts' reports from before
+	 * `missed_ms`. */
 	bool misses_mounts;
 	uint64_t missed_ms;
 	uint64_t hurry_until_ms; /* until then, files are freed after the shorter delays */

@@ -27,8 +27,8 @@ static bool is_older(uint64_t then_ns, uint64_t age_ns, uint64_t now_ns)
 	return now_ns > then_ns && now_ns - then_ns > age_ns;
 }
 
-/* Choose the history points that are too old. A point stands for the tree until the next point was made, so its age
- * counts from that moment. The age of the newest point counts from the first change after it. */
+/* Choose the history points that are too old. A point's age counts from the time of the next point, because until then
+ * it was the latest saved state. The age of the newest point counts from the first change after it. */
 static void choose_old(const struct store *s, const struct retention *limits, struct buf *out)
 {
 	struct store_point p, next;

@@ -13,7 +13,7 @@
 #include "shares.h"
 
 #define IMAGES_PER_STEP 512u
-/* Towards IMAGES_PER_STEP, starting on a history point counts as visiting this many of its old records. */
+/* Opening a history point costs as much of IMAGES_PER_STEP as visiting this many old records. */
 #define POINT_STEPS  4u
 #define POINT_WEIGHT (1u << 20)
 /* For this time, a history point that has the last old version of a file is not dropped, but only loses file contents.
@@ -49,8 +49,8 @@ struct round {
 
 	struct store_point point;
 	struct past_cursor next; /* the next old record of `point` to visit */
-	/* Whether the present history point, and the previous one, have an old version of a file that is within its
-	 * share. */
+	/* `has_modest`: the present history point has an old version of a file that stays within its share.
+	 * `follows_modest`: the previous point has one. */
 	bool has_modest, follows_modest;
 	bool has_last_version;
 	/* Identifies the old version of a file (image->at.first) whose contents were removed last. */

@@ -16,8 +16,8 @@
 struct retention {
 	uint64_t now_ns; /* on the cluster's monotonic clock, so that a wrong date does no harm */
 	uint64_t keep_s, bytes_max;
-	/* The history may exceed `bytes_max` by this many bytes if no more file contents can be removed, so that only
-	 * names, attributes and users' snapshots are left. */
+	/* Once no more file contents can be removed, only names, attributes and users' snapshots are left. These may
+	 * exceed `bytes_max` by this many bytes. */
 	uint64_t excused_max;
 };
 

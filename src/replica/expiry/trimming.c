@@ -19,9 +19,12 @@
 #define HALF_MS    3000u /* until then keep half of the history */
 #define DELAY_MS   7000u /* until then clients must retry changes; they give up after 10 s */
 #define EXPLAIN_MS 10000u
-/* Fractions of the *reserve*, the disk space that a node keeps free for deletions. Changes are accepted again when 1/8
- * of the reserve has been freed. So clients wait for the history to shrink only if that can free more than 1/16 of the
- * reserve. A history below 1/64 of the reserve is not worth dropping. */
+/* Fractions of the *reserve*, the disk space that a node keeps free for deletions. A node with a full disk accepts
+ * changes again when 1/8 of the reserve has been freed.
+ *
+ * DELAY_PART: clients wait for the history to shrink only if that can free more than 1/16 of the reserve.
+ *
+ * KEPT_PART: a history below 1/64 of the reserve is not worth dropping. */
 #define DELAY_PART 16u
 #define KEPT_PART  64u
 

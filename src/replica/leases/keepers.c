@@ -12,8 +12,8 @@
  * mount must confirm to end this doubt. */
 struct doubt {
 	uint64_t session, epoch, serial;
-	/* Until then, requests for the mount's locks wait for its report. Afterwards, the leader reserves these locks
-	 * for it. */
+	/* Before this time, another session's request for one of the mount's locks waits for the mount's report. After
+	 * it, such a request makes the leader reserve the lock for the mount. */
 	uint64_t reserve_at_ms;
 	UT_hash_handle hh;
 };
@@ -84,8 +84,8 @@ void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_
 	}
 }
 
-/* A recent enough report shows that the mount holds no unlogged lock. Before a mount sends it, the mount gets a log
- * entry for each lock that it has granted by itself and may no longer keep. */
+/* Before a mount confirms a revocation or reports a new lease, it commits a log entry for each affected lock that it
+ * has given to a process. So such a report ends the doubt: the log now shows these locks. */
 void keepers_take_report(struct keepers *ks, const struct wire_lease *report)
 {
 	struct doubt *d = find_doubt(ks, report->session);
@@ -161,8 +161,9 @@ static bool doubts_older_session(const struct keepers *ks, raft_index index, uin
 	return false;
 }
 
-/* The mount that has kept the lock may always ask for it, because it first enters its local grants into the log.
- * LOCK_BREAK waits until the lock is reserved for that mount, so that there is a lock to break. */
+/* The mount that has kept the lock may always request it. If that mount has given the lock to a process, it logs that
+ * before it sends the request. LOCK_BREAK waits until the lock is reserved for that mount, so that there is a lock to
+ * break. */
 bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, uint64_t ino)
 {
 	struct store_staying_lock lock;

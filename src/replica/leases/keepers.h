@@ -21,17 +21,17 @@ void keepers_free(struct keepers *ks); /* call keepers_clear() first */
 void keepers_begin(struct keepers *ks);
 void keepers_clear(struct keepers *ks); /* call this when this node stops leading */
 
-/* Record that the mount of `session` may hold locks that the log does not show. This doubt ends when the mount confirms
- * that it has received the leader's message number `serial` of its cache lease number `epoch`, or when it reports a
- * later lease. */
+/* Record that the mount of `session` may hold locks that the log does not show. `epoch` is the number of the mount's
+ * cache lease, and `serial` numbers the leader's messages within that lease. The doubt ends when the mount confirms
+ * message `serial`, or reports a later lease. */
 void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_t serial);
 /* Call this for each report about a mount's cache that is addressed to this leader and its term. */
 void keepers_take_report(struct keepers *ks, const struct wire_lease *report);
 bool keepers_have_doubts(const struct keepers *ks);
 
-/* Whether `session` may lock or unlock the file `ino`, or break its locks. Returns false while a mount that has kept
- * the lock may still have given it to a process. Then ask again when keepers_progress() has grown. The leader must
- * already have revoked that mount's right to grant the lock. */
+/* Whether `session` may lock or unlock the file `ino`, or break its locks. Returns false if a process on another mount
+ * may hold the lock without a log entry. Then call this again when keepers_progress() has grown. Before the first call,
+ * revoke that mount's right to grant the lock. */
 bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, uint64_t ino);
 uint64_t keepers_progress(const struct keepers *ks);
 

@@ -20,9 +20,8 @@ uint64_t reader_lease_ms(uint64_t lease_ms)
 	return lease_ms - level_max_ms(lease_ms);
 }
 
-/* A distant mount confirms each revocation a little late. With busy writers these small delays fill the bucket, and the
- * mount loses its cache for the shortest pause. A broken mount delays single changes for a long time. Each time that
- * happens, its pause is twice as long as before. */
+/* A mount loses its cache for PAUSE_LEASES lease periods if many small delays add up, as they do on a distant host. A
+ * long delay of a single change suggests a broken mount, so each such delay doubles the next of these pauses. */
 bool reader_throttle_add(struct reader_throttle *d, uint64_t lease_ms, uint64_t delay_ns,
                          uint64_t longest_ms, uint64_t now_ms)
 {

@@ -24,9 +24,9 @@ bool is_reader(const struct replica_client *c);
 
 /* ---- sessions ---- */
 
-/* Returns the identity under which the read-only client `c` owns its sessions. It differs from the id of the client's
- * certificate, because certificates that an operator has made with the same name share their id. With that id, `c`
- * could use the sessions of a certificate with a higher role. */
+/* Returns the identity under which the read-only client `c` owns its sessions. This is not the id of its certificate.
+ * An operator can make several certificates with the same name, and these share one id. With that id, `c` could use the
+ * sessions of a certificate with a higher role. */
 struct fs_caller readers_session_owner(const struct replica_client *c);
 bool readers_owns_session(const struct readers *rs, const struct replica_client *c,
                           uint64_t session);

@@ -112,9 +112,9 @@ void tentative_set_recovered(struct tentative *t, raft_index index)
 	t->recovered = index;
 }
 
-/* Whether the cache leases that were granted in `term` have ended. Call this only if the log has an entry of a later
- * term. That entry proves that the mounts had asked for these leases before now, so their expiry can be counted from
- * now. */
+/* Whether the cache leases that were granted in `term` have ended. Call this only if an entry of a later term is
+ * committed. The old leader has granted only leases that mounts had requested before that later term began. A mount
+ * counts its lease from the request, so these leases end within leases_hold_ms() from now. */
 static bool have_leases_ended(struct tentative *t, raft_term term)
 {
 	struct raft_entry last;

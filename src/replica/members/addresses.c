@@ -318,8 +318,9 @@ void addresses_share(struct addresses *as)
 
 /* ---- the log ---- */
 
-/* Returns the address that the log should have for member `id`. That is the address which the member announces, if it
- * comes from the member's cluster file or if the address in the log has failed. Otherwise the log stays as it is. */
+/* Returns the address that the log should have for member `id`. Normally that is the address which the log has already.
+ * The address that the member announces replaces it in two cases: it comes from the member's cluster file, or the
+ * member was reached at another address than the one in the log. */
 static const char *true_address(const struct addresses *as, raft_id id)
 {
 	const char *recorded = recorded_address(as, id);

@@ -18,12 +18,12 @@
 #include "../../store/places.h"
 
 #define SAMPLE_S 60u
-/* Only this many changes of one process get a history point after them. Its later changes can get one only before
- * them. */
+/* The history saves the tree after each of the first EARLY_CHANGES changes of a process. For the later changes, it
+ * saves only the versions of files that would otherwise be lost (PAST_KEEP_VERSIONS). */
 #define EARLY_CHANGES 15u
 
 /* What changes cost, in the units of the leaky buckets. A user's command (the changes of one process) costs
- * COMMAND_COST. Each of its first of_command.units changes costs one more. */
+ * COMMAND_COST. Each change costs 1 in addition, up to of_command.units changes for one command. */
 #define COMMAND_COST   8u
 #define UNIT_BYTES     1024u /* the first change of a process also costs one unit per KiB */
 #define BYTES_COST_MAX 256u
@@ -56,14 +56,14 @@ static const struct tariff of_dir_guest = {128, NS_PER_S / 4, true, OTHER_SLOTS}
 struct account {
 	uint64_t key;
 	uint64_t paid_ns, used_ns;
-	/* In the account of a file or of a guest: the id of the user's command that has last used it. In other
-	 * accounts: the time at which the account was opened. */
+	/* In the account of a file or of a guest (see of_dir_guest), this is the id of the user's command that was last
+	 * charged to the account. In other accounts, it is the time at which the account was opened. */
 	uint64_t note;
 	union {
 		/* In the account of a file that operations name by its inode: the key of its directory, or 0 if that is
 		 * unknown. */
 		uint64_t dir;
-		/* In the account of a guest: which history points the command in `note` may get. */
+		/* In the account of a guest: what the history keeps for the user's command whose id is in `note`. */
 		enum past_keep most;
 	};
 };
@@ -270,9 +270,9 @@ static bool charge_guest(struct budget *b, const struct charge *c, struct accoun
 	return is_paid;
 }
 
-/* Choose the history points for a change in a file or directory whose own bucket is full. In a directory, the history
- * keeps the replaced versions even if the bucket that all jobs of this program share is full too. Otherwise many short
- * jobs would make the other files there lose versions. */
+/* Choose the history points for a change in a file or directory whose own bucket is full. Many short jobs of one
+ * program can fill the bucket that they share (of_all_guests). If only the directory is busy, the history then still
+ * keeps the replaced versions. Otherwise these jobs would make the directory's other files lose versions. */
 static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint64_t cost)
 {
 	const struct tariff *t = c->is_file_busy ? &of_file_guest : &of_dir_guest;
