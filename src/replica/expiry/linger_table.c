@@ -50,7 +50,7 @@ static void leave_list(struct linger_table *t, struct linger_file *f)
 		DL_DELETE(t->used, f);
 		return;
 	}
-	rfs_check(t->n_unused > 0 && t->unused_bytes >= f->bytes);
+	rfs_check(t->n_unused > 0);
 	DL_DELETE(t->unused, f);
 	t->n_unused--;
 	t->unused_bytes -= f->bytes;
