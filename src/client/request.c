@@ -125,11 +125,30 @@ uint64_t req_lowest(const struct requests *rs)
 	return rs->by_seq != NULL ? rs->by_seq->seq : rs->last_seq + 1;
 }
 
+/* Whether the nodes would still accept a LOCK that has ended here without an answer. */
+static bool has_abandoned_lock(const struct requests *rs)
+{
+	return req_lowest(rs) <= rs->abandoned_lock_seq;
+}
+
 static void remove_from_outstanding(struct client_req *r)
 {
-	if (r->is_outstanding)
-		DL_DELETE2(r->requests->by_seq, r, seq_prev, seq_next);
+	struct requests *rs = r->requests;
+
+	if (!r->is_outstanding)
+		return;
+	if (has_abandoned_lock(rs) && rs->lists[REQ_OUTBOX] != NULL)
+		client_schedule(rs->core); /* requests for locks may have waited for this change */
+	DL_DELETE2(rs->by_seq, r, seq_prev, seq_next);
 	r->is_outstanding = false;
+}
+
+bool req_waits_for_abandoned_lock(const struct client_req *r)
+{
+	const enum fs_op_kind kind = r->op->kind;
+
+	return has_abandoned_lock(r->requests) && r->seq == 0 && r->owner != REQ_CLAIMS_LOCK &&
+	       (kind == FS_OP_LOCK || kind == FS_OP_UNLOCK || kind == FS_OP_LOCK_CANCEL);
 }
 
 void req_acknowledge(struct client_req *r, bool patient)
@@ -153,6 +172,8 @@ static void req_detach(struct client_req *r)
 {
 	struct requests *rs = r->requests;
 
+	if (r->op->kind == FS_OP_LOCK && r->is_outstanding && (r->open_mask != 0 || r->maybe))
+		rs->abandoned_lock_seq = max_u64(rs->abandoned_lock_seq, r->seq);
 	for (size_t i = 0; i < rs->links->n; i++)
 		(void)req_clear_open(r, rs->links->nodes[i]);
 	(void)req_clear_open(r, &rs->links->forward);

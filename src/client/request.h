@@ -90,7 +90,9 @@ struct requests {
 	struct client_req *deadlines;
 	struct client_req *by_seq; /* changes without a reply, sorted by sequence number */
 	uint64_t last_seq;         /* the last sequence number in the present session */
-	size_t n_changes;          /* the number of unfinished changes, for client_info.inflight */
+	/* The sequence number of the latest LOCK in this session that has ended without an answer; 0: none. */
+	uint64_t abandoned_lock_seq;
+	size_t n_changes; /* the number of unfinished changes, for client_info.inflight */
 };
 
 struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req_owner owner);
@@ -107,6 +109,11 @@ void req_number(struct client_req *r, uint64_t session);
 /* The lowest sequence number whose reply the client still needs. The nodes may delete their stored replies below
  * it. */
 uint64_t req_lowest(const struct requests *rs);
+/* Whether `r` takes or releases a lock, and must not be sent yet. A LOCK that has ended without an answer may still be
+ * on its way. If it arrived after the request that releases its lock, nobody would ever release that lock. The nodes
+ * reject a late change once they have applied a request whose req_lowest() is above it. So requests for locks wait, in
+ * their order, until all changes before that LOCK have ended. */
+bool req_waits_for_abandoned_lock(const struct client_req *r);
 /* Mark a change as never sent, and clear its session and sequence number, so that it can be sent in a new session. */
 void req_renew(struct client_req *r);
 void req_set_open(struct client_req *r, struct link *l); /* record that `r` was sent to node `l` */

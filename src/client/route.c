@@ -267,7 +267,7 @@ static void send_outbox(struct route *rt)
 
 		if (l == NULL && !rt->core->opts.read_local && rt->chosen->link == NULL)
 			return;
-		if (l == NULL || !lease_may_send(rt->lease, r->op))
+		if (l == NULL || req_waits_for_abandoned_lock(r) || !lease_may_send(rt->lease, r->op))
 			continue;
 		rt->stalled = rt->core->shell.unsent_bytes(l->conn) > CLIENT_QUEUED_BYTES_MAX;
 		if (rt->stalled)

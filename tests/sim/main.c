@@ -435,6 +435,7 @@ static void run_kept_seeds(void)
 		run(kept_rollback_seeds[i], NULL);
 	for (size_t i = 0; i < sizeof(kept_admin_seeds) / sizeof(kept_admin_seeds[0]); i++)
 		run_with(kept_admin_seeds[i], "admin=1");
+	run(3968, NULL);  /* an abandoned LOCK arrived after its UNLOCK, and nobody released the lock */
 	run(5692, NULL);  /* a large job lost the contents of a tree that another job had removed */
 	run(10172, NULL); /* an older node that was just removed received the new version */
 	run(15156, NULL); /* the simulator expected a name in a directory without history */
