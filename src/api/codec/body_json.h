@@ -16,8 +16,8 @@ struct fs_str body_json_bytes(struct body_message m, const char *name);
 /* Read an enum, which JSON gives as a name or a number. A name that `e` lacks is an error. A number is returned
  * unchecked, so the caller must check it. */
 int64_t body_json_enum(struct body_message m, const char *name, const struct body_enum *e);
-/* Sets *chosen only if `m` has one of the fields in `names`. So the caller must first initialize *chosen as a missing
- * message. */
+/* The JSON version of body_oneof(). The caller must initialize *chosen as a missing message (`p` is NULL). It stays
+ * missing if `m` has none of the fields in `names`. */
 uint32_t body_json_oneof(struct body_message m, const char *const names[],
                          struct body_message *chosen);
 

@@ -18,8 +18,8 @@
 /* Hard limits for the memory of large requests (api.requests), and of small requests and answers (api.buffers). */
 #define REQUESTS_BYTES_MAX (48u << 20)
 #define BUFFERS_BYTES_MAX  (64u << 20)
-/* The hard limit for the memory of unsent answers. The results of reads and changes count against it too, but with at
- * most half of the limit. So send queues and streams can always use the other half. */
+/* The hard limit for the memory of unsent answers. The memory that holds the results of reads and changes is subtracted
+ * from this limit, but at most half of the limit is. So send queues and streams always have at least half. */
 #define ANSWERS_BYTES_MAX (128u << 20)
 #define RETRY_MS          20u
 #define PROGRESS_BYTES    16384u
@@ -31,9 +31,9 @@ static void evict_exchange(void *exchange)
 {
 	struct exchange *x = exchange;
 
-	/* An error answer would promise the client that its request had no effect. That may be untrue once the handler
-	 * has begun, so abort instead. Always abort with gRPC, because its clients retry a change only after a stream
-	 * reset. */
+	/* Normally abort the request, and send no error. An error would tell the client that the request had no effect,
+	 * which may be untrue once the handler has begun. A gRPC request is always aborted, because gRPC clients retry
+	 * a change only after a stream reset. */
 	if (x->has_received || x->has_output || x->head.is_grpc)
 		exchange_abort(x);
 	else
@@ -83,8 +83,8 @@ static void drop_output(struct exchange *x)
 	x->source.read = NULL;
 }
 
-/* Wake the event loop if other requests wait for memory. Call this when `x` may be about to free the memory of its
- * request. */
+/* Wake the event loop, so that requests that wait for memory can take the memory that `x` frees. Call this before any
+ * action that may free the request of `x`. */
 static void wake_for_waiters(const struct exchange *x)
 {
 	if (x->request.bytes > 0 && x->head.api->requests.waiting != NULL)

@@ -34,7 +34,7 @@ struct exchange {
 	struct buf in;      /* the bytes from the client, including gRPC's prefixes */
 	size_t in_received; /* the bytes of `in` that the handler has received */
 	size_t in_complete; /* the bytes of `in` that belong to complete messages */
-	struct buf lent;    /* holds the message that the handler has borrowed */
+	struct buf lent;    /* the message that exchange_receive() has returned last */
 	/* JSON only: `in` holds the whole body, and the handler has not received it yet. */
 	bool has_body;
 	bool has_received, input_ended;

@@ -9,7 +9,7 @@
 
 #include "../exchange/api_priv.h"
 
-/* Initialize this struct with zeros. */
+/* Tracks the linearizable reads for which new watches wait. Initialize it with zeros. */
 struct barrier {
 	struct replica_client *replica;
 	/* Reads are numbered from 1. `wanted` is the newest read that a watch waits for, `sent` is the newest that was

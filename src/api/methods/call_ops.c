@@ -26,11 +26,12 @@
 #define CHANGE_BYTES (64u << 10)
 /* The hard limit for each of the budgets medium_reads, large_reads and changes. */
 #define RESULTS_BYTES_MAX (128u << 20)
-/* A linearizable read waits until a majority has confirmed the leader. The replica then executes all waiting reads at
- * once, which blocks the event loop. So if too many reads wait already, a new read first sends an empty query, only to
- * get the confirmation. Its real query is queued, and runs later.
+/* Limits for the linearizable reads that wait in the replica. The first limit applies to a read of one key, and the
+ * second to any other read.
  *
- * These are the numbers of waiting reads from which that applies to a read of one key, and to any other read. */
+ * These reads wait until a majority has confirmed the leader. The replica then executes them all at once, which blocks
+ * the event loop. So beyond the limit, a new read only sends an empty query to get the confirmation. Its real query is
+ * queued, and runs later. */
 #define DIRECT_GETS_MAX   256u
 #define DIRECT_RANGES_MAX 16u
 
@@ -346,9 +347,10 @@ static uint32_t choose_first_limit(const struct call *c)
 	return budget_has_room(&c->client->medium_reads) ? MEDIUM_READ_BYTES : BUDGET_FREE_BYTES;
 }
 
-/* Returns NULL if `result` is final. Otherwise the read must run again, and this returns the memory account in which it
- * waits for its turn. A read runs again if its result did not fit, or if it was only the empty query that gets the
- * majority's confirmation. */
+/* Decide whether a read must run again. Returns the memory budget account in which the read must first wait for room,
+ * or NULL if `result` is final. A read runs again in two cases:
+ * - Its result was too large for the size limit, or for the memory budget.
+ * - It has only sent an empty query, to have a majority confirm the leader. */
 static struct budget_account *find_next_account(const struct call *c,
                                                 const struct fs_result *result)
 {
@@ -362,8 +364,8 @@ static struct budget_account *find_next_account(const struct call *c,
 		return &client->medium_reads;
 	if (result->err == -EMSGSIZE || result->err == -E2BIG)
 		return &client->large_reads;
-	/* The memory budget may have filled up while the read waited for the majority. Then drop the result, and wait
-	 * for room. A read that already had its confirmation has not waited, so it needs no such check. */
+	/* The memory budget may have filled up while the read waited for a majority to confirm the leader. In that case
+	 * drop the result, and wait for room. A read with is_confirmed set was executed without that wait. */
 	if (!c->is_confirmed && result->data_len > BUDGET_FREE_BYTES &&
 	    !budget_has_room(&client->medium_reads))
 		return &client->medium_reads;

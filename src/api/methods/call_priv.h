@@ -6,8 +6,8 @@
 
 struct calls {
 	struct api *api;
-	/* The calls whose next function can run. Parsing a large request is slow, so small requests have their own
-	 * queue. */
+	/* The queues of the calls that can continue now. Large requests are slow to parse, so they have their own
+	 * queue, and do not delay the small ones. */
 	struct call *ready, *ready_large;
 	struct call *timed; /* calls with a deadline_ms, which are checked periodically */
 	/* Streaming calls that wait for the next message of their client. */
@@ -19,7 +19,8 @@ struct calls {
 	/* The connections to the local replica and to the leader. Each is created at its first use. */
 	struct replica_client *replica;
 	struct client *leader;
-	/* The lowest log index that a waiting read needs this node to apply, or 0 if no read waits. */
+	/* Some reads wait until this node has applied the log up to a certain index. This is the lowest of these
+	 * indexes, or 0 if no read waits. */
 	raft_index awaited;
 	/* Only one large read runs at a time. These are its request id and its deadline, which is 0 if none runs. */
 	uint64_t large_read_id, large_read_deadline_ms;

@@ -183,7 +183,8 @@ static void follow_leader(struct call *c)
 	w->n_ranges = 1;
 	if (!exchange_can_send(c->exchange)) {
 		call_sleep(c, follow_leader);
-		/* Watch no keys for now, so that the call wakes only when the client has read the earlier messages. */
+		/* The client has not read the earlier messages yet. Until it has, changes of keys must not wake this
+		 * call. */
 		w->n_ranges = 0;
 	} else if (!find_leader_event(w, &e)) {
 		w->index = api_applied(c->api) + 1;

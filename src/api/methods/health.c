@@ -28,8 +28,8 @@ void method_health(struct call *c)
 		read_with_majority(c, answer_health);
 }
 
-/* Report the health checks whose bits are in c->awaited. Of these, only the linearizable read can fail. A node with
- * damaged data never gets here: transport/unavailable.h answers for it. */
+/* Send the results of the health checks that the client has asked for. c->awaited has a QUERY_*_CHECK bit for each.
+ * Only the linearizable read can fail here: if the node's data is damaged, transport/unavailable.h answers instead. */
 static void answer_checks(struct call *c)
 {
 	const bool has_failed = c->result.err != 0;

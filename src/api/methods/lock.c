@@ -231,8 +231,8 @@ static void find_blocker(struct call *c)
 		return;
 	}
 	buf_put(&w->blocker, older->key.data, older->key.len);
-	/* The older waiter has already checked the events before its `index`, and its key was not deleted in them. So
-	 * skip these events. */
+	/* Start watching at older->index. `older` has already read the watch events before that index, and none of them
+	 * deleted its key. */
 	wait_for_deletion(w, recipe_one_key(fs_str_of_buf(&w->blocker)),
 	                  MIN(MAX(older->revision, older->index), w->revision));
 }
@@ -286,8 +286,9 @@ static void check_read(struct call *c)
 
 /* Append the transaction that puts the waiter's key into the lock's queue. A key that already exists keeps its place.
  *
- * A client may ask again for a lock that it holds: its key has this value, and no key in the queue has another lease.
- * As in etcd, such a request writes nothing, unless `must_write` is set. */
+ * As in etcd, nothing is written if the client already holds the lock, unless `must_write` is set. The transaction
+ * detects that by two comparisons: the key already has the wanted value, and all keys in the queue have the client's
+ * lease. */
 static void add_join_steps(struct call *c, bool must_write)
 {
 	const struct waiter *w = c->wait;
@@ -347,9 +348,11 @@ static void write_key(struct call *c)
 	send_join(c, check_write);
 }
 
-/* The waiter's key existed already, and c->result counts the keys that the queue had when that key was created. If the
- * key was the only one, this request has the lock. Otherwise the request that created the key could still remove it
- * (case 1 at the top of this file). Prevent that by writing the key again. */
+/* Decide whether this request may report that it has the lock, if another request with the same lease has created the
+ * key. c->result has the number of keys in the lock's queue at the time of that creation.
+ *
+ * If the number is 1, the key had the lock from the start. Otherwise the other request would remove the key if it were
+ * canceled (case 1 at the top of this file). Writing the key again prevents that. */
 static void check_creation(struct call *c)
 {
 	struct reader r = reader_of(c->result.data, c->result.data_len);

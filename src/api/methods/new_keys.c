@@ -5,11 +5,11 @@
 
 #define JSON_MODE 0644u
 
-/* Choose the uid or gid of a new key. A configured id comes first. Otherwise it is root with TLS, and the node's own id
- * without TLS.
+/* Choose the uid or gid of a new key. Use the `configured` id if there is one. Otherwise use root if the cluster has
+ * TLS, and the id of the node's process (`own`) if it has not.
  *
- * With TLS the node's own id would be unsafe, because on another host that id may belong to any user. Without TLS this
- * does not matter, because that user could read the key from the nodes anyway. */
+ * On another host, `own` may be the id of any user, who could then read the key. Without TLS that does no harm, because
+ * every user can read the key from the nodes anyway. */
 static uint32_t choose_id(const struct config *config, uint32_t configured, uint32_t own)
 {
 	if (configured != CONFIG_NO_ID)

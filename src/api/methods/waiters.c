@@ -81,8 +81,9 @@ static bool are_duplicates(const struct waiter *a, const struct waiter *b)
 	       memcmp(a->key.data, b->key.data, a->key.len) == 0;
 }
 
-/* Flag `w` and all waiters with the same key. Only flagged waiters search the list for a duplicate when they are
- * canceled. Otherwise, closing a connection with many waiters would block the event loop with these searches. */
+/* Set may_have_duplicate in `w` and in the other waiters with the same key, if there are any. A canceled waiter without
+ * this flag need not search the list for such a waiter. With thousands of waiters on one closing connection, these
+ * searches would block the event loop. */
 void waiter_mark_duplicates(struct waiter *w)
 {
 	struct waiter *t;

@@ -32,8 +32,8 @@ struct waiter {
 	struct buf value; /* the key's value; freed once the key is written */
 	/* The revision of the transaction that has put the key into the lock's queue. */
 	raft_index joined;
-	/* The revision at which the key was last written, as far as this waiter knows, or 0. When another waiter with
-	 * the same key is canceled, this one keeps the higher of the two revisions. */
+	/* The revision of the last known write of the waiter's key, or 0. Waiters with the same lease share one key. A
+	 * canceled waiter passes its value on to such a waiter, which keeps the higher of the two. */
 	raft_index written;
 	/* Needed to remove the key after the call has ended: */
 	struct api_rights rights;

@@ -36,7 +36,8 @@ struct api_conn {
 	bool answered;
 	uint64_t progress_ms;
 	struct budget_share unsent;
-	/* The list of connections with input that this one is in. `queue` is NULL if it is in none. */
+	/* Links in all->ready or all->ready_handshakes, the lists of connections with input. `queue` points to the
+	 * list, and is NULL if the connection is in neither. */
 	struct api_conn **queue, *prev, *next;
 	/* Links in all->senders. `prev_sender` is NULL if the connection is not in that list. */
 	struct api_conn *prev_sender, *next_sender;

@@ -452,7 +452,8 @@ bool http2_send(struct http2 *h, struct buf *out, size_t bytes)
 			return !h->has_failed;
 		n = nghttp2_session_mem_send(h->session, &frame);
 		if (n == 0 && h->waiting != NULL && has_room_for_streams(h))
-			/* nghttp2 has dropped the frames of canceled streams, so the waiting streams have room now. */
+			/* nghttp2 has sent nothing, but has dropped the frames of canceled streams. Its queue now has
+			 * room for the streams in h->waiting. */
 			continue;
 		if (n <= 0)
 			return n == 0 && !h->has_failed &&
@@ -492,7 +493,7 @@ static void check_stream_deadlines(struct stream *s, uint64_t now_ms)
 		exchange_refuse(x, API_DEADLINE, DEADLINE_TEXT);
 	else if (exchange_is_waiting(x) ||
 	         (!x->is_ended && !exchange_has_unsent(x) && !waits_for_client(x)))
-		/* The client is not late: it waits for the node. So restart the stream's timeout. */
+		/* The node is not waiting for the client on this stream, so restart the idle timeout. */
 		s->progress_ms = now_ms;
 	else if (silent_ms > API_CONN_REQUEST_MS && waits_for_client(x))
 		exchange_refuse(x, API_DEADLINE, "raftfs: the rest of the request did not arrive");

@@ -19,8 +19,8 @@ bool http2_has_streams(const struct http2 *h);
 size_t http2_count_queued_frames(const struct http2 *h);
 /* Whether the connection can take more input. It cannot after an error, or while too many frames wait to be sent. */
 bool http2_wants_input(const struct http2 *h);
-/* Process bytes from the client. `is_blocked` says that the client has not yet read earlier output. In that case the
- * connection fails if this input causes many further frames. */
+/* Process bytes from the client. Set `is_blocked` if the client has not yet read the earlier output. Input that then
+ * causes more than BLOCKED_FRAMES_MAX new frames ends the connection, so that output cannot pile up. */
 void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked);
 /* Append outgoing frames to `out` until it has at least `bytes`, or none are left. If `bytes` is 0, this only closes
  * the requests that have finished. Returns false if the connection must end after these frames. */

@@ -47,7 +47,7 @@ bool grpc_parse_timeout(const char *value, uint64_t *ms)
 {
 	static const struct {
 		char letter;
-		uint32_t times, per; /* one unit is (times / per) ms */
+		uint32_t times, per; /* milliseconds = number * times / per */
 	} units[] = {{'n', 1, 1000000}, {'u', 1, 1000},  {'m', 1, 1},
 	             {'S', 1000, 1},    {'M', 60000, 1}, {'H', 3600000, 1}};
 	uint64_t number = 0;
