@@ -32,8 +32,8 @@ enum deploy_action {
 };
 
 struct deploy_name {
-	/* The deployment, for the callbacks that compare contents. NULL until the source has given contents for this
-	 * name. */
+	/* Points back to the deployment, because the callbacks that compare contents receive only this struct. NULL
+	 * until the file's contents were read from the source. */
 	struct deploy *deploy;
 	struct deploy_name *parent, *children;
 	char *key;
@@ -48,7 +48,8 @@ struct deploy_name {
 
 	/* The mode, uid, gid and size that the file should get. The mode is 0 if the source lacks this name. */
 	struct fs_attr wanted;
-	/* Whether etcd's API shows the file as the key "a" or as "/a", if the source records that. */
+	/* Whether etcd's API shows the file's key with a leading slash ("/a") or without ("a"). Only some sources
+	 * record this. */
 	enum etcd_spelling spelling;
 	/* The file in the cluster already has the wanted type and contents, so it is not replaced. */
 	bool keeps_inode;

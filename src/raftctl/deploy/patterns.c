@@ -217,8 +217,8 @@ bool deploy_is_excluded(struct deploy *d, struct fs_str key, bool is_dir)
 	return is_excluded;
 }
 
-/* Find a name that the deployment changes and that `pattern` matches. The first `skipped` bytes of each key are ignored
- * in the comparison. With `only_removed`, only names that the deployment removes count. */
+/* Find a file that matches `pattern` and that the deployment will change. With `only_removed`, find one that it will
+ * remove. The pattern is matched against the file's key without its first `skipped` bytes. */
 static const struct deploy_name *find_step(const struct deploy *d, const char *pattern,
                                            size_t skipped, bool only_removed)
 {

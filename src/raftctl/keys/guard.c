@@ -85,8 +85,10 @@ static void enforce_deadlines(struct watched *w)
 	(void)descendants_signal(SIGKILL, NULL);
 }
 
-/* Wait briefly for a signal, and forward it to the program if raftctl has sent it. Also forward a Ctrl-C. The guard
- * only gets one that was typed before the program's process existed, so the program has missed it. */
+/* Wait briefly for a signal to the guard process, and forward it to the user's program if raftctl has sent it.
+ *
+ * Also forward a Ctrl-C from the terminal. The guard receives Ctrl-C only before the program's process exists, so the
+ * program has not received it. */
 static void wait_for_signal(const struct watched *w)
 {
 	siginfo_t info;

@@ -31,8 +31,10 @@ struct guard {
 /* Start the guard process and the program. The program gets `variable` ("NAME=value") in its environment. The caller
  * must have called program_catch_signals(). Returns 0 or -errno. */
 int guard_start(struct guard *g, char *const argv[], char *variable, struct holder_deadlines d);
-/* Send new deadlines to the guard. The program and its descendants get SIGTERM at d.stop_ms, and SIGKILL at d.kill_ms.
- * Once SIGTERM was sent, the deadlines can only become earlier. This never blocks, so call it regularly. */
+/* Send new deadlines to the guard process. The user's program and its descendants get SIGTERM at d.stop_ms, and SIGKILL
+ * at d.kill_ms. After SIGTERM, the guard accepts only earlier deadlines.
+ *
+ * This never blocks. Call it regularly, because a message that could not be sent is only retried by the next call. */
 void guard_set_deadlines(struct guard *g, struct holder_deadlines d);
 /* Whether the program and all its descendants have ended. Call it until it returns true. */
 bool guard_has_ended(struct guard *g);

@@ -21,7 +21,8 @@ struct ctl_dir {
 	struct ctl_entry {
 		char *name;
 		struct fs_attr attr;
-		/* The inode of the directory. Only callers that collect the files of several directories set it. */
+		/* The inode of the directory that contains this file. It is set only in lists that mix the files of
+		 * several directories. */
 		uint64_t parent;
 	} * at; /* sorted by name */
 	size_t n, cap;

@@ -72,8 +72,8 @@ static int await_lock(struct locked_run *r)
 	return h->err;
 }
 
-/* Create the lock's file if necessary, and wait for the lock. Errors: -EBADF if the key is not a regular file, those in
- * holder.err, and those of ctl_wait(). */
+/* Create the lock's file if it does not exist, and wait for the lock. Errors: -ELOOP if the key is a symbolic link,
+ * -EBADF if it is any other file that is not regular, those in holder.err, and those of ctl_wait(). */
 static int try_to_lock(struct locked_run *r)
 {
 	struct client_req *request;

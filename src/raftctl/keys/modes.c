@@ -106,8 +106,8 @@ int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
 		return ctl_failed(ctl, key, rc, true);
 	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)
 		return CTL_DONE;
-	/* The old protocol has no --mode and --owner. It cannot express the mode 0 either, because it reads 0 as
-	 * 0644. */
+	/* Protocol versions before FS_VERSION_0_2 cannot carry --mode and --owner. They cannot carry the mode 0000
+	 * either, because the nodes take 0 for the default, 0644. */
 	if (m->more.valid != 0 || masked == 0)
 		return old_protocol_error(
 		        ctl,

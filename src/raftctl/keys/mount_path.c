@@ -54,9 +54,10 @@ static int read_xattr(const void *path, void *text)
 	return getxattr(path, MOUNT_XATTR_NAME, text, MOUNT_XATTR_BYTES - 1) >= 0 ? 0 : -errno;
 }
 
-/* Ask the mount which cluster and directory it shows, by reading an extended attribute. That fails if its raftfs
- * process has died, hangs, or is of an earlier release. Then use the mount's source in the mount table, which names the
- * same cluster and directory unless the mount comes from fstab. */
+/* Find out which cluster and directory the mount p->mount shows. Normally an extended attribute of the mount says so.
+ *
+ * Reading the attribute fails if the raftfs process has died, hangs, or is of an earlier release. The fallback is the
+ * source field of the mount table. That field has the same information, except for mounts from fstab. */
 static bool ask_mount(const struct mount_path *p, struct mount_xattr *x,
                       char text[MOUNT_XATTR_BYTES])
 {

@@ -10,7 +10,7 @@
  * stops. */
 typedef int pipeline_take_fn(void *ctx, struct ctl_call *call);
 
-/* Initialize `ctl`, and the rest with zeros. */
+/* A queue of operations that were sent and still wait for their answers. Set `ctl`, and leave the rest zero. */
 struct pipeline {
 	struct ctl *ctl;
 	int rc; /* the first error; later answers are discarded */

@@ -20,11 +20,11 @@ int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, 
 /* Remember which key the command works on, so that ctl_find_point() can look for that key's versions. `key` has no
  * leading slash. ctl_take_key() calls this. */
 void ctl_set_point_key(const char *key, bool is_prefix);
-/* Find a history point at which the command's key (ctl_set_point_key()) is exactly as it was at the moment `text`.
- * `text` is the value of the option named `option`. Returns an exit code.
+/* Translate an option such as --at into a history point. `option` is the option's name, and `text` is its value. At the
+ * resulting point, the key from ctl_set_point_key() is exactly as it was at the requested moment. Returns an exit code.
  *
- * "now" and future times give PAST_NOW. If only the present tree has the key in the wanted state, *point is a log index
- * with the bit EXACT_BETWEEN (model/exact.h). */
+ * "now" and future times give PAST_NOW. The wanted version of the key may exist only in the present tree. *point is
+ * then a log index with the bit EXACT_BETWEEN set (model/exact.h). */
 int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64_t *point);
 /* Ask the cluster for the history point that `w` names. The strings of `found` are valid until the next ctl_ask().
  * Errors: those of ctl_wait(). */

@@ -65,9 +65,10 @@ int ctl_find_key_ever(struct ctl *ctl, const char *key)
 	return rc == -ENOENT && is_in_history(ctl, key) ? 0 : -ENOENT;
 }
 
-/* Choose the exit code for the message that `text` is probably not the key that the user means. The message is only a
- * warning (CTL_DONE) if the command has --at, or if it accepts removed keys and the history has this key. Otherwise it
- * is an error. */
+/* `text` is probably not the key that the user means. Decide whether that is an error (CTL_NO) or only a warning
+ * (CTL_DONE). It is a warning in two cases:
+ * - The command has the option --at.
+ * - The command accepts removed keys, and the history has this key. */
 static enum ctl_exit judge_doubt(struct ctl *ctl, const char *text, enum ctl_key_use use)
 {
 	char key[FS_PATH_BYTES_MAX + 1];
@@ -170,8 +171,8 @@ static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, e
 	const bool fails = spelled != 0 && ctl_exit_of(spelled) != CTL_NO && spelled != -EACCES;
 	const int rc = fails ? spelled : mount_path_finish(p, &err);
 	const bool has_slash = strrchr(*text, '\0')[-1] == '/';
-	/* A prefix that names a directory gets a final slash. A new key keeps its final slash, so that it is later
-	 * refused as invalid. */
+	/* A prefix that names a directory gets a final slash. A key that is to be created keeps a slash that the user
+	 * has typed, so that the syntax check refuses the key later. */
 	const bool gets_slash =
 	        use == CTL_KEY_PREFIX ? p->is_dir || has_slash : use == CTL_KEY_NEW && has_slash;
 

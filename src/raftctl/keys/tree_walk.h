@@ -14,7 +14,8 @@ struct tree_level {
 	size_t next, path_len;
 };
 
-/* Initialize `path`, and the rest with zeros. The walk has ended when `depth` is 0 again. */
+/* The state of a walk through a directory tree. Set `path`, and leave the rest zero. The walk has ended when `depth` is
+ * 0 again. */
 struct tree_walk {
 	struct buf *path; /* the path of the current file, ended by a NUL */
 	struct tree_level *levels;

@@ -1,5 +1,5 @@
-/* Reads the history's changes page by page. For groups.h, it also looks up the dates of the points around each
- * change. */
+/* Reads the history's changes from the cluster, page by page. past_read_groups() also fetches the dates of the history
+ * points around each change, because grouping needs to know the pauses. */
 #include "changes.h"
 
 #include "../keys/call.h"

@@ -98,9 +98,8 @@ static int check_key_at(struct diff *d, uint64_t point)
 	return rc == -ENOTDIR || rc == -ELOOP ? -ENOENT : rc;
 }
 
-/* Warn about a directory that cannot be listed at one of the two compared points, because its files would look
- * unchanged. No warning is needed if the directory is still unreadable, or its history is still off: other notices
- * report that. */
+/* Warn if the directory of `line` was unreadable at one of the two compared history points, or its history was off.
+ * Without a warning, its files would look unchanged. If the same is true today, other code prints the warning. */
 static void check_dir(struct diff *d, const struct own_rights *rights, const struct past_line *line)
 {
 	const bool has_stayed = line->before.ino == line->after.ino;
@@ -187,8 +186,9 @@ static int print_text(const struct diff *d, const struct past_line *line, struct
 	return past_print(d->ctl, &p->text, isatty(STDOUT_FILENO));
 }
 
-/* Warn if patch(1) cannot apply this change. `obstacle` says why, or is NULL. An empty directory is a further obstacle,
- * because patch(1) creates and removes directories only together with their files. */
+/* Warn if patch(1) cannot apply the change in `line`. `obstacle` is what patch(1) cannot do, such as "change the
+ * owner", or NULL. Also warn about a new or removed empty directory, because patch(1) creates and removes directories
+ * only together with their files. */
 static void warn_of_obstacle(struct diff *d, const struct past_line *line, const char *obstacle)
 {
 	if (d->names_only || d->counts || d->ctl->args.json)

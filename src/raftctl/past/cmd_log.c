@@ -189,7 +189,8 @@ static int print_rename(struct log *l, const struct past_line *line)
 	return print_line(l, &renamed, line->before.ino != 0 ? "  (replaced)" : "");
 }
 
-/* The search for the other name of a file that was renamed into or out of the key whose log is printed. */
+/* The state of a search for the other half of a rename. `raftctl log KEY` sees only one half if the file was moved into
+ * or out of KEY. */
 struct other_name {
 	struct past_line line;
 	char *path;
@@ -216,9 +217,11 @@ static int match_other_name(const struct past_change *c, void *ctx)
 	return HAS_ENOUGH;
 }
 
-/* Print a creation or a removal. In the log of one key, a rename from or to a name outside that key looks the same. But
- * a renamed inode exists both before and after the change. In that case, search the whole tree for its other name, and
- * print a rename. */
+/* Print the creation or removal of a file.
+ *
+ * To `raftctl log KEY`, a move into or out of KEY also looks like a creation or removal. But the inode of a moved file
+ * exists both before and after the change. For such a file, find its other name in the whole tree, and print a
+ * rename. */
 static int print_new_or_removed(struct log *l, const struct past_line *line)
 {
 	const struct fs_op op = {FS_OP_GETATTR, .ino = past_line_attr(line)->ino,
@@ -256,8 +259,8 @@ static bool is_busy(const struct past_group *g)
 	return false;
 }
 
-/* Whether to skip `g`, because its job overwrites files all the time and already has a line within BUSY_NS. If such a
- * job has no line yet, record that `g` gets one. */
+/* Whether to omit the command `g` from the log. A script that overwrites files all the time would flood the log, so it
+ * gets only one line in each BUSY_NS. If this returns false for such a script, it also records the date of `g`. */
 static bool repeats_busy_job(struct log *l, const struct past_group *g)
 {
 	if (g->stamp.job == 0 || !is_busy(g))
@@ -353,8 +356,9 @@ static int print_lines(struct log *l, const struct past_group *g)
 	return rc;
 }
 
-/* Make `g` the group that is being printed. Its lines show the log index and the date of the command's last change. `g`
- * may lack that change, which can be to another key or after --until. So search for it. */
+/* Prepare to print the command `g`: set l->group and l->stamp. The log shows each command with the log index and the
+ * date of its last change. That change is searched in the history, because `g` lacks changes to other keys and changes
+ * after --until. */
 static int take_group(struct log *l, const struct past_group *g)
 {
 	struct past_span span;

@@ -34,8 +34,8 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 	return undo_run(u, exact_index_of(point));
 }
 
-/* Callback for past_read_steps(). `c` may combine several changes of one name. Returns 1 if one of them may be older
- * than the command in `ctx`. */
+/* Callback for past_read_steps(). Returns 1 if `c` may include a change from before the command `ctx` (a past_found).
+ * One `c` can stand for several changes of a name. */
 static int is_earlier_change(const struct past_change *c, void *ctx)
 {
 	const struct past_found *command = ctx;
@@ -67,8 +67,8 @@ struct overlap {
 	char key[FS_PATH_BYTES_MAX + 1];
 };
 
-/* Callback for past_read_steps(). Returns 1, and stores the key, if another command has made `c` while o->command was
- * running. */
+/* Callback for past_read_steps(): looks for a change that a different command has made while o->command was running. If
+ * `c` is one, stores its key in o->key and returns 1. */
 static int find_overlap(const struct past_change *c, void *ctx)
 {
 	struct overlap *o = ctx;

@@ -15,7 +15,8 @@
 #include "undo_marks.h"
 #include "undo_request.h"
 
-/* How far back name_covered_command() searches, in time and in commands (see struct covered_search). */
+/* If the newest change is a script's, the user may want to undo an older command instead. name_covered_command()
+ * searches for one at most this far back, in time and in commands. */
 #define COVERED_NS_MAX     (600ll * 1000000000)
 #define COVERED_GROUPS_MAX 10000u
 
@@ -105,7 +106,8 @@ static int widen_to_job(struct undo_request *r)
 	status = rc == 0 ? past_find_choice(ctl, &job, &span, "", &r->part)
 	                 : ctl_past_failed(ctl, "history", rc, false);
 	r->part.number = number;
-	/* Set the job here, because the search leaves it 0 if the job's changes cancel each other out. */
+	/* past_find_choice() leaves the job id 0 if the job has no net effect, such as creating a file and removing it
+	 * again. So set the id here. */
 	r->part.stamp.job = job.job;
 	free(job.commands);
 	if (status != CTL_DONE ||

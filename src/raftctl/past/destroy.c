@@ -36,9 +36,11 @@ static void note_entry(struct destroy_step *step, const struct past_trace *t)
 		destroy_add_number(&step->f->replacements, t->changed_at);
 }
 
-/* Go one directory level down: look up `name` in each of step->dirs, or all names if it is "". The directories found
- * replace step->dirs, and other inodes are added to step->found. The present tree is searched before the history,
- * because a name that is removed meanwhile moves into the history. */
+/* Follow one component of a path: look up `name` in each directory of step->dirs. An empty `name` matches all names.
+ * The subdirectories found become the new step->dirs, and other inodes are added to step->found.
+ *
+ * The present tree is searched first, and the history second. In this order, a name that is removed during the search
+ * is still found. */
 static void descend(struct destroy_step *step, struct fs_str name)
 {
 	struct destroy_numbers dirs = step->dirs;
@@ -141,8 +143,8 @@ static void note_inode(struct destroy_step *step, const struct past_trace *t)
 		destroy_add_path(paths, t->path);
 }
 
-/* Find the key's inodes and their other names: set f->inodes, f->kept and f->former. Returns the numbers under which
- * the store keeps the contents of these inodes. The caller frees the result. */
+/* Find all inodes that the key has ever named (f->inodes), and their other names (f->kept and f->former). Returns their
+ * content numbers, under which the store keeps their data. The caller frees the result. */
 static struct destroy_numbers find_all(struct destruction *f)
 {
 	struct destroy_step step = {{.kind = FS_OP_PAST_TRACE}, note_inode, .f = f};
@@ -168,9 +170,10 @@ int destroy_find(struct destruction *f)
 
 /* ---- freeing ---- */
 
-/* Wait until the leader has freed all files that were removed so far, except those that programs still have open. Any
- * of them may once have had the key's name, because the history does not record short-lived names, nor any names while
- * it is off. */
+/* Wait until the leader has freed all files that were removed so far. Files that are still open are only counted.
+ *
+ * Any removed file may hold the value to destroy, because the history does not know all former names of a file. It
+ * misses short-lived names, and all names while it is turned off. */
 static void wait_for_removed_files(struct destroy_step *drain)
 {
 	struct destruction *f = drain->f;
@@ -250,7 +253,8 @@ static void destroy_copies(struct destruction *f)
 	destroy_free_numbers(&step.found);
 }
 
-/* Collect the inode or content number of one image: in step->named if its file had a name, otherwise in step->found. */
+/* Callback for each old record in the history. Adds the record's inode or content number to step->named if the file had
+ * a name. Otherwise adds the number to step->found. */
 static void note_image(struct destroy_step *step, const struct past_trace *t)
 {
 	struct destroy_numbers *set = t->has_name ? &step->named : &step->found;
@@ -264,9 +268,10 @@ static void note_image(struct destroy_step *step, const struct past_trace *t)
 /* Erase the old contents of all files that have no name anywhere in the history. No user can read such files, but any
  * of them may contain the destroyed value.
  *
- * This must never erase readable contents, even while the history grows. The history saves such contents no earlier
- * than their inode, which has a name. So it is enough to read the old inodes last, and to spare all images that are
- * saved during this search. */
+ * The contents of a file with a name must survive, although the history grows during the search. Two rules ensure that:
+ * - The old inodes are read last. The history saves an inode no later than its contents, so this finds the name for all
+ *   contents that were read before.
+ * - Records that the history saves during the search are not erased. */
 static void destroy_nameless_images(struct destruction *f)
 {
 	struct destroy_step step = {{.kind = FS_OP_PAST_TRACE}, note_image, .f = f};

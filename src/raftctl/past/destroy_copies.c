@@ -25,8 +25,10 @@ struct candidate {
 	/* The file was renamed to the key: one log entry has removed its name and replaced the key's inode. */
 	bool was_renamed;
 	bool exists, has_value;
-	/* is_certain: at least one name of the file proves that it is a copy. is_suspect: at least one name suggests
-	 * that. is_doubtful: at least one name does not prove it. */
+	/* What the names of the file say about whether it is a copy:
+	 * - is_certain: at least one name proves it.
+	 * - is_suspect: at least one name suggests it.
+	 * - is_doubtful: at least one name does not prove it. */
 	bool is_certain, is_suspect, is_doubtful;
 	/* All names that the file has had. Its present name, if any, comes first. */
 	struct destroy_paths names;
@@ -126,11 +128,12 @@ static struct candidate *find_candidate(const struct search *s, uint64_t ino)
 	return c;
 }
 
-/* Add the file of one directory entry to the candidates. In the key's parent directories, every file is a candidate.
- * When all directories are searched (numbers_len is 0), only files that were renamed to the key are candidates.
+/* Callback for each directory entry: record its file as a possible copy of the key. In the key's parent directories,
+ * any file may be a copy. In a search of all directories (numbers_len is 0), only a file that was renamed to the key
+ * may be one.
  *
- * A file counts as renamed to the key if the log entry that removed its name also replaced the key's inode. It does not
- * count if the key's new inode is known already. */
+ * A rename to the key is one log entry that has both removed the file's name and replaced the key's inode. Log entries
+ * in s->versions are ignored, because the inode that they gave to the key is known already. */
 static void note_name(struct destroy_step *step, const struct past_trace *t)
 {
 	struct search *s = step->ctx;
@@ -156,8 +159,8 @@ static void note_name(struct destroy_step *step, const struct past_trace *t)
 
 /* ---- deciding which candidates are copies ---- */
 
-/* Whether `name` is certainly the name of a copy of one of `others`. These are the other names of the key's files,
- * under which somebody may have edited them. */
+/* Whether `name` is a typical name for a copy of a path in `others`, such as "b~" for "b". `others` are the further
+ * names that the key's files have had. An editor may have opened the file under such a name. */
 static bool resembles_other_name(const struct destroy_paths *others, const char *name)
 {
 	for (size_t i = 0; i < others->n && i < OTHER_NAMES_MAX; i++)

@@ -10,7 +10,8 @@ struct destroy_step {
 	void (*on_trace)(struct destroy_step *step, const struct past_trace *t);
 	struct destruction *f;
 	void *ctx; /* for the use of on_trace() */
-	/* Sets in which on_trace() collects inode and content numbers. */
+	/* The results of on_trace(): sets of inode numbers, or of the numbers under which file contents are stored.
+	 * Each callback decides which sets it fills. */
 	struct destroy_numbers found, dirs, named;
 	struct fs_result res; /* the result of the last request */
 };
@@ -19,8 +20,9 @@ struct destroy_step {
  * A reply can lack its cursor if the nodes have erased it while scrubbing their disks. Then the previous cursor is sent
  * again. */
 void destroy_repeat_step(struct destroy_step *step);
-/* Run step->op on the records of the kind `records` that belong to the inodes or contents in `numbers`, which must be
- * sorted. If `numbers` is NULL, run it on all records of that kind. */
+/* Run step->op on one kind of records in the store, such as inodes or directory entries. `records` is the kind.
+ * `numbers` limits the operation to these inode or content numbers, and must be sorted. If it is NULL, all records of
+ * the kind are processed. */
 void destroy_run_step(struct destroy_step *step, enum past_records records,
                       const struct destroy_numbers *numbers);
 

@@ -19,7 +19,7 @@ struct destruction {
 	int error;
 	/* All inodes that have ever had the key's name, or with is_recursive a name below it. */
 	struct destroy_numbers inodes;
-	/* The inodes of the key's present and former parent directories. Empty if the key has only ever been a
+	/* The inodes of all directories that have ever been the key's parent. Empty if the key was always a
 	 * directory. */
 	struct destroy_numbers parents;
 	/* The indexes of the log entries that have replaced the key's inode by another, as a rename does. */

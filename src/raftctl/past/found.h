@@ -12,7 +12,7 @@ struct past_found {
 	struct past_stamp stamp;
 	char *who; /* the host, user and program, as text for messages */
 	uint64_t number, first_index, from;
-	/* One line for each changed name. The paths are owned, and `other` is NULL. */
+	/* One line for each changed name. This struct owns the paths in the lines. past_line.other is always NULL. */
 	struct past_line *lines;
 	size_t n; /* the number of lines; 0: nothing was found */
 	bool has_inner_changes;
@@ -34,7 +34,8 @@ int past_find_number(struct ctl *ctl, struct past_spans *spans, uint64_t index,
  * after that change. change->job must not be 0. */
 int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct past_stamp *change,
                       const char *key, int64_t reach_ns, struct past_found *found);
-/* Find what the user commands in `choice` have changed at and below `key`, during the period `span`. */
+/* Collect in `found` the changes of all commands that `choice` lists. Only changes at or below `key` and within the
+ * period `span` are included. */
 int past_find_choice(struct ctl *ctl, const struct past_choice *choice,
                      const struct past_span *span, const char *key, struct past_found *found);
 

@@ -12,8 +12,8 @@ struct gap_search {
 	bool is_job;
 	const char *key;
 	struct past_gap *gap;
-	/* The items since the last change describe the versions that the next change has overwritten. These flags say
-	 * whether one of the versions came from a command that is being undone, and whether one came from another
+	/* Before each change, the nodes list the commands whose versions of the file were overwritten and not kept.
+	 * covers_own: that list has a command that is being undone. covers_other_job: it has a command of another
 	 * job. */
 	bool covers_own, covers_other_job;
 };
@@ -65,8 +65,9 @@ static int take_change(const struct past_change *c, void *search)
 	return 0;
 }
 
-/* Whether another command has renamed a directory above the path of `line`. Comparing the two paths is enough: if the
- * command being undone had renamed the directory, it would have no lines for the names inside. */
+/* Whether the file of `line` is at or below `key`, and another command has renamed a directory above it. Such a rename
+ * makes `path` differ from `old_path`. The command being undone cannot be the cause: a directory that it has renamed
+ * has no lines for the files inside. */
 static bool is_moved_by_other(const struct past_line *line, const char *key)
 {
 	return strcmp(line->path, line->old_path) != 0 &&

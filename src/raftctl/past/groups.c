@@ -28,10 +28,10 @@ struct past_grouper {
 	struct edits edits;
 	/* Changes that do not record their command (before release 0.3.0), and that links.c has not yet grouped. */
 	struct edits unlinked;
-	/* With a `choice`: the changes of all other commands. */
+	/* The changes of the commands that `choice` does not list. Empty if `choice` is NULL. */
 	struct edits others;
-	/* The date of the oldest change in `unlinked`, or INT64_MAX. Changes of busy files (past_edit_is_busy()) do not
-	 * count. `unlinked` can be grouped once a pause is found before this date. */
+	/* The date of the oldest change in `unlinked`, or INT64_MAX. A pause before this date shows that these commands
+	 * are complete, and can be grouped. Files that change all the time (past_edit_is_busy()) do not count. */
 	int64_t oldest_ns;
 	uint64_t step_from; /* the history point before the change that was added last */
 	int64_t step_ns;
@@ -148,8 +148,8 @@ static bool is_in_replaced(const struct past_line *dir, const struct past_line *
 	return dir->is_replaced;
 }
 
-/* Drop each line for which `folds` returns true, and extend the line of the directory above it to cover its changes.
- * Returns the number of remaining lines. */
+/* Merge lines into the line of a directory above them, so that `rm -r dir` shows as one line. `folds` decides which
+ * lines are merged. Returns the number of remaining lines. */
 static size_t fold_directories(struct past_line *lines, size_t n,
                                bool (*folds)(const struct past_line *dir,
                                              const struct past_line *line))
@@ -180,8 +180,8 @@ static int by_line_path(const void *path, const void *line)
 	return past_path_cmp(path, ((const struct past_line *)line)->path);
 }
 
-/* `e` is a change of another command. Find the lines whose undo would also take back `e`, and record the log index of
- * `e` in their other_index. */
+/* Find the lines that conflict with `e`, a change of another command. A line conflicts if undoing it would undo `e`
+ * too. Stores the log index of `e` in the other_index of these lines. */
 static void mark_shared(struct past_line *lines, size_t n, const struct past_edit *e)
 {
 	char *path = mem_strdup(e->c.path.p), *end = path + e->c.path.len;
@@ -372,8 +372,8 @@ static void number_commands(struct past_grouper *g)
 	}
 }
 
-/* Pass the complete groups to the callback, the newest first. The changes up to the date `unread_ns` have not been read
- * yet, so stop at the first group that may have begun that early. */
+/* Pass the complete groups to the callback, the newest first. The history is read backwards, and the changes up to the
+ * date `unread_ns` are still unread. A group that begins soon after that date may be incomplete, so stop there. */
 static int report_groups(struct past_grouper *g, int64_t unread_ns)
 {
 	struct past_edit **at = g->edits.at;
@@ -408,9 +408,11 @@ int past_grouper_flush(struct past_grouper *g)
 	return report_groups(g, INT64_MIN);
 }
 
-/* Called before the changes of the next older pair of history points are added. Reports the groups that are complete by
- * now. report_groups() sorts all buffered changes, so it runs only when their number has doubled, or when a long pause
- * has completed all groups. */
+/* Report the groups that are complete, before the changes of `step` are added. `step` is the next older interval
+ * between two history points.
+ *
+ * report_groups() is slow, because it sorts all buffered changes. So it runs only when their number has doubled, or
+ * when a long pause has completed all groups. */
 static int begin_step(struct past_grouper *g, const struct past_step *step)
 {
 	if (g->edits.n + g->unlinked.n >= EDITS_MAX)

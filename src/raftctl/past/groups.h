@@ -30,7 +30,8 @@ struct past_line {
 	/* The history points before the group's first change of this name, and after its last one. Other commands may
 	 * have changed other names in between. `to` may be PAST_NOW. */
 	uint64_t from, to;
-	struct fs_attr before, after; /* ino is 0 if the name did not exist then */
+	/* The file with this name at `from`, and at `to`. Its ino is 0 if the name did not exist. */
+	struct fs_attr before, after;
 	bool is_sampled;
 	/* The name was created, removed, or given to another inode. */
 	bool is_replaced;
@@ -43,7 +44,7 @@ struct past_group {
 	/* The author, date and log index of the group's newest change. */
 	struct past_stamp stamp;
 	uint64_t first_index; /* the log index of the group's first change */
-	/* The history points before and after all lines. */
+	/* The history points before the group's first change, and after its last change. */
 	uint64_t from, to;
 	const struct past_line *lines; /* at least one; sorted by path */
 	size_t n_lines;
@@ -77,12 +78,13 @@ void past_find_renames(struct past_line *lines, size_t n);
  * of past_grouper_add() or past_grouper_flush(). */
 typedef int past_group_cb(const struct past_group *g, void *ctx);
 
-/* Create a grouper, which passes each complete group to `cb`. It borrows `key` and `choice`.
+/* Create a *grouper*, which joins single changes into one group for each user command. It passes each complete group to
+ * `cb`. It borrows `key` and `choice`.
  *
- * Unless `has_scratch` is set, it omits the swap and test files of text editors, except `key` itself.
+ * The groups omit the swap and test files of text editors, unless `has_scratch` is set or the file is `key` itself.
  *
- * If `choice` is not NULL, it reports only the commands in `choice`, as a single group. That group has no lines for the
- * names inside a directory that these commands have created, removed or renamed. */
+ * If `choice` is not NULL, only the commands that it lists are reported, all in a single group. A directory that they
+ * have created, removed or renamed then gets one line, and the names inside it get none. */
 struct past_grouper *past_grouper_new(const char *key, bool has_scratch,
                                       const struct past_choice *choice, past_group_cb *cb,
                                       void *ctx);

@@ -22,7 +22,8 @@
 #include "../../model/access.h"
 
 #define BLOCK_BYTES 512u
-/* The most groups that link_steps() tracks at once among the changes between two history points. */
+/* link_steps() sorts the changes between two history points into groups, one for each probable command. It compares a
+ * change with at most this many groups. */
 #define SERIES_MAX 64u
 
 /* ---- classifying one change ---- */
@@ -89,11 +90,11 @@ static void join_edits(struct past_edit *a, struct past_edit *b)
 		b->joined = a;
 }
 
-/* Whether two changes come from the same client.
+/* Whether two changes come from the same client: they have the same host, user and session.
  *
- * A change may lack its session for two reasons. If several changes lie between two history points, the session may not
- * have been recorded, so the change matches any session. Otherwise the change came through etcd's API, where each
- * request is a command of its own. */
+ * A change may have no session (0), for two reasons:
+ * - It is one of several changes between two history points, and its session was not recorded. It matches any session.
+ * - It came through etcd's API, where each request is a command of its own. It matches no other change. */
 static bool has_same_author(const struct past_edit *a, const struct past_edit *b)
 {
 	const struct past_stamp *x = &a->c.stamp, *y = &b->c.stamp;
@@ -158,8 +159,8 @@ static bool publishes(const struct past_edit *e)
 
 /* ---- the changes between two consecutive history points ---- */
 
-/* Join two changes of the same log entry. If they are the two halves of a rename, point the new name's `source` to the
- * old one. */
+/* Put two changes into one group, because the same log entry has made both. A rename consists of two such changes: a
+ * removal and a creation. In that case, set the creation's `source` to the removal. */
 static void link_same_entry(struct past_edit *a, struct past_edit *b)
 {
 	join_edits(a, b);
@@ -184,8 +185,8 @@ static bool is_same_series(const struct past_edit *a, const struct past_edit *b)
 
 static void link_steps(struct past_edit **edits, size_t n)
 {
-	/* One edit of each group found so far. An edit with a known session is preferred, because an unknown session
-	 * would match any other. */
+	/* One change from each group found so far; later changes are compared with it. If the group has a change with a
+	 * known session, that one is used, because an unknown session would match every session. */
 	struct past_edit *series[SERIES_MAX];
 	size_t n_series = 0;
 
@@ -246,8 +247,8 @@ static void link_names(struct past_edit **edits, size_t n)
 		else if (is_next && (e->c.after.ino == 0 || past_edit_keeps_contents(e) ||
 		                     (is_in_place(e) && e->c.after.size > e->c.before.size)))
 			e->birth = last->birth;
-		/* Link the changes of a new file back to its creation. If the file is later renamed into place, the
-		 * loop below joins them all into one group. */
+		/* Chain the changes of a new file, back to its creation. The file may turn out to be a temporary file
+		 * that is renamed to its final name. The loop below then puts the whole chain into one group. */
 		if (e->birth != NULL && e->birth != e)
 			e->previous = last;
 		remember_edit(&table, e);
@@ -264,9 +265,9 @@ static void link_names(struct past_edit **edits, size_t n)
 
 /* ---- the changes in one directory ---- */
 
-/* Join `e` to the group of each directory above it that the same command is filling (cp -r), or with `removes` is
- * emptying (rm -r). `table` has the edits that create or remove these directories. If `e` belongs to another command,
- * set the directory's is_closed. */
+/* Detect `cp -r`: put the creation `e` into one group with the creation of the directories above it. With `removes`,
+ * detect `rm -r` in the same way for removals. `table` maps each directory's path to its creation or removal. If `e`
+ * does not fit a directory's group, another command is at work there, so that group accepts no further changes. */
 static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool removes)
 {
 	const bool fits =
@@ -288,8 +289,9 @@ static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool remo
 	}
 }
 
-/* If `e` creates, removes or renames a directory, the path names different directories before and after `e`. So set
- * is_closed in the entry of `table` for that path. For a rename, also set it in the entries below the path. */
+/* Stop adding changes to the group of a directory once `e` creates, removes or renames a directory at the same path.
+ * Changes on the other side of `e` concern a different directory. A rename has this effect on all subdirectories too.
+ * `table` maps each directory's path to its creation or removal. */
 static void close_dirs(struct past_edit *table, const struct past_edit *e)
 {
 	struct past_edit *dir = find_edit(table, e->c.path.p, e->c.path.len);

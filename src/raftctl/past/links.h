@@ -21,8 +21,8 @@ struct past_edit {
 	uint64_t number;
 	/* The date at which the edit's group begins. */
 	int64_t begin_ns;
-	/* The file is a text editor's swap or test file. It gets no line in the log, but its log index belongs to the
-	 * group. */
+	/* The file is a text editor's swap or test file, so `raftctl log` does not print this change. The change still
+	 * counts as a member of its group. */
 	bool is_left_out;
 
 	/* Only links.c uses the remaining members. */
@@ -36,11 +36,11 @@ struct past_edit {
 	struct past_edit *previous;
 	/* If this edit creates a name that was just removed: the edit that removed it. */
 	struct past_edit *replaced;
-	/* If this edit creates or removes a directory: the date of the change inside it that link_dirs() has examined
-	 * last. It is used to detect a pause. */
+	/* Only for the creation or removal of a directory: the date of the most recently examined change inside the
+	 * directory. link_dirs() measures the pause from this date to the next such change. */
 	int64_t edge_ns;
-	/* If this edit creates or removes a directory: no further edit may join its group, because another command has
-	 * changed something in it. */
+	/* Only for the creation or removal of a directory: another command has changed something in the directory. So
+	 * no further change inside it may join this edit's group. */
 	bool is_closed;
 	UT_hash_handle hh;
 	char strings[];

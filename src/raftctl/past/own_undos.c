@@ -55,8 +55,8 @@ static int note_command(const struct past_group *g, void *search)
 	return 0;
 }
 
-/* Sum up what the job being undone has done to `path` and to the directories above it. The result's `from` is 0 if it
- * has changed none of them. */
+/* Look up whether the job being undone has changed or created `path`, or a directory above it. The result's `from` is
+ * the history point before the first such change, or 0 if there was none. */
 static struct job_change find_change(const struct undo_search *s, const char *path)
 {
 	struct job_change all = {0};
@@ -96,8 +96,8 @@ static int take_undo(const struct past_group *g, void *search)
 		return 0;
 	out->lines = mem_grow(out->lines, &s->cap, out->n + g->n_lines, sizeof(*out->lines));
 	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines; line++) {
-		/* An undo that renames a directory back does not restore the files in it. So these files must be
-		 * compared with their state at the end of the job, not after the undo. */
+		/* If the earlier undo has renamed a directory back, it has not restored the files inside. They should
+		 * still be as the job left them. So compare them with the end of the job. */
 		const bool is_moved_dir = line->verb == PAST_RENAMED && S_ISDIR(line->after.mode);
 
 		out->lines[out->n++] =

@@ -5,9 +5,9 @@
 
 #include "found.h"
 
-/* Find the changes with which `raftctl undo` has already taken back parts of `job`. `out` gets one line for each such
- * change, whose `from` is the history point before the job changed that name. The lines are sorted by strcmp() of their
- * paths, and then from old to new. Returns an exit code. */
+/* Find the parts of `job` that earlier runs of `raftctl undo` have already taken back. `out` gets one line for each
+ * change that these runs have made. A line's `from` is the history point before `job` changed that name. The lines are
+ * sorted by strcmp() of their paths, and then from old to new. Returns an exit code. */
 int past_find_undos_of_job(struct ctl *ctl, const struct past_found *job, struct past_found *out);
 
 #endif

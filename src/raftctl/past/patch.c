@@ -124,8 +124,9 @@ static void put_side(struct buf *b, const char *before, const char *prefix, cons
 		put_name(b, prefix, v->path);
 }
 
-/* Begin a comment line ('#') about the file `v`. patch(1) ignores such lines. `obstacle` names the change that patch(1)
- * will miss as a result, such as "change the owner", or is NULL. */
+/* Append "# PATH: " for the file `v`, and return the buffer for the rest of the line. Such a comment line describes a
+ * difference that the patch format cannot express. `obstacle` is what patch(1) therefore cannot do, such as "change the
+ * owner", or NULL. */
 static struct buf *begin_note(struct past_patch *p, const struct version *v, const char *obstacle)
 {
 	if (p->obstacle == NULL)

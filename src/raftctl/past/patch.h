@@ -17,11 +17,13 @@ struct past_patch {
 	uint64_t added, removed; /* lines */
 };
 
-/* Make the patch from line->before at the history point line->from to line->after at line->to. For PAST_RENAMED,
- * `before` is the file under its old name. If `after` is not NULL, it has the new contents, which are then not read
- * from the cluster. The caller frees p->text in any case.
+/* Write into `p` the patch between two versions of a file. The old version is line->before at the history point
+ * line->from, and the new one is line->after at line->to. For PAST_RENAMED, line->before is the file under its old
+ * name. The caller frees p->text in any case.
  *
- * Without `with_contents`, the caller only learns whether the versions differ: p->text is empty if they do not. The
+ * The parameter `after` may supply the new contents. If it is NULL, they are read from the cluster.
+ *
+ * If `with_contents` is false, p->text only tells whether the versions differ: it is empty if they are equal. The
  * contents are then read only if the attributes cannot decide that.
  *
  * Errors: those of ctl_wait(). `err` is set only for local errors. */

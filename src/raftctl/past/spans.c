@@ -42,7 +42,7 @@ struct past_spans {
 	struct past_stamp last_change;
 };
 
-/* ---- the periods (marks) in which a command has made changes ---- */
+/* ---- the periods in which a command has made changes ---- */
 
 static void join_span(struct past_span *all, const struct past_span *part)
 {
@@ -73,8 +73,8 @@ static int by_first_date(const void *a, const void *b)
 	return (x->first_ns > y->first_ns) - (x->first_ns < y->first_ns);
 }
 
-/* Extend `span` over each period in `m` that is less than `gap_ns` away from it, directly or through a chain of such
- * periods. */
+/* Extend the period `span` to include each period in `m` that is less than `gap_ns` away. The extended period may come
+ * near further ones, which are included too. */
 static void grow_span(struct past_span *span, struct marks *m, int64_t gap_ns)
 {
 	if (m->n > 0)

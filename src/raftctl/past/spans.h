@@ -31,9 +31,11 @@ int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_sta
  * change, and `ahead_ns` after it. change->job must not be 0. */
 int past_spans_find_command(struct past_spans *s, const struct past_stamp *change, int64_t back_ns,
                             int64_t ahead_ns, struct past_span *out);
-/* Find all commands that the job (script or terminal) of `change` has run around that change without a long pause.
- * `command` is the span of the change's own command, and the search reaches about `reach_ns` beyond each end of it. The
- * caller frees choice->commands. */
+/* Find the whole job that has made `change`: the series of commands that one script or terminal has run without a long
+ * pause. Stores the commands in `choice`, and their period in `out`. The caller frees choice->commands.
+ *
+ * `command` is the period of the command that made `change`. The search reaches about `reach_ns` beyond each end of
+ * that period. */
 int past_spans_find_job(struct past_spans *s, const struct past_stamp *change,
                         const struct past_span *command, int64_t reach_ns,
                         struct past_choice *choice, struct past_span *out);

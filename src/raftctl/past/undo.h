@@ -42,8 +42,9 @@ struct undo_file {
 	const char *lost_key;
 	/* The first name under which the plan restores the file. Its other names become hard links to that one. */
 	const struct undo_name *source;
-	/* Detects concurrent changes: the nodes refuse a step on this file if its inode has changed after this log
-	 * index. For a file of the old tree, they check the inode that the undo has restored. */
+	/* The log index of the last known change of this file. The nodes refuse a step if the file has changed later,
+	 * which protects the changes of other clients. For a file of the old tree, the check applies to its restored
+	 * inode. */
 	uint64_t version;
 	struct undo_file *next; /* the next one in the list undo.files */
 	UT_hash_handle hh;
@@ -53,8 +54,9 @@ struct undo_name {
 	struct undo_name *parent, *children, *next_name;
 	struct undo_file *file;
 	struct undo_name *match; /* the corresponding name in the other tree, or NULL */
-	/* For a directory: 1 + the index of the nearest directory in undo.borders that is this one or above it, or 0 if
-	 * there is none. Files can be renamed and linked only between directories with the same `region`. */
+	/* For a directory: the area within which its files can be renamed and hard-linked. A quota, for example, begins
+	 * a new area (undo.borders). The value is 1 + the index of the nearest such border at or above the directory,
+	 * or 0 if there is none. */
 	size_t region;
 	/* A *frame* is a directory that is in the tree only because compared names lie below it. Its own attributes are
 	 * not restored. */
@@ -68,7 +70,7 @@ struct undo_name {
 
 	/* The file has changed again after the change that is being undone, so the undo must not touch it. */
 	bool is_changed;
-	/* An earlier `raftctl undo` of one command of the same job has renamed the file back. */
+	/* Only for `undo --job`: the job has renamed this file, and an earlier undo has already renamed it back. */
 	bool is_moved_back;
 	/* The steps planned so far have given the file its old name, or have removed it. */
 	bool is_placed;
@@ -90,7 +92,8 @@ struct undo_tree {
 struct undo_step {
 	enum restore_kind kind;
 	char *key, *from; /* `from` is the source of a rename or link, or NULL */
-	/* The name that the step acts on. It is in the present tree if the file exists there. */
+	/* The name that the step acts on. It belongs to the present tree if the file exists now, and otherwise to the
+	 * old tree. */
 	struct undo_name *name;
 	struct undo_file *old; /* the version to restore, or NULL if the step needs none */
 	/* The step counts against RESTORE_LINKS_MAX, the limit for hard links in one operation. */
@@ -160,8 +163,8 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point);
 void undo_list_dir(struct undo *u, struct undo_name *dir);
 /* List the directory `ino` as it was at the history point `point`. Returns 0 or -errno. */
 int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list);
-/* Read all directories at and below `name`, and add their names to the tree. An old directory that has a counterpart is
- * read only if that counterpart was read too. */
+/* Call undo_list_dir() for all directories at and below `name`. An old directory is skipped if it is paired with a
+ * present directory that was not read. */
 void undo_list_tree(struct undo *u, struct undo_name *name);
 /* Print why reading `name` has failed, and set u->status. */
 void undo_fail(struct undo *u, const struct undo_name *name, int code);
@@ -198,9 +201,9 @@ void undo_put_step(struct buf *b, const struct undo_step *step);
 int undo_prepare(struct undo *u);
 /* Print that `key` cannot be restored because somebody has changed it meanwhile. Returns the exit code. */
 int undo_fail_changed(struct undo *u, const char *key);
-/* Call undo_prepare(), ask the user if necessary, send the steps, and print the result. Uses the options in
- * UNDO_OPTIONS. `point` is the restored history point, which --json prints. Returns an exit code, which is that of an
- * earlier failure if there was one. */
+/* Plan and execute the undo or revert: call undo_prepare(), let the user confirm the plan with plan_confirm(), send the
+ * steps, and print the result. Uses the options in UNDO_OPTIONS. `point` is the restored history point, which --json
+ * prints. Returns an exit code. If u->status already has a failure, returns that. */
 int undo_run(struct undo *u, uint64_t point);
 
 /* clang-format off */

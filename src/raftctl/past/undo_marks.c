@@ -29,7 +29,8 @@ static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
 struct marks {
 	struct mark at[PAST_POINTS_PAGE];
 	size_t n;
-	uint64_t oldest; /* the log index of the oldest of these snapshots */
+	/* The log index of the oldest snapshot that marks an unfinished undo. */
+	uint64_t oldest;
 
 	uint64_t found;
 	bool is_newest;

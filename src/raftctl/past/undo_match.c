@@ -78,8 +78,8 @@ static void ask_nodes(struct undo *u, struct undo_name *root,
 
 /* ---- finding files that were changed later, and then changed back; they do not prevent an undo ---- */
 
-/* Whether --touch is given and the file differs only by a newer mtime. An earlier `undo --touch` leaves that, so it
- * does not count as a change. */
+/* Whether --touch is given, and the present file `now` differs from its old version only by a newer mtime. An earlier
+ * `undo --touch` may have set that mtime, so the file counts as unchanged. */
 static bool is_only_touched(struct undo *u, const struct question *q, const struct undo_file *now)
 {
 	return u->touches && q->verdict.likeness == RESTORE_DIFFERS && q->verdict.err == 0 &&
@@ -142,8 +142,8 @@ static void match_names(struct undo_name *old, struct undo_name *now)
 	now->match = old;
 }
 
-/* In and below the old directory `dir`, pair each unpaired file with the present file of the same name. Also match the
- * names of paired directories. */
+/* Pair old and present files that have the same name in the same directory, at any depth below the old directory `dir`.
+ * Files that are already paired by their inode stay so. Also sets `match` in the names of paired directories. */
 static void pair_by_name(struct undo_name *dir)
 {
 	UNDO_EACH_CHILD (old, dir) {
@@ -194,8 +194,9 @@ static void take_if_same(struct undo *u, const struct question *q)
 		undo_fail(u, q->name, err);
 	for (struct undo_name *name = f->names; err != 0 && name != NULL; name = name->next_name) {
 		undo_skip(u, name, err);
-		/* Leave the name out of the plan only if the file has no counterpart. For example, an existing
-		 * directory can get its old files back even if the history lacks its extended attributes. */
+		/* The history lacks a part of this file. Skip the name only if the file is not paired with a present
+		 * one. For example, a directory that still exists can get its old files back, even if its old extended
+		 * attributes are lost. */
 		name->is_skipped = f->counterpart == NULL;
 	}
 }
@@ -218,8 +219,8 @@ static void match_in_place(struct undo *u, struct undo_name *dir)
 	}
 }
 
-/* Match the remaining old names of `f` with the remaining present names of the paired file. Each such match becomes a
- * rename. */
+/* Find the renames that give a file its old names back. `f` is the file in the old tree. Each of its names that has no
+ * `match` yet is matched with such a name of the present file. */
 static void match_moved(const struct undo_file *f)
 {
 	struct undo_name *now = f->counterpart->names;

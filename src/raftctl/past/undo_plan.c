@@ -52,11 +52,11 @@ static void update_dirs(struct undo *u, struct undo_name *old)
 
 /* ---- removing ---- */
 
-/* Plan the removal of the present names at and below `now` that the old tree lacks. Returns whether `now` will be gone
- * from its directory.
+/* Plan the removal of each file at or below `now` that exists in the present tree but not in the old one. Returns
+ * whether `now` will be gone from its directory.
  *
- * A file that belongs to a session or has a time to live is not removed. The exception is a file that is in the way of
- * an old one: `is_in_way` says so for a directory above `now`. */
+ * A file that belongs to a session or has a time to live normally stays. It is removed only if an old file needs its
+ * name, or the name of a directory above it. The caller sets `is_in_way` in the second case. */
 static bool remove_unmatched(struct undo *u, struct undo_name *now, bool is_in_way, bool is_last)
 {
 	const struct undo_name *rival =
@@ -68,8 +68,8 @@ static bool remove_unmatched(struct undo *u, struct undo_name *now, bool is_in_w
 		return true;
 	if (now->match != NULL ? now->match->is_skipped : rival != NULL && rival->is_skipped)
 		return now->is_placed;
-	/* If one symbolic link replaces another, leave the removal to place_names(), which plans it directly before the
-	 * creation. Only in that order do watchers see the two steps as one rename. */
+	/* This symbolic link will be replaced by an old one. Do not remove it yet: place_names() plans the removal
+	 * directly before the creation. Watchers see the two steps as one rename only if they are adjacent. */
 	if (!is_last && now->match == NULL && S_ISLNK(now->file->attr.mode) && rival != NULL &&
 	    S_ISLNK(rival->file->attr.mode))
 		return false;

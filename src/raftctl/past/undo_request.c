@@ -51,8 +51,9 @@ static int check_unshared(const struct undo_request *r)
 
 /* ---- the two trees ---- */
 
-/* Record whether the present name `now` has changed since the change that is being undone. `point` is the history point
- * just after that change, and `then` is the file that had the name there. then->ino is 0 if there was none. */
+/* Set now->is_changed if somebody has changed the file again after the command being undone. `now` is a name in the
+ * present tree. `point` is the history point just after the command. `then` has the attributes that the name had at
+ * `point`; then->ino is 0 if the name did not exist. */
 static void note_then(struct undo_name *now, uint64_t point, const struct fs_attr *then)
 {
 	const struct fs_attr *attr = &now->file->attr;
@@ -202,9 +203,10 @@ static bool is_moved(const struct undo_name *name)
 	return differs;
 }
 
-/* Read the present directories that the old tree lacks, because their files must be removed. A directory that is only
- * renamed back need not be read, because its files move with it. With `lists_moved`, read such directories too, because
- * the command has also changed files in them. */
+/* Add to the present tree the files of each directory that the undo will remove, because they must be removed too.
+ *
+ * A directory that is only renamed back is normally not read, because its files move with it. Set `lists_moved` to read
+ * it anyway. That is needed if the command being undone has also changed files inside such a directory. */
 static void list_present(struct undo *u, struct undo_name *name, bool lists_moved)
 {
 	const bool lists = name->file->counterpart == NULL ||

@@ -40,11 +40,11 @@ struct run {
 
 /* ---- before any change ---- */
 
-/* Returns what a step destroys, as bits of enum plan_effect.
+/* Returns whether a step removes a file's name, its contents, or both, as bits of enum plan_effect.
  *
- * The nodes do not say whether an update changes the contents or only attributes, so guess from the size and the mtime.
- * A verdict.bytes below the old size means that the nodes have not loaded the old contents. In that case only the sizes
- * are compared. */
+ * For RESTORE_UPDATE this is a guess, because the nodes do not say whether the contents or only attributes differ. The
+ * contents count as overwritten if the size or the mtime differs. The mtime is ignored if the nodes have not loaded the
+ * old contents, which shows as a verdict.bytes below the old size. */
 static unsigned find_effects(const struct undo_step *step)
 {
 	const struct undo_file *f = step->name->file, *old = step->old;
@@ -226,9 +226,9 @@ static int explain_failure(const struct run *r, const struct undo_step *step, in
 	                 r->n_done, r->u->n_steps, r->u->again);
 }
 
-/* A step that creates a hard link to an inode outside the compared trees can fail, for example across the border of a
- * quota, or because the inode has changed. If `code` is such a failure, turn the step into one that creates a copy, and
- * return true. */
+/* Restore a file as a copy if restoring it as a hard link has failed with `code`. Returns true if `step` was changed
+ * accordingly. This applies only to links to an inode outside the files being restored. Such a link fails, for example,
+ * if the inode has changed or is under another quota. */
 static bool falls_back_to_copy(struct undo_step *step, int code)
 {
 	if (step->kind != RESTORE_LINK || step->from != NULL ||

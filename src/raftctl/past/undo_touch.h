@@ -4,8 +4,8 @@
 
 #include "undo.h"
 
-/* Whether the present file `now` differs only by a later mtime from the inode `old_ino` at the history point
- * `point`. */
+/* Compare the present file `now` with an old version: the inode `old_ino` at the history point `point`. Returns true if
+ * the only difference is that `now` has a later mtime. */
 bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
                           const struct fs_attr *now);
 /* Set the mtime of the restored files to the present time, and raise *index to the log index of the last of these

@@ -85,8 +85,11 @@ static bool is_in_reach(const struct undo_name *a, const struct undo_name *b)
 	return a->parent == NULL || b->parent == NULL || a->parent->region == b->parent->region;
 }
 
-/* Set name->file, and pair that file with the same inode in the other tree. Hard links share one undo_file. A directory
- * that only leads to the compared names (is_frame) gets an undo_file of its own, which is not entered in by_ino. */
+/* Set name->file to the undo_file of the inode `attr`; hard links share one. If the other tree has the same inode, pair
+ * the two files.
+ *
+ * A directory with is_frame set is only an ancestor of the files to restore. It gets a separate undo_file, which is
+ * neither paired nor entered in by_ino. */
 static void attach_file(struct undo *u, struct undo_name *name, const struct fs_attr *attr,
                         uint64_t point)
 {
@@ -231,7 +234,8 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
 			continue;
 		(void)snprintf(path, sizeof(path), KEY_TABLE_NAME "/%s", list.at[n].name);
 		(void)undo_add_key(u, path, point, NULL);
-		/* Look up the first key in the present tree too, which adds the directory .raft/keys to that tree. */
+		/* The present tree needs the directory .raft/keys too. Looking up one key in that tree adds the
+		 * directory. */
 		if (n_added++ == 0)
 			(void)undo_add_key(u, path, PAST_NOW, NULL);
 	}

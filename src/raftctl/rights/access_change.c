@@ -38,9 +38,9 @@ static enum access_level level_of_subject(const struct access_dir *dir, uint64_t
 	return rule != NULL ? rule->level : ACCESS_NONE;
 }
 
-/* Check whether resetting the rules of `top` gives the group or certificate next->subject more rights. `next` is the
- * rule that will apply to that subject in `top` after the reset. Append to `gains` the first directory at or below
- * `top` in which the subject gains a right. */
+/* Predict whether `access reset` of the directory `top` gives more rights to one group or certificate, next->subject.
+ * `next` is the rule that will apply to it after the reset. If it gains a right at or below `top`, append a text such
+ * as "web may read /app" to `gains`. Only the first such directory is named. */
 static void put_gain(const struct rights *r, const struct access_dir *top,
                      const struct access_rule *next, struct buf *gains)
 {

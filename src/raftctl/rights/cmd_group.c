@@ -212,8 +212,9 @@ static int remove_run(struct rights *r)
 			                   "nothing was changed: the group %s has no member %s. "
 			                   "'raftctl group list' shows the members",
 			                   group.name, args->operands[i]);
-	/* Remove the group's rules too. The exception is a cluster without a roster of certificates: there, a name
-	 * without members may be a certificate's name, and that certificate must keep its rules. */
+	/* When the whole group is removed, remove its rules too. But refuse if the group has no members and the cluster
+	 * has no roster (list of certificates). The name may then belong to a certificate, which must keep its
+	 * rules. */
 	if (is_whole && (put_leaving(r->own.table, group.name, NULL, &changes) || r->has_roster))
 		access_change_put(&changes,
 		                  &(struct access_change){ACCESS_FORGET, {.id = group.id}});
