@@ -24,8 +24,8 @@ static void use_roster(void *ctx, const struct roster *r)
 	const struct node_conn *c;
 
 	(void)tls_managed_take_roster(n->tls, r);
-	/* Disconnect the nodes that the new list of hosts lacks. They were admitted because they proved that they are
-	 * voters (tls/voter_proof.h), and must now prove that again. */
+	/* Disconnect the nodes that are not in the new list of hosts. Such a node may connect again only if it proves
+	 * anew that it is a voter (tls/voter_proof.h). */
 	DL_FOREACH (n->conns, c)
 		if (c->peer_id != 0 && roster_find_key(r, net_conn_peer(c->net)->key) == NULL)
 			net_conn_close(c->net);

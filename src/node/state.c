@@ -1,4 +1,5 @@
-/* The functions on struct node that several files of this folder need. */
+/* Small functions on a running node that the other files of src/node/ share. They set its clock, report its readiness
+ * and disk space, and free it when its last resource has closed. */
 #include "node_priv.h"
 
 #include <stdlib.h>

@@ -254,8 +254,8 @@ static bool begin_group(struct replica *r)
 		return false;
 	if (a->rc == 0)
 		a->rc = read_group(r, &a->group, fate, &a->err);
-	/* Make the store cache its epoch now. Message handlers ask for it while the fiber is paused, and no record can
-	 * be read then. */
+	/* Call store_epoch() now, so that the store caches the result. Message handlers need it even while an entry is
+	 * half applied, and the store cannot read any record then. */
 	(void)store_epoch(core_store(r->core));
 	if (a->rc == 0 && !fiber_start(a->fiber, apply_group, r))
 		return true;

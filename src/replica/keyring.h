@@ -1,9 +1,10 @@
 /* The functions through which a replica uses keys and certificates, in a cluster that issues its own certificates
- * (docs/operate/certificates.md). The program around the replica provides them: they create keys, sign, store files and
- * close connections. The replica only decides when to call them (trust.h, registrar.h, roster_requests.h).
+ * (docs/operate/certificates.md). They create keys, sign, store files and close connections. src/node/keyring.c
+ * implements them for a real node. The replica only decides when to call them (trust.h, registrar.h,
+ * roster_requests.h).
  *
  * The *roster* is the list of the hosts that may connect. Certificates and private keys are texts that the replica does
- * not interpret. `ctx` is replica_shell.ctx. A function that returns no error logs its errors. */
+ * not interpret. `ctx` is replica_shell.ctx. A function that cannot return an error logs it instead. */
 #ifndef RFS_REPLICA_KEYRING_H
 #define RFS_REPLICA_KEYRING_H
 
@@ -37,8 +38,9 @@ struct replica_keyring {
 	/* Issue a certificate for the host `h`. */
 	int (*sign)(void *ctx, const struct authority *a, const struct roster_host *h,
 	            char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
-	/* Let the old certificate authority `a` sign the key of its successor `next`. The resulting `cert` extends
-	 * roster.chain. This function pointer is NULL if no chain is needed. */
+	/* Sign the key of the new certificate authority `next` with the old authority `a`. The resulting `cert` is
+	 * added to roster.chain, so that clients that trust only the old authority accept the new one. This pointer is
+	 * NULL if no such chain is needed. */
 	int (*endorse)(const struct authority *a, const char *next, char cert[ROSTER_PEM_BYTES],
 	               struct rfs_err *err);
 	/* Read the private key that save_authority_key() has saved last. If none was saved, leave `key` unchanged. */

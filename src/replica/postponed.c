@@ -39,8 +39,8 @@ bool postponed_is_full(const struct postponed *p, size_t data_bytes)
 	return data_bytes > SMALL_BYTES && p->bytes >= QUEUE_BYTES_MAX;
 }
 
-/* Copy a request field by field. Other messages are copied by encoding them, but a request's log entry must have
- * exactly the bytes that the client has sent. */
+/* Copy a client's request field by field. Other messages are copied by encoding them again. That could change a
+ * request's bytes, and its log entry must have exactly the bytes that the client has sent. */
 static void copy_request(struct postponed_item *item, const struct wire_request *from)
 {
 	struct wire_request *q = mem_dup(from, sizeof(*from));

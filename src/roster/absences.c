@@ -9,7 +9,8 @@
 struct absence {
 	uint64_t id; /* must be the first field, because compare_u64_items() sorts by it */
 	uint64_t absent_ms;
-	bool is_present;  /* the host has made contact since the last count */
+	/* The host has contacted a node since absences_count() last updated `absent_ms`. */
+	bool is_present;
 	bool must_report; /* the host has made contact since the last report to the leader */
 };
 

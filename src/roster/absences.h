@@ -19,7 +19,8 @@
 struct absences {
 	struct absence *hosts; /* the ephemeral hosts, sorted by id */
 	size_t n_hosts;
-	uint64_t term;     /* the term in which this node led at the last count, or 0 */
+	/* This node's term at the last update in absences_count(); 0 if it did not lead then. */
+	uint64_t term;
 	uint64_t round_ms; /* when the absences were last counted */
 };
 

@@ -75,12 +75,12 @@ static void forget_unlisted_keys(const struct roster *next, const struct access_
 	free(named);
 }
 
-/* Returns the host that has joined with the token `t` between the lists of hosts `old` and `next`, or NULL if none has.
- * One change of the list admits at most one host. */
+/* Compare `old`, a list of the hosts, with its successor `next`. Returns the host that has just joined with the token
+ * `t`, or NULL if none has. One change of the list admits at most one host. */
 static const struct roster_host *find_new_user(const struct roster *old, const struct roster *next,
                                                const struct roster_token *t)
 {
-	/* The same token in `old`. After a backup was restored, `old` does not have it. */
+	/* The token `t` as `old` lists it. It stays NULL if `old` lacks the token, as after a backup was restored. */
 	const struct roster_token *before = NULL;
 
 	for (size_t i = 0; i < old->n_tokens; i++)

@@ -7,7 +7,8 @@
 #include "../../base/minmax.h"
 #include "../../store/check.h"
 
-#define FIRST_STEP_BYTES (32u << 20) /* checked before serving; about 40,000 small files */
+/* At the start, a node checks this much of its store before it serves clients. That is about 40,000 small files. */
+#define FIRST_STEP_BYTES (32u << 20)
 /* The pause after each step of a check, as a multiple of the step's duration. BUSY_PAUSES applies if entries were
  * applied meanwhile, and IDLE_PAUSES otherwise. The pause has a limit, because an unfinished check keeps old database
  * files on the disk. */
@@ -146,7 +147,8 @@ void checking_work(struct checking *ck, bool must_yield)
 	}
 	ck->is_in_step = true;
 	ck->step_began_ns = core_now_ns(ck->core);
-	ck->rc = 1; /* this result remains if the background job is cancelled */
+	/* If the background job is cancelled before it runs, `rc` stays 1, which means "not finished". */
+	ck->rc = 1;
 	core_start_job(ck->core, &ck->job, REPLICA_JOB_READ, read_records, on_records_read);
 }
 

@@ -24,14 +24,17 @@
  * Each node sends the other a unique number, the *challenge*, and the other returns it as the *echo*. That proves that
  * its message was sent after the challenge was chosen. */
 struct link {
-	/* The number that the peer must return, and the one to return to it. */
+	/* `challenge` is this node's number, which the peer must send back. `echo` is the peer's number, which this
+	 * node sends back. */
 	uint64_t challenge, echo;
-	bool has_checked; /* the peer has returned `challenge` */
-	bool is_admitted; /* each of the two nodes has returned the other's challenge */
-	bool confirms;    /* this node has once had the state that the peer last reported */
-	/* The peer's term in the first message that has returned `challenge`. */
+	bool has_checked; /* the peer has sent `challenge` back, so its messages are recent */
+	/* Each of the two nodes has sent the other's number back, which comparison_admits() requires. */
+	bool is_admitted;
+	bool confirms; /* this node has once had the state that the peer last reported */
+	/* The peer's Raft term when it first sent `challenge` back. */
 	raft_term first_term;
-	struct wire_comparison latest; /* the last message that has returned `challenge` */
+	/* The peer's latest message that is known to be recent, because it contains `challenge`. */
+	struct wire_comparison latest;
 	uint64_t heard_ms;
 };
 
@@ -47,14 +50,14 @@ struct comparison {
 	struct link links[LINEAGE_PEERS_MAX];
 	struct rollback *rollback;
 	struct raft_abstention abstention; /* the limits on voting that Raft obeys now */
-	uint64_t challenges;               /* counts the calls of renew_challenge() */
+	uint64_t challenges;               /* a counter that makes each challenge unique */
 	uint64_t due_ms, doubt_until_ms;
 	/* The commit index when the node started. The node compares nothing until it has applied this entry again. An
 	 * earlier state could be from before a fork, and so match the nodes on both sides of it. */
 	raft_index replay_end;
 	uint64_t replay_until_ms;
-	/* If a peer's state shows that `raftctl recover` has run since this node's last log entry, this is the term of
-	 * that state. Otherwise it is 0. */
+	/* Nonzero if this node has missed a `raftctl recover`. It is then the highest term that a peer has reported for
+	 * its recovered state. */
 	raft_term recovered_term;
 	bool is_left_out;
 };
@@ -177,12 +180,12 @@ static bool has_diverged(const struct comparison *cm)
 	        raft_conf_quorum(core_conf(cm->core), count_agreement, cm) == 0);
 }
 
-/* Decide in which elections this node may vote after it was rolled back to an old disk image (rollback.h). It needs a
- * recent message from every voter, and then votes only for a log that is as new as theirs. The logs of nodes with
- * conflicting data do not count.
+/* Decide in which elections this node may vote after it was rolled back to an old disk image (rollback.h). This node
+ * does not vote until it has a recent message from every voter. Then it votes only for a candidate whose log is at
+ * least as new as the logs of all voters. Voters whose data conflicts with this node's are ignored.
  *
- * The voters may have changed in the time that this node has forgotten. So a peer that remembers a later state of this
- * node also counts as a voter. */
+ * This node may have forgotten that voters were added. So any peer that remembers a later state of this node is treated
+ * as a voter too. */
 static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 {
 	const struct raft_conf *conf = core_conf(cm->core);
@@ -209,8 +212,7 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 		if (!link->latest.is_diverged && raft_pos_is_older(a.floor, link->latest.last))
 			a.floor = link->latest.last;
 	}
-	/* Raise this node's own term too, so that it becomes a candidate only in a term that none of these peers
-	 * had. */
+	/* Raise this node's own term too. If it then starts an election, it uses a term that no voter had reached. */
 	a.own_term = a.term;
 	return a;
 }
@@ -257,12 +259,12 @@ static void decide(struct comparison *cm)
 		cm->abstention = a;
 }
 
-/* While this node's data conflicts with a member's and no quorum has agreed with it, it accepts Raft messages only from
- * peers that have confirmed its state. It is not enough that a peer reports no conflict: one that got its state from a
- * Raft snapshot has no old digests, and may miss the conflict.
+/* Suppose that this node's data conflicts with a member's, and no quorum has agreed with this node yet. This node then
+ * accepts Raft messages only from peers that are proved to have the same data. A peer that merely reports no conflict
+ * may have missed it: after installing a Raft snapshot, it has no old digests to compare.
  *
- * Peers before FS_VERSION_0_3 send no comparisons, so they are admitted without one. So is a peer whose version is not
- * known yet, as long as the cluster's protocol version is below FS_VERSION_0_3. */
+ * Peers with a version below FS_VERSION_0_3 cannot compare their data, so their messages are accepted without that
+ * check. A peer of unknown version is treated likewise while the cluster's protocol version is below FS_VERSION_0_3. */
 bool comparison_admits(struct comparison *cm, raft_id id)
 {
 	const struct peer_record *peer = find_peer(cm, id);
@@ -278,8 +280,8 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 	        store_version(core_store(cm->core)) < FS_VERSION_0_3);
 }
 
-/* While is_in_doubt() is true, a peer without conflicting data still counts as linked. The doubt normally ends with
- * that peer's next message, and at the latest after DOUBT_MS. */
+/* After finding a conflict, this node ignores each other peer until that peer agrees with it again. That normally takes
+ * one message, and at most DOUBT_MS. So the link to such a peer is still reported as working. */
 bool comparison_is_linked(struct comparison *cm, raft_id id)
 {
 	const struct peer_record *peer = find_peer(cm, id);
@@ -346,9 +348,9 @@ void comparison_reached_node(struct comparison *cm, raft_id id)
 
 /* ---- receiving ---- */
 
-/* Record that the peer's data conflicts with this node's after entry `index`. Undetected damage of the store could be
- * the cause, so check the store soon. Choose a new challenge, so that the peer's messages count only once it has
- * learned of the conflict. */
+/* Record that the peer's data conflicts with this node's after entry `index`. Undetected damage of this node's store
+ * could be the cause, so check the store soon. Also choose a new number for the peer to send back (link.challenge). So
+ * messages that the peer has sent before it learned of the conflict no longer count. */
 static void begin_difference(struct comparison *cm, struct peer_record *peer, raft_index index)
 {
 	rfs_check(index != 0 && peer->differs_at == 0);
@@ -374,10 +376,11 @@ static bool concerns_own_store(const struct comparison *cm, raft_index index)
 	       index >= store_epoch(core_store(cm->core));
 }
 
-/* Check whether a peer's fingerprint `f` equals that of a third node whose data is known to conflict with this node's.
- * Then the peer's data conflicts too. Returns the index of that conflict, or 0.
+/* Detect a conflict through a third node. Suppose that node C is known to conflict with this node, and a peer reports
+ * the same fingerprint `f` as C. Then that peer conflicts with this node too. Returns the index of the conflict, or 0
+ * if there is no such node C.
  *
- * This is needed after restarts, when neither the peer nor this node may have a digest of that entry. */
+ * This is needed after restarts, when both this node and the peer may have lost the digest of the conflicting entry. */
 static raft_index find_shared_difference(const struct comparison *cm,
                                          const struct wire_fingerprint *f)
 {
@@ -393,10 +396,12 @@ static raft_index find_shared_difference(const struct comparison *cm,
 	return 0;
 }
 
-/* Whether this node's log contradicts an entry that the peer has applied. This finds a difference even after a
- * restart, when this node does not know yet which of its entries are committed. The leader that wrote this node's
- * last entry had all entries committed up to its term (Raft paper, 5.4). So a missing or different entry proves a
- * fork. */
+/* Whether this node's log proves that the two nodes have conflicting data. This works even after a restart, when this
+ * node does not know yet which of its entries are committed.
+ *
+ * A leader has all entries that were committed up to its term (Raft paper, 5.4). This node's log matches that of the
+ * leader that wrote its last entry. So if an entry that the peer has applied up to that term is missing or different in
+ * this log, the two logs have forked. */
 static bool log_contradicts(const struct comparison *cm, const struct wire_comparison *m)
 {
 	const struct raft_pos last = core_status(cm->core).last, theirs = m->state.pos;
@@ -418,8 +423,9 @@ static raft_index find_difference(const struct comparison *cm, const struct peer
 		return m->state.pos.index;
 	if (result == LINEAGE_SAME && m->state.pos.index >= m->differs_at)
 		return 0;
-	/* Accept the peer's report of a conflict. After a restart, this node may not have applied the reported entry
-	 * yet. It then accepts the report only if it already knows of a conflict with this peer. */
+	/* The peer may have found a conflict itself, and reported it in m->differs_at. After a restart, this node may
+	 * not have applied that entry yet. In that case, believe the peer only if a conflict with it is already
+	 * known. */
 	if (m->differs_at > core_applied(cm->core)
 	            ? peer->differs_at != 0
 	            : m->differs_at != 0 && concerns_own_store(cm, m->differs_at))
@@ -427,8 +433,9 @@ static raft_index find_difference(const struct comparison *cm, const struct peer
 	return find_shared_difference(cm, &m->state);
 }
 
-/* Whether this node's log contains the peer's last entry, which shows that the two agree. This replaces the comparison
- * of states if one of them has applied nothing. After a crash, a node can stay like that until a leader reaches it. */
+/* Whether this node's log contains the peer's last entry, which shows that the two nodes agree. This test is used only
+ * if one of the nodes has applied no entry, and so has no state to compare. After a crash, a node may apply nothing
+ * until a leader contacts it. */
 static bool log_confirms(const struct comparison *cm, const struct wire_comparison *m)
 {
 	if (m->is_damaged || core_damage(cm->core) != NULL || m->last.index == 0)
@@ -437,8 +444,8 @@ static bool log_confirms(const struct comparison *cm, const struct wire_comparis
 	       raft_term_at(core_raft(cm->core), m->last.index) == m->last.term;
 }
 
-/* Treat the last messages of all peers except `kept` as outdated. A virtual machine that is rolled back with its memory
- * gets its old clock back, so old messages would look recent. */
+/* Treat the latest message of each peer except `kept` as too old to rely on. This node has just learned that it was
+ * rolled back. If its memory was restored too, its clock went back with it, so old messages would look recent. */
 static void expire_other_links(struct comparison *cm, const struct link *kept)
 {
 	for (struct link *link = cm->links; link < cm->links + cm->records->n_peers; link++)
@@ -446,9 +453,9 @@ static void expire_other_links(struct comparison *cm, const struct link *kept)
 			link->heard_ms = core_now_ms(cm->core) - HEARD_MS;
 }
 
-/* Handle a recent message of a peer in which this node has found no conflict. The peer counts as agreeing only if one
- * of the two nodes has verified that it once had the other's state. Otherwise a new member that knows too little could
- * give a diverged node a quorum. */
+/* Handle a peer's recent message `m`, which shows no conflict with this node's data. That alone does not prove that the
+ * two agree: one of them must also have verified that it once had the other's state. Otherwise a new member, which has
+ * too little data to see a conflict, could give a diverged node a quorum. */
 static void take_agreement(struct comparison *cm, struct peer_record *peer,
                            const struct wire_comparison *m)
 {
@@ -517,7 +524,8 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
 	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);
-	/* The conflict is already known. Keep its lowest index, because a node can lose later entries in a restart. */
+	/* A conflict with this peer is already known. Remember the earliest conflicting entry, because a node can lose
+	 * the later entries in a restart. */
 	else if (differs_at != 0)
 		peer->differs_at = min_u64(peer->differs_at, differs_at);
 	else if (raft_has_recovery_between(core_status(cm->core).last.term, m->state.pos.term))

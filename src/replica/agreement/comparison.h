@@ -45,9 +45,9 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 void comparison_note_stranger(struct comparison *cm, raft_id id);
 /* Whether to handle the Raft messages and Raft snapshots of node `id`. */
 bool comparison_admits(struct comparison *cm, raft_id id);
-/* Whether health reports should show the link to node `id` as working. This is comparison_admits(), with one exception.
- * After finding that some node has different data, this node briefly ignores even the peers that agree with it, and
- * that does not count as a broken link. */
+/* Whether health reports should show the link to node `id` as working. Normally this equals comparison_admits(). But
+ * when this node finds a conflict with one peer, it briefly ignores all peers, until they agree with it again. The
+ * links to those other peers still count as working. */
 bool comparison_is_linked(struct comparison *cm, raft_id id);
 
 /* Call this in each turn of the event loop. It updates core_is_diverged().

@@ -7,7 +7,7 @@
 
 #define DIGESTS_MAX 16384u
 
-/* Initialize with zeros. */
+/* The digests after the last DIGESTS_MAX applied entries. Initialize it with zeros. */
 struct digests {
 	raft_index first, next; /* digests were recorded for first <= index < next */
 	uint64_t values[DIGESTS_MAX];

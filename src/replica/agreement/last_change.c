@@ -15,7 +15,7 @@
 struct last_change {
 	struct core *core;
 	struct wire_change found; /* the result of the latest search */
-	struct raft_pos last;     /* the end of the log at the time of that search */
+	struct raft_pos last;     /* the log's last entry when `found` was searched for */
 };
 
 struct last_change *last_change_new(struct core *core)

@@ -95,8 +95,9 @@ void lineage_get_fingerprint(const struct lineage *l, struct wire_fingerprint *f
 		f->term_id = rs->terms[n - 1].id;
 }
 
-/* Whether the index and term in `f` cannot be in the same log as the range of entries `span`. Terms never decrease
- * along a log, so `span` also limits the terms of the entries before and after it. */
+/* Whether the fingerprint `f` must come from another log than `span`, a range of this node's entries of one term. Terms
+ * never decrease along a log. So an entry of a later term must come after `span`, and one of an earlier term before
+ * it. */
 static bool span_contradicts(const struct term_span *span, const struct wire_fingerprint *f)
 {
 	if (span->term < f->pos.term)

@@ -15,7 +15,7 @@ struct lineage;
 
 enum lineage_result {
 	LINEAGE_UNKNOWN, /* the state is too old to check, or ahead of this node's */
-	LINEAGE_COVERED, /* this node has had that index and term; no digest was compared */
+	LINEAGE_COVERED, /* index and term match, but the digests could not be compared */
 	LINEAGE_SAME,    /* this node has had the same digest after the same entry */
 	LINEAGE_OTHER,   /* this node has certainly never had that state */
 };

@@ -110,7 +110,8 @@ void lineage_file_work(struct lineage_file *lf, bool is_urgent)
 	if (!encode_changed_records(lf))
 		return;
 	lf->is_writing = true;
-	lf->rc = 1; /* this result remains if the background job is cancelled */
+	/* If the background job is cancelled before it runs, `rc` stays 1, which means "not written". */
+	lf->rc = 1;
 	core_start_job(lf->core, &lf->job, REPLICA_JOB_WRITE, write_file, on_file_written);
 }
 

@@ -64,8 +64,8 @@ static void remember_acknowledgements(struct rollback *rb, raft_index commit)
 	}
 }
 
-/* Whether peer `id`, whose log now ends at `last`, has lost entries that it had acknowledged. Besides the positions,
- * the bare indexes are compared, because the term of an entry is unknown once this leader has compacted its log. */
+/* Whether peer `id`, whose log now ends at `last`, has lost entries that it had acknowledged. The indexes alone are
+ * compared too, because this leader no longer knows the term of an entry that it has compacted. */
 static bool counts_lost_entries(const struct rollback *rb, raft_id id, struct raft_pos last)
 {
 	struct raft_peer_status peer;
@@ -170,8 +170,8 @@ void rollback_work(struct rollback *rb)
 		if (rb->records->peers[i].ours.term != 0)
 			peer_ahead = &rb->records->peers[i];
 	if (peer_ahead == NULL) {
-		/* No peer remembers a later state of this node, or the record of that was dropped because the peer's
-		 * data conflicts. */
+		/* No peer remembers a later state of this node. If one did earlier, its report was discarded because
+		 * its data conflicts with this node's. */
 		rb->is_behind = false;
 	} else if (!rb->is_behind) {
 		begin_rollback(rb, &st, peer_ahead);

@@ -18,15 +18,16 @@ struct rollback;
 struct rollback *rollback_new(struct core *core, struct lineage_records *records);
 void rollback_free(struct rollback *rb);
 
-/* Peer `id` says that its log ends at `last`. If it had acknowledged more than that, it has lost entries, and a leader
+/* Check whether peer `id`, whose log now ends at `last`, has lost entries that it had acknowledged. If so, the leader
  * stops counting these acknowledgements.
  *
- * Call this before sending the peer a struct wire_comparison. That message reveals only the loss of committed entries.
- * If the old acknowledgements still counted, they could commit a lost entry later, and the peer would not learn of that
- * loss. */
+ * Call this before sending the peer a struct wire_comparison. From that message, the peer learns only whether it has
+ * lost entries that are committed already. If its old acknowledgements still counted, they could commit a lost entry
+ * after the message was sent, and the peer would not notice that loss. */
 void rollback_check_log_end(struct rollback *rb, raft_id id, struct raft_pos last);
-/* Record the progress that a peer reports in `m`, and check what it remembers of this node. The peer's data must not
- * conflict with this node's. */
+/* Handle the periodic message `m` of a peer. Record the peer's term and last applied entry. Also compare this node's
+ * term and log with what the peer remembers of them, to detect a rollback of this node. Call this only if the data of
+ * the two nodes does not conflict. */
 void rollback_take_message(struct rollback *rb, struct peer_record *peer,
                            const struct wire_comparison *m);
 /* Call this in each turn of the event loop. It updates rollback_is_behind(). */
@@ -34,7 +35,7 @@ void rollback_work(struct rollback *rb);
 /* Returns the highest term that this node had before it went back in time, according to its peers. Returns 0 unless
  * rollback_is_behind(). */
 raft_term rollback_own_term(const struct rollback *rb);
-/* Whether this node has gone back in time, and has not caught up yet. */
+/* Whether this node was rolled back (to an old disk image, for example), and has not caught up with a leader yet. */
 bool rollback_is_behind(const struct rollback *rb);
 /* The number of rollbacks that this node has noticed since the process started. */
 uint64_t rollback_count(const struct rollback *rb);

@@ -16,8 +16,9 @@
 #define PROOF_MS  (2u * ANSWER_MS)
 #define FORGET_MS 10000u /* a clone that has not tried to connect for this time is gone */
 
-/* A series of refused connections. All times are on the clock of core_raft_ms(), so a pause of this
- * node does not make the others seem silent. */
+/* The first and last time at which a process's connections were refused. If the refusals go on for PROOF_MS, the
+ * process is a clone. All times are on the clock of core_raft_ms(), so that the other nodes do not seem silent after
+ * this node was suspended. */
 struct refusal_series {
 	bool has_begun;
 	uint64_t first_ms, last_ms;
@@ -45,7 +46,7 @@ struct record {
 struct runs {
 	struct core *core;
 	struct record records[RECORDS_MAX];
-	/* How long others have refused this node since it last connected successfully. */
+	/* The other nodes' refusals of this node's connections, since its last successful connection. */
 	struct refusal_series refusals;
 	bool is_refused, is_original_found;
 	struct sighting clone; /* where a clone of this node was last seen */
@@ -151,9 +152,9 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
 bool runs_accept(struct runs *rs, const struct replica_run *run)
 {
 	struct record *r = get_record(rs, run);
-	/* This node's outgoing connection may lead to an earlier process than `run`, whose host has lost power. Forget
-	 * that process. Otherwise may_connect() would still prefer its random id, and so admit a clone that has the
-	 * same id. */
+	/* This node may still have an outgoing connection to an earlier process of that node, whose host has lost
+	 * power. Forget that process. Otherwise may_connect() would still prefer the random id of that process, and so
+	 * admit a clone that was copied from it. */
 	const bool has_reached_other = r->is_reached && r->reached != run->number;
 
 	r->accepted = *run;

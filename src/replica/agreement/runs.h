@@ -22,7 +22,7 @@ struct runs;
 struct runs *runs_new(struct core *core);
 void runs_free(struct runs *rs);
 
-/* ---- other nodes; the contracts are at replica_check_run() and below it in replica.h ---- */
+/* ---- other nodes (replica.h has the contracts, beginning at replica_check_run()) ---- */
 
 int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
                struct rfs_err *err);

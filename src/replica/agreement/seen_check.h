@@ -10,28 +10,33 @@ struct seen_check {
 	/* `core` and `lineage` are NULL until the client's first status request. */
 	struct core *core;
 	const struct lineage *lineage;
-	struct wire_fingerprint seen[WIRE_SEEN_KINDS]; /* from the client's latest status request */
-	bool is_open; /* not all states in `seen` have been confirmed yet */
-	/* After the client's request, the leader asks a quorum to confirm its leadership. This is the number of that
-	 * read round, or 0 if none was needed. */
+	/* The states that the client has reported in its latest status request. */
+	struct wire_fingerprint seen[WIRE_SEEN_KINDS];
+	/* This node has not yet verified that it has had all states in `seen`. */
+	bool is_open;
+	/* If this leader lacks a state in `seen`, it asks a quorum to confirm its leadership before it declares the
+	 * state lost. This is the number of that question (a read round), or 0 if the leader has not asked. */
 	uint64_t round;
 	raft_index sent; /* index of the latest fingerprint sent to the client */
 };
 
-/* Check the states that a client reports in its status request. `passed_round` is the last completed read round, in
- * which a quorum has confirmed the leader.
+/* Check whether this node has had the states that a client reports in its status request `q`.
  *
- * If a leader lacks one of the states, the caller must start a new read round, and store its number in s->round if that
- * is 0. A later request then gets the final verdict. */
+ * A leader that lacks one of them may only be behind. So it declares the state lost only after a quorum has confirmed
+ * its leadership again (a *read round*). If this node leads and the verdict is not WIRE_SEEN_FITS, the caller must
+ * start a read round. If s->round is 0, the caller must also store the round's number there. A later request then gets
+ * the final verdict. `passed_round` is the number of the last completed read round. */
 struct wire_seen_answer seen_check_answer(struct seen_check *s, struct core *core,
                                           const struct lineage *lineage,
                                           const struct wire_status_request *q,
                                           uint64_t passed_round);
 /* Whether the client has seen a state that this node has certainly never had. The node must then send it no data. */
 bool seen_check_differs(struct seen_check *s);
-/* Get the fingerprint of this node's state, to send with a reply or an event. `out` stays empty if the client has it
- * already. It also stays empty until this node has verified that it once had the state that the client saw last. The
- * client would replace its old fingerprint by the new one, and so lose the evidence of a rollback. */
+/* Get the fingerprint of this node's state, to send to the client with a reply or an event. `out` is not set if the
+ * client has this fingerprint already.
+ *
+ * Nor is `out` set before this node has verified that it once had the client's latest state. Otherwise the client would
+ * overwrite the fingerprint of that state, and lose the evidence of a rollback. */
 void seen_check_get_news(struct seen_check *s, struct wire_fingerprint *out);
 
 #endif

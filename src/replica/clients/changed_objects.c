@@ -85,10 +85,13 @@ void changed_objects_add(struct changed_objects *co, struct store *s, const stru
 
 enum listing_choice { LIST_OBJECT, SKIP_OBJECT, LIST_NOTHING };
 
-/* Decide whether a mount with limited rights may learn that an inode or name has changed. A name is listed as a hash,
- * from which a short name can be guessed. So it is listed only if the mount may read the directory. The mount cannot
- * have cached what it may not see, because each change of the rights empties its cache. So such an object is
- * skipped. */
+/* Decide whether a reply may tell a mount with limited rights that the inode or name `c` has changed.
+ *
+ * A reply lists a name as a hash, and a short name can be guessed from its hash. So a name is listed only if the mount
+ * may read its directory.
+ *
+ * An inode or name that is hidden from the mount can be left out safely. The mount cannot have it in its cache, because
+ * every change of the rights empties that cache. */
 static enum listing_choice choose_for_view(struct store *s, const struct access_view *view,
                                            const struct changed_object *c)
 {
@@ -101,8 +104,8 @@ static enum listing_choice choose_for_view(struct store *s, const struct access_
 	level = store_level_of_inode(s, view, ino);
 	if (level >= (c->dir != 0 ? ACCESS_READ : ACCESS_STAT))
 		return LIST_OBJECT;
-	/* Skip a hidden inode only if it still exists. The rights of a freed inode are unknown, so the mount may have
-	 * cached it. */
+	/* Leave out a hidden inode only if it still exists. A freed inode also looks hidden, because its rights are
+	 * gone, but the mount may have cached it. */
 	if (level < ACCESS_PASS && store_get_cacheable(s, ino, &n))
 		return SKIP_OBJECT;
 	return c->dir != 0 ? LIST_NOTHING : LIST_OBJECT;
@@ -119,8 +122,8 @@ void changed_objects_list(struct changed_objects *co, struct store *s, struct fs
 		return;
 	rfs_check(co->after <= co->last);
 	if (caller.is_limited && access_is_restricted(store_access_table(s))) {
-		/* Send no list while an entry is half applied, because the rights cannot be read from the store then.
-		 * This case occurs for the reply that grants a lock to a waiting request. */
+		/* The rights cannot be read from the store while a log entry is half applied, so send no list then.
+		 * That happens when the entry grants a lock to a waiting request, whose reply is sent at once. */
 		if (store_applied(s).index < co->last)
 			return;
 		view = store_view_of(s, caller);

@@ -13,7 +13,7 @@
 #include "../../wire/codec.h"
 
 #define CHANGED_OBJECTS_MAX        65536u /* a node remembers this many changed objects */
-#define CHANGED_OBJECTS_LISTED_MAX 8192u  /* a reply lists at most this many */
+#define CHANGED_OBJECTS_LISTED_MAX 8192u  /* the most changed objects in one reply */
 /* A node stops recording changes when no mount with read=local has sent a request for this time. */
 #define CHANGED_OBJECTS_IDLE_MS 60000u
 

@@ -19,7 +19,7 @@ struct kept_result {
 };
 
 struct kept_results {
-	struct kept_result *list; /* the oldest one first */
+	struct kept_result *list; /* the results, from the oldest to the newest */
 	size_t bytes;
 };
 

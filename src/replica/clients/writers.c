@@ -22,7 +22,8 @@ struct writers_report {
 
 struct writers {
 	struct writers_report *by_session; /* the latest report of each session, the oldest first */
-	uint64_t complete_ms; /* by then, all mounts should have reported to this leader */
+	/* The time by which all mounts should have reported their open files to this new leader. */
+	uint64_t complete_ms;
 };
 
 struct writers *writers_new(void)
@@ -93,8 +94,8 @@ static void put_answer(struct buf *out, enum writer_state state, uint64_t closed
 	buf_put_u64(out, closed_index);
 }
 
-/* Answer whether the next session in `pairs` still has the next inode open. The files of an ended session count as
- * closed. So does a file that the caller may not see. */
+/* Read one pair of a session and an inode from `pairs`. Append to `out` whether that session has the inode open for
+ * writing. The answer is "closed" if the session has ended, or if the asking client may not see the file. */
 static void answer_pair(const struct writers *w, const struct writers_context *c,
                         struct reader *pairs, struct buf *out)
 {

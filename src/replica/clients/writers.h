@@ -16,7 +16,8 @@ struct writers;
 
 /* What the leader knows when a message arrives. */
 struct writers_context {
-	struct store *store; /* must have applied all entries of earlier terms */
+	/* The leader's store. All entries of earlier terms must have been applied to it. */
+	struct store *store;
 	uint64_t now_ms;
 	struct fs_caller caller;
 	bool may_change; /* the client's certificate allows changes */

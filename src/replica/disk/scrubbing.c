@@ -134,7 +134,8 @@ static void start_rewriting(struct scrubbing *sc)
 		return;
 	sc->step = SCRUB_REWRITING;
 	sc->job_began_ms = core_now_ms(sc->core);
-	sc->rc = -EAGAIN; /* this result remains if the background job is cancelled */
+	/* If the background job is cancelled before it runs, `rc` stays -EAGAIN, which causes a retry. */
+	sc->rc = -EAGAIN;
 	core_hold_store(sc->core);
 	core_start_job(sc->core, &sc->job, REPLICA_JOB_RECLAIM, rewrite_store, on_store_rewritten);
 }

@@ -36,9 +36,9 @@
  * double `took_us`. Otherwise one stall would set a high value, which an idle leader would never correct. */
 struct ack_timer {
 	raft_id id;
-	raft_index index; /* the entry that is being timed; 0: none */
+	raft_index index; /* the entry whose acknowledgement is awaited; 0: none */
 	uint64_t began_ns;
-	uint64_t took_us; /* the measured time; UINT32_MAX: not known yet */
+	uint64_t took_us; /* how long an acknowledgement takes; UINT32_MAX: not known yet */
 };
 
 struct slow_disk {
@@ -55,8 +55,10 @@ struct slow_disk {
 	struct node_report others[RAFT_MEMBERS_MAX];
 
 	bool is_slow;
-	unsigned contrary_rounds; /* seconds in a row in which the samples contradicted `is_slow` */
-	unsigned outpaced_rounds; /* for how many seconds in a row a quorum was much faster */
+	/* For how many seconds in a row the measurements have suggested that `is_slow` should change. */
+	unsigned contrary_rounds;
+	/* For how many seconds in a row a quorum of the voters has had much faster disks than this node. */
+	unsigned outpaced_rounds;
 
 	raft_term timed_term;
 	struct ack_timer timers[RAFT_MEMBERS_MAX]; /* indexed like raft_conf.voters */
@@ -115,9 +117,10 @@ static void take_sample(struct slow_disk *s)
 	s->typical_us = median_of(sorted, SAMPLES);
 }
 
-/* Cause a sync in order to measure it. An idle node does so every IDLE_ROUNDS seconds if it leads or its disk is slow.
- * Any node does so every second while a disk's speed seems to change. Skip the sync on a full disk, because a
- * copy-on-write file system needs free space for the write. */
+/* Rewrite the term and the vote, only to have a sync to measure. An idle node does that every IDLE_ROUNDS seconds, but
+ * only if it leads or its disk is slow. Every node does it each second while its own disk seems to change speed, or
+ * when another node's disk has slowed down. A node with a full disk never does it, because a copy-on-write file system
+ * needs free space even to overwrite data. */
 static void probe_disk(struct slow_disk *s)
 {
 	const bool matters = core_leads(s->core) || s->is_slow;

@@ -6,8 +6,10 @@
 #include "../../base/check.h"
 #include "../../base/minmax.h"
 
-#define EMPTIED_BYTES_MAX (4u << 20) /* one log entry removes about this much at most */
-#define CONTENTS_LEAST    512u       /* an old version below this size is not worth emptying */
+/* One FS_OP_PAST_DROP removes at most about this many bytes of file contents from the history. */
+#define EMPTIED_BYTES_MAX (4u << 20)
+/* An old version that is smaller than this keeps its contents, because removing them would free too little. */
+#define CONTENTS_LEAST 512u
 
 bool drop_order_is_empty(const struct drop_order *order)
 {

@@ -23,7 +23,8 @@ struct large_jobs {
 	struct large_job {
 		uint64_t owner, bytes, contents, since_ns;
 	} at[LARGE_JOBS];
-	/* The job whose loss of old versions was last reported, and how many bytes it has lost so far. */
+	/* The job (terminal or script) that was last reported to have lost old versions from the history, and the bytes
+	 * that it has lost so far. */
 	uint64_t lost_owner, lost_bytes;
 };
 
@@ -31,8 +32,10 @@ bool drop_order_is_empty(const struct drop_order *order);
 bool drop_order_is_full(const struct drop_order *order);
 /* Whether the old record `image` has file contents, and enough of them that removing them is worthwhile. */
 bool drop_order_can_empty(const struct store_listed *image);
-/* Add an old record whose file contents are to be removed from the history. If the user's job that has replaced this
- * record fills at least half of `bytes_max`, the order also reports the loss. */
+/* Add `image`, an old version of a record, to those whose file contents `order` removes from the history.
+ *
+ * `bytes_max` is the limit for the history's size. If the job (terminal or script) that has replaced `image` uses at
+ * least half of that limit, `order` also records how many bytes the job loses, for `raftctl status`. */
 void drop_order_add_image(struct drop_order *order, const struct store_listed *image,
                           struct large_jobs *jobs, uint64_t bytes_max);
 struct fs_op drop_order_to_op(const struct drop_order *order); /* the result points into `order` */

@@ -21,8 +21,8 @@ struct linger_file {
 	UT_hash_handle hh;
 };
 
-/* A mount's report lists the removed files that the mount has open. So at `reported_ms`, the mount used no other file
- * that was removed up to the log index `seen`. */
+/* How up to date a mount's last report is. The report arrived at `reported_ms`. It covers all files that were removed
+ * up to log index `seen`: if it does not list such a file, the mount did not have the file open. */
 struct mount_progress {
 	uint64_t seen;
 	uint64_t reported_ms;
@@ -130,7 +130,8 @@ void linger_table_wait_for_mounts(struct linger_table *t, uint64_t now_ms)
 	t->missed_ms = now_ms;
 }
 
-/* Returns the lowest checked index and the oldest report among the mounts that have reported within `silent_ms`. */
+/* Returns the lowest `seen` and the earliest `reported_ms` of all mounts. Mounts that have sent no report for
+ * `silent_ms` are ignored. */
 static struct mount_progress least_progress(const struct linger_table *t, uint64_t now_ms,
                                             uint64_t silent_ms)
 {
@@ -156,7 +157,8 @@ void linger_table_hurry(struct linger_table *t, uint64_t until_ms)
 	t->hurry_until_ms = until_ms;
 }
 
-/* Move files back to the unused ones once every living mount has sent a report that does not list them. */
+/* Mark files as unused if no mount has them open any more. Every running mount has reported at or after `reported_ms`.
+ * So a file that was last reported as open before that time has been closed. */
 static void end_uses(struct linger_table *t, uint64_t now_ms, uint64_t reported_ms)
 {
 	struct linger_file *f;

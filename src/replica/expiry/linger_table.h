@@ -37,7 +37,9 @@ struct linger_table {
 	 * `missed_ms`. */
 	bool misses_mounts;
 	uint64_t missed_ms;
-	uint64_t hurry_until_ms; /* until then, files are freed after the shorter delays */
+	/* Until this time, the shorter delays LINGER_SILENT_MS and LINGER_SHORT_MS apply, because `raftctl destroy`
+	 * waits for files to be freed. */
+	uint64_t hurry_until_ms;
 };
 
 void linger_table_clear(struct linger_table *t);

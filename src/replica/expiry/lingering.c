@@ -31,11 +31,14 @@ struct lingering {
 	uint64_t due_ms;    /* when to search for files to free */
 	struct {
 		uint64_t proposed_ms;
-		uint64_t appended_bytes; /* core_appended_bytes() at `proposed_ms` */
-		bool is_full;            /* the entry had FS_FREE_MAX files, so more may be due */
-		bool is_cut; /* the entry omitted files that were due, to limit its bytes */
-	} last;              /* the last FS_OP_FREE that was proposed */
-	struct buf out;      /* scratch space for an answer, or for the inodes of an FS_OP_FREE */
+		/* The value of core_appended_bytes() when this FS_OP_FREE was proposed. */
+		uint64_t appended_bytes;
+		/* This FS_OP_FREE listed FS_FREE_MAX files, so more files may be ready to be freed. */
+		bool is_full;
+		/* More files were ready to be freed, but this FS_OP_FREE had reached its limit of bytes. */
+		bool is_cut;
+	} last;         /* the last FS_OP_FREE that was proposed */
+	struct buf out; /* scratch space for an answer, or for the inodes of an FS_OP_FREE */
 	const struct access_view *view; /* rights of the mount whose report is being handled */
 };
 
@@ -177,8 +180,9 @@ void lingering_handle_report(struct lingering *l, struct replica_client *c,
 
 /* ---- freeing ---- */
 
-/* Returns how many bytes the next FS_OP_FREE may free. If the last one could not take all due files, the limit grows
- * with the bytes written since, so that freeing keeps up with clients that replace files. */
+/* Returns how many bytes the next FS_OP_FREE may free. That is normally FREE_BYTES. If the previous FS_OP_FREE hit its
+ * limit, add twice the bytes that were appended to the log since then. So freeing keeps up with clients that replace
+ * files. */
 static uint64_t choose_entry_bytes(const struct lingering *l)
 {
 	const uint64_t written = core_appended_bytes(l->core) - l->last.appended_bytes;

@@ -8,16 +8,21 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 
-/* These limits bound the memory of the tree. After the first CHILDREN_MAX names of a directory, the others are hashed
- * into GROUPS shared nodes. Once the tree has PLACES_MAX nodes, a new file or directory is counted in its nearest known
- * ancestor, unless it is directly in the root. */
+/* Limits for the memory of the tree of struct share. The first CHILDREN_MAX names of a directory each get a child.
+ * Further names are hashed into GROUPS children, each of which counts several names together. Once the whole tree has
+ * PLACES_MAX elements, a new file or directory is counted in its nearest known ancestor, unless it is directly in the
+ * root. */
 #define CHILDREN_MAX 4096u
-#define GROUPS       1021u /* a prime, because the ids of most names end in zero bits */
+#define GROUPS       1021u /* a prime, because most name ids are multiples of a power of two */
 #define PLACES_MAX   131072u
 
-/* Special values of share_key.name. ITSELF is a child that holds its parent's own old versions. UNNAMED holds the files
- * that have no name anywhere in the history. The GROUPS shared nodes of a large directory use the values just below
- * UNNAMED. */
+/* Values of share_key.name that are not the id of a real name:
+ *
+ * ITSELF: the child that counts the old versions of its parent, without what is below that parent.
+ *
+ * UNNAMED: the child of the root that counts all files that have no name anywhere in the history.
+ *
+ * The GROUPS values below UNNAMED: the children that count the names of a directory beyond CHILDREN_MAX. */
 #define ITSELF  UINT64_MAX
 #define UNNAMED (UINT64_MAX - 1)
 
@@ -28,10 +33,10 @@ struct share {
 	} key;
 	struct share *children, *sibling;
 	unsigned n_children, depth;
-	uint64_t weight; /* includes all files and directories below this one */
+	uint64_t weight; /* the history that this file or whole subtree uses */
 	uint64_t share;
 	uint64_t last_version;
-	bool was_above; /* `weight` exceeded `share` in shares_divide() */
+	bool was_above; /* it used more than its share when shares_divide() ran */
 	UT_hash_handle hh;
 };
 

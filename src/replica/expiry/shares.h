@@ -18,15 +18,18 @@ struct share;
 struct shares *shares_new(void);
 void shares_free(struct shares *all); /* `all` may be NULL */
 
-/* Add `weight` to the history that the file or directory `place` uses. `version` is the index of the history point that
- * has this old version, or 0. After all weights were added, call shares_divide() once to compute the shares of
- * `limit`. */
+/* Count an old version of the file or directory `place`. `weight` is how much of the history it uses, normally in
+ * bytes. `version` is the index of the history point that holds it, or 0.
+ *
+ * After the last shares_add(), call shares_divide() once. It divides `limit`, the permitted size of the history, among
+ * the files and directories. */
 void shares_add(struct shares *all, const struct store_place *place, uint64_t weight,
                 uint64_t version);
 void shares_divide(struct shares *all, uint64_t limit);
 
-uint64_t shares_weight(const struct shares *all); /* the sum of all weights */
-unsigned shares_depth(const struct shares *all);  /* the depth of the deepest file or directory */
+/* Returns how much of the history all files and directories use together. */
+uint64_t shares_weight(const struct shares *all);
+unsigned shares_depth(const struct shares *all); /* the depth of the deepest file or directory */
 
 /* Find the file or directory `place`. Returns NULL if shares_add() was not called for it. */
 struct share *shares_find(struct shares *all, const struct store_place *place);

@@ -13,21 +13,21 @@
 #include "shares.h"
 
 #define IMAGES_PER_STEP 512u
-/* Opening a history point costs as much of IMAGES_PER_STEP as visiting this many old records. */
+/* One step visits at most IMAGES_PER_STEP old records. Opening a history point counts as this many records. */
 #define POINT_STEPS  4u
 #define POINT_WEIGHT (1u << 20)
-/* For this time, a history point that has the last old version of a file is not dropped, but only loses file contents.
- * So `raftctl log` still shows who has removed a tree that was too large for the history. */
+/* A history point that holds the newest saved version of a file is kept for this time, and loses only file contents. So
+ * if somebody removes a tree that is too large for the history, `raftctl log` still shows who did it. */
 #define RECENT_NS (86400 * NS_PER_S)
-/* After searches that have freed little, the next search begins after this time at the latest. */
+/* The longest wait before the history is searched again, after two searches in a row have freed little. */
 #define REST_NS (3600 * NS_PER_S)
 
 enum phase {
 	PHASE_IDLE,
 	PHASE_COUNTING,
 	PHASE_JUDGING,  /* decide whether the present history point may be dropped */
-	PHASE_DROPPING, /* the point is dropped: subtract its sizes from its files */
-	PHASE_EMPTYING, /* the point stays: remove only file contents from it */
+	PHASE_DROPPING, /* the history point will be dropped: update its files' totals */
+	PHASE_EMPTYING, /* the history point is kept: remove file contents from it */
 };
 
 struct round {
@@ -35,25 +35,26 @@ struct round {
 	struct shares *shares;
 	struct store_locator *locator;
 	bool by_points;
-	/* The size that the history should have, and the size that it must not exceed. If `by_points` is set, each
-	 * point counts as POINT_WEIGHT; otherwise these are bytes. */
+	/* The search tries to shrink the history to `limit`, and must shrink it to `hard_limit`. The unit is bytes. But
+	 * if `by_points` is set, only the number of history points matters, and each counts as POINT_WEIGHT. */
 	uint64_t limit, hard_limit;
 	uint64_t newest; /* the last history point that this search visits */
 	uint64_t counted;
-	/* If a pass over the whole history leaves more than `hard_limit`, urgent passes follow. Each further pass
-	 * ignores the shares of one more level of the directory tree, from the bottom. So the neighbours of a large
-	 * file or directory lose versions before distant files do. */
+	/* Set if the history still exceeds `hard_limit` after the first pass that drops versions. More passes then
+	 * follow. In each one after the first, the files in one more level of the directory tree, from the bottom up,
+	 * are no longer protected by their own shares. So the neighbours of a large file or directory lose versions
+	 * before distant files do. */
 	bool is_urgent;
 	unsigned depth;
 	bool has_visited_all;
 
 	struct store_point point;
 	struct past_cursor next; /* the next old record of `point` to visit */
-	/* `has_modest`: the present history point has an old version of a file that stays within its share.
-	 * `follows_modest`: the previous point has one. */
+	/* Whether this history point (`has_modest`) or the previous one (`follows_modest`) holds an old version of a
+	 * file that is within its share of the history. In either case, this point must not be dropped. */
 	bool has_modest, follows_modest;
 	bool has_last_version;
-	/* Identifies the old version of a file (image->at.first) whose contents were removed last. */
+	/* The file version (as image->at.first) that has last lost contents. Its other chunks must be removed too. */
 	uint64_t emptied;
 };
 
@@ -289,8 +290,8 @@ bool thinning_step(struct thinning *t, struct store *s, const struct retention *
 	t->order = order;
 	if (r->phase == PHASE_IDLE && !begin_round(t, limits))
 		return false;
-	/* Begin the next pass over the history in a call of its own, so that all drops of the previous pass have been
-	 * applied. */
+	/* A pass over the history ended in the previous call. The next pass begins only now, after the caller has had
+	 * the previous pass's drops applied. */
 	if (r->has_visited_all) {
 		r->has_visited_all = false;
 		if (!begin_next_visit(r, s))

@@ -16,12 +16,13 @@
 struct retention {
 	uint64_t now_ns; /* on the cluster's monotonic clock, so that a wrong date does no harm */
 	uint64_t keep_s, bytes_max;
-	/* Once no more file contents can be removed, only names, attributes and users' snapshots are left. These may
-	 * exceed `bytes_max` by this many bytes. */
+	/* The history may exceed `bytes_max` by this many bytes if it has no more file contents to remove. What remains
+	 * then is names, attributes and the users' snapshots. */
 	uint64_t excused_max;
 };
 
-/* How much the history must still shrink after the files above their shares have lost all that they can. */
+/* How many more bytes or points (saved states of the tree) the history must lose to fit its limits. This is the excess
+ * that thinning_step() could not remove from the files that use more than their fair share. */
 struct thinning_rest {
 	uint64_t bytes, points;
 };
@@ -32,9 +33,10 @@ struct thinning *thinning_new(void);
 void thinning_free(struct thinning *t);
 /* Abandon the present search for versions to drop, because the sizes that it has measured may be out of date. */
 void thinning_restart(struct thinning *t);
-/* If the history is too large, do one step of the search for versions to drop. The step may fill `order`, which must be
- * empty. The last step sets `rest` instead. Returns whether another step should follow soon. Do not call this while an
- * earlier drop is in progress. */
+/* If the history is too large, do one short step of the search for old versions to drop. The step adds what it finds to
+ * `order`, which must be empty. The final step adds nothing, and sets `rest` to how much the history must still shrink.
+ * Returns true if the caller should call again soon. Do not call this while the store is still carrying out an earlier
+ * FS_OP_PAST_DROP. */
 bool thinning_step(struct thinning *t, struct store *s, const struct retention *limits,
                    struct drop_order *order, struct thinning_rest *rest);
 

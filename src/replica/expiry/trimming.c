@@ -14,10 +14,17 @@
 #define STEP_MS             3u    /* the pause between two steps of a search for versions to drop */
 #define EXCUSED_BYTES_LEAST (32ull << 20)
 
-/* These times count from the moment at which the disks have become full. */
-#define WHOLE_MS   1000u /* until then drop nothing, as a compaction needs space only briefly */
-#define HALF_MS    3000u /* until then keep half of the history */
-#define DELAY_MS   7000u /* until then clients must retry changes; they give up after 10 s */
+/* What the leader does while the disks are full. Each time counts from the moment at which they became full.
+ *
+ * WHOLE_MS: until this time, the leader keeps the whole history, because a compaction fills a disk only briefly.
+ *
+ * HALF_MS: until this time, the leader keeps half of the history.
+ *
+ * DELAY_MS: until this time, the leader asks clients to retry their changes, instead of answering ENOSPC. A client
+ * gives up after 10 s. */
+#define WHOLE_MS   1000u
+#define HALF_MS    3000u
+#define DELAY_MS   7000u
 #define EXPLAIN_MS 10000u
 /* Fractions of the *reserve*, the disk space that a node keeps free for deletions. A node with a full disk accepts
  * changes again when 1/8 of the reserve has been freed.
@@ -74,8 +81,9 @@ static bool may_propose(const struct trimming *t)
 
 /* ---- full disks ---- */
 
-/* Whether dropping the whole history, except the users' snapshots, frees enough space to be worth waiting for. The
- * answer can become false during the drop, because a snapshot takes over the old records that it still needs. */
+/* Whether dropping the history would free enough disk space that clients should wait for it. The users' snapshots are
+ * never dropped, so their bytes do not count. The answer can become false during the drop, because a snapshot grows: it
+ * inherits the old records that it needs from the dropped states. */
 static bool can_make_room(const struct trimming *t)
 {
 	uint64_t kept_bytes = 0;
@@ -180,9 +188,11 @@ static struct retention choose_limits(const struct trimming *t, const struct pas
 	                                  bytes_max};
 }
 
-/* Propose an FS_OP_PAST_DROP if one is needed, and return whether it was. An entry without arguments continues a drop
- * that is in progress. With full disks, dropping by fair shares (thinning.h) would take too long, so the oldest history
- * is dropped instead. */
+/* Propose an FS_OP_PAST_DROP if the history must shrink, and return whether one was proposed. If an earlier drop is
+ * unfinished, the entry has no arguments and only continues that drop.
+ *
+ * Normally the files that use more than their fair share lose versions (thinning.h). If the disks are full, finding
+ * these files would take too long, so the oldest history is dropped instead. */
 static bool propose_drop(struct trimming *t)
 {
 	struct store *s = core_store(t->core);

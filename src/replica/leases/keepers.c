@@ -8,8 +8,8 @@
 #include "../../base/mem.h"
 #include "../../store/footprint.h"
 
-/* A session whose mount may hold locks that the log does not show. `epoch` and `serial` identify the message that the
- * mount must confirm to end this doubt. */
+/* A mount that may have given locks to its processes without a log entry. The leader knows that the log has all these
+ * locks once the mount confirms message number `serial` of its cache lease number `epoch`. */
 struct doubt {
 	uint64_t session, epoch, serial;
 	/* Before this time, another session's request for one of the mount's locks waits for the mount's report. After
@@ -84,8 +84,8 @@ void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_
 	}
 }
 
-/* Before a mount confirms a revocation or reports a new lease, it commits a log entry for each affected lock that it
- * has given to a process. So such a report ends the doubt: the log now shows these locks. */
+/* A mount's report can prove that the log shows all its locks. Before a mount confirms a revocation or reports a new
+ * cache lease, it commits a log entry for each affected lock that one of its processes holds. */
 void keepers_take_report(struct keepers *ks, const struct wire_lease *report)
 {
 	struct doubt *d = find_doubt(ks, report->session);
@@ -151,8 +151,9 @@ bool keepers_have_work(const struct keepers *ks)
 
 /* ---- requests for locks ---- */
 
-/* Whether a session that is older than the UNLOCK at `index` may hold unlogged locks. Under protocol version 1, an
- * UNLOCK does not record which mount keeps the lock, so it could be any such session. */
+/* Whether any session other than `except` may still hold the lock that was unlocked in entry `index`. Under protocol
+ * version 1, an UNLOCK does not record which mount keeps the lock. So this checks all sessions that were opened before
+ * that entry and may hold unlogged locks. */
 static bool doubts_older_session(const struct keepers *ks, raft_index index, uint64_t except)
 {
 	for (const struct doubt *d = ks->doubts; d != NULL; d = d->hh.next)
@@ -161,9 +162,11 @@ static bool doubts_older_session(const struct keepers *ks, raft_index index, uin
 	return false;
 }
 
-/* The mount that has kept the lock may always request it. If that mount has given the lock to a process, it logs that
- * before it sends the request. LOCK_BREAK waits until the lock is reserved for that mount, so that there is a lock to
- * break. */
+/* A mount that has kept the lock after an UNLOCK may always request that lock. If one of its processes holds the lock,
+ * the mount puts that into the log before it sends the request.
+ *
+ * A LOCK_BREAK from another session waits until the log has reserved the lock for that mount. Otherwise there would be
+ * no lock to break. */
 bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, uint64_t ino)
 {
 	struct store_staying_lock lock;
@@ -193,7 +196,8 @@ void keepers_note_applied(struct keepers *ks, const struct fs_op *op)
 {
 	bool reserves = op->kind == FS_OP_LOCK_RESERVE && (op->flags & FS_F_LOCK_UNDO) == 0;
 
-	/* If the mount has reported since this reservation was proposed, the reservation must be undone. */
+	/* This entry has reserved a lock for a silent mount. If the mount has reported to the leader since the entry
+	 * was proposed, the reservation must be undone. */
 	ks->must_search |= reserves;
 	ks->progress += reserves || (ks->doubts != NULL && object_op_is_claim(op));
 }

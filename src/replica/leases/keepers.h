@@ -29,9 +29,12 @@ void keepers_doubt(struct keepers *ks, uint64_t session, uint64_t epoch, uint64_
 void keepers_take_report(struct keepers *ks, const struct wire_lease *report);
 bool keepers_have_doubts(const struct keepers *ks);
 
-/* Whether `session` may lock or unlock the file `ino`, or break its locks. Returns false if a process on another mount
- * may hold the lock without a log entry. Then call this again when keepers_progress() has grown. Before the first call,
- * revoke that mount's right to grant the lock. */
+/* Whether `session` may now lock or unlock the file `ino`, or break its locks. Returns false if a process on another
+ * mount may hold the lock without a log entry. In that case, call this again when keepers_progress() returns a larger
+ * value.
+ *
+ * If another mount has kept the lock, the caller must first revoke that mount's right to give the lock to its
+ * processes. */
 bool keepers_allow(struct keepers *ks, uint64_t session, enum fs_op_kind kind, uint64_t ino);
 uint64_t keepers_progress(const struct keepers *ks);
 

@@ -20,8 +20,9 @@ uint64_t reader_lease_ms(uint64_t lease_ms)
 	return lease_ms - level_max_ms(lease_ms);
 }
 
-/* A mount loses its cache for PAUSE_LEASES lease periods if many small delays add up, as they do on a distant host. A
- * long delay of a single change suggests a broken mount, so each such delay doubles the next of these pauses. */
+/* A mount that has delayed changes too much gets no cache lease for PAUSE_LEASES times `lease_ms`. Many small delays
+ * are normal for a distant host, and do not lengthen that time. But one long delay suggests a broken mount, so the time
+ * doubles whenever a long delay recurs, up to DOUBLINGS_MAX times. */
 bool reader_throttle_add(struct reader_throttle *d, uint64_t lease_ms, uint64_t delay_ns,
                          uint64_t longest_ms, uint64_t now_ms)
 {

@@ -16,15 +16,17 @@
 struct reader_throttle {
 	uint64_t level_ns, at_ms;
 	uint64_t pause_until_ms;
-	/* The number of recent pauses in which the reader had *stalled* a change, that is, delayed it by more than a
-	 * quarter of `lease_ms`. */
+	/* How often lately the reader has delayed a single change by more than a quarter of `lease_ms`. While its cache
+	 * is paused, all such delays count as one. */
 	unsigned stalls;
-	bool pause_has_stall; /* the latest pause is already counted in `stalls` */
+	/* `stalls` was already raised since the reader's cache was last paused. */
+	bool pause_has_stall;
 };
 
 uint64_t reader_lease_ms(uint64_t lease_ms);
-/* Record how long the reader has delayed changes since the last call: `delay_ns` in total, and `longest_ms` for a
- * single change. Returns true if its cache is now paused, or paused for longer than before. */
+/* Record how long changes have waited for the reader since the last call. `delay_ns` is the total, and `longest_ms` is
+ * the longest wait of a single change. Returns true if this call has paused the reader's cache, or has made that pause
+ * longer. */
 bool reader_throttle_add(struct reader_throttle *d, uint64_t lease_ms, uint64_t delay_ns,
                          uint64_t longest_ms, uint64_t now_ms);
 

@@ -21,7 +21,9 @@ struct account {
 	char name[WIRE_AUTHOR_BYTES];
 	struct lease_delay delay;
 	struct reader_throttle throttle;
-	uint64_t burst_ms; /* from this time on, a whole ENTRY_BURST is allowed again */
+	/* The rate limiter for this certificate's log entries: the time at which it may again cause ENTRY_BURST entries
+	 * at once. */
+	uint64_t burst_ms;
 	UT_hash_handle hh;
 };
 

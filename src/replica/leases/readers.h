@@ -9,7 +9,8 @@
 
 #include "leases.h"
 
-#define READER_SESSIONS_MAX   1024u /* for each certificate, which many hosts may share */
+/* The most sessions that one read-only certificate may have open. Many hosts may share a certificate. */
+#define READER_SESSIONS_MAX   1024u
 #define READER_SESSION_MS_MAX 60000u
 
 struct readers;
@@ -17,7 +18,8 @@ struct readers;
 struct readers *readers_new(struct core *core, struct leases *leases);
 void readers_free(struct readers *rs); /* call readers_clear() first */
 
-/* Forget all accounts when this node stops leading. Call leases_clear() first. */
+/* Forget what each read-only certificate has cost so far. Call this when this node stops leading, after
+ * leases_clear(). */
 void readers_clear(struct readers *rs);
 
 bool is_reader(const struct replica_client *c);

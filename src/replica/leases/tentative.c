@@ -25,7 +25,8 @@ struct tentative {
 	 * measurements. */
 	uint64_t rounds, shortest_ns[2];
 	uint64_t paused_until_ms;
-	/* The encoded results of tentative_decide() that are not proposed yet. */
+	/* This leader's decisions (valid or void) about tentative entries, encoded, until tentative_propose() puts them
+	 * into the log. */
 	struct buf decisions;
 
 	raft_index recovered; /* this node had applied the entries up to here before it restarted */
@@ -112,9 +113,11 @@ void tentative_set_recovered(struct tentative *t, raft_index index)
 	t->recovered = index;
 }
 
-/* Whether the cache leases that were granted in `term` have ended. Call this only if an entry of a later term is
- * committed. The old leader has granted only leases that mounts had requested before that later term began. A mount
- * counts its lease from the request, so these leases end within leases_hold_ms() from now. */
+/* Whether all cache leases that the leader of `term` has granted have ended. Call this only after an entry of a later
+ * term is committed.
+ *
+ * Mounts have requested those leases before the later term began, and a lease runs from the time of its request. So
+ * they all end within leases_hold_ms() after the first call. */
 static bool have_leases_ended(struct tentative *t, raft_term term)
 {
 	struct raft_entry last;
@@ -142,9 +145,9 @@ int tentative_judge_next(struct tentative *t, enum decision *fate, struct rfs_er
 	rc = decision_find(wal, e.pos, fate, &at, err);
 	if (rc != 0)
 		return rc;
-	/* If the decision about a tentative entry is lost in a change of leader, the entry counts as valid, because the
-	 * old leader may have applied it. So a node may act on the decision "valid" before that is committed, but on
-	 * "void" only afterwards. */
+	/* A decision that is not committed can be lost when the leader changes. The tentative entry then counts as
+	 * valid, because the old leader may have applied it. So a node may apply the entry as soon as its log has the
+	 * decision "valid". But it may skip the entry only once the decision "void" is committed. */
 	is_final = at <= core_may_apply(t->core);
 	if (e.pos.index <= t->recovered)
 		*fate = *fate == DECISION_VOID ? DECISION_VOID : DECISION_VALID;

@@ -18,17 +18,18 @@ void tentative_free(struct tentative *t); /* call tentative_clear() first */
 
 /* Record how long a quorum has taken to confirm the leadership for a read. This measures the round trip. */
 void tentative_note_round(struct tentative *t, uint64_t took_ns);
-/* Whether a change that still waits for mounts should be replicated now, as a tentative entry. Returns 0 if not.
- * Otherwise returns a deadline: if the change still waits then, the caller must declare the entry void. */
+/* Decide whether to replicate a change now, as a tentative entry, although mounts have not yet dropped their cached
+ * copies. Returns 0 if the change must wait for the mounts instead. Otherwise returns a deadline. If the mounts have
+ * not dropped their copies by then, the caller must declare the entry void. */
 uint64_t tentative_offer_ms(const struct tentative *t);
-/* Declare a tentative entry of this term valid or void. DECISION_VALID requires that all mounts have dropped what the
- * change affects (gate.h). */
+/* Decide whether the tentative entry `index` of this term is applied (DECISION_VALID) or skipped (DECISION_VOID). Pass
+ * DECISION_VALID only after all mounts have dropped the cached data that the entry changes (gate.h). */
 void tentative_decide(struct tentative *t, raft_index index, enum decision fate);
 /* Propose the results of tentative_decide() that are not in the log yet. Call this in each turn of the event loop. */
 void tentative_propose(struct tentative *t);
 void tentative_clear(struct tentative *t); /* call this when this node stops leading */
 
-/* ---- for applying ---- */
+/* ---- for every node that applies entries ---- */
 
 /* Call this at the start: before its restart, this node had applied the entries up to `index`. */
 void tentative_set_recovered(struct tentative *t, raft_index index);

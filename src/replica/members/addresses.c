@@ -23,7 +23,9 @@ enum source {
 	FROM_NODE,
 	FROM_RUMOR,
 	FROM_FILE,
-	FROM_CONTACT, /* the first of CONTACTS_MAX addresses of nodes with unknown ids */
+	/* This and the following values index addresses.contacts: addresses at which some node runs, but it is not
+	 * known which one. */
+	FROM_CONTACT,
 	SOURCES = FROM_CONTACT + CONTACTS_MAX,
 };
 
@@ -31,7 +33,7 @@ enum source {
 struct route {
 	raft_id id;
 	address_text announced; /* the address that the node has announced for itself */
-	bool is_configured;     /* `announced` comes from that node's own cluster file */
+	bool is_configured;     /* that node has read `announced` from its own cluster file */
 	address_text rumor;     /* where this node or a third one has last reached that node */
 	address_text listed;    /* the address in this node's cluster file */
 	address_text dialed;    /* the address of the present connection or last attempt */
@@ -281,8 +283,9 @@ void addresses_receive(struct addresses *as, raft_id from, uint64_t incarnation,
 {
 	struct route *rt = get_route(as, from);
 
-	/* The sender also announces its address when it connects, and that announcement may be newer than this message.
-	 * So accept the address in this message only if none is known, or if this node is connected to that address. */
+	/* m->own, the sender's own address, may be outdated: the sender may have announced a newer one when it
+	 * connected. So accept m->own only if the sender has announced no address yet, or if this node is connected to
+	 * m->own. */
 	if (rt->announced[0] == '\0' || (rt->is_connected && is_same(rt->dialed, m->own)))
 		(void)addresses_take_hello(as, from, incarnation, m->own);
 	if (speaks_for_member(as, from, incarnation) && is_same(rt->announced, m->own))

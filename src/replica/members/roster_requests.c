@@ -73,8 +73,9 @@ static int join_host(const struct roster_requests *rr, struct roster *next,
 	               : 0;
 }
 
-/* Whether a request that is already fulfilled may be answered while another change of the roster is in progress. If
- * many hosts join together, each would otherwise wait for its certificate until all have joined. */
+/* Whether to answer the request `e` even while the list of hosts is being changed for another host. This matters only
+ * if the list already has the change that `e` asks for. Otherwise, if many hosts joined together, each would wait for
+ * its certificate until all had joined. */
 static bool can_answer_at_once(const struct roster_requests *rr, const struct replica_enrollment *e)
 {
 	const struct roster_host *h = roster_find_key(trust_applied(rr->trust), e->key);

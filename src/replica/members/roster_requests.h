@@ -22,9 +22,9 @@ void roster_requests_free(struct roster_requests *rr);
 /* Handle the request of a host to join or to leave, and append the answer to `out`. */
 void roster_requests_enroll(struct roster_requests *rr, const struct replica_enrollment *e,
                             struct buf *out);
-/* Answer an administrator's request about tokens, certificates or the list of hosts. For other requests, and for
- * changes of the members that may proceed, this sends nothing and returns false. The caller must then handle the
- * request. */
+/* Answer an administrator's request about tokens, certificates or the list of hosts, and return true. A request to
+ * change the Raft members is answered here only if it must be rejected. In all other cases, this sends nothing and
+ * returns false, and the caller must handle the request. */
 bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_client *c,
                                   const struct wire_admin *ask);
 

@@ -22,10 +22,11 @@
  * saves only the versions of files that would otherwise be lost (PAST_KEEP_VERSIONS). */
 #define EARLY_CHANGES 15u
 
-/* What changes cost, in the units of the leaky buckets. A user's command (the changes of one process) costs
- * COMMAND_COST. Each change costs 1 in addition, up to of_command.units changes for one command. */
-#define COMMAND_COST   8u
-#define UNIT_BYTES     1024u /* the first change of a process also costs one unit per KiB */
+/* What changes cost, in the units of the leaky buckets. A user's command, such as one `rm -r`, costs COMMAND_COST. In
+ * addition, each of its first of_command.units changes costs 1. */
+#define COMMAND_COST 8u
+/* A command's first change also costs 1 for each UNIT_BYTES of its size, up to BYTES_COST_MAX. */
+#define UNIT_BYTES     1024u
 #define BYTES_COST_MAX 256u
 #define SMALL_BYTES    8192u
 
@@ -45,10 +46,12 @@ static const struct tariff of_file = {128, 600 * NS_PER_S, false, FILE_SLOTS},
                            of_command = {1024, NS_PER_S, true, OTHER_SLOTS},
                            of_job = {4096, NS_PER_S / 4, true, OTHER_SLOTS};
 
-/* A *guest* is a job (a terminal or script) that changes a file or directory whose own bucket is full. The guest has a
- * small bucket of its own there. So its first commands still get history points, and a person's edit of a busy file can
- * be undone. All guests that run the same program on the same file or directory also share one bucket
- * (of_all_guests). */
+/* Extra buckets that let a person undo an edit of a file which some program changes all the time. That program keeps
+ * the bucket of the file or directory full, so normally no change there would get a history point.
+ *
+ * A job (terminal or script) that changes such a file or directory is called a *guest*. Each guest has a small bucket
+ * of its own, so its first commands still get points. All guests that run the same program on the same file or
+ * directory also share one bucket (of_all_guests). */
 static const struct tariff of_dir_guest = {128, NS_PER_S / 4, true, OTHER_SLOTS},
                            of_file_guest = {32, 60 * NS_PER_S, false, OTHER_SLOTS},
                            of_all_guests = {64, NS_PER_S / 8, false, OTHER_SLOTS};
@@ -56,14 +59,15 @@ static const struct tariff of_dir_guest = {128, NS_PER_S / 4, true, OTHER_SLOTS}
 struct account {
 	uint64_t key;
 	uint64_t paid_ns, used_ns;
-	/* In the account of a file or of a guest (see of_dir_guest), this is the id of the user's command that was last
-	 * charged to the account. In other accounts, it is the time at which the account was opened. */
+	/* The meaning depends on the table. In `files`, `file_guests` and `dir_guests`: the id of the user's command
+	 * that was last charged to this account. In the other tables: the time at which this account was opened. */
 	uint64_t note;
 	union {
 		/* In the account of a file that operations name by its inode: the key of its directory, or 0 if that is
 		 * unknown. */
 		uint64_t dir;
-		/* In the account of a guest: what the history keeps for the user's command whose id is in `note`. */
+		/* In `file_guests` and `dir_guests`: how much the history keeps of the last command that was charged to
+		 * this account. The command's further changes reuse this choice. */
 		enum past_keep most;
 	};
 };
@@ -77,8 +81,8 @@ struct budget {
 	        jobs[OTHER_SLOTS];
 	struct account dir_guests[OTHER_SLOTS], rewriting_guests[OTHER_SLOTS];
 	struct account file_guests[OTHER_SLOTS], all_guests[OTHER_SLOTS];
-	/* The earlier values of the accounts that were charged since the last budget_settle(), which may restore
-	 * them. */
+	/* An undo log: the old values of the accounts that were charged since the last budget_settle(). That function
+	 * restores them if Raft has refused the proposal. */
 	struct saved_account *saved;
 	size_t n_saved, cap_saved;
 };
@@ -123,8 +127,9 @@ static uint64_t key_of_job(const struct store_origin *origin, uint64_t session, 
 	return hash_number(author, origin->source.job != 0 ? origin->source.job : session);
 }
 
-/* Clients before 0.3.0 do not report which command of a user makes a change. All removals of such a session count as
- * one command, so that the history keeps the tree from before an `rm -r`. */
+/* Returns the hash key of the user's command that makes the change `op`. Clients before 0.3.0 do not report the
+ * command. For them, all removals in a session count as one command, so that the history keeps the tree from before an
+ * `rm -r`. */
 static uint64_t key_of_command(const struct store_origin *origin, const struct fs_op *op,
                                uint64_t job)
 {
@@ -226,9 +231,9 @@ static uint64_t id_of(const struct account *command)
 	return command->key + command->note;
 }
 
-/* Get the account of a user's command (the changes of one process). A client before 0.3.0 does not report where a
- * command ends. For such a client, a second change of the same file begins a new command, as it does in newer
- * mounts. */
+/* Find or create the account of a user's command (a series of changes by one process). A client before 0.3.0 does not
+ * report where a command ends. So this function applies the rule of newer mounts itself: a new command begins when the
+ * same file is changed a second time. */
 static struct account *open_command(struct budget *b, const struct store_origin *origin,
                                     uint64_t key, const struct account *file)
 {
@@ -240,20 +245,23 @@ static struct account *open_command(struct budget *b, const struct store_origin 
 	return command;
 }
 
-/* A change that is being charged to the accounts, and what is known about it so far. */
+/* The facts about one change that decide which accounts pay for it, and which history points it gets. */
 struct charge {
 	struct account *job;
 	uint64_t author, command;
 	struct target target;
-	bool follows_other; /* the file's previous change came from another user command */
-	/* The change is small, and several user commands have changed the same file lately. */
+	/* The file was last changed by a different command, such as an earlier run of an editor. */
+	bool follows_other;
+	/* The change is below SMALL_BYTES, and several commands have changed the same file lately. */
 	bool is_small_rewrite;
 	bool is_file_busy;
 };
 
-/* Charge the small account that a job has in a busy file or directory (its `guest` account), and return whether it had
- * room. Small rewrites in a directory have a second account, so that they still get history points when new or large
- * files have filled the first one. */
+/* Charge `guest`, the extra bucket of a job (terminal or script) for a file or directory whose own bucket is full.
+ * Returns whether there was room.
+ *
+ * In a directory, the job has a second bucket only for small changes of often rewritten files. So these changes still
+ * get history points after new or large files have filled the first bucket. */
 static bool charge_guest(struct budget *b, const struct charge *c, struct account *guest,
                          uint64_t cost)
 {
@@ -270,9 +278,11 @@ static bool charge_guest(struct budget *b, const struct charge *c, struct accoun
 	return is_paid;
 }
 
-/* Choose the history points for a change in a file or directory whose own bucket is full. Many short jobs of one
- * program can fill the bucket that they share (of_all_guests). If only the directory is busy, the history then still
- * keeps the replaced versions. Otherwise these jobs would make the directory's other files lose versions. */
+/* Choose the history points for a change in a file or directory whose own bucket is full.
+ *
+ * All jobs that run the same program there share one bucket (of_all_guests), and many short jobs can fill it. If the
+ * file's own bucket still has room, the history then keeps at least the versions that the change replaces. Without that
+ * rule, these jobs would make the other files in the directory lose versions. */
 static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint64_t cost)
 {
 	const struct tariff *t = c->is_file_busy ? &of_file_guest : &of_dir_guest;
@@ -299,9 +309,9 @@ static enum past_keep admit_guest(struct budget *b, const struct charge *c, uint
 	return guest->most;
 }
 
-/* Charge the change to its directory and to its job (the user's terminal or script), and choose its history points. If
- * only the job's bucket is full, the history still keeps each version that the job replaces, but makes no other points
- * for it. */
+/* Charge `cost` to the change's directory and to its job (the user's terminal or script). Returns how much the history
+ * keeps of the change. If only the job's bucket is full, the history keeps the file versions that the job replaces, but
+ * does not save the tree after each change. */
 static enum past_keep pay(struct budget *b, const struct charge *c, uint64_t cost)
 {
 	if (c->is_file_busy ||

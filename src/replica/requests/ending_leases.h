@@ -6,7 +6,8 @@
 
 #include "../core/core.h"
 
-/* Caches the result of the search in the log. Initialize it with zeros. */
+/* The sessions and etcd leases that the unapplied entries will end. This is a cache, so that each entry is read only
+ * once. Initialize it with zeros. */
 struct ending_leases {
 	raft_term term;
 	/* `found` covers the entries after `applied`, up to and including `read`. */
