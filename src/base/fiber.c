@@ -16,8 +16,8 @@
 
 /* As large as the stack of a thread. Only the pages that are used take memory. */
 #define STACK_BYTES (8u << 20)
-/* The size of an inaccessible area below the stack, which turns a stack overflow into a crash. It is a whole page even
- * with the largest page size. */
+/* The size of the inaccessible area below the stack, which turns a stack overflow into a crash. 64 KiB is a multiple of
+ * every page size in use. */
 #define GUARD_BYTES (64u << 10)
 
 enum fiber_state { FIBER_IDLE, FIBER_RUNNING, FIBER_PAUSED };

@@ -13,9 +13,9 @@
 #include <sys/socket.h>
 #include "err.h"
 
-/* How long a caller should wait for a lookup. This is longer than the delay that one dead name server causes. It is
- * shorter than the default timeout of requests, so that their error names the lookup as the cause. The query itself
- * continues when the caller gives up. */
+/* How long a caller should wait for a lookup. The time is long enough to get past one dead name server. It is shorter
+ * than the default timeout of a client's requests, so that a failed request can report the lookup as the cause. The
+ * query continues after the caller has given up. */
 #define LOOKUP_WAIT_MS 8000u
 
 struct lookup;

@@ -10,7 +10,8 @@ void time_zone_init(void);
 
 /* Returns the name in $TZ if the zone is unknown, and otherwise NULL. Thread: any. */
 const char *time_zone_unknown_name(void);
-/* Returns what follows a printed local time: "Z" if the zone is unknown, and otherwise "". Thread: any. */
+/* Returns the suffix to print after a local time. It is "Z" if the zone is unknown, because the time is then in UTC.
+ * Otherwise it is "". Thread: any. */
 const char *time_zone_suffix(void);
 /* If the time zone is unknown, the first call returns a warning for the user. All other calls return NULL. Thread:
  * main. */

@@ -28,7 +28,8 @@ enum backup_finding {
 	BACKUP_FAILS, /* the daily backup fails, or is overdue */
 	BACKUP_MISDATED,
 	BACKUP_COPY_FAILS,
-	BACKUP_FOREIGN, /* the directory or site for backups also has backups of other clusters */
+	/* The backup directory, or the remote site for the copies, also holds backups of other clusters. */
+	BACKUP_FOREIGN,
 	BACKUP_FINDINGS
 };
 /* Whether the backups of this node's host have the problem `what`. If so, append the details to `text`. */

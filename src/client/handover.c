@@ -17,8 +17,8 @@ struct saved_client {
 	struct wire_fingerprint seen, seen_elsewhere;
 };
 
-/* An unfinished change. The same struct also saves a lock that the client has granted locally, without waiting for the
- * cluster; only `op` and `r.sent` are set for such a lock. */
+/* An unfinished change, as it is saved for the new process. This struct also saves a lock that the client has granted
+ * without waiting for the cluster. For such a lock, only `op` and `r.sent` are set. */
 struct saved_change {
 	/* If r.err is set, the change has ended, but its callback was not called yet. */
 	struct client_req r;
@@ -246,8 +246,8 @@ static void load_change(struct client *c, const struct saved_change *s, const st
 	if (s->r.err != 0)
 		req_end(r, s->r.err);
 	else if (session_is_over(&c->session, r))
-		/* The change's session has ended, so its reply could only have arrived on the old process's
-		 * connection. */
+		/* The change's session has ended, so a retry cannot fetch the reply. Only the old process could have
+		 * received it. */
 		req_end(r, RFS_ESESSION);
 	else
 		req_move(r, c->session.state == SESSION_OPEN ? REQ_OUTBOX : REQ_PARKED);

@@ -16,8 +16,8 @@ void client_save(const struct client *c, struct buf *out);
 /* The number that identifies the change `r` in the saved state. Pass it to client_adopt_change(). */
 uint64_t client_change_number(const struct client_req *r);
 
-/* Announce that client_load() will bring a session. A client normally opens a session as soon as it wants a cache
- * lease, but not while `awaits` is set. Set it before the first client_turn(). */
+/* Tell the client that client_load() will bring a session. While `awaits` is set, the client does not open a session of
+ * its own to get a cache lease. Set it before the first client_turn(). */
 void client_await_session(struct client *c, bool awaits);
 
 /* Continue the session that client_save() has saved. Nothing is sent before the next client_turn(). After an error, `c`

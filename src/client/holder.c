@@ -72,8 +72,8 @@ static void ignore_result(void *ctx, const struct fs_result *res)
 
 /* ---- checking ---- */
 
-/* Act on the result of a check of the lock. Only the three errors in `is_lost` prove that a held lock is lost. For
- * example, -EACCES does not, because a client keeps its locks when it loses an access right. */
+/* Handle the result of checking that the lock is still held. Only the three errors in `is_lost` prove that it is lost.
+ * -EACCES, for example, proves nothing: a client that loses an access right keeps its locks. */
 static void finish_check(struct holder *h, int err)
 {
 	const bool is_lost = err == -ECANCELED || err == -ESTALE || err == RFS_ESESSION;
@@ -152,8 +152,8 @@ static void begin_renewal(struct holder *h)
 	h->request = submit_op(h, op, on_renewed);
 }
 
-/* Handle the reply to the LOCK request. That reply may have been delayed for any time, so it does not show how long the
- * lock is safe. Ask how much time the session has left, and set the deadlines from that answer. */
+/* Handle the reply to the LOCK request. The reply may have been delayed, so the session may be about to expire, and the
+ * lock with it. Ask how much time the session has left; the answer sets the deadlines. */
 static void on_granted(void *holder, const struct fs_result *res)
 {
 	struct holder *h = holder;

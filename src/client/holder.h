@@ -46,9 +46,13 @@ struct holder {
 	uint64_t timeout_ms;
 
 	enum holder_state state;
-	/* Why the state is HOLDER_ENDED. 0: the lock was released; -EAGAIN: it is not free; -ECANCELED: it was broken;
-	 * -ESTALE: `path` no longer names the file; RFS_ESESSION: the session has ended. Before the lock is held, any
-	 * other error of a request can end the holder too. */
+	/* The reason for the state HOLDER_ENDED:
+	 *   0             the lock was released
+	 *   -EAGAIN       the lock is not free
+	 *   -ECANCELED    the lock was broken
+	 *   -ESTALE       `path` no longer names the locked file
+	 *   RFS_ESESSION  the session has ended
+	 * Before the lock is held, this can also be any other error of a request. */
 	int err;
 	uint64_t token;
 	struct holder_deadlines deadlines;

@@ -143,7 +143,7 @@ static void handle_leader_claim(struct leader *ld, struct link *l, uint64_t term
 
 	if (l == ld->target) {
 		ld->term = term > ld->term ? term : ld->term;
-		/* Schedule client_turn(), which must end the cache lease if the term has risen. */
+		/* If the term has risen, client_turn() must end the cache lease. */
 		client_schedule(ld->core);
 		return;
 	}
@@ -153,10 +153,10 @@ static void handle_leader_claim(struct leader *ld, struct link *l, uint64_t term
 	 * forwarding connection, because the client also has a direct connection to this node. */
 	if (link_is_forwarded(l) && l->id == l->through)
 		return;
-	/* A term has only one leader. So a node that claims the known term is the known leader,
-	 * which can be reached again. A node that claims an older term is a former leader, which
-	 * has not heard of the new one. But if no newer leader appears for a while, the cluster has
-	 * been created anew, and its terms have begun again. */
+	/* Accept a leader of a newer term. A term has only one leader, so a claim for the known term means that the
+	 * known leader is reachable again. A claim for an older term normally comes from a deposed leader. Accept that
+	 * claim only after CLIENT_OLD_CLAIM_MS without a leader: the cluster may have been created anew, which restarts
+	 * the terms. */
 	if (term > ld->term ||
 	    (ld->target == NULL &&
 	     (term == ld->term || now - ld->no_target_since_ms >= CLIENT_OLD_CLAIM_MS)) ||
@@ -193,9 +193,8 @@ void leader_choose_again(struct leader *ld)
 	ask_all_now(ld);
 }
 
-/* Whether the node has confirmed that it has applied every state that this client has seen, so that the cluster has
- * lost none of them (seen.h). A status with id 0 confirms nothing, because it answers no request: a new leader sends it
- * to all clients unasked. */
+/* Whether the status `st` confirms that the node has applied everything that this client has seen (seen.h). A status
+ * with id 0 confirms nothing, because a new leader sends that status to all clients without being asked. */
 static bool is_checked(const struct leader *ld, const struct link *l, const struct wire_status *st)
 {
 	bool has_seen = false;
@@ -207,9 +206,9 @@ static bool is_checked(const struct leader *ld, const struct link *l, const stru
 	return st->seen.verdict == WIRE_SEEN_FITS && (!has_seen || st->id > ld->outdated_id);
 }
 
-/* Node `l` leads, but has not yet confirmed that it has the states that this client has seen (seen.h). Schedule another
- * status request. The first pauses are short, for two reasons: a new leader lags only for a moment, and it delays all
- * changes until each mount has contacted it. */
+/* Schedule another status request to the leader `l`, which has not yet confirmed that it has everything that this
+ * client has seen (seen.h). Retry quickly at first: a new leader catches up in a moment, and it delays all changes
+ * until each mount has contacted it. */
 static void check_again(struct leader *ld, const struct link *l, const struct wire_status *st)
 {
 	if (ld->target != NULL && (ld->target == l || st->term > ld->term))

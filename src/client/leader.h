@@ -22,16 +22,16 @@ struct leader {
 	/* When the leader last reported that it is busy (wire_status.is_busy); 0: never. */
 	uint64_t busy_ms;
 	uint64_t ask_at_ms; /* time when the client will ask all nodes who leads */
-	/* The pause before the next status request to a leader that still lacks a state that this client has seen
-	 * (seen.h). */
+	/* How long to wait before asking a lagging leader for its status again. The leader lags if it has not yet
+	 * applied a change that this client has already seen (seen.h). */
 	uint64_t check_again_ms;
 	/* Answers to status requests with ids up to this one are outdated, so the client does not choose its leader
 	 * from them. */
 	uint64_t outdated_id;
 };
 
-/* Besides file operations (`requests`), the client also needs the leader for keep-alives and administrative requests.
- * This is their state. */
+/* Whether keep-alives or administrative requests are waiting for the leader. They are not in `requests`, which has only
+ * file operations. */
 struct leader_need {
 	bool is_waiting; /* a keep-alive or an administrative request has no answer yet */
 	bool in_doubt;   /* the leader is late to answer a keep-alive */
@@ -41,8 +41,8 @@ void leader_take_status(struct leader *ld, struct link *l, const struct wire_sta
 /* Look for the leader after node `l` has refused a request because it does not lead. `leader`: the
  * leader that this node names; 0: none. */
 void leader_refused(struct leader *ld, struct link *l, raft_id leader, const char *leader_address);
-/* Forget the leader, and ask all nodes again. A leader must confirm that it has the states in links.question (seen.h),
- * so call this after replacing those states. */
+/* Forget the leader, and ask all nodes again. Call this after replacing the cluster states in links.question (seen.h),
+ * because the leader must confirm the new ones. */
 void leader_choose_again(struct leader *ld);
 void leader_link_lost(struct leader *ld, const struct link *l);
 void leader_work(struct leader *ld, struct leader_need need);

@@ -17,8 +17,8 @@ struct link {
 	char other_host[CONFIG_HOST_MAX + 1];
 	uint16_t other_port;
 	char address[CLIENT_NAME_BYTES]; /* host:port */
-	/* The address comes from the calling program, and not from another node. Such a link is never reused for
-	 * another address when links.nodes is full. */
+	/* The address was passed to the client's API, and not learned from another node. When links.nodes is full, the
+	 * client never evicts such a link. */
 	bool given;
 
 	struct client_conn *conn; /* NULL: not connected; the client connects at dial_at_ms */
@@ -31,8 +31,8 @@ struct link {
 	bool was_up; /* the connection has been ready at least once */
 	/* The client has already logged that this node refuses it, and does not log that again. */
 	bool complained;
-	/* The client named its cluster when it connected, so a node that accepts the connection belongs to that
-	 * cluster. */
+	/* The client's hello on this connection included the cluster's name. So a node that accepts the connection
+	 * belongs to that cluster. */
 	bool named_cluster;
 	bool tried;       /* the last connection has ended or failed, and no new one is ready */
 	int refused;      /* RFS_EIDENTITY or RFS_EVERSION: the node refuses this client */
@@ -44,11 +44,12 @@ struct link {
 	raft_id leader_id; /* the leader, according to this node's last status; 0: none */
 	/* When the client last chose this node to forward its messages to the leader. */
 	uint64_t forward_ms;
-	raft_id through; /* only in links.forward: the id of the node that forwards the messages */
+	/* Used only for the forwarding connection (links.forward): the node that relays messages to the leader. */
+	raft_id through;
 
 	size_t n_open; /* number of requests that this node has not answered */
-	/* Since when the client has been waiting for this node: the time of its last reply, or of the first request
-	 * after that reply. */
+	/* When the client began to wait for this node's next reply. That is the time of the last reply, or of the next
+	 * request if none was outstanding then. */
 	uint64_t progress_ms;
 	uint64_t heard_ms; /* time of the node's last message */
 	uint64_t asked_ms; /* time of the unanswered status request; CLIENT_NEVER: there is none */
@@ -65,13 +66,13 @@ struct links {
 	struct link *nodes[CONFIG_NODES_MAX];
 	size_t n;
 	struct link forward; /* the connection to the leader through another node; not in `nodes` */
-	/* The leader according to other nodes, while no node has reported that it leads itself. */
+	/* The node that other nodes name as the leader. Used only until a node confirms that it leads. */
 	struct link *hinted;
 	/* Until this time the client connects only to client_opts.likely_leader. */
 	uint64_t others_at_ms;
 	char cluster[CONFIG_NAME_MAX + 1]; /* the cluster's name; "": not known yet */
-	/* The body of each status request: the client's session, and the states that it has seen (seen.h). The node
-	 * checks both. */
+	/* The body of each status request. It names the client's session and the newest cluster states that the client
+	 * has seen (seen.h), so that the node can check that the cluster still has them. */
 	struct wire_status_request question;
 	uint64_t reconnects;
 	char conn_error[256]; /* why the last connection failed; "" after the leader was found */
@@ -80,11 +81,12 @@ struct links {
 
 void links_init(struct links *ls, struct client_core *core);
 void links_free(struct links *ls);
-/* Returns the link to a node that the program has named, and adds one if necessary. Returns NULL if there are too many
- * nodes. */
+/* Returns the link to `node`, an address that was passed to the client's API. Adds a link if none matches. Returns NULL
+ * if there are too many nodes, or if `node` is a witness that has no link. */
 struct link *link_of_node(struct links *ls, const struct config_node *node);
-/* Returns the link to node `id`, which another node has named with `address`. Returns NULL if the address is invalid,
- * or there are too many nodes. */
+/* Another node has reported that node `id` is at `address`. Returns the link to node `id`, and adds one if there is
+ * none. Returns NULL if `id` or the address is invalid, there are too many nodes, or client_opts.only_given_nodes is
+ * set. */
 struct link *link_learn(struct links *ls, raft_id id, const char *address);
 struct link *link_find(const struct links *ls, raft_id id, const char *host, uint16_t port);
 /* Returns the link that uses `conn`, or NULL. */
@@ -99,7 +101,7 @@ static inline bool link_is_forwarded(const struct link *l)
 /* ---- connecting ---- */
 
 void link_dial(struct link *l);
-/* Connect to all nodes now, and no longer only to the likely leader. */
+/* Connect to all nodes now. At first, a client with client_opts.likely_leader connects only to that node. */
 void links_dial_others(struct links *ls);
 /* Shorten the pause before the next attempt to connect to at most CLIENT_REDIAL_HINT_MS. */
 void link_dial_soon(struct link *l);

@@ -9,11 +9,11 @@
 
 #include "nearest.h"
 
-/* After a reply, the cache answers reads for this long, which is enough for a few system calls. With a longer time, a
- * cached path would often lead into a directory that another host has just replaced and emptied. */
+/* How long the cache may answer reads after a reply from a node. This is enough for a few system calls. It is short
+ * because another host may replace and empty a directory, and cached paths would still lead into the old one. */
 #define LOCAL_CACHE_FRESH_US 1000u
-/* If a reply took longer than this, the cache does not resume answering reads. The reply may be old, because it may
- * have waited while the process was stopped. */
+/* A reply that took longer than this does not make the cache fresh again. The process may have been stopped while the
+ * reply waited in the socket, so the reply may be outdated. */
 #define LOCAL_CACHE_REPLY_US_MAX 500000u
 
 struct local_cache {

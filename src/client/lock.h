@@ -1,12 +1,12 @@
 /* Requests that wait for a lock.
  *
- * If a lock is not free, the leader replies RFS_EWAITING at once, and sends the result on the same
- * connection when the wait ends. Until then, the request has no deadline, its missing result does
- * not mean that the leader has failed, and the nodes need not store its reply. After a change of
- * leader or a lost connection, the client sends LOCK_AWAIT to ask for the result (route.c).
+ * If a lock is not free, the leader replies RFS_EWAITING at once. When the wait ends, the leader sends the result on
+ * the same connection. A waiting request has no deadline, and a long wait is no sign that the leader has failed. The
+ * nodes need not store a reply for such a request. After a change of leader or a lost connection, the client sends
+ * LOCK_AWAIT to ask for the result (route.c).
  *
- * To stop waiting, the client sends LOCK_CANCEL, which is a log entry. The reply to it shows
- * whether the lock was granted first. */
+ * To stop waiting, the client sends LOCK_CANCEL, which is a log entry. The reply to LOCK_CANCEL shows whether the lock
+ * was granted first. */
 #ifndef RFS_CLIENT_LOCK_H
 #define RFS_CLIENT_LOCK_H
 
@@ -15,8 +15,8 @@
 /* These two implement client_interrupt_lock() and client_abandon_lock(), which stop waiting for a lock. */
 void lock_interrupt(struct session *s, struct client_req *r);
 void lock_abandon(struct session *s, struct client_req *r);
-/* Call this before any request ends without a result. If it is a lock request, this cancels it on the nodes. It may
- * have reached the lock's queue, and would otherwise get a lock that is never released. */
+/* Call this before any request ends without a result. If `r` is a lock request that may wait, this function cancels it
+ * on the nodes. Otherwise the nodes could grant the lock later, and nothing would release it. */
 void lock_withdraw(struct session *s, const struct client_req *r);
 
 /* Handle the reply that a lock is not free, and that the request now waits in its queue. `asked` is the log index of
@@ -26,8 +26,8 @@ void lock_queued(struct session *s, struct client_req *r, struct link *l, uint64
 
 /* Handle the reply that the lock request `r` no longer holds the lock, and no longer waits in its queue. */
 void lock_gone(struct client_req *r);
-/* Handle a reply that grants the lock to `r` while the LOCK_CANCEL for `r` is unanswered. This only saves `token`: the
- * reply to LOCK_CANCEL decides how `r` ends. */
+/* The lock was granted to `r`, but the client has already sent LOCK_CANCEL for `r`. Only save the lock's `token`. The
+ * reply to LOCK_CANCEL will decide the result of `r`. */
 void lock_granted_while_cancelling(struct client_req *r, uint64_t token);
 /* Handle the result `err` of the LOCK_CANCEL that was sent for this lock request. */
 void lock_cancel_ended(struct client_req *r, int err);

@@ -4,9 +4,9 @@
 
 /* The shortest pause between two status requests to a node that seems slow. */
 #define ASK_AGAIN_MS 1000u
-/* A node that has just reported a commit (nearest.ahead) gets the reads for AHEAD_MS, because the nearest node may
- * still lack that commit. If the round trip to that node is above AHEAD_ROUND_TRIP_US_MAX, it is faster to wait until
- * the nearest node has caught up. */
+/* For AHEAD_MS after a commit, local reads go to the node that has reported the commit, because the nearest node may
+ * still lack it. The exception is a node whose round trip exceeds AHEAD_ROUND_TRIP_US_MAX: waiting for the nearest node
+ * to catch up is faster. */
 #define AHEAD_MS                20u
 #define AHEAD_ROUND_TRIP_US_MAX 10000u
 

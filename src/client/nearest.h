@@ -10,8 +10,8 @@ struct nearest {
 	struct requests *requests;
 	struct link *link;   /* the node that answers local reads; NULL: not chosen yet */
 	uint64_t index_seen; /* highest applied index in any reply; local reads must not be older */
-	/* The node that has reported the latest commit, or NULL. It gets the local reads until `ahead_until_ms`,
-	 * because the nearest node learns of a commit later than the client does. */
+	/* The node that has told the client of the latest commit, or NULL. The nearest node learns of that commit a
+	 * little later, so local reads go to `ahead` until `ahead_until_ms`. */
 	struct link *ahead;
 	uint64_t ahead_until_ms;
 };
@@ -27,8 +27,8 @@ void nearest_note_index(struct nearest *n, struct link *l, const struct client_r
 void nearest_link_lost(struct nearest *n, const struct link *l);
 /* Stop sending local reads to the nearest node. It can be chosen again once it has answered a status request. */
 void nearest_leave(struct nearest *n);
-/* Call this when the nearest node lacks a change that the client has seen. If that node's disk is slow, the client
- * chooses its node again. */
+/* Call this when the nearest node lacks a change that the client has seen. If that node reports a slow disk, the client
+ * selects the node for local reads anew. */
 void nearest_note_lag(struct nearest *n);
 void nearest_work(struct nearest *n);
 uint64_t nearest_due(const struct nearest *n);

@@ -20,10 +20,11 @@
 #define BATCH_NAMES      256u
 #define BATCH_BYTES      (512u << 10)
 #define BATCH_CACHE_PART 16u
-/* Request a further batch only while at most this many names were prefetched per lookup in the directory. */
+/* Prefetching continues only while the directory is really in use: for every this many prefetched names, there must
+ * have been one lookup in the directory. */
 #define NAMES_PER_LOOKUP 16u
 
-/* A cache miss suggests a walk only if it follows a listing or another miss in the same directory within this time. */
+/* A cache miss can start prefetching only if the directory was listed, or had another miss, at most this long ago. */
 #define SOON_MS 1000u
 /* After its last batch, a directory is not prefetched again for this long. */
 #define REST_MS 2000u
@@ -32,7 +33,8 @@
 
 /* The progress of prefetching one directory, batch by batch, in the order of its listing. */
 struct pass {
-	/* The number of recent cache misses. Only those count whose results the leader allowed the client to cache. */
+	/* The number of recent cache misses in the directory. A miss counts only if the leader let the client cache the
+	 * result. */
 	unsigned misses;
 	uint64_t missed_ms;
 	uint64_t request; /* id of the unanswered request for a batch; 0: none */
@@ -111,8 +113,8 @@ static void note_found(struct prefetch *p, const struct fs_op *op, const struct 
 
 static void note_listed(struct walk *w, uint64_t now_ms)
 {
-	/* The leader may have refused an earlier batch only because the client had not listed the directory. So the
-	 * first listing ends the pause in prefetching. */
+	/* The leader refuses to prefetch a large directory that the client has not listed. So after the first listing,
+	 * allow a new batch at once. */
 	if (w->listed_ms == 0)
 		w->attributes.rests_until_ms = w->contents.rests_until_ms = 0;
 	w->listed_ms = now_ms;
@@ -154,7 +156,8 @@ struct wire_prefetch prefetch_choose(struct prefetch *p, const struct wire_reque
 
 	if (pass != NULL && wants_batch(w, pass, is_new, now_ms)) {
 		pass->request = q->id;
-		/* Request no further batch for now. If the reply says that more names follow, it ends this pause. */
+		/* Request no further batch for REST_MS. If the reply says that the directory has more names, the next
+		 * batch is allowed at once. */
 		pass->rests_until_ms = now_ms + REST_MS;
 		return (struct wire_prefetch){
 		        .dir = w->dir,

@@ -12,7 +12,7 @@
 #define CLIENT_REQ_MAGIC 0x72657175u
 
 enum req_where {
-	/* In no list: the request has been sent. It is sent again after a change of leader. */
+	/* The request has been sent, and is in none of the lists. The client resends it after a change of leader. */
 	REQ_NOWHERE,
 	REQ_OUTBOX, /* the request waits to be sent */
 	REQ_PARKED, /* a change that waits for a session */
@@ -22,7 +22,8 @@ enum req_where {
 	REQ_LISTS
 };
 
-/* Why a request exists: the program has submitted it (REQ_OF_CALLER), or the client needs it for a task of its own. */
+/* The purpose of a request. REQ_OF_CALLER comes from the public API (client.h). The others are the client's internal
+ * requests. */
 enum req_owner {
 	REQ_OF_CALLER,
 	REQ_OPENS_SESSION,
@@ -37,7 +38,7 @@ struct client_req {
 	enum req_owner owner;
 	enum req_where where;
 	struct requests *requests;
-	struct client *client; /* set only if the program has submitted the request */
+	struct client *client; /* NULL for the client's internal requests */
 	uint64_t id;
 	struct fs_op *op; /* a copy that belongs to the request */
 	/* On whose behalf the request is made: the user, program and certificate. */
@@ -58,17 +59,19 @@ struct client_req {
 	uint32_t open_mask;
 	bool may_cache;    /* the reply may be cached: client_allow_caching() */
 	bool needs_leader; /* only the leader may answer: client_ask_leader() */
-	bool passed_on;    /* sent to the leader, because the chosen node refused it or is silent */
-	bool maybe;        /* the change may have taken effect: a node had it and sent no result */
-	/* If `maybe` is set: the node that had the change, or 0 if several nodes had it. */
+	/* The request goes to the leader, because the node from client_choose() has refused it or does not answer. */
+	bool passed_on;
+	/* The change may have taken effect: it was sent to a node, and no result came back. */
+	bool maybe;
+	/* If `maybe` is set: the node to which the change was sent; 0: it was sent to several nodes. */
 	raft_id maybe_at;
 
 	/* If this is a lock request that waits in the lock's queue: the index of its log entry. Otherwise 0. */
 	uint64_t waits_for;
 	/* The lock's token, if a node has granted the lock while the request was being cancelled. */
 	uint64_t granted;
-	/* The node that will report when the lock is granted. If it is NULL, the client must ask a node with
-	 * LOCK_AWAIT. */
+	/* For a waiting lock request: the node that will notify the client when the lock is granted. NULL: no node
+	 * will, so the client must send LOCK_AWAIT. */
 	struct link *waits_at;
 	bool interrupted; /* client_interrupt_lock() was called */
 	/* A lock request and the LOCK_CANCEL that cancels it point to each other. */
@@ -101,8 +104,9 @@ bool req_is_change(const struct client_req *r);
 void req_set_deadline(struct client_req *r, uint64_t timeout_ms);
 void req_restart_timeout(struct client_req *r, uint64_t from_ms);
 void req_move(struct client_req *r, enum req_where where);
-/* Allow the nodes to delete their stored reply to this change. Call this when the client has received a reply, or when
- * the session has ended. `patient` also removes the request's deadline, for a request that waits in a lock's queue. */
+/* Allow the nodes to delete the reply that they store in case this change is retried. Call this when a reply has
+ * arrived, or when the session has ended. Set `patient` if the request now waits in a lock's queue; that removes the
+ * request's deadline. */
 void req_acknowledge(struct client_req *r, bool patient);
 /* Give a change the next sequence number of `session`, unless it has a number. */
 void req_number(struct client_req *r, uint64_t session);
@@ -120,11 +124,12 @@ void req_set_open(struct client_req *r, struct link *l); /* record that `r` was 
 /* Record that node `l` has answered the request, or will not answer it any more. Returns false if
  * this node did not have the request. */
 bool req_clear_open(struct client_req *r, struct link *l);
-/* Record that the change may have taken effect: node `l` had it, and will send no result. */
+/* Record that the outcome of the change `r` is unknown: `r` was sent to node `l`, and no result will come from
+ * there. */
 void req_set_maybe(struct client_req *r, const struct link *l);
 bool req_is_open(const struct client_req *r, const struct link *l);
 
-/* ---- ending a request. Only those that the program has submitted have a callback. ---- */
+/* ---- ending a request. Only requests from the public API (client.h) have a callback. ---- */
 
 /* End `r` with the result `err`. The next client_turn() calls its callback. */
 void req_end(struct client_req *r, int err);

@@ -73,8 +73,9 @@ void scouts_disconnected(struct scouts *ss, const struct client_conn *conn)
 
 /* ---- work in client_turn() ---- */
 
-/* Whether a connection to a node is down, so that the node may have moved to a new address. With only_given_nodes, the
- * client adds no nodes, and can recognize a moved node only by its id. Links without an id then do not count. */
+/* Whether the connection to any node is down, which may mean that the node has a new address. With only_given_nodes,
+ * ignore nodes whose id is unknown: the client could not recognize them at a new address, and may not add them as new
+ * nodes. */
 static bool is_link_down(const struct links *ls)
 {
 	for (size_t i = 0; i < ls->n; i++)

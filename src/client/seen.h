@@ -15,12 +15,12 @@
 struct client;
 
 void seen_note_state(struct links *ls, const struct wire_fingerprint *state);
-/* After a handover, load the cluster states that the previous process had seen. This client sends no change until the
- * leader has confirmed that the cluster has not lost these states. */
+/* After a handover (handover.h), load the fingerprints of the cluster states that the old process had seen. The client
+ * sends no change until the leader has confirmed that the cluster still has these states. */
 void seen_inherit(struct client *c, const struct wire_fingerprint *newest,
                   const struct wire_fingerprint *elsewhere);
-/* Forget all that the client knows of the cluster's state, and continue from `state`. The caller must
- * have closed all connections, because replies about the lost state may still arrive on them. */
+/* Reset the client after the cluster was rolled back: forget all that the client has seen, and continue from `state`.
+ * Close all connections first, because replies from before the rollback may still arrive on them. */
 void seen_go_back(struct client *c, const struct wire_fingerprint *state);
 
 #endif

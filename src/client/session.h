@@ -13,11 +13,11 @@ struct session {
 	const struct leader *leader;
 	enum session_state state;
 	uint64_t id; /* the session's id; 0 unless the session is open */
-	/* After the cluster has refused to open a session: until this time, the client requests one only when a change
-	 * needs it, and not just to get a cache lease. */
+	/* Set when the cluster refuses to open a session. Until this time, the client tries again only to send a
+	 * change, and not to get a cache lease. */
 	uint64_t retry_at_ms;
-	/* Another process is about to hand its session over. Until then, wanting a cache lease is no reason to open a
-	 * session. */
+	/* The client is about to take over the session of another process (handover.h). So it opens no session of its
+	 * own to get a cache lease. */
 	bool is_awaited;
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
 	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
@@ -30,7 +30,7 @@ struct session {
 
 void session_prepare(struct session *s); /* client_prepare_session() */
 void session_opened(struct session *s, const struct fs_result *res);
-/* Whether the change's session has ended. */
+/* Whether `r` is a change from a session that has ended. */
 bool session_is_over(const struct session *s, const struct client_req *r);
 /* Handle a change that a node has refused because the change's session has ended. */
 void session_refused(struct session *s, struct client_req *r);

@@ -65,8 +65,8 @@ struct client_shell {
 	struct wire_renewal (*describe_roster)(void *ctx);
 	bool (*take_roster)(void *ctx, const struct wire_roster *m, struct rfs_err *err);
 
-	/* Called when client_close() has finished and has closed all connections. The program must call client_free()
-	 * in a later event, and not from this function. */
+	/* Called when client_close() has finished and has closed all connections. The shell must call client_free()
+	 * later, and not from within this function. */
 	void (*stopped)(void *ctx);
 };
 
@@ -83,8 +83,8 @@ void client_turn(struct client *c);
  * version. */
 void client_connected(struct client *c, struct client_conn *conn, raft_id node, uint32_t version);
 void client_receive(struct client *c, struct client_conn *conn, const struct frame *f);
-/* The connection has ended or failed. err->code is 0 after close(). Otherwise it is one of those of
- * net_handler.on_close. The client does not use `conn` any more. */
+/* The connection has ended or failed, and the client must not use `conn` again. err->code is 0 if the client has called
+ * close(). Otherwise it is an error code as for net_handler.on_close. */
 void client_disconnected(struct client *c, struct client_conn *conn, const struct rfs_err *err);
 /* The client's certificate is revoked. `why` is a text for the user, and is borrowed until the next
  * call. NULL: it is not revoked. */

@@ -46,8 +46,8 @@ static bool is_asked(const struct survey *s, const struct config_node *at)
 	return false;
 }
 
-/* Ask the members that the status `st` lists. If a member has another address than the caller has
- * given, ask there too: the caller's address may come from an old cluster file. */
+/* Also ask the members that the status `st` lists. If `st` has another address for a member than the survey was given,
+ * ask at both, because the given address may come from an old cluster file. */
 static void ask_members(struct survey *s, const struct wire_status *st)
 {
 	for (size_t i = 0; i < st->n_members; i++) {

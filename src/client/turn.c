@@ -104,8 +104,8 @@ static void take_status(struct client *c, struct link *l, const struct wire_stat
 	}
 	session_take_status(&c->session, &st->seen);
 	if (c->nearest.link == NULL && c->requests.lists[REQ_OUTBOX] != NULL)
-		/* Requests are waiting, and this node may now be chosen to answer the local reads among them, so try to
-		 * send them. */
+		/* No node is selected for local reads yet, and this node may now qualify. Try again to send the waiting
+		 * requests. */
 		client_schedule(&c->core);
 	leader_take_status(&c->leader, l, st);
 	if (!had_reports)

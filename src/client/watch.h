@@ -1,4 +1,4 @@
-/* Receives the events about changed files that a program has subscribed to. Implements client_watch(). */
+/* Implements client_watch(): subscribes to changes of files, and receives the events about them. */
 #ifndef RFS_CLIENT_WATCH_H
 #define RFS_CLIENT_WATCH_H
 

@@ -10,12 +10,14 @@ struct address_options {
 	const char *listen, *advertise;
 };
 
-/* Change the addresses of `node` as the options say. For a node that has no address yet, pass the host "" and the
- * node's default port.
+/* Apply --listen and --advertise to the addresses of `node`. If the node has no address yet, set its host to "" and its
+ * port to the default first.
  *
- * --listen alone also changes the announced address, unless the node has a separate one already. With --advertise
- * alone, the node keeps listening where it did. It listens on all addresses instead if it had no address, or if its
- * listening host is the advertised one and is not an address of this machine.
+ * --listen alone also changes the announced address, unless the node already has two different addresses.
+ *
+ * With --advertise alone, the node keeps listening where it did. In two cases it listens on all addresses instead:
+ * - The node had no address.
+ * - The node was listening on the advertised host, which is not an address of this machine.
  *
  * Blocks while it looks up a name. Error: RFS_ECONFIG. */
 int address_options_apply(struct address_options given, struct config_node *node,

@@ -18,12 +18,15 @@ struct config_node {
 	/* The *announced* address, to which other hosts connect: a host name, IPv4 or IPv6 address. */
 	char host[CONFIG_HOST_MAX + 1];
 	uint16_t port;
-	/* Where the node listens, if that is another address, as behind NAT; otherwise the port is 0. */
+	/* Where the node listens, if that differs from the announced address, as behind NAT. Otherwise `listen_port` is
+	 * 0. */
 	char listen_host[CONFIG_HOST_MAX + 1];
 	uint16_t listen_port;
-	bool is_local; /* the node has a `listen_port`, and runs on this machine */
+	/* The node runs on this machine, and listens on another address than it announces. */
+	bool is_local;
 	bool is_witness;
-	/* The entry is only an address to try: some node may answer there. `id` may be 0. */
+	/* This struct holds only an address at which to look for the cluster. Any node may answer there, and `id` may
+	 * be 0. */
 	bool is_contact;
 	/* Where the node serves its metrics and its web page; port 0: nowhere. The host is
 	 * "127.0.0.1" if the cluster file names none. */

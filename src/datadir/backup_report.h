@@ -9,9 +9,11 @@
 
 /* Read the report of the node in `dir`. If the file is missing or damaged, *r is all zero. */
 void backup_report_read(const char *dir, struct wire_backup_report *r);
-/* Replace the file atomically. Unless `running` is NULL, *running gets a descriptor that locks the file,
- * or -1. Readers ignore r->error until that descriptor is closed. So a backup can write the error "killed"
- * at its start, and readers see it only if the process dies. */
+/* Replace the report file atomically.
+ *
+ * A backup passes `running` at its start, and other callers pass NULL. *running gets a descriptor that locks the file,
+ * or -1. Readers ignore r->error while the file is locked. So the backup can write the error "killed" in advance, and
+ * readers see that error only if the process dies. */
 int backup_report_write(const char *dir, const struct wire_backup_report *r, int *running,
                         struct rfs_err *err);
 

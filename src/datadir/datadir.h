@@ -38,17 +38,16 @@ struct datadir {
 	bool is_witness;
 	/* The data was migrated from the first release, at this start or at an earlier one. */
 	bool was_migrated;
-	/* Whether this node turns the history of files on in a cluster that has never had a file. This is true if the
-	 * directory was created by a release that supports the history, and the node was not started to join a
-	 * cluster. */
+	/* Whether this node turns the history on, if its cluster has never had a file. True under two conditions: a
+	 * release with the history has created this directory, and the node was not started to join a cluster. */
 	bool starts_history;
 };
 
 /* Fill in `d` without accessing the disk. `given` is the path of the data directory; if it is NULL, use the default
  * directory of node `id` in `parent`. `join` says that the node is started to join a cluster. */
 void datadir_init(struct datadir *d, const char *given, const char *parent, raft_id id, bool join);
-/* Create the directory if necessary, lock it, and migrate it. Errors: -EBUSY: another process uses
- * it; those of migration_run(). */
+/* Create the directory if it is missing, and lock it. Migrate it if the first release wrote it. Errors: -EBUSY: another
+ * process uses the directory; those of migration_run(). */
 int datadir_open(struct datadir *d, struct rfs_err *err);
 /* Release the lock. Call this after datadir_init(), whether datadir_open() has succeeded or not. */
 int datadir_close(struct datadir *d);

@@ -11,7 +11,7 @@
 #include <sys/types.h>
 #include "../base/err.h"
 
-/* Take the lock for a node, and create the file if necessary. Blocks for up to half a second. */
+/* Take the lock for a node, and create the lock file if it is missing. Blocks for up to half a second. */
 int datadir_lock_for_node(const char *dir, int *fd, struct rfs_err *err);
 /* Take the lock for a tool that changes the directory. Fails if no node has ever used the directory. */
 int datadir_lock_for_change(const char *dir, int *fd, struct rfs_err *err);

@@ -58,7 +58,8 @@ static int write_new_files(const char *dir, struct rfs_err *err)
 		rc = fsdir_make_one(making, err);
 	if (rc == 0)
 		rc = convert_into(dir, making, err);
-	/* Write the marker file last. Doing so syncs the directory, and with it the names of the other new files. */
+	/* Write the file `migrated` last, because file_replace() also syncs the directory. That makes the names of the
+	 * other new files durable. */
 	if (rc == 0)
 		rc = file_replace(&file_ops_posix, making, DATADIR_MIGRATED, "", 0, err);
 	if (rc == 0)

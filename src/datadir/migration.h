@@ -14,8 +14,8 @@ int migration_run(const char *dir, struct rfs_err *err);
 /* Where a tool finds the log and the store of a data directory, without migrating it. */
 struct migration_view {
 	char wal[DATADIR_PATH_MAX], store[DATADIR_PATH_MAX];
-	/* If the first release wrote the data: a temporary directory with a converted copy, into which `store` points.
-	 * The conversion has already checked the commands in the log. Otherwise "". */
+	/* A temporary directory with a converted copy of the data; "" unless the first release wrote the data. If it is
+	 * set, `store` is a path inside it, and the conversion has already checked the commands in the log. */
 	char copy[PATH_MAX];
 };
 /* Find the log and the store of the data directory `dir`, and change nothing there. The caller must call

@@ -15,8 +15,8 @@ static int flush_store(struct store *s, struct rfs_err *err)
 	struct raft_pos durable;
 
 	if (flush == NULL)
-		/* No flush has begun: either nothing needs flushing, or the store has failed. store_commit() returns
-		 * the store's error, or 0. */
+		/* Either there is nothing to flush, or the store has failed. store_commit() returns 0 in the first
+		 * case, and the store's error in the second. */
 		return store_commit(s, err);
 	store_flush_work(flush);
 	return store_flush_end(flush, &durable, err);
@@ -42,9 +42,8 @@ int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
 		rc = wal_reset(wal, store_applied(s), err);
 	if (rc != 0)
 		return rc;
-	/* Append the Raft configuration to the new log, although the store has it too. Committing this entry makes the
-	 * node forget the incarnations (the random ids of the data directories) of former members. Nothing else does
-	 * that. */
+	/* The store already has the Raft configuration, but append it to the new log too. Only by committing such an
+	 * entry does the node forget the incarnations (random ids of the data directories) of removed members. */
 	members.pos = (struct raft_pos){store_applied(s).index + 1, e->term};
 	wal_append(wal, &members, 1, 1);
 	return wal_write_queue(wal, err);

@@ -14,9 +14,9 @@ struct new_epoch {
 	uint64_t date_ns, random;
 };
 
-/* Move the store to the log index and the members of the new epoch, and write it to disk. Then replace the log by one
- * that continues there. After an error or a crash, the store is either unchanged or in the new epoch; in the second
- * case raftd replaces the log when it starts. */
+/* Give the store the new epoch's first log index and members, and write the store to disk. Then replace the log with
+ * one that begins at that index. After an error or a crash, the store is either unchanged or in the new epoch. If only
+ * the log is still old, raftd replaces it at the next start. */
 int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
                     struct rfs_err *err);
 

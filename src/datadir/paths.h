@@ -21,7 +21,7 @@
 #define DATADIR_JOINS "joins"
 /* An empty file that says that the node is a witness. */
 #define DATADIR_WITNESS "witness"
-/* An empty file that says that the node may turn the history on (datadir.starts_history). */
+/* An empty file whose presence lets the node turn the history on in a new cluster (datadir.starts_history). */
 #define DATADIR_STARTS_HISTORY "starts-history"
 #define DATADIR_CLUSTER_FILE   "cluster.toml" /* written by `raftd --join` */
 /* The socket of etcd's API, if the cluster has no TLS. */
@@ -54,9 +54,9 @@ int datadir_check_has_data(const char *dir, struct rfs_err *err);
 /* Whether the node of `dir` has recorded that its data conflicts with that of the other nodes
  * (replica/agreement/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);
-/* Whether an old copy of the node's data still exists in or beside `dir`. Such a copy is kept when the data has
- * conflicted with the cluster's, or was replaced. It is DIR.sides-…, DIR/store.replaced-…, or a diverged
- * DIR.damaged-…. */
+/* Whether the node has set aside an old copy of its data that still exists. The node keeps such a copy when its data
+ * conflicts with the cluster's, or is replaced. Three paths count: DIR.sides-…, DIR/store.replaced-…, and a
+ * DIR.damaged-… for which datadir_is_diverged() is true. */
 bool datadir_has_other_side(const char *dir);
 
 #endif

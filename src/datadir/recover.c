@@ -245,8 +245,9 @@ int survivor_find_addresses(struct survivor *s, struct rfs_err *err)
 		if (m->is_witness)
 			(void)raft_conf_set_witness(next, m->id);
 	}
-	/* Take this node's incarnation (the random id of its data directory) from its log. If the node had lost its
-	 * data and was still catching up, the configuration may have the incarnation from before the loss. */
+	/* Take this node's incarnation (the random id of its data directory) from its log, and not from the Raft
+	 * configuration. The configuration may still have an older one, if the node lost its data and has not caught
+	 * up. */
 	(void)raft_conf_set_incarnation(next, s->log.identity.node_id, s->log.identity.incarnation);
 	return 0;
 }
@@ -277,9 +278,9 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
 
 /* ---- rewriting the directory ---- */
 
-/* Delete the lineage file, which records the node's recent digests and whether it has diverged. These records are
- * outdated: before the recovery, the remaining nodes may have had other data than this one. This is the last step, so
- * that a diverged node stays marked as diverged if the recovery fails. */
+/* Delete the file that records the node's recent digests, and whether its data conflicts with that of other nodes. The
+ * recovery makes this node's data the cluster's data, so these records are outdated. Call this last, so that the
+ * conflict stays recorded if the recovery fails. */
 static int forget_lineage(const struct survivor *s, struct rfs_err *err)
 {
 	char path[DATADIR_PATH_MAX];
@@ -318,8 +319,8 @@ static int change_data(void *survivor, struct rfs_err *err)
 	struct survivor *s = survivor;
 	int rc;
 
-	/* Close the data, migrate it if necessary, and open it again. If the first release wrote it, the store that is
-	 * open now is only a temporary converted copy. */
+	/* Close the store and the log, and reopen them after migration_run(). If the first release wrote the directory,
+	 * the store that is open now is only a temporary converted copy. */
 	close_data(s);
 	rc = migration_run(s->dir, err);
 	if (rc == 0)

@@ -43,8 +43,8 @@ struct survivor_plan {
 /* Describe what survivor_recover() will do, or has done. */
 void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan);
 
-/* Migrate the directory if necessary, apply the whole log, and continue with the new voters in a new epoch
- * (new_epoch.h). After an error or a crash, the state is either unchanged or in the new epoch. */
+/* Perform the recovery. Migrate the directory if the first release wrote it, apply the whole log, and begin a new epoch
+ * (new_epoch.h) with the new voters. After an error or a crash, the store is either unchanged or in the new epoch. */
 int survivor_recover(struct survivor *s, struct rfs_err *err);
 
 void survivor_close(struct survivor *s);

@@ -1,8 +1,10 @@
 /* Creates a data directory from a backup.
  *
- * The files are exactly those of the backup, but new changes get higher log indexes than the old cluster has ever used
- * (new_epoch.h). The new cluster has one voter instead of all nodes in the cluster file. Otherwise two directories that
- * were restored from different backups could form one cluster. */
+ * The files are exactly those of the backup. New changes get higher log indexes than the old cluster has ever used
+ * (new_epoch.h).
+ *
+ * The restored node is the only voter, even if the cluster file lists more nodes. This keeps two nodes that were
+ * restored from different backups from forming one cluster. */
 #ifndef RFS_DATADIR_RESTORE_H
 #define RFS_DATADIR_RESTORE_H
 

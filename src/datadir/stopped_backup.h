@@ -18,8 +18,8 @@ struct stopped_backup {
 
 	/* Results: */
 	raft_id node_id;
-	/* The index of the node's last log entry. The backup ends there, unless the first release wrote the log: such a
-	 * log is not applied. */
+	/* The index of the node's last log entry. The backup includes all entries up to it. Exception: with data of the
+	 * first release, the backup has only the store, without the log's entries. */
 	raft_index log_last;
 };
 

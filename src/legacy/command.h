@@ -8,7 +8,7 @@
 #define OLD_OP_ADOPT 26u
 
 enum old_flag {
-	/* The write counts as made at the operation's mtime_ns, if that is earlier than the time of the log entry. */
+	/* Date the write with the operation's mtime_ns instead of the log entry's time, if mtime_ns is earlier. */
 	OLD_F_WRITTEN_BEFORE = 1u << 17,
 	OLD_F_ACL = 1u << 18,
 	OLD_F_KILL_SGID = 1u << 19,

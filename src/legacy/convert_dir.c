@@ -198,8 +198,8 @@ static bool is_same_pos(struct raft_pos a, struct raft_pos b)
 	return a.index == b.index && a.term == b.term;
 }
 
-/* Check that the log continues where the store ends. It need not if the node crashed while it installed a Raft
- * snapshot. In that case, discard all entries of the log. */
+/* Check that the log continues where the store ends. A mismatch is valid only if the node crashed while it installed a
+ * Raft snapshot. In that case, discard all entries of the log. */
 static int fit_log(const struct wal *w, const struct record_meta *m, struct wal_recovered *rec,
                    struct rfs_err *err)
 {
@@ -319,8 +319,8 @@ int convert_dir(const char *dir, const struct convert_target *to, struct rfs_err
 
 enum writer { WRITER_UNKNOWN, WRITER_FIRST_RELEASE, WRITER_LATER_RELEASE };
 
-/* Find out which release wrote the store. An empty store of today's format does not prove a later release. The second
- * release created such a store when it was started on a directory of the first release whose store was empty. */
+/* Find out which release wrote the store. An empty store in today's format gives WRITER_UNKNOWN, because it can occur
+ * in a directory of the first release. The second release created such a store if it found the old store empty. */
 static int find_store_writer(const char *dir, struct rfs_err *err)
 {
 	const struct record_key today = record_key(RECORD_META, 0, 0);

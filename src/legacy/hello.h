@@ -13,9 +13,9 @@
 /* Whether a hello message comes from the first release. Only that release offers FS_VERSION_RETIRED as its highest
  * protocol version.
  *
- * With protocol_version_max = 1, its nodes send the same hello as those of the second release. Such a peer counts as
- * the first release if this node has migrated its data from that release (`was_migrated`). No node of the second
- * release can be in such a cluster. */
+ * With the setting protocol_version_max = 1, nodes of the first and the second release send the same hello.
+ * `was_migrated` then decides: it says that this node has migrated its data from the first release. Such a cluster
+ * cannot have a node of the second release, so the peer is from the first. */
 static inline bool legacy_is_hello(const struct wire_hello *h, bool was_migrated)
 {
 	/* The peer is a client. Clients of the first release leave the field `incarnation` 0. */

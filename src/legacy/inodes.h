@@ -1,6 +1,6 @@
-/* Fills in what the first release did not store: the revisions of keys and names, and the references from an
- * inode to its names. The values depend only on what the first release did store. So they are the same on all
- * nodes, at whichever log position each node has converted its store. */
+/* Fills in what the first release did not store: the revisions of keys and names, and the references from an inode to
+ * its names. These values are computed from the old records alone. So all nodes get the same values, even if they
+ * convert their stores at different log positions. */
 #ifndef RFS_LEGACY_INODES_H
 #define RFS_LEGACY_INODES_H
 
@@ -27,9 +27,9 @@ void inodes_sort_names(struct name_list *list); /* sorts by inode, then director
 void inodes_save(struct store *s, struct store_inode *n, const struct inode_name *names,
                  size_t count);
 
-/* Call this after today's code has executed a command of the first release. It rewrites each inode that the command has
- * changed, so that the inode equals what inodes_save() makes of an old one. `n_batch` is the number of records that the
- * storage engine's write batch had before the command. */
+/* Call this after the current store code has executed a command of the first release. It rewrites each changed inode as
+ * inodes_save() would have converted it. `n_batch` is the number of records in the storage engine's write batch before
+ * the command. */
 void inodes_rewrite_changed(struct store *s, size_t n_batch, bool names_changed);
 
 #endif

@@ -1,11 +1,10 @@
-/* Migrates data of the first release, the earlier of the two with the number 0.1.0. Only this folder knows its formats.
- * This header is the folder's interface: it declares the entry points of convert_dir.c, backup.c and replay.c.
+/* Migrates data of the first release. Two releases have the number 0.1.0, and this is the earlier one. Only this folder
+ * knows its formats. This header declares the entry points of convert_dir.c, backup.c and replay.c.
  *
- * A node cannot know which entries at the end of its log are committed, and the nodes have flushed
- * their stores at different positions. So a node converts its store as it is, and keeps the later
- * entries in its log, as entries of kind RAFT_ENTRY_MIGRATED. Raft then commits or replaces them
- * like any others. Applying such an entry to a converted store gives exactly the records that
- * converting the old store after this entry would give. So all nodes reach the same digest.
+ * A node cannot know which entries at the end of its log are committed, and the nodes have flushed their stores at
+ * different positions. So a node converts its store as it is. It keeps the later entries in its log, with the kind
+ * RAFT_ENTRY_MIGRATED, and Raft commits or replaces them like any others. Converting the store and then applying such
+ * an entry gives the same records as applying the entry first and then converting. So all nodes reach the same digest.
  *
  *   convert_dir.c  reads an old data directory; src/datadir/migration.c replaces its files
  *   backup.c       reads an old backup
@@ -39,7 +38,7 @@ int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *er
  * damaged to say: opening it then reports the damage. */
 bool convert_dir_is_needed(const char *dir);
 
-/* Where convert_dir() writes: an empty directory, and the file names that today's release uses in it. */
+/* The destination of convert_dir(): an empty directory, and the names to give to the converted files in it. */
 struct convert_target {
 	const char *dir;
 	const char *store, *log, *incarnations;

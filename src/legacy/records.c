@@ -18,8 +18,9 @@ struct conversion {
 	uint64_t old_digest;
 	uint32_t old_version;
 	uint8_t last_kind;
-	/* The names from all directory entries, sorted by inode. They are complete before the first inode is converted,
-	 * because D records sort before I records. The names of the next inode begin at names.at[next]. */
+	/* The names from all directory entries, sorted by inode. The list is complete before the first inode is
+	 * converted, because directory entries (key D) sort before inodes (key I). The names of the next inode to
+	 * convert begin at names.at[next]. */
 	struct name_list names;
 	size_t next;
 };

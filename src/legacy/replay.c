@@ -1,8 +1,11 @@
 /* Applies a command of the first release to a converted store.
  *
- * Most operations had the same effect as in protocol version 1, which never changes. This file has the differences.
- * Even the order in which removed files and chunks are freed matters: it decides which content numbers (the ids under
- * which chunks are stored) are used up, and so which inode numbers later commands refer to. */
+ * Most old operations have the same effect as today's operations in protocol version 1, whose behavior never changes.
+ * This file implements the exceptions.
+ *
+ * Even the order of freeing removed files and chunks must be the old one. That order decides which content numbers (the
+ * ids under which chunks are stored) are used up. This in turn decides the numbers of new inodes, to which later
+ * commands refer. */
 #include "legacy.h"
 
 #include <errno.h>
@@ -251,8 +254,8 @@ static void take_content(struct store *s, struct store_inode *n, const struct st
 	n->content = from->content;
 	if (is_small)
 		memcpy(n->data, from->data, n->attr.size);
-	/* These contents may have chunks beyond their end that still wait to be deleted. Queue those chunks under the
-	 * inode `n`, which now has the contents. */
+	/* The file that these contents came from may have been truncated, with chunks past its end still queued for
+	 * deletion. Queue those chunks again for the inode `n`, which now has the contents. */
 	if (tail != UINT64_MAX)
 		store_content_cut(s, store_content_of(n), n->attr.ino, tail);
 }
@@ -310,8 +313,8 @@ static void adopt_file(struct store *s, const struct old_op *old)
 
 /* ---- a command ---- */
 
-/* Execute a PUT as the first release did, which always freed the file's old chunks first. Today's code does that only
- * while some chunks are queued for deletion, so pretend that the queue has one more entry. */
+/* Execute a PUT as the first release did: always free the file's old chunks first. store_execute() does that only if
+ * the queue of chunks to delete is not empty, so raise the queue's count during the call. */
 static void execute_put(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	s->contents->freeing.n++;
@@ -388,8 +391,8 @@ int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *er
 		rc = store_begin(s, e->pos, err);
 	if (rc != 0)
 		return rc;
-	/* In its protocol version 1, the first release freed all chunks of a file at once. So lift the limits on
-	 * freeing for such an entry. */
+	/* Byte 0 is the old cluster's protocol version. With version 1, the first release freed all chunks of a file at
+	 * once, so set no limit on the chunks that this entry may free. */
 	if (bytes[0] == 1)
 		s->limits.freed_max = s->limits.freed_at_once = UINT32_MAX;
 	apply_old_command(s, &old);

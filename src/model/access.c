@@ -387,9 +387,8 @@ static bool get_formers(struct access_table *t)
 		if (!access_former_next(&r, &t->formers[t->n_formers++]))
 			return false;
 	}
-	/* For each removed zone, find the existing zone that now covers its location (`home`). Go from the newest entry
-	 * to the oldest: if the enclosing zone was removed too, it has a newer entry, whose `home` is then already
-	 * set. */
+	/* Set `home` of each removed or moved zone: the directory whose rules now apply where that zone was. Begin with
+	 * the newest entry. An enclosing zone that was removed too has a newer entry, so its `home` is set first. */
 	for (size_t i = t->n_formers; i-- > 0;) {
 		struct access_former *f = &t->formers[i];
 		const struct access_former *above;

@@ -25,7 +25,8 @@ enum access_level {
 	ACCESS_NONE = 0,
 	/* The caller may not read the directory, but sees its attributes, because its parent is readable. */
 	ACCESS_STAT = 1,
-	/* The caller may also pass through the directory: it sees those names that lead to readable directories. */
+	/* The caller may not read the directory, but may walk through it to readable directories below. The caller sees
+	 * only the names on the way to those. */
 	ACCESS_PASS = 2,
 	ACCESS_READ = 3,
 	ACCESS_WRITE = 4,
@@ -68,7 +69,8 @@ struct access_dir {
 	 * or this is the root. */
 	uint64_t zone;
 	enum past_mode history;
-	/* If `history` is PAST_OFF: the newest point in the history that still shows this directory; 0: none. */
+	/* Used if `history` is PAST_OFF: the log index of the last history point that still contains this directory's
+	 * files; 0: none. */
 	uint64_t last_point;
 	/* The following members are set only by access_decode(). */
 	const struct access_dir *parent; /* NULL: this is the root */
@@ -81,29 +83,29 @@ struct access_member {
 	struct fs_str name, group;
 };
 
-/* In an encoded table, this number precedes the list of struct access_former. */
+/* In an encoded table, this marker begins the list of removed or moved zones (struct access_former). */
 #define ACCESS_FORMER_MARK UINT32_MAX
 
 /* A *former zone*: a subtree with its own rights that was removed, or was moved out of the zone around it. The table
  * keeps its rights, because the history still has its files. access_former.h writes the list of former zones. */
 struct access_former {
-	/* The zone's number, and the inode of its top directory. If `ino` is 0, this entry stands for all entries that
-	 * access_former_trim() has dropped. */
+	/* The zone's number, and the inode of its top directory. An entry with `ino` 0 is a placeholder for the old
+	 * entries that access_former_trim() has dropped. */
 	uint64_t zone, ino;
 	uint64_t above; /* the number of the zone that enclosed this one */
 	uint64_t last_point;
-	/* What the history kept of the zone's files: its own mode, or the inherited one. */
+	/* The history mode that applied to the zone's files, whether it was set for the zone or inherited. */
 	enum past_mode history;
-	/* The zone was stricter than the directory around it: its rules denied a right (access_closes()). */
+	/* The zone's rules denied a right, so the zone was stricter than the directory around it (access_closes()). */
 	bool is_closed;
 	/* The access level that each certificate or group had in the zone, encoded by access_levels_put(). */
 	struct fs_str levels;
-	/* The existing zone that now covers this zone's former location; NULL: not known. Set only by
+	/* The directory whose rules now apply where this zone used to be; NULL: not known. Set only by
 	 * access_decode(). */
 	const struct access_dir *home;
 };
 
-/* Decode the next entry of a list of former zones, and set f->home to NULL. Returns false if the entry is damaged. */
+/* Decode the next struct access_former from `r`, and set f->home to NULL. Returns false if the bytes are damaged. */
 bool access_former_next(struct reader *r, struct access_former *f);
 
 /* A decoded table is sorted: directories by path, so the root is first; rules by path and subject;
@@ -135,8 +137,7 @@ void access_encode(struct access_table *t, struct buf *out);
 
 const struct access_dir *access_find_ino(const struct access_table *t, uint64_t ino);
 const struct access_dir *access_find_zone(const struct access_table *t, uint64_t zone);
-/* Returns the newest entry of t->formers for the zone with this number. There is one only if the zone was removed or
- * moved. */
+/* Returns the saved rights of the zone with this number, from its latest removal or move. NULL: t->formers has none. */
 const struct access_former *access_find_former(const struct access_table *t, uint64_t zone);
 /* Returns the deepest directory in the table that is `path` or an ancestor of it; that is at least the root. *is_exact
  * says whether it is `path` itself. Extra slashes in `path` are ignored. */
@@ -185,8 +186,8 @@ bool access_change_next(struct reader *r, struct access_change *c);
 /* Says which access was denied. It contains only arguments of the refused operation, so it reveals no name that the
  * caller did not know. If -EACCES comes without these data, the certificate's role forbids the operation. */
 struct access_refusal {
-	/* The level that the caller lacks. ACCESS_NONE: the operation was refused for another reason, namely that it
-	 * uses an etcd lease that belongs to another certificate. */
+	/* The access level that the operation needs and the caller lacks. ACCESS_NONE: no level is missing, but the
+	 * operation uses an etcd lease of another certificate. */
 	enum access_level needed;
 	/* The inode to which access was denied; 0: none. If `path` is set too, access was denied to the name `path` in
 	 * the directory `ino`. */

@@ -17,9 +17,10 @@ enum access_level access_levels_get(const struct access_table *t, struct fs_str 
 bool access_exceeds_levels(const struct access_dir *dir, struct fs_str levels);
 /* Whether any certificate or group has a higher access level in `dir` than in `other`. */
 bool access_exceeds_dir(const struct access_dir *dir, const struct access_dir *other);
-/* Whether `dir` is stricter than its ancestor `above`. It is if any certificate or group has a lower level in `dir`. It
- * also is if a rule below `above`, down to `dir`, has the level ACCESS_NONE. Such a rule would deny any right that
- * `above` gives later. */
+/* Whether `dir` is stricter than its ancestor `above`. There are two cases:
+ * - A certificate or group has a lower access level in `dir` than in `above`.
+ * - `dir`, or a directory between the two, has a rule with the level ACCESS_NONE. That rule would also block a
+ *   right that is granted in `above` later. */
 bool access_closes(const struct access_dir *dir, const struct access_dir *above);
 
 /* Append `f` to an encoded list of former zones. */

@@ -30,9 +30,9 @@ static void raise_level(struct access_view *v, size_t dir, enum access_level lev
 		v->levels[dir] = (uint8_t)level;
 }
 
-/* Raise the certificate's level in each directory to what the rules give to `subject`: everyone, the certificate
- * itself, or one of its groups. `own` is scratch space, one byte for each directory. One pass is enough, because the
- * table lists a parent before its children. */
+/* Apply the rules for `subject`, which is everyone, the certificate itself, or one of its groups. The certificate's
+ * access level in a directory can only rise. `own` is scratch space, one byte for each directory. One pass is enough,
+ * because the table lists a parent before its children. */
 static void add_subject(struct access_view *v, uint64_t subject, uint8_t *own)
 {
 	for (size_t i = 0; i < v->t->n_dirs; i++) {
@@ -140,8 +140,8 @@ static enum access_level level_of_nameless(const struct access_view *v,
 	return level;
 }
 
-/* Returns the access level for an inode whose zone (the subtree with its own rights) has been removed. It is the lower
- * of two levels: the one at the time of the removal, and the present one in the enclosing zone. */
+/* Returns the access level for an inode of a removed zone (a subtree with its own rights). The caller gets the lower of
+ * two levels: its level in that zone at the time of the removal, and its present level in the enclosing zone. */
 static enum access_level level_in_ended_zone(const struct access_view *v,
                                              const struct access_inode *n)
 {
@@ -203,9 +203,9 @@ bool access_sees_name(const struct access_view *v, const struct access_inode *di
 
 static bool range_meets_dir(const struct etcd_range *range, const struct access_dir *dir)
 {
-	/* In etcd's JSON API, a range that begins at "/a" covers only keys with a leading slash, and one that begins at
-	 * "a" only keys without. etcd_range_overlaps() applies that rule for the dialect ETCD_PATHS, so use it for all
-	 * JSON requests. */
+	/* In etcd's JSON API, the leading slash of a range matters: a range from "/a" covers only keys with that slash,
+	 * and a range from "a" only keys without it. Treat every JSON request as ETCD_PATHS, because
+	 * etcd_range_overlaps() makes this distinction for that dialect. */
 	const struct etcd_range asked = {range->key, range->end,
 	                                 range->dialect == ETCD_EXACT ? ETCD_EXACT : ETCD_PATHS};
 	char prefix[FS_PATH_BYTES_MAX + 1];

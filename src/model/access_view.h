@@ -21,16 +21,15 @@ enum access_level access_level_of_key(const struct access_view *v, struct fs_str
 struct access_inode {
 	uint64_t ino, zone;
 	bool is_nameless;
-	/* For an inode without a name: the value of access_table.last_zone when the inode lost its name. Zones with
-	 * higher numbers were created later. The inode's former directory is not known, and may lie in any of the later
-	 * zones inside the inode's own zone. So the inode gets the lowest access level of its own zone and of those
-	 * zones. */
+	/* Used for an unlinked inode, whose former directory is not known. This is the number of the newest zone
+	 * (subtree with its own rights) at the time of the unlink. A zone that was created later inside the inode's
+	 * zone may cover the former directory. So the inode gets the lowest access level among its own zone and all
+	 * such later zones. */
 	uint64_t last_zone;
 };
 enum access_level access_level_of_inode(const struct access_view *v, const struct access_inode *n);
-/* `path` once led into the zone (the subtree with its own rights) with the number `zone`. Returns whether that zone has
- * since been renamed or removed, and the caller may not read it. For a removed zone, the rights at its removal
- * count. */
+/* Whether `path` used to lie in a subtree that the caller may not read, and that was since renamed or removed. `zone`
+ * is the subtree's zone number (access.h). For a removed subtree, the rights at the time of its removal count. */
 bool access_closed_zone_has_left(const struct access_view *v, uint64_t zone, struct fs_str path);
 /* Whether the caller may look up `name` in the directory `dir`. */
 bool access_sees_name(const struct access_view *v, const struct access_inode *dir,

@@ -16,17 +16,19 @@
  * before FS_VERSION_0_2. */
 struct store_origin {
 	struct fs_caller caller;
-	/* If a node has sent the command in its own session on behalf of `caller`: that node's id. Otherwise 0. */
+	/* The id of the node that has sent the command for `caller`, using the node's own session. 0: the caller has
+	 * sent the command itself. */
 	uint64_t via;
 	bool has_uid;
 	uint32_t uid; /* the user that the caller has reported; nothing proves it */
-	/* The leader has found that the caller lacks an access right, and has stripped the operation's names and data.
-	 * Applying the command gives -EACCES, unless it is a retry: a retry gets the stored reply. */
+	/* The leader has refused the command because the caller lacks an access right, and has removed the operation's
+	 * names and data. Applying the command gives -EACCES. A retry of an earlier command gets that command's stored
+	 * reply instead. */
 	bool is_refused;
 	/* The caller's name, for display only; "": not known. */
 	char author[ACCESS_NAME_BYTES_MAX + 1];
-	/* The leader has found the disks too full to keep old contents. So the history keeps the contents that this
-	 * command replaces only if a user's snapshot needs them. */
+	/* The disks were nearly full when the leader proposed this command. So the history does not keep the file
+	 * contents that the command replaces, unless a user's snapshot needs them. */
 	bool lacks_room;
 	/* The program that has made the change; since FS_VERSION_0_3. */
 	struct change_source source;
@@ -42,8 +44,8 @@ struct store_cmd {
 	uint64_t lowest;
 	uint64_t time_ns; /* when the leader proposed the command, in ns since the epoch */
 	const struct fs_op *op;
-	/* The time of the proposal on the cluster's monotonic clock, which each leader continues (store_steady_ns());
-	 * 0: unknown. */
+	/* When the leader proposed the command, on the cluster's monotonic clock (store_steady_ns()); 0: unknown. That
+	 * clock keeps counting across changes of leader. */
 	uint64_t steady_ns;
 	struct store_origin origin;
 };

@@ -79,8 +79,8 @@ bool deploy_excludes(struct fs_str excluded, struct fs_str path, bool is_dir, ui
 
 /* ---- hashes ---- */
 
-/* For a directory, hash the mode instead of the version. Its version also changes with the names that the deployment
- * excludes, and those must not affect the hash. */
+/* For a directory, hash the mode instead of the version. A directory's version also changes when an excluded name is
+ * created or removed in it, and excluded names must not affect the hash. */
 uint64_t deploy_hash_name(uint64_t dir, struct fs_str name, const struct fs_attr *attr)
 {
 	const uint64_t numbers[] = {htole64(dir), htole64(attr->ino),

@@ -34,8 +34,8 @@
  * but on bytes. fnmatch(3) is not used, because its results could differ between nodes. */
 bool deploy_excludes(struct fs_str excluded, struct fs_str path, bool is_dir, uint64_t *work);
 
-/* Whether a deployment leaves this file alone. It does if the file is removed with a session or has a time to live,
- * because such a file belongs to a running program. */
+/* Whether a deployment must leave this file alone, because the file belongs to a running program. Such a file is owned
+ * by a session, or has a time to live. */
 static inline bool deploy_spares(const struct fs_attr *attr)
 {
 	return attr->owner != 0 || attr->ttl_s != 0;

@@ -138,8 +138,8 @@ int exact_search_take(struct exact_search *s, const struct fs_result *res)
 
 /* ---- explaining a failed search ---- */
 
-/* Format a time for the user to type. The time lies between `near_ns` and `far_ns`, as near to `near_ns` as possible.
- * Prefer a time without a fraction. The parser reads 18:00:11 as 18:00:11.999999999, so that moment must be in the
+/* Format a time between `near_ns` and `far_ns` that the user can type, as close to `near_ns` as possible. Use whole
+ * seconds if possible. The parser reads 18:00:11 as 18:00:11.999999999, so the end of that second must lie in the
  * interval. */
 static const char *format_between(uint64_t near_ns, uint64_t far_ns, char out[TIME_BYTES])
 {

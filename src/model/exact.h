@@ -16,9 +16,9 @@
 
 #include "when.h"
 
-/* If this bit is set in fs_op.at, the rest may be any log index, and need not be a point that the history has kept.
- * Each file is then read from the kept point before or after that index, whichever shows the file as it was at the
- * index. If neither does, the read fails with RFS_ENOTKEPT. */
+/* A flag in fs_op.at that allows a read at any log index, and not only at a history point. The other bits are the
+ * index. The node reads each file from the history point before or after the index, whichever has the version that the
+ * file had at the index. If neither has it, the read fails with RFS_ENOTKEPT. */
 #define EXACT_BETWEEN (1ull << 62)
 
 /* Returns the log index in a value of fs_op.at, without the bit EXACT_BETWEEN. */
@@ -33,15 +33,18 @@ struct exact_moment {
 };
 
 struct exact_gap {
-	/* The points in the history before and after the requested time. */
+	/* The two history points between which the requested time lies. */
 	struct exact_moment before, after;
-	bool is_present; /* `after` is the present tree, which the history has not kept yet */
-	/* The date of the first change after the point `after`; 0: there is none. */
+	/* The history has no point after the requested time yet, so `after` describes the present tree. */
+	bool is_present;
+	/* When the tree first changed after the history point `after`; 0: it has not changed since. */
 	uint64_t until_ns;
-	/* The key's changes between `before` and `after` are no earlier than `first`, and no later than `last`. */
+	/* Bounds for when the key changed between the points `before` and `after`: not before `first`, and not after
+	 * `last`. */
 	struct exact_moment first, last;
-	bool has_first;      /* `first` is final: later pages of the result do not change it */
-	uint64_t next_index; /* the log index of the oldest known change after the requested time */
+	bool has_first; /* `first` is final, even if the search needs more requests */
+	/* The log index of the first change after the requested time, among the changes found so far. */
+	uint64_t next_index;
 	struct past_cursor cursor;
 };
 
@@ -58,19 +61,20 @@ bool exact_is_later(const struct fs_op *op, struct exact_moment m);
 struct exact_search {
 	struct fs_op op; /* the next operation to send */
 	struct exact_gap gap;
-	/* The result: the value of fs_op.at that reads the key as it was; 0: the history has not kept that version. It
-	 * has the bit EXACT_BETWEEN if it need not be a kept point. That happens in a search with FS_F_EACH, and if the
-	 * answer is the present tree. */
+	/* The result of the search: put it into fs_op.at to read the key as it was at the requested time. 0: the
+	 * history has not kept that version. The bit EXACT_BETWEEN is set after a search with FS_F_EACH, and if the
+	 * present tree has the wanted version. */
 	uint64_t at;
 };
 
-/* `found` is the history point that when_find_op() has found for the time `w`. Returns whether files have changed
- * between that point and the time. If so, only a search can tell which point shows a key as it was at that time. */
+/* Whether a search is needed to read a key as it was at the time `w`. `found` is the result of when_find_op() for `w`.
+ * A search is needed if files have changed between the history point `found` and `w`. */
 bool exact_needs_search(const struct when *w, const struct past_point *found);
 /* Begin a search for the version of `key` at the time `w`. The key has no leading slash, and is borrowed. */
 struct exact_search exact_search_key(const struct when *w, struct fs_str key, bool is_prefix);
-/* Begin a search for the log index that corresponds to the time `w`. A read with the result as fs_op.at gets each file
- * as it was at that time (EXACT_BETWEEN). To continue this search, a caller needs to save only its member `op`. */
+/* Begin a search that converts the time `w` to a log index with the flag EXACT_BETWEEN. A read with that value in
+ * fs_op.at gets each file as it was at the time `w`. To resume the search later, it is enough to save its member
+ * `op`. */
 struct exact_search exact_search_each(const struct when *w);
 /* Process the result of s->op. Returns 1 if s->op must be sent again for the next page, 0 if the search has ended, or
  * an error. */

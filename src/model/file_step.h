@@ -10,7 +10,7 @@ enum file_step_kind {
 	FILE_STEP_PUT = 13,
 	FILE_STEP_APPEND = 14, /* in FS_OP_STAGE: append `data` to the unnamed file `ino` */
 	FILE_STEP_RIGHTS = 15, /* in FS_OP_DEPLOY: set the permissions, the user and the group */
-	FILE_STEP_REMOVE = 16, /* only in FS_OP_DEPLOY */
+	FILE_STEP_REMOVE = 16, /* in FS_OP_DEPLOY: remove a file or a directory */
 };
 
 struct file_step {
@@ -21,8 +21,8 @@ struct file_step {
 	uint32_t uid, gid;
 	union {
 		int64_t atime_ns; /* only in FS_OP_IMPORT */
-		/* In FS_OP_DEPLOY, from FS_VERSION_0_4 on: makes a new file a key of etcd's API. The key has a leading
-		 * slash with ETCD_SLASH, and none with ETCD_BARE. */
+		/* In FS_OP_DEPLOY, from FS_VERSION_0_4 on: how etcd's API shows a new file. With ETCD_SLASH the file
+		 * "a" is the key "/a", and with ETCD_BARE the key "a". */
 		uint64_t spelling;
 	};
 	int64_t mtime_ns;   /* only in FS_OP_IMPORT */

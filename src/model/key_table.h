@@ -1,5 +1,6 @@
-/* The table of keys: a hidden directory with those keys of etcd's API that no ordinary file can
- * have, such as `app` beside `app/db`. Each is a regular file, whose name is derived from the key. */
+/* The table of keys: a hidden directory for etcd keys that cannot be stored at their own path. For example, the keys
+ * `app` and `app/db` can both exist, but `app` cannot be both a file and a directory. Each key in the table is a
+ * regular file, whose name is derived from the key. */
 #ifndef RFS_MODEL_KEY_TABLE_H
 #define RFS_MODEL_KEY_TABLE_H
 
@@ -40,8 +41,8 @@ bool key_table_begins_with(struct fs_str name, struct fs_str prefix);
 bool key_table_is_within(struct fs_str name, struct fs_str dir);
 /* Like key_table_is_within(), but for the path of a key instead of its file name. */
 bool key_path_is_within(struct fs_str path, struct fs_str dir);
-/* Like fs_path_next(), but a leading ".raft/keys" is one component, because that is the name of one directory. `whole`
- * is the complete path, and `rest` is the part of it that is left. */
+/* Like fs_path_next(), but returns a leading ".raft/keys" as one component, because the hidden directory has that name.
+ * `whole` is the complete path, and `rest` is the part that has not been split yet. */
 bool key_table_path_next(struct fs_str whole, struct fs_str *rest, struct fs_str *name);
 
 /* Whether `name` is FS_XATTR_SPELLING or FS_XATTR_KEY, the extended attributes that describe a file's etcd key. */

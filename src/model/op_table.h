@@ -18,7 +18,8 @@ enum fs_op_trait {
 	FS_CHANGES = 1u << 0,
 	/* The operation may need more disk space; fs_op_grows() decides from its arguments. */
 	FS_GROWS = 1u << 1,
-	/* The operation is accepted even if the disks are full: it is small, and other clients may wait for it. */
+	/* The leader accepts the operation even if the disks are full, because it is small and other clients may be
+	 * waiting for it. */
 	FS_URGENT = 1u << 2,
 	/* Only the leader answers this read, because the answer depends on state that only the leader keeps in
 	 * memory. */
@@ -32,12 +33,12 @@ enum fs_op_trait {
 	FS_WRITES_CONTENTS = 1u << 7,
 	/* The operation takes or releases a file lock for fs_op.lock_owner. */
 	FS_SETS_LOCK = 1u << 8,
-	/* The operation searches for a lock that conflicts with the one that it describes. */
+	/* The operation describes a lock, and asks whether an existing lock conflicts with it. */
 	FS_TESTS_LOCKS = 1u << 9,
 	FS_RETURNS_ATTR = 1u << 10,    /* the attributes of an inode are the whole result */
 	FS_RETURNS_SESSION = 1u << 11, /* returns the session that it has opened or ended */
-	/* The state machine's result is the id of a session. Before replying, the leader replaces this id with the time
-	 * until that session expires. */
+	/* The reply says how long a session has left. The state machine returns only the session's id, and the leader
+	 * replaces the id with that time before it replies. */
 	FS_RETURNS_TIME_LEFT = 1u << 12,
 	FS_READS_PAST = 1u << 13, /* reads from the history if fs_op.at is set */
 	FS_REMOVES_NAME = 1u << 14,
@@ -117,9 +118,9 @@ struct fs_arg {
 	uint32_t at;      /* offset in struct fs_op of the number, or of the pointer to the bytes */
 	uint32_t size;    /* the size of a number, 4 or 8 bytes; 0: the argument is a byte string */
 	uint32_t len_at;  /* offset in struct fs_op of a byte string's uint32_t length */
-	/* The access level that a caller needs for this inode, path or directory; store/ops/permit.c checks it. With
-	 * FS_ARG_DIR, ACCESS_STAT means that the caller must be allowed to see the name in the next argument. This
-	 * member is not used for the steps of a transaction, which are checked one by one. */
+	/* The access level that the caller needs for the inode, path or directory in this argument; store/ops/permit.c
+	 * checks it. For an FS_ARG_DIR, ACCESS_STAT means that the caller must be allowed to see the name in the next
+	 * argument. Not used for a transaction, whose steps are checked one by one. */
 	enum access_level needs;
 };
 
@@ -141,14 +142,14 @@ struct fs_op_row {
 	enum fs_right right;
 	uint32_t traits; /* a set of enum fs_op_trait */
 
-	/* The flags and the arguments that affect this operation. Nodes accept and ignore other flags, other common
-	 * fields of struct fs_op, and other fields within `member`. FS_F_FENCED is the exception: it affects every
-	 * change without being listed here, and uses ino and the fields lock_…. */
+	/* The flags and the arguments that this operation uses. Nodes ignore all other flags. They also ignore unlisted
+	 * fields that are common to all operations or lie within `member`. One flag is never listed: FS_F_FENCED
+	 * applies to every change, and uses the fields ino and lock_…. */
 	uint32_t flags;
 	const struct fs_arg *args;
 
-	/* Each kind of operation has its arguments in one member of struct fs_op; these are that member's offsets.
-	 * Nodes refuse a message or a log entry that sets a field of another member. */
+	/* Where this operation's own member lies in struct fs_op, as byte offsets; for example, `entry` for a lookup.
+	 * Nodes refuse a message or a log entry that sets a field in the member of another kind of operation. */
 	struct {
 		uint16_t begin, end;
 	} member;

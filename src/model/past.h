@@ -13,8 +13,7 @@
 #define PAST_NOW UINT64_MAX
 /* The history does not keep the contents of files that are larger than this. */
 #define PAST_CONTENT_BYTES_MAX (1u << 20)
-/* A higher limit, for large values of etcd's API. It applies from the first log entry in which that API stores a value
- * above PAST_CONTENT_BYTES_MAX. */
+/* Once etcd's API has stored a value above PAST_CONTENT_BYTES_MAX, this higher limit replaces that one. */
 #define PAST_LARGE_BYTES_MAX (3u << 19)
 #define PAST_NAMES_MAX       64u
 #define PAST_NAME_BYTES_MAX  63u
@@ -66,7 +65,7 @@ void past_put_author(struct buf *b, const struct past_stamp *stamp);
 /* Like past_put_author(), but with the names of the user and the program if they are known: "web1 (deploy) rsync". */
 void past_put_source(struct buf *b, const struct past_stamp *stamp);
 
-/* ---- the point policy: the leader's decision about which states the history keeps around a change ---- */
+/* ---- the point policy: for each change, the leader decides which states of the tree the history keeps ---- */
 
 /* Whether the history keeps the tree before a change, and the tree after it, as points. The numbers are part of the
  * log. */
@@ -76,9 +75,8 @@ enum past_keep {
 	PAST_KEEP_UNKNOWN = 0,
 	/* Keep neither tree, because the file or directory changes too often. */
 	PAST_KEEP_NOTHING = 1,
-	/* Keep the tree before the change only if a version of a file would be lost otherwise. That is so if the change
-	 * replaces a version that a different command (change_source.command) has written, and that the history does
-	 * not have yet. */
+	/* Keep the tree before the change only if the change replaces a file version that the history lacks. A version
+	 * that the same user command (change_source.command) has written does not count. */
 	PAST_KEEP_VERSIONS = 2,
 	PAST_KEEP_TREE = 3,   /* keep the tree from before the change */
 	PAST_KEEP_CHANGE = 4, /* keep the trees from before and from after the change */
@@ -86,16 +84,16 @@ enum past_keep {
 
 struct point_policy {
 	enum past_keep keep;
-	/* If the history's newest point is at least this many seconds old, keep the tree before the change, regardless
-	 * of `keep`. 0: never. */
+	/* The interval between periodic samples, in seconds; 0: no samples. Once the newest history point is this old,
+	 * the history keeps the tree before the change, whatever `keep` says. */
 	uint32_t sample_s;
 	/* Who is charged for the old versions that this change adds to the history: a result of past_owner_of(). */
 	uint64_t owner;
 };
 
-/* Returns the *owner* of old versions: the number to which the history charges their space. It combines two hashes.
- * `author` stands for one program of one user on one host, and `job` for the terminal or script in which that program
- * ran. The result is always even, and past_author_of() of it is never 0. */
+/* Returns the *owner* of old versions: an id under which the history adds up the space that they use. `author` is a
+ * hash of the host, the user and the program that made the change. `job` is a hash of the terminal or script that ran
+ * the program. The result is always even, and past_author_of() never returns 0 for it. */
 static inline uint64_t past_owner_of(uint64_t author, uint64_t job)
 {
 	return (author >> 44 | 1u << 20) << 28 | job >> 37 << 1;
@@ -113,13 +111,13 @@ enum past_point_kind {
 	/* A periodic sample. If files change too often to keep each version, and no other files change, the history
 	 * keeps one tree a minute. */
 	PAST_SAMPLE = 1,
-	/* The tree from just before a change of a file that changes rarely, or a user's snapshot. */
+	/* Either a user's snapshot, or the tree just before a rarely changed file was changed. */
 	PAST_BEFORE = 2,
 	PAST_CHANGE = 3, /* the tree from just after a change of a file that changes rarely */
 	/* The tree with which the history begins; its log entry has changed no file. */
 	PAST_START = 4,
-	/* The present tree, which the history has not kept yet. Until the next change, reads can use its index like
-	 * that of a kept point. After that change, the index stays valid only if the history has kept this tree. */
+	/* The present tree, which is not a history point yet. Reads can use its log index until the next change. After
+	 * that change, they can use the index only if the history has kept this tree as a point. */
 	PAST_PENDING = 5,
 };
 
@@ -131,8 +129,8 @@ struct past_point {
 	 * the tree was exactly as the point shows it. */
 	uint64_t until_index;
 	int64_t until_ns;
-	/* The space that this point takes. Later changes save the old value of each record that they overwrite; this is
-	 * the size of the values saved for this point. */
+	/* The space that this point takes in the history: the total size of the old record values that later changes
+	 * have saved for it. */
 	uint64_t bytes;
 	/* The name of a user's snapshot, and when it was given. Set only if the point was listed or found by its
 	 * name. */
@@ -161,9 +159,9 @@ struct past_status {
 	bool is_sampling;
 	/* The history is far above its limit of bytes or of points, and keeps no new versions. */
 	bool is_full;
-	/* Set if old contents were lost during the last day, because one job (a user's terminal or script) replaced
-	 * more data than the history can hold. `lost_ns` is when the newest such job began, and `lost_bytes` is how
-	 * much it replaced. Otherwise both are 0. */
+	/* A warning that one job (a user's terminal or script) has replaced more data than the history can hold, so
+	 * that old contents were lost. `lost_ns` is when the newest such job began, and `lost_bytes` is how much it
+	 * replaced. Both are 0 if no such loss has happened during the last day. */
 	int64_t lost_ns;
 	uint64_t lost_bytes;
 };
@@ -174,7 +172,8 @@ struct past_status {
  * a new or removed directory are not listed: the client reads that directory at one of the points. */
 struct past_change {
 	uint64_t from, to; /* the two history points; `to` may be PAST_NOW */
-	/* The entry's path at `to`, and its path at `from`. They differ if a directory above it has moved. */
+	/* `path` is the entry's path at the point `to`, and `old_path` at the point `from`. The two differ if a
+	 * directory above the entry has moved. */
 	struct fs_str path, old_path;
 	/* The file that has this name at `from`, and the one at `to`; ino is 0 if there is none. If both are the same
 	 * inode, its contents or attributes differ. A rename appears as a removal and a creation of the same inode. */
@@ -187,8 +186,8 @@ struct past_change {
 	/* Versions are missing: more than one command has changed the file between the two points, and the history has
 	 * not kept the versions in between. */
 	bool is_sampled;
-	/* The inode is the same at both points, and was written or truncated in between, even if its mtime is
-	 * unchanged. */
+	/* The file was written or truncated between the two points, and is the same inode at both. This is set even if
+	 * the mtime is unchanged. */
 	bool is_written;
 };
 
@@ -197,8 +196,8 @@ struct past_change {
 /* The most files that one operation of `raftctl destroy` may list, by inode number or by content number. */
 #define PAST_NUMBERS_MAX 256u
 
-/* The kinds of records that FS_OP_PAST_TRACE searches and FS_OP_PAST_DESTROY erases. PAST_OLD_* are the old versions in
- * the history. The numbers are part of the log. */
+/* The kinds of store records that `raftctl destroy` searches (FS_OP_PAST_TRACE) and erases (FS_OP_PAST_DESTROY).
+ * PAST_OLD_* are the old versions in the history. The numbers are part of the log. */
 enum past_records {
 	PAST_ENTRIES = 1, /* directory entries */
 	PAST_OLD_ENTRIES = 2,
@@ -211,8 +210,8 @@ enum past_records {
 	PAST_OLD_CHUNKS = 8,
 };
 
-/* A record that FS_OP_PAST_TRACE has found. The members describe the inode or the contents to which the record
- * belongs. */
+/* One result of FS_OP_PAST_TRACE, the search of `raftctl destroy`. It describes the inode or the file contents to which
+ * a matching store record belongs. */
 struct past_trace {
 	uint64_t number; /* the inode number; for a chunk of contents, the content number */
 	/* The content number: the number in the store's keys of this inode's chunks. 0 if the inode's contents are not
@@ -225,10 +224,11 @@ struct past_trace {
 	struct fs_str path;
 	/* The following members are 0 if they are not known. */
 	bool has_value; /* a non-empty regular file whose contents the history has */
-	/* For an inode: the log index of its last change. For an old directory entry, which was saved for a history
-	 * point: the log index of its first change after that point. */
+	/* For an inode: the log index of its last change. For a directory entry that was saved for a history point: the
+	 * log index at which the entry first changed after that point. */
 	uint64_t changed_at;
-	/* For an old directory entry: the log index of its last removal before the next history point. */
+	/* Set for a directory entry that was saved for a history point: the log index at which the entry was last
+	 * removed before the next point. */
 	uint64_t removed_at;
 	/* `job` and `command` say who made the inode's last change or removed the entry, as in struct change_source. */
 	uint64_t job;

@@ -13,8 +13,8 @@
  * memory. */
 #define RESTORE_STAGED_STEPS_MAX (3 * DEPLOY_CHANGES_MAX)
 #define RESTORE_STAGED_BYTES_MAX (64u << 20)
-/* One operation may have at most this many steps of these kinds together: creating a hard link, renaming a directory,
- * and renaming a file that has several hard links. */
+/* The most steps in one operation that create a hard link, rename a directory, or rename a file with several hard
+ * links. The three kinds count together. */
 #define RESTORE_LINKS_MAX 63u
 
 /* What a step does. The numbers are part of the protocol and of the log. They continue those of enum fs_txn_kind. */
@@ -38,18 +38,18 @@ enum restore_kind {
 	/* Create `key` as a hard link to the file `from`, or to the inode `ino` if `from` is empty. */
 	RESTORE_LINK = 11,
 	RESTORE_MTIME = 12, /* set the mtime of the directory `key` */
-	/* Run the steps that the client has uploaded into the unnamed file `ino` with FS_OP_STAGE. That file has at
-	 * most DEPLOY_PLAN_BYTES_MAX. This must be the only step, and needs FS_VERSION_0_4. Its number continues those
-	 * of enum file_step_kind. */
+	/* Run the steps in the unnamed file `ino`, which the client has uploaded with FS_OP_STAGE. The file may hold at
+	 * most DEPLOY_PLAN_BYTES_MAX. RESTORE_STAGED must be the operation's only step, and needs FS_VERSION_0_4. The
+	 * numbers below 17 that this enum skips belong to enum file_step_kind. */
 	RESTORE_STAGED = 17,
 };
 
 struct restore_step {
 	enum restore_kind kind;
 	struct fs_str key, from; /* paths; an empty `key` is the root directory */
-	/* The step's condition. An existing file must be the inode `ino` (0: any), and must be unchanged since the log
-	 * index `version`, except by this operation. A new name must be free. Otherwise the operation fails with
-	 * RFS_EPRECONDITION. */
+	/* The step's precondition. An existing file must be the inode `ino` (0: any), and no other operation may have
+	 * changed it since the log index `version`. A name that the step creates must not exist. If the precondition is
+	 * false, the operation fails with RFS_EPRECONDITION. */
 	uint64_t ino, version;
 	uint64_t point, old_ino;
 	int64_t mtime_ns;
@@ -59,8 +59,8 @@ void restore_step_put(struct buf *b, const struct restore_step *step);
 /* Read the next step. Its paths point into the reader's bytes. Returns false at the end or on an error (r->bad). */
 bool restore_step_next(struct reader *r, struct restore_step *step);
 
-/* How a present inode compares with an old one. The comparison ignores the link count, atime, ctime, and the mtime of a
- * directory. */
+/* The result of comparing a file with its old version in the history. The comparison ignores the link count, atime,
+ * ctime, and the mtime of a directory. */
 enum restore_likeness {
 	RESTORE_SAME = 0,
 	RESTORE_DIFFERS = 1,
@@ -74,7 +74,8 @@ struct restore_verdict {
 	/* The error with which restoring the old inode would fail, or 0. It is RFS_ENOTKEPT, RFS_EDESTROYED, -EACCES,
 	 * or -ENOENT if the inode did not exist at that point in the history. */
 	int err;
-	uint32_t bytes; /* how much restoring this inode counts against RESTORE_BYTES_MAX */
+	/* The bytes that a restore of this inode would use of the limit RESTORE_BYTES_MAX. */
+	uint32_t bytes;
 };
 
 void restore_verdict_put(struct buf *b, const struct restore_verdict *v);

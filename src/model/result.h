@@ -18,8 +18,9 @@ struct fs_attr {
 	int64_t atime_ns, mtime_ns, ctime_ns;
 	uint64_t owner; /* the file is removed when this session ends; 0: none */
 	uint64_t ttl_s; /* the file is removed if it is not written for this long; 0: never */
-	/* The caller's enum access_level for this inode, if its rights or its role allow less than ACCESS_WRITE.
-	 * Otherwise 0. Set only in the reply to a read, and in the attributes that the leader sends for caching. */
+	/* Shows that the caller may not write this inode: it is the caller's enum access_level, if access rules or the
+	 * caller's role allow less than ACCESS_WRITE. Otherwise 0. Set only in the reply to a read, and in the
+	 * attributes that the leader sends for caching. */
 	uint64_t limit;
 };
 
@@ -46,8 +47,8 @@ struct fs_dirent {
 	struct fs_str name;
 };
 
-/* Each hash of a name has FS_COOKIE_ORDINALS consecutive READDIR cookies, so that names with the same hash can have
- * different cookies. fs_name_cookie() returns the first of them. */
+/* A name's READDIR cookie is derived from a hash of the name. To tell colliding names apart, each hash value has
+ * FS_COOKIE_ORDINALS consecutive cookies. fs_name_cookie() returns the first of them. */
 #define FS_COOKIE_ORDINALS 256u
 uint64_t fs_name_cookie(struct fs_str name);
 

@@ -14,8 +14,8 @@
 
 /* Who has made a change. All members are 0 if that is not known, as for all clients before FS_VERSION_0_3. */
 struct change_source {
-	/* Identifies one process session of one host (a terminal, script or service), or one connection to etcd's API.
-	 * A *job* is a series of changes that have this number, and no long pause between them. */
+	/* Identifies where the change came from: a process session (a terminal, script or service) on one host, or a
+	 * connection to etcd's API. Changes with the same number and no long pause between them form one *job*. */
 	uint64_t job;
 	/* Tells apart the commands of one job, such as the lines of a script; 0: not known. */
 	uint32_t command;

@@ -183,8 +183,8 @@ static bool parse_age(struct fs_str text, int64_t now_ns, struct when *out)
 
 /* ---- time zones ---- */
 
-/* A time as a clock shows it, with the offsets from UTC that the clock can have had. The two offsets
- * differ only if the time is repeated or skipped, because the clocks are changed. */
+/* A wall-clock time, and its offset from UTC. Normally both offsets are equal. If a change to or from daylight saving
+ * time repeats or skips this time, they are the offsets before and after that change. */
 struct wall_time {
 	int64_t seconds; /* the time that the clock shows, in seconds after 1970-01-01 00:00 */
 	int64_t old_offset_s, new_offset_s;
@@ -285,8 +285,8 @@ static bool to_latest_wall_time(struct date d, int64_t now_ns, struct wall_time 
 	return false;
 }
 
-/* Parse the optional fraction after the seconds, and remove it from `rest`. A time without a fraction stands for that
- * whole second. */
+/* Parse the optional fraction after the seconds, and remove it from `rest`. Without a fraction, the time covers the
+ * whole second: 18:00:11 lasts until 18:00:11.999999999. */
 static bool take_end_of_seconds(struct fs_str *rest, struct date *d)
 {
 	if (take_char(rest, '.') || take_char(rest, ','))
@@ -370,8 +370,8 @@ static bool parse_date(struct fs_str text, int64_t now_ns, struct when *out, str
 		        time_zone_unknown_name(), d.has_time ? " or an offset such as +01:00" : "");
 		return false;
 	}
-	/* Refuse a time of day that occurs twice or never, as when daylight saving time ends or begins. A date without
-	 * a time is always accepted. If the clocks change at midnight, that day begins with the old offset. */
+	/* Refuse a time of day that a change of the clocks repeats or skips. A date without a time is always accepted.
+	 * If the clocks change at midnight, that date uses the UTC offset from before the change. */
 	if (d.has_time && t.old_offset_s != t.new_offset_s) {
 		explain_clock_change(&t, why);
 		return false;

@@ -38,8 +38,8 @@ const char *when_format_duration(uint64_t seconds, char out[WHEN_TEXT_BYTES]);
 struct when {
 	enum past_find_by by;
 	uint64_t value; /* a log index, PAST_NOW, or a date in ns */
-	/* How far the time extends beyond `value`. A time that ends with whole seconds, such as 18:00:11, stands for
-	 * all of that second. For other texts, this is 0. */
+	/* The nanoseconds to add to `value` to reach the end of the named time. For example, 18:00:11 means that whole
+	 * second, up to 18:00:11.999999999. 0 for a text that does not end with whole seconds. */
 	uint64_t span_ns;
 	/* The name of a snapshot, for PAST_BY_NAME; points into the parsed text. */
 	struct fs_str name;
@@ -62,11 +62,12 @@ bool when_is_name(struct fs_str text);
 
 /* Returns the FS_OP_PAST_FIND operation that finds the history point for `w`. It borrows w->name. */
 struct fs_op when_find_op(const struct when *w);
-/* Whether the history point `found`, the result of when_find_op(), is the tree that `w` names. That is false only if
- * `w` is a log index whose tree the history has not kept. A date always stands for the newest point at or before it. */
+/* Whether `found`, the result of when_find_op(), shows the tree that `w` asks for. False only if `w` is a log index,
+ * and the history has not kept the tree at that index. A date is always satisfied by the newest point at or before
+ * it. */
 bool when_is_exact(const struct when *w, const struct past_point *found);
-/* Whether the date `w` is in the future: by this host's clock, and also compared with the date that the leader gave to
- * the last change. `found` is the result of when_find_op(), which is the present tree in that case. */
+/* Whether the date `w` is in the future. It must be later than this host's clock, and later than the leader's date for
+ * the last change. `found` is the result of when_find_op() for `w`. */
 bool when_is_ahead(const struct when *w, const struct past_point *found);
 
 #endif

@@ -14,27 +14,27 @@
 /* The size of the answer for each pair in a WRITERS_QUESTION. */
 #define WRITERS_ANSWER_BYTES 9u
 #define WRITERS_PAIRS_MAX    32768u
-/* In an answer, this log index means that all changes of the session count as followed by a close(2). */
+/* A special log index in the leader's answer: treat the file as closed after every change that the session has made. */
 #define WRITERS_ALL_CHANGES UINT64_MAX
 
 enum writers_message {
 	/* A mount reports which files it has open for writing. linger.mount is the mount's session. Each pair is the
-	 * inode of such a file and a log index. Up to that index, a close(2) has followed each of the session's changes
-	 * to the file. For files that are not listed, the index is linger.seen. The leader replies with a committed log
-	 * index. */
+	 * inode of such a file and a log index. The index says that the file was closed after each of the session's
+	 * changes up to that index. For all unlisted files, linger.seen is that index. The leader replies with a
+	 * committed log index. */
 	WRITERS_REPORT = 1,
 	/* A mount asks whether other mounts have closed files. Each pair is a session and an inode. For each pair, the
-	 * leader returns an enum writer_state (1 byte) and a log index (8 bytes). Up to that index, a close(2) has
-	 * followed each of the session's changes to the file. */
+	 * leader returns an enum writer_state (1 byte) and a log index (8 bytes). The index says that the file was
+	 * closed after each of the session's changes up to that index. */
 	WRITERS_QUESTION = 2,
 };
 
 enum writer_state {
 	WRITER_CLOSED = 0,
 	WRITER_OPEN = 1,
-	/* The session has not reported its open files lately. It belongs to raftctl, to etcd's API, to an older mount,
-	 * or to a mount whose report is on its way. The answer's log index is then WRITERS_ALL_CHANGES, or 0 while a
-	 * new leader waits for reports. */
+	/* The leader has no recent report of open files from the session. The session belongs to raftctl, to etcd's
+	 * API, to an older mount, or to a mount whose report has not arrived yet. The log index in the answer is
+	 * WRITERS_ALL_CHANGES, or 0 while a new leader is still waiting for reports. */
 	WRITER_SILENT = 2,
 };
 

@@ -297,8 +297,8 @@ void net_conn_pause(struct net_conn *c, bool paused)
 		conn_read_off(c);
 		listener_forget_frame(c);
 	} else {
-		/* In a later iteration of the event loop, process the frames that were received before the pause, and
-		 * then continue reading from the socket. */
+		/* Resume in a later iteration of the event loop. conn_on_resume() first processes the frames that are
+		 * already buffered, and then reads from the socket again. */
 		rfs_check(uv_timer_start(&c->timer, conn_on_resume, 0, 0) == 0);
 	}
 }

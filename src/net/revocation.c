@@ -60,8 +60,8 @@ const char *revocation_reason(const struct revocation *r)
 
 /* ---- the file that records a revocation ---- */
 
-/* Read from the file which roster has proved the revocation. Returns zeros if the file is missing, is damaged, or is
- * about another public key. */
+/* Read the file "revoked", and return the generation and the version of the roster that lacks the certificate. Returns
+ * zeros if the file is missing, is damaged, or is about another public key. */
 static struct roster_mark read_proof(const struct revocation *r)
 {
 	char line[ROSTER_KEY_BYTES + 64], *rest;
@@ -115,9 +115,10 @@ static void on_check_timer(uv_timer_t *timer)
 	r->on_change(r->ctx);
 }
 
-/* Record that a node's roster lacks this host's certificate. That proves a revocation only if the roster's version is
- * higher than that of the last roster with the certificate. A higher generation alone is not enough: `raftctl restore`
- * and `recover` begin a new generation from one node's roster, which may be from before this host joined. */
+/* Record that a node's roster lacks this host's certificate. That proves a revocation only if the roster has a higher
+ * version number than the last roster that listed the certificate. A higher generation number alone proves nothing.
+ * `raftctl restore` and `recover` raise the generation, but they start from one node's roster, which may predate this
+ * host. */
 static void note_lacking(struct revocation *r, struct roster_mark roster)
 {
 	struct rfs_err err = {0};

@@ -1,12 +1,12 @@
-/* Finds out whether the cluster has revoked the certificate of this host, and remembers it.
+/* Finds out whether the cluster has revoked the certificate of this host, and remembers that.
  *
- * A node accepts the certificates in its roster (roster/roster.h). A refused connection alone proves nothing, because
- * that roster may be from before this host joined. So each node names the version of its roster in its answer to a
- * hello.
+ * Each node has a *roster*, the list of the certificates that it accepts (roster/roster.h). A refused connection alone
+ * proves no revocation, because the node's roster may predate this host. So each node sends the version of its roster
+ * in its answer to a hello.
  *
- * The certificate is revoked if the roster of an authenticated node lacks it, and that roster is newer than every
- * roster that is known to list it. The host's own copy of the roster always lists it. A still newer roster that lists
- * the certificate ends the revocation. No clock is used.
+ * The certificate is revoked if an authenticated node lacks it in its roster, and no roster that lists it is known to
+ * be as new. The host's own copy of the roster always lists the certificate. A still newer roster that lists the
+ * certificate ends the revocation. No clock is used.
  *
  * The file "revoked" beside the host's key records the revocation, for restarts and for the other programs of the host.
  * It is one line: the generation and the version of the roster that lacks the certificate, and the host's public key.

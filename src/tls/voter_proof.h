@@ -1,11 +1,12 @@
-/* Lets a node accept voters that joined while the node was down, and so are missing from its roster of certificates.
+/* Lets a node accept a voter that is missing from the node's roster (its list of accepted certificates). That happens
+ * if the voter joined while the node was down.
  *
  * Only voters have the private key of the certificate authority, and removing a voter replaces the authority. The
- * node's roster names an authority. A peer that has this authority's private key is therefore a voter, and was not
- * removed before the roster was written.
+ * node's roster names an authority. So a peer with this authority's private key is a voter, and was not removed before
+ * the roster was written.
  *
- * The peer proves this in each hello message: with the authority's key, it signs the text "raftfs voter " followed by
- * its own public key. A certificate would not be enough, because a learner keeps a valid one after its removal. */
+ * The peer proves in each hello message that it has the key: it signs the text "raftfs voter " followed by its own
+ * public key. A certificate would not be enough, because a learner keeps a valid one after its removal. */
 #ifndef RFS_TLS_VOTER_PROOF_H
 #define RFS_TLS_VOTER_PROOF_H
 

@@ -9,8 +9,8 @@
 /* ---- whether the cluster works without one node ---- */
 
 /* Initialize the view of the cluster, and return the bit of node `id` in a node_set. Older releases relay no health
- * reports, so assume that working nodes without a report are connected to each other: missing information is no reason
- * to refuse a command. */
+ * reports, and missing information is no reason to refuse a command. So assume that the working nodes without a report
+ * are connected to each other. */
 static node_set init_view_for(struct view *v, const struct survey *s, raft_id id)
 {
 	node_set unreported = 0;
@@ -47,8 +47,8 @@ static int refuse(const struct view *v, raft_id id, const char *effect, struct r
 	return RFS_ENOQUORUM;
 }
 
-/* What the cluster must still be able to do after the administrator's command. If it accepts writes now, it must go on
- * doing so. Otherwise, for example with full disks, it must still commit log entries. */
+/* Returns what the cluster must still be able to do after the raftctl command. A cluster that accepts writes now must
+ * still accept them. Any other cluster, such as one with full disks, must only be able to commit log entries. */
 static enum tolerance_need find_need(const struct view *v)
 {
 	return tolerance_survives(v, 0, NEED_WRITES) ? NEED_WRITES : NEED_COMMITS;
@@ -69,8 +69,8 @@ int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 
 	if (node == 0 || !view_find(&v, id)->runs || tolerance_survives(&v, node, find_need(&v)))
 		return 0;
-	/* Allow the restart if waiting would not help. That is so if all voters already run, and either no majority
-	 * exists without this node, or the cluster cannot commit even now. */
+	/* If all voters already run, waiting cannot make the restart safer. Then allow it in two cases: the other
+	 * voters are no majority, or the cluster cannot commit anyway. */
 	if (do_all_voters_run(&v) &&
 	    (!view_is_majority(&v, ~node) ||
 	     (v.leader == NULL && !tolerance_survives(&v, 0, NEED_COMMITS))))
@@ -78,9 +78,9 @@ int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 	return refuse(&v, id, "the cluster would stop during the restart", err);
 }
 
-/* Whether all voters would stop serving if the nodes in `removed` were gone. While any voter is diverged (its data
- * conflicts with that of the others), the voters serve only if a majority of them has the same data. A witness has no
- * data, so it does not count for that majority. */
+/* Whether removing the nodes in `removed` would stop all voters from serving. That happens if a remaining voter has
+ * diverged (its data conflicts with the others'), and the voters with matching data are no majority. A witness has no
+ * data, so it never counts as matching. */
 static bool would_all_diverge(const struct view *v, node_set removed)
 {
 	unsigned voters = 0, agreeing = 0, diverged = 0;

@@ -127,8 +127,9 @@ static bool are_linked(const struct view_node *a, const struct view_node *b)
 	       (rank_of_report(b) < rank_of_report(a) || reports_link(b, a));
 }
 
-/* Whether `n` reports that it receives messages from node `id`. Before FS_VERSION_0_3, that counts only between a
- * leader and a follower, because followers sent each other nothing, and so noticed late that a host was gone. */
+/* Whether `n` reports that it receives messages from node `id`. Before FS_VERSION_0_3, followers sent each other
+ * nothing, so a follower noticed only late that another one was gone. With such a version, trust the report only if one
+ * of the two nodes is the leader. */
 static bool hears(const struct view_node *n, raft_id id)
 {
 	return wire_find_contact(&n->report, id) != NULL &&
@@ -145,8 +146,8 @@ static void find_links(const struct view *v, struct view_node *n)
 	}
 }
 
-/* Find the leader that the reports name for the highest term. The report of one follower is enough, because a
- * leader without a majority steps down within an election timeout. */
+/* Find the leader: the node that a health report names as the leader, in the highest term. One follower's report is
+ * enough, because a leader without a majority steps down within an election timeout. */
 static const struct view_node *find_leader(const struct view *v)
 {
 	const struct view_node *found = NULL;
@@ -170,7 +171,8 @@ static bool is_behind(const struct view *v, const struct view_node *n)
 {
 	const struct wire_status *ahead = v->members;
 	const struct wire_contact *c = wire_find_contact(&v->leader->report, n->id);
-	/* The node's match index. It is 0 unless the list of members comes from the leader. */
+	/* The last log index that the node is known to have. Only the leader knows Raft's match index, so this is 0 if
+	 * another node has sent the list of members. */
 	raft_index has = n->member->match;
 
 	if (c != NULL && c->lags)
@@ -186,8 +188,9 @@ static bool is_behind(const struct view *v, const struct view_node *n)
 /* Whether the node's data conflicts with that of the majority. A damaged store does not count, because it will be
  * repaired.
  *
- * If the node has no report, use `differs`. That flag says that the node's data differs from that of the node that sent
- * the list of members. The flag counts only if that sender has a leader, because the sender is then in the majority. */
+ * If the node has no health report, rely on the node that has sent the list of members. That sender sets `differs` for
+ * each member whose data differs from its own. Trust the sender only if it has a leader, because only then is it known
+ * to be in the majority. */
 static bool is_diverged(const struct view *v, const struct view_node *n)
 {
 	if (n->report.id != 0)
@@ -205,9 +208,9 @@ static enum node_health judge_silent_node(const struct view *v, const struct vie
 	               : NODE_DOWN;
 }
 
-/* Whether enough is known to judge the node's health. That normally needs the node's report, but older releases send
- * none. So it is also enough if the node is connected to the leader, and either the node or the leader has answered
- * this host. */
+/* Whether enough is known to judge the health of `n`. That normally needs its health report, but older releases relay
+ * none. So two more cases are enough: the leader has answered and is connected to `n`, or `n` is the leader and a node
+ * that has answered is connected to it. */
 static bool is_known(const struct view *v, const struct view_node *n)
 {
 	for (const struct view_node *other = v->nodes; other < v->nodes + v->n; other++)

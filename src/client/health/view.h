@@ -13,11 +13,11 @@
 
 #include "../survey.h"
 
-/* Whether a node can take writes, or the first reason why it cannot. */
+/* The health of a node: NODE_WORKS if it can accept writes, and otherwise the first fault that prevents that. */
 enum node_health {
 	NODE_WORKS,
-	/* No other node receives messages from this node, and it is probably not just cut off from this host. Either
-	 * its address refuses connections, or the nodes without a report are too few to form a majority elsewhere. */
+	/* The node has most likely stopped. No other node receives its messages, and one of two signs rules out a
+	 * network partition: its address refuses connections, or the silent nodes are too few to form a majority. */
 	NODE_DOWN,
 	NODE_UNREACHABLE, /* no report has reached this host, but the node may be working */
 	NODE_CUT_OFF,     /* the node runs, but has no contact with the leader */
@@ -94,8 +94,8 @@ bool view_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVE
 /* Get the health report of the node that has sent `st`. An older release sends none, so its report is built from
  * the other fields of `st`. */
 void view_get_report(const struct wire_status *st, struct wire_health *report);
-/* Whether the node has learned that `raftctl recover` was run on another node, but has not received the recovered data
- * yet. Until it has, it votes only for a candidate with that data. */
+/* Whether the node is waiting for the data of another node on which `raftctl recover` was run. While it waits, the node
+ * votes only for a candidate that has the recovered data. */
 bool view_awaits_recovered_node(const struct wire_health *report);
 
 #endif

@@ -15,7 +15,8 @@ struct node_list {
 	node_list_cb *cb; /* NULL once node_list_stop() was called */
 	void *ctx;
 	uint64_t read_at_ms;
-	bool is_reading; /* while set, only the pool's thread may use the members below */
+	/* A thread of libuv's pool is reading the file. Meanwhile only that thread may use the members below. */
+	bool is_reading;
 	uv_work_t work;
 	char path[CONFIG_PATH_MAX];
 	struct config_node nodes[2 * CONFIG_NODES_MAX];
