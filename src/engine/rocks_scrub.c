@@ -28,7 +28,7 @@ static uint64_t table_number(const char *name)
 	return strcmp(end, ".sst") == 0 ? number : 0;
 }
 
-/* The count of some table files, and the highest file number among them. */
+/* The result of counting RocksDB's table files: how many were found, and the highest number in their names. */
 struct tables {
 	uint64_t n, last;
 };

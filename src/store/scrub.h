@@ -27,9 +27,10 @@ void store_scrub_end(struct store *s, raft_index index);
 /* When a Raft snapshot replaces this store, rename it to DIR.replaced-TIME instead of deleting it. */
 int store_keep_when_replaced(struct store *s, struct rfs_err *err);
 
-/* Search for an old copy of the data that fsdir_rename_aside() has left next to this store, its data directory, or the
- * parent of that directory. Destroyed values are not erased from such a copy. Writes its path to the `size` bytes of
- * `path`, or "" if there is none. */
+/* Search for an old copy of the node's data, because `raftctl destroy` does not erase values from such a copy. A copy
+ * is a directory that fsdir_rename_aside() has renamed to NAME.WORD-TIME. The search covers renamed copies of the
+ * store's directory, of its parent, and of its grandparent. Writes the copy's path to the `size` bytes of `path`, or ""
+ * if there is none. */
 void store_find_set_aside(const struct store *s, char *path, size_t size);
 
 #endif

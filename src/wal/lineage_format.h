@@ -18,8 +18,8 @@ struct term_span {
 	/* After a rollback, two different terms can have the same number. This id distinguishes them. It is made of the
 	 * index and the checksum of the term's first command, or is 0 if these are not known. */
 	uint64_t id;
-	/* This node has itself applied all entries of the term up to `last`, and has skipped none through a Raft
-	 * snapshot. */
+	/* This node has applied every entry from the beginning of the term up to `last`. It is false if a Raft snapshot
+	 * has replaced some of these entries. */
 	bool is_whole;
 };
 
@@ -36,13 +36,15 @@ struct peer_record {
 	uint64_t incarnation;
 	/* The term and the log position that this node has seen the peer reach. */
 	struct node_progress theirs;
-	/* The term and the log position that this node must reach before it votes again. They are set only if the peer
-	 * has proved that this node was rolled back. They are usually what the peer remembers of this node. */
+	/* Set only if the peer has proved that this node's disk was rolled back to an old image. This node must not
+	 * vote until it has reached this term and log position. They are usually the last ones that the peer has seen
+	 * this node reach. */
 	struct node_progress ours;
 	/* The index of a log entry after which the peer's state differed from this node's; 0 if no difference is
 	 * known. */
 	raft_index differs_at;
-	/* The peer has confirmed this node's state. A difference from any peer clears this flag for all peers. */
+	/* The peer has confirmed that its data matches this node's. If this node finds a mismatch with any peer, it
+	 * clears this flag for all peers. */
 	bool agrees;
 	bool was_member; /* this node has seen the peer in a Raft configuration */
 };
@@ -56,8 +58,9 @@ struct lineage_records {
 	size_t n_peers;
 	/* The applied index after this node last replaced its damaged store by a Raft snapshot. */
 	raft_index repaired;
-	/* If this node's disk is rolled back to a time when it was the only voter, it forgets the nodes that have
-	 * joined since. This is the id of the first such node that it has noticed, or 0. */
+	/* The id of a node that this node has forgotten, or 0. That happens if this node's disk is rolled back to a
+	 * time when it was the only voter, before the other nodes joined. Only the first forgotten node that is noticed
+	 * is stored. */
 	raft_id forgotten;
 	/* This node's data conflicts with a peer's, and no majority agrees with it. The flag is stored only for the
 	 * tools, which read it with datadir_is_diverged(). */

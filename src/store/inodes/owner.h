@@ -6,8 +6,8 @@
 #include "../records/state.h"
 
 struct store_owners {
-	/* The session whose files are all being removed right now. To save time, its stored count of owned files is
-	 * updated once at the end, and not for each file. */
+	/* The session whose files are all being removed right now. The session's record counts the files that it owns.
+	 * To save time, that count is updated once at the end, and not for each file. */
 	uint64_t uncounted;
 	uint64_t expires_ns_min; /* no file's time to live expires before this time */
 };

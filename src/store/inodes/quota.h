@@ -8,7 +8,8 @@
 /* An in-memory copy of all quotas (the Q records). Call store_quota_save() after changing one. */
 struct store_quotas {
 	struct record_quota at[STORE_QUOTAS_MAX + 1];
-	uint32_t id_max; /* no quota with a higher number has been in use */
+	/* The highest quota number that has been in use. The rest of `at` is unused. */
+	uint32_t id_max;
 };
 
 /* Add to the numbers of inodes and bytes in use, in the whole cluster and in quota `id`. */
@@ -18,8 +19,8 @@ void store_quota_count(struct store *s, uint32_t id, int64_t inodes, int64_t byt
 int store_quota_check(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes);
 /* Like store_quota_check(), but ignore the quota of the whole cluster. */
 int store_quota_check_tree(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes);
-/* Whether the quotas allow the inode `n` to get a name in the directory `to`. Returns 0 or
- * -EXDEV. */
+/* Check whether the inode `n` may be linked or renamed into the directory `to`. Returns -EXDEV if `to` has a different
+ * quota, otherwise 0. As an exception, the top directory of a quota may move into a directory without a quota. */
 int store_quota_check_move(const struct store *s, const struct store_inode *n,
                            const struct store_inode *to);
 /* If the removed inode `n` is the top directory of a quota, remove the limits of the quota. */

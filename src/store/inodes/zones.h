@@ -34,9 +34,11 @@ enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t
 
 /* The zone whose access rules apply to the key `path`. It is the zone of the directory that contains the key. */
 uint64_t store_zone_of_key(const struct store *s, struct fs_str path);
-/* Call this when `n` has lost its last name, or is created without one. It stores the highest zone number so far in
- * `n`. When a directory later gets access rules, the inodes below it get a new zone number, but an inode without a name
- * cannot be found for that. From the stored number, the checks of rights know which zones `n` may have missed. */
+/* Store the highest zone number so far in `n`. Call this when `n` has lost its last name, or is created without one.
+ *
+ * When a directory gets access rules, all inodes below it get a new zone number. An inode without a name cannot be
+ * found, and keeps its old number. The stored number tells the access checks which zones are newer, and so may cover
+ * `n` too. */
 void store_zone_note_nameless(const struct store *s, struct store_inode *n);
 /* Check whether `n` may lose its name. Returns -EBUSY if `n` is a directory with its own access rules or history mode,
  * or is above one. Without this check, a caller who may write the parent could replace a protected directory with one

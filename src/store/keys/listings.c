@@ -26,7 +26,9 @@
 #define TRIM_PERIOD 4096u
 
 /* The following costs are in units of search work (store_search.budget): reading one short name costs 1. */
-#define COST_TO_KEEP 256u /* the result of a cheaper search is not cached */
+
+/* The result of a search is cached only if the search has cost at least this much. */
+#define COST_TO_KEEP 256u
 /* A search counts as wasteful if it costs more than this for each key that it finds. Such a search has read many names
  * outside its range. */
 #define WASTEFUL_COST 16u

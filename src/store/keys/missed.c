@@ -12,13 +12,14 @@
 
 #define SEARCH_BUDGET 65536u /* enough work to examine about 10,000 keys */
 
-/* What is known about the keys of a range at the log index `start`, where the watch backlog begins. The watch wants all
- * events from the earlier index `from` on. */
+/* A watch wants all events from the log index `from` on, but the watch backlog begins only at the later index `start`.
+ * This struct collects what happened to the watched keys in between. */
 struct old_keys {
 	raft_index from, start;
 	/* The number of keys that have changed between `from`, where the watch resumes, and `start`. */
 	size_t n_changed;
-	/* The rebuilt put event of one of the keys that have changed. */
+	/* The put event that the watch has missed, reconstructed from the revisions of its key. If several keys have
+	 * changed, this describes only one of them. */
 	struct history_event *put;
 	/* Some key has existed ever since the revision at which the watch resumes. */
 	bool has_older;
@@ -39,8 +40,8 @@ static bool note_key(struct old_keys *keys, const struct etcd_key *key, bool lac
 	return true;
 }
 
-/* Give the rebuilt put event its value: read the file into s->value. Copy the key's path there too, because the search
- * that owns the path will be freed. */
+/* Add the value to a put event that was reconstructed from the file `n`. The value is read into s->value. The key's
+ * path is copied there too, because the memory of the search results will be freed. */
 static void complete_put(struct store *s, const struct store_inode *n, struct etcd_key *key)
 {
 	buf_clear(&s->value);
@@ -83,7 +84,8 @@ static bool note_previous_keys(struct store *s, struct old_keys *keys,
 	struct history_event e;
 
 	if (range->end.len == 0 && keys->has_older)
-		/* The watch is for a single key, which note_present_keys() has already examined. */
+		/* The watch is for a single key, and note_present_keys() has already found that key. So the watch
+		 * backlog need not be searched. */
 		return true;
 	for (uint64_t i = store_history_find(s, keys->start); store_history_get(s, i, &e); i++) {
 		const enum history_sight sight = store_history_sight(s, &e, range, view);
@@ -106,8 +108,8 @@ enum history_missed store_history_missed(struct store *s, const struct etcd_rang
 
 	if (last.changed < from)
 		return HISTORY_MISSED_NOTHING;
-	/* A store that was restored from a backup does not know what the old cluster did afterwards. So it cannot rule
-	 * out missed events for a watch from before the restore (store_epoch()). */
+	/* The answer is unknown for a watch that began before the last restore from a backup (store_epoch()). The
+	 * backup lacks whatever the old cluster did after the backup was made. */
 	if (from < store_epoch(s) || (may_be_deleted && range->end.len > 0) ||
 	    !note_present_keys(s, &keys, range, view) ||
 	    !note_previous_keys(s, &keys, range, view) || (may_be_deleted && !keys.has_older))

@@ -40,8 +40,9 @@ void store_removal_end(struct store *s, struct store_removal *r)
 	free(r->pending);
 }
 
-/* Whether a later log entry may update the inode of the removed file `n` (a pending unlink). An open session must not
- * own a file whose unlink is pending. So a file with an owning session qualifies only if that session is ending. */
+/* Whether updating the inode of the removed file `n` can be left to a later log entry (lifetime/pending_unlinks.h). A
+ * session that stays open must not own such a half-removed file. So if a session owns `n`, the update can wait only if
+ * that session is ending. */
 static bool may_defer_unlink(const struct store *s, const struct store_removal *r,
                              const struct store_inode *n)
 {

@@ -10,7 +10,8 @@ struct store_old_key {
 	struct etcd_key key;
 	struct buf value;
 	bool has_value;
-	struct buf path; /* holds the path that store_key_name_of() returns */
+	/* Memory for a key's path, to which the result of store_key_name_of() may point. */
+	struct buf path;
 };
 
 /* Describe a file's name as a key of etcd's API. The result is valid until the next call, and may point to `room`. A

@@ -8,7 +8,8 @@
 #include "../../base/mem.h"
 #include "../watch_backlog/backlog.h"
 
-/* The following costs are in units of search work (store_search.budget): reading one short name costs 1. */
+/* What a read at an old revision is charged against store_search.budget, in which reading one short name costs 1.
+ * Scanning EVENTS_PER_COST events of the watch backlog costs 1. Each change that is collected costs COST_OF_CHANGE. */
 #define EVENTS_PER_COST 4u
 #define COST_OF_CHANGE  1u
 

@@ -39,7 +39,7 @@ struct store_search {
 	const struct access_view *view; /* find only what this caller may read; NULL: everything */
 	/* The keys that were found, and all directories that the search has listed. */
 	struct store_found_list keys, dirs;
-	/* The listed directories contain more than the found keys and directories, for example a symbolic link or a key
+	/* The search has listed a name that is neither in `keys` nor in `dirs`, for example a symbolic link or a key
 	 * outside the range. */
 	bool has_others;
 	/* The last directory that a search had to list completely because its names have no sorted index yet; 0 if

@@ -40,8 +40,8 @@ static int load_table(struct store *s, struct store_inode *table)
 	return store_status(s);
 }
 
-/* Read the inode of the hidden directory .raft/keys, which is created if necessary. Then prepare `p` for adding the key
- * `path` to that directory. */
+/* Read the inode of the hidden directory .raft/keys into *table, and create that directory if it does not exist yet.
+ * Then fill in `p` with the place at which the key `path` can be added there. */
 static int find_room(struct store *s, struct fs_str path, enum etcd_spelling spelling,
                      char name[FS_NAME_BYTES_MAX], struct store_inode *table, struct store_path *p)
 {

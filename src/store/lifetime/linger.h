@@ -26,7 +26,8 @@ struct store_linger_queue {
 void store_linger(struct store *s, struct store_inode *n);
 /* Free the removed file `ino` now. Does nothing if it is not on the list of lingering files. */
 void store_linger_free(struct store *s, uint64_t ino);
-/* The number of removed files that still wait to be freed, and have waited since the log entry `upto` or longer. */
+/* Count the removed files that still wait to be freed. Only files that began to wait at or before the log index `upto`
+ * are counted. */
 uint64_t store_linger_count(const struct store *s, uint64_t upto);
 /* Cut the in-memory list of removed files that wait to be freed down to its `n` oldest files. This undoes the trial run
  * of a transaction, or with `n` 0 frees the list. */

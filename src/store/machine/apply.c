@@ -24,8 +24,8 @@
 #include "../records/steady.h"
 #include "../sessions/session.h"
 
-/* Every command also deletes some remains of removed files and directories. A command that contains
- * more data deletes more of them, so that the remains do not grow without limit. */
+/* Delete some of the records that earlier removals have left behind. Every command does this. A command that writes
+ * more data deletes more file chunks, so that old chunks cannot pile up without limit. */
 static void delete_leftovers(struct store *s, const struct fs_op *op)
 {
 	uint64_t brought = fs_op_size(op) / STORE_CHUNK_BYTES;

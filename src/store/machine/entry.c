@@ -8,7 +8,8 @@ int store_apply_entry(struct store *s, const struct raft_entry *e, const struct 
 	int rc;
 
 	switch (e->kind) {
-	/* A tentative entry that turned out valid arrives as a command. This one was cancelled, and changes nothing. */
+	/* A tentative entry gets here only if it was declared void, so it changes nothing. One that was declared valid
+	 * is passed to this function as RAFT_ENTRY_COMMAND. */
 	case RAFT_ENTRY_TENTATIVE:
 	case RAFT_ENTRY_DECISION:
 	case RAFT_ENTRY_WITHHELD:

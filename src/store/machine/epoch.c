@@ -18,7 +18,8 @@
 #define TICK_US     10u
 #define DATE_US_MIN 1700000000000000ull /* in 2023; a clock that shows less is wrong */
 #define DATE_US_END 2600000000000000ull /* in 2052 */
-/* If the date gives no number above those in use, skip at least this many. This equals 16 days in ticks. */
+/* A restore normally derives the next log index from the date. If that index would not be above those in use, the
+ * restore skips at least this many indexes instead. This many ticks of TICK_US are 16 days. */
 #define GAP_MIN (1ull << 37)
 /* Releases up to 0.2.0 used the date in microseconds as the first log index after a restore. This limit keeps such
  * indexes below 2^53, so that programs that read JSON numbers as doubles get them exactly. */
@@ -35,8 +36,9 @@ uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t ra
 	} else if (date_us >= DATE_US_MIN && date_us < DATE_US_END) {
 		if ((date_us - DATE_US_MIN) / TICK_US > used)
 			return (date_us - DATE_US_MIN) / TICK_US;
-		/* The numbers in use are ahead of the date, because an earlier restore ran with a wrong clock. So skip
-		 * GAP_MIN numbers, plus one for each tick since the last time that the store has recorded. */
+		/* The indexes in use are higher than the index for today's date, because an earlier restore ran with a
+		 * wrong clock. So skip GAP_MIN indexes, plus one for each TICK_US that has passed since the store last
+		 * recorded the time. */
 		if (steady_us >= DATE_US_MIN && date_us > steady_us)
 			return used + GAP_MIN + (date_us - steady_us) / TICK_US;
 	}

@@ -24,7 +24,8 @@ struct store_name_copy {
 /* One name of a file, seen as a key of etcd's API. */
 struct store_key_name {
 	struct fs_str path;
-	uint64_t since; /* the log index since which the key has existed */
+	/* The log index at which the newest component of `path` was created. */
+	uint64_t since;
 	/* Whether the key is `path`, `/path` or both. It is ETCD_NO_KEY if the file is no key, or if it has no path. */
 	enum etcd_spelling spelling;
 };

@@ -18,8 +18,8 @@
 
 /* If the cache has more directories than this, it is emptied before the next operation. */
 #define DIRS_KEPT 16384u
-/* Each removal of a name searches for another name with the same hash. One such search takes about as long as listing
- * this many names of the directory. */
+/* When a name is removed, the store checks whether the directory has another name with the same hash. One such check
+ * takes about as long as listing this many names. */
 #define LISTED_PER_SEARCH 16u
 #define DEPTH_MAX         (FS_PATH_BYTES_MAX / 2)
 
@@ -167,9 +167,9 @@ static void place_below(struct cached_dir *dir, struct cached_dir *parent)
 	dir->path_since = max_u64(parent->path_since, dir->name_since);
 }
 
-/* Find out whether the directory has a path, is removed, or lies too deep, and store the answer in dir->place. The
- * search climbs to the first parent whose path is known, or until the path gets too long. If `dir` has no path,
- * dir->path_since is the newest creation index among only the names that the search has visited. */
+/* Set dir->place, which says whether the directory has a path, is removed, or lies too deep. The search climbs to the
+ * first parent whose path is known. It stops early at a removed parent, or when the path gets too long. After an early
+ * stop, dir->path_since reflects only the names that the search has visited. */
 static void find_place(struct store *s, struct cached_dir *dir)
 {
 	struct cached_dir *at = dir;
@@ -337,9 +337,10 @@ static bool has_collision(struct store *s, uint64_t dir)
 	return rc != 0;
 }
 
-/* Each removal of a name searches for another name with the same hash, which hardly ever exists. These searches add up
- * if one log entry removes many names. Once they have cost as much as listing the directory would, this function lists
- * the directory. If all hashes differ, the further removals need no search. */
+/* When a name is removed, the store checks whether the directory has another name with the same hash. That is hardly
+ * ever so, and the checks add up if one log entry removes many names. So once the checks have cost as much as one
+ * listing of the directory, this function lists the directory. If all hashes differ, further removals skip the
+ * check. */
 bool store_paths_may_collide(struct store *s, const struct store_inode *dir)
 {
 	struct cached_dir *cached = find_dir(paths_of(s), dir->attr.ino);
@@ -353,9 +354,9 @@ bool store_paths_may_collide(struct store *s, const struct store_inode *dir)
 	}
 	if (cached->hashes == HASHES_UNKNOWN && ++cached->removed >= LISTED_PER_SEARCH &&
 	    cached->removed * LISTED_PER_SEARCH >= dir->entries) {
-		/* Each removal so far has searched for a name that does not exist, which causes one cache miss. If
-		 * there were many more misses than removals, the directory's names are not in memory. So prefetch
-		 * them. */
+		/* Prefetch the directory's names if they seem not to be in memory. Each removal normally causes one
+		 * cache miss, when it checks for another name with the same hash. Many more misses than that mean that
+		 * the names themselves are read from the disk. */
 		if (s->e->misses - cached->misses_before > cached->removed * 3 / 2)
 			store_read_ahead_names(s, dir);
 		cached->hashes = has_collision(s, dir->attr.ino) ? HASHES_COLLIDE : HASHES_DIFFER;

@@ -11,7 +11,8 @@ struct store_path {
 	struct fs_str name;
 	struct fs_str rest;     /* the part of the path after `name`; empty if `name` exists */
 	struct store_slot slot; /* the result of the search for `name` in `dir` */
-	/* The log index since which the path has existed, which is when its newest component was created. */
+	/* The log index at which the newest component of the path was created. The whole path has existed since
+	 * then. */
 	uint64_t since;
 };
 

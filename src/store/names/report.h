@@ -13,7 +13,8 @@ struct store_reports {
 	uint64_t names;
 	/* The last file for which store_report_freed_name() has made an event. It gets no second event in a row. */
 	uint64_t ino;
-	/* Files are being removed automatically, so their events name no session as the author. */
+	/* The store is removing files because their session has ended or their time to live has expired. The events of
+	 * these removals have no session and no author. */
 	bool removes_owned;
 };
 

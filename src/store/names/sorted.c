@@ -9,7 +9,8 @@
 
 #include <sys/stat.h>
 
-#define ALL_SORTED UINT64_MAX /* the progress of a directory whose names are all indexed */
+/* In place of the position at which sorting continues, this value says that all names of the directory are sorted. */
+#define ALL_SORTED UINT64_MAX
 /* Long names take longer to index. So in the limit for one step, a name counts once more for every BYTES_PER_STEP bytes
  * of its length. */
 #define BYTES_PER_STEP 256u

@@ -22,8 +22,9 @@ struct item {
 	/* entry.name is the record's text, including the seven bytes that are in the record's key. In a leaf, the other
 	 * fields describe the directory entry. In a link to a lower node, entry.type is 0. */
 	struct record_dentry entry;
-	/* These fields are used only in a link to a lower node: that node, its number of records, and the XOR of their
-	 * digits (the seven string bytes in each key). So when only one record is left, `digits` tells its key. */
+	/* Used only in a link to a lower node. `node` is that node, and `count` the number of its records. `digits` is
+	 * the XOR of the digits in the keys of these records (see digit_of()). When only one record is left, `digits`
+	 * is therefore that record's digit, and no search is needed to find it. */
 	uint64_t node, count, digits;
 };
 
@@ -129,10 +130,11 @@ struct place {
 
 struct descent {
 	struct place at;
-	/* The lowest node on the way down that is the root or has several records. Below it, the way does not
-	 * branch. */
+	/* The last node at which the search passed a branch, that is, a node with several records. If there was none,
+	 * this is the root. */
 	struct place fork;
-	/* The current node has a record for the next seven bytes of the searched string, and `item` is that record. */
+	/* Whether the current node has a record for the next seven bytes of the searched string. If so, `item` is that
+	 * record. */
 	bool is_taken;
 	struct item item;
 	struct buf copy; /* holds the text of `item`; the caller frees it */
@@ -178,9 +180,9 @@ static bool descend(struct store *s, struct descent *d)
 	return false;
 }
 
-/* Call this after the node p.node has gained or lost the record for p.rest. The parent's link to a node stores the
- * number of the node's records and the XOR of their digits. This function updates both, and leaves the link in d->item.
- * Returns false for the root, which has no such link. */
+/* Update the parent's link to the node p.node, after that node has gained or lost the record for the string p.rest. The
+ * link stores the number of the node's records, and the XOR of their digits (see struct item). The updated link is left
+ * in d->item. Returns false if p.node is the root, which has no parent. */
 static bool update_link(struct store *s, struct descent *d, struct place p, bool has_gained)
 {
 	if (p.above == 0 || !load_item(s, p.above, p.digit, &d->copy, &d->item))
@@ -235,8 +237,9 @@ void store_trie_add(struct store *s, uint64_t root, const struct record_dentry *
 	buf_free(&d.copy);
 }
 
-/* Remove the node p.node, which has only one record left. That record replaces the parent's `link` to the node, and
- * gets the texts of both. Does nothing if the joined text would be too long for one record. */
+/* Merge the node p.node, which has only one record left, into its parent. That record replaces `link`, the parent's
+ * link to the node. The record's new text is the text of `link` followed by its own. Does nothing if this text would be
+ * too long for one record. */
 static void dissolve_node(struct store *s, struct place p, const struct item *link)
 {
 	char text[ITEM_BYTES_MAX];
@@ -287,8 +290,8 @@ bool store_trie_has(struct store *s, uint64_t root, const struct record_dentry *
 
 /* ---- visiting a range of strings ---- */
 
-/* A node that the walk must still read. Its strings share a prefix of `end` bytes. The link to the node holds
- * the bytes of this prefix from `begin` on. */
+/* A node of the trie that the walk must still read. All strings below the node have the same first `end` bytes. The
+ * first `begin` of these bytes come from higher links, and the rest from the link that points to this node. */
 struct pending {
 	uint64_t node;
 	uint32_t begin, end;

@@ -26,17 +26,18 @@ enum store_feature {
 	/* In earlier protocol versions, a change does not reset a file's time to the present if that time is far in the
 	 * future. */
 	FEATURE_TIME_CORRECTION = FS_VERSION_0_2,
-	/* In earlier protocol versions, an access control list is encoded in s->out. That overwrites the result if the
-	 * list is written during a request of etcd's API. */
+	/* In earlier protocol versions, the buffer for an operation's result (s->out) is also used to encode access
+	 * control lists. So a request of etcd's API that writes such a list overwrites its own result. */
 	FEATURE_ACL_BUFFER = FS_VERSION_0_2,
 	/* In earlier protocol versions, only the operation WRITE obeys the flag FS_F_TRUNC. */
 	FEATURE_TRUNCATE_FIRST = FS_VERSION_0_2,
-	/* Earlier protocol versions do not record which mount has last released a lock. So any mount may send a claim:
-	 * a request for a lock that the mount has already given to a process. A claim can also fail there because of
-	 * the limits on the number of locks. */
+	/* A mount may give a lock to a process first, and report that to the cluster afterwards. This report is a
+	 * *claim*. Earlier protocol versions do not record which mount has last released the lock, so any mount may
+	 * send a claim. These versions also reject a claim that exceeds the limits on the number of locks. */
 	FEATURE_LOCK_KEEPER = FS_VERSION_0_2,
-	/* etcd's API shows each session as a lease. In earlier protocol versions, the lease ids of the sessions after a
-	 * restore are not reserved, so a client can choose one for its own lease. */
+	/* etcd's API shows each session as a lease, so the lease ids of sessions are reserved. After a restore from a
+	 * backup, sessions get ids from a new range. Earlier protocol versions do not reserve that range, so an etcd
+	 * client can give its own lease the id of a session. */
 	FEATURE_EPOCH_LEASES = FS_VERSION_0_2,
 	/* In earlier protocol versions, a change of a file with several hard links is reported under only one of its
 	 * names. */

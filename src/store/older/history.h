@@ -28,8 +28,9 @@ uint64_t store_pace_inherit(const struct store *s, const struct store_inode *dir
 /* Decide whether the history gets a point before the current log entry, and one after it. Call this once for each
  * change that users see, before the old values of its records are saved. */
 struct job_points store_former_choose(struct store *s, const struct fs_op *op);
-/* Charge the rate limits for the history points that were chosen, and for the `bytes` of old values that the entry has
- * saved. A user's job pays from its own accounts; other changes pay from the cluster's credit. */
+/* Charge the rate limits for the current log entry: for its history `points`, and for the `bytes` of old values that it
+ * has saved. A change from a job (terminal or script) is charged to that job's limits. A change from no known job is
+ * charged to one limit for the whole cluster (s->past.credit). */
 void store_former_charge(struct store *s, const struct job_points *points, uint64_t bytes);
 uint64_t store_past_credit_max(const struct store *s);
 /* Clear the rate limits and counters of the old rules in s->past. Call this when the cluster reaches the protocol
@@ -39,8 +40,9 @@ void store_former_forget(struct store *s);
 /* ---- jobs.c: chooses the history points for the changes of a job (a terminal or script). Each job and each host has a
  * rate limit, so a program that causes too many points uses up only its own. ---- */
 
-/* Decide whether the history gets a point before the current log entry, and one after it. An entry that comes from no
- * job (terminal or script) gets at most the point before it, to keep a file version that a job has written. */
+/* Decide whether the history keeps the tree from before the current log entry, and the tree from after it. For an entry
+ * from no known job (terminal or script), only the tree from before can be chosen here. That tree preserves a file
+ * version that a job has written. */
 struct job_points store_jobs_choose(struct store *s, const struct record_point *newest);
 void store_jobs_charge(struct store *s, const struct job_points *points, uint64_t bytes);
 
@@ -60,19 +62,20 @@ void store_loads_assign(struct store *s, struct record_load *l, struct past_subj
 /* If the history is too large because of one job (store_past_must_shed()), discard some of the old file contents that
  * this job has added. */
 void store_loads_shed(struct store *s);
-/* Whether an old value of the record will later move to `point`, because a dropped history point after `point` still
- * holds one. */
+/* Whether a dropped history point directly after `point` still holds an old value of the record `of`. The cleanup of
+ * dropped points will move such a value to `point`. Several dropped points in a row are all searched. */
 bool store_image_is_on_its_way(struct store *s, struct past_subject of,
                                const struct record_point *point);
 
 /* ---- load_limits.c: compares what each job has added to the history with its size limit, and reads no records ---- */
 
-/* The history may exceed its size limit for a while to make room for a running job, but only if the job has added at
- * least 1/16 of that limit. For a smaller job, the leader discards old history at once. */
+/* A running job (terminal or script) may push the history over its size limit for a while. This is allowed only if the
+ * job has added at least 1/LOAD_SMALL_PART of that limit. For a smaller job, the leader discards old history at
+ * once. */
 #define LOAD_SMALL_PART 16u
 
-/* Find the load (one job's part of the history) that a before-image is marked with. `mark` is record_image.load.
- * Returns NULL if the image has no load, or if the load's slot was reused. */
+/* Find the counters (the load) of the job that has caused a saved old value. `mark` is the value's record_image.load.
+ * Returns NULL if the value counts for no job, or if the slot of these counters was reused. */
 struct record_load *store_load_of(struct store *s, uint64_t mark);
 /* Add `bytes` to the size of the load (one job's part of the history) that `mark` refers to. To subtract, pass the
  * negated number. */

@@ -18,17 +18,19 @@
 
 /* A job (terminal or script) that makes more changes than this is probably not a person editing one file. */
 #define FIRST_CHANGES 8u
-/* Only the first EARLY_CHANGES changes of a job (terminal or script) can each be kept as a point in the history. */
+/* The history may keep the result of each single change of a job (terminal or script), but only for this many changes
+ * at the beginning of the job. */
 #define EARLY_CHANGES 64u
 /* After a user's command has made this many changes, the history keeps its result: a point is made before the job's
  * next command. */
 #define LARGE_COMMAND 32u
-/* After a job (terminal or script) has made this many changes, the history keeps its changes of frequently written
- * files only once a minute. */
+/* A job (terminal or script) that has made this many changes counts as a long-running program. If such a job writes a
+ * file all the time, the history keeps only one version a minute. */
 #define LONG_JOB 20000u
 /* The rate limits count in units. A history point costs one unit, and so do this many bytes of saved old values. */
 #define UNIT_BYTES 16384u
-/* A leaky bucket may be filled beyond its limit by this many units. */
+/* A job, host or program may be charged this many history points beyond its rate limit. One log entry is also charged
+ * no more than this. (UNIT_BYTES of old values count as one point.) */
 #define OVERDRAFT 64u
 /* A session that has sent no more commands than this is probably a short-lived client, and not a mount. */
 #define YOUNG_SEQ_MAX 64u
@@ -40,7 +42,8 @@ enum account_kind { OF_JOB = 1, OF_HOST, OF_PROGRAM, ACCOUNT_KINDS };
 /* Why a history point is wanted, from the least to the most important reason. A more important reason is allowed a
  * higher rate limit. */
 enum job_need {
-	NEED_NONE, /* no special reason, as for a file that changes all the time */
+	/* There is no special reason to keep this version. For example, the file changes all the time. */
+	NEED_NONE,
 	/* The change is one of the first of a job (terminal or script), in a file that rarely changes. */
 	NEED_FIRST_CHANGE,
 	/* The change overwrites a file version that an earlier command of the same job has written. */
@@ -75,9 +78,9 @@ static bool is_open(const struct record_account *a, uint64_t now_ns)
 	       now_ns < (is_job ? a->last_ns + SOURCE_PAUSE_NS : a->paid_ns);
 }
 
-/* Find the rate limit (account) with this `id`, or else a free slot for it. If all slots for its kind are taken, return
- * the emptiest account of that kind, which the two ids then share. So many hosts or programs together have a limit
- * too. */
+/* Find the account (the rate limit) of the job, host or program `id`, or else a free slot for it. If all slots for that
+ * kind of account are taken, return the least used account of the kind. `id` then shares that account. This also limits
+ * what many hosts or programs can cause together. */
 static struct record_account *find_place(struct store *s, uint64_t id, uint64_t now_ns)
 {
 	struct record_account *least[ACCOUNT_KINDS] = {0}, *unused = NULL;
@@ -105,8 +108,8 @@ static struct record_account *find_place(struct store *s, uint64_t id, uint64_t 
 	return unused != NULL ? unused : least[OF_JOB];
 }
 
-/* Whether `id` must pay for what is already in the leaky bucket `a`. Several hosts or programs may share a bucket, and
- * then share its level. A job never inherits the level of another job. */
+/* Whether the charges in the rate limit `a` count against the job, host or program `id`. Hosts or programs that share a
+ * rate limit also share its charges. A job never inherits the charges of another job. */
 static bool is_filled_by(const struct record_account *a, uint64_t id, uint64_t now_ns)
 {
 	return is_open(a, now_ns) && (a->id == id || a->id % ACCOUNT_KINDS != OF_JOB);
@@ -195,8 +198,9 @@ static bool is_rare(struct store *s, const struct job_payer *payer)
 
 /* ---- choosing the history points ---- */
 
-/* Try to charge a history point to another job, whose file version the current change overwrites. The point keeps that
- * version. Call this if the current job cannot pay for the point. */
+/* The current change overwrites a file version that another job has written. Try to keep that version in a history
+ * point, and charge the point to the other job's rate limits. Call this if the current job's own limits allow no
+ * point. */
 static void ask_replaced_job(struct store *s, enum job_need need, struct job_points *points)
 {
 	const struct store_replaced *replaced = &s->notes->of_other_job;
@@ -210,10 +214,13 @@ static void ask_replaced_job(struct store *s, enum job_need need, struct job_poi
 	points->charges_program = !pays;
 }
 
-/* Whether the history should keep the result of this change, and not only an occasional sample of such changes. That
- * depends on how often the files change. A job's changes at human pace are kept. A burst of changes (PACE_QUICK) is
- * probably a deployment, and is kept from the job's change number FIRST_CHANGES up to LONG_JOB. But a burst is not kept
- * if it `replaces` versions that no point contains, or if the job has no credit left. */
+/* Whether the history should keep the result of the current change, instead of only an occasional sample. `number` is
+ * the count of the job's earlier changes. `replaces` says that the change overwrites a file version that the history
+ * has not kept.
+ *
+ * A job's change at human pace is always worth keeping. A burst of changes (PACE_QUICK) is probably a deployment. Such
+ * a change is worth keeping if `number` is from FIRST_CHANGES to LONG_JOB - 1, `replaces` is false, and the job is
+ * within its rate limit. */
 static bool is_precious(struct store *s, const struct job_payer *own, uint64_t number,
                         bool replaces)
 {

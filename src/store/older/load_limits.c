@@ -85,8 +85,9 @@ uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
 	return growing_bytes(s, now_ns) + MIN(rest, MAX(s->settings.bytes_max, SPARED_BYTES_LEAST));
 }
 
-/* The bytes that do not count when store_past_is_full() compares the history with its limit. They are
- * store_past_spared_bytes(), and the file contents of very large jobs, which can be discarded. */
+/* How many bytes of the history store_past_is_full() ignores. Two amounts are ignored: the allowed excess over the size
+ * limit (store_past_spared_bytes()), and the old file contents that very large jobs have added. These contents can be
+ * discarded to make room. */
 static uint64_t excused_bytes(const struct store *s)
 {
 	const struct record_load *l;

@@ -85,8 +85,8 @@ static bool has_name(struct engine_bytes inode, uint64_t ino)
 	return record_get_inode_head(inode, ino, &n, &head) == NULL && n.attr.nlink > 0;
 }
 
-/* Find the job that has last changed the inode `ino` while it had a name, from the inode's saved old values. Returns
- * that job's load, or NULL if no recent job has. */
+/* Find the job that last changed the inode `ino` before the inode lost its name. The inode's old values in the history
+ * say which job that was. Returns the job's counters (its load), or NULL if it is no recent job. */
 static struct record_load *find_load_of_inode(struct store *s, uint64_t ino)
 {
 	const struct record_key prefix = record_key(RECORD_INODE_IMAGE, ino, 0);
@@ -134,8 +134,9 @@ static bool is_file_with_name(const struct engine_record *now, uint64_t ino)
 	return now->exists && has_name(engine_record_value(now), ino);
 }
 
-/* Files that an earlier deployment has removed are being freed. Find the load of that deployment's job, so that their
- * old values count for it. The history point after the deployment says which job it was. */
+/* A large deployment removes names at once, and later log entries update the inodes. The old values of these inodes
+ * must count for the job that ran the deployment. Returns that job's counters (its load), or NULL. The job is recorded
+ * in the history point that has the deployment's log index. */
 static struct record_load *find_load_of_pending_unlinks(struct store *s)
 {
 	const struct record_point *p = store_point_at(s, s->notes->unlinked_at);
@@ -182,8 +183,9 @@ void store_loads_assign(struct store *s, struct record_load *l, struct past_subj
 
 /* ---- shedding: discarding the old file contents that a very large job has added to the history ---- */
 
-/* Discard file contents that the job of `l` has saved at one history point, beginning at the cursor l->next. Returns
- * false if this log entry must stop, because it has done enough work or no more must be discarded. */
+/* Discard the old file contents that one job has added to the history point `point`. `l` holds the job's counters, and
+ * the cursor at which to begin. Returns false if the current log entry must stop discarding: it has done enough work,
+ * or enough was discarded. */
 static bool shed_at_point(struct store *s, struct record_load *l, struct record_point *point,
                           uint64_t *steps)
 {

@@ -1,13 +1,15 @@
-/* Measures how often an inode changes, to tell the changes of people from those of programs. Each inode has two numbers
- * for this: its *run* and its *heat*.
+/* Measures how often an inode changes, to distinguish the changes of people from those of programs. Each inode has two
+ * counters for this.
  *
- * The run counts changes without a pause. After RUN_MAX of them the inode has PACE_QUICK, until it is left alone for a
- * second. The heat is a time that grows by ten minutes with each series of changes, and falls as time passes. So a file
- * that is written every few seconds gets PACE_HOT after a hundred times, and keeps it until it is left alone for an
- * hour.
+ * The *run* counts the changes in the current series. A series ends when the inode does not change for a second. After
+ * RUN_MAX changes, the inode is rated PACE_QUICK until the series ends.
  *
- * Programs also replace files, or use new names. So a new inode inherits PACE_QUICK from its directory, and inherits
- * PACE_HOT for its first minute. */
+ * The *heat* is a number of seconds. Each new series adds ten minutes, and the time that passes is subtracted. For
+ * example, a file that is written every few seconds is rated PACE_HOT after about a hundred writes. It keeps that
+ * rating for up to an hour after its last change.
+ *
+ * Programs also replace files, or use new names. So a new inode inherits PACE_QUICK from its directory. It also
+ * inherits PACE_HOT, for its first minute. */
 #include "history.h"
 
 #include <sys/param.h>

@@ -1,8 +1,11 @@
-/* Chooses the history points for changes that do not say which job (terminal or script) has made them. The history
- * keeps the tree before and after such a change if a person has probably made it. Three limits keep programs from
- * causing such points: how often each inode changes, the length of each session's *run* (its changes without a pause),
- * and a rate limit for the whole cluster, the *credit*. Any change gets a point before it if the newest point is a
- * minute old. */
+/* Chooses the history points for changes that come from no known job (terminal or script). The history keeps the tree
+ * before and after such a change if a person has probably made it. Three tests exclude the changes of programs:
+ *
+ * - The inode must not change too often (pace.c).
+ * - The session must not have made too many changes without a pause. Such a series is a *run*.
+ * - The cluster must be within its rate limit for history points. The *credit* is what is left of that limit.
+ *
+ * Regardless of these tests, the tree before a change is kept if the newest point is a minute old. */
 #include "history.h"
 
 #include <sys/param.h>
@@ -14,13 +17,14 @@
 #define SAMPLE_NS (60 * NS_PER_S)
 /* If a session makes changes without a pause, only the first RUN_MAX of them get history points. */
 #define RUN_MAX 64u
-/* The first SHORT_RUN changes after a session's pause may use up the cluster's credit (its rate limit for history
- * points). Later changes must leave three quarters of it. */
+/* Three quarters of the cluster's rate limit for history points are reserved for likely human changes. Only this many
+ * changes at the beginning of a series may use that reserve. A series begins when a session has paused. */
 #define SHORT_RUN 8u
 /* When a session switches between removing and writing, its count of changes restarts, as after a pause. The count does
  * not restart if the previous switch was fewer than this many commands ago. */
 #define TURN_SEQS_MIN 32u
-/* Each history point costs this much credit, plus the bytes of the old values that it saves. */
+/* The cluster's rate limit for history points counts bytes. Each point is charged this many bytes, plus the size of the
+ * old values that it saves. */
 #define POINT_CREDIT     512u
 #define CREDIT_PER_S_MIN 100u
 
@@ -45,9 +49,11 @@ static void add_credit(struct store *s, uint64_t now_ns)
 	        passed_s > most / per_s ? most : MIN(s->past.credit + passed_s * per_s, most);
 }
 
-/* Count a change in its session's run, the series of its changes without a pause. Returns the number of the change in
- * the run, or RUN_MAX if the change gets no history point. A switch between removals and other changes begins a new
- * run, so that the history keeps the tree before `rm -r`. */
+/* Count the current change in its session's *run*: the series of changes that the session has made without a pause.
+ * Returns how many changes of the run came before this one, or RUN_MAX if this change must get no history point.
+ *
+ * A new run also begins when the session switches between removals and other changes. So the history keeps the tree
+ * from before an `rm -r`. */
 static uint64_t count_in_run(struct store *s, bool removes, uint64_t now_ns)
 {
 	struct record_session *r = store_session_record(s, s->session);

@@ -253,8 +253,9 @@ static int check_step(struct checking *c, struct checked_dir *dir, const struct 
 	return slot.found ? check_existing_name(c, dir, t, &slot) : check_new_name(c, dir, t);
 }
 
-/* A directory can hold only STORE_DENTRY_ORDINALS names with the same hash. If the plan adds several such names, check
- * that they all fit. They fill consecutive slots, so one lookup tells whether enough slots are free. */
+/* A directory has only STORE_DENTRY_ORDINALS slots for names with the same hash. If a deployment adds several such
+ * names, check that they all fit. The slots are filled in order. So n more names fit if the n-th slot from the end is
+ * free. */
 static int check_ordinals(struct store *s, const struct checked_dir *dir)
 {
 	const struct buf *all = &dir->cookies;

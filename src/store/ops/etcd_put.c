@@ -14,8 +14,8 @@
 #include "op_path.h"
 #include "trial.h"
 
-/* Kubernetes keeps its keys below this directory, and its lists fail if they contain a single foreign key. So files
- * that mounts create there are not shown as keys. */
+/* Kubernetes keeps its keys below this directory. Its list requests fail if they return even one key that Kubernetes
+ * has not written. So etcd's API does not show the files that mounts create there. */
 #define RESERVED_DIR        "/registry"
 #define KEYLESS_TREE_BUDGET 4096u
 

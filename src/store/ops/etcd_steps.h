@@ -12,8 +12,8 @@ struct store_request {
 	uint64_t bytes_max; /* size limit of the result */
 	/* How many keys the request has deleted so far, not counting directory trees that it has removed as a whole. */
 	uint64_t deleted;
-	/* The result may name the inode of a value instead of containing the value. The caller then reads the value
-	 * later. */
+	/* The result may contain the inode number of a key's file in place of the key's value. The caller then reads
+	 * the value from that file later. */
 	bool defers_values;
 	/* The total size of the values that were left out of the result, to be read later. */
 	uint64_t deferred_bytes;

@@ -18,8 +18,8 @@ struct store_old_file {
 	enum etcd_spelling spelling;
 	struct buf key;
 	struct buf content, xattrs;
-	/* Why `content` could not be read from the history, or 0. This is no error yet, because the present file may
-	 * still have the old content. */
+	/* The error from reading `content` from the history, or 0. The load succeeds despite this error, because the
+	 * content is not needed if the present file still has it. */
 	int content_err;
 };
 
@@ -37,9 +37,9 @@ static inline size_t store_old_file_bytes(const struct store_old_file *old)
 /* Compare the old file with the present inode `n`. Sets *has_content if both have the same content. */
 enum restore_likeness store_old_file_compare(struct store *s, const struct store_old_file *old,
                                              const struct store_inode *n, bool *has_content);
-/* Whether the regular file `n` is a different etcd key than the old file was, such as `/a` instead of `a`. If so, only
- * a new copy can restore the old file. Renaming `n` back is not enough, because a rename chooses anew whether the key
- * has a leading slash. */
+/* Whether etcd's API shows the regular file `n` under another key than the old file, such as `/a` instead of `a`. If
+ * so, a restore must create a new copy of the old file. Renaming `n` back would not restore the key, because a rename
+ * does not preserve the leading slash or its absence. */
 bool store_old_file_is_other_key(struct store *s, const struct store_old_file *old,
                                  const struct store_inode *n);
 /* The first function gives `n` the content of the old file. The second gives it the old attributes and extended

@@ -23,8 +23,8 @@ struct deploying {
 	struct store_removal removal;
 };
 
-/* Link the file t->ino, which the client has uploaded without a name, into `dir`. If slot->found, it replaces the file
- * `old`, and the etcd key gets its next version, as after a rename. */
+/* Give the uploaded, still nameless file t->ino a name in `dir`. If that name exists (slot->found), the uploaded file
+ * replaces the file `old`. For etcd's clients, the key then gets its next version, as after a rename. */
 static void name_staged(struct store *s, struct deploying *d, struct store_inode *dir,
                         const struct store_slot *slot, const struct file_step *t,
                         struct store_inode *old)
@@ -121,9 +121,9 @@ int store_op_deploy(struct store *s, const struct fs_op *op, struct fs_result *r
 		deploy_dir(s, &d, &root, 0);
 		store_removal_end(s, &d.removal);
 	}
-	/* Treat the deployment as a rare change, so that the history keeps the tree before and after it even if
-	 * programs change its directories all the time. This matters only before FS_VERSION_0_4, where the store
-	 * decides that. */
+	/* Make the history keep the tree before and after a deployment, even if programs change these directories all
+	 * the time: PACE_CALM marks the change as a rare one. From FS_VERSION_0_4 on this has no effect, because the
+	 * leader decides what the history keeps. */
 	if (s->notes->pace != PACE_NONE)
 		s->notes->pace = PACE_CALM;
 	buf_free(&bytes);

@@ -22,8 +22,8 @@ struct store_put {
 	 * file's etcd key has a leading slash. Otherwise the directory's default does. */
 	bool has_spelling;
 	enum etcd_spelling spelling;
-	/* Reserve the file's directories for etcd's API, so that files which mounts create there later are not shown as
-	 * keys. */
+	/* Mark the file's directory, and any parents that this PUT creates, as reserved for etcd's API. If a mount
+	 * later creates a file in such a directory, etcd's API does not show that file as a key. */
 	bool reserves;
 	/* Store the file in the hidden table of keys (.raft/keys), but with the access rules and the quota of
 	 * p->dir. */

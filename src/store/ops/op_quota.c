@@ -59,9 +59,9 @@ static int make_tree(struct store *s, uint64_t top, uint32_t *id)
 	return rc;
 }
 
-/* Remove the quota of a directory tree, and its number from all inodes of the tree. That is impossible if the tree has
- * too many inodes for one log entry, or if some were removed but are not freed yet. The quota then remains, but without
- * limits. */
+/* Remove the quota `id` of a directory tree, and clear the quota number in all inodes of the tree. This is impossible
+ * if the tree has too many inodes for one log entry, or if removed inodes still count for the quota. The quota then
+ * continues to exist, but has no limits. */
 static int unmake_tree(struct store *s, uint32_t id)
 {
 	struct record_quota *q = &s->quotas->at[id];

@@ -1,8 +1,8 @@
 /* The operation RESTORE (model/restore.h), which brings files back from the history.
  *
- * RESTORE first reads all old files into memory. Reading the history also uses present records, so it would go wrong
- * once a step has changed them. Then RESTORE runs the steps as a trial, undoes them, and runs them for real if all were
- * possible. */
+ * RESTORE first reads all old files into memory, before it changes anything. The history shares unchanged records with
+ * the present tree, so a read after a change could return wrong data. Then RESTORE runs its steps as a trial, and
+ * undoes them. If all steps have succeeded, it runs them for real. */
 #include "op_fn.h"
 
 #include <errno.h>
@@ -108,8 +108,8 @@ static int copy_file(struct store *s, const struct store_old_file *old,
 	return 0;
 }
 
-/* Restore a file of the hidden table of keys (.raft/keys). Take the etcd key from the old file, because the file name
- * `wanted` contains only the beginning of a long key. */
+/* Restore an etcd key that was stored in the hidden directory .raft/keys. `wanted` is its file name there. That name
+ * contains only the beginning of a long key, so the key is taken from the old file. */
 static int create_in_table(struct store *s, struct restoring *r, const struct loaded_step *step,
                            struct fs_str wanted)
 {

@@ -34,7 +34,8 @@ bool store_is_owner_xattr(struct fs_str name)
 	return is_ttl(name) || fs_str_cmp(name, FS_STR(FS_XATTR_OWNER)) == 0;
 }
 
-/* Parse the value of a SETXATTR as an owning session or a time to live in seconds; 0: invalid. */
+/* Parse the value of a SETXATTR that sets a file's time to live or its owning session. Returns the time in seconds, or
+ * the current session's id for the value "open". Returns 0 if the value is invalid. */
 static uint64_t parse_value(const struct store *s, const struct fs_op *op)
 {
 	char text[16] = "";

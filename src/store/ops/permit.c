@@ -117,8 +117,8 @@ static int permit_lease(struct store *s, uint64_t lease, bool revokes)
 	uint64_t session = store_session_of_lease(s, lease);
 
 	if (session == 0)
-		/* No such lease was granted, but etcd's API also shows each mount's session as a lease, with an id at
-		 * this offset. */
+		/* No etcd client has created this lease. But it may stand for a mount's session, which etcd's API shows
+		 * as the lease ETCD_SESSION_LEASES + session id. */
 		session = lease - ETCD_SESSION_LEASES;
 	if (lease == 0 || !store_session_known(s, session) ||
 	    may_use_lease(s, session, s->origin.caller, revokes))

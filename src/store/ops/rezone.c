@@ -82,9 +82,9 @@ static bool has_rules(const struct access_table *draft, struct fs_str path)
 	return false;
 }
 
-/* The table of access rules lists each directory above one with rules. Add the missing directories of `path` to the new
- * table `draft`. `known` is the deepest one that the old table `t` has. The added ones get no inode numbers yet.
- * Returns the entry for `path` itself. */
+/* Add the directory `path` and its missing parents to `draft`, the new table of access rules. The table must list every
+ * directory above one with rules. `known` is the deepest directory of `path` that is in the old table `t`. The added
+ * entries get no inode numbers yet. Returns the entry for `path` itself. */
 static struct access_dir *add_dirs(struct access_table *draft, const struct access_table *t,
                                    const struct access_dir *known, struct fs_str path)
 {
@@ -163,8 +163,9 @@ static int add_zone(struct store *s, struct access_table *draft, const struct st
 	return pin_added_dirs(s, draft);
 }
 
-/* Dissolve the zones of the directories that have just lost their last access rule. If an earlier attempt has left a
- * zone without rules at `path`, try that one again. The directories and rules of `draft` must be sorted. */
+/* A directory that has just lost its last access rule needs no zone number of its own any more. Give the inodes below
+ * each such directory the number of the enclosing zone. An earlier attempt may have failed because the tree was too
+ * large; the directory `path` is then tried again. The directories and rules of `draft` must be sorted. */
 static void end_empty_zones(struct store *s, struct access_table *draft, struct fs_str path)
 {
 	uint64_t budget = STORE_QUOTA_TAGGED_MAX;

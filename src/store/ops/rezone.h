@@ -6,8 +6,8 @@
 #include "../../model/access.h"
 #include "../records/state.h"
 
-/* The directory that an ACCESS_SET operation changes. It is the only directory that may get its first access rule from
- * store_rezone(). */
+/* The directory whose access rules an ACCESS_SET operation changes. In one call of store_rezone(), no other directory
+ * may get its first rule. */
 struct store_rezoning {
 	struct fs_str path; /* relative to the root, without a leading slash */
 	uint32_t uid, gid;  /* owner of the directories in `path` that must be created */

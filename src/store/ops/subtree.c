@@ -69,9 +69,9 @@ struct table_members {
 	struct store_full_path path; /* the path of `top` */
 };
 
-/* Whether to select the tree's keys in the hidden table of keys (.raft/keys) by their quota number instead of their
- * path. Their paths can be out of date: when a directory with a quota is renamed, these keys stay in the quota but keep
- * their old paths. */
+/* Some etcd keys of a directory tree are stored in the hidden directory .raft/keys. Returns true if these keys must be
+ * found by their quota number, and false if by their path. The path can be out of date: when a directory with a quota
+ * is renamed, its keys in .raft/keys stay in the quota but keep their old paths. */
 static bool is_by_quota(const struct table_members *t)
 {
 	return !t->all->within_zone && t->top.quota != 0;

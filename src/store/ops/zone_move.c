@@ -273,8 +273,8 @@ void store_zone_finish_moves(struct store *s, struct buf *table)
 	store_history_note_move(s);
 	store_rights_install(s, table);
 	buf_free(table);
-	/* The directories that are now above one with access rules must not be removed automatically when they become
-	 * empty. */
+	/* A directory that etcd's API has created is normally removed when it becomes empty. Turn that off for the
+	 * directories that are now above one with access rules. */
 	t = store_access_table(s);
 	for (size_t i = 0; i < t->n_dirs && s->fail.code == 0; i++) {
 		if (t->dirs[i].zone != 0 ||

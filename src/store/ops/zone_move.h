@@ -26,9 +26,9 @@ int store_zone_plan_moves(struct store *s, const struct store_zone_move *moves, 
  * or removed. Frees `table`, and does nothing if it is empty. */
 void store_zone_finish_moves(struct store *s, struct buf *table);
 
-/* Whether restoring a copy of the old inode `ino` would give more callers access than the original does. `zone` selects
- * the access rules of the original, and `to` those of the copy. If the original's directory with rules was removed, its
- * last rules count. */
+/* Whether a restored copy of the old inode `ino` would grant access that the original denies. The original is under the
+ * access rules of `zone`, and the copy would be under those of the zone `to`. If the directory of `zone` was removed,
+ * the last rules that it had are used. */
 bool store_zone_copy_opens(const struct store *s, uint64_t ino, uint64_t zone, uint64_t to);
 
 #endif

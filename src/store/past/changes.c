@@ -26,9 +26,9 @@
 #include "../records/authors.h"
 #include "covered.h"
 
-/* Two special values of past_cursor.first, which occur in no record. With either, past_cursor.point is the older of the
- * two compared history points. AFTER_POINT means that their comparison is complete. With AFTER_POINT, past_cursor.point
- * may also be lower, to skip the points that find_earlier_change() has ruled out. */
+/* This value of past_cursor.first says that one pair of history points is compared completely. The next page continues
+ * with the points before past_cursor.point. That field is the older point of the pair, or lower if
+ * find_earlier_change() has ruled out further points. No record has this value or the next one in its key. */
 #define AFTER_POINT PAST_CURSOR_MAX
 /* The cursor is in a newly created table of keys (.raft/keys), and past_cursor.second is the position of the next name
  * to list. */
@@ -81,8 +81,8 @@ static bool has_changed(struct comparison *c)
 {
 	const struct store_inode *a = &c->before.n, *b = &c->after.n;
 
-	/* If the history was off for a directory, its files may differ without a trace. So report it as changed. The
-	 * client finds out the reason when it tries to list the directory. */
+	/* The history has no record of the changes in a directory whose history was turned off. So report such a
+	 * directory as changed. The client learns the reason when it tries to list the directory. */
 	if (!c->is_log && (a->is_unkept || b->is_unkept))
 		return true;
 	if (a->attr.version == b->attr.version)
@@ -145,9 +145,9 @@ static void put_covered(struct comparison *c, const struct record_image *image,
 		                              .stamp = store_stamp_export(c->s, &covered.at[i])});
 }
 
-/* Report changes in `dir` that cancel each other out, as when one user command creates a file and another removes it.
- * The history does not know a name that existed only between two of its points, so the item gets the path of `dir`.
- * Call compares_dir() for `dir` first. */
+/* Report changes in `dir` that cancel each other out. For example, one user command creates a file, and another removes
+ * it before the next history point. The history never saw that file's name, so the report uses the path of `dir`. Call
+ * compares_dir() for `dir` first. */
 static void put_cancelled(struct comparison *c, uint64_t dir, const struct record_image *image,
                           struct record_stamp last)
 {
@@ -529,9 +529,11 @@ static bool compare_trees(struct comparison *c)
 	return c->table < c->from.next_ino || list_new_table(c);
 }
 
-/* `name` is missing from `dir` in the older tree. Returns a log index since which it has been missing, but at least
- * `index`. The name last changed after the newest earlier history point that has an old value of it, so the result is
- * that point plus 1. */
+/* Find out since which log index `name` has been missing from `dir`. The name must be missing in the older tree,
+ * c->from. Returns at least `index`.
+ *
+ * The search looks for the newest earlier history point that has saved an old value of the name. The name last changed
+ * after that point, so the result is the point's index plus 1. */
 static uint64_t find_name_change(struct comparison *c, uint64_t dir, struct fs_str name,
                                  uint64_t index)
 {
@@ -549,9 +551,11 @@ static uint64_t find_name_change(struct comparison *c, uint64_t dir, struct fs_s
 	return index;
 }
 
-/* Lets the caller skip history points at which the requested file did not change. Returns a log index from which the
- * file stayed the same up to the older tree c->from. This examines only the file's inode and the names on its path. So
- * nothing can be skipped if the path is a directory, or if keys in the hidden table of keys may match it. */
+/* Returns a log index since which the requested file had not changed at the time of the older tree, c->from. The caller
+ * can skip the history points in between.
+ *
+ * This function examines only the file's inode and the names on its path. So it skips nothing if the path is a
+ * directory, or if etcd keys in the hidden directory .raft/keys may match the path. */
 static uint64_t find_earlier_change(struct comparison *c)
 {
 	struct past_inode *at = &c->before;
@@ -629,8 +633,8 @@ int store_past_changes(struct store *s, const struct fs_op *op)
 	else if ((rc = open_trees(&c, op->past.from, op->past.to)) == 0)
 		rc = compare_trees(&c);
 	past_cursor_put(s->out.data, &c.next);
-	/* The result lacks a change that the caller may not see, so the path would wrongly look unchanged. Refuse the
-	 * request instead. */
+	/* A change was left out because the caller may not read its inode. The result would wrongly say that the path
+	 * is unchanged, so refuse the request. */
 	if (c.hides_change && !c.is_log)
 		rc = -EACCES;
 	store_past_close(&c.from);

@@ -37,8 +37,8 @@ static void add_stamp(struct covered_commands *c, struct record_stamp stamp)
 		c->at[c->n++] = stamp;
 }
 
-/* Log entries after the reported change (c->last) are ignored. Such an entry is only cleanup, which frees what that
- * change has removed. */
+/* Log entries after c->last, the change that is being reported, are not added. Such an entry is no user command: it
+ * only frees the files that c->last has removed. */
 void store_covered_add_image(struct covered_commands *c, const struct record_image *image)
 {
 	if (image->first_change < c->last.index)

@@ -13,15 +13,17 @@
 struct covered_commands {
 	const struct past_tree *from, *to;
 	struct record_stamp last;
-	/* One stamp for each overwritten command. A stamp that comes from record_image.first_change has only a log
-	 * index, a date and a command id. */
+	/* When and by whom each of the collected commands was run. For a command that was found through
+	 * record_image.first_change, only the log index, the date and the command id are known. */
 	struct record_stamp at[COVERED_COMMANDS_MAX];
 	size_t n;
-	struct record_stamp first; /* the oldest of the overwritten changes */
+	/* When and by whom the oldest of the collected changes was made. */
+	struct record_stamp first;
 };
 
-/* Add to `c` the user commands that `image` names: the first one that has changed the record, and the last one that has
- * removed it. `image` is the old value of a name or an inode in the tree c->from. */
+/* Add up to two user commands to `c`: the first one that changed a record after the tree c->from, and the last one that
+ * removed the record. Both are stored in `image`, the record's old value in c->from. The record is a name or an
+ * inode. */
 void store_covered_add_image(struct covered_commands *c, const struct record_image *image);
 /* Add to `c` the user commands that have changed the file `ino` of the tree `t`, which is c->from or c->to. If `ino` is
  * a directory that the other tree lacks, also add the commands that have changed the files in it. */

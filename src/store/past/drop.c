@@ -21,9 +21,9 @@ void store_point_drop(struct store *s, struct record_point *p)
 	store_point_save(s, p);
 }
 
-/* The dropped history point and the previous one both have an old value of the same name, and the previous point keeps
- * its own. Copy only the stamp that says when and by whom the name was removed, because the previous point now also
- * covers the time after the dropped one. */
+/* Copy the time and the author of a name's removal from the dropped history point to the previous point. The previous
+ * point now also covers the time after the dropped one. Call this if both points have an old value of the name. The
+ * rest of the previous point's value stays as it is. */
 static void pass_on_removal(struct store *s, struct past_subject of,
                             const struct record_point *dropped, struct record_point *previous)
 {
@@ -151,8 +151,8 @@ bool store_image_empty(struct store *s, struct past_subject of, struct record_po
 		image.value.len = store_image_bare_bytes(of, &image);
 		image.state = IMAGE_NOT_KEPT;
 	}
-	/* Clear the lowest bit of `load`, which says that the image has contents to discard. Avoid the value 0, because
-	 * an image with `load` 0 is assumed to have such contents. */
+	/* Clear the lowest bit of image.load, to say that this old value has no contents left to discard. The result
+	 * must not be 0, because 0 means that the value may have such contents. */
 	image.load = MAX(image.load & ~1ull, 2);
 	store_image_replace(s, of, point, &image);
 	return loses;

@@ -55,9 +55,9 @@ static struct exact_moment first_change_of(const struct gap_search *g,
 	                             MAX(image->first_date_ns, g->before->until_date_ns)};
 }
 
-/* Returns the log index and the date of the change that the entry `index` has made, or all 0 if the older history point
- * already contains that change. The date is only an upper bound, because it comes from the ctime of `n`, which a later
- * entry may have set. */
+/* Returns the log index and the date of the last change of the inode `n`. `index` is the log entry of that change.
+ * Returns all 0 if the older history point already contains the change. The date is only an upper bound: it is the
+ * ctime of `n`, which a later entry may have set. */
 static struct exact_moment last_change_of(const struct gap_search *g, uint64_t index,
                                           const struct store_inode *n)
 {
@@ -125,9 +125,9 @@ static bool load_linked(struct past_tree *t, uint64_t ino, struct past_inode *ou
 	return store_past_inode(t, ino, out) == 0 && out->n.attr.nlink > 0;
 }
 
-/* Find the inode's first and last change between the two history points, and add them to the result. `counts_at` is the
- * tree in which the caller has found the inode on the requested path. If `counts_at` is NULL, this function checks for
- * each tree whether the inode lies below the requested key. */
+/* Find the first and the last change of the inode `ino` between the two history points, and add them to the result. The
+ * inode counts only in a tree where it lies on or below the requested path. If the caller has found the inode on that
+ * path, `counts_at` is that tree. If `counts_at` is NULL, a recursive search checks both trees here. */
 static void visit_inode(struct gap_search *g, uint64_t ino, const struct past_tree *counts_at)
 {
 	const struct store_inode *a = &g->old.n, *b = &g->now.n;
@@ -205,8 +205,9 @@ static bool visit_key(struct gap_search *g)
 
 	if (was_file && is_file)
 		return true;
-	/* Between the two history points, etcd keys below the requested one may have come and gone in the hidden table
-	 * of keys. So the changes of that directory count too. */
+	/* Some etcd keys are stored in the hidden directory .raft/keys, and not at their paths. A key below the
+	 * requested path may have been created and removed there between the two history points. So the changes of
+	 * .raft/keys count too. */
 	if (store_past_resolve(&g->to, FS_STR(KEY_TABLE_NAME), &g->now) == 0) {
 		(void)visit_path(g, &g->from, FS_STR(KEY_TABLE_NAME));
 		(void)visit_path(g, &g->to, FS_STR(KEY_TABLE_NAME));

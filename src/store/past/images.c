@@ -6,8 +6,9 @@
 #include <sys/param.h>
 #include "../older/history.h"
 
-/* The kinds of records whose old values the history keeps. A journal record's key stores a kind as its position in this
- * string, in the number past_subject.first << KIND_BITS | position. */
+/* The kinds of records whose old values the history keeps: chunks, directory entries, inodes, hard links and extended
+ * attributes. The key of a journal record stores a kind as its position in this string, packed as past_subject.first <<
+ * KIND_BITS | position. */
 static const char journal_kinds[] = "CDINX";
 #define KIND_BITS 3u
 
@@ -104,8 +105,9 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 	return rc;
 }
 
-/* Describe a saved old value for store_list_point(), from its journal record `j`. A value from before FS_VERSION_0_4
- * does not say which job has overwritten it, so it counts for the job that has caused the next history point. */
+/* Describe a saved old value for store_list_point(). `j` is the journal record that lists the value. A value from
+ * before FS_VERSION_0_4 does not say which job has overwritten it. Such a value is charged to the job of the next
+ * history point. */
 static struct store_listed describe_image(const struct store *s, const struct record_point *p,
                                           struct past_cursor at, const struct record_journal *j)
 {

@@ -12,11 +12,11 @@
 
 /* ---- saving the old values of records ---- */
 
-/* Whether a history point after `point` already has an old value of the record. If so, reads at `point` use that value,
- * and saving a newer value at `point` would make them wrong.
+/* Whether a history point after `point` already has an old value of the record. Reads at `point` use that value. So the
+ * caller must not save a newer value at `point`, which would hide the correct one.
  *
- * This happens in a directory whose history is off. It affects the chunks that were already queued for deletion when
- * the directory got settings of its own (became a zone). */
+ * This happens when the history is turned off for a directory. File chunks that were already queued for deletion still
+ * have their old zone number, so their history mode differs from the directory's. */
 static bool has_later_image(struct store *s, struct past_subject of,
                             const struct record_point *point)
 {
@@ -29,9 +29,8 @@ static bool has_later_image(struct store *s, struct past_subject of,
 	return store_image_seek(s, of, point->stamp.index, NULL, &found, NULL) != 0;
 }
 
-/* Prepare the old value of a record for saving. If `omits` is set, leave out file contents and extended attributes.
- * Returns false if nothing must be saved. That is so for a deleted inode that had no name, because no old tree contains
- * it. */
+/* Prepare the old value of a record for saving in the history. If `omits` is set, leave out file contents and extended
+ * attributes. Returns false if the value need not be saved: a deleted inode that had no name is in no old tree. */
 static bool shape_image(struct store *s, struct past_subject of, bool omits, bool is_deleted,
                         struct record_image *image)
 {
@@ -75,9 +74,9 @@ static bool removes_name(const struct store_note *note, const struct engine_reco
 	        (record_get_dentry(engine_record_value(now), &d) == NULL && d.ino == 0));
 }
 
-/* Whether the name that the current log entry has removed existed before this entry. If not, one transaction has both
- * created and removed the name. Such a removal must not overwrite the stamp of an earlier removal in the name's
- * before-image. */
+/* The current log entry has removed a name. Returns whether that name existed before the entry. It did not if one
+ * transaction has both created and removed the name. The history must not record such a removal, because that would
+ * overwrite the time and the author of an earlier removal. */
 static bool had_name_before_entry(struct store *s, const struct store_note *note)
 {
 	const struct store_note *first = s->notes->at;
@@ -100,9 +99,11 @@ static bool is_new_name(const struct store *s, const struct store_note *note)
 	       !old->exists;
 }
 
-/* Save the old value of the changed record `note` at the history point `point`, if necessary. Returns whether the
- * point's before-images have changed. The caller sets `was_empty` if it knows that the point had no image of this
- * record before this entry, which saves a search in the database. */
+/* Save the old value of a changed record at the history point `point`, unless the point already has one. `note`
+ * identifies the record. Returns whether the point's old values have changed.
+ *
+ * Set `was_empty` if the point certainly had no old value of this record before the current log entry. That saves a
+ * search in the database. */
 static bool save_image(struct store *s, const struct store_note *note, enum past_mode mode,
                        struct record_point *point, bool was_empty)
 {
@@ -158,9 +159,11 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	return true;
 }
 
-/* Whether the record's old value is already saved at the history point `point`, because an earlier log entry has
- * changed the record since. Background cleanup may have changed the record after the point's index, but before the
- * point was created. That does not count, because the cleanup saved the value at an older point. */
+/* Whether an earlier log entry has already saved the old value of this record at the history point `point`. That is
+ * normally so if the record has changed after the point's log index.
+ *
+ * The exception is background cleanup that ran after that index, but before the point was created. Such cleanup has
+ * saved the value at an older point. */
 static bool has_changed_since(const struct store *s, const struct store_note *note,
                               const struct record_point *point)
 {
@@ -204,9 +207,9 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 
 /* ---- updating the history for one log entry ---- */
 
-/* Suppose that one user command removes a name, and another creates it again. The second command overwrites the result
- * of the first, which the history may want to keep. No inode records the removal, but the saved old value of the name
- * does. So for each new name, pass the removal in its old value to store_note_replaced(). */
+/* Suppose that one user command removes a name, and another creates the name again. The history may want to keep the
+ * tree in between, in which the name is missing. So treat the removal like a file version that is being overwritten,
+ * and pass it to store_note_replaced(). The removal is recorded only in the name's saved old value, and in no inode. */
 static void note_reused_names(struct store *s, const struct record_point *newest)
 {
 	struct record_image image;

@@ -15,9 +15,9 @@ int store_past_changes(struct store *s, const struct fs_op *op);
 int store_past_usage(struct store *s, const struct fs_op *op);
 /* Find (FS_OP_PAST_TRACE) or erase (FS_OP_PAST_DESTROY) the old values of a file, for `raftctl destroy`. */
 int store_past_scan(struct store *s, const struct fs_op *op);
-/* Find when a key has changed between two neighbouring history points (model/exact.h). This is FS_OP_PAST_FIND with
- * FS_F_RECURSIVE or FS_F_EACH. `before` is the newest point at or before the requested time. It may also be the last
- * change that is in no point yet (PAST_PENDING). */
+/* Find the first and the last change of a key between two neighbouring history points (model/exact.h). This executes
+ * FS_OP_PAST_FIND with FS_F_RECURSIVE or FS_F_EACH. `before` is the newest point at or before the requested time. If
+ * the key is wanted at a time after the last change, `before` may stand for the present tree (PAST_PENDING). */
 int store_past_gap(struct store *s, const struct fs_op *op, const struct record_point *before);
 
 /* Whether the client has sent a valid list of inode or content numbers in op->destroy.numbers: at most PAST_NUMBERS_MAX

@@ -28,10 +28,12 @@ static enum access_level level_of_zone(const struct store *s, uint64_t zone)
 	return access_level_of_inode(s->view, &(struct access_inode){.zone = zone});
 }
 
-/* An upper bound for the caller's access level to the old inode `then`, from the zone (the access rules) that the inode
- * has had last. If the inode still has a name, it may have moved to another directory, so its present zone always sets
- * the bound. If the inode is removed, its last zone sets the bound only if it differs from then->zone. Otherwise there
- * is no bound, and the result is ACCESS_WRITE. */
+/* The old inode `then` may have come under stricter access rules later. Returns the caller's level under the last rules
+ * that applied to the inode, as an upper bound for the access to the old version.
+ *
+ * An inode that still has a name may have moved to another directory, so its present rules always count. The last rules
+ * of a removed inode count only if its zone number differs from then->zone. Otherwise the result is ACCESS_WRITE, which
+ * restricts nothing. */
 static enum access_level level_since(struct past_tree *t, const struct store_inode *then)
 {
 	const struct past_subject of = {RECORD_INODE, then->attr.ino, 0};
@@ -71,9 +73,11 @@ static bool put_in_front(const char *begin, char **at, struct fs_str name)
 	return true;
 }
 
-/* Apply today's access rules to the path that a file had in the old tree `t`, and return the caller's level. The path
- * is built upwards, to the nearest directory that is in the table of access rules. level_since() lowers the result if
- * the file, or a directory on the way, has come under stricter rules since. Overwrites *file. */
+/* Returns the caller's access level for the path that `file` had in the old tree `t`, under today's access rules. The
+ * level is lowered if the file or one of its directories has come under stricter rules since (level_since()).
+ * Overwrites *file.
+ *
+ * The path is built upwards, until a directory is reached that is in the table of access rules. */
 static enum access_level level_of_place(struct past_tree *t, struct past_inode *file)
 {
 	const struct access_table *table = store_access_table(t->s);
@@ -104,9 +108,9 @@ static enum access_level level_of_place(struct past_tree *t, struct past_inode *
 	                                       (struct fs_str){at + 1, (uint32_t)(end - at - 1)}));
 }
 
-/* Whether the rights for the old inode `n` must and can be derived from its path. They must be if some directory has
- * got its own access rules (become a zone) since the time of the tree `t`. They can be if the table of rules still
- * describes all these later zones, and the zone of `n`. */
+/* Whether to derive the rights for the old inode `n` from its path. This is needed if a directory has got its own
+ * access rules after the time of the tree `t`, because the old inode's zone number does not reflect those rules. It is
+ * possible only if the table of rules still describes the zone of `n`, and all zones that were created later. */
 static bool knows_later_zones(const struct past_tree *t, const struct store_inode *n)
 {
 	const struct access_table *table = store_access_table(t->s);
@@ -123,8 +127,8 @@ static bool knows_later_zones(const struct past_tree *t, const struct store_inod
 	return true;
 }
 
-/* The caller's access level for an old inode. store_past_level() also shows an inode to a caller who may read its
- * directory, but this function does not. Overwrites *file. */
+/* The caller's access level for an old inode, from the access rules for that inode alone. Unlike store_past_level(),
+ * this function grants nothing for the right to read the inode's directory. Overwrites *file. */
 static enum access_level find_level(struct past_tree *t, struct past_inode *file)
 {
 	const enum access_level lowest = lowest_level(t, file);

@@ -5,9 +5,9 @@
 
 #include "past_tree.h"
 
-/* Describe an old inode for the checks of model/access.h. The inode is described as unlinked since the time of the tree
- * `t`, so the checks cautiously assume that access rules which were added later may apply to it. They may therefore
- * grant less than store_past_level(). */
+/* Convert an old inode to the argument of the access checks in model/access.h. Access rules that were added after the
+ * time of the tree `t` may or may not cover the inode. The result is marked as unlinked, so the checks assume that
+ * these rules do. The checks may therefore grant less than store_past_level(). */
 struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file);
 /* The access level of the current caller for an inode of the old tree `t`. */
 enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file);

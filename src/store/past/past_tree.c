@@ -163,8 +163,8 @@ int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 	return bad != NULL ? fail_record(t, of, bad) : 0;
 }
 
-/* Whether the last history point before the requested log index t->between has the right version of a record. That is
- * so if the record exists at the point, and has not changed up to that index. Moves `t` to the point. */
+/* Whether the record `of` is the same at the requested log index (t->between) as at the history point before that
+ * index. Returns false if the record did not exist at that point. Switches `t` to that point. */
 static bool is_changed_later(struct past_tree *t, struct past_subject of)
 {
 	struct record_image image;
@@ -182,12 +182,12 @@ static bool is_removed(struct past_tree *t, const struct fs_attr *attr)
 	       (S_ISDIR(attr->mode) && store_past_dir_path(t, attr->ino) == -ENOENT);
 }
 
-/* If a directory's names have changed both before and after the requested log index, neither neighbouring history point
- * shows the directory exactly. It is still returned, with is_busy set, because paths must lead through it.
+/* A directory may have changed both before and after the requested log index. Then neither of the two history points
+ * shows it exactly. Paths must still lead through the directory, so it is returned with is_busy set.
  *
- * While the history is off for a directory, changes there save no old values. This has two effects. First, the older
- * point may return a version of an inode from after the requested index, so the version is checked. Second, if the
- * history is off for a directory at the older point, the directory counts as not kept until the next point. */
+ * Changes save no old values in a directory whose history is turned off. So a read at the older point can return an
+ * inode that is newer than the requested index, and the inode's version must be checked. Also, if a directory's history
+ * is off at the older point, it counts as off until the next point. */
 int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 {
 	struct fs_attr old = {0};
@@ -271,12 +271,12 @@ static int find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
 	return rc < 0 ? rc : -ENOENT;
 }
 
-/* Find a name at a log index between two history points, in a directory that has changed both before and after that
- * index.
+/* Look up a name as it was at a log index between two history points. The directory has changed both before and after
+ * that index, so neither point shows all its names correctly.
  *
- * If both points lack the name, it may still have existed in between, so the result is RFS_ENOTKEPT. If only the newer
- * point has the name, its inode must be unchanged since the requested index too. The name's own log index (d.since) is
- * not enough, because no date is stored with it. */
+ * If both points lack the name, it may still have existed in between, so the result is RFS_ENOTKEPT. If the name is
+ * taken from the newer point, neither the name nor its inode may be newer than the requested index. Checking only the
+ * name's log index (d.since) is not enough, because a name stores no date. */
 static int look_up_in_busy_dir(struct past_tree *t, uint64_t dir, struct fs_str name,
                                struct past_inode *out, uint64_t *cookie)
 {
@@ -453,9 +453,9 @@ void store_past_walk_open(struct past_tree *t, struct past_walk *w, struct past_
 	open_images(w, from.second, 0);
 }
 
-/* Advance the walk over the saved old values to the first record whose second number is at least w->of.second. A record
- * is not skipped even if all its old values are too old for this tree, so that the caller gets a chance to end a long
- * search. */
+/* Advance w->images to the next saved old value whose record has at least the number w->of.second, such as a position
+ * in a directory. The value found may be too old for this tree. It is not skipped, so that the caller gets a chance to
+ * end a long search. */
 static int find_image(struct past_walk *w)
 {
 	const struct record_key_parts *key = &w->images.key;

@@ -33,9 +33,12 @@ struct past_inode {
 	bool is_busy;
 };
 
-/* Open the tree of files as it was at the history point `point`. Three other values are allowed: PAST_NOW; the index of
- * the last change, if no point contains that change yet; and, only in a read, any log index that is marked with
- * EXACT_BETWEEN. Returns -ESTALE if there is no such point. Call store_past_close() even after an error. */
+/* Open the tree of files as it was at the history point `point`, or the present tree if `point` is PAST_NOW. Returns
+ * -ESTALE if there is no such point. Call store_past_close() even after an error.
+ *
+ * A read, unlike a log entry, may pass two more kinds of values:
+ * - the log index of the last change, if no history point contains that change yet;
+ * - any applied log index, with the bit EXACT_BETWEEN set. */
 int store_past_open(struct store *s, uint64_t point, struct past_tree *t);
 void store_past_open_same(const struct past_tree *t, struct past_tree *out);
 void store_past_close(struct past_tree *t);
@@ -52,16 +55,16 @@ bool store_past_visit_list(struct store *s, struct past_cursor *next, uint64_t w
 int store_past_record(struct past_tree *t, struct past_subject of, struct record_image *image);
 /* Read an inode as it was in the old tree `t`. Returns -ENOENT if it did not exist. */
 int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out);
-/* Like store_past_inode(), but also supports a read at a log index between two history points. This function moves `t`
- * to whichever of the two points has the inode as it was at that index. Returns RFS_ENOTKEPT if neither point has. The
- * lookups of names and paths use this function. */
+/* Like store_past_inode(), but `t` may also stand for a log index between two history points. This function then
+ * switches `t` to the point that has the inode as it was at that index. Returns RFS_ENOTKEPT if neither point has that
+ * version. The lookups of names and paths use this function. */
 int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out);
 /* Read the old directory entry at the position `cookie` in `dir`. d->ino is 0 if there was none. d->name is borrowed
  * until the next record is read. */
 int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d);
-/* Whether the history lacks this file because it is in the hidden table of keys (.raft/keys), and the history was off
- * for its key's path. For an ordinary file, a flag in its directory says that. The table has no such flag, because it
- * holds keys with all paths. */
+/* Whether `file` is an etcd key in the hidden directory .raft/keys, and the history was turned off for the key's path
+ * at the time of `t`. For ordinary files, the flag is_unkept of their directory gives this answer. One flag cannot do
+ * that for .raft/keys, because its keys belong to many paths. */
 bool store_past_lacks_key(const struct past_tree *t, const struct past_inode *file);
 /* Find `name` in the old directory `dir`. `out` may be the same as `dir`. The errors are -ENOENT, -ENOTDIR, and
  * RFS_ENOTKEPT if the history has not kept the file. */

@@ -140,9 +140,10 @@ static void find_place(struct store_locator *l, struct store *s, struct name nam
 	*p = (struct store_place){.is_unnamed = true};
 }
 
-/* Consecutive old values of one file have the same path, so the previous result is reused. The old value of a
- * directory's inode reuses the previous result too. That inode changes because one of its names does, and the journal
- * lists it after these names. So its old value is attributed to the last of these names. */
+/* If `image` belongs to the same file as in the previous call, the previous result is reused.
+ *
+ * That also applies to the old value of a directory's inode. This inode changes when a name in the directory changes,
+ * and the history lists the inode after these names. So the inode's old value is charged to the last of these names. */
 const struct store_place *store_locator_find(struct store_locator *l, struct store *s,
                                              struct past_cursor image)
 {

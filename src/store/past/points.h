@@ -29,8 +29,8 @@ struct job_payer {
  * also says which rate limits are charged for these points. */
 struct job_points {
 	bool before, after;
-	/* The change is worth keeping. The next history point, which contains it, does not count as a mere periodic
-	 * sample. */
+	/* The result of this change is worth keeping. So the next history point is not marked as a mere periodic sample
+	 * (PAST_SAMPLE). */
 	bool is_precious;
 	/* Also make a point before the change if the newest history point is at least this old; 0: never. */
 	uint64_t sample_ns;
@@ -45,9 +45,9 @@ struct record_point *store_point_at(const struct store *s, uint64_t index);
 /* The oldest readable history point after the log index `index`, or NULL if there is none. */
 struct record_point *store_point_after(const struct store *s, uint64_t index);
 bool store_point_has_name(const struct store *s, uint64_t index);
-/* The id of the job (an *owner*, model/past.h) that has made the change at the log index `index`. Only history points
- * record a job. So if there is no point at `index`, the result is the job of the next point, or else of the last
- * change. */
+/* The id of the job that has made the change at the log index `index` (see past_owner_of()). The store remembers jobs
+ * only for history points and for the latest change. So this returns the job of the first point at or after `index`. If
+ * there is no such point, it returns the job of the latest change. */
 uint64_t store_past_owner_at(const struct store *s, uint64_t index);
 
 /* Add a new point at the end of the history. Its tree contains the inodes with numbers below `next_ino`. */

@@ -18,12 +18,13 @@
 struct scan {
 	struct store *s;
 	const struct fs_op *op;
-	/* The kind of record to scan. This is the kind of the present records, even if their old values are scanned. */
+	/* The kind of record to scan. To scan old inodes, for example, this is RECORD_INODE and not
+	 * RECORD_INODE_IMAGE. */
 	enum record_kind kind;
 	/* Scan the old values in the history instead of the present records. */
 	bool is_old;
-	/* Visit only the keys whose second number is from `second` to `last`. This is used to select one name in a
-	 * directory. */
+	/* Scan only the records whose keys have a second number from `second` to `last`. For directory entries, that
+	 * number is the position in the directory, so this range can select one name. */
 	uint64_t second, last;
 	struct past_cursor next; /* the first record that is not visited yet */
 	/* The work done, and its limit for one page. Both depend only on the records, so all nodes stop at the

@@ -69,8 +69,8 @@ static bool sum_point(struct usage *u)
 		if (record_get_journal(w.value, &j) != NULL || !store_journal_subject(&w.key, &of))
 			continue;
 		u->bytes += j.bytes;
-		/* store_past_work() does not count each step of a walk. So lower the page's limit of work by one for
-		 * this step. */
+		/* Count this step against the page's limit of work, because store_past_work() does not count each step
+		 * of a walk. */
 		u->work_end--;
 		is_full = store_past_work(s) >= u->work_end || s->out.len >= PAST_PAGE_BYTES_MAX;
 		if (is_full || u->bytes >= s->past.bytes / SAMPLES)

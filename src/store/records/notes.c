@@ -52,9 +52,9 @@ void store_note_replaced(struct store *s, uint64_t version, const struct record_
 		notes->of_other_job = (struct store_replaced){version, *source, author};
 }
 
-/* The version that `n` had before the current log entry. n->attr.version may already be the index of this entry,
- * because each entry begins with cleanup of earlier removals. If that cleanup deletes a name of the inode, the inode
- * gets a new version. */
+/* The version that the inode `n` had before the current log entry. This is usually n->attr.version. But each entry
+ * first continues earlier removals, and that cleanup may delete a name of `n`. Then n->attr.version is already the
+ * index of the current entry. */
 static uint64_t version_before_cleanup(const struct store *s, const struct store_inode *n)
 {
 	const struct store_notes *notes = s->notes;

@@ -24,7 +24,8 @@ struct store_note {
 	size_t change;
 	enum record_kind kind;
 	uint64_t first, second, zone;
-	/* The index of an earlier log entry that has changed the record; 0 if none is known. */
+	/* For an inode, its version before this change: the index of the log entry that changed it last. It is 0 if
+	 * that is not known, and for other kinds of records. */
 	uint64_t changed_at;
 	/* Users do not see this change, for instance because it only frees what an earlier entry has removed. */
 	bool is_cleanup;
@@ -46,14 +47,14 @@ struct store_notes {
 	enum store_pace pace;
 	/* Users see the changes that are being made now. This is false while removed files are being freed. */
 	bool is_visible;
-	/* The id of the job (an *owner*, model/past.h) for which the saved old values count. While the log entry
-	 * completes an earlier removal, this is the job that has made that removal. */
+	/* The id of the job that is charged for the old values that are being saved (see past_owner_of()). If the log
+	 * entry is freeing files that were removed earlier, this is the job that removed them. */
 	uint64_t owner;
 	/* While a large removed tree is being freed, the id of the job (terminal or script) that has removed it;
 	 * otherwise 0. */
 	uint64_t tree_job;
-	/* While the inodes of a large removal are being updated, the index of the log entry that has removed them;
-	 * otherwise 0. */
+	/* A large removal deletes names at once, and later log entries update the inodes. During such an update, this
+	 * is the log index of the removal; otherwise it is 0. */
 	uint64_t unlinked_at;
 	/* The next free inode number, as it was before the current log entry. */
 	uint64_t next_ino;

@@ -7,8 +7,8 @@
 
 #define STORE_PART_BYTES 65536u
 
-/* Store the `len` bytes at `p` in place of the string in the records of this kind, and update `copy`. `p` must
- * not point into `copy`. */
+/* Replace the string that is stored in the records of this `kind` by the `len` bytes at `p`. Also update `copy`, the
+ * string's copy in memory. `p` must not point into `copy`. */
 void store_parts_put(struct store *s, enum record_kind kind, struct buf *copy, const void *p,
                      size_t len);
 /* Append the current record of the walk `w` to `copy`. Returns false if that record is not the next part of the

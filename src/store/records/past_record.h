@@ -34,7 +34,8 @@ struct record_settings {
  * (older/jobs.c). The times are on the cluster's steady clock. */
 struct record_account {
 	uint64_t id; /* 0 marks this slot of the array, and all later ones, as unused */
-	/* Only in the account of a job: the time of its last change, and its packed counters of changes. */
+	/* Used only in the rate limit of a job: when the job last made a change, and how many changes it has made.
+	 * `changes` is a packed struct job_progress (older/jobs.c). */
 	uint64_t last_ns, changes;
 	uint64_t paid_ns; /* the time at which this leaky bucket will have drained */
 };
@@ -44,7 +45,7 @@ enum load_removal { LOAD_REMOVES_NAME = 1, LOAD_REMOVES_TREE = 2 };
 
 /* A *load* accounts for the old values that one job (a terminal or script) has added to the history (older/loads.c). */
 struct record_load {
-	uint64_t id; /* the log index of the job's first counted change; 0 if this slot is free */
+	uint64_t id; /* the log index at which the counting began; 0 if this slot is free */
 	uint64_t job, date_ns;
 	/* Three times on the cluster's steady clock: when the counting began, when the job last made a change, and when
 	 * it last added an old value to the history. */
@@ -55,8 +56,9 @@ struct record_load {
 	uint64_t bytes, sheddable_bytes;
 	/* The size of all old values that the job has ever added, including discarded ones. */
 	uint64_t total_bytes;
-	/* The highest size limit of the history of which this job has filled more than three quarters; 0 if it never
-	 * has. The job counts as large while the limit is no higher than this. */
+	/* Set when this job fills more than three quarters of the history: the history's size limit at that time, in
+	 * bytes. If that happens under several limits, this is the highest. It is 0 if that has never happened. The job
+	 * counts as large until the limit is raised above this value. */
 	uint64_t large_for;
 	uint64_t has_lost; /* 1 if some of the job's old file contents were discarded */
 	/* The position in the history's journal at which discarding the job's old contents continues. */
@@ -71,8 +73,8 @@ static inline uint64_t record_load_mark(const struct record_load *l, bool is_she
 	return l->id << 1 | is_sheddable;
 }
 
-/* Describes the last job (a terminal or script) that changed so much that the history had to discard old contents of
- * its files. */
+/* The last occasion on which the history discarded old file contents because one job (a terminal or script) had changed
+ * too much. The history's status reports it. */
 struct record_loss {
 	uint64_t date_ns, bytes;
 	/* When old contents were last discarded, on the cluster's steady clock, and the history's size limit at that
@@ -97,8 +99,8 @@ struct record_past {
 	uint64_t point_ns;
 	/* The last change, if it was made after the newest history point. Otherwise all 0. */
 	struct record_stamp pending;
-	/* Two flags (0 or 1) about the changes since the newest history point. has_precious says that one of them is
-	 * worth keeping, so that the next point is more than a periodic sample. has_removal says that a user's job has
+	/* Two flags (0 or 1) about the changes since the newest history point. has_precious: the result of some change
+	 * is worth keeping, so the next point is not marked as a mere periodic sample. has_removal: a user's job has
 	 * removed a name. */
 	uint64_t has_precious, has_removal;
 	union {
@@ -120,11 +122,11 @@ const char *record_get_past(struct engine_bytes v, struct record_past *m);
 struct record_point {
 	struct record_stamp stamp;
 	uint64_t kind; /* enum past_point_kind */
-	/* The next free inode number at that time. The point's tree contains no inode or content with a number from
-	 * this one on. */
+	/* The next free inode number when this point was made. All inode numbers and content numbers in the point's
+	 * tree are lower. */
 	uint64_t next_ino;
-	/* The highest zone number at that time. A directory with a higher number has got its own access rules after
-	 * this point. */
+	/* The highest zone number when this point was made. Each directory that gets its own access rules gets the next
+	 * zone number. So the zones with higher numbers did not exist yet at this point. */
 	uint64_t last_zone;
 	/* The size of the old values that the point keeps, with their journal records. */
 	uint64_t bytes;
@@ -170,9 +172,9 @@ struct record_image {
 	/* The date of the log entry `first_change`, and the id of the user command that it belongs to. Both are 0 if
 	 * the entry did not say which job it came from. */
 	uint64_t first_date_ns, first_command;
-	/* The job for which this old value counts, or 0 for none. It is an owner id (model/past.h), or before
-	 * FS_VERSION_0_4 a record_load_mark(). The lowest bit is set if the value has file contents that can be
-	 * discarded. */
+	/* The id of the job that is charged for the space of this old value, or 0 for none. The id comes from
+	 * past_owner_of(), or before FS_VERSION_0_4 from record_load_mark(). The lowest bit is a flag: the value has
+	 * file contents that can be discarded. */
 	uint64_t load;
 	struct engine_bytes value;
 };

@@ -11,7 +11,7 @@ struct store_queue {
 	enum record_kind kind;
 	uint64_t first;
 	uint64_t n;
-	/* A lower bound for the second number in the keys of all items. The search for the first item begins here. */
+	/* The search for the first item of the queue begins at this number. No item's key has a lower second number. */
 	uint64_t lowest;
 };
 

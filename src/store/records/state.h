@@ -44,8 +44,9 @@ struct store {
 	struct record_meta m;
 	struct raft_pos committed; /* last log entry whose changes are committed to the engine */
 	uint64_t version;          /* the cluster's protocol version */
-	/* Caches the number of the epoch, which each restore raises (machine/epoch.c). It is stored in the field
-	 * `content` of the root directory. 0 means that it was not read yet. */
+	/* The epoch: the number at which log indexes continued after the last restore from a backup (machine/epoch.c).
+	 * This is a cached copy of the field `content` of the root directory's inode. It is 0 until that field is
+	 * read. */
 	uint64_t root_content;
 	size_t snapshots; /* how many Raft snapshots of this store are open */
 	struct {
@@ -84,11 +85,11 @@ struct store {
 	uint64_t path_steps, path_bytes;
 
 	struct {
-		/* For each directory with a sorted index, the bit (inode number % 64) is set. A clear bit saves a
-		 * read. */
+		/* A filter that saves reads: the bit (inode number % 64) is set for each directory that has a sorted
+		 * index. If a directory's bit is clear, the directory has no such index. */
 		uint64_t filter;
 		bool has_work; /* the sorted index of some directory may be incomplete */
-	} sorted;              /* a summary of the sorted indexes of directories (names/sorted.h) */
+	} sorted;              /* caches which directories have a sorted index (names/sorted.h) */
 
 	struct buf rec;   /* scratch space for encoding a record */
 	struct buf out;   /* the data that the current operation returns */

@@ -15,7 +15,8 @@ struct store_steady {
 /* Set the cluster's steady clock to `steady_ns`, the time that the leader has written into the command. Call this first
  * for each command. */
 void store_steady_advance(struct store *s, uint64_t steady_ns);
-/* The time of the current command for measuring durations. s->now_ns is only for timestamps. */
+/* The time of the current command on the cluster's steady clock, or the command's date if that clock has not started
+ * yet. Use this to measure durations, and s->now_ns only for timestamps. */
 uint64_t store_timer_ns(const struct store *s);
 store_record_fn store_steady_load;
 

@@ -13,8 +13,8 @@
 #define STORE_SEEK_CHUNKS_MAX  8192u /* a search for a hole reads at most this many chunks */
 /* Before FEATURE_FREE, any command frees up to this many removed files that have waited long enough. */
 #define STORE_LINGER_FREED_MAX 64u
-/* Before FEATURE_FREE, a TRIM (cleanup) command frees up to this many removed files, besides those that any command
- * frees. */
+/* Before FEATURE_FREE, the cleanup command TRIM frees up to this many removed files, in addition to the
+ * STORE_LINGER_FREED_MAX files that every command may free. */
 #define STORE_LINGER_TRIMMED_MAX 1024u
 #define STORE_FREED_MAX          256u /* one command deletes at most this many file chunks */
 /* A TRIM command, which only cleans up, deletes at most this many file chunks, because clients wait meanwhile. */

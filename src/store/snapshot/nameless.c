@@ -139,8 +139,9 @@ void nameless_blank(struct nameless *nl, const struct record_key_parts *key,
 
 /* ---- finding the removed files ---- */
 
-/* Add a removed file that is still open, or waits to be freed, to nl->inodes. This function and the next two add an
- * inode once for each name that it has lost. select_inodes() counts these items to see whether any name is left. */
+/* Add a removed file to nl->inodes. The file is still open, or waits to be freed. An inode is added once for each name
+ * that it has lost, here and in the next two functions. From these counts, select_inodes() can tell whether the inode
+ * has a name left. */
 
 static void visit_lingering(struct nameless *nl, const struct record_key_parts *key,
                             struct engine_bytes value)

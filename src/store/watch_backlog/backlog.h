@@ -14,8 +14,8 @@ void store_backlog_add(struct store *s, const struct history_event *e);
 /* Let `reader`, a new read-only view of `s`, see the events from the log index `from` on, without copying them. They
  * are not evicted until store_backlog_free(reader), so the watch backlog may exceed its limit meanwhile. */
 void store_backlog_lend(struct store *s, struct store *reader, raft_index from);
-/* A summary of the keys that the evicted events have changed, which are those before store_history_start(). It may also
- * cover some later events. */
+/* Returns a summary of the keys that have changed before store_history_start(), where the watch backlog begins. The
+ * events of these changes are already evicted. The summary may also include some later changes. */
 const struct summary *store_backlog_summary(struct store *s);
 int store_backlog_load(struct store *s);
 /* Write the watch backlog to the engine. The engine must have no uncommitted changes. */

@@ -41,7 +41,8 @@ static void sort_and_merge_equal(struct summary *sum)
 	sum->n = last + 1;
 }
 
-/* Count the sorted entries from `first` on whose paths have the same byte at the offset `depth`. */
+/* Count the entries whose paths have the same byte at the offset `depth` as the path of `first`. The entries from
+ * `first` to `end` are sorted, so the matching ones come first. */
 static size_t branch_size(const struct summary_entry *first, const struct summary_entry *end,
                           uint8_t depth)
 {
