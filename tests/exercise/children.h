@@ -17,8 +17,9 @@ void child_run_program(const char *const *argv);
  * the file with this name has the expected contents. */
 void child_run_observed(void (*script)(int name), int name);
 
-/* Pause while the main process checks the script's file; that process has none of the script's descriptors and locks.
- * Call this in the script of child_run_observed(), or in one of its descendants. */
+/* Wait while the main process checks the test file. The main process shares no descriptors or locks with the caller, so
+ * it sees the file as any other program would. Call this in the `script` function of child_run_observed(), or in a
+ * descendant of that process. */
 void child_let_observe(void);
 
 #endif

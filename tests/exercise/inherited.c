@@ -1,5 +1,6 @@
-/* `script > file`: several processes share a descriptor that was opened with O_TRUNC. Others see
- * the old contents until the first write or the last close, whichever process ends first. */
+/* Tests `script > file`, in which several processes share one descriptor that was opened with O_TRUNC. Other programs
+ * must see the file's old contents until the script first writes, or closes the last copy of the descriptor. The order
+ * in which the script's processes end must not matter. */
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/pidfd.h>
@@ -9,7 +10,8 @@
 #include "report.h"
 #include "scenarios.h"
 
-/* Each of the next three functions forks, and returns only in the process that still has the descriptor. */
+/* Each of the next three functions forks while the test file is open. One of the two processes closes the file or
+ * exits. The function returns only in the other process, which still has the file open. */
 
 static void let_a_child_end(void)
 {

@@ -92,7 +92,8 @@ int open_name(int mount, int name, int flags);
 int open_nameless(int mount, uint32_t n);
 /* Write random bytes to `fd`, and update the model. Set `truncates` for the first write after open(2) with O_TRUNC. */
 void write_some(int fd, struct file *f, bool truncates);
-/* Open the name, make one change that leaves the file not empty, and close it. */
+/* Change the file `name` through `mount`: open it, write to it or resize it at random, and close it. The file is never
+ * empty afterwards. */
 void change_somehow(int mount, int name);
 
 #endif

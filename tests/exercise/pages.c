@@ -1,8 +1,9 @@
-/* sendfile(2), splice(2) and mappings read a file through the kernel's page cache. They must see a change that is made
- * through the other mount at once, however long the descriptor has been open.
+/* Tests sendfile(2), splice(2) and mmap(2), which read a file through the kernel's page cache. When one mount changes
+ * the file, these reads on the other mount must see the change at once. That holds however long the file has been open.
  *
- * They may see the change a moment late if the file has no name, or if it was empty when it was opened. After the file
- * has grown, a program must call fstat(2) before it reads the new part through a mapping, or begins a read there. */
+ * There are two exceptions. The change may show a moment late if the file has no name, or was empty when it was opened.
+ * And after the file has grown, a program must call fstat(2) before it accesses the new part of a mapping, or starts a
+ * read in the new part. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -131,7 +132,8 @@ void do_read_pages(void)
 	struct reader r = {.way = PAGES_SENDFILE + below(3)};
 	struct file *f = any_open(&r.mount);
 
-	/* Mostly skip files without a name, because the test may have to wait a second for their pages. */
+	/* Mostly skip files without a name. Their cached pages may stay stale for a second, and the test would have to
+	 * wait for that. */
 	if (f == NULL || (f->links == 0 && below(8) != 0))
 		return;
 	r.file = f;

@@ -44,9 +44,9 @@ void do_refused_write(void)
 	if (name < 0)
 		return;
 	f = names[name];
-	/* With `is_full`, the quota is lowered until it is used up, and the change begins at offset 0, as with `echo x
-	 * > file`. Otherwise the change begins at an offset beyond the quota, which needs no raftctl and so is
-	 * faster. */
+	/* There are two ways to exceed the quota. With `is_full`, raftctl lowers the quota to one byte, and the change
+	 * begins at offset 0, like `echo x > file`. Otherwise the change begins at an offset beyond the usual quota.
+	 * That is faster, because it needs no raftctl. */
 	if (is_full)
 		n += f->size;
 	source = open_nameless(m, n);

@@ -7,7 +7,8 @@
 #include "report.h"
 #include "scenarios.h"
 
-/* Larger than the total size up to which the nodes keep removed files that nobody has open. */
+/* The nodes keep removed files for a while, in case a mount has them open, but only up to a total size. Removing a file
+ * of LARGE_BYTES exceeds that size. */
 #define LARGE_BYTES ((off_t)512 << 20)
 
 static void replace_name(int mount, int name)
@@ -51,8 +52,10 @@ void do_replace_in_use(void)
 
 	if (f == NULL || f->links == 0)
 		return;
+	/* Close the file on the mount that will remove it. Otherwise that mount's own descriptor would keep the file
+	 * alive. */
 	if (other_mount(m) != m)
-		close_fd(f, other_mount(m)); /* an open descriptor there would keep the file */
+		close_fd(f, other_mount(m));
 	for (int name = 0; name < NAMES; name++)
 		if (names[name] == f)
 			replace_name(other_mount(m), name);

@@ -143,7 +143,8 @@ static const struct condition {
         {"they elect none", has_no_leader},
         {"the port is open there", has_found_nothing},
         {"that firewall allows them", has_found_nothing},
-        /* Under these conditions, doctor only guesses that a restart may help. No simulated fault needs that. */
+        /* With the next three conditions, doctor advises a restart as a mere guess. No simulated fault needs such a
+         * restart, so they count as false. */
         {"that names no cause", NULL},
         {"no log and no other host names a cause", NULL},
         {"the node is still stuck", NULL},
@@ -253,8 +254,8 @@ static bool add_second_server(struct visit *w, struct sim_node *v, const char *l
 	struct sim_node *spare = find_spare_machine(v->sim, false);
 
 	(void)line;
-	/* No machine is free. A server that `raftctl recover` has dropped becomes free only when it leaves the cluster,
-	 * so run doctor on all hosts to get that advice. */
+	/* No machine can join as a server. One that `raftctl recover` has dropped from the members could, but must
+	 * leave the cluster first. Doctor advises that only on the machine itself, so run doctor on all hosts. */
 	if (spare == NULL)
 		w->referrals = (1u << v->sim->plan.nodes) - 1;
 	if (!has_two_voters(v->sim) && spare != NULL && admin_join(spare))

@@ -22,8 +22,8 @@ static bool hears(const struct sim_node *v, const struct sim_node *sender)
 	return v->up && sender->up && !v->sim->blocked[sender->at][v->at];
 }
 
-/* Whether other nodes can get messages from `v`. They cannot if `v` has lost its data, because they then refuse it, or
- * if its term is not on disk yet, because it then sends nothing. */
+/* Whether messages of `v` can reach other nodes. The other nodes refuse a node that has lost its data. And a node sends
+ * nothing until its current term is on disk. */
 static bool is_audible(const struct sim_node *v)
 {
 	return v->up && !v->lost && raft_get_status(v->raft).is_term_durable;
@@ -93,7 +93,8 @@ static void ask_on_host(struct sim_node *on, struct claims *c)
 	if (on->up && on->sim->plan.nodes > 2 &&
 	    refusal_of_restart(answers, on->id, &(struct rfs_err){0}) == 0)
 		c->may_restart |= 1u << on->at;
-	/* The metrics judge the cluster's health from the status of the local node alone, so test that verdict too. */
+	/* A node's metrics also say whether the cluster is healthy, but they use only that node's own status. So test
+	 * the verdict from that single status too. */
 	take_verdict(on, admin_ask(on, 1u << on->at), c);
 	check_recovery_refuses(on);
 }

@@ -83,8 +83,8 @@ bool admin_remove(struct sim_node *on, struct sim_node *v)
 	sim_trace(v->sim, "host %u: removes node %u", on->at + 1, v->at + 1);
 	if (is_refused(on, refusal_of_removal, v->id))
 		return false;
-	/* If the machine is lost, count it as expelled already, because a removal that times out may still be
-	 * committed. */
+	/* The removal below may time out and still be committed later. So if the node's machine is lost for good, mark
+	 * it as removed from the cluster in advance. */
 	admin_host_of(v)->is_expelled |= admin_host_of(v)->state == MACHINE_LOST;
 	if (!change_members(v, false))
 		return false;

@@ -124,7 +124,8 @@ struct sim_link {
 	/* The restart counters (sim_node.life) of both nodes when they connected. A restart of either node closes the
 	 * connection. */
 	uint64_t from_life, to_life;
-	bool is_wanted; /* a message could not be sent since the last attempt to connect */
+	/* The sender had a message for the other node but no connection, so it should connect. */
+	bool is_wanted;
 };
 
 /* The connection of a client on a host to a node. */
@@ -144,7 +145,8 @@ struct sim_absence {
 	const struct sim_identity *identity;
 	/* Bit i: sim.nodes[i] was stopped so that the majority needs the returning node. */
 	unsigned stopped;
-	/* A leader must be elected by then; 0: the absent host has not returned yet. */
+	/* The time by which the cluster must have a leader after the absent node has returned; 0: that node has not
+	 * returned yet. */
 	uint64_t deadline_us;
 	bool is_over;
 };
@@ -197,7 +199,8 @@ void certs_take(struct sim *s, const struct sim_event *e);
 /* Switch the node of `h` off until the simulator stops injecting faults. Returns false if the simulation lacks the
  * setting `absence`, if another node was already chosen, or if the host is running a raftctl command. */
 bool absence_begin(struct cert_host *h);
-/* Bring the absent node back when it is time, and check that a leader is elected. Call this regularly. */
+/* Call this regularly. After the last fault, it restarts the node that absence_begin() has switched off, and checks
+ * that the cluster elects a leader in time. */
 void absence_work(struct sim *s);
 
 /* certs_errands.c */
@@ -212,7 +215,7 @@ void errand_note_caught_up(struct cert_host *h);
 void errand_take_answer(struct cert_host *h, const struct wire_message *m);
 
 /* certs_links.c */
-/* Let each node connect to the nodes that it needs, as far as both trust each other. */
+/* Open the missing connections between nodes. Two nodes connect only if each accepts the other's certificate. */
 void links_dial(struct sim *s);
 bool links_is_open(const struct sim *s, unsigned from, unsigned to);
 /* Whether `h` trusts `other`, because its roster of accepted certificates lists that host. */
@@ -266,8 +269,8 @@ const char *watch_member_work(const struct cert_host *h);
 void watch_absences(struct sim *s);
 void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res);
-/* These two fail the simulation if the host may not switch to the roster `r`, or if `signer` may not sign a certificate
- * for the host. */
+/* watch_roster_used() checks that the roster `r`, to which host `h` switches, is committed and newer than the host's
+ * own. watch_signing() checks that `signer` may sign a certificate for `h`. */
 void watch_roster_used(const struct cert_host *h, const struct roster *r);
 void watch_signing(const struct cert_host *signer, const struct roster_host *h);
 void watch_roster_received(const struct cert_host *h, const struct wire_roster *m);

@@ -91,8 +91,9 @@ static void end_absence(struct sim *s)
 	}
 }
 
-/* Start the absent node again. Skip the test of the election if the certificate chain no longer reaches back to the
- * authority that the node knows, because such a node must leave and join again. */
+/* Restart the node that was switched off, and begin to test that a leader is elected. Skip that test if the node cannot
+ * verify the present certificate authority, because the certificate chain no longer reaches back to the authority that
+ * it knows. Such a node must leave and join again. */
 static void let_return(struct sim *s)
 {
 	struct sim_certs *all = s->certs;

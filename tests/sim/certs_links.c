@@ -242,8 +242,8 @@ static void deliver_enrollment(struct sim_node *v, const struct sim_parcel *p,
 	buf_free(&answer);
 }
 
-/* Returns whether the connection `c` is still open and belongs to `identity`. Otherwise the replica is notified that it
- * has lost this client. */
+/* Returns whether the client connection `c` is still open, and was made with the key `identity`. If the node has cut
+ * the connection or the key differs, also notify the replica that this client is gone. */
 static bool keep_visit(const struct sim_node *v, struct sim_visit *c,
                        const struct sim_identity *identity)
 {

@@ -10,8 +10,8 @@
 #define TICK_US 20000u
 /* How long a clone needs to probe its original's address, as in src/node/clone.c. */
 #define PROBE_US 3000000u
-/* For this long after the last message from the original node, no other node may accept its clone. The real limit in
- * src/replica/agreement/runs.c is longer; the difference allows for clock drift. */
+/* A node that has heard from the original node must refuse its clone for at least this long. The nodes really wait
+ * longer (src/replica/agreement/runs.c), which leaves a margin for clock drift. */
 #define ANSWER_US 1000000u
 
 /* What one node knows about the process of another node or of the clone. sim_clones.known[i][j] is what sim.nodes[i]

@@ -24,11 +24,11 @@ struct dcache {
 	struct sim_host *host;
 	uint64_t tick_ms;
 	uint64_t attr_version;
-	/* The value of `attr_version` when an inode was last evicted. A newly cached inode ignores the attributes in
-	 * the replies to requests that are older than this. */
+	/* The value of the counter `attr_version` at the latest eviction of an inode. A reply to an older request may
+	 * be stale, so its attributes are not used for an inode that is new in the cache. */
 	uint64_t evicted_version;
-	/* If the mount writes its next reply after this time, the reply's timeouts are set to 0. 0: there is no
-	 * deadline. */
+	/* The deadline for the mount's next reply; 0: none. A reply that is written later allows no caching: its
+	 * timeouts are set to 0. */
 	uint64_t reply_deadline_ms;
 	struct dentry names[DCACHE_NAMES], top;
 };

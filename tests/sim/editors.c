@@ -10,8 +10,8 @@
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define TIMEOUT_MS     3000u
 #define US_PER_S       1000000ull
-/* How much time pause_all() skips in simulations that flood the history. This is short enough that the leader still
- * treats a flooded file as constantly changing. */
+/* In simulations that flood the history with changes, pause_all() moves the clocks forward by only this much. After a
+ * longer pause, the leader would no longer treat the flooded files as constantly changing. */
 #define HOG_PAUSE_S 25u
 #define DAY_S       86400ull
 

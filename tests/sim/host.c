@@ -224,8 +224,8 @@ void host_kill(struct sim_host *h)
 void hosts_kill_all(struct sim *s)
 {
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
-		/* A program that is killed while it closes its client starts again at once, so kill it until it stays
-		 * down. */
+		/* A simulated program that is killed during client_close() restarts at once. So repeat the kill until
+		 * the host has no client. */
 		while (h->client != NULL)
 			host_kill(h);
 }

@@ -24,9 +24,11 @@ struct sim_host {
 	uint64_t id;           /* the id of the host's certificate, as in struct fs_caller */
 	enum fs_right right;   /* what the role of the host's certificate allows */
 	struct client *client; /* NULL while the host's program is not running */
-	/* Counts how often the program has ended, so that its old timers can be ignored. */
+	/* The restart counter of the host's client program. A timer that was set before the latest restart is
+	 * ignored. */
 	uint64_t life;
-	/* If not NULL, called after each event of the running program, for checks. */
+	/* An optional hook for checks. While the host's client exists, it is called after each timer or other event
+	 * that host_after() has scheduled. */
 	void (*after_event)(void *ctx);
 	void *ctx;
 	/* The simulated terminals or scripts (jobs.h) that send changes through this client. */
@@ -52,14 +54,14 @@ struct sim_host *host_new(struct sim *s, const char *kind, unsigned number, uint
 void hosts_kill_all(struct sim *s); /* end the programs that still run */
 void hosts_free(struct sim *s);
 
-/* Start the program's client. This function fills in the cluster's name and nodes in `opts`. To end the program, call
- * client_close(); the program has ended when that calls its callback. */
+/* Start the simulated program on `h`, by opening its client. This function fills in the nodes in `opts`, and usually
+ * the cluster's name. To end the program, call client_close(), and wait for its callback. */
 void host_boot(struct sim_host *h, struct client_opts *opts);
-/* End the program at once, like kill -9 or a power failure. No callback is called any more. Must not
- * be called from a callback of the client. */
+/* End the simulated program on `h` at once, like kill -9 or a power failure. Its pending callbacks are never called. Do
+ * not call this from a callback of the client. */
 void host_kill(struct sim_host *h);
-/* Replace the program's client by a new one without a session, as when a mount is handed over to a new process. The
- * program's timers continue. */
+/* Simulate the handover of a mount to a new process: replace the client of `h` by a new one without a session. Unlike
+ * host_kill(), this keeps the timers of host_after(). */
 void host_replace_client(struct sim_host *h);
 /* If this simulation hands mounts over to new processes, schedule `run` for a random time. Otherwise do nothing. */
 void host_plan_handover(struct sim_host *h, void (*run)(void *ctx), void *ctx);

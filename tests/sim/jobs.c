@@ -15,8 +15,9 @@ void jobs_label(struct sim_host *h, struct client_req *r)
 	if (s->plan.jobs == 0 || rng_permille(rng, 30))
 		return;
 	i = rng_permille(rng, 500) ? 0 : rng_below(rng, s->plan.jobs);
-	/* Start a new job now and then. Job 0 never ends, because the history omits versions only in long jobs, and
-	 * that must be tested. The other jobs are short, unless the setting `burst` is on. */
+	/* Now and then, replace a job (terminal or script) by a new one. The job in slot 0 is never replaced, so that
+	 * the simulation has a long job: only there does the history omit versions. The other jobs are short, unless
+	 * the setting `burst` is on. */
 	if (h->jobs[i].job == 0 || (i > 0 && rng_permille(rng, s->plan.burst > 0 ? 2 : 100)))
 		h->jobs[i] = (struct sim_command){.job = rng_next(rng) | 1};
 	if (h->jobs[i].number == 0 || rng_permille(rng, i > 0 ? 300 : 50))

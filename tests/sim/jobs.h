@@ -6,8 +6,8 @@
 
 #include "host.h"
 
-/* jobs_label() sets the uid of a change to this value plus the number of its user command. watch_jobs.c compares the
- * two, and so notices a log entry that has lost that label. */
+/* A check that log entries keep the label of their change. jobs_label() stores the number of the user command twice: in
+ * the label, and in the uid as SIM_JOB_UID plus that number. watch_jobs.c compares the two. */
 #define SIM_JOB_UID 1000000u
 
 /* Label a request that was just submitted with a job (a simulated terminal or script) and a command. This function does

@@ -12,7 +12,8 @@
 #include "../../fuse/core/saved_core.h"
 
 #define MESSAGE_BYTES_MAX 512u
-/* libfuse requires a descriptor of /dev/fuse. With custom I/O it only closes that, so an invalid one will do. */
+/* A fake descriptor of /dev/fuse, because libfuse requires one. The simulator does all I/O through callbacks, so
+ * libfuse only passes this number to close(2). */
 #define NO_DESCRIPTOR INT_MAX
 
 static struct kernel *kernel_of(const struct mount *m)
@@ -266,8 +267,9 @@ static bool cannot_prune(struct mount *m, const struct buf *inos)
 	return false;
 }
 
-/* Whether a thread has run since the mount replied to it. In Linux, /proc shows this only with a delay if the thread
- * keeps computing. To imitate that, threads with an odd id wrongly answer "no" once. */
+/* Answers the mount's question whether thread `tid` has run since it got its reply. On Linux, the mount reads that from
+ * /proc, which lags for a thread that keeps computing. To imitate the lag, a thread with an odd id first gets one wrong
+ * "no". */
 static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
 {
 	if (kernel_find(kernel_of(m), tid)->has_reply)

@@ -118,7 +118,9 @@ void kernel_signal(struct process *p, uint64_t after_us);
 struct kernel_request {
 	uint32_t opcode;
 	uint64_t ino;
-	const void *head, *tail; /* the opcode's struct, and the names or data after it */
+	/* The body of the FUSE request. `head` is its fixed part, such as struct fuse_write_in, and `tail` has the
+	 * names or data that follow. */
+	const void *head, *tail;
 	size_t head_len, tail_len;
 };
 void kernel_send(struct process *p, const struct kernel_request *r, process_on_reply on_reply);

@@ -192,8 +192,7 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 	if (waits && rng_permille(&s->rng, 400))
 		host_after(c->program->host, rng_below(&s->rng, 5 * s->plan.client_think_us),
 		           stop_waiting, c);
-	/* If the Raft logs fork, a lock that was already released can be held again, and would never be released. So
-	 * limit the wait. */
+	/* A fork of the Raft logs can lose an unlock. The lock would then stay held for ever, so limit the wait. */
 	else if (waits && s->plan.fork > 0)
 		host_after(c->program->host, FORKED_LOCK_WAIT_US, stop_waiting, c);
 	return (struct fs_op){.kind = unlock ? FS_OP_UNLOCK : FS_OP_LOCK,
@@ -202,7 +201,8 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 	                      .lock_owner = c->at};
 }
 
-/* Make a request that creates the directory of the test files or, if that exists, the file for c->key. */
+/* Make the next request for creating the test file number c->key. The request creates the test files' directory if that
+ * is missing, and otherwise the file. */
 static struct fs_op create_key(const struct sim *s, const struct sim_worker *c)
 {
 	const char *name = sim_key_paths[c->key] + sizeof(SIM_KEY_DIR);
@@ -295,10 +295,11 @@ static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)
 	c->may_hold = !is_refusal(c, r->err);
 }
 
-/* Record when the session was last known to be renewed. on_session_lost() checks that the session does not end too soon
- * after that. An answered change has renewed the session, because a leader has received it. Ignore an answer that comes
- * after the session timeout: the leader may already have proposed to end the session, in an entry that is merely
- * delayed. */
+/* Record that the answered change of worker `c` has renewed the client's session, as every change does that reaches a
+ * leader. on_session_lost() checks that the session does not end too soon after its last renewal.
+ *
+ * An answer that comes after the session timeout does not count. The leader may already have proposed an entry that
+ * ends the session, and that entry may only be delayed. */
 static void note_heard(struct sim *s, const struct sim_worker *c)
 {
 	struct sim_program *p = c->program;

@@ -19,11 +19,14 @@ struct sim_worker {
 	struct client_req *req; /* the request to which the worker has no answer yet, or NULL */
 	struct fs_op op;
 	uint64_t asked_us, asked_session;
-	raft_index least_index; /* the log index that the answer to a read must have reached */
+	/* A read must be answered from a state at or after this log index. */
+	raft_index least_index;
 	unsigned key;
 	uint8_t bytes[SIM_NUMBERS * 8];
-	bool recorded;  /* the request is in the record that is checked for linearizability */
-	size_t history; /* the position of the request in that record */
+	/* The linearizability check (history.c) covers this request. */
+	bool recorded;
+	/* The request's position in the list of requests for that check. */
+	size_t history;
 
 	struct { /* version and hash of the key's data when the worker last read or wrote it */
 		uint64_t version; /* 0: the worker knows no version */
@@ -40,10 +43,11 @@ struct sim_program {
 	bool reads_local; /* client_opts.read_local */
 	bool is_closing;
 	raft_index index_seen; /* the highest log index that an answer has shown */
-	/* When the program sent the latest change that a leader has answered, and the session of that
-	 * change. */
+	/* The last known renewal of the client's session. heard_us is when the client sent its latest change that a
+	 * leader has answered. heard_session is the session of that change. */
 	uint64_t heard_us, heard_session;
-	/* The program's watch has reported the changes of all log entries before this index; 0: none yet. */
+	/* The client watches the test files. It has received the events of all log entries before this index; 0: no
+	 * events yet. */
 	raft_index watched;
 	unsigned n_working;
 	struct sim_worker workers[SIM_WORKERS_MAX];
@@ -54,8 +58,8 @@ void programs_start(struct sim *s);
 bool programs_done(const struct sim *s);
 
 /* history.c */
-/* Record a worker's request for the linearizability check of its file. A write stores the number `value`, followed by
- * `more` numbers that linear_number() derives from it. */
+/* Record a worker's request, so that its file can be checked for linearizability. For a write, `value` and `more`
+ * describe the data: the number `value`, followed by `more` further numbers from linear_number(). */
 void history_asked(struct sim *s, struct sim_worker *c, enum linear_kind kind, uint64_t value,
                    uint64_t more);
 void history_answered(struct sim *s, struct sim_worker *c, const struct fs_result *r);
@@ -66,8 +70,8 @@ void history_refused(struct sim *s, struct sim_worker *c, int err);
  * clients have got. */
 void history_executed(struct sim *s, raft_index index, const struct fs_op *op,
                       const struct fs_result *r);
-/* Used instead of history_executed() after the nodes' logs may have forked. It only records the inodes of
- * new keys, and checks nothing. `cmd` may be NULL. */
+/* Record the inode of a test file that `cmd` has created, without checking anything. Call this instead of
+ * history_executed() once the nodes' logs may have forked. `cmd` may be NULL. */
 void history_note_created(struct sim *s, const struct store_cmd *cmd, const struct fs_result *r);
 /* The callback of a program's watch. It checks that the watch reports each change of the keys once, or
  * reports that events were lost. */

@@ -13,10 +13,12 @@
 
 /* ---- access levels for reading old versions (docs/internals/rights.md, "The past") ---- */
 
-/* Returns the access level of `user` for the version that a file had in the earlier state `then`. This is usually the
- * file's present level. A removed file is also readable if one of its paths in `then` would be readable now. That does
- * not apply if the file was moved to a directory with other access rules before its removal. A move does not count if
- * the same directory's rules applied to the file in `then` and at its removal. */
+/* Returns the access level of `user` for an old version of the file `ino`: its version in the earlier state `then`.
+ * This is usually the user's present level for the file.
+ *
+ * A removed file is also readable if the user could now read one of the paths that the file had in `then`. The
+ * exception is a file that moved under the rules of another directory between `then` and its removal. It has not moved
+ * in this sense if the same directory's rules applied to it at both times. */
 static enum access_level level_by_old_names(const struct rights_history *h,
                                             const struct model_state *m, unsigned user,
                                             uint64_t ino, const struct model_state *then)
@@ -213,8 +215,9 @@ static void find_names(struct rights_history *h, struct model_state *m)
 	}
 }
 
-/* Notice if a directory with access rules at or below it is gone from its path, and remove those rules from the model.
- * Fail the simulation unless an administrator's RMDIR or DELETE was the cause. */
+/* A directory is *pinned* if it or a directory below it has access rules. Only an administrator's RMDIR or DELETE may
+ * take it from its path. If the pinned directory `ino` has left its path in that way, remove its rules from the model.
+ * If it has left in any other way, fail the simulation. */
 static void follow_pinned(const struct rights_history *h, struct model_state *m,
                           const struct store_cmd *cmd, uint64_t ino)
 {

@@ -257,8 +257,9 @@ enum access_level model_file_level(const struct model_state *m, unsigned user, u
 	return f.kind != MODEL_UNKNOWN ? place_level(&m->rules, user, f.place) : ACCESS_NONE;
 }
 
-/* Returns where a name from the earlier state `then` would be in the tree now, given that its directory may have moved.
- * If that directory was removed, go up through its old parents to the nearest one that still exists. */
+/* `name` is a directory entry of the earlier state `then`. Returns the place in the present tree at which that entry
+ * would be now. The place follows the entry's directory if that has moved. If the directory was removed, the place
+ * follows the nearest of its old ancestors that still exists. */
 static struct model_place place_of_old_name(const struct model_state *m,
                                             const struct model_state *then,
                                             const struct model_name *name)
@@ -394,9 +395,9 @@ static void need_etcd(struct trial *t, struct reader steps)
 	}
 }
 
-/* A comparison of two points of the history fails with EACCES if the access rules hide a change of a path that the user
- * may read. That is possible only if the rules have changed since the older point, so accept any result in that
- * case. */
+/* Judge a request that lists the changes between two points of the history. If the access rules have changed since the
+ * older point, they may hide a change of a path that the user may read. The request then fails with EACCES. So accept
+ * any result after a change of the rules. */
 static void need_comparison(struct trial *t, const struct fs_op *op)
 {
 	if ((op->flags & FS_F_EACH) == 0 && t->m->rules.changed_at > op->past.from)
@@ -449,7 +450,8 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_RESOLVE: need_path(t, op->path, ACCESS_STAT); break;
 	case FS_OP_PAST_CHANGES: need_comparison(t, op); break;
 	case FS_OP_RESTORE:
-	/* These two also read old versions of files, so any result is accepted. */
+	/* RESTORE and PAST_COMPARE read old versions of files. The model cannot judge those, so it accepts any
+	 * result. */
 	case FS_OP_PAST_COMPARE: return MODEL_EITHER;
 	case FS_OP_GET: need_path(t, op->path, ACCESS_READ); break;
 	case FS_OP_DELETE: need_path(t, op->path, ACCESS_WRITE); break;

@@ -25,8 +25,8 @@ struct model_rules {
 		uint8_t level; /* the access level that the rule gives, an enum access_level */
 	} at[MODEL_DIRS][MODEL_SUBJECTS];
 	bool is_member[MODEL_USERS][MODEL_GROUPS];
-	/* A directory was removed whose rules were stricter than its parent's. Its files are still in the history, so
-	 * the cluster still counts as restricted. */
+	/* The history contains a removed directory whose access rules were stricter than its parent's. Its old files
+	 * must stay protected, so the cluster counts as having access rules even if none is left. */
 	bool has_closed_past;
 	uint64_t changed_at; /* index of the last entry that has changed the fields above */
 };

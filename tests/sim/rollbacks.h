@@ -31,14 +31,14 @@ struct rollback_node {
 	/* Only in simulations with the setting `rollback`: */
 	bool has_gone_back;
 	bool is_unreached; /* the leader has not reached the node since its rollback */
-	/* The last challenge (wire_comparison.challenge) that the node has sent to the leader to compare their states;
-	 * 0: none. */
+	/* The number (wire_comparison.challenge) that this node has last sent to the leader; 0: none. When the leader
+	 * echoes that number, it has reached the node. */
 	uint64_t challenge;
 	/* The last committed entry that the node had acknowledged before it was rolled back. It becomes NULL once the
 	 * node has that entry again. */
 	const struct watch_entry *forgotten;
-	/* bit i: since this node's rollback, sim.nodes[i] has sent it a message that compares their states
-	 * (wire_comparison). */
+	/* Bit i: this node has heard from sim.nodes[i] since it was rolled back. Only a wire_comparison counts, the
+	 * message with which nodes compare their states. */
 	unsigned heard;
 
 	/* Only in simulations with the setting `fork` or `forge`: */
@@ -84,8 +84,8 @@ struct sim_rollbacks {
 void rollbacks_start(struct sim *s); /* call this before the nodes start */
 void rollbacks_free(struct sim *s);
 void rollbacks_work(struct sim *s); /* handles the event SIM_ROLLBACKS */
-/* Whether other faults must wait. They wait until the leader has reached the rolled-back followers, and
- * these have written to disk what they have learned from it. */
+/* Whether the simulator must delay its other faults. It must at the start of a simulation, and after a rollback of
+ * followers. The second delay ends when those followers have heard from the leader, and have saved the news on disk. */
 bool rollbacks_pauses_faults(const struct sim *s);
 bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to);
 /* Whether the message `m` to `v` is lost because a rollback has closed its connection. */
@@ -101,8 +101,8 @@ void recoveries_watch_received(const struct sim_node *v, const struct wire_compa
 void recoveries_watch_turn(struct sim_node *v);
 /* Check that all nodes have adopted the recovered node's state. After a recovery, this replaces watch_forks_judge(). */
 void recoveries_judge(struct sim *s);
-/* Change the data of `v` as `raftctl recover` does, so that it continues with the members `conf`. Call this from a
- * node_change_fn. Returns false if raftctl would refuse. */
+/* Rewrite the store and the log of `v` as `raftctl recover` does. `conf` lists the members of the recovered cluster.
+ * Call this from a node_change_fn. Returns false if raftctl would refuse. */
 bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal *wal,
                             const struct wal_recovered *log, const struct raft_conf *conf);
 

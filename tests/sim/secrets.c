@@ -59,9 +59,12 @@ static bool is_named(struct sim *s, uint64_t content)
 	return false;
 }
 
-/* A version of the secret that was replaced between two points can leave chunks in the history to which no old inode
- * refers. Find such chunks, and add their content numbers (the keys of the chunks) to `numbers`. Add only what `raftctl
- * destroy` would erase: chunks under the secret's inode number, and chunks of files without a name. */
+/* Find chunks of the secret that trace_contents() misses, and add their content numbers (their database keys) to
+ * `numbers`. If a version of the secret was replaced between two history points, the history can have its chunks but
+ * not its inode.
+ *
+ * Add only the chunks that `raftctl destroy` would erase: those stored under the secret's inode number, and those of
+ * files without a name. */
 static void add_nameless_contents(struct sim *s)
 {
 	struct sim_secret *k = &s->editors->secret;
@@ -76,8 +79,8 @@ static void add_nameless_contents(struct sim *s)
 	store_walk_close(&w);
 }
 
-/* The chunks of a file are stored under a content number, which can change. Add to `numbers` all that the secret file
- * has had in the history. */
+/* The database stores the chunks of a file under a *content number*, and a file can get a new one. Collect in `numbers`
+ * every content number that the history has for the secret file. */
 static void trace_contents(struct sim *s)
 {
 	struct sim_secret *k = &s->editors->secret;
@@ -190,8 +193,9 @@ void secret_appended(struct sim_node *v, const struct raft_entry *e,
 		all->secret.last_appended[v->at] = known;
 }
 
-/* Whether the Raft log of `v` has a delayed write of the secret after the SCRUB entry, which erases deleted data from
- * the disk. That write may not be committed yet, and SCRUB erases only the entries before itself. */
+/* Whether a delayed write of the secret has reached the Raft log of `v` after the SCRUB entry. SCRUB erases deleted
+ * data from the disk, but only that of earlier entries. So the secret is allowed to be on this disk, even if the write
+ * is not committed yet. */
 static bool has_secret_after_scrub_entry(const struct sim_node *v, const struct sim_secret *k)
 {
 	return watch_contains(k->last_appended[v->at], v->sim->watch->committed[k->scrub_at]);

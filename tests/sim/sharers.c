@@ -39,9 +39,9 @@ static bool only_reads(const struct sharer *x)
 	return x->host->right == FS_RIGHT_READ;
 }
 
-/* Record that a writer has finished a round of two writes, or that the reader has seen only the first of them. Fail the
- * simulation if both happen. Seeing half of an unfinished round is fine: a writer that fails may leave half of its
- * work, as on a local disk. */
+/* Record a fact about one round, in which a writer makes two writes under its lock. The facts are "the writer has
+ * finished both writes" and "the reader has seen only the first write". Fail the simulation if both are true. The
+ * second alone is fine: a writer that fails may leave half of its work, as on a local disk. */
 static void add_fact(struct sim *s, uint64_t round, enum round_fact fact)
 {
 	rfs_check(round < ROUNDS_MAX);

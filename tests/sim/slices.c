@@ -174,9 +174,10 @@ static bool is_checked(const struct sim *s)
 	return s->slices != NULL && s->slices->term != 0 && !s->calm;
 }
 
-/* Check that no mount loses its cache lease during a slow entry. Skip mounts that have granted a lock from their cache.
- * When the leader revokes such a lock, the mount must first register it in the log, and may not renew its lease until
- * that is answered. */
+/* Check that no mount loses its cache lease while the nodes apply a slow log entry.
+ *
+ * Mounts that have granted a lock from their cache are exempt. When the leader revokes such a lock, the mount must
+ * record the lock in the log before it renews its lease. That request has to wait for the slow entry. */
 static void check_cache_leases(struct sim *s, bool is_mid_entry)
 {
 	for (unsigned i = 0; i < s->plan.mounts; i++) {

@@ -34,7 +34,8 @@ struct client_conn {
 	struct replica_client *client;
 	struct stream streams[HOST_DIRECTIONS];
 	bool closed; /* the client has closed the connection */
-	/* A saved reply that grants caching; repeat_grant() delivers it a second time. */
+	/* A copy of a reply that has allowed the client to cache data. repeat_grant() delivers it again later, to test
+	 * duplicated messages. */
 	struct buf grant;
 	struct client_conn *next;
 };

@@ -217,8 +217,9 @@ static unsigned guess_subject(struct sim *s, enum fs_access_how how)
 	return subject == USER_ADMIN || subject == USER_API ? MODEL_USERS : subject;
 }
 
-/* Make a random change of the access rules. While everyone may write in the root, the change often restricts that. A
- * reset mostly targets a directory that has rules, so that it has an effect. */
+/* Make an operation that changes the access rules at random. Two biases make it more useful. If everyone may still
+ * write in the root, the operation often revokes that right. And FS_ACCESS_RESET mostly targets a directory that has
+ * rules to reset. */
 static struct fs_op make_access_set(struct sim *s)
 {
 	static const enum fs_access_how hows[] = {

@@ -283,8 +283,8 @@ static void forge_new_sessions(struct sim *s, struct sim_user *u)
 	}
 }
 
-/* Pretend to be the victim, and report that its cache has dropped everything. If the leader believed this, it would
- * stop revoking the victim's cached data. */
+/* Forge a message in the name of another user's `session`, saying that its client has emptied its cache. If the leader
+ * believed this, it would stop revoking the data that the client still has cached. */
 static void forge_report(struct sim *s, struct sim_user *u, uint64_t session)
 {
 	const struct wire_lease report = {session, store_applied(s->newest).term,

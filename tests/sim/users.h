@@ -14,8 +14,8 @@
 #include "host.h"
 #include "rights_history.h"
 
-/* The numbers of the special simulated users. All users with lower numbers have the role "client". The access rules
- * apply only to those and to USER_READER, which the code calls *limited* users. */
+/* The numbers of the special simulated users. All lower numbers are ordinary users with the role "client". The code
+ * calls a user *limited* if the access rules apply to it. That is true of the ordinary users and of USER_READER. */
 enum {
 	USER_READER = MODEL_USERS - 3,
 	USER_ADMIN,
@@ -59,8 +59,8 @@ struct sim_users {
 	/* watch_rights.c */
 	struct sent_request *by_id, *by_seq;
 	raft_index acknowledged; /* the highest log index that any reply to a change has carried */
-	/* A forbidden request that a leader is handling right now, or NULL. Such a request must not make the leader
-	 * revoke anything from a mount's cache. */
+	/* The request that a leader is handling right now, if its user lacks the right for it; otherwise NULL. The
+	 * leader must not revoke any mount's cached data for such a request. */
 	const struct sent_request *idle;
 };
 

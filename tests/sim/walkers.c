@@ -82,8 +82,11 @@ static void clear_timeouts(struct thread *t)
 		t->reply.attr.attr_valid_nsec = 0;
 }
 
-/* Let a thread handle its reply, and cache the result. A jump of the host's clock stands for a suspend. Linux lets each
- * thread handle its reply before it suspends, so after a jump, treat the reply's timeouts as expired. */
+/* Let a thread handle its reply, and cache the result.
+ *
+ * The host's clock may have jumped since the reply was written, which simulates a suspend. On Linux, the thread would
+ * have handled the reply before the suspend, and the cached result would have expired by now. So set the reply's
+ * timeouts to 0 in that case. */
 static void handle_reply(void *ctx)
 {
 	struct thread *t = ctx;
@@ -176,8 +179,8 @@ static void send_request(struct thread *t, uint32_t opcode, uint64_t ino)
 	host_after(t->walker->host, 1, deliver_request, t);
 }
 
-/* Start a random system call. A simulated stat(2) ends after the first FUSE request that it needs, so that any kind of
- * reply can be the last one that a thread handles for a while. */
+/* Start a random system call. A real stat(2) can send several FUSE requests, but a simulated one sends only the first.
+ * This lets a thread go idle after any kind of reply. */
 static void start_call(void *ctx)
 {
 	static const uint32_t changes[] = {FUSE_MKDIR,  FUSE_RMDIR,  FUSE_RENAME,

@@ -29,8 +29,8 @@ struct shared_file {
 	uint64_t ino;       /* 0 until the file is created */
 	uint64_t *versions; /* the file's successive contents, as indexes in files_watch.records */
 	size_t n_versions, cap_versions;
-	/* A script has opened the file with O_TRUNC, and closed it without writing. So a log entry may empty the file
-	 * while n_versions is at most this. */
+	/* A log entry is allowed to empty the file as long as n_versions does not exceed this value. It is raised when
+	 * a script opens the file with O_TRUNC, and closes it without writing. */
 	size_t may_empty_at;
 	uint64_t n_breaks; /* how often an administrator has broken the file's locks */
 };
@@ -368,8 +368,9 @@ static void end_open(struct script_watch *sw, const struct process *p)
 	}
 }
 
-/* Whether /proc shows another descriptor of the open file that `p` is about to close. With `or_similar`,
- * any inherited descriptor of the same inode counts too, because the mount cannot tell the two apart. */
+/* `p` is about to close a descriptor. Returns whether /proc shows another descriptor of the same open file description,
+ * as dup(2) and fork(2) make them. With `or_similar`, an inherited descriptor from another open(2) of the same inode
+ * counts too, because it looks the same to the mount. */
 static bool shows_other_descriptor(const struct process *p, bool or_similar)
 {
 	const struct open_file *closed = p->fds[p->call.fd];
@@ -387,9 +388,11 @@ static bool shows_other_descriptor(const struct process *p, bool or_similar)
 	return false;
 }
 
-/* Allow the file to become empty: it was opened with O_TRUNC, and its last descriptor is now closed without a write.
- * Before protocol version 3, the file is emptied even if others have changed it since open(2). The truncation must be
- * done when close(2) returns, unless /proc shows another descriptor that the mount cannot tell from this one. */
+/* A script has opened a file with O_TRUNC, and now closes its last descriptor without a write. Allow a log entry to
+ * empty the file. Before protocol version 3, allow that even if others have changed the file since open(2).
+ *
+ * The file must be empty when close(2) returns. The exception is when /proc shows another descriptor that the mount
+ * could mistake for a copy of this one. */
 static void allow_emptying(struct script_watch *sw, const struct process *p)
 {
 	struct shared_file *f = file_of_script(sw);

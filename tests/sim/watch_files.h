@@ -30,14 +30,16 @@ struct script_watch {
 		uint64_t counter;
 	} read;
 	struct {
-		/* The id of an open file that has O_TRUNC and no write yet, or 0. */
+		/* The open file (open_file.id) that the script has opened with O_TRUNC and not written to yet; 0:
+		 * none. */
 		uint64_t file_id;
 		/* How many versions the file had just before and just after it was opened with O_TRUNC. */
 		size_t version_before, version_after;
 		bool has_failed; /* a close(2) has failed, so the file need not be truncated */
 		bool is_due;     /* the running close(2) must truncate the file */
 	} truncation;
-	/* The inode of the script's FILE_OWNED while the script has it open; otherwise 0. */
+	/* While the script has the file FILE_OWNED open, the inode of that file; otherwise 0. The file must disappear
+	 * when the script ends. */
 	uint64_t owned_ino;
 	struct script_watch *prev, *next;
 };

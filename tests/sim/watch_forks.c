@@ -1,8 +1,9 @@
-/* Checks a cluster whose Raft logs may have forked. All states that the nodes have had form a tree. Two nodes are on
- * the same *side* (branch) if the state of one leads to the state of the other. Otherwise they differ.
+/* Checks a cluster whose Raft logs may have forked. The states that the nodes' stores have had form a tree, which
+ * branches at each fork. Two nodes are on the same branch (the code says *side*) if the state of one is an ancestor of
+ * the other's state. Otherwise the two nodes *differ*.
  *
- * A witness has no state, and so is on no side. If a majority goes on, the witness must follow it, or report that it
- * has diverged. */
+ * A witness stores no files, so it is on no branch. If a majority of the nodes keeps working, the witness must follow
+ * that majority or report itself as diverged. */
 #include <stdlib.h>
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
@@ -151,8 +152,9 @@ static bool reports_difference(const struct sim_node *v, const struct sim_node *
 	return false;
 }
 
-/* Whether two diverged nodes are unable to notice that they differ. That is so if their logs have the same term at the
- * last applied index of `behind`, and `ahead` no longer remembers its checksum of the data at that index. */
+/* Whether two nodes with different data have no way to detect the difference. They can compare two things at the last
+ * applied index of `behind`: the terms of their logs, and the checksums of their data. Both fail if the terms are equal
+ * and `ahead` has forgotten that checksum. */
 static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behind)
 {
 	const struct raft_pos pos = find_record(behind)->state->key.pos;
@@ -181,9 +183,9 @@ static bool has_reported(const struct sim_node *v)
 	return n_same > s->plan.nodes / 2;
 }
 
-/* Whether the other nodes can tell from the state of `v` which branch of a fork it is on. They cannot if `v` has
- * applied no entries, or if a restart of `v` has undone applied entries. After such a restart, they still remember the
- * differences that they had found before it. */
+/* Whether the state of `v` shows the other nodes which branch of a fork `v` is on. It does not if `v` has applied no
+ * entries. It also does not if a restart has set `v` back to an earlier state: the other nodes then still remember the
+ * differences that they found before the restart. */
 static bool shows_side(const struct sim_node *v)
 {
 	const struct rollback_node *n = find_record(v);
@@ -202,8 +204,10 @@ static raft_index find_known_difference(const struct sim_node *v, const struct s
 }
 
 /* Whether `v` can recognize the state of `other` as one of its own earlier states. After a Raft snapshot or a power
- * cut, `v` may remember too little for that. If `v` has recorded a difference from `other` at some index, only equal
- * checksums of the data at or after that index prove that the two agree again. */
+ * cut, `v` may have forgotten too much for that.
+ *
+ * If `v` once found that `other` differed at some log index, `v` needs a stronger proof: equal checksums of their data
+ * at that index or a later one. */
 static bool remembers_state_of(const struct sim_node *v, const struct sim_node *other)
 {
 	const raft_index differs_at = find_known_difference(v, other);
@@ -230,8 +234,8 @@ static bool has_majority(const struct sim_node *v)
 	for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o)) {
 		const bool sees_agreement = can_see_agreement(v, o);
 
-		/* `v` and `o` agree now, but `v` has recorded an earlier difference, and neither can prove that it is
-		 * gone. So `v` distrusts every node with the state of `o`, and need not find a majority. */
+		/* `v` once found that `o` differed. They agree now, but neither can prove it. `v` therefore still
+		 * distrusts every node with the state of `o`, so do not expect `v` to find a majority. */
 		if (!sees_agreement && find_known_difference(v, o) != 0 &&
 		    is_same_side(find_record(v)->state, find_record(o)->state))
 			return false;
@@ -245,9 +249,9 @@ static bool is_serving(const struct sim_node *v)
 	return !replica_is_diverged(v->replica);
 }
 
-/* Whether a majority of the nodes is on one branch of the fork. Only nodes for which counts() is true are counted. A
- * node whose state is from before the fork counts for both branches, unless a node of that branch has recorded a
- * difference from it. */
+/* Whether one branch of the fork has a majority of the nodes. Nodes for which counts() returns false are left out. A
+ * node that has not reached the fork yet counts for every branch. The exception is a branch on which a node has already
+ * marked it as different. */
 static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_node *v))
 {
 	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v)) {
@@ -292,9 +296,9 @@ static void rebuild_node(struct sim_node *v)
 	node_start(v);
 }
 
-/* If all servers have lost entries that the witness (the voter without data) knows of, the cluster may be unable to
- * elect a leader. `raftctl status` then advises to recover the server with the newest log. Returns that server, or
- * NULL. */
+/* Returns the server on which `raftctl status` would advise to run `raftctl recover`, or NULL. That advice is for a
+ * cluster without a leader, in which the witness (the voter without files) has a newer log than all servers. It names
+ * the server with the newest log. */
 static struct sim_node *find_server_to_recover(struct sim *s)
 {
 	const struct sim_node *witness = &s->nodes[SIM_WITNESS - 1], *best = s->nodes;

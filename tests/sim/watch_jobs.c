@@ -24,9 +24,11 @@ static const struct copied_file *find_version(const struct past_watch *w, raft_i
 	return tree_find_name(&w->entries[index].tree, name);
 }
 
-/* Whether the store may have stopped adding points to the history because a budget is used up. The store charges a
- * point to the job that replaces a version. It charges the job that wrote the version only if the replacing job has no
- * budget left, so only the replacing job is checked here. */
+/* Before protocol version 5, each job (terminal or script) and each host has a budget of history points. Returns
+ * whether a budget may be used up, which would excuse a missing version.
+ *
+ * The store first charges the job that replaces a version. The job that wrote the version pays only after that budget
+ * is used up, so this function can ignore it. */
 static bool may_have_reached_limit(const struct past_watch *w, uint64_t replacing_job)
 {
 	uint64_t of_job = 0, of_all = 0;
@@ -39,8 +41,8 @@ static bool may_have_reached_limit(const struct past_watch *w, uint64_t replacin
 	return of_job >= JOB_POINTS * POINT_BYTES || of_all >= HOST_POINTS * POINT_BYTES;
 }
 
-/* Fail the simulation if the newest entry replaces a version of `name` that the history should have kept, but has not.
- * `point` is the history's last point before that entry. */
+/* If the newest log entry replaces or removes the file `name`, check that the history keeps the old version, or has a
+ * reason to omit it. `point` is the history's last point before that entry. */
 static void check_name(struct past_watch *w, raft_index point, const struct copied_file *name)
 {
 	const raft_index index = w->n_entries - 1;
@@ -58,8 +60,9 @@ static void check_name(struct past_watch *w, raft_index point, const struct copi
 		made--;
 	job = w->entries[made].job;
 	w->sim->totals.versions_left_out++;
-	/* Tolerate an omitted removal if the name was created again with another readdir cookie. That happens when the
-	 * hashes of names collide, and the store records removals by cookie. */
+	/* The history may omit that a name was removed and created again, if the new name has another readdir cookie.
+	 * The store identifies removed names by their cookies, and a name can get a new cookie when the hashes of names
+	 * collide. */
 	if (old == NULL && w->sim->plan.name_hashes != 0 &&
 	    find_version(w, made - 1, name)->cookie != name->cookie)
 		return;

@@ -1,7 +1,9 @@
-/* Tracks which old file contents the history is allowed to discard when it is too large. From protocol version 5 on, a
- * PAST_DROP entry lists them. Before that, the store decides by how many bytes each job (terminal or script) has added
- * to the history: its *load*, struct record_load. This file reads those counts from the store, and repeats the store's
- * rules. */
+/* Tracks which old file contents the history is allowed to discard when it is too large. From protocol version 5 on,
+ * the leader lists them in a PAST_DROP entry.
+ *
+ * Before version 5, the store chooses them itself. It counts how many bytes each job (terminal or script) has added to
+ * the history, and calls that the job's *load* (struct record_load). This file reads the loads from the store, and
+ * applies the same rules to them. */
 #include <string.h>
 #include <sys/param.h>
 #include "../../src/base/units.h"
@@ -21,8 +23,8 @@ static bool may_grow(const struct record_load *l, uint64_t now_ns)
 	       (l->removes != 0 && is_within(l->grown_ns, 30, now_ns));
 }
 
-/* Before protocol version 5, the history may exceed its size limit for the sake of large jobs (terminals or scripts).
- * Returns by how many bytes. */
+/* Returns by how many bytes the history may exceed its size limit before protocol version 5. The store allows this
+ * excess so that it can keep the files that a large job (terminal or script) has replaced. */
 static uint64_t spared_bytes(const struct past_watch *w, const struct record_load *loads)
 {
 	const uint64_t limit = w->bytes_max, now_ns = store_timer_ns(w->sim->newest);
@@ -107,8 +109,9 @@ static bool is_snapshot(const struct store *store, uint64_t point)
 	return false;
 }
 
-/* The history saves the old value of a file chunk only when the chunk changes. Any later entry may therefore have saved
- * a chunk that this point needs, even after the file has lost its last name. So check all later entries. */
+/* The history saves a chunk of a file only when a log entry overwrites or frees it. That can be any entry after
+ * `point`, even one after the file was removed. So check for all these entries whether the history may have discarded
+ * what they saved. */
 bool watch_loads_may_lack(const struct past_watch *w, const struct store *store, uint64_t point,
                           uint64_t ino)
 {

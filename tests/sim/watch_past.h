@@ -32,24 +32,26 @@ struct watched_entry {
 	 * bytes that the entry has added to the history. */
 	uint64_t job, cost;
 	uint64_t ino; /* for watch_loads.c: the inode that the entry's operation names */
-	/* The history has recorded a change at this entry, even if only provisionally. */
+	/* The history knows this entry as a change of files. That does not mean that it keeps a point for the entry. */
 	bool is_in_history;
-	/* For watch_loads.c: to save space, the history may have discarded the old contents that this entry
-	 * replaced. */
+	/* For watch_loads.c: this entry has overwritten file contents, which the history was later allowed to discard
+	 * to save space. */
 	bool may_be_shed;
 	/* For watch_undo.c: the number of the user's command that made this change. */
 	uint32_t command;
-	/* For watch_undo.c: the value of past_watch.last_change.date_ns after this entry. */
+	/* For watch_undo.c: the date of the history's latest change, up to and including this entry. */
 	int64_t date_ns;
 	/* When the leader accepted the change, on the cluster's monotonic (steady) clock; 0: not known. */
 	uint64_t accepted_ns;
 };
 
 struct watched_inode {
-	/* The last entry after which the inode existed in a directory whose history keeps no file contents. */
+	/* The history need not have this inode's old contents up to this log index. Until then, the inode was in a
+	 * directory whose history mode was "metadata" or "off". */
 	raft_index metadata_at;
 	raft_index destroyed_at;
-	/* The newest history point from which PAST_DROP has removed this file's contents. */
+	/* To save space, a PAST_DROP entry can delete a file's contents from a point of the history. This is the newest
+	 * point that has lost the contents of this file. */
 	raft_index emptied_at;
 };
 
@@ -78,12 +80,14 @@ struct past_watch {
 	} dirs[WATCHED_DIRS_MAX];
 	size_t n_dirs;
 	raft_index modes_at; /* the last entry that may have changed a directory's history mode */
-	/* The last entry after which some directory's history kept no file contents. */
+	/* The highest watched_inode.metadata_at of all inodes: up to this log index, some file had a history mode that
+	 * keeps no contents. */
 	raft_index metadata_at;
-	/* The last entry at which the store was allowed to omit old contents, whatever the history mode. That is
-	 * allowed while the disks are full. It is also allowed when a directory loses its own mode or rules, because
-	 * the mode of its removed files is then unknown. The checks assume that any change of rules or groups may be
-	 * such a loss. */
+	/* The last log entry at which the store was allowed to save no old file contents, in any history mode. There
+	 * are two such cases:
+	 *   - The disks are full.
+	 *   - A directory loses its own history mode or its access rules. The mode of its removed files is then
+	 *     unknown. The checks assume that every change of rules or groups may do that. */
 	raft_index omitted_at;
 
 	/* watch_points.c */
@@ -106,14 +110,15 @@ struct past_watch {
 	} last_change;
 	uint64_t saved_bytes; /* the total of all bytes that were ever added to the history */
 	unsigned n_pauses;
-	/* The leader rate-limits new history points with a leaky bucket for each file and directory. This is the worst
-	 * case: when a bucket would be empty again if it had been charged for every change so far. */
+	/* An upper bound for how full the leader's rate limits for history points are. The leader has a leaky bucket
+	 * for each file and directory. Imagine one bucket that is charged for all changes: this is the time at which it
+	 * would be empty again. */
 	uint64_t paid_ns;
 
 	/* For watch_loads.c: the store's counts of history bytes for each job, as they were before the newest entry. */
 	struct record_load loads[RECORD_LOADS];
-	/* Like watched_inode.emptied_at, for chunks that belong to no inode in the tree of that point. They could be
-	 * the contents of any file. */
+	/* The newest history point from which a PAST_DROP entry has deleted the contents of an unknown file. The checks
+	 * must assume that any file has lost its contents at that point. */
 	raft_index emptied_at;
 	bool was_too_large;
 };
@@ -144,11 +149,12 @@ uint64_t watch_past_any_point(const struct sim *s, struct rng *r);
  * otherwise NULL. */
 void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
                           const struct fs_result *res);
-/* Charge `cmd` to the worst-case estimate of the leader's rate limit for history points (w->paid_ns). Call this also
- * for a command that fails. */
+/* Add the highest possible cost of `cmd` to w->paid_ns, which estimates the leader's rate limit for history points.
+ * Call this even if the command has failed. */
 void watch_points_note_cost(struct past_watch *w, const struct store_cmd *cmd);
 uint64_t watch_points_hash(const struct store *store);
-/* Returns which trimming of the history the simulation must still wait for before it can end, or NULL. */
+/* The simulation cannot end while the history has points that are too old, or too many bytes. Returns a text that says
+ * what the leader must still drop, or NULL. */
 const char *watch_points_find_work(const struct sim *s);
 
 /* ---- watch_jobs.c ---- */
@@ -162,7 +168,8 @@ void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
 
 /* Whether the leader must make the history smaller now. */
 bool watch_loads_is_too_large(const struct past_watch *w);
-/* Whether the history was so large before the newest entry that the store has stopped adding points to it. */
+/* Whether the newest entry must not get a history point, because the history was far above its size limit. `before` is
+ * the history's status before that entry. */
 bool watch_loads_was_full(const struct past_watch *w, const struct past_status *before);
 /* Call this for each entry, after the other watch_*_applied() functions of this header. */
 void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd);
@@ -181,8 +188,8 @@ void watch_undo_applied(struct past_watch *w, const struct store_cmd *cmd);
 /* Call this after each pass of a node's event loop. It checks the node's history now and then, and always if the node
  * has opened its store since the last call. */
 void watch_past_turn(struct sim_node *v);
-/* Check that the newest entry has saved no old data that the history must not keep. `point` is the history's last point
- * before that entry. Call this if the entry has changed files. */
+/* Check that the newest entry has added nothing needless to the history, such as old versions of files whose history is
+ * off. `point` is the history's last point before that entry. Call this if the entry has changed files. */
 void watch_past_saved(struct past_watch *w, uint64_t point);
 void watch_past_end(struct sim *s);
 

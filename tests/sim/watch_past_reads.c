@@ -48,9 +48,9 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX);
 }
 
-/* Whether `found` has the attributes that its inode had at `point` of the history. The store frees truncated chunks and
- * removed trees in the background, which can change attributes. So also accept the attributes after any later entry, up
- * to the next change by a client. */
+/* Whether the history has returned the right attributes in `found` for `point`. Background cleanup can change
+ * attributes after the point, when it frees truncated chunks and removed trees. So the attributes after any later log
+ * entry are accepted too, up to the next change by a client. */
 static bool has_attr_of_point(const struct check *c, uint64_t point,
                               const struct copied_file *found)
 {
@@ -113,8 +113,8 @@ static void check_absent(const struct check *c, uint64_t point)
 	                                         .tree;
 	uint64_t last_ino = w->entries[point].last_ino;
 
-	/* The history does not record an entry that only creates inodes without a path. Such inodes may be visible at
-	 * `point` if they were created before the next recorded change. */
+	/* Creating an inode without a name does not count as a change for the history. A read at `point` may therefore
+	 * find such an inode, if it was created before the next change that counts. */
 	for (raft_index i = point + 1; i < w->n_entries && !w->entries[i].is_in_history; i++)
 		last_ino = w->entries[i].last_ino;
 	for (const struct copied_file *f = later->files; f < later->files + later->n; f++) {
@@ -171,8 +171,8 @@ static const struct copied_file *mark_listed(struct difference *d, int side, str
 	const struct copied_file *f = tree_find_path(d->trees[side], path);
 	const bool is_present = side == 1 && d->to == store_applied(d->c->store).index;
 
-	/* If the hashes of names collide, a name can be created again with another readdir cookie. It is then listed
-	 * both as removed and as created, so accept that. */
+	/* If the hashes of names collide, a name that is removed and created again can get another readdir cookie. The
+	 * list of changes then has two items for the name: a removal and a creation. Accept both. */
 	if (ino == 0 && d->c->w->sim->plan.name_hashes != 0)
 		return NULL;
 	if ((f != NULL ? f->attr.ino : 0) != ino || (f != NULL && f->is_below_off && !is_present))
@@ -203,9 +203,9 @@ static raft_index find_only_removal(const struct difference *d, const struct cop
 	return removal;
 }
 
-/* Whether `change` is no real change, but only reports a directory whose history is off. `raftctl diff` lists each such
- * directory, because its files may differ. This function covers the case that the history has recorded nothing between
- * the two trees, in which `change` has the index of the older tree. */
+/* `raftctl diff` lists every directory whose history is off, because it cannot know whether the files in there differ.
+ * Returns whether `change` is such an item, in a comparison of two trees with no recorded change between them. The item
+ * then carries the log index of the older tree. */
 static bool is_only_unkept(const struct difference *d, const struct copied_file *old,
                            const struct past_change *change)
 {
@@ -267,8 +267,9 @@ static void list_changes(struct difference *d, uint64_t to)
 	} while (res.value == 0);
 }
 
-/* Whether the list of changes between the two trees must contain `f`. If the list is limited to a path (d->filter),
- * this is demanded only for files directly in that directory, and only if it has not moved. */
+/* Whether the file `f` must appear in the list of changes between the two trees of `d`. The list may be limited to the
+ * directory d->filter. The check then demands only the files directly in that directory, and none if the directory has
+ * moved. */
 static bool must_be_listed(const struct difference *d, int side, const struct copied_file *f)
 {
 	const struct copied_file *dir = tree_find_inode(d->trees[side], f->dir),
@@ -390,8 +391,9 @@ static void check_no_content(const struct check *c, uint64_t point, const struct
 		         ull(point), f->path);
 }
 
-/* Check that the history has saved no needless image (old value of a record) for `f`. Reads would not reveal such an
- * image, but it costs space. `point` is the newest point, so its images were all caused by changes after it. */
+/* Check that the history wastes no space on `f`. It must save no old record (an *image*) for a name that has come and
+ * gone since `point`, or for a file whose history is off. Ordinary reads would not reveal such waste. `point` must be
+ * the newest point, so that all its images stem from changes after it. */
 static void check_no_image(const struct check *c, uint64_t point, const struct copied_file *f,
                            const struct copied_file *now)
 {

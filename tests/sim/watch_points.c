@@ -11,16 +11,19 @@
 #include "watch_past.h"
 
 #define MINUTE_NS (60 * NS_PER_S)
-/* Even if the history is too large, the leader may keep the newest point if it takes fewer bytes than this. */
+/* Before protocol version 5, the leader does not drop the history's newest point to save space if that point is smaller
+ * than this. */
 #define NEWEST_BYTES 1024u
 /* A change may wait this long in the leader before it is appended to the log. */
 #define WAIT_S 3u
-/* Before protocol version 5, the store limits the history's growth. It need not make a point for each change any more
- * after PAUSES_MAX pauses between changes, or after the history has grown by SAVED_BYTES_MAX. */
+/* Before protocol version 5, the store may stop making a history point for each change once the history has grown too
+ * much. The checks demand such points only until there have been PAUSES_MAX pauses between changes, or the history has
+ * grown by SAVED_BYTES_MAX. */
 #define PAUSES_MAX      90u
 #define SAVED_BYTES_MAX (900u << 10)
 /* From protocol version 5 on, the leader rate-limits new history points with a leaky bucket for each file and
- * directory. A change adds at most CHANGE_COST_S seconds to a bucket, which holds PLACE_CAPACITY_S. */
+ * directory. A bucket's level is measured in the seconds that it needs to drain. One change adds at most CHANGE_COST_S,
+ * and the bucket is full at PLACE_CAPACITY_S. */
 #define CHANGE_COST_S    160u
 #define PLACE_CAPACITY_S 8192u
 
@@ -39,8 +42,8 @@ uint64_t watch_points_hash(const struct store *store)
 	return hash;
 }
 
-/* Returns the history's newest point before `index`, even if that point is still provisional. The result's index is 0
- * if there is none. */
+/* Returns the history's newest point before the log index `index`, or a point with index 0 if there is none. The result
+ * can be the present tree (PAST_PENDING), which the history has not kept yet. */
 static struct past_point read_point_before(const struct past_watch *w, uint64_t index)
 {
 	const struct fs_result res =
@@ -53,8 +56,8 @@ static struct past_point read_point_before(const struct past_watch *w, uint64_t 
 	return past_status_next(&r, &st) && past_point_next(&r, &p) ? p : (struct past_point){0};
 }
 
-/* Returns the index of the first change that the history has recorded after `point`, or the newest index if there is
- * none. */
+/* Returns the log index of the first change of files after `point`: there the tree of that point stops being current.
+ * Returns the newest index if nothing has changed since. */
 static raft_index find_end(const struct past_watch *w, uint64_t point)
 {
 	raft_index end = point + 1;
@@ -68,8 +71,9 @@ static raft_index find_end(const struct past_watch *w, uint64_t point)
 
 enum difference { NO_DIFFERENCE, BY_PROGRAMS, BY_ANYONE };
 
-/* Whether any file of the tree `a` differs in `b`, ignoring files whose history is off. Returns BY_PROGRAMS if such a
- * file is tied to a session or has a time to live, because programs write these files, and not people. */
+/* Whether any file of the tree `a` is missing or different in `b`. Files whose history is off are ignored. The result
+ * is BY_PROGRAMS if one of the differing files belongs to a session or has a time to live, because only programs write
+ * such files. For other differences it is BY_ANYONE. */
 static enum difference find_difference(const struct tree_copy *a, const struct tree_copy *b)
 {
 	enum difference found = NO_DIFFERENCE;
@@ -88,8 +92,8 @@ static enum difference find_difference(const struct tree_copy *a, const struct t
 	return found;
 }
 
-/* Whether changes are so rare, like the edits of a person, that `cmd` must get its own point in the history. That is so
- * if nothing has changed for two seconds, and no rate limit for points can have been reached. */
+/* Whether `cmd` must get its own point in the history, because changes are as rare as a person's edits. Two things must
+ * hold: no file has changed for two seconds, and the changes so far are too few to reach a rate limit for points. */
 static bool is_at_human_pace(const struct past_watch *w, const struct store_cmd *cmd)
 {
 	return cmd != NULL && cmd->session != 0 && w->last_change.index != 0 &&
@@ -207,10 +211,12 @@ static void check_names(struct past_watch *w)
 
 /* ---- checking which points the leader drops from the history ---- */
 
-/* Estimate the simulated time at which the leader accepted the change of entry `index`. That is usually when it
- * appended the entry, but the simulator can skip days between accepting and appending. So make a second estimate: take
- * the first entry that was accepted at most a second earlier, and add that interval to the time of its append. Returns
- * the earlier estimate. */
+/* Estimate the simulated time at which the leader accepted the change of entry `index`. Returns the earlier of two
+ * estimates.
+ *
+ * The first is the time at which the leader appended the entry. It can be days too late, because the simulator may skip
+ * time between accepting and appending. The second starts from the oldest entry that was accepted less than a second
+ * before this one. It is the time at which that entry was appended, plus the interval between the two acceptances. */
 static uint64_t find_accepted_us(const struct past_watch *w, raft_index index)
 {
 	const uint64_t accepted_ns = w->entries[index].accepted_ns;
@@ -273,8 +279,10 @@ static bool add_contents(void *watch, const struct store_listed *image)
 }
 
 /* If the history is too large, allow the leader to drop any point; person.c checks that it picks the right ones.
- * Returns whether the leader must still discard old contents. This is demanded only if the contents are well above the
- * limit: old names and attributes may exceed the limit, and the leader measures the history only now and then. */
+ *
+ * Returns whether the simulation must wait for the leader to discard more old file contents. It waits only if these
+ * contents alone are well above the size limit. The margin has two reasons: old names and attributes may exceed the
+ * limit, and the leader measures the history only now and then. */
 static bool mark_any_point(struct past_watch *w)
 {
 	w->removable_bytes = 0;

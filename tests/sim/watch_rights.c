@@ -27,8 +27,8 @@ struct sent_request {
 	 * of another user. */
 	unsigned sender, user;
 	bool exceeds_role, is_local;
-	/* When the request was first sent: the index of the newest applied entry, and of the newest one acknowledged to
-	 * a user. */
+	/* Two log indexes from the time when the request was first sent. `newest` is the last entry that any node had
+	 * applied. `acknowledged` is the last entry whose result any user had received. */
 	raft_index newest, acknowledged;
 	raft_index made_at;
 	bool was_executed, was_refused;
@@ -143,9 +143,9 @@ void watch_rights_sent(const struct sim_host *h, const struct wire_request *q)
 		HASH_ADD(hh_seq, us->by_seq, number, sizeof(r->number), r);
 }
 
-/* Whether `r` targets a file that its user may not write, and either unlocks it, or removes it although it is tied to
- * another session. These operations need no right, but they must not make the leader revoke other clients' cached
- * data. */
+/* Whether `r` tries to interfere with a file that its user may not write. It can do so with UNLOCK, or with
+ * REMOVE_OWNED for a file of another session. These two operations need no access right, but the leader must not revoke
+ * other clients' cached data for them. */
 static bool meddles(const struct model_state *m, const struct sent_request *r)
 {
 	const struct model_file f = model_file(m, r->op->ino);
@@ -181,9 +181,9 @@ void watch_rights_received(const struct sim_node *v, const struct sim_host *h, u
 
 /* ---- comparing a result with what the model allows ---- */
 
-/* Check the result `err` of request `r` against the model of rights after entry `index`. EACCES is also right if the
- * model forbids `r` after any entry from `first` to `index`, because the leader can refuse a change before it enters
- * the log. */
+/* Check the result `err` of request `r` against the model of rights, as it is after log entry `index`. The leader can
+ * refuse a change early, before the change enters the log. So EACCES is also accepted if the model may forbid `r` after
+ * any entry from `first` to `index`. */
 static void check_verdict(struct sim *s, const struct sent_request *r, int err, raft_index first,
                           raft_index index)
 {

@@ -12,8 +12,8 @@ static void check_alarms(const struct sim_node *v, bool differs, bool is_rolled_
 {
 	if (v->sim->is_forked)
 		return;
-	/* Skip this check if the simulation has damaged a store: until its node finds the damage, it looks like a
-	 * diverged state. */
+	/* A damaged store looks like a diverged one until its node finds the damage. So skip this check if the
+	 * simulator has damaged a store. */
 	if (differs && v->sim->totals.spoiled == 0)
 		sim_fail(v->sim, "node %u reports a difference, but the history has not forked",
 		         v->at + 1);
@@ -21,15 +21,16 @@ static void check_alarms(const struct sim_node *v, bool differs, bool is_rolled_
 		sim_fail(v->sim, "node %u reports a rollback, but has not gone back", v->at + 1);
 }
 
-/* Check a vote of `v` for `candidate`. Until a rolled-back node has caught up, it may vote only if it has
- * heard from all voters, and only for a candidate that has the entries which the node has lost. */
+/* Check that `v` is allowed to vote for `candidate`. A rolled-back node has lost log entries, so two rules apply until
+ * it has them again. It may vote only after it has heard from all voters. And the candidate must have the lost
+ * entries. */
 static void check_vote(const struct sim_node *v, const struct sim_node *candidate)
 {
 	const struct raft_conf *conf = raft_get_conf(v->raft);
 	const struct rollback_node *n;
 
-	/* A vote is sent only when it is on disk, so a diverged node may still send one from a term before
-	 * it diverged. */
+	/* A diverged node must not vote. But a node sends a vote only after writing it to disk, and may find out that
+	 * it has diverged in between. So allow votes for the terms before that. */
 	if (replica_is_diverged(v->replica) && raft_get_status(v->raft).term > v->seen.sound_term)
 		sim_fail(v->sim, "node %u votes, although it is diverged", v->at + 1);
 	if (!has_gone_back(v))

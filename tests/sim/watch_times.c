@@ -15,7 +15,8 @@
 struct moment {
 	struct past_watch *w;
 	struct store *store;
-	/* Log indexes: a history point, the moment to read, and the next point or the present. */
+	/* Three log indexes. `index` is the moment that the check reads. `before` is the history point before it, and
+	 * `after` is the next point or the present. */
 	uint64_t before, index, after;
 	struct when when;
 };
@@ -54,8 +55,8 @@ static uint64_t date_of_entry(const struct moment *m, uint64_t index)
 	return date_ns;
 }
 
-/* Try to address the moment by a date instead of a log index. That needs the changes before and after it to have dates
- * that are far enough apart. */
+/* Make the check ask for its moment by date instead of by log index. Do nothing if the date would be ambiguous, because
+ * the next change has almost the same date as the last one. */
 static void try_date(struct moment *m)
 {
 	struct when w = {.by = PAST_BY_DATE};
@@ -96,9 +97,11 @@ static bool is_in_unkept_dir(const struct tree_copy *t, const char *path)
 	return dir != NULL && dir->mode == PAST_OFF;
 }
 
-/* Returns a file at or below `key` in the tree `a` that is missing or different in `b`, or NULL. Set `is_b_shown` if
- * `b` is the tree that the history returns. `b` may then lack names in a directory whose history is off, because
- * reading them fails with "not kept" and so gives no wrong answer. */
+/* Compare the files at or below the path `key` in two trees. Returns a file of `a` that is missing or different in `b`,
+ * or NULL.
+ *
+ * Set `is_b_shown` if `b` is the tree that the history returns. Names are then allowed to be missing from `b` in
+ * directories whose history is off. Reading such a name fails with "not kept", which is not a wrong answer. */
 static const struct copied_file *find_other(const struct tree_copy *a, const struct tree_copy *b,
                                             struct fs_str key, bool is_b_shown)
 {
@@ -147,8 +150,9 @@ static void check_key(const struct moment *m, const char *path)
 
 /* ---- reading single files at the moment ---- */
 
-/* Whether `attr` has the permissions that a directory had at the history points both before and after the moment. Those
- * are acceptable, because the history cannot see a chmod that was undone between two points. */
+/* Whether `attr` belongs to a directory that had these permissions at both history points around the moment `m`. The
+ * check accepts such permissions even if they were different in between: the history cannot see a chmod that was undone
+ * before the next point. */
 static bool is_mode_of_both_points(const struct moment *m, const struct fs_attr *attr)
 {
 	const struct copied_file *before = tree_find_inode(copy_at(m, m->before), attr->ino),

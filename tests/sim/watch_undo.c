@@ -72,9 +72,12 @@ static bool vanishes(const struct copied_file *f)
 
 /* ---- finding the log entries of a user's command ---- */
 
-/* Find the user's command to which log entry `index` belongs, and set t->first and t->last to its first and last entry.
- * Returns false if its undo cannot be checked. That is so if other changes lie between its entries, because no copy of
- * the tree then lacks just this command. It is also so if a jump of the clock has split the command. */
+/* A user's command, such as one `rm -r`, can span several log entries. Find the command that contains entry `index`,
+ * and set t->first and t->last to its first and last entry.
+ *
+ * Returns false if an undo of the command cannot be checked. One cause is a jump of the clock, which splits the command
+ * in two. Another is a foreign change between its entries: the simulator then has no copy of the tree that lacks only
+ * this command. */
 static bool find_command(struct trial *t, raft_index index)
 {
 	const struct watched_entry *all = t->w->entries, *own = &all[index];
@@ -198,7 +201,8 @@ static bool apply_to_copy(struct trial *t, struct tree_copy *result)
 
 /* ---- checks ---- */
 
-/* Whether `path` is in a directory that the undone command had moved, and was changed in its new place afterwards. */
+/* Whether the undone command has moved a directory above `path`, and a later change has touched the file at its new
+ * path. `path` may be the old path or the new one. */
 static bool is_changed_after_move(const struct trial *t, const char *path)
 {
 	const struct tree_copy *before = &t->w->entries[t->first - 1].tree;
@@ -231,8 +235,8 @@ static bool holds_vanishing_file(const struct tree_copy *tree, const char *dir)
 	return false;
 }
 
-/* Whether the undo need not restore `path` to its state before the command, because of an exception in
- * docs/use/undo.md. */
+/* Whether undo is allowed to leave `path` different from its state before the undone command. docs/use/undo.md lists
+ * these exceptions. `got` is the file that undo has left at `path`, or NULL. */
 static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
 {
 	const struct past_watch *w = t->w;
@@ -249,16 +253,17 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 	    (now != NULL ? !S_ISDIR(now->attr.mode) && now->attr.nlink > 1
 	                 : S_ISDIR(got->attr.mode)))
 		return true;
-	/* The undo may also leave a path alone if the history has no trace of the command's change. That happens if
-	 * others have overwritten the change before the next point. It also happens if the command has only reverted
-	 * what others had changed since the previous point. */
+	/* Undo may also skip a path if no point of the history shows the command's change. Either another command has
+	 * overwritten the change before the next point, or the change has only restored the file as it was at the
+	 * previous point. */
 	return is_alike(got, now) &&
 	       (is_changed_in(w, t->last + 1, t->to, path) ||
 	        (is_changed_in(w, t->from + 1, t->first - 1, path) &&
 	         is_alike(find_at(w, t->from, path), find_at(w, t->to, path))));
 }
 
-/* Whether the command is the only one that has changed its files between the two surrounding points of the history. */
+/* Whether the history shows exactly the changes of the command that is undone. This is false if another command has
+ * changed the same files between the history points t->from and t->to. */
 static bool is_alone(const struct trial *t)
 {
 	const struct watched_entry *all = t->w->entries;
@@ -305,15 +310,15 @@ static void check_path(const struct trial *t, const struct tree_copy *result, co
 	const struct copied_file *before = find_at(w, t->first - 1, path),
 	                         *now = find_at(w, newest, path),
 	                         *got = tree_find_path(result, fs_str_of(path));
-	/* Whether the undo should revert this path. It should not if the command has both created and removed the name,
-	 * because a later file with that name must stay. */
+	/* Whether undo must revert this path, because the undone command has changed it. A temporary file that the
+	 * command has created and removed again does not count: a later file of that name must stay. */
 	const bool is_own = is_done && is_changed_in(w, t->first, t->last, path) &&
 	                    (before != NULL || find_at(w, t->last, path) != NULL);
 
 	if (vanishes(before) || vanishes(now) || is_alike(got, is_own ? before : now))
 		return;
-	/* Undo does not touch a file that is tied to a session, but the file moves along if the undo moves its
-	 * directory back. */
+	/* Undo never changes a file that is removed when its client's session ends. But such a file gets another path
+	 * if undo renames its directory. */
 	if (vanishes(got) && tree_find_inode(watch_past_present(w->sim), got->attr.ino) != NULL)
 		return;
 	if (is_done && is_excused(t, path, got))
@@ -351,9 +356,9 @@ static void try_undo(struct past_watch *w, raft_index index)
 	buf_free(&t.steps);
 }
 
-/* Choose a random change that directly follows a change of another command, with no history point between the two.
- * Returns 0 if there is none. Only for such a change can the history lack a version that undo needs, and a uniform
- * choice would rarely hit one. */
+/* Choose a log entry that is hard to undo, or return 0 if there is none. Such an entry directly follows a change of
+ * another user command, with no history point between the two. Only then can the history lack a version that undo
+ * needs. A uniform choice among all entries would rarely test that. */
 static raft_index draw_merged_change(const struct past_watch *w, struct rng *rng)
 {
 	raft_index drawn = 0, previous = 0;

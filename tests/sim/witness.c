@@ -62,8 +62,8 @@ bool witness_is_full(const struct sim *s)
 	return s->plan.full_witness != 0 && !s->calm && s->now_us > s->plan.run_us / 2;
 }
 
-/* Report the size and free space of a node's disk. The servers' disks are small so that the leader has to trim the
- * history: while any disk is full, the history may use only 1/512 of a disk's size. */
+/* Report the size and free space of a simulated node's disk. While any disk is full, the history may use only 1/512 of
+ * a disk's size. The servers get tiny disks, so that the history exceeds this limit and the leader must trim it. */
 void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes)
 {
 	*total_bytes = node_is_witness(v) ? 64u << 10 : 2u << 20;

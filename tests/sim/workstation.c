@@ -41,9 +41,10 @@ static void set_quota(struct sim *s)
 	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), bytes}});
 }
 
-/* Inject a fault while a script sleeps. Returns the longest time for which the script should sleep. The session of a
- * mount that caches is never ended here: only the leader may do that, because it must first wait until the cache lease
- * has expired. */
+/* Inject a fault while a script sleeps. Returns the longest time for which the script should sleep.
+ *
+ * One possible fault ends the mount's session. It is used only for mounts without a cache. With a cache, only the
+ * leader may end the session, because the mount's cache lease must have expired first. */
 static uint64_t disturb_script(struct workstation *w, enum script_file file)
 {
 	uint64_t session = client_session(w->host->client);

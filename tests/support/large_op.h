@@ -1,6 +1,6 @@
-/* Turns a few bytes of a fuzzer into large changes: deep keys, transactions with many steps, and long
- * series of links, locks and open files. They use the directories, files and leases of any_op.h, so
- * ordinary operations then rename, remove and revoke what they have built. */
+/* Turns a few bytes of a fuzzer's input into large changes: deep keys, transactions with many steps, and long series of
+ * links, locks and open files. These changes use the same directories, files and leases as the small operations of
+ * any_op.h. The small operations can therefore rename, remove and revoke what the large ones have built. */
 #ifndef RFS_TESTS_SUPPORT_LARGE_OP_H
 #define RFS_TESTS_SUPPORT_LARGE_OP_H
 

@@ -18,7 +18,8 @@ static inline void wait_s(uint64_t seconds)
 	k.time_ns += seconds * SECOND_NS;
 }
 
-/* Returns the history's newest point, even if that is still provisional. */
+/* Returns the history's newest point. This can be the present tree (PAST_PENDING), which the history has not kept
+ * yet. */
 static inline uint64_t last_point(void)
 {
 	OK(RUN(FS_OP_PAST_FIND, .past = {.by = PAST_BY_INDEX, .from = PAST_NOW}));
@@ -43,7 +44,8 @@ static inline bool was(uint64_t point, const char *path, const char *text)
 	return get_at(point, path) == 0 && kit_data_is(&k, text);
 }
 
-/* Apply one step of dropping `point` from the history. If `point` is 0, only continue the drops that are under way. */
+/* Dropping a point from the history can take several PAST_DROP entries. Apply one such entry, which begins to drop
+ * `point`. If `point` is 0, the entry only continues earlier drops. */
 static inline void drop_some(uint64_t point)
 {
 	struct buf b = {0};

@@ -9,7 +9,7 @@
  * by the listening address if that differs. No machine has an address in 192.0.2.0/24. */
 static const struct {
 	const char *before, *listen, *advertise;
-	/* The expected addresses or, if the options are invalid, the one that the error names. */
+	/* The expected addresses. For invalid options, this is instead the option that the error message must name. */
 	const char *after;
 } cases[] = {
         {"", "10.0.0.1", NULL, "10.0.0.1:7001"},

@@ -100,8 +100,9 @@ START_TEST(test_the_last_field_of_a_oneof_wins)
 	ck_assert(etcd_step_next(&r, &step) && etcd_step_next(&r, &step));
 	ck_assert(step.kind == ETCD_PUT && is_text(step.range.key, "p") && reader_left(&r) == 0);
 
-	/* Fields 4 and 5 belong to one protobuf oneof, so only the last of them counts. The comparison's target is
-	 * VERSION, so it uses the number in field 4, or 0 if field 5 has replaced that. */
+	/* Fields 4 (version) and 5 (create_revision) belong to one protobuf oneof, so the later one replaces the
+	 * earlier. Both requests compare the version. The first ends with version 7. In the second, field 5 comes last
+	 * and resets the version to 0. */
 	ck_assert_int_eq(PARSE(ETCD_COMPARE, "\032\001k\050\002\040\007").number, 7);
 	ck_assert_int_eq(PARSE(ETCD_COMPARE, "\032\001k\040\007\050\002").number, 0);
 }
@@ -247,7 +248,8 @@ static void check_answer_in_pieces(enum api_format format, const struct etcd_key
 	buf_free(&pieces);
 }
 
-/* The sizes make the lengths of the nested messages 1 to 4 bytes long. */
+/* Protobuf stores the length of a nested message as a varint. The value sizes are chosen to give varints of 1 to 4
+ * bytes. */
 START_TEST(test_an_answer_in_pieces_equals_the_whole_answer)
 {
 	static const uint32_t sizes[] = {0, 1, 100, 2731, 5460, 12288, 16384, 50000, 800000};

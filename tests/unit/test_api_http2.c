@@ -339,7 +339,7 @@ START_TEST(test_many_large_requests_take_turns_in_bounded_memory)
 		assert_ended(calls[i], "grpc-status: 0");
 		assert_echoed(calls[i]);
 	}
-	/* At most ten requests of 1 MiB are in memory: five arrive while the five before them are answered. */
+	/* The server holds at most ten requests of 1 MiB: five that it is answering, and five that it is receiving. */
 	ck_assert_uint_lt(peak, 11ull * MIB);
 }
 END_TEST
@@ -563,7 +563,8 @@ START_TEST(test_pings_are_answered_but_floods_of_frames_end_the_connection)
 }
 END_TEST
 
-/* If more frames than this are queued for sending, nghttp2 1.71 ends the connection when it next receives data. */
+/* The server must keep fewer than 5000 frames in its send queue. Above that, nghttp2 1.71 closes the connection as soon
+ * as it receives more data. */
 START_TEST(test_fewer_than_5000_frames_are_queued_for_a_client_that_pauses)
 {
 	const struct grpc_call *large, *last;

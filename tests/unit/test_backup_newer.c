@@ -1,4 +1,5 @@
-/* Tests that a backup of a newer release is kept if its checksums are right, and only then. */
+/* Tests writing a backup whose format or protocol version is newer than this release. The file must be kept if its
+ * checksums are right, although this release cannot read its records. Otherwise it must be discarded. */
 #include <unistd.h>
 #include "store_kit.h"
 #include "../../src/raftctl/data/backup_output.h"
@@ -21,8 +22,8 @@ static void put_number_record(struct buf *chunk, uint8_t kind, uint64_t number)
 	                 (struct engine_bytes){value, sizeof(value)});
 }
 
-/* Make chunk number `seq` of a backup. In the backup, the record with the protocol version lies between two records
- * that this release rejects. */
+/* Make chunk number `seq` of a backup. Chunk 2 has the record with the protocol version. Chunks 1 and 3 each have a
+ * record that this release rejects, so that one comes before the version is known, and one after. */
 static void make_chunk(struct buf *chunk, enum release release, uint64_t seq, uint32_t link)
 {
 	const struct record_meta meta = {.version = STORE_FORMAT + (release == NEWER_FORMAT),

@@ -7,8 +7,9 @@
 /* Each case changes or adds one name in the directory "top". */
 static const struct {
 	const char *name;
-	bool is_parent;   /* the name refers to the backup's root directory, and so makes a cycle */
-	uint64_t ordinal; /* 1: add a second entry with this name */
+	bool is_parent; /* the name refers to the backup's root directory, and so makes a cycle */
+	/* 1: add the name as a duplicate, next to the original entry. 0: replace the original entry. */
+	uint64_t ordinal;
 	const char *error;
 } cases[] = {
         {"inner", false, 0, NULL},

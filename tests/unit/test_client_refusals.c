@@ -82,8 +82,9 @@ START_TEST(test_a_node_remembers_a_refusal_until_the_session_ends)
 	ck_assert(refusals_has(&t, request(7, 5, 4)));
 	ck_assert(!refusals_has(&t, request(7, 4, 4)));
 	ck_assert(!refusals_has(&t, request(7, 6, 6)));
-	/* Request 9 acknowledges all earlier ones. But it is refused too, so the store never learns that, and the node
-	 * must still remember that it has refused request 5. */
+	/* Request 9 says that the client no longer waits for earlier requests. The store would then ignore a duplicate
+	 * of request 5. But the node refuses request 9 too, so it never reaches the store. The node must therefore
+	 * still remember that it has refused request 5. */
 	ck_assert(refusals_add(&t, request(7, 9, 9)));
 	refusals_forget(&t, is_session_7, NULL);
 	ck_assert(refusals_has(&t, request(7, 5, 4)));

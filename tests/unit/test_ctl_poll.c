@@ -1,4 +1,4 @@
-/* Tests that raftctl does not wait any longer when its event loop has received an answer. */
+/* Tests that ctl_poll(), raftctl's wait for events, returns at once if an answer has already arrived. */
 #include <check.h>
 #include <unistd.h>
 #include "../../src/raftctl/core/ctl.h"

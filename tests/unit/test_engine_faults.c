@@ -357,8 +357,9 @@ START_TEST(test_database_opens_after_two_failed_flushes)
 }
 END_TEST
 
-/* RocksDB pauses for a second after a failed compaction, so each case is a test of its own. Such a
- * compaction writes and syncs a table, syncs the directory, and writes and syncs the MANIFEST. */
+/* Let system call number `nth` of a compaction fail. A compaction makes five calls: it writes and syncs an SST file,
+ * syncs the directory, and writes and syncs the MANIFEST. Each case is a separate test, because RocksDB pauses for a
+ * second after the failure. */
 START_TEST(test_a_compaction_fails)
 {
 	static const struct {

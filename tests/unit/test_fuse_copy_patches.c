@@ -74,8 +74,9 @@ static void merge_and_store(struct copy_update *update)
 	ck_assert_int_eq(copy_file_store(file, &copy, changed, n, &err), 0);
 }
 
-/* Patch the root of the saved copy: replace every `step`th group by up to `most` new entries. A group is the names with
- * the same hash (copy_listing.h). Files with odd inode numbers are listed, but never saved. */
+/* Change the listing of the root directory in the mount's saved copy, by a patch. A patch replaces whole *groups*: all
+ * names with the same hash (copy_listing.h). From group `first` on, every `step`th group gets up to `most` new entries.
+ * Files with odd inode numbers appear in the listing, but the copy never stores their inodes. */
 static void change_groups(unsigned first, unsigned step, unsigned most)
 {
 	static unsigned serial;

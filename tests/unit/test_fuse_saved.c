@@ -153,8 +153,8 @@ START_TEST(test_a_loaded_core_saves_the_same_state)
 	ck_assert_uint_eq(m.reading_bytes, strlen("kept"));
 	saved_core_write(&m, &again);
 	ck_assert_uint_eq(again.len, expected.len);
-	/* Compare all records but the last, RECORD_CLIENT. That one differs, because the handover has raised a counter
-	 * in it: the epoch of the cache lease. */
+	/* The new mount must save the same records as the old one. Skip the last record, RECORD_CLIENT: it has the
+	 * epoch of the cache lease, a counter that each handover raises. */
 	for (struct reader r = reader_of(expected.data, expected.len);
 	     reader_u8(&r) != RECORD_CLIENT;) {
 		const uint32_t len = reader_u32(&r);

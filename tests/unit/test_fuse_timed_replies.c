@@ -1,5 +1,6 @@
-/* Tests the I/O code that lets the kernel cache names and attributes: replies that are written too late, and what /proc
- * shows of a thread. The simulator tests the decisions about caching. */
+/* A mount's reply can let the kernel cache names and attributes for a moment. Tests two system interfaces that this
+ * needs. A reply that is written after its deadline must allow no caching. And /proc must show whether a thread has
+ * handled its reply. The simulator tests when the mount allows caching. */
 #include <check.h>
 #include <linux/fuse.h>
 #include <signal.h>

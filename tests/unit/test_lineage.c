@@ -163,8 +163,8 @@ START_TEST(test_two_terms_with_one_number_are_told_apart)
 }
 END_TEST
 
-/* Nodes identify a term by its first command. A node that has installed a Raft snapshot may have missed that
- * command. */
+/* Two branches of a fork can use the same term number, so nodes give each term an id from its first command. A node
+ * that has installed a Raft snapshot may have missed that command. */
 START_TEST(test_a_node_that_has_missed_the_start_of_a_term_has_no_id_for_it)
 {
 	apply(&one, 2, 1, "first");

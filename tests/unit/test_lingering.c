@@ -27,8 +27,8 @@ static void teardown(void)
 	buf_free(&inos);
 }
 
-/* Make an operation whose list of inodes contains only `ino`, or nothing if `ino` is 0. The list is in
- * `inos`. */
+/* Make an operation for the single inode `ino`, or for no inode if `ino` is 0. The operation borrows the global buffer
+ * `inos` until the next call. */
 static struct fs_op op_with(enum fs_op_kind kind, uint64_t ino)
 {
 	buf_clear(&inos);
@@ -110,8 +110,8 @@ static void count_file(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes)
 	++*(unsigned *)ctx;
 }
 
-/* List the lingering files of the first log entry after *index that has any, and advance *index. Returns the number of
- * listed files. */
+/* List one page of the removed files that the store still keeps (lingering files), and return their number. The page
+ * has the files of one log entry: the first after *index that has any. *index advances to that entry. */
 static unsigned list_page(uint64_t *index)
 {
 	unsigned n = 0;

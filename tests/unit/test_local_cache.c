@@ -122,8 +122,9 @@ static void ask_node(void)
 
 static void fill(struct fs_op op)
 {
-	/* Make a change first. Other test helpers apply entries without record(), and the node sends no list of changes
-	 * unless it has recorded the newest entry. */
+	/* The cache can only be filled if the node's reply lists the recent changes. The node sends that list only if
+	 * record() has seen the newest log entry. Other test helpers bypass record(), so first make a change that calls
+	 * it. */
 	overwrite("other");
 	read_from_node(op);
 	ck_assert(hits(op));

@@ -22,8 +22,8 @@ START_TEST(test_the_memory_follows_the_files_between_its_limits)
 }
 END_TEST
 
-/* Flush the store, and return the memory limit that its engine then uses. Unflushed records may take half of the
- * memory, so this is twice their limit (layer_bytes_max). */
+/* Flush the store, and return the memory limit that its engine has afterwards. The engine shows only its limit for
+ * unflushed records (layer_bytes_max), which is half of the memory limit. */
 static uint64_t memory_after_flush(struct kit *k)
 {
 	struct raft_pos durable;

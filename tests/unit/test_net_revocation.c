@@ -92,14 +92,16 @@ static bool hear(enum answer answer, uint64_t roster_generation, uint64_t roster
 
 START_TEST(test_only_a_later_roster_without_the_key_is_a_proof)
 {
-	/* An older release refuses without naming its roster of certificates, which proves nothing. */
+	/* A node of an older release refuses a host without saying which roster of certificates it has. That does not
+	 * prove a revocation. */
 	ck_assert(!hear(REFUSES_OTHERWISE, 0, 0));
 	ck_assert(!hear(REFUSES_OTHERWISE, generation, OWN_VERSION + 1));
-	/* An older roster of certificates proves nothing: the node has only missed this host's join. */
+	/* A node with an older roster of certificates may not know yet that this host has joined. Its refusal does not
+	 * prove a revocation. */
 	ck_assert(!hear(LACKS_KEY, generation, OWN_VERSION - 1));
 	ck_assert(!hear(LACKS_KEY, generation - 1, OWN_VERSION + 1));
-	/* The same version of the roster in a later generation proves nothing either: the node's cluster was restored
-	 * from a backup. */
+	/* A restore from a backup raises the roster's generation, but not its version. A refusal with such a roster
+	 * does not prove a revocation either. */
 	ck_assert(!hear(LACKS_KEY, generation + 1, OWN_VERSION));
 	ck_assert(!hear(ACCEPTS, generation, OWN_VERSION + 2));
 	ck_assert(!hear(LACKS_KEY, generation, OWN_VERSION + 1));

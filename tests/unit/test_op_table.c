@@ -30,8 +30,8 @@ static bool is_sent(const struct fields *all, size_t at)
 	return at < all->common || (at >= all->begin && at < all->end);
 }
 
-/* Set the flags and fields that the table of operations does not list for `op`. With `are_set`, they get values that
- * could have an effect, and otherwise 0. */
+/* Returns `op` with new values in the flags and fields that it should ignore, according to op_table.c. With `are_set`,
+ * these are random values that would have an effect if they were used. Otherwise they are 0. */
 static struct fs_op with_others(struct fs_op op, bool are_set)
 {
 	const struct fields all = fs_op_fields(op.kind);
@@ -91,8 +91,8 @@ static bool have_same_outcome(const struct kit *a, const struct kit *b)
 	       (a->res.data_len == 0 || memcmp(a->res.data, b->res.data, a->res.data_len) == 0);
 }
 
-/* If this test passes, checking the inodes, names and paths that the table lists for an operation covers everything
- * that a client can name. */
+/* Access checks look only at the inodes, names and paths that op_table.c lists for an operation. This test shows that a
+ * client cannot reach a file through any other field. */
 START_TEST(test_an_operation_ignores_the_flags_and_fields_that_its_row_does_not_name)
 {
 	struct kit plain, noisy;

@@ -10,10 +10,11 @@
  * sizes, or -1 if it does not exist. */
 struct row {
 	uint64_t from, index;
-	/* Below 100: the client's session. Otherwise this encodes a job and a command: 203 is command 3 of job 2. */
+	/* Who made the change. A value below 100 is a client's session. A higher one is 100 * job + command: 203 is
+	 * command 3 of job 2. */
 	uint64_t session;
-	/* The times of the file's first and last change after the index `from`. begin_ms is 0 if there was only one
-	 * change. */
+	/* A row can sum up several changes of the file after the log index `from`. `ms` is the time of the last one.
+	 * begin_ms is the time of the first one, or 0 if there was only one. */
 	int64_t begin_ms, ms;
 	const char *path;
 	int before, after;

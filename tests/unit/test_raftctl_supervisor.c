@@ -50,7 +50,7 @@ START_TEST(test_the_pause_doubles_up_to_its_limit_and_shrinks_after_a_steady_run
 		ck_assert_uint_eq(s.children[1].pause_ms, pauses[i]);
 		ck_assert(s.children[1].waits && !supervisor_is_due(&s, 1));
 	}
-	/* Every child now counts as having run long enough, which resets the pause. */
+	/* The restart delay returns to its minimum once a child has run for steady_ms. With 0, every child has. */
 	s.rule.steady_ms = 0;
 	supervisor_plan_restart(&s, 1);
 	ck_assert_uint_eq(s.children[1].pause_ms, HOUR_MS);

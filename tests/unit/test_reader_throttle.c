@@ -34,7 +34,8 @@ static uint64_t stall_change_and_wait(void)
 
 	delay_change(800);
 	pause_ms = throttle.pause_until_ms - now_ms;
-	delay_change(800); /* a second change that the same stall has delayed */
+	/* The mount has delayed a second change at the same time. */
+	delay_change(800);
 	pass_time(throttle.pause_until_ms - now_ms);
 	return pause_ms;
 }

@@ -21,7 +21,8 @@ struct need {
 
 static enum etcd_dialect dialect; /* how the steps of etcd's API map keys to paths */
 
-#define TOP "" /* as need.name: the directory "own" or "other" itself */
+/* In the field need.name, this stands for the test directory ("own" or "other") instead of a file in it. */
+#define TOP ""
 
 static const struct need needs[] = {
         {FS_OP_SESSION_OPEN, .arg = NULL},
@@ -101,7 +102,8 @@ static const struct need needs[] = {
         {FS_OP_PAST_FIND, "past.path", "dir", .level = ACCESS_READ},
         {FS_OP_PAST_USAGE, .arg = NULL},
         {FS_OP_PAST_CHANGES, "past.path", "dir", .level = ACCESS_READ},
-        /* test_store_restore.c tests the rights for inodes in the history, and for the second path of a step. */
+        /* Two kinds of argument are missing here, because test_store_restore.c tests their rights: inodes of old files,
+         * and the second path of a RESTORE step. */
         {FS_OP_PAST_COMPARE, .arg = NULL},
         {FS_OP_RESTORE, "txn.steps", "missing", ACCESS_WRITE, RESTORE_CREATE},
         {FS_OP_RESTORE, "txn.steps", "file", ACCESS_WRITE, RESTORE_UPDATE},

@@ -184,7 +184,8 @@ START_TEST(test_an_open_file_and_queued_chunks_do_not_return)
 	k.s->limits.freed_at_once = k.s->limits.freed_beside = 0;
 	(void)edit("key", large);
 	(void)edit("key", "");
-	/* The old chunks still wait to be freed, so the new ones are stored under another content number. */
+	/* The file's old chunks are not freed yet. Its new chunks therefore get other database keys (a new content
+	 * number), and destroy must find both. */
 	(void)edit("key", large);
 	(void)edit("key", "");
 	(void)edit("key", large);
@@ -230,7 +231,8 @@ START_TEST(test_a_large_tree_is_destroyed_with_or_without_a_history)
 }
 END_TEST
 
-/* The file is created and removed between two points of the history, and is freed only after the second one. */
+/* Destroy must erase a file that no point of the history contains. The file is created and removed between two points,
+ * but its chunks are freed only after the second point. */
 START_TEST(test_a_file_that_no_point_shows_is_destroyed)
 {
 	for (int i = 0; i < 200; i++) {

@@ -9,10 +9,12 @@
 #define FILES 500u
 /* History points that one file gets before it counts as busy (constantly changing). */
 #define FILE_POINTS 128u
-#define DIR_POINTS  1366u /* history points that one directory gets before it counts as busy */
-/* Once a file is busy, each job (terminal or script) that changes it still gets this many history points. */
+/* The history points that the changes in one directory get before it counts as constantly changing. */
+#define DIR_POINTS 1366u
+/* The extra history points that each job (terminal or script) gets for a file that already changes constantly. */
 #define GUEST_POINTS 32u
-/* History points that a fast series of short jobs of one program gets in total. */
+/* The history points that all jobs of a "storm" get together. A storm is one program that starts many short jobs in
+ * quick succession. */
 #define STORM_POINTS 72u
 
 enum { PERSON = 1, SCRIPT, BUSY, RIVAL, FIRST_NEW_JOB };
@@ -21,7 +23,8 @@ static uint64_t next_job = FIRST_NEW_JOB;
 
 /* ---- changes ---- */
 
-/* Attribute the following changes to a new user command of this host, job and program. Returns that origin. */
+/* Begin a new user command, such as one `rm -r`. The test's next changes are labelled with that command and with
+ * `host`, `job` and `program`. Returns this label. */
 static struct store_origin start(const char *host, uint64_t job, const char *program)
 {
 	static uint32_t n_commands;
@@ -236,8 +239,7 @@ START_TEST(test_a_storm_of_jobs_on_new_files_takes_no_version_of_another_program
 {
 	make_dir("app");
 	for (unsigned i = 0; i < 10000; i++) {
-		/* Open a new session for each write, so that the history does not treat the file as constantly
-		 * changing. */
+		/* Each write comes from a new client: it has its own session and its own job. */
 		k.session = k.seq = 0;
 		OK(RUN(FS_OP_SESSION_OPEN, .timeout_ms = 10000));
 		k.session = k.res.value;
@@ -452,8 +454,9 @@ START_TEST(test_a_producer_and_a_consumer_are_bounded)
 }
 END_TEST
 
-/* A storm is a fast series of new jobs (terminals or scripts). There are two, on different hosts. The second begins
- * when the first has filled the table in which the leader tracks each job's budget of history points. */
+/* Two hosts, one after the other, each start thousands of short jobs (terminals or scripts). The leader counts the
+ * history points of each job in a table. The first host fills that table, and the history must stay small when the
+ * second host follows. */
 START_TEST(test_storms_of_new_jobs_are_bounded)
 {
 	for (unsigned i = 0; i < 10000; i++) {
@@ -538,8 +541,8 @@ static struct store *copy_by_snapshot(const char *dir)
 	return copy;
 }
 
-/* k.twin is a copy of the store from a Raft snapshot. After each entry, the test kit compares its checksum with that of
- * the restarted store. */
+/* The history must stay the same in two stores: k.s, which restarts, and k.twin, which is copied from a Raft snapshot.
+ * The test kit compares their checksums after each log entry. */
 START_TEST(test_stamps_survive_a_restart_and_a_snapshot)
 {
 	char base[256], dir[300];

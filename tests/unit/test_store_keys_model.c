@@ -311,8 +311,9 @@ static enum etcd_spelling read_spelling(struct fs_str key)
 	return etcd_key_next(&r, &found) ? found.spelling : ETCD_NO_KEY;
 }
 
-/* Find the inode of a new key. An ordinary file that was put through the JSON API is both the key "a" and the key "/a",
- * unless another file already has one of these keys. */
+/* Find the file in which the store has put the new key `n`, and set n->ino. Also update n->spelling: a put through the
+ * JSON API creates both "a" and "/a" as keys of one ordinary file. It does not if another file already has the second
+ * key. */
 static void locate(struct name *n, enum etcd_dialect dialect)
 {
 	char text[KEY_TABLE_PATH_BYTES_MAX];

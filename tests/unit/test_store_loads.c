@@ -142,8 +142,9 @@ START_TEST(test_a_large_job_loses_only_its_own_contents)
 }
 END_TEST
 
-/* A tree of tiny files is removed, and then a large tree. Later log entries free both, and the history must keep the
- * tiny files. With _i == 1, the first removal names no job (terminal or script). */
+/* Two jobs (terminals or scripts) each remove a tree. The first tree has tiny files, and the second is large. The store
+ * frees both in later log entries, and the history must still keep the tiny files. With _i == 1, the first removal does
+ * not say which job it comes from. */
 START_TEST(test_a_large_job_does_not_lose_the_tree_of_another)
 {
 	const uint64_t other = fill("other/below", 200, 1);
@@ -163,8 +164,8 @@ START_TEST(test_a_large_job_does_not_lose_the_tree_of_another)
 }
 END_TEST
 
-/* Fill the history up to its limit. Returns the point after which the versions take a little less than half of the
- * history's space. */
+/* Fill the history up to its size limit with versions of one file. Returns a point in the middle: the versions that are
+ * newer than this point take a little less than half of the limit. */
 static uint64_t fill_history(void)
 {
 	uint64_t middle = 0;

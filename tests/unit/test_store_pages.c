@@ -147,7 +147,7 @@ static void rename_at_random(void)
 		(void)kit_rename(&k, from, random_name(a), to, random_name(b), flags);
 }
 
-/* Many of these changes fail, which does not matter. */
+/* Put, delete, rename or link random keys. Many of these changes fail, which does not matter. */
 static void change_at_random(void)
 {
 	char key[KEY_BYTES], other[KEY_BYTES];
@@ -207,8 +207,9 @@ static void change_as_admin(uint64_t n)
 	k.seq = seq;
 }
 
-/* The expected page comes from executing the same range in a log entry, which lists and sorts the whole range. Odd
- * seeds read as a user whose rights change. */
+/* Read random pages of keys in two ways, and compare the results. The expected one comes from running the request as a
+ * log entry, which simply lists and sorts the whole range. With odd seeds, the reader is a user whose rights keep
+ * changing. */
 START_TEST(test_pages_equal_a_plain_sorted_listing)
 {
 	unsigned from_listings = 0;
@@ -270,7 +271,8 @@ START_TEST(test_a_listing_ends_when_events_are_missing)
 		if (round == 0) {
 			put_key("/p/forgotten", FS_STR(""));
 			store_history_forget(k.s, k.pos.index);
-		} else if (round == 1) { /* move too many keys for single watch events */
+		} else if (round == 1) {
+			/* Rename a directory with so many keys that the store makes no watch event for each. */
 			OK(kit_rename(&k, ino_of("p"), "d", FS_ROOT_INO, "elsewhere", 0));
 		}
 	}

@@ -79,8 +79,9 @@ START_TEST(test_a_busy_file_is_sampled_and_hides_no_other_change)
 		edited = k.pos.index;
 	}
 	ck_assert(was(edited, "conf", "mine"));
-	/* "heartbeat" gets 128 history points before it counts as constantly changing. The job that writes it gets 32
-	 * more. After that, the history keeps one version a minute. */
+	/* The first 128 changes of "heartbeat" get a history point each. The file then counts as constantly changing,
+	 * but the job (terminal or script) that writes it has an allowance of 32 more points. After that, the history
+	 * keeps one version a minute. */
 	ck_assert_uint_lt(n_points(), 128 + 32 + 20);
 	ck_assert_uint_gt(log_of("heartbeat").n, 128 + 8);
 	ck_assert_uint_eq(log_of("conf").n, 1);

@@ -1,5 +1,6 @@
-/* A mount can keep a flock(2) lock cached after an unlock. Tests how the state machine reserves such a lock for a mount
- * that does not answer. */
+/* Tests reservations of flock(2) locks in the state machine. After an unlock, a mount may keep the lock cached, and
+ * grant it again without asking the leader. If that mount stops answering, one of its processes may hold the lock. So
+ * the leader reserves the lock for the mount, and other clients must wait. */
 #include "lock_kit.h"
 #include "../../src/store/footprint.h"
 #include "../../src/store/sessions/lock_table.h"

@@ -100,8 +100,8 @@ START_TEST(test_a_failed_step_leaves_everything_as_it_was)
 }
 END_TEST
 
-/* Each log entry begins by freeing a few old chunks, and adds them to the history only at its end. A restore runs in
- * between, and must still find these chunks. */
+/* Applying a log entry has three phases: the store frees a few old chunks, executes the operation, and then saves the
+ * freed chunks in the history. If the operation is a restore, it must find the chunks that were just freed. */
 START_TEST(test_a_file_is_restored_while_its_chunks_are_being_freed)
 {
 	const char *text = text_of(PAST_CONTENT_BYTES_MAX);

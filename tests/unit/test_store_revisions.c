@@ -269,8 +269,8 @@ START_TEST(test_an_evicted_value_fails_only_the_reads_that_need_it)
 }
 END_TEST
 
-/* Watch events share the memory of equal values. The transaction writes two different values of the same length, so the
- * previous value in the next event of "b" must not be that of "a". */
+/* To save memory, a watch event points to the value of an earlier event as its previous value. Here one transaction
+ * gives "a" and "b" different values of the same length. The next event of "b" must not point to the value of "a". */
 START_TEST(test_an_event_shares_its_previous_value_only_with_an_equal_one)
 {
 	const uint32_t len = _i == 0 ? 2000 : 8000;

@@ -185,8 +185,8 @@ START_TEST(test_only_an_admin_sets_the_policy_for_backups)
 	ck_assert_int_eq(RUN(FS_OP_BACKUP_POLICY_SET, .write = {0, large, sizeof(large)}), -E2BIG);
 	OK(RUN(.kind = FS_OP_BACKUP_POLICY_GET));
 	ck_assert_uint_eq(k.res.data_len, FS_BACKUP_POLICY_BYTES_MAX);
-	/* The state machine does not check the role. The replica does, with this value, before it proposes the
-	 * change. */
+	/* Only an admin may set the policy. The replica enforces that with fs_op_right(), before it proposes the
+	 * change. The state machine does not check roles. */
 	ck_assert_int_eq(fs_op_right(FS_OP_BACKUP_POLICY_SET), FS_RIGHT_ADMIN);
 }
 END_TEST

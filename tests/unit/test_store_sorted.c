@@ -60,8 +60,8 @@ static void put_keys(const char *before, unsigned first, unsigned n, const char 
 	kit_commit(&k);
 }
 
-/* Send one etcd step for the range of keys with the numbers from `first` up to `end`. Returns the count in its result,
- * or an error. */
+/* Run the etcd request `step` on a range of numbered keys, from `first` up to but not including `end`. Each key is the
+ * text `before` and five digits. Returns how many keys the result counts, or an error. */
 static int64_t count_keys(enum fs_op_kind kind, struct etcd_step step, const char *before,
                           unsigned first, unsigned end)
 {
@@ -192,8 +192,8 @@ START_TEST(test_a_reader_and_a_rename_pass_no_other_keys_of_the_table)
 }
 END_TEST
 
-/* Without a sorted index, each of the 65 deletions lists the whole directory, so together they exceed
- * ETCD_SEARCHED_MAX. */
+/* The transaction deletes 65 ranges. Until the directory has a sorted index, each deletion searches all its names.
+ * Together they exceed the limit ETCD_SEARCHED_MAX, so the store refuses the transaction. */
 START_TEST(test_a_change_that_searches_too_much_is_repeated_until_the_directory_is_sorted)
 {
 	struct store_cmd cmd = {.session = k.session};
@@ -246,8 +246,8 @@ static unsigned count_sorted_records(void)
 	return n;
 }
 
-/* Each short key has a longer prefix in common with the long key than the previous one, so each splits another node of
- * the trie. */
+/* Put one key of 1 MiB, and then ever longer prefixes of it as keys. Each prefix splits a node of the trie (the sorted
+ * index) that holds the long key. */
 START_TEST(test_short_keys_rewrite_little_of_a_long_key)
 {
 	const size_t long_bytes = 1u << 20;
@@ -265,7 +265,8 @@ START_TEST(test_short_keys_rewrite_little_of_a_long_key)
 	for (size_t i = 0; i < k.s->e->n_batch; i++)
 		written += k.s->e->batch[i].record->value_len;
 	ck_assert_uint_lt(written, long_bytes);
-	/* The only record that is left says how far the directory of keys is sorted. */
+	/* The sorted index is empty again. One record remains, with the progress of sorting the directory
+	 * .raft/keys. */
 	ck_assert_uint_eq(count_sorted_records(), 1);
 	free(key);
 }
@@ -326,7 +327,8 @@ START_TEST(test_the_released_table_is_sorted_in_steps_across_restarts_and_snapsh
 		kit_reopen_disk(&k);
 	}
 	ck_assert_uint_gt(round, 2);
-	/* Each refused attempt sorts another part of the root directory. */
+	/* The store refuses this request until the root directory has a sorted index. Each attempt builds another part
+	 * of that index. */
 	while (count_in_change("t", 0, 99999) != KEYS)
 		ck_assert_int_eq(k.res.err, RFS_EBUSYLIMIT);
 	finish_sorting();

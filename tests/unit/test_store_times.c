@@ -66,8 +66,8 @@ START_TEST(test_only_the_changes_of_the_key_decide_which_point_is_exact)
 	ck_assert_uint_eq(find_at(then, "both/f", false), 0);
 	ck_assert_uint_eq(find_at(then, "bo", true), 0);
 	ck_assert_uint_eq(find_at(then, "", false), 0);
-	/* Neither point has "early" as it was at this index: early/new/f did not exist at `before`, and has changed
-	 * again before `after`. */
+	/* Just after the point `before`, the directory "early" differs from both points, so no point is found. Its file
+	 * new/f was created after `before`, and changed again before `after`. */
 	ck_assert_uint_eq(find_at(before + 1, "early", false), 0);
 
 	ck_assert(was(EXACT_BETWEEN | then, "late/f", "1"));

@@ -8,7 +8,7 @@ static const struct write_case {
 	const char *name;
 	unsigned n_keys;
 	size_t size;
-	/* The most record reads and record writes that ten writes may cost. */
+	/* How many database records the store may read (gets_max) and write (puts_max) for ten writes of a client. */
 	uint64_t gets_max, puts_max;
 } cases[] = {
         {"small values", 100, 16, 27, 25},

@@ -34,8 +34,8 @@ static void teardown(void)
 	buf_free(&raised);
 }
 
-/* Pass a mount's `message` to the leader's table of files that are open for writing, and free it. The global `as` is
- * the sender. */
+/* Let the leader handle a mount's `message` about which files are open for writing, and free the message. The message
+ * is sent with the certificate in the global `as`. */
 static int send_message(struct buf *message, uint64_t seen, struct buf *answer)
 {
 	const struct writers_context c = {k.s, now_ms, as.caller, true};
@@ -119,7 +119,8 @@ START_TEST(test_one_event_follows_the_close)
 {
 	OK(report_closed(9));
 	change("f", 10);
-	/* No event yet, because the writer has reported the close before this change. */
+	/* No IN_CLOSE_WRITE yet. The writer's report of a close covers only log index 9, and the change came after
+	 * that. */
 	ck_assert_str_eq(events_after(1000), "");
 	report_open(10, 9);
 	change("f", 11);

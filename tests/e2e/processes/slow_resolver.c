@@ -1,5 +1,5 @@
-/* A library for LD_PRELOAD (test_system.py). The host name slow.invalid means 127.0.0.1, and its
- * lookup takes longer than a connection may. No name server is asked. */
+/* A library for LD_PRELOAD that makes a host name lookup slow (test_system.py). Looking up slow.invalid takes longer
+ * than the timeout for connecting, and then gives 127.0.0.1. No name server is asked. */
 #include <dlfcn.h>
 #include <netdb.h>
 #include <string.h>

@@ -1,6 +1,6 @@
-/* A library for LD_PRELOAD that kills a program just before one of its calls (test_migration.py).
- * $CRASH_AT is the number of that call, from 1 on. Renames count. If $CRASH_EVERYWHERE is set, so
- * do the calls that write, sync, create directories and links, and remove files. */
+/* A library for LD_PRELOAD that kills a process just before its Nth change of the file system (test_migration.py). N is
+ * $CRASH_AT, counted from 1. By default, only renames are counted. If $CRASH_EVERYWHERE is set, the count also includes
+ * calls that write, sync, create directories and links, and remove files. */
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
