@@ -64,7 +64,7 @@ int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
 int cert_get_rights(struct ctl *ctl, struct access_table **rights)
 {
 	struct buf bytes = {0};
-	/* The client learns the cluster's protocol version from any answer, so send a cheap request first. */
+	/* This STATFS only serves to learn the cluster's protocol version, which comes with every answer. */
 	int status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
 
 	if (status != CTL_DONE || client_protocol_version(ctl->client) < FS_VERSION_0_2)

@@ -32,10 +32,11 @@ struct creation {
 	char path[CONFIG_PATH_MAX]; /* the absolute path of `dir` */
 	struct service_dir *dir;
 	char key_pem[ROSTER_PEM_BYTES], key[ROSTER_KEY_BYTES], cert[ROSTER_PEM_BYTES];
-	/* The contents of the files for the CA's certificate, the cluster's settings and the roster of certificates. */
+	/* The text of three files to be written to `dir`: the CA's certificate, cluster.toml, and the roster, which
+	 * lists who may connect. */
 	struct buf authority, cluster_file, roster;
-	/* If this host's node announces an address other than the one it listens on, as it does behind NAT, this is the
-	 * address at which local programs reach it. Otherwise it is "". */
+	/* The address at which local programs reach this host's node. It is set only if the node announces a different
+	 * address to other hosts, as it does behind NAT. Otherwise it is "". */
 	char local_node[CONFIG_ENDPOINT_BYTES];
 };
 
@@ -106,7 +107,7 @@ static void begin_cluster_file(struct creation *c, uint32_t session_timeout_ms)
 		           session_timeout_ms);
 }
 
-/* ---- a cluster from `raftctl init`: the leader signs the certificate ---- */
+/* ---- in a cluster that `raftctl init` has set up, the leader signs the certificate ---- */
 
 static int enroll_service(struct creation *c, const struct token *token)
 {
@@ -219,7 +220,7 @@ static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 		return ctl_error(ctl, CTL_REFUSED,
 		                 "--group: permission denied: this needs an admin certificate "
 		                 "(--cert FILE --key FILE)");
-	/* The client learns the cluster's protocol version from any answer, so send a cheap request first. */
+	/* This STATFS only serves to learn the cluster's protocol version, which comes with every answer. */
 	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
 	if (status != CTL_DONE)
 		return status;

@@ -9,9 +9,9 @@
 /* Print a warning that lists the certificates which were signed by a certificate authority that the cluster has since
  * replaced. */
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r);
-/* Fetch the roster of certificates into `r` before node `id` is removed, because afterwards this host may be unable to
- * connect. If the removal will replace the certificate authority, r->generation already counts the new authority. `r`
- * is empty if the leader does not answer soon. Free it with roster_free(). */
+/* Fetch the roster of certificates into `r`. Call this before removing node `id`, because this host may be unable to
+ * connect afterwards. r->generation is incremented if the removal will replace the certificate authority. `r` is empty
+ * if the leader does not answer soon. Free it with roster_free(). */
 void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r);
 /* Warn that removing node `id` also locks out its host, and may invalidate unused join tokens. Returns the result of
  * ctl_confirm(), which asks the user whether to continue. */

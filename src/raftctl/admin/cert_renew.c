@@ -49,8 +49,8 @@ static int await_certificate(struct ctl *own)
 	}
 	if (err.code != 0)
 		return cert_report_error(own, &err);
-	/* The client now reports its new certificate to the leader. Wait for the answer to one more request, to be sure
-	 * that the report has arrived. */
+	/* The client library sends the new certificate to the leader by itself. Do not exit before it has arrived: send
+	 * one more request behind it, and wait for the answer. */
 	return cert_call(own, &ping, NULL);
 }
 

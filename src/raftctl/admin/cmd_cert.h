@@ -11,8 +11,8 @@
 
 /* ---- cert_create.c and cert_renew.c ---- */
 
-/* `days` is the lifetime of the certificate. It is used only in a cluster that is set up by hand, and not by `raftctl
- * init`. */
+/* `days` is the lifetime of the certificate. It applies only to a cluster that is set up by hand. A cluster that
+ * `raftctl init` has set up chooses the lifetime itself. */
 int cert_create_run(struct ctl *ctl, const char *name, int days);
 int cert_renew_run(struct ctl *ctl, const char *dir, int days);
 

@@ -14,7 +14,7 @@
 #include "../../config/config.h"
 
 #define FILE_BYTES_MAX (1u << 20)
-/* If the file has an id 0, all ids are incremented, and they must still fit into 31 bits. */
+/* The largest node id that the input may have. It leaves room to add 1 to all ids, which is done if they begin at 0. */
 #define ID_MAX         (INT32_MAX - 1)
 #define TIMEOUT_MS_MAX 60000
 
@@ -345,8 +345,9 @@ int foreign_config_convert(const char *path, struct buf *toml, size_t *n_nodes, 
 	int rc = read_text(path, text, err);
 	char first = text[strspn(text, " \t\r\n")];
 
-	/* These fixed timeouts apply if the file sets none. They are independent of the node's defaults, which may
-	 * change, because every release must convert the same input to the same settings. */
+	/* The defaults for settings that the file lacks. Every release must convert the same input to the same
+	 * settings. So the timeouts are written out here, instead of following the node's defaults, which may
+	 * change. */
 	r->cfg = (struct config){.name = "imported",
 	                         .data_directory = "./data",
 	                         .election_min_ms = 150,

@@ -167,8 +167,8 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 	size_t faulty = 0;
 	bool all_report = false;
 
-	/* Mounts of old releases send no reports, so their state is unknown. That is normal during an upgrade, and
-	 * counts as a fault only once the cluster uses a protocol version with reports. */
+	/* Mounts of old releases do not send their status to the nodes, so their state is unknown. That is normal
+	 * during an upgrade. It counts as a fault only from protocol version FS_VERSION_0_2 on. */
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		all_report |= n->reachable && n->status.protocol_version >= FS_VERSION_0_2;
 	all_report &= !mount_list_may_miss_reports(s);

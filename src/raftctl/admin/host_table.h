@@ -8,7 +8,7 @@
 /* Append the table. Unless `shows_all`, a long list is shortened; mounts with a problem come first. */
 void host_table_put(const struct survey *s, const struct mount_list *mounts, bool shows_all,
                     struct buf *out);
-/* Add a warning if mounts have a problem. */
+/* If any mount is not in the state "ok", add a warning with the number of such mounts to `v`. */
 void host_table_judge_mounts(const struct survey *s, const struct mount_list *mounts,
                              struct verdict *v);
 

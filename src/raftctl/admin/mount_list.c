@@ -47,12 +47,12 @@ static int compare_places(const struct wire_mount *a, const struct wire_mount *b
  * information, and is kept. */
 static uint64_t rank_of(const struct wire_mount *m)
 {
-	/* This node has never had a report from the mount, so silent_ms is the node's uptime. Rank such entries last,
-	 * and among them prefer the node that has been running longest. */
+	/* The node that sent this entry has never heard from the mount, so silent_ms is that node's uptime. Such
+	 * entries rank last. Among them, prefer the one from the node that has been running longest. */
 	if (m->state == WIRE_MOUNT_UNKNOWN)
 		return UINT64_MAX - m->silent_ms;
-	/* Prefer the most recent report. Two nodes may have the same report, while only one of them has lost its
-	 * connection to the mount. The penalty for "lost" makes the other node's entry win. */
+	/* Prefer the entry of the node that has heard from the mount most recently. In a near tie, prefer a node that
+	 * is still connected to the mount. So the state "lost" adds a penalty. */
 	return m->silent_ms + (m->state == WIRE_MOUNT_LOST ? WIRE_MOUNT_REPORT_MS : 0);
 }
 
@@ -63,11 +63,11 @@ static int compare_entries(const void *a, const void *b)
 	return order != 0 ? order : (rank_of(a) > rank_of(b)) - (rank_of(a) < rank_of(b));
 }
 
-/* Whether `m` is a different mount from the `n` entries in `kept`, which sort before `m`.
+/* Whether `m` is a further mount, and not a duplicate of one of the `n` entries in `kept`, which sort before `m`.
  *
- * Cloned machines have the same host name and mount point. Only `run`, a random id of the mount's process, tells their
- * mounts apart. A different `run` does not count if `m` has missed a report: that is probably an earlier process, which
- * ended when its host lost power. */
+ * Cloned machines have the same host name and mount point. Their mounts differ only in `run`, a random id of the
+ * mount's process. If `m` is overdue with its status, it counts as a duplicate even with a different `run`. It is then
+ * probably an earlier process, which ended when its host lost power. */
 static bool is_another_mount(const struct wire_mount *kept, size_t n, const struct wire_mount *m)
 {
 	for (; n > 0 && compare_places(&kept[n - 1], m) == 0; n--)
@@ -88,8 +88,8 @@ static void drop_older_entries(struct mount_list *list)
 	list->n = kept;
 }
 
-/* The priority of a mount's state. For each host, only the entries with the highest priority stay in the list. So an
- * unknown or unmounted mount is shown only if its host has no other mount. */
+/* Returns a priority for the mount's state: 0 for "unknown", 1 for "unmounted", and 2 for all others. Of each host's
+ * mounts, mount_list_merge() keeps only those with the highest priority. */
 static int level_of(const struct wire_mount *m)
 {
 	return m->state == WIRE_MOUNT_UNKNOWN ? 0 : m->state == WIRE_MOUNT_UNMOUNTED ? 1 : 2;
@@ -113,7 +113,7 @@ void mount_list_merge(struct mount_list *list, bool has_roster)
 	list->n = kept;
 }
 
-/* ---- asking ---- */
+/* ---- fetching the lists of mounts from the nodes ---- */
 
 struct fetch {
 	struct mount_list *list;

@@ -20,10 +20,10 @@ void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list
 /* Whether this host reaches only a part of the cluster. A mount that seems lost may then still be working with the
  * nodes that this host cannot reach. */
 bool mount_list_may_miss_reports(const struct survey *s);
-/* Remove duplicates, which arise because several nodes list the same mount. The most recent entry stays.
+/* Several nodes may list the same mount. Keep only the most recent entry for each mount.
  *
- * Entries with the state "unmounted" or "unknown" are removed too, with one exception. If the cluster has a list of its
- * hosts (`has_roster`), each host should have a mount. So a host that has no other entry keeps such an entry. */
+ * Also remove the entries in the state "unmounted" or "unknown". `has_roster` says that the cluster has a list of its
+ * hosts, each of which should have a mount. In that case, such an entry stays if its host has no other mount. */
 void mount_list_merge(struct mount_list *list, bool has_roster);
 
 bool mount_is_running(const struct wire_mount *m);

@@ -66,7 +66,8 @@ void old_hosts_add_mounts(struct old_hosts *o, const struct survey *s,
                           bool (*is_own)(const struct wire_mount *m, const void *ctx),
                           const void *ctx)
 {
-	/* The mount that was added last. The list is sorted by host, so this is enough to name each host only once. */
+	/* The mount that was added last, to avoid naming its host twice. `mounts` is sorted by host, so the mounts of
+	 * one host are adjacent. */
 	const struct wire_mount *added = NULL;
 
 	for (size_t i = 0; i < mounts->n; i++) {

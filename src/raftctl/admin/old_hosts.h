@@ -1,7 +1,7 @@
-/* Finds the hosts that still need the upgrade to the release of this program. Does no I/O.
+/* Finds the hosts that run an older release than this raftctl, and so still need an upgrade. Does no I/O.
  *
- * The nodes know their own releases, and those of the mounts (mount_list.h). They do not know a host that
- * only runs raftctl. */
+ * The nodes report their own releases, and those of the mounts (mount_list.h). A host with neither a node nor a mount
+ * is not found. */
 #ifndef RFS_RAFTCTL_ADMIN_OLD_HOSTS_H
 #define RFS_RAFTCTL_ADMIN_OLD_HOSTS_H
 
@@ -14,7 +14,7 @@
 struct host_names {
 	struct buf text;
 	size_t n;
-	size_t named_bytes; /* the length of `text` without ", and N more" */
+	size_t named_bytes; /* the length of `text` before the suffix ", and N more" */
 };
 
 /* The hosts that were found. Initialize this struct with zeros. */

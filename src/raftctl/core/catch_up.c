@@ -9,7 +9,7 @@
 #include "output.h"
 
 #define FIRST_MS 1000u /* the delay before progress is shown for the first time */
-/* The time between two updates of the progress, on a terminal and in a file or pipe. */
+/* How often the progress is printed: TERMINAL_MS applies to a terminal, and FILE_MS to a file or pipe. */
 #define TERMINAL_MS 200u
 #define FILE_MS     5000u
 
@@ -19,8 +19,8 @@ struct catch_up catch_up_of(const struct survey *s, raft_id id)
 	const struct wire_member *m = survey_member_of(st, id);
 	const struct survey_node *own = survey_answer_of(s, id);
 
-	/* A Raft snapshot may be coming from a former leader, which finishes a transfer that it has begun. So search
-	 * the status of all nodes, and not only that of the leader. */
+	/* Find out whether some node is sending a Raft snapshot to node `id`. Check all nodes, because a leader that
+	 * has stepped down still finishes its transfer. */
 	for (size_t i = 0; i < s->n; i++) {
 		const struct wire_member *to = survey_member_of(&s->nodes[i].status, id);
 

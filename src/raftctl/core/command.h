@@ -17,8 +17,9 @@ struct ctl_option {
 	const char *help;
 };
 
-/* Put this into the option list of a command that asks for confirmation. Commands with operands accept --yes even
- * without it, because raftctl asks for confirmation whenever an operand looks like an option. */
+/* The option --yes, for the option list of a command that asks for confirmation. A command with operands accepts --yes
+ * even if it does not list it. The reason is that raftctl always asks before it takes a word such as -y as an
+ * operand. */
 #define CTL_OPTION_YES                                                                             \
 	{                                                                                          \
 		"yes", NULL, "do not ask for confirmation on a terminal"                           \
@@ -54,17 +55,18 @@ struct ctl_command {
 	unsigned ignores;
 	/* ctl_run() does not connect to a cluster before it calls `run`. */
 	bool offline;
-	/* The words after "--" are a program to run and its arguments (ctl_args.program), provided that an operand
-	 * comes first. */
+	/* The command runs another program, as in `raftctl COMMAND OPERAND -- PROGRAM ARGS`. The words after "--" go to
+	 * ctl_args.program, but only if an operand precedes the "--". */
 	bool takes_program;
-	/* Set this to learn from client_info.is_revoked whether a node has refused the connection because the
-	 * certificate was revoked. A command without this flag just ends after a refusal. */
+	/* Set this if the command must know whether its certificate was revoked. After a node has refused the
+	 * connection, client_info.is_revoked then has the answer. Other commands do not care why they were refused. */
 	bool notices_revocation;
-	/* Runs the command, and returns an exit code. NULL if the command needs large libraries, so that raftctl
-	 * executes raftfs to run it (start/start.h). */
+	/* Runs the command, and returns an exit code. NULL if the command needs RocksDB or libarchive, which raftctl
+	 * does not link. raftctl then executes raftfs to run the command (start/start.h). */
 	int (*run)(struct ctl *ctl);
-	/* The name of an option that needs the large libraries, such as "restore" for `init --restore`. If that option
-	 * is given, raftfs runs the command, and `run` is not called. May be NULL. */
+	/* The name of an option with which the command needs RocksDB or libarchive, such as "restore" for
+	 * `init --restore`. If the user gives that option, raftfs runs the command, and `run` is not called. May be
+	 * NULL. */
 	const char *delegated_option;
 };
 
@@ -84,8 +86,8 @@ const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i);
 /* Returns the letter of the option's short form, such as 'y' for --yes, or 0 if it has none. The letter is the same for
  * all commands. */
 char ctl_option_letter(const struct ctl_option *o);
-/* Returns an option list with only --yes, which almost every command accepts. Returns NULL if `c` demands a
- * longer form instead, such as --yes-i-may-lose-data. */
+/* Returns an option list that contains only --yes, so that `c` need not list that option itself. Returns NULL if `c`
+ * must not accept --yes, because it has an option such as --yes-i-may-lose-data. */
 const struct ctl_option *ctl_option_yes(const struct ctl_command *c);
 
 #define CTL_SUBCOMMAND_BYTES 32
@@ -114,25 +116,26 @@ const struct ctl_command *ctl_command_by_name(const char *name); /* NULL: no suc
 /* The command that runs if the command line names none. */
 extern const struct ctl_command *const ctl_default_command;
 
-/* Says how many operands a command or subcommand takes, where ctl_command.operands_max is not exact enough.
- * short_options.c uses this to decide whether a word such as -y is an operand or an option. */
+/* Rules by which short_options.c decides whether a word such as -y is an operand or an option. They apply if the
+ * command and its first operand match the fnmatch(3) pattern `words`. If no pattern matches, ctl_command.operands_max
+ * decides. */
 struct ctl_form {
 	const char *words;
-	/* A word such as -y can be an operand only if the command line then has at most this many operands, including
-	 * the subcommand. With 0, such a word is always an option. */
+	/* The maximum number of operands, including the subcommand. A word such as -y is an option if it would exceed
+	 * this number as an operand. So with 0, it is always an option. */
 	size_t operands_max;
-	/* Checks that the key or file named by operand `i` exists. Returns 0, -ENOENT, or an error of ctl_wait(). If
-	 * `find` is NULL, the operand need not name anything that exists. */
+	/* Checks whether operand `i` names an existing key or file. Returns 0, -ENOENT, or an error of ctl_wait().
+	 * Leave this NULL if the command also accepts names that do not exist. */
 	int (*find)(struct ctl *ctl, size_t i);
 };
 
 extern const struct ctl_form ctl_forms[];
 
-/* Commands that users know from other tools, but that raftctl lacks, and what raftctl suggests instead. */
+/* What raftctl suggests if the user types a command that only other tools have. */
 struct ctl_foreign_word {
-	const char *words;   /* the foreign commands, separated by blanks; NULL ends the list */
+	const char *words;   /* other tools' commands, separated by blanks; NULL ends the list */
 	const char *command; /* the raftctl command to suggest */
-	const char *advice;  /* a sentence to print instead, if `command` is NULL */
+	const char *advice;  /* if `command` is NULL, this sentence is printed */
 };
 
 extern const struct ctl_foreign_word ctl_foreign_words[];

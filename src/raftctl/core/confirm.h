@@ -4,8 +4,7 @@
 
 #include "ctl.h"
 
-/* The entry for --force, for the option list of a command that asks before it removes files or loses their contents, as
- * `undo` does. */
+/* The option --force, for commands such as `undo` that ask before they remove files or lose file contents. */
 #define CTL_OPTION_FORCE                                                                           \
 	{                                                                                          \
 		"force", NULL, "do not ask before a change that removes or loses files"            \

@@ -1,4 +1,4 @@
-/* Explains why a cluster uses an older protocol version than this program supports. */
+/* Explains why a cluster uses an older protocol version than this raftctl supports. */
 #ifndef RFS_RAFTCTL_CORE_OLD_PROTOCOL_H
 #define RFS_RAFTCTL_CORE_OLD_PROTOCOL_H
 

@@ -29,8 +29,8 @@ struct ctl_date ctl_local_date(int64_t date_ns); /* "2026-12-24 18:03:11" in the
 
 /* Describe the state of the file history as JSON, for `raftctl status` and `raftctl history`. */
 json_t *ctl_history_json(const struct past_status *st);
-/* The texts for a warning that the file history has lost old versions (st->lost_ns is set). `what` describes the loss,
- * and `command` is what the user can type to prevent the next one. */
+/* The two parts of the warning that old file versions were dropped from the history (st->lost_ns is set). `what`
+ * describes the loss. `command` is the command that prevents further losses. */
 struct ctl_history_loss {
 	char what[256], command[64];
 };

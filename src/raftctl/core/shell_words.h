@@ -16,8 +16,9 @@ struct words {
 
 /* Split a line into words at blanks. Quotes and comments work as in the POSIX shell, but nothing is expanded.
  *
- * Within "…", \n, \t, \r and \xNN are escape sequences. They are rejected in a text that looks like a Windows path: one
- * that begins like C:\temp, or that also has a literal backslash.
+ * Within double quotes, \n, \t, \r and \xNN are escape sequences. They are an error if the quoted text looks like a
+ * Windows path, because the user may not have meant them. That is the case if the text begins like C:\temp, or if it
+ * also has a backslash that starts no escape sequence.
  *
  * Error: -EINVAL. After an error, or if the line has no words, nothing needs to be freed. */
 int words_split(struct words *w, const char *line, struct rfs_err *err);

@@ -15,9 +15,9 @@ const struct ctl_option *short_option_at(const struct ctl_args *a, size_t i);
 bool short_options_fit_as_names(const struct ctl_args *a);
 /* Remove all words such as -y from the operands, and add them to the options. */
 void short_options_take(struct ctl_args *a);
-/* For a command whose operands must name existing keys or files, check whether each word such as -y names one. If one
- * does not, turn these words into options with short_options_take(). May connect to the cluster. Prints errors, and
- * returns an exit code. */
+/* Make the final decision on operands that look like options, such as -y. If one of them names no existing key or file,
+ * all of them become options (short_options_take()). Does nothing if the command accepts names that do not exist. May
+ * connect to the cluster. Prints errors, and returns an exit code. */
 int short_options_settle(struct ctl *ctl);
 
 #endif

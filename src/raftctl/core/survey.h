@@ -16,9 +16,9 @@ struct survey *ctl_survey(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_m
 /* Free the results of all surveys that `ctl` has started. */
 void ctl_surveys_end(struct ctl *ctl);
 
-/* Check that an action on node `id` is safe: ask all nodes for their status, and let `refusal` judge the answers.
- * Returns 0 or the error of `refusal`. After RFS_ENOQUORUM or -EAGAIN, the check is retried for up to `patience_ms`,
- * because an election or a reconnect may clear these errors. */
+/* Check that an action on node `id` is safe. Asks all nodes for their status, and passes the answers to the callback
+ * `refusal`. Returns its result: 0 if the action is safe, or an error. An election or a reconnect may clear
+ * RFS_ENOQUORUM and -EAGAIN, so after these errors the check is retried for up to `patience_ms`. */
 int ctl_check_refusal(struct ctl *ctl, refusal_fn *refusal, raft_id id, uint64_t patience_ms,
                       struct rfs_err *err);
 

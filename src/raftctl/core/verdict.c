@@ -63,8 +63,8 @@ static void judge_clone(struct verdict *v, const struct survey *s, raft_id id)
 	verdict_add_warning(v, &text, true);
 }
 
-/* Warn of diverged nodes that are not members. For example, a node joins, and then most machines are restored from
- * older disk images. The restored cluster has never heard of that node. */
+/* Warn of nodes that are not members, and whose data conflicts with the cluster's. For example, a node joins, and then
+ * most other machines are restored from disk images that were made before the join. */
 static void judge_former_members(struct verdict *v, const struct survey *s)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)

@@ -14,7 +14,8 @@
 int archive_failed(const struct copying *x)
 {
 	const char *what = archive_error_string(x->archive);
-	/* libarchive's error code is an errno. EILSEQ only means that the format is wrong, so its text is not shown. */
+	/* archive_errno() returns an errno. libarchive uses EILSEQ for any malformed input, so the usual text for
+	 * EILSEQ would mislead, and is left out. */
 	int no = archive_errno(x->archive);
 	const char *why = no > 0 && no != EILSEQ ? rfs_strerror(-no) : "";
 	bool more = why[0] != '\0' && (what == NULL || strstr(what, why) == NULL);

@@ -43,8 +43,9 @@ static void add_tar_list(struct archive_entry *e, int type, const struct acl *a)
 		const struct acl_entry *at = &a->entries[i];
 		int perm = at->perm;
 
-		/* The ACL entry of the owning group becomes the group bits of the mode. A tar program may restore only
-		 * the mode, which would then grant too much. So limit this entry by the ACL's mask. */
+		/* Limit the owning group's ACL entry by the ACL's mask. In the tar file, this entry becomes the group
+		 * bits of the mode. Without the limit, a tar program that restores only the mode would give the group
+		 * too many rights. */
 		if (type == ARCHIVE_ENTRY_ACL_TYPE_ACCESS && at->tag == ACL_GROUP_OBJ)
 			perm &= mask;
 		(void)archive_entry_acl_add_entry(e, type, perm, tar_tags[__builtin_ctz(at->tag)],

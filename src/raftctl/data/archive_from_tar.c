@@ -16,7 +16,8 @@
 
 #define BLOCK_BYTES 65536u
 #define MAGIC_BYTES 4u /* the length of zstd's magic number; that of gzip is shorter */
-/* libarchive 3.8 skips an extended attribute in GNU tar's format if its name is longer than this. */
+/* The longest name of an extended attribute that libarchive 3.8 reads in GNU tar's format. It skips attributes with
+ * longer names. */
 #define GNU_XATTR_NAME_BYTES_MAX 128u
 
 struct tar_source {
@@ -80,8 +81,8 @@ static la_ssize_t refuse_input(struct archive *a, const char *why)
 	return ARCHIVE_FATAL;
 }
 
-/* Whether the input continues with a zstd frame. zstd's "skippable" frames have the same magic numbers as those of lz4,
- * so they count only after another zstd frame. */
+/* Whether the next bytes of the input begin a zstd frame. A "skippable" frame is accepted only after another zstd
+ * frame. At the start of the input, it could also belong to lz4, which uses the same magic numbers for such frames. */
 static bool is_at_zstd_frame(const struct tar_source *t)
 {
 	uint32_t magic;
@@ -377,7 +378,8 @@ static int read_pass(struct tar_source *t, const struct archive_importer *im, bo
 	return status == CTL_DONE ? check_end(t) : status;
 }
 
-/* The first pass: check the whole tar file, rewind it, and ask the user for confirmation if necessary. */
+/* The first of two passes over the tar file: check all of it, and rewind it. If the importer has a `preview` callback,
+ * finish by calling im->confirm(), which may ask the user. */
 static int check_first(struct tar_source *t, const struct archive_importer *im, FILE **copy)
 {
 	struct stat st;

@@ -11,8 +11,8 @@
 #include <errno.h>
 #include <string.h>
 
-/* In an export, this attribute says whether a file's etcd key has a leading slash. It is a copy of the cluster's
- * attribute FS_XATTR_SPELLING. The copy needs another name, because the original is read-only. */
+/* The extended attribute of an exported file that says whether its etcd key begins with a slash. Inside the cluster,
+ * this attribute is FS_XATTR_SPELLING. That name is read-only, so the export uses another one. */
 #define XATTR_SPELLING "user.raftfs.spelling"
 /* For an etcd key that cannot be an ordinary file, this attribute holds the key's path relative to the exported
  * directory. */
@@ -43,8 +43,8 @@ int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t in
 		archive_entry_xattr_add_entry(e, XATTR_SPELLING, spelling.p, spelling.len);
 	if (rc == 0 && key_table_has_path(fs_str_of(archive_key(x)), &name))
 		rc = describe_table_key(x, e, ino);
-	/* Export ARCHIVE_TABLE_KEY and ARCHIVE_NO_KEY without hard links. An import stores these two kinds after all
-	 * other files, so it would try to create a link before its target. */
+	/* Never export a file of the kind ARCHIVE_TABLE_KEY or ARCHIVE_NO_KEY as part of a set of hard links. An import
+	 * stores these files last, so it could meet a link whose target does not exist yet. */
 	if (archive_key_kind(e) >= ARCHIVE_TABLE_KEY)
 		archive_entry_set_nlink(e, 1);
 	return rc == -ENODATA ? 0 : rc;

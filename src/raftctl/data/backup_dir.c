@@ -33,7 +33,7 @@ void backup_name_format(struct backup_name *name, const char *maker, uint64_t da
 	               name->is_encrypted ? ENCRYPTED : "");
 }
 
-/* If *text begins with `prefix`, move it past that. */
+/* If *text begins with `prefix`, advance *text past the prefix, and return true. */
 static bool skip_prefix(const char **text, const char *prefix)
 {
 	const bool has_it = text_has_prefix(*text, prefix);

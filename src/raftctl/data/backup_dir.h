@@ -29,7 +29,7 @@ struct backup_name {
 /* Whether `text` is the file name of a finished or unfinished backup. If so, fill in `name`, and copy the part that
  * names the cluster and the host to `maker`. */
 bool backup_name_parse(const char *text, struct backup_name *name, char maker[NAME_MAX + 1]);
-/* Returns a shell pattern for the end of a backup's file name, which follows the names of the cluster and the host. */
+/* Returns a shell pattern for the suffix of a backup's file name: ".backup*" or ".no-majority.backup*". */
 const char *backup_name_end_pattern(bool without_majority);
 bool backup_name_is_of(const struct backup_name *name, const char *maker);
 bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b);

@@ -38,8 +38,8 @@ static int load_own_plan(const struct ctl *ctl, struct backup_plan *plan, struct
 	return rc == 0 || rc == -ENOENT ? 0 : rfs_err_set(err, rc, "%s", why.msg);
 }
 
-/* Set `dir` to the directory in which the host has most recently left backups behind, according to the list in
- * `settings_dir` (kept_backups.h). If that list is empty, set `dir` to `usual`, and return whether it exists. */
+/* Set `dir` to the host's most recent former backup directory, from the list in `settings_dir` (kept_backups.h). If
+ * that list is empty, set `dir` to `usual`. Returns false only if the list is empty and `usual` does not exist. */
 static bool find_kept_dir(const char *settings_dir, const char *usual, char dir[PATH_MAX])
 {
 	struct kept_backups kept;
@@ -49,9 +49,9 @@ static bool find_kept_dir(const char *settings_dir, const char *usual, char dir[
 	return kept.n > 0 || access(dir, F_OK) == 0;
 }
 
-/* Find the backup directory of a host that has no settings, because it has left its cluster or is being restored. The
- * directory depends on whether the host ran under systemd or with --foreground. If both directories exist, the one for
- * systemd is used, unless the command has --data-dir or --foreground. */
+/* Find the backup directory of a host without settings. Such a host has left its cluster, or is being restored. There
+ * are two candidates: one for a host that ran under systemd, and one for a host that ran with --foreground. If both
+ * exist, the first is used, unless the command has --data-dir or --foreground. */
 static void find_former_dir(const struct ctl *ctl, char dir[PATH_MAX])
 {
 	const char *given = ctl->args.data_dir;
@@ -291,9 +291,11 @@ static int open_file(struct backup_input *in, const char *path, struct identity 
 	return rc;
 }
 
-/* Download the backups that may be the newest one from `remote` into `dir`. If `remote` is a single file, it is stored
- * as ONLY_FILE, and `list` stays empty. If this host copies its own backups to the same remote, --rclone-config
- * defaults to the file in the host's settings. */
+/* Download from `remote` into `dir` each backup that may have the newest data. If `remote` is a single file, it is
+ * stored as ONLY_FILE, and `list` stays empty.
+ *
+ * If this host copies its own backups to the same rclone remote, the configuration file for those copies is the default
+ * for --rclone-config. */
 static int download_backups(struct ctl *ctl, const char *remote, const char *dir,
                             struct backup_list *list, struct rfs_err *err)
 {

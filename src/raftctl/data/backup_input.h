@@ -23,7 +23,7 @@ struct backup_input {
 	char path[PATH_MAX];
 	FILE *file; /* the backup's contents, already decrypted */
 	bool is_encrypted;
-	bool has_older; /* the backup was chosen from a directory that has other ones */
+	bool has_older; /* the backup comes from a directory that also has older backups */
 	struct rfs_err age_err;
 };
 

@@ -85,9 +85,11 @@ void backup_order_sort(const char *dir, struct backup_list *list, int key)
 	}
 }
 
-/* A majority of the nodes has just confirmed the backup `made`, so no earlier backup of the same cluster can have a
- * higher log index. If one does, it must come from a former cluster that had the same name and no id. Set its recorded
- * index to 0, so that it does not count as the newest. */
+/* Keep the backups of a former cluster from counting as the newest ones. Their file names look like those of this
+ * cluster if both clusters have the same name and no id.
+ *
+ * A majority of the nodes has just confirmed the backup `made`. So an earlier backup with a higher log index cannot be
+ * from this cluster. Set the recorded index of such a backup to 0. */
 static int demote_earlier_cluster(const char *dir, const char *maker,
                                   const struct backup_name *made, struct rfs_err *err)
 {
@@ -97,7 +99,7 @@ static int demote_earlier_cluster(const char *dir, const char *maker,
 	for (size_t i = 0; i < list.n; i++) {
 		struct backup_name *old = &list.at[i];
 
-		/* Skip a backup that another host has begun after `made`. It is normal for that one to have a higher
+		/* Skip a backup that another host has begun later than `made`, because it may rightly have a higher
 		 * index. */
 		if (!backup_name_is_of(old, maker) && backup_name_compare_dates(old, made) < 0)
 			continue;

@@ -1,8 +1,9 @@
-/* Orders the backups of a directory by their data, because their dates may come from a wrong clock.
+/* Finds out which backups in a directory have the newest data. The dates in their names are not enough for that,
+ * because they may come from a wrong clock.
  *
- * Within one cluster, the backup with the higher log index is newer. The index is in the first chunk
- * of a backup. A daily backup also has it in an extended attribute, which needs no private key.
- * Backups of different clusters, and those whose index cannot be read, are ordered by their dates. */
+ * Within one cluster, the backup with the higher log index is newer. The index is in the first chunk of a backup. A
+ * daily backup also has it in an extended attribute, which can be read without decrypting the backup. Backups of
+ * different clusters, and those whose index cannot be read, are ordered by their dates. */
 #ifndef RFS_RAFTCTL_DATA_BACKUP_ORDER_H
 #define RFS_RAFTCTL_DATA_BACKUP_ORDER_H
 

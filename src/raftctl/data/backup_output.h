@@ -27,15 +27,15 @@ struct backup_output {
 	char temporary[PATH_MAX];
 	FILE *file;  /* the output; NULL until the first chunk is written */
 	FILE *plain; /* where the chunks go: `file` itself, or a pipe to age */
-	/* The descriptor of the temporary private key with which the file is read back, or 0. */
+	/* A descriptor with the temporary private key that decrypts the new file for its check. 0 if there is none. */
 	int key;
 	struct rfs_err age_err;
 	struct progress progress;
 };
 
 int backup_output_write(struct backup_output *o, const void *chunk, size_t n, struct rfs_err *err);
-/* Finish the backup. If `rc` is an error, remove the file instead, and return an error. The next
- * backup_output_write() would begin a new file. */
+/* Finish the backup. `rc` is the result of producing its chunks. If `rc` is an error, the file is removed, and an error
+ * is returned. Afterwards, `o` can be reused: backup_output_write() begins a new file. */
 int backup_output_end(struct backup_output *o, int rc, struct rfs_err *err);
 
 #endif

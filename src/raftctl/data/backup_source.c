@@ -10,7 +10,7 @@
 
 #define SURVEY_GRACE_MS 1000u
 
-/* ---- choosing ---- */
+/* ---- choosing the node and the log index for the backup ---- */
 
 int backup_source_ask_majority(struct backup_source *from, struct ctl *ctl)
 {
@@ -133,8 +133,8 @@ int backup_source_copy(struct backup_source *from, struct ctl *ctl, struct backu
 	int rc = from->stopped_dir != NULL ? read_stopped_node(from, to, err)
 	                                   : receive_backup(from, ctl, to, err);
 
-	/* If the sending node runs a newer release, this program may be unable to read the backup's log index. The
-	 * daily backups need an index for their order, so use min_index, which is a lower bound. */
+	/* Daily backups are ordered by their log index. This raftctl may be unable to read that index if a node of a
+	 * newer release has sent the backup. In that case use min_index, which is a lower bound for it. */
 	if (to->info.newer_format != 0)
 		to->info.pos.index = from->min_index;
 	return backup_output_end(to, rc, err);

@@ -11,8 +11,8 @@ struct backup_source {
 	raft_index min_index; /* the backup must include the log entries up to this index */
 	bool with_history;
 	bool without_majority;
-	/* If no majority has confirmed the backup, these are the node whose data is used, and the last index in that
-	 * node's log. */
+	/* Only for a backup that no majority has confirmed: the node that supplies the data, and the last index in its
+	 * log. */
 	raft_id node_id;
 	raft_index log_last;
 };
@@ -28,8 +28,8 @@ int backup_source_ask_nodes(struct backup_source *from, struct ctl *ctl, struct 
  * be connected. */
 int backup_source_copy(struct backup_source *from, struct ctl *ctl, struct backup_output *to,
                        struct rfs_err *err);
-/* Call this after backup_source_copy(). It warns if the backup could not be fully checked, and if it may lack changes
- * because no majority has confirmed it. */
+/* Print the warnings about a backup that backup_source_copy() has made. There are two: the backup could not be fully
+ * checked, or it may lack changes because no majority has confirmed it. */
 void backup_source_warn(const struct backup_source *from, const struct ctl *ctl,
                         const struct backup_output *made);
 

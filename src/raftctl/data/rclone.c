@@ -17,7 +17,8 @@
 #include "../../base/subprocess.h"
 #include "../core/ctl.h"
 
-/* rclone retries each request, so it only counts as hanging after this many timeouts without output. */
+/* rclone is considered to hang if it prints nothing for this many times its own timeout. One timeout is not enough,
+ * because rclone retries each request. */
 #define TIMEOUTS_MAX        6u
 #define UPLOAD_BYTES_PER_MS 32u /* an upload below this speed counts as hanging */
 /* The time limit for an upload, which must end before the next daily backup begins. */
@@ -155,8 +156,8 @@ static int pass_output(const struct rclone *r, const struct rclone_call *call, i
 	                   limit_ms / 1000);
 }
 
-/* Whether `word` may be a credential: it is part of a value in rclone's configuration file, or that file
- * cannot be read. */
+/* Whether `word` occurs in a value in rclone's configuration file, and so may be a credential. To be safe, also returns
+ * true if that file cannot be read. */
 static bool may_be_setting(const struct rclone *r, const char *word)
 {
 	FILE *f = r->config != NULL ? fopen(r->config, "re") : NULL;

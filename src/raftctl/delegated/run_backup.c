@@ -15,8 +15,8 @@ static bool has_digest(const struct backup_info *info)
 	return info->digest != 0 || !backup_is_newer(info);
 }
 
-/* Add the member "records_checked" to the JSON object `o`, then print and free `o`. In a backup from a newer release,
- * this program may be unable to read some values. Those are printed as null. */
+/* Add the member "records_checked" to the JSON object `o`, then print and free `o`. If a newer release has made the
+ * backup, the members that this raftctl cannot read from it are set to null. */
 static void print_json(json_t *o, const struct backup_info *info)
 {
 	(void)json_object_set_new(o, "records_checked", json_boolean(!backup_is_newer(info)));

@@ -161,8 +161,8 @@ static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
 	        why.msg);
 }
 
-/* Ask the other members whether they still run, and refuse the recovery if a majority does. `file` is the cluster file
- * that names the certificates for connecting, or NULL. */
+/* Refuse the recovery if a majority of the members still runs. To find that out, connect to the other members with the
+ * certificate that the cluster file `file` names. `file` may be NULL. */
 static int check_majority_is_lost(struct ctl *ctl, const struct survivor *s,
                                   const struct survivor_plan *plan, const char *file)
 {
@@ -232,7 +232,8 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, co
 		                 "nothing was changed. To make this change, add --" RECOVER_YES);
 	if (survivor_recover(s, &err) != 0)
 		return ctl_error(ctl, exit_of(&err), "%s", err.msg);
-	/* Get the figures again, because converting the data of an older release may have shortened the log. */
+	/* Refresh `plan` before printing it. The recovery may have converted the data of an older release, which can
+	 * shorten the log. */
 	survivor_get_plan(s, &plan);
 	if (ctl->args.json)
 		print_result_json(dir, &plan, true);
@@ -241,8 +242,8 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, co
 	return CTL_DONE;
 }
 
-/* Find the cluster file for the node directory `dir`. On a host that was set up with --foreground, that file is two
- * levels above it. Returns NULL if it is not there. */
+/* Returns the path of the cluster file two levels above the node's directory `dir`, or NULL if there is none. That is
+ * where a host with --foreground keeps it. */
 static const char *find_file_of_host(const char *dir, char path[CONFIG_PATH_MAX])
 {
 	const int n = snprintf(path, CONFIG_PATH_MAX, "%s/../../" HOST_CLUSTER_FILE, dir);

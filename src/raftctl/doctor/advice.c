@@ -39,8 +39,9 @@ void advise_host_command(struct diagnosis *d, const char *command, const char *c
 	            comment != NULL ? comment : "");
 }
 
-/* Returns the options of init or join that reproduce this host's setup. With `is_set_up`, the mount point
- * and the addresses are omitted, because the command reads them from host.json. */
+/* Returns the options for `raftctl init` or `join` that reproduce this host's setup. Set `is_set_up` if host.json will
+ * still exist when the user runs the command. The mount point and the addresses are then omitted, because the command
+ * reads them from that file. */
 static struct command_part setup_options(const struct host *h, bool is_set_up)
 {
 	struct command_part o;
@@ -96,8 +97,9 @@ static void advise_same_role(struct diagnosis *d, const char *before, const char
 	buf_free(&text);
 }
 
-/* Advise creating a join token that gives this host its present role and groups. `is_listed` says that the cluster
- * still lists the old certificate, so that `token --like` can copy them from there. */
+/* Advise creating a join token that gives this host its present role and groups. Set `is_listed` if the cluster still
+ * lists the host's old certificate. `raftctl token --like` can then copy the role and the groups from that
+ * certificate. */
 static void advise_same_token(struct diagnosis *d, bool is_listed)
 {
 	const struct facts *f = d->facts;
@@ -173,9 +175,10 @@ void advise_stopping_left_out(struct diagnosis *d, const struct survey_node *n)
 	            ull(n->at.id), n->at.host);
 }
 
-/* If `raftctl recover` has excluded several nodes, they may still form a cluster with this host's node. That cluster
- * could confirm the advised `raftctl leave`, which would then delete this host's data. So the advice is to stop those
- * nodes first, unless this host has proof that its certificate is revoked. */
+/* The advice begins with stopping the other nodes that answer, and only then has `raftctl leave`. `raftctl recover` may
+ * have excluded those nodes together with this host's node, and they may still form a cluster. If that cluster
+ * confirmed the leave, the command would delete this host's data. The nodes need not be stopped if this host has proof
+ * that its certificate is revoked. */
 void advise_returning(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;

@@ -18,14 +18,14 @@
 #define ADVICE_OLD_DATA                                                                            \
 	"the old data. For its files: raftctl backup FILE --from-data DIR, and raftctl extract"
 
-/* Advise running `raftctl COMMAND` on this host, adding --data-dir if necessary. `command` may include operands and
- * options. `comment` may be NULL. */
+/* Advise running `raftctl COMMAND` on this host. --data-dir is added if the host does not use the default directory.
+ * `command` may include operands and options. `comment` may be NULL. */
 void advise_host_command(struct diagnosis *d, const char *command, const char *comment);
 void advise_doctor_on(struct diagnosis *d, const struct survey_node *n);
 void advise_opening_port(struct diagnosis *d, const struct survey_node *n);
-/* If node `n` has not answered, add the advice "only if the node already runs: open its port". Later steps would fall
- * under the same condition, so start a new one with report_only_if() before adding any. advise_if_any_running() calls
- * advise_if_running() for each node. */
+/* If node `n` has not answered, advise opening its port, under the condition "only if the node already runs". That
+ * condition also applies to any steps that follow. So call report_only_if() with a new condition before adding more
+ * steps. advise_if_any_running() does the same for each node. */
 void advise_if_running(struct diagnosis *d, const struct survey_node *n);
 void advise_if_any_running(struct diagnosis *d);
 void advise_sudo(struct diagnosis *d, const char *cluster_file);
@@ -47,8 +47,8 @@ void advise_adding_hosts(struct diagnosis *d);
 /* ---- advice that discards data or removes a member ---- */
 
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node);
-/* Advise that this host leave the cluster and join it again, with the same name and rights. Set `replaces` if the
- * cluster still lists the host, so that its old entry must be replaced. */
+/* Advise running `raftctl leave` and `raftctl join` on this host, keeping its name and rights. `force` adds --force to
+ * the leave. Set `replaces` if the cluster still lists the host, so that its old entry must be replaced. */
 void advise_joining_again(struct diagnosis *d, bool force, bool replaces);
 /* Like advise_joining_again(), for a host whose certificate the cluster no longer accepts. */
 void advise_returning(struct diagnosis *d);

@@ -14,11 +14,11 @@
 
 struct sides {
 	const struct survey_node *diverged;
-	/* A node that disagrees with `diverged`: the leader if there is one, or else any node whose data differs. NULL
-	 * if no such node answers. */
+	/* A node whose data conflicts with that of `diverged`, or NULL if no such node answers. If there is a leader,
+	 * this is the leader. */
 	const struct survey_node *other;
 	bool has_majority;
-	struct shell_word dir; /* the directory for the backups of both sides */
+	struct shell_word dir; /* where the user is advised to back up the data of both nodes */
 };
 
 static bool says_differs(const struct survey_node *from, raft_id id)
@@ -344,8 +344,9 @@ static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
 	}
 }
 
-/* Choose the diverged node to report first, preferably one on this host, or return NULL if there is none. Without a
- * majority, all nodes in a conflict count as diverged, but the conflict should be reported only once. */
+/* Choose one diverged node to report, preferably a node of this host. Returns NULL if there is none. If no majority
+ * agrees on the data, all nodes in the conflict count as diverged. Choosing one avoids reporting the same conflict for
+ * each of them. */
 static const struct survey_node *find_main_diverged(const struct facts *f)
 {
 	const struct survey_node *found = NULL;

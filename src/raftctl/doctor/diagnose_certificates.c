@@ -10,8 +10,8 @@
  * overdue. */
 #define MANAGED_WARNING_DAYS 58
 
-/* Whether doctor uses the files that `raftctl cert create` has made for a service or a person, in a cluster that issues
- * its own certificates. */
+/* Whether doctor runs with the certificate of a service or a person, from `raftctl cert create`, instead of a host's.
+ * Always false unless the cluster issues its own certificates. */
 static bool is_service(const struct facts *f)
 {
 	return facts_is_managed(f) && !f->has_record && f->cfg.own_id == 0;
@@ -96,11 +96,12 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	}
 }
 
-/* Decide whether a certificate that expires within `days` is a problem or only a warning.
+/* Decide whether a certificate that expires in `days` days is a problem or only a warning. It can be a problem only if
+ * fewer than PROBLEM_DAYS are left.
  *
- * A cluster that issues its own certificates accepts an expired one, and renews it when the host connects. In such a
- * cluster, the expiry is a problem only if this host's mount is connected, because the renewal has then failed. It is
- * never a problem for a service's certificate, which is renewed by hand. */
+ * A cluster that issues its own certificates accepts an expired one, and renews it when the host connects. So in such a
+ * cluster, the expiry is normally a warning. It is a problem if this host's mount is connected, because the renewal
+ * must have failed. For a service's certificate, which is renewed by hand, it stays a warning. */
 static enum finding_result judge_expiry(const struct facts *f, int64_t days)
 {
 	bool is_running = !is_service(f) && f->n_mounts > 0 && f->mounts[0].code == 0 &&
@@ -148,7 +149,8 @@ static void report_future_certificate(struct diagnosis *d, const struct identity
 	advise_new_certificate(d, who);
 }
 
-/* Check the certificate and the key of one program. Returns true if they would keep the program from starting. */
+/* Report on the certificate and the key of a node, or on those of the mounts and raftctl. Returns true if a fault in
+ * these files would keep that program from starting. */
 static bool check_identity(struct diagnosis *d, const struct identity_facts *who)
 {
 	struct report *r = d->report;

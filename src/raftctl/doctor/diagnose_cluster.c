@@ -31,15 +31,17 @@ static bool hears(const struct survey_node *n, const struct survey_node *sender)
 	       wire_find_contact(&n->status.reports[0], sender->at.id) != NULL;
 }
 
-/* Whether the messages of node `from` arrive at node `to`. An open connection is not enough, because TCP notices a
- * network failure late. So the status of `to` must confirm that they arrive. If `from` does not list `to` as a member,
- * the result is false unless `if_no_member` is set. */
+/* Whether the messages of node `from` arrive at node `to`. The status of `to` must confirm that. An open connection
+ * proves nothing, because TCP notices a network failure late.
+ *
+ * `if_no_member` is for the case that `from` does not list `to` as a member. If it is false, so is the result. If it is
+ * true, the result says whether the replies of `from` arrive. */
 static bool reaches(const struct survey_node *from, const struct survey_node *to, bool if_no_member)
 {
 	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
 
-	/* `from` does not list `to` as a member, so it only sends answers to `to`. The connection counts as broken only
-	 * if `from` receives messages from `to`, but `to` receives no answers. */
+	/* `from` does not list `to` as a member, so all that it sends to `to` are replies. The connection is broken
+	 * only if `from` receives messages from `to`, while `to` receives no replies. */
 	if (m == NULL)
 		return if_no_member &&
 		       (!hears(from, to) || hears(to, from) || to->status.n_reports == 0);
@@ -57,8 +59,9 @@ static bool is_reached_by_a_node(const struct survey *s, const struct survey_nod
 
 /* ---- ports ---- */
 
-/* If node `n` refuses this host's certificate, add advice for the case that `raftctl recover` on `n` has excluded this
- * host. A quorum on this side does not rule that out, because several excluded nodes can elect their own leader. */
+/* If node `n` refuses this host's certificate, somebody may have run `raftctl recover` on `n`, and so excluded this
+ * host. Add advice for that case. Do so even if this host sees a quorum, because several excluded nodes can elect their
+ * own leader. */
 static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 {
 	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record)
@@ -108,8 +111,8 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	} else {
 		advise_doctor_on(d, n);
 		advise_if_running(d, n);
-		/* A refused connection shows that the host is up, so do not advise replacing it. Nor can a node be
-		 * replaced without its id. */
+		/* Advise replacing the node's host, except in two cases. After ECONNREFUSED, the host is evidently up.
+		 * If the node's id is not known, the command for replacing it cannot be written. */
 		if (n->err.code == -ECONNREFUSED || n->at.id == 0)
 			return;
 		report_only_if(r, "that host is lost for good");
@@ -124,8 +127,8 @@ static bool is_refused(const struct survey_node *from, const struct survey_node 
 	return m != NULL && m->is_refused;
 }
 
-/* Report two nodes that can connect to each other, but of which one rejects the other. Returns whether there is such a
- * pair. */
+/* Report a node that rejects another node's certificate, data or version, although the network between them works.
+ * Returns whether there is such a pair of nodes. */
 static bool check_refusals(struct diagnosis *d)
 {
 	const size_t n = d->n_sorted;
@@ -207,9 +210,11 @@ static bool connects_to_none(const struct survey *s, const struct survey_node *f
 	return missed >= 2;
 }
 
-/* Whether this host's outgoing connections seem to be blocked: it reaches no other node, but it receives data from the
- * host of f->heard_node. ECONNREFUSED from that host shows that nothing is blocked. In that case, the node there is
- * probably stopped, and the data comes from that host's mount. */
+/* Whether this host's outgoing connections seem to be blocked. The sign is that this host reaches no other node, but
+ * still receives data from the host of node f->heard_node.
+ *
+ * Returns false if connecting to that node has failed with ECONNREFUSED, because the attempt has then got through. That
+ * node is probably stopped, and the data comes from the mount on its host. */
 static bool is_blocked_here(const struct facts *f)
 {
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
@@ -258,7 +263,8 @@ static bool check_outgoing(struct diagnosis *d)
 	     n++) {
 		if (n->hidden || !connects_to_none(f->survey, n))
 			continue;
-		/* If several nodes cannot connect, the fault is probably not in one host's firewall. */
+		/* This is the second node that can connect to no other one. So one host's firewall is probably not the
+		 * cause. */
 		if (blocked != NULL)
 			return false;
 		blocked = n;

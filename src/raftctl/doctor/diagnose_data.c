@@ -17,9 +17,11 @@ struct other_voters {
 	bool is_any_hidden;
 	/* The voter with the newest log among those on which `raftctl recover` could be run. NULL if there is none. */
 	const struct survey_node *newest;
-	/* Two lists of node ids, such as "4,5". `running` lists the running voters that have data. `kept` lists those
-	 * that should stay voters after `raftctl recover`. A node that was rolled back to an old disk image is not
-	 * kept: before it votes, it would wait for ever to hear from the lost voters. */
+	/* Two lists of node ids, such as "4,5". `running` has the running voters that have data. `kept` has those that
+	 * should stay voters after `raftctl recover`.
+	 *
+	 * `kept` omits a node that was rolled back to an old disk image. Such a node does not vote until it has heard
+	 * from all voters, so it would wait for ever for the lost ones. */
 	char running[ID_LIST_BYTES], kept[ID_LIST_BYTES];
 };
 
@@ -126,9 +128,9 @@ static void advise_new_data(struct diagnosis *d, const struct node_facts *node, 
 	d->explains_no_quorum = true;
 }
 
-/* Whether node `id` has lost its data: it is a voter, but its log is empty. In a cluster from `raftctl init`, a node
- * becomes a voter only after it has received data. In a cluster that is set up by hand, all voters begin with an empty
- * log, so the test also requires a quorum. */
+/* Whether node `id` has lost its data: it is a voter, but its log is empty. That is proof enough if `raftctl init` has
+ * set up the cluster, because a node then receives data before it becomes a voter. If the cluster is set up by hand,
+ * all voters begin with an empty log. In that case, an empty log counts as a loss only if the cluster has a quorum. */
 static bool has_lost_data(const struct facts *f, raft_id id)
 {
 	const struct survey_node *n = facts_answer_of(f, id);

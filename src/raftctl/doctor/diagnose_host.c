@@ -188,8 +188,9 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 	d->explains_all = true;
 }
 
-/* Advise running `raftctl leave --clone` on the cloned machine at `at`. The command needs the clone's --data-dir.
- * Doctor knows that path only if this host is the original, which uses the same one. */
+/* Advise running `raftctl leave --clone` on the machine at `at`, which is a clone of the host of node `id`. The command
+ * needs the clone's --data-dir, which is the same as the original's. So doctor can fill it in only if it runs on the
+ * original. */
 static void advise_on_clone(struct diagnosis *d, raft_id id, const char *at)
 {
 	const struct facts *f = d->facts;
@@ -286,8 +287,8 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 	advise_returning(d);
 }
 
-/* Report a node that is not a member, although the cluster accepts its certificate. If `raftctl init` or `join` has
- * finished setting up this host, the cause is an interrupted `raftctl rebuild`. */
+/* Report a node that is not a member, although the cluster accepts its certificate. On a host that `raftctl init` or
+ * `join` has set up, that can only result from an interrupted `raftctl rebuild`. */
 static void report_former_member(struct diagnosis *d, const struct node_facts *node)
 {
 	report_add(d->report, FINDING_PROBLEM, "node %llu is not a member of the cluster%s",

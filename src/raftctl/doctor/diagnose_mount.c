@@ -98,8 +98,8 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 
 /* ---- the mount ---- */
 
-/* Whether a mount that has lost the quorum has nowhere to read from: it has no saved copy of the files, and the data of
- * this host's node is damaged or has diverged. */
+/* Whether mount `m` is unable to serve even outdated reads while there is no quorum. It would need either a copy of the
+ * files on its own disk, or a node on this host whose data is neither damaged nor diverged. */
 static bool has_no_source(const struct facts *f, const struct mount_facts *m)
 {
 	return f->n_nodes == 1 && !m->status.saved.exists &&

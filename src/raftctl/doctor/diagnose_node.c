@@ -1,6 +1,6 @@
 /* Checks that the nodes of this host work, and that systemd or `raftctl --foreground` keeps them running. A node counts
- * as working only if it answers. It is not enough that its process exists, because that is also true half of the time
- * in a restart loop. */
+ * as working only if it answers. An existing process proves little, because a node that keeps crashing and restarting
+ * often has one. */
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
@@ -248,8 +248,8 @@ static void check_node(struct diagnosis *d, const struct node_facts *node)
 {
 	bool works = node_works(d->facts, node);
 
-	/* A missing address or a busy port certainly stops the node, whereas a file with the wrong owner may be one
-	 * that it never opens. So the owner is reported only if the address and the ports are fine. */
+	/* Report a file with the wrong owner only if the node's address and ports are fine. A missing address or a busy
+	 * port certainly stops the node. The file may be harmless, because the node may never open it. */
 	if (node->foreign_file[0] != '\0' && !node->lacks_address && node->busy_port == 0)
 		report_wrong_owner(d, node, works);
 	else if (!works)

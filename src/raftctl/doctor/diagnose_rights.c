@@ -11,8 +11,8 @@ static bool may_read_in(const struct facts *f, const char *subdir)
 	const bool is_open = access_level_of_path(view, fs_str_of(subdir)) >= ACCESS_PASS;
 	bool has_right = false;
 
-	/* `is_open` only shows that this host may enter `subdir`, and every host may enter the root directory. So also
-	 * require read access to at least one directory. */
+	/* `is_open` is too weak a test: it only shows that this host may enter `subdir`, which is always true for the
+	 * root directory. So also require that the host may read at least one directory. */
 	for (size_t i = 0; i < f->rights->n_dirs; i++)
 		has_right |= access_level_of_dir(view, &f->rights->dirs[i]) >= ACCESS_READ;
 	free(view);

@@ -4,7 +4,7 @@
  *   diagnose.h   finds the causes in the facts, and chooses the advice; does no I/O
  *   report.h     holds the findings, and prints them
  *
- * All zeros is a host about which nothing is known. */
+ * A zeroed struct facts means that nothing is known about the host. */
 #ifndef RFS_RAFTCTL_DOCTOR_FACTS_H
 #define RFS_RAFTCTL_DOCTOR_FACTS_H
 
@@ -80,7 +80,8 @@ struct mount_facts {
 /* A mount that lacks the option nosuid or nodev. */
 struct unsafe_mount {
 	char path[PATH_MAX];
-	/* These describe the topmost mount at `path`. Both are false if a safe mount now covers the unsafe one. */
+	/* Whether the topmost mount at `path` honours setuid bits and device files. Both are false if another mount
+	 * with nosuid and nodev now covers this one. */
 	bool allows_suid, allows_devices;
 };
 
@@ -93,16 +94,18 @@ struct file_fault {
 	uid_t owner, user;
 };
 
-/* The result of loading the certificate and the key of one program in the same way as that program would. */
+/* Whether a program can load its certificate and its key. The program is a node, a mount or raftctl. Doctor loads the
+ * files in the same way as that program would. */
 struct identity_facts {
 	/* The node that uses these files, or 0 for the files of raftctl and the mounts. */
 	raft_id node_id;
-	uid_t user; /* the user who runs the program */
+	uid_t user; /* the user who runs the node, the mount or raftctl */
 	struct tls_files files;
-	/* An error that has kept doctor from examining the files as `user`, or 0. */
+	/* 0, or the error if doctor could not run the test with the permissions of `user`. */
 	int code;
-	char unreadable[TLS_PATH_MAX]; /* a file that `user` may not read; "": none */
-	/* The error with which the program would fail to load the files. */
+	/* The path of a file in `files` that `user` may not read, or "" if all are readable. */
+	char unreadable[TLS_PATH_MAX];
+	/* The error from loading the files. The node, the mount or raftctl would fail with the same error. */
 	struct rfs_err err;
 	/* `err` is caused by a setting in openssl.cnf, and not by the files. */
 	bool is_forbidden;
@@ -143,8 +146,8 @@ struct facts {
 	bool is_being_changed; /* a command such as join or rebuild is running */
 	bool is_supervised;    /* `raftctl --foreground` is running this host's programs */
 	bool lacks_key;        /* the host's private key does not exist */
-	/* Whether the host has lost its host.json or its cluster file. After such a loss, `host` and `is_supervised`
-	 * are valid even if `has_record` is false. */
+	/* Whether the host has lost its host.json or its cluster file. If it has, the fields `host` and `is_supervised`
+	 * are valid even without `has_record`. */
 	enum host_loss loss;
 	char hostname[HOST_NAME_MAX + 1];
 	bool has_services; /* systemd runs the node and the mount */
@@ -170,8 +173,9 @@ struct facts {
 	struct access_table *rights;
 	/* The name of raftctl's certificate. It is set only if `rights_id` is not 0. */
 	char cert_name[CERT_WORD_MAX + 1];
-	/* The id by which the access rules refer to raftctl's certificate, or 0 if the leader was not asked or has not
-	 * answered. With 0, `rights` is NULL or comes from the copy that a mount has saved. */
+	/* The id by which the access rules refer to raftctl's certificate. It is 0 unless the leader has sent the
+	 * rules. If it is 0, `rights` is either NULL, or comes from the copy of the rules that a mount has saved on
+	 * this host. */
 	uint64_t rights_id;
 
 	struct node_facts nodes[CONFIG_NODES_MAX];

@@ -53,8 +53,8 @@ static void gather_locks(struct facts *f, uint64_t timeout_ms)
 		gather_lock(&f->nodes[i], timeout_ms);
 }
 
-/* Ask the nodes repeatedly until the cluster looks healthy, or the timeout expires. An election or a new connection
- * takes a moment, especially on a busy host, so a fault counts only if it lasts that long. */
+/* Ask the nodes repeatedly until the cluster looks healthy, or `timeout_ms` has passed. So only faults that outlast the
+ * timeout are reported. A shorter one may just be an election or a reconnect, especially on a busy host. */
 static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 {
 	uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
@@ -69,8 +69,8 @@ static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t time
 		if (ctl_interrupted() ||
 		    (!is_behind && is_fully_connected(f->survey) && !has_new_node(f)))
 			return;
-		/* If a lagging node is the only fault, keep watching beyond a short timeout, until it is clear whether
-		 * that node is stuck. */
+		/* Normally stop at the deadline. If the only fault is a lagging node, go on until `patience_ms`,
+		 * because a short timeout is not enough to show whether that node is stuck. */
 		if (clock_mono_ms() >= deadline_ms &&
 		    (clock_mono_ms() >= patience_ms || !is_behind ||
 		     !is_fully_connected(f->survey)))
@@ -115,8 +115,8 @@ static bool belongs_to_member(const struct facts *f, const struct config_node *a
 	return false;
 }
 
-/* If the excluded node at `at` is running, record it in `f`. With TLS, such a node rejects this host's certificate, so
- * a rejection also shows that it runs. */
+/* `at` is the address of a node that `raftctl recover` has excluded. If the answers in `s` show that this node still
+ * runs, record it in `f`. With TLS, the node rejects this host's certificate, so a rejection counts as an answer. */
 static void take_answer(struct facts *f, const struct config_node *at, const struct survey *s)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)

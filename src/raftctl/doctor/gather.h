@@ -1,5 +1,6 @@
-/* Examines this host and asks the nodes. All functions block, each step for about `timeout_ms` at
- * most. None of them changes anything, and none needs another one to have succeeded.
+/* Gathers the facts for `raftctl doctor`, by examining this host and asking the nodes. The functions block, but each
+ * step takes about `timeout_ms` at most. No step changes the host or the cluster, and each step works even if the
+ * others have failed.
  *
  * This is the shared header of gather.c and the files gather_*.c, which contain the steps. */
 #ifndef RFS_RAFTCTL_DOCTOR_GATHER_H

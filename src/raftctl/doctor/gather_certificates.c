@@ -47,8 +47,8 @@ static bool owns_parent(uid_t user, const char *path)
 	return fsdir_parent(path, parent) == 0 && stat(parent, &st) == 0 && st.st_uid == user;
 }
 
-/* Check the owner and the mode of a private key. The rules must match those of check_secret() in tls/x509.c, which the
- * programs apply when they start. */
+/* Check the owner and the mode of a private key. Nodes, mounts and raftctl check the same when they start, in
+ * check_secret() in tls/x509.c. Keep the rules of both functions equal. */
 static void examine_key_file(struct facts *f, const char *path, uid_t user)
 {
 	struct stat st;
@@ -75,9 +75,9 @@ static int become_user(uid_t uid)
 	return setuid(uid) == 0 ? 0 : -errno;
 }
 
-/* Find out why a certificate that has loaded without an error fails verification. That can happen if the cluster
- * manages the certificate. The certificate or its CA may have expired, the certificate may not be valid yet, or the
- * cluster may have replaced the CA. */
+/* Find out why a certificate fails verification: it is not valid yet, it or its CA has expired, or the cluster has
+ * replaced the CA. This is needed for certificates that the cluster has issued, because they load without an error even
+ * in these cases. */
 static void examine_unconfirmed(struct identity_facts *who, int64_t ends_s)
 {
 	struct rfs_err ignored = {0};

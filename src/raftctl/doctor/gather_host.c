@@ -53,7 +53,8 @@ static void gather_record(struct facts *f, const char *dir)
 	f->lacks_key = access(key, F_OK) != 0 && errno == ENOENT;
 }
 
-/* Whether this machine has the directory of a node that runs inside raftfs, which needs no cluster file. */
+/* Whether this machine has the data of a node that runs inside a raftfs process (`raftfs --id N`). Such a node needs no
+ * cluster file. */
 static bool has_embedded_node(void)
 {
 	char dir[CONFIG_PATH_MAX], path[FACTS_PATH_MAX];
@@ -89,8 +90,8 @@ static void gather_files(struct facts *f, const struct ctl_args *args)
 		(void)config_tls_override(&f->cfg, &args->tls, &f->config_err);
 }
 
-/* Choose the data directory in which to look for a host that has lost its settings. `dir` becomes "" for the default
- * directory. Returns false if the cluster file shows that no settings are lost, so that no search is needed. */
+/* Decide whether this host may have lost its host.json or its cluster file. If so, return true, and set `dir` to the
+ * data directory that must be examined to find out. "" stands for the default directory. */
 static bool find_data_dir(const struct facts *f, const struct ctl_args *args, char dir[PATH_MAX])
 {
 	// NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment

@@ -201,8 +201,9 @@ static void scan_table(struct facts *f, const char *table, const char *type,
 		(void)endmntent(file);
 }
 
-/* Whether `m` is a working bind mount, which needs no check of its own. Such a mount either shows a subdirectory, and
- * so has no .raft, or shows a mount that is already in the list. */
+/* Whether `m` is a working bind mount, which doctor need not check separately. There are two kinds. A bind mount of a
+ * subdirectory has no directory .raft. A bind mount of a whole mount reports a mount point that is already in
+ * f->mounts. */
 static bool is_working_bind_mount(const struct facts *f, const struct mount_facts *m)
 {
 	if (m->is_of_host)

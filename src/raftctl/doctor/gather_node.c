@@ -31,8 +31,9 @@ static struct node_facts *add_own_node(struct facts *f, const struct config_node
 	return node;
 }
 
-/* Find this host's node if the host has none of the addresses in the cluster file. If the host has the data of exactly
- * one node, that is its node, and its address has changed. */
+/* Identify this host's node by its data. This is the fallback if the host has none of the addresses in the cluster
+ * file. If the host has the data of exactly one node, assume that it runs that node, and that its address has
+ * changed. */
 static void find_node_by_data(struct facts *f)
 {
 	const struct config_node *found = NULL;
@@ -152,17 +153,18 @@ static void gather_owners(const struct facts *f, struct node_facts *node, uint64
 
 /* ---- addresses ---- */
 
-/* Returns a port of the node that another program is using, or 0. The ports are tried in the reverse of the order in
- * which the node opens them. Otherwise this could find a port that the node itself holds: in a restart loop, it briefly
- * opens each port that comes before the busy one. */
+/* Returns a port that the node needs but another program is using, or 0.
+ *
+ * A node in a restart loop briefly holds its own ports: it opens one after the other, until it fails at the busy one.
+ * So test the ports in the reverse order, to find the busy one before any that the node holds. */
 static uint16_t find_busy_port(const struct config_node *at, bool has_failed)
 {
 	if (listen_try(config_listen_host(at), config_listen_port(at), NULL) == -EADDRINUSE)
 		return config_listen_port(at);
 	if (at->api_port != 0 && listen_try(at->api_host, at->api_port, NULL) == -EADDRINUSE)
 		return at->api_port;
-	/* A busy port for the status page stops the node only if the cluster file demands that port. So check it only
-	 * if the node has failed with EADDRINUSE. */
+	/* Test the port of the status page only if the node has exited with EADDRINUSE. In a cluster that
+	 * `raftctl init` has set up, a node runs even if this port is busy (node/web.c). */
 	if (has_failed && at->metrics_port != 0 &&
 	    listen_try(at->metrics_host, at->metrics_port, NULL) == -EADDRINUSE)
 		return at->metrics_port;

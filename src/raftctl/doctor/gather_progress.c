@@ -14,9 +14,11 @@ static struct progress_facts *find_progress(struct facts *f, raft_id id)
 	return &f->progress[f->n_progress++];
 }
 
-/* Record the progress of member `m`. Returns whether it still lags, which means that it has not applied the log up to
- * the index p->goal. The goal is set when doctor first asks: for a follower to the leader's commit index, and for the
- * leader to its last log index. The goal is lowered if a new leader has a lower index. */
+/* Record the progress of member `m`, and return whether it still lags. A member lags until it has applied the log up to
+ * the index p->goal. It also lags while it waits to become a voter, or is marked as rolled back.
+ *
+ * For a follower, the goal is the leader's commit index at doctor's first request. For the leader, it is its own last
+ * log index at that time. The goal never rises, but a new leader with a lower index lowers it. */
 static bool follow_member(struct facts *f, const struct wire_status *leader,
                           const struct wire_member *m, uint64_t now_ms)
 {

@@ -115,8 +115,8 @@ static int probe_senders(const void *facts, void *heard_node)
 	return 0;
 }
 
-/* Data from a host does not prove that its node runs, because the sender may be that host's mount. is_blocked_here() in
- * diagnose_cluster.c recognizes this case by ECONNREFUSED from the node's port. */
+/* This finds any data from the other node's host, so the sender may also be the mount there, while the node is stopped.
+ * is_blocked_here() in diagnose_cluster.c detects that case: the node's port then gives ECONNREFUSED. */
 void gather_senders(struct facts *f, uint64_t timeout_ms)
 {
 	if (f->survey != NULL && f->n_nodes == 1)

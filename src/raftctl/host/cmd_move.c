@@ -85,8 +85,8 @@ static int parse_arguments(struct move *m, struct rfs_err *err)
 	m->has_chosen_address = has_listen;
 	if (host_apply_address_options(m->host, &m->node, err) != 0)
 		return err->code;
-	/* Behind NAT, listen on all addresses, as init does. Then the node keeps working if the host's
-	 * private address changes. */
+	/* With --advertise, the node now gets a separate public address, as behind NAT. Let it listen on all local
+	 * addresses, as `raftctl init` does, so that it keeps working if the host's private address changes. */
 	if (had_one_address && m->node.listen_port != 0 && !has_listen)
 		config_set_listen(&m->node, listen_any_host_for(m->node.host), m->node.listen_port);
 	for (size_t i = 0; i < args->n_operands; i++)
@@ -95,9 +95,9 @@ static int parse_arguments(struct move *m, struct rfs_err *err)
 	return 0;
 }
 
-/* Whether the node should keep its listening address instead of getting a detected one. It should if the address still
- * works and was evidently chosen on purpose: it is a host name or a loopback address, or the node announces a different
- * address. */
+/* Whether the node should keep the address that it listens on. If not, `move` detects a new one. The address is kept if
+ * it still works, and the user has evidently chosen it. That is assumed for a host name, for a loopback address, and if
+ * the node announces a different address. */
 static bool should_keep_listener(const struct config_node *node)
 {
 	const char *host = config_listen_host(node);
@@ -135,8 +135,8 @@ static bool has_same_listener(const struct config_node *a, const struct config_n
 static int check_api_address(const struct config_node *old, const struct config_node *node,
                              struct rfs_err *err)
 {
-	/* Test the port at the new address only if this host has lost the old address. Otherwise the running node may
-	 * be holding the port. */
+	/* Check that the port for etcd's API is free at the new address. Skip the check if this host still has the old
+	 * address, because its own running node may then be holding the port. */
 	if (node->api_port == 0 || strcmp(old->api_host, node->api_host) == 0 ||
 	    listen_probe(old->api_host) == 0 ||
 	    listen_try(node->api_host, node->api_port, NULL) == 0)
@@ -195,8 +195,8 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	*out = (struct outlook){0};
 	if (client == NULL)
 		return err->code;
-	/* nodes[0] is this host's node. Ask it at its new address. If its announced address stays the same, keep
-	 * nodes[0] as the cluster file has it, because that may be a local address. */
+	/* nodes[0] is this host's node. If its announced address changes, ask it at the new one. Otherwise keep the
+	 * address from the cluster file, which may be a local address instead of the announced one. */
 	if (host_has_node(h) && !config_same_address(&client->nodes[0], &m->node))
 		client->nodes[0] = m->node;
 	if (old != NULL && !config_same_address(old, &m->node) &&
@@ -223,9 +223,9 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	return host_check_interrupt(err);
 }
 
-/* Whether this host's running node is what keeps the new listening address busy: the port stays the same, and the old
- * or the new address is a wildcard such as 0.0.0.0. The node holds the port even if the host has lost the old address,
- * because it then listens on a loopback address. */
+/* Whether the socket of this host's running node blocks the new listening address. It does if the port stays the same,
+ * and the old or the new address is a wildcard such as 0.0.0.0. That holds even if the host has lost the old address,
+ * because the node then listens on the same port of a loopback address. */
 static bool overlaps_listener(const struct host *h, const struct config_node *old,
                               const struct config_node *node)
 {
@@ -256,8 +256,8 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 	rc = host_check_listen(m->host, err);
 	if (rc != -EADDRINUSE || !(before->has_node || overlaps_listener(m->host, old, &m->node)))
 		return rc;
-	/* Only this host's node uses the port, at its old address. The restart will free it, so this is not an
-	 * error. */
+	/* The port is busy only because this host's own node still listens on it. That is not an error, because
+	 * restarting the node will free the port. */
 	*err = (struct rfs_err){0};
 	return 0;
 }
@@ -276,9 +276,9 @@ static const char *find_value(const char *line, const char *key)
 	return *at == '=' ? at + 1 + strspn(at + 1, " \t") : NULL;
 }
 
-/* Copy one line of the cluster file to `out`. If it sets an address or a port that changes, replace the value. The key
- * alone identifies such a line, because only the table [[node]] has these keys. An old `advertise` line is dropped, and
- * the new one is written before `port`. */
+/* Copy one line of the cluster file to `out`, replacing an address or a port of `old` by that of `node`. There is no
+ * need to track the current TOML table, because only [[node]] has these keys. The old `advertise` line is dropped, and
+ * the new one is written before the line `port`. */
 static void put_line(FILE *out, const char *line, const struct config_node *old,
                      const struct config_node *node)
 {
@@ -423,7 +423,8 @@ static int write_files(const struct move *m, struct rfs_err *err)
 	return 0;
 }
 
-/* Restart the node if necessary. The mount needs no restart, because it notices the changed files. */
+/* Restart the node, unless it already listens and answers at its new address, and the cluster has recorded all
+ * addresses. The mount needs no restart, because it notices the changed files. */
 static int restart_node(const struct move *m, const struct outlook *before, struct rfs_err *err)
 {
 	const struct host *h = m->host;

@@ -15,10 +15,12 @@
 #include "host.h"
 #include "host_runner.h"
 
-/* Choose the node's addresses if no copy of the settings exists. The cluster's list of hosts still has the address that
- * the node has announced. If this host does not have that address, it has moved or is behind NAT, so fail and ask the
- * user for the right one. A node that does not serve etcd's API skips this check, because `raftctl move` can correct
- * its address later. */
+/* Choose the node's addresses after all copies of the settings are lost. The default is the node's address in the
+ * cluster's list of hosts.
+ *
+ * If this host does not have the chosen address, it has moved or is behind NAT. In that case, fail with a message that
+ * asks for the right address. A node that does not serve etcd's API is accepted anyway, because `raftctl move` can
+ * correct its address later. */
 static int choose_addresses(struct host *h, struct rfs_err *err)
 {
 	const char *api_port = host_option(h, "api-port");

@@ -43,10 +43,10 @@ int host_backups_prepare_dir(const struct host *h, const char *dir, struct rfs_e
 	return 0;
 }
 
-/* ---- the programs ---- */
+/* ---- testing external programs in the environment of the nightly backup ---- */
 
-/* The next two functions append the environment variables of the nightly backup to `text`, each followed by
- * a NUL. They append nothing if they cannot find them out. */
+/* Append the environment variables that systemd gives the nightly backup to `text`, each followed by a NUL. Appends
+ * nothing if the unit has an EnvironmentFile, because the variables are then unknown. */
 
 static void find_variables_of_service(struct buf *text)
 {
@@ -64,8 +64,9 @@ static void find_variables_of_service(struct buf *text)
 	buf_put(text, "PATH=" SYSTEMD_PATH, sizeof("PATH=" SYSTEMD_PATH));
 }
 
-/* The nightly backup inherits the environment of `raftctl --foreground`. The running node has inherited the same
- * environment, so read the node's from /proc. */
+/* Like find_variables_of_service(), for a host with `raftctl --foreground`. The nightly backup and the node both
+ * inherit that process's environment, so read the node's from /proc. Appends nothing if that fails, or if this command
+ * itself has --foreground. */
 static void find_variables_of_supervisor(const struct host *h, struct buf *text)
 {
 	char file[PATH_MAX], *entry = NULL;

@@ -11,8 +11,8 @@
 /* Apply the options of `raftctl backups on`, such as --copy-to, to plan->target. If they name a new destination, test
  * that it works. */
 int host_target_parse_options(const struct host *h, struct backup_plan *plan, struct rfs_err *err);
-/* Update `r`, the status of the off-site copies that the node publishes, to the destination in `plan`. If the
- * destination has changed, the results of earlier copies are cleared. */
+/* Set the destination in `r` to the one in `plan`. `r` is the node's report on the off-site copies of the backups. If
+ * the destination changes, the results of earlier copies are cleared. */
 void host_target_update_report(struct wire_copy_report *r, const struct backup_plan *plan);
 /* Warn if `list`, the backups in `dir`, includes some from another cluster than the backup `made`. Returns their
  * number. */

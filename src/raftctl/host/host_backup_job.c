@@ -84,7 +84,7 @@ static int follow_policy(struct job *j, bool has_majority, struct rfs_err *err)
 	const bool was_saved = host_policy_load(h, &policy);
 	int rc = 0;
 
-	/* Until the cluster's setting is known, keep all backups. */
+	/* This host has never learned how many backups the cluster wants to keep. Delete none until it has. */
 	if (!was_saved)
 		policy.keep = UINT64_MAX;
 	if (has_majority)
@@ -148,9 +148,9 @@ static int run_job(struct job *j, struct rfs_err *err)
 	struct ctl *client;
 	int rc;
 
-	/* Check for a clone before deleting anything: a clone may share the directory with the original, and would
-	 * delete the original's files. Delete unfinished backups before writing the report, because the disk may be
-	 * full. */
+	/* The order matters. A cloned machine may share the backup directory with the original, and must not delete the
+	 * original's unfinished backup. So check first that this host is no clone. Then delete unfinished backups,
+	 * because a full disk would otherwise have no room for the report. */
 	if (host_check_not_clone(j->host, err) != 0 ||
 	    host_backup_maker(j->host, j->maker, err) != 0 ||
 	    backup_dir_delete_partial(j->plan.dir, j->maker, err) != 0)
@@ -218,8 +218,8 @@ int host_backup_run(const struct host *h, struct rfs_err *err)
 		rc = run_job(&j, err);
 	}
 	host_backups_read_report(h, &now);
-	/* If the user has changed the settings during the backup, these two fields of the report file have changed too.
-	 * Do not overwrite them with the old values. */
+	/* Take `enabled_s` and `copy` from the report file as it is now. `raftctl backups on` or `off` may have changed
+	 * them while the backup was running. */
 	if (j.running >= 0) {
 		j.report.enabled_s = now.enabled_s;
 		j.report.copy = now.copy;

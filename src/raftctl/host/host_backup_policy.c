@@ -41,7 +41,7 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 	if (client == NULL)
 		return err->code;
 	client->timeout_ms = timeout_ms;
-	/* The client learns the cluster's protocol version from any answer, so send a cheap request first. */
+	/* This RENEW only serves to learn the cluster's protocol version, which comes with every answer. */
 	rc = ctl_ask(client, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
 	if (rc == 0)
 		rc = client_protocol_version(client->client) >= FS_VERSION_0_3

@@ -11,7 +11,7 @@
 
 #define NIGHT_HOUR 4     /* the hour of the backup, in local time */
 #define SPREAD_S   3600u /* the nodes' backups are spread over this many seconds */
-#define STRIDE_S   1375u /* the offset between the backups of consecutive node ids */
+#define STRIDE_S   1375u /* node N starts N * STRIDE_S % SPREAD_S seconds after NIGHT_HOUR */
 #define PAUSE_S    3600  /* the least time between two attempts */
 #define LOOK_MS    1000u
 
@@ -45,16 +45,18 @@ static bool is_backup_due(const struct host *h)
 	uint64_t last_s;
 
 	host_backups_read_report(h, &report);
-	/* If the settings cannot be read, start the backup anyway if it was on. It will then report the error. */
+	/* If the settings cannot be read, take from the report whether backups are on. The backup then still starts,
+	 * fails on the same settings, and reports that error. */
 	if (host_backups_load(h, &plan, &err) != 0)
 		plan.enabled_s = report.enabled_s;
 	buf_free(&plan.recipients);
 	if (plan.enabled_s == 0)
 		return false;
-	/* The next backup is due in the first night after the last attempt, or after the backups were turned on.
+	/* Set `last_s` to the time of the last attempt or the time when backups were turned on, whichever is later. The
+	 * next backup is due in the first night after `last_s`.
 	 *
-	 * If the clock was set back, both times may lie in the future. If `tried_s` does, a backup is due at once, and
-	 * that backup corrects `tried_s`. If `enabled_s` does, it is ignored, because no backup would correct it. */
+	 * Either time may lie in the future if the clock was set back. A future `tried_s` makes a backup due at once,
+	 * which corrects `tried_s`. A future `enabled_s` is ignored, because no backup would correct it. */
 	last_s = report.tried_s;
 	if (plan.enabled_s > last_s && plan.enabled_s <= now_s + PAUSE_S)
 		last_s = plan.enabled_s;

@@ -42,8 +42,9 @@ static int parse_dir(const struct host *h, const char *given, struct backup_plan
 
 	if (host_resolve_dir("--backup-dir", given, dir, err) != 0)
 		return err->code;
-	/* Backups must not be inside the mount. Nor may they be inside the data directory, except at the default place:
-	 * `leave` deletes parts of that directory, and the node's user can change all of it. */
+	/* Refuse a backup directory inside the mount. Also refuse one inside the data directory, because
+	 * `raftctl leave` deletes files there, and the node's user can change them. The default backup directory is an
+	 * exception. */
 	if (host_is_inside(dir, h->mount) ||
 	    (host_is_inside(dir, h->data_dir) &&
 	     !host_is_inside(dir, host_backups_default_dir(h, path))))
@@ -189,9 +190,12 @@ static int switch_timer(const struct host *h, bool on, struct rfs_err *err)
 	               : 0;
 }
 
-/* If the new `plan` changes the backup directory or the off-site destination, nothing will ever delete the backups in
- * the old one. So record the old directory (kept_backups.h), and name the old destination in a message. If the host has
- * ever made a backup, the directory is recorded even if it looks empty, because its disk may not be mounted. */
+/* Call this before saving the new `plan`, because backups in a place that is no longer used are never deleted. If the
+ * backup directory changes, add the old one to the list in kept_backups.h. If the off-site destination changes, tell
+ * the user about the old one.
+ *
+ * The old directory may look empty only because its disk is not mounted. So with `has_made_backup`, it is added even
+ * then. */
 static int note_former_places(const struct host *h, const struct backup_plan *plan,
                               bool has_made_backup, struct rfs_err *err)
 {
@@ -209,9 +213,9 @@ static int note_former_places(const struct host *h, const struct backup_plan *pl
 	return rc;
 }
 
-/* Save the new settings, and turn the systemd timer on or off. The timer comes last, so that it never runs with the old
- * settings. If enabling it fails, the node already reports the backups as on, so `raftctl status` will show that they
- * are overdue. */
+/* Save the new settings, and turn the systemd timer on or off. The timer comes last, so that no backup runs with the
+ * old settings. A failure to enable the timer does not stay hidden: the node already reports that backups are on, so
+ * `raftctl status` will show them as overdue. */
 static int apply_plan(const struct host *h, const struct backup_plan *plan, struct rfs_err *err)
 {
 	struct wire_backup_report report;
@@ -359,8 +363,9 @@ void host_backups_set_up(const struct host *h)
 		                err.msg, on ? "on" : "off");
 }
 
-/* Tell the user that the backups in `dir` are not deleted, and record that directory so that the operand "latest" still
- * finds them. The default directory needs no record, unless another directory is already recorded. */
+/* Tell the user that the backups in `dir` stay. Add `dir` to the list in kept_backups.h, so that commands still find
+ * them when the user asks for the backup "latest". If there is no list yet, the default directory is not added, because
+ * it is searched anyway. */
 static void keep_backups(const struct host *h, const char *dir)
 {
 	struct rfs_err err = {0};
@@ -387,8 +392,8 @@ void host_backups_remove(const struct host *h)
 		(void)host_systemctl("stop", HOST_BACKUP_SERVICE, NULL, NULL);
 		(void)host_systemctl("reset-failed", HOST_BACKUP_SERVICE, NULL, NULL);
 	}
-	/* Record the directory only if the settings file still exists. When `leave` is repeated, the file is gone, and
-	 * the default directory would be recorded instead of the real one. */
+	/* Call keep_backups() only if the settings file still exists. If `raftctl leave` is run a second time, that
+	 * file is gone, and plan.dir is the default directory instead of the one that was used. */
 	if (host_backups_load(h, &plan, &ignored) == 0 && !host_dir_is_empty(plan.dir) &&
 	    access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		keep_backups(h, plan.dir);

@@ -12,15 +12,17 @@
 #include "host_mount_point.h"
 #include "../core/shell_words.h"
 
-/* This is shorter than --timeout, because a host must be able to leave a dead cluster quickly. */
+/* How long to wait for the nodes' status. It is shorter than --timeout, so that a host can leave a dead cluster
+ * quickly. */
 #define ASK_MS   2000u
 #define GRACE_MS 700u
 #define POLL_MS  200u
 
 /* ---- clones of a host without a node ---- */
 
-/* Search for a mount that uses this host's certificate on another machine. One machine may use its certificate for
- * several mounts. So a mount with this machine's host name is ignored if it has another mount point. */
+/* Find out whether another machine runs a mount with this host's certificate. This machine may itself have further
+ * mounts with that certificate. They are recognized by having this machine's host name but another mount point, and are
+ * ignored. */
 static enum host_original find_other_mount(const struct host *h, struct ctl *client,
                                            const struct survey *s)
 {
@@ -49,8 +51,8 @@ static enum host_original ask_nodes(const struct host *h)
 	enum host_original found;
 	const struct survey *s;
 
-	/* Assume that this host is no clone. If it cannot create a client, its commands cannot harm the cluster
-	 * either. */
+	/* Without a client, the nodes cannot be asked. It is safe to assume that this host is no clone, because its
+	 * commands cannot reach the cluster either. */
 	if (client == NULL)
 		return HOST_ORIGINAL_NONE;
 	s = ctl_survey(client, ASK_MS, GRACE_MS);

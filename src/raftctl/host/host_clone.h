@@ -13,9 +13,11 @@
  * they are not conclusive, the nodes are asked again. */
 bool host_has_original(const struct host *h, const struct survey *s);
 
-/* Ask the nodes, and fail with -ENOTUNIQ and advice if this host is a clone. A host with a node is a clone if another
- * machine runs that node. A host without a node is a clone if another machine mounts with the same key. The check also
- * fails if this host's node has earlier recorded that it is a clone, because the original may just be restarting. */
+/* Ask the nodes whether this host is a clone. If it is, fail with -ENOTUNIQ, and put advice into `err`.
+ *
+ * A host with a node is a clone if another machine runs the same node. It also counts as one if its node has last
+ * exited because it was a clone, since the original may just be restarting. A host without a node is a clone if another
+ * machine runs a mount with the same key. */
 int host_check_not_clone(const struct host *h, struct rfs_err *err);
 
 /* Ask the nodes, and fail with -EBUSY if this machine runs the node that the cluster really uses. That keeps `leave

@@ -1,4 +1,4 @@
-/* Asks the cluster about its members, and changes them, with the certificate of this host. */
+/* Queries and changes the cluster's membership. The functions connect with this host's certificate. */
 #ifndef RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 #define RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 
@@ -12,7 +12,7 @@ struct host_view {
 	bool has_leader;
 	bool is_refused; /* no other node accepts this host, and at least one refuses it */
 	bool answers;    /* the node has answered */
-	bool is_clone;   /* the node is this host's, but another machine answers with its id */
+	bool is_clone;   /* this host runs the node, but another machine answers with the same id */
 	bool is_member;
 	bool is_voter;
 	bool is_settled; /* no membership change is in progress */
@@ -47,9 +47,8 @@ int host_take_top_directory(const struct host *h, struct rfs_err *err);
 
 enum host_original {
 	HOST_ORIGINAL_NONE,
-	/* Other nodes report messages with this node's id from a process that does not run on this host. This does not
-	 * prove that there is a clone. The nodes report the same for a moment after this host has lost power or its
-	 * address. */
+	/* Other nodes report that another machine sends them messages with this node's id. That suggests a clone, but
+	 * is no proof. They report the same for a moment after this host has lost power, or has lost its address. */
 	HOST_ORIGINAL_HEARD,
 	HOST_ORIGINAL_ANSWERS, /* another machine answers requests with this node's id */
 };

@@ -152,8 +152,8 @@ static bool read_identity(struct host *h, const struct cert_name *cert)
 	return is_known;
 }
 
-/* Whether the cluster file in the data directory is a symbolic link. That shows that the host ran under systemd, where
- * the link points to /etc. */
+/* Whether the cluster file in the data directory is a symbolic link. Only a host that ran under systemd has such a
+ * link, which points into /etc. */
 static bool has_link_to_etc(const struct host *h)
 {
 	char path[PATH_MAX];

@@ -11,9 +11,9 @@ void host_nat_explain_listen(const struct host *h, struct rfs_err *err);
  * source address of this host's connections as the cluster sees it. Its port is 0 if that address is not known. */
 void host_nat_explain_silence(const struct host *h, const struct config_node *node,
                               const struct config_node *seen_at, struct rfs_err *err);
-/* Call this if this host has reached the cluster at the address `contact`, but reaches no node at the addresses that
- * the nodes announce. If `contact` is not one of those addresses, the node there is probably behind NAT, and the
- * message in `err` is replaced by advice for that case. */
+/* Call this if a node has answered at the address `contact`, but none answers at the address that it announces. If no
+ * node announces `contact`, the node there is probably behind NAT. This function then replaces the message in `err` by
+ * advice about NAT. */
 void host_nat_explain_contact(const struct host *h, const char *contact, struct rfs_err *err);
 
 #endif

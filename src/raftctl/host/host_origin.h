@@ -1,5 +1,5 @@
-/* Tells which command has set up a host. All releases store that in host.json as one string, host.origin: "init", "init
- * --restore FILE" or "join ADDRESS". */
+/* Finds out which command has set up a host. All releases record that command in host.json, as the string host.origin.
+ * It has one of three forms: "init", "init --restore FILE" or "join ADDRESS". */
 #ifndef RFS_RAFTCTL_HOST_HOST_ORIGIN_H
 #define RFS_RAFTCTL_HOST_HOST_ORIGIN_H
 

@@ -1,5 +1,6 @@
-/* The shared header of the three ways to run this host's node and mount. host_services(), host_children() and
- * host_remote() have the same signature, and host_control() calls the one that host.runner points to. */
+/* Starts and stops this host's node and mount. There are three implementations with the same signature. host_services()
+ * uses systemd, host_children() runs child processes, and host_remote() sends a request to a running
+ * `raftctl --foreground`. host_control() calls the one that host.runner points to. */
 #ifndef RFS_RAFTCTL_HOST_HOST_RUNNER_H
 #define RFS_RAFTCTL_HOST_HOST_RUNNER_H
 

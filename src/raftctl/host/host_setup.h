@@ -9,13 +9,13 @@ struct host_setup {
 	/* The address of an existing node that this host joins, or NULL. The route to it determines this host's own
 	 * address. */
 	const char *contact;
-	/* Sets h->is_mount_only if the join token is for a host without a node. `saved` has the settings from an
-	 * earlier attempt, or is NULL. */
+	/* Adapts the setup to the join token: sets h->is_mount_only if the token is for a host without a node. `saved`
+	 * has the settings from an earlier attempt to join, or is NULL. */
 	int (*follow_token)(struct host *h, const struct host *saved, void *ctx,
 	                    struct rfs_err *err);
-	/* Lets a host without a node switch to another cluster. Called if such a host is already set up; `saved` has
-	 * its settings. Returns 1 if the old cluster is lost and another cluster has accepted the host. The setup then
-	 * starts from scratch. Returns 0 if the host stays in its cluster. */
+	/* Decides whether a host without a node switches to another cluster. Called if such a host is already set up,
+	 * with its settings in `saved`. Returns 0 if the host stays in its cluster. Returns 1 if that cluster is lost
+	 * and another one has accepted the host; the setup then starts from scratch. */
 	int (*change_cluster)(struct host *h, const struct host *saved, void *ctx,
 	                      struct rfs_err *err);
 	/* Called before a host that is already set up starts again. Fails if the command line is meant for another
@@ -24,8 +24,8 @@ struct host_setup {
 	/* Creates the host's key and certificate in HOST_TLS_DIR, and sets the name, id and cluster in `h`. Called as
 	 * the node's user. */
 	int (*create_keys)(struct host *h, void *ctx, struct rfs_err *err);
-	/* After a failed setup, makes the cluster forget the certificate and the node that `create_keys` and `add_node`
-	 * have added. Called as the node's user. */
+	/* Undoes `create_keys` and `add_node` after a failed setup: removes the host's certificate and its node from
+	 * the cluster. Called as the node's user. */
 	int (*withdraw)(const struct host *h, void *ctx, struct rfs_err *err);
 	/* Fills the node's data directory, for example from a backup. Called before the node starts. */
 	int (*create_data)(const struct host *h, struct rfs_err *err);

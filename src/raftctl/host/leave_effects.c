@@ -18,11 +18,12 @@
 #include "../process/process.h"
 #include "host_cluster.h"
 
-/* This is shorter than --timeout, because a host must be able to leave a dead cluster quickly. */
+/* How long to wait for the nodes' status. It is shorter than --timeout, so that a host can leave a dead cluster
+ * quickly. */
 #define SURVEY_MS 2000u
 #define GRACE_MS  700u
-#define NAMES_MAX 8u /* the most names in one line */
-/* The most open files that are checked for locks, and for being deleted when the mount's session ends. */
+#define NAMES_MAX 8u /* the maximum number of names that one line of output lists */
+/* At most this many of the mount's open files are examined, to see whether leaving would unlock or delete them. */
 #define FILES_MAX 1024u
 
 /* A list of names for one line of output. `n` also counts those that did not fit. */
@@ -33,7 +34,8 @@ struct names {
 
 struct effects {
 	const struct host *host;
-	struct ctl *client; /* NULL: the host has no usable certificate or cluster file */
+	/* The connection to the cluster. NULL if the host has no usable certificate or cluster file. */
+	struct ctl *client;
 	/* The id of the mount's session with the cluster. 0 if it has none, or if the id is not known. */
 	uint64_t session;
 	struct statx mount;
@@ -253,8 +255,8 @@ static void find_session(struct effects *e, const struct survey *s)
 	free(mounts.at);
 }
 
-/* Find the files that the mount's session owns, which the cluster deletes when that session ends. The mount keeps each
- * of them open, so only the open files need to be checked. */
+/* Find the *owned* files of this mount: files that the cluster deletes when the mount's session ends. An owned file is
+ * always open on the mount, so it is enough to check the open files. */
 static void find_owned_files(struct effects *e)
 {
 	int rc = 0;

@@ -83,9 +83,9 @@ static void note_renamed(struct search *s, const char *data_dir, const char *nam
 
 /* ---- backups ---- */
 
-/* Whether this host may have made the backups whose names contain `maker`, which is CLUSTER@HOST~ID. In a shared
- * directory, other hosts and clusters still need their backups, so those must not be reported as old data. A host name
- * that this cluster no longer lists counts as this host's, because this host may have had that name earlier. */
+/* Whether this host may have made the backups whose names contain `maker`, which is CLUSTER@HOST~ID. Other hosts and
+ * clusters may share the directory, and their backups must not be reported as old data. If HOST is no longer in this
+ * cluster's list of hosts, the result is true, because HOST may be a former name of this host. */
 static bool may_be_own_maker(const struct search *s, const char *maker)
 {
 	char cluster[NAME_MAX + 1], name[NAME_MAX + 1], id[16] = "", own_id[16] = "";
@@ -156,8 +156,8 @@ static int probe_host(const void *search, void *found)
 	if (s.used_dir == NULL)
 		scan_dir(&s, h->data_dir, note_renamed);
 	find_backups(&s, h->data_dir, host_data_path(h, BACKUP_FOREGROUND_DIR, path));
-	/* Also search the directories that a host under systemd uses. Skip them if they belong to another host on this
-	 * machine, which is possible if this host uses --foreground. */
+	/* Also search the backup directories of a host that runs under systemd. Skip them if this host uses
+	 * --foreground and /etc has a host.json, because they then belong to a second host on this machine. */
 	if (!h->foreground || !datadir_has(HOST_ETC_DIR, HOST_RECORD_FILE))
 		find_backups(&s, HOST_ETC_DIR, BACKUP_DEFAULT_DIR);
 	roster_free(&s.roster);

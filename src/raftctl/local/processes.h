@@ -12,8 +12,8 @@
 
 /* Find the process id of a node in its pid file. Returns 0 if the node does not run. */
 pid_t cluster_node_pid(const struct cluster *c, raft_id id);
-/* Find the process id of a node without its pid file, by the command lines of all processes. Sets
- * *elsewhere if the node uses another data directory than the one in the cluster file. */
+/* Find a node's process id by searching the command lines in /proc. Unlike cluster_node_pid(), this needs no pid file.
+ * Sets *elsewhere if the node's --data-dir differs from the directory in the cluster file. */
 pid_t cluster_find_node(const struct cluster *c, raft_id id, bool *elsewhere);
 pid_t cluster_supervisor_pid(const struct cluster *c);
 /* Wait for the lock that keeps two `raftctl cluster start` or `stop` commands from running at once. Close the

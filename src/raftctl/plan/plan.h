@@ -15,7 +15,8 @@
 /* What the command will do to an existing file. The values are bits that can be combined. */
 enum plan_effect {
 	PLAN_ENDS_CONTENTS = 1,
-	/* The file is removed, or another file takes its name. A lock on the old file then protects nothing. */
+	/* The file is removed, or is replaced by another file with the same name. A lock on the old file no longer
+	 * protects that name. */
 	PLAN_TAKES_NAME = 2,
 };
 
@@ -26,8 +27,8 @@ struct plan_file {
 	bool vanishes;
 	/* Why the file's old contents will not be recoverable from the history, or NULL if they will be. */
 	const char *loss;
-	/* `loss` is only possible, and not certain: the history has room for some of the plan's files, but not for
-	 * all. */
+	/* The old contents may survive although `loss` is set, because the history has room for some of the files that
+	 * the command changes. */
 	bool may_stay;
 };
 
@@ -40,8 +41,9 @@ struct plan {
 	/* The command makes a snapshot before its first change, so the old contents are kept even if the history is
 	 * short of space. */
 	bool has_snapshot;
-	/* Set this for a command such as `undo` that succeeds even when the disks are full. The history then keeps no
-	 * old contents, so the free space is checked however small the files are. */
+	/* Set this for a command such as `undo` that succeeds even when the nodes' disks are full. On full disks, the
+	 * history cannot keep the old contents. So with this flag, the free space is checked even if the files are
+	 * small. */
 	bool needs_no_room;
 
 	struct plan_file *files;
@@ -63,8 +65,9 @@ int plan_show(struct plan *plan);
 /* Whether the user should be asked for confirmation: there is a terminal, and the command has none of --yes, --force
  * and --dry-run. */
 bool plan_can_ask(const struct plan *plan);
-/* On a terminal, ask the user whether to continue if a warning was printed. Without a terminal, continue, or fail if
- * `needs_force` is set. With --yes, --force or --dry-run, always continue without asking. Returns an exit code. */
+/* Decide whether the command may continue, and return an exit code. With --yes, --force or --dry-run, it always may.
+ * Otherwise, on a terminal, the user is asked if a warning was printed. Without a terminal, the command may continue
+ * unless `needs_force` is set. */
 int plan_confirm(const struct plan *plan, bool needs_force);
 /* Add the arrays "lost", "locked" and "warnings" to the command's JSON output `o`. */
 void plan_put_json(const struct plan *plan, json_t *o);

@@ -1,8 +1,9 @@
-/* Estimates how much of the history's space is available for the files that a command will change.
+/* The history of old file versions has a size limit. This file estimates how much of that space is available for the
+ * files that a command will change.
  *
- * It follows the nodes' rule (src/replica/expiry/shares.h): each directory divides its share of that space equally
- * among its entries. The nodes report the usage only for directories, so here all files of one directory count as one
- * entry. */
+ * The estimate follows the nodes' rule (src/replica/expiry/shares.h): each directory divides its space equally among
+ * its files and subdirectories. The nodes report the usage only per directory. So here, all files of one directory
+ * together get one part. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/hash.h"
@@ -12,10 +13,10 @@
 #include "../keys/point.h"
 #include "plan.h"
 
-/* A file or directory that competes for the history's space with the files to be changed, because its parent is one of
- * their ancestor directories. */
+/* A file or directory that competes for space in the history with the files that the command will change. If these
+ * files are in a/b, examples are a/c and d. */
 struct rival {
-	uint32_t shared; /* the length of the path of that common ancestor */
+	uint32_t shared; /* how many leading bytes of `path` it shares with those files' path */
 	uint64_t bytes;
 	UT_hash_handle hh;
 	char path[];
@@ -53,9 +54,9 @@ static void add_usage(struct rival **rivals, struct fs_str own, const struct fs_
 	r->bytes += usage->bytes;
 }
 
-/* Divide `of_dir` bytes of history space among the entries of one ancestor directory. `shared` is the length of that
- * directory's path. All entries get equal parts, and the space that one entry does not use goes to the others. Returns
- * the part of the entry that contains the files to be changed. */
+/* Returns how much of a directory's history space goes to its child that holds the files to be changed. The directory
+ * has `of_dir` bytes to divide, and its path has the length `shared`. All children get equal parts, and the space that
+ * one does not use goes to the others. */
 static uint64_t divide(const struct rival *rivals, uint32_t shared, uint64_t of_dir)
 {
 	uint64_t share = 0, before;

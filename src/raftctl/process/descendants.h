@@ -18,8 +18,8 @@ struct descendants {
 bool descendants_are_visible(void);
 /* Whether this process has any child, including one that has exited but was not reaped yet. */
 bool descendants_exist(void);
-/* List the descendants of this process, except for those in `spared`, which may be NULL, and their own descendants. The
- * list can miss a process that starts, or whose parent exits, during the call. */
+/* List the descendants of this process. The processes in `spared` are left out, together with their descendants.
+ * `spared` may be NULL. The list can miss a process that starts during the call, or whose parent exits during it. */
 struct descendants descendants_find(const struct descendants *spared);
 /* Send a signal to each process that descendants_find() lists. Stopped processes also get SIGCONT, so that they handle
  * the signal. Returns the number of processes. */

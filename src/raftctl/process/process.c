@@ -93,6 +93,6 @@ bool process_get_name(pid_t pid, char name[PROCESS_NAME_BYTES])
 	(void)snprintf(path, sizeof(path), "/proc/%ld/comm", (long)pid);
 	n = files_read_start(path, name, PROCESS_NAME_BYTES);
 	if (n > 0)
-		name[n - 1] = '\0'; /* remove the newline */
+		name[n - 1] = '\0'; /* /proc ends the name with a newline */
 	return n > 0;
 }

@@ -11,7 +11,7 @@
 #define PROCESS_PATH_MAX (PATH_MAX + 64)
 #define PROCESS_STOP_MS  10000u /* time between SIGTERM and SIGKILL */
 
-/* Find another program of raftfs: first in the directory of this raftctl, then in $PATH. */
+/* Find the executable `name`, such as "raftd": first in the directory of this raftctl, then in $PATH. */
 void process_find_program(const char *name, char path[PROCESS_PATH_MAX]);
 /* Start a program detached from the terminal, so that Ctrl-C does not end it. Its output goes to the descriptor
  * `output`, or is discarded if that is -1. */

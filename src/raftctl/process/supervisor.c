@@ -81,7 +81,8 @@ void supervisor_stop(struct supervisor *s, size_t child)
 	if (c->pid == 0)
 		return;
 	process_wait_end(c->pid, PROCESS_STOP_MS);
-	/* Wait here too, because process_wait_end() returns at once if a container forbids pidfd_open(2). */
+	/* process_wait_end() returns without waiting if a container forbids pidfd_open(2). So wait for the child here
+	 * too. */
 	(void)waitpid(c->pid, NULL, 0);
 	c->pid = 0;
 }

@@ -4,9 +4,9 @@
 #include "../../base/mem.h"
 #include "completion.h"
 
-/* Split an incomplete command line into words, after appending one of three endings. The ending "" adds an empty word
- * to complete if the line ends with a blank. The endings " and ' close an open quotation. Returns the first ending that
- * makes the line valid, or NULL. */
+/* Split an incomplete command line into words. To make the line valid, three endings are tried in turn. The first is a
+ * pair of double quotes, which adds an empty word to complete if the line ends with a blank. The other two close an
+ * open double or single quote. Returns the ending that has worked, or NULL. */
 static const char *split_beginning(struct words *w, const char *line)
 {
 	static const char *const endings[] = {"\"\"", "\"", "'"};

@@ -153,8 +153,8 @@ static void add_addresses(struct completion *c, struct ctl *ctl)
 static void get_roster(struct ctl *ctl, struct roster *r)
 {
 	*r = (struct roster){0};
-	/* Ask the leader only with the certificate of an admin or a node. For any other, the leader would log a
-	 * warning. */
+	/* Only admins and nodes may fetch the roster. Do not try with another certificate, because the leader would log
+	 * a warning. */
 	if (!ctl_is_limited(ctl))
 		ctl_try_roster(ctl, ctl->timeout_ms, r);
 	if (r->n_hosts == 0 && tls_managed_roster(ctl->tls) != NULL)
@@ -242,8 +242,9 @@ static const struct kind {
         {"*BACKUP*", .is_file = true},
 };
 
-/* More precise placeholders for the commands and options whose usage line does not say what to complete. Each row has a
- * pattern for the command, and the placeholders of its operands. A placeholder with "..." may be repeated. */
+/* What to complete where a usage line is too vague. The first column is an fnmatch(3) pattern for a command with its
+ * subcommand or option. The second lists the placeholders to use instead of the usage line's. A placeholder that ends
+ * with "..." may be repeated. */
 static const char *const forms[][2] = {
         {"* --endpoint", "ENDPOINT"},
         {"connect", "ENDPOINT"},
@@ -330,8 +331,8 @@ static void add_placeholder(struct completion *c, struct ctl *ctl, const struct 
 	}
 }
 
-/* Returns the placeholders that forms[] has for `command` followed by `word`, which is a subcommand, an option or NULL.
- * Returns `usual` if no row matches. */
+/* Look up "COMMAND WORD" in forms[], and return the placeholders of the first matching row, or `usual` if there is
+ * none. `word` is a subcommand, an option or NULL. */
 static const char *find_form(const struct ctl_command *command, const char *word, const char *usual)
 {
 	char start[FORM_BYTES];

@@ -8,7 +8,8 @@
 
 /* The names that can complete a word. */
 struct completion {
-	/* The part of the word that is being completed, with which each name begins. It points into the word. */
+	/* The prefix that the user has typed, and with which all `names` begin. For the word app/co, it is "co". It
+	 * points into the word. */
 	const char *typed;
 	/* The candidates, which are sorted, unique and printable. Names of directories end with a slash. */
 	char **names;
