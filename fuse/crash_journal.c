@@ -26,8 +26,9 @@ static bool is_lookup(const struct journal_slot *s)
 	       s->head.len <= sizeof(*s);
 }
 
-/* Call this after a request was read into the slot j->next. If it is a lookup, keep it: advance j->next to a slot whose
- * request has been answered. Otherwise j->next stays, so the next request overwrites the slot. */
+/* Choose the journal slot for the next request, after a request was read into the slot j->next. Only lookups are kept.
+ * After a lookup, j->next moves on to a slot whose request has been answered. After any other request, j->next stays,
+ * so the slot is overwritten. */
 static void choose_next_slot(struct crash_journal *j, const struct mount *m)
 {
 	if (!is_lookup(&j->slots[j->next]))
@@ -76,8 +77,8 @@ void crash_journal_free(struct crash_journal *j)
 	(void)close(j->fd);
 }
 
-/* Read the request directly into the journal. If it were copied there afterwards, a SIGKILL could lose it, because that
- * takes effect as soon as read(2) returns. */
+/* Read the request directly into the journal. A SIGKILL takes effect as soon as read(2) returns, so the process could
+ * die before it has copied the request there. */
 ssize_t crash_journal_read(struct crash_journal *j, const struct mount *m, int device,
                            void *request, size_t size)
 {
@@ -145,7 +146,7 @@ void crash_journal_resume(struct mount *m, int old_journal, int old_device)
 	struct journal_slot s;
 
 	j->old_device = old_device;
-	/* Start the count at 1, so that the old device stays open until this loop has ended. */
+	/* `old_device` is closed when n_old drops to 0. The extra 1 keeps it open until this loop has ended. */
 	j->n_old = 1;
 	for (off_t at = 0; pread(old_journal, &s, sizeof(s), at) == sizeof(s);
 	     at += (off_t)sizeof(s)) {

@@ -29,7 +29,8 @@ void crash_journal_note_notified(struct crash_journal *j, uint64_t index);
 /* After a crash: the index that the dead process last passed to crash_journal_note_notified(); 0: none. */
 uint64_t crash_journal_notified(int old_journal);
 
-/* After a crash: start the unanswered lookups of the dead process again. Takes both descriptors. */
+/* After a crash: restart the lookups that the dead process has left unanswered. This takes ownership of `old_journal`
+ * and `old_device`. */
 void crash_journal_resume(struct mount *m, int old_journal, int old_device);
 
 #endif

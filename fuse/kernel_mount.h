@@ -14,8 +14,8 @@ struct kernel_mount {
 /* Move this process into a mount namespace, such as /proc/PID/ns/mnt. It must have no threads. */
 int kernel_mount_enter_namespace(const char *path, struct rfs_err *err);
 
-/* Returns the options for fuse_session_new(). The caller frees them. Like mount(8), it drops
- * context= and the other labels unless `has_selinux` is set, because the kernel would reject them. */
+/* Returns the options for fuse_session_new(), which the caller must free. Unless `has_selinux` is set, SELinux options
+ * such as context= are left out, because the kernel would reject them. mount(8) does the same. */
 char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux);
 bool kernel_has_selinux(void);
 

@@ -17,18 +17,20 @@
 #define MOUNT_SAVED_MIB_DEFAULT   128u
 /* The file that stores the mount's local copy has 32-bit lengths, so it must stay below 4 GiB. */
 #define MOUNT_SAVED_MIB_MAX 4000u
-#define MOUNT_FLAGS_DEFAULT ((uint64_t)(MS_NOSUID | MS_NODEV)) /* as in libfuse */
+#define MOUNT_FLAGS_DEFAULT ((uint64_t)(MS_NOSUID | MS_NODEV)) /* the defaults of libfuse */
 
-/* Values of option_row.fixed. OPTION_MAY_CHANGE means that --take-over can change the option. Any other value means
- * that it cannot, and is the number of the field that stores the option in the saved state (saved_mount.c). Never reuse
- * a number. Only the fields that several rows share, or that saved_mount.c treats specially, have names here. */
+/* Values of option_row.fixed, which says whether --take-over can change an option. It can if the value is
+ * OPTION_MAY_CHANGE. Any other option is stored in the saved state (saved_mount.c), and the value is its field number
+ * there. Never reuse a number. A number has a name here only if several rows share it, or if saved_mount.c treats it
+ * specially. */
 enum {
 	OPTION_MAY_CHANGE = -1,
 	/* The cluster's name. It is not an option, but must not change either. */
 	FIXED_CLUSTER = 1,
 	FIXED_SUBDIR = 2,
 	FIXED_FLAGS = 6,
-	/* For -o read= and -o cache=. They may change, unless that changes whether the mount needs a cache lease. */
+	/* Stores whether the mount needs a cache lease. --take-over can change -o read= and -o cache= only if that
+	 * stays the same. */
 	FIXED_LEASE = 10,
 	FIXED_IDMAP = 12,
 	FIXED_END = 32,
@@ -62,8 +64,8 @@ struct option_row {
 	size_t at; /* offset of the option's member in struct mount_options */
 	int (*parse)(struct mount_options *o, const char *value, struct rfs_err *err);
 	uint64_t flag;
-	/* The name for the option in the error that --take-over cannot change it. If this is NULL, the error uses
-	 * words[0]. */
+	/* If --take-over refuses to change the option, its error message calls the option by this name. If this is
+	 * NULL, the message uses words[0]. */
 	const char *fixed_name;
 };
 extern const struct option_row option_rows[]; /* The table ends with a row whose `words` is NULL. */

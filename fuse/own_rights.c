@@ -19,8 +19,8 @@ bool rights_allow_reading_in(const struct own_rights *rights, struct fs_str path
 
 	if (access_level_of_path(rights->view, path) < ACCESS_PASS)
 		return false;
-	/* The root always passes the check above, even for a client that may read nothing. So also look for a directory
-	 * that the client may read. */
+	/* Every client has ACCESS_PASS on the root, even one that may read nothing. So the check above is not enough:
+	 * the client must also be allowed to read at least one directory. */
 	for (size_t i = 0; t != NULL && i < t->n_dirs; i++)
 		if (access_level_of_dir(rights->view, &t->dirs[i]) >= ACCESS_READ)
 			return true;

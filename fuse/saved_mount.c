@@ -42,7 +42,7 @@ enum { VARINT = 0, LENGTH = 2 }; /* protobuf's wire types */
 
 struct fixed_value {
 	uint64_t number;  /* the value, or the length of `text` if that is set */
-	const char *text; /* NULL: the value is a number */
+	const char *text; /* the value if it is a text, and otherwise NULL */
 };
 
 static struct fixed_value text_value(const char *text)
@@ -139,8 +139,8 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 		return rfs_err_set(err, -EINVAL, "the options of the mount cannot be read");
 	if (differ(old[FIXED_CLUSTER], text_value(cluster)))
 		return rfs_err_set(err, -EINVAL, "the name of the cluster" NEEDS_NEW_MOUNT);
-	/* s->idmap is what the kernel agreed to at mount time. Accept any -o idmap or noidmap that does not contradict
-	 * it. */
+	/* s->idmap says whether the kernel has allowed idmapped mounts at mount time. Refuse only the option that
+	 * demands the opposite: -o noidmap if it has, and -o idmap if it has not. */
 	if (o->idmap != (s->idmap ? IDMAP_OFF : IDMAP_ON))
 		old[FIXED_IDMAP].number = o->idmap;
 	for (const struct option_row *row = option_rows; row->words != NULL; row++)

@@ -6,7 +6,8 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 
-/* A page of directory entries is split at this size, but only if the remaining entries fill a page too. */
+/* The target size of a page of directory entries. A page grows beyond it if less than this would be left for the next
+ * page, or to keep names with the same hash together. */
 #define PAGE_BYTES 8192u
 
 /* A part of a directory's listing. A page is never empty. Entries whose names have the same hash (a group) are always

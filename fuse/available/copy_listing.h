@@ -9,7 +9,7 @@
 
 #include "../../src/model/op.h"
 
-/* All zeros is an empty listing. */
+/* The entries of one directory. A zeroed struct is an empty listing. */
 struct copy_listing {
 	uint64_t bytes; /* size of all encoded entries */
 	struct copy_listing_page *pages;

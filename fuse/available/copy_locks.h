@@ -20,7 +20,8 @@ struct copy_locks {
 	struct client_req *req; /* the request for the list of locks, or NULL */
 	/* The log index at which reading the list of locks began, or 0 if there is no valid list. */
 	uint64_t index;
-	struct inode_item *locked; /* the files that have an exclusive lock in that list */
+	/* The files on which some client holds an exclusive lock, according to the cluster's list of locks. */
+	struct inode_item *locked;
 	/* The files that were flagged COPY_LOCKED, because they may be half changed. */
 	struct inode_item *flagged;
 };
@@ -30,8 +31,8 @@ void copy_locks_list(struct copy_locks *l);
 void copy_locks_cancel(struct copy_locks *l);
 void copy_locks_free(struct copy_locks *l);
 
-/* Add to `wanted` those files of `c` that were copied while they were locked, and are now unlocked, so that they are
- * fetched again. Call this after on_listed. */
+/* A file that was copied into `c` while it was locked may be half changed. Add each such file to `wanted` if it is now
+ * unlocked, so that it is fetched again. Call this after on_listed was called. */
 void copy_locks_want_released(struct copy_locks *l, const struct copy *c,
                               struct inode_item **wanted);
 /* Set COPY_LOCKED in the copied file `n` if a writer may have left it half changed. `n` must have been fetched after

@@ -8,7 +8,7 @@
 
 struct copy_right {
 	uint64_t ino;   /* must be first, because compare_u64_items() sorts by it */
-	uint32_t flags; /* COPY_ONLY_WAY, COPY_CLOSED, or 0 for a readable directory */
+	uint32_t flags; /* the result of copy_rights_flags() for this directory */
 };
 
 static const struct copy_right *find_right(const struct copy_rights *r, uint64_t ino)

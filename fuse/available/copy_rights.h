@@ -9,8 +9,8 @@
 
 /* If this struct is all zeros, the host may read everything. */
 struct copy_rights {
-	/* The directories that the host can see but may not fully list, and the readable directories directly inside
-	 * them. They are sorted by inode number. */
+	/* The directories in which the host may see no names, or only some. The array also has the readable directories
+	 * whose parent shows only some names, so that their names stay visible. It is sorted by inode number. */
 	struct copy_right *dirs;
 	size_t n;
 };

@@ -9,7 +9,8 @@
 struct inode_item {
 	uint64_t ino;
 	bool all_names; /* any name in the directory may have changed */
-	/* Unless all_names is set, the hashes (fs_name_cookie()) of the names that have changed. */
+	/* The hashes (fs_name_cookie()) of the names that have changed in this directory. Unused if all_names is
+	 * set. */
 	uint64_t *groups;
 	size_t n_groups, cap_groups;
 	UT_hash_handle hh;

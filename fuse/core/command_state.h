@@ -12,7 +12,7 @@
 
 /* Identifies the command (a group of changes in `raftctl log`) to which a request or an open file belongs. */
 struct command_ref {
-	/* A hash that identifies the process whose command this is. It is 0 if there is no command. */
+	/* A hash that identifies the process that runs the command, or 0 if there is no command. */
 	uint64_t owner;
 	uint64_t job;
 	uint32_t number;
@@ -28,7 +28,8 @@ struct command_ref {
 struct file_command {
 	struct command_ref ref;
 	uint64_t last_ms;
-	pid_t writer;     /* The thread whose process name was last stored in ref.program, or 0. */
+	/* The last thread that wrote through this open file, or 0. ref.program has the name of its process. */
+	pid_t writer;
 	bool has_changed; /* the file's contents were changed through this open file */
 	/* The file counts as temporary, because it was created with O_EXCL or O_RDWR. mkstemp(3), text editors and
 	 * databases create their temporary files that way. */
@@ -41,8 +42,8 @@ struct command_thread {
 	pid_t tid;
 	struct thread_label label;
 	char program[SOURCE_PROGRAM_BYTES]; /* the name of the thread's process */
-	/* The program works in several passes, as rsync does. So writing a file a second time does not begin a new
-	 * command; only a pause does. */
+	/* The thread's program may write a file several times in one run, as rsync does. The second write then begins
+	 * no new command. Only idle time does. */
 	bool has_passes;
 	uint64_t owner, last_ms;
 };
@@ -58,8 +59,8 @@ struct commands {
 	struct command_thread threads[COMMAND_THREADS];
 	/* The command that each process is running now. A hash of the process (`owner`) selects the row. */
 	struct current_command current[COMMAND_ROWS][COMMAND_ROW_LEN];
-	/* A lossy set of hashes that record which command has written which file (enum mark in commands.c). Each row
-	 * has its newest hash first, and drops the oldest when it is full. */
+	/* Remembers which command has written which file, as a set of hashes (enum mark in commands.c). Each row has
+	 * its newest hash first. A full row drops its oldest hash. */
 	uint64_t marks[COMMAND_MARK_ROWS][COMMAND_ROW_LEN];
 };
 

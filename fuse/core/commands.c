@@ -12,7 +12,8 @@
 #include "../../src/model/op_table.h"
 
 #define PAUSE_MS ((uint64_t)SOURCE_PAUSE_NS / 1000000u)
-/* A read that takes at least this long counts as waiting for the cluster, and not as a pause of the program. */
+/* A read that takes at least this long is blamed on a slow cluster. Its time then does not count toward PAUSE_MS, the
+ * idle time after which a process begins a new command. */
 #define STALL_MS      100u
 #define ANCESTORS_MAX 8u
 
@@ -67,7 +68,8 @@ static uint32_t new_number(struct mount *m)
 
 enum mark {
 	MARK_WRITTEN, /* the command has written and closed this inode */
-	MARK_LASTING, /* like MARK_WRITTEN, but never for a temporary file */
+	/* The command has written and closed this inode, and it is not a temporary file. */
+	MARK_LASTING,
 	/* The command has written a file under this name, such as f.tmp, and has then renamed it to f. */
 	MARK_TEMP_NAME,
 };
@@ -139,8 +141,8 @@ static bool runs_helpers(const struct process *p)
 	return false;
 }
 
-/* If a program such as find or git has started the process `p`, directly or through `sh -c`, the changes of `p` count
- * as that program's. In that case, replace `p` by that program and return true. */
+/* Changes of a process that find, git or a similar program has started are attributed to that program. If `p` is such a
+ * process, replace `p` by that program and return true. One `sh -c` may lie between the two. */
 static bool go_to_program_of_helper(const struct mount *m, struct process *p)
 {
 	struct process up = *p;
@@ -153,8 +155,9 @@ static bool go_to_program_of_helper(const struct mount *m, struct process *p)
 	return true;
 }
 
-/* If the process `p` is a forked worker, replace it by the ancestor that it works for. is_worker() could block in /proc
- * for an ancestor, so it is called only for `p`. An ancestor counts as the same program if it has the same name. */
+/* If the process `p` is a worker that a program has forked, replace `p` by that program's process. Ancestors count as
+ * the same program if they have the same name. Only `p` is checked with is_worker(), because that call could block in
+ * /proc for an ancestor. */
 static void go_to_program_of_worker(struct mount *m, struct process *p)
 {
 	struct process up = *p;
@@ -192,12 +195,12 @@ static bool get_label(const struct mount *m, pid_t tid, struct thread_label *lab
 	       m->shell->processes->get_label(m, tid, label);
 }
 
-/* Find the program of thread `tid`, and the process to which its changes are attributed (the owner). The thread must be
- * waiting for a reply; `tid` is 0 if it is unknown. The answer is cached until the thread pauses, or until execve(2) or
- * setsid(2) changes its name or process session.
+/* Find the program name of thread `tid`, and the process to which its changes are attributed. The thread must be
+ * waiting for a reply. `tid` is 0 if the thread is unknown. The answer is cached until the thread has been idle for
+ * PAUSE_MS, or has changed its name (execve(2)) or its process session (setsid(2)).
  *
- * Set `is_outside_exec` only if the request cannot come from execve(2). That call closes files while it may hold a lock
- * that blocks the readers of /proc/PID. */
+ * Set `is_outside_exec` only if the request cannot come from execve(2). While that call closes files, it may hold a
+ * lock that blocks the readers of /proc/PID. */
 static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid,
                                          bool is_outside_exec)
 {
@@ -211,8 +214,8 @@ static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid,
 	    strcmp(t->label.name, label.name) != 0) {
 		*t = (struct command_thread){.tid = tid, .label = label};
 		find_owner(m, t, is_outside_exec);
-		/* The search has skipped the check for a forked worker. Leave last_ms at 0, so that the thread's next
-		 * request searches again. */
+		/* During execve(2), find_owner() cannot check whether the process is a forked worker. So do not cache
+		 * its answer: with last_ms at 0, the thread's next request calls it again. */
 		if (!is_outside_exec)
 			return *t;
 	}
@@ -233,8 +236,8 @@ static bool has_named_mark(const struct mount *m, uint32_t command, enum mark ma
 	return has_mark(m, command, mark, inode_number_of(&m->inodes, dir, name));
 }
 
-/* Whether `op` begins to replace a file that was already written in this command (group of changes). The first step of
- * an editor that saves f also counts: creating f.tmp, or renaming f to f~. */
+/* Whether `op` begins to replace a file that the command with the number `command` has already written. An editor that
+ * saves the file f begins by creating f.tmp or by renaming f to f~, so these steps count too. */
 static bool begins_second_version(const struct mount *m, uint32_t command, const struct fs_op *op)
 {
 	if (op->kind == FS_OP_MKNOD)
@@ -250,8 +253,8 @@ static bool begins_second_version(const struct mount *m, uint32_t command, const
 	return fs_op_changes_contents(op) && has_mark(m, command, MARK_WRITTEN, op->ino);
 }
 
-/* If the file that `op` renames was written in `old_command`, record that it was written under its new name in
- * `command`. The two command numbers differ if the rename itself has begun a new command. */
+/* Handle the rename `op` of a file that `old_command` has written. Record that `command` has written the file under its
+ * new name. The two command numbers differ only if the rename itself has begun a new command. */
 static void mark_renamed(struct mount *m, uint32_t old_command, uint32_t command,
                          const struct fs_op *op)
 {
@@ -336,7 +339,7 @@ static void use_file(struct request *r, struct file *f)
 	const pid_t writer = changes ? r->caller : 0;
 
 	rfs_check(f->inode == r->inode);
-	/* The file has no command yet if it was inherited from an older release of raftfs. */
+	/* An open file belongs to no command yet if an older release of raftfs has handed it over. */
 	if (f->command.ref.owner == 0)
 		choose_for_file(m, f, writer, false);
 	else if (now - f->command.last_ms >= COMMAND_FILE_PAUSE_MS)
@@ -348,8 +351,9 @@ static void use_file(struct request *r, struct file *f)
 	r->command = f->command.ref;
 }
 
-/* Find the open file through which the process `owner` has just written to the inode of `r`. The FUSE requests for
- * fchmod(2), futimens(2) and fsetxattr(2) name no open file, but `raftctl log` should group them with those writes. */
+/* Returns the open file through which the process `owner` has just written to the inode of `r`, or NULL. `raftctl log`
+ * should show fchmod(2), futimens(2) and fsetxattr(2) together with such writes. But the FUSE requests for these calls
+ * do not say which open file they use. */
 static struct file *find_written_file(const struct request *r, uint64_t owner)
 {
 	struct file *f;
@@ -362,7 +366,8 @@ static struct file *find_written_file(const struct request *r, uint64_t owner)
 }
 
 /* Record that the file was written and closed, so that writing it again begins a new command in `raftctl log`. Also
- * extend the command up to the file's last write, so that a download that stalled in the middle stays one command. */
+ * count the process's idle time only from the file's last write. Otherwise a download that stalled in the middle would
+ * be split into two commands. */
 void commands_note_release(struct mount *m, const struct file *f)
 {
 	const struct file_command *fc = &f->command;
@@ -404,8 +409,8 @@ void commands_note_start(struct request *r)
 	r->extends_command = c != NULL && mount_now_ms(r->mount) - c->last_ms < PAUSE_MS;
 }
 
-/* When a program makes no change for PAUSE_MS, its next change begins a new command in `raftctl log`. A slow cluster
- * must not cause that. So if the read `r` has waited long, do not count that time as a part of the pause. */
+/* A process that makes no change for PAUSE_MS begins a new command in `raftctl log`. A slow cluster must not cause
+ * that. So if the read `r` has taken long, subtract its duration from the time since the process's last change. */
 static void discount_stall(const struct request *r)
 {
 	struct mount *m = r->mount;
@@ -472,8 +477,11 @@ bool commands_get_source(const struct request *r, struct change_source *source)
 
 /* ---- saving the tables for the next raftfs process ---- */
 
-/* The format is last_number, then the owner, last_ms and number of each current command, then a 0 that ends this list,
- * and then all hashes in `marks`. */
+/* The format is:
+ *   - last_number
+ *   - owner, last_ms and number of each entry in `current`
+ *   - an owner of 0, which ends that list
+ *   - all hashes in `marks` */
 void commands_save(const struct mount *m, struct buf *out)
 {
 	const struct commands *all = &m->commands;
@@ -500,7 +508,7 @@ bool commands_load(struct mount *m, struct reader in)
 {
 	uint64_t owner;
 
-	/* An older release of raftfs has saved no commands. */
+	/* The input is empty if the previous raftfs is of a release that does not save commands. */
 	if (reader_left(&in) == 0)
 		return true;
 	m->commands.last_number = reader_u32(&in);

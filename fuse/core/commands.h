@@ -24,8 +24,8 @@
 /* Decide under which command `raftctl log` will show the change `r`, and set r->command. request_start() calls this
  * after it has set r->inode. */
 void commands_note_start(struct request *r);
-/* Call this when `r` ends. The time that `r` has waited for the cluster then does not count as a pause of the program,
- * which would split its changes into two commands. */
+/* Call this when `r` ends. A process that is idle for 2 s begins a new command. This function keeps the time that `r`
+ * has waited for the cluster from counting as idle time. */
 void commands_note_end(const struct request *r);
 /* Get the origin that `raftctl log` shows for `r`: the terminal or script (job), the command number, the program and
  * the user. Returns false if `r` is neither a LOCK nor a part of a command. */

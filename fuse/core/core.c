@@ -65,7 +65,8 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                    .gid = s->gid,
 	                    .in_use = {.id = s->id},
 	                    .kernel_cache = {.tick_ms = s->tick_ms},
-	                    /* Random: the kernel may still use handles of a crashed raftfs. */
+	                    /* File handles start at a random number, because the kernel may still
+	                     * use those of a crashed raftfs. */
 	                    .last_handle = s->id >> 1,
 	                    .kernel_drops_names = s->kernel_drops_names};
 	m->view.root = s->root;

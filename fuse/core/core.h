@@ -1,14 +1,12 @@
-/* The core of a mount: everything that decides what the kernel's requests become, and what the
- * replies are. It has no event loop, clock or system call of its own, so the simulator runs it too.
- * It is connected to three things:
+/* The core of a mount turns the kernel's requests into operations for the cluster, and decides on the replies. It has
+ * no event loop, clock or system call of its own, so the simulator runs it too. It is connected to three things:
  *
- *   the kernel    libfuse calls `mount_operations`, and the core replies through libfuse. The owner
- *                 of the libfuse session decides where these messages come from and go to,
- *                 and passes them through messages.h.
+ *   the kernel    libfuse calls `mount_operations`, and the core replies through libfuse. The code that has created
+ *                 the libfuse session transports these messages, and passes them through messages.h.
  *   the cluster   through a struct client
  *   the machine   through a struct mount_shell: time, timers, and questions about processes
  *
- * fuse/mount.h lists the files. */
+ * fuse/mount.h lists the source files. */
 #ifndef RFS_FUSE_CORE_CORE_H
 #define RFS_FUSE_CORE_CORE_H
 
@@ -28,14 +26,15 @@ struct mount_setup {
 	pid_t pid;   /* The process, user and group of raftfs itself. */
 	uid_t uid;
 	gid_t gid;
-	/* The kernel drops a cached name if its lookup fails, and unmounts what is below it (fuse/proc/submounts.h). */
+	/* Whether this kernel drops a cached name if its lookup fails, and unmounts what is mounted below that name.
+	 * Older kernels do (fuse/proc/submounts.h). */
 	bool kernel_drops_names;
 	/* The resolution of the kernel's clock, mount_kernel.now_ms(). If it is 0, the mount lets the kernel cache no
 	 * names or attributes. */
 	uint64_t tick_ms;
 };
 
-/* For fuse_session_new(), with the mount as `userdata`. */
+/* The handlers of the kernel's requests. Pass them to fuse_session_new(), with the mount as `userdata`. */
 extern const struct fuse_lowlevel_ops mount_operations;
 
 void mount_init(struct mount *m, const struct mount_setup *s);

@@ -19,7 +19,7 @@ struct event_dir {
 	/* The user may list and enter this directory, and all directories above it. */
 	bool is_open;
 	struct event_dir *children;
-	/* Links this directory into its parent's `children`, and later into list->unasked. */
+	/* The next directory in the parent's list `children`. Later it is reused for the list event_list.unasked. */
 	struct event_dir *next;
 	UT_hash_handle hh;
 	/* `parent` and `name` together are the hash key. `parent` is NULL for the mount's root. */
@@ -42,7 +42,8 @@ struct event_list {
 	event_list_cb cb;
 	void *ctx;
 	struct event_dir *dirs, *root;
-	/* The directories to look up next. The user may list their parents. */
+	/* The directories that the mount will look up next. A directory is added once the user is known to have access
+	 * to its parent. */
 	struct event_dir *unasked;
 	size_t n_asked; /* number of directories whose lookups have not ended */
 	bool is_asking;

@@ -22,9 +22,9 @@ static const char *find_request_name(const struct request *r)
 	return n != NULL ? n->name : NULL;
 }
 
-/* Write the failure to .raft/last_error and to the log. `why` names the missing access right, and is NULL for other
- * failures. If `reason` is not NULL, it replaces the usual description of `code`. Nothing is logged while the mount
- * serves stale reads, because the loss of the quorum was already logged. */
+/* Write the failure of `r` to .raft/last_error and to the log. If an access right is missing, `why` names it; otherwise
+ * `why` is NULL. If `reason` is not NULL, it replaces the usual description of `code`. The log is skipped while the
+ * mount serves stale reads, because the loss of the quorum was already logged. */
 static void report_failure(const struct request *r, const char *op, int code,
                            const struct access_refusal *why, const char *reason)
 {
@@ -100,8 +100,8 @@ void failures_note_end(const struct request *r, const struct fs_result *res)
 		return;
 	has_reason = res->err == -EACCES && res->data_len > 0 &&
 	             access_refusal_get(res->data, res->data_len, &why);
-	/* `r` may have inherited its EACCES from a truncation for which it waited. Keep the truncation's report in that
-	 * case, because only that one names the missing right. */
+	/* `r` may fail with EACCES only because it waited for a truncation that was refused. Do not overwrite the
+	 * report of that truncation, which names the missing right. */
 	if (res->err != -EACCES || !r->has_failed_with_truncation)
 		report_failure(r, name_of_operation(r), res->err, has_reason ? &why : NULL, NULL);
 }

@@ -25,8 +25,8 @@ static void directory_found_done(struct request *r, const struct fs_result *res)
 	rfs_check(m->lost.n_lookups > 0);
 	if (is_answered && lost_inodes_has(m, inode_number_of(&m->inodes, r->parent, name)))
 		inode_remove_name(&m->inodes, r->parent, name);
-	/* Another batch of lookups is needed: for the subdirectories, or to repeat this lookup if it has got no
-	 * answer. */
+	/* Ask for another batch of lookups. It checks the subdirectories of this directory, or repeats this lookup if
+	 * the cluster has not answered. */
 	m->lost.has_names = true;
 	if (--m->lost.n_lookups == 0 && is_answered)
 		going_back_look_up(m);
@@ -41,8 +41,9 @@ static bool names_lost_directory(const struct kernel_inodes *held, const struct 
 	       ((n->ino | n->parent) & (PAST_BIT | VIRTUAL_BIT)) == 0;
 }
 
-/* Look up the next batch of directories that the kernel knows from before the cluster went back. The lookups bypass the
- * cache and the local copy of the files, so that none of them ends before this function returns. */
+/* The cluster has gone back to an older state. Look up the next batch of the directories that the kernel holds, to see
+ * which still exist. The lookups bypass the cache and the local copy of the files, so that none of them ends before
+ * this function returns. */
 static void look_up_directories(struct mount *m)
 {
 	struct fs_op *lookups[LOOKUPS_MAX];
@@ -111,7 +112,8 @@ static void remove_pages(struct mount *m)
 	pages_note_dropped(m, OBJECT_ALL, false);
 }
 
-/* A mount with -o at= stays unusable after this, because the log index that it shows may now mean other files. */
+/* A mount with -o at= never recovers from this call. It shows the files at a fixed log index, and that index may now
+ * mean other files. */
 void going_back_begin(struct mount *m, uint64_t index)
 {
 	if (m->closing)

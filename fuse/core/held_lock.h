@@ -16,7 +16,7 @@ struct held_lock {
 	uint64_t token;
 	bool was_awaited; /* The program was willing to wait for the lock (FS_F_LOCK_WAIT). */
 	bool is_shared;   /* The owner has asked only for shared locks. */
-	/* lost_locks.c uses these three members to report the loss of the lock. */
+	/* The next three members are for the report that a program has lost this lock (lost_locks.c). */
 	bool loss_is_reported;
 	uint64_t granted_ms;
 	char program[SOURCE_PROGRAM_BYTES];

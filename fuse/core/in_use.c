@@ -58,16 +58,16 @@ void in_use_report(struct mount *m)
 /* ---- opening a removed file ---- */
 
 /* As on a local disk, a removed file can still be opened through a bind mount, or through /proc/PID/fd of an O_PATH
- * descriptor. It cannot be opened with open_by_handle_at(2), or by name. An open by name gets here if the thread's
- * lookup came just before the mount removed the file (owned.h). */
+ * descriptor. It cannot be opened with open_by_handle_at(2), or by name. An open by name can find the file removed if
+ * the mount removed it just after the thread's lookup (owned.h). */
 bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr)
 {
 	struct last_lookup *last = &m->lookups[(unsigned)tid % MOUNT_LOOKUPS];
 	struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, attr->ino);
 	bool by_name = last->pid == tid && last->ino == attr->ino;
 
-	/* A lookup counts for one open(2) only. If the thread opens the inode again without a new lookup, it has not
-	 * used a name. */
+	/* An open(2) by name comes right after a lookup. Forget that lookup now, so that a second open(2) without a new
+	 * lookup does not count as one by name. */
 	if (by_name)
 		last->ino = 0;
 	if (file_is_gone(m, attr) && (by_name || m->shell->processes->opens_by_handle(m, tid)))

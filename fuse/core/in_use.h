@@ -12,8 +12,8 @@
 /* Send the next report. Call this when MOUNT_TIMER_IN_USE expires. */
 void in_use_report(struct mount *m);
 
-/* Whether thread `tid` may open an inode that may have been removed. `attr` has its current attributes from the
- * cluster. If the result is false, the reply must be ESTALE. */
+/* Whether thread `tid` may open the inode, even if the file has been removed. `attr` has the inode's current attributes
+ * from the cluster. If the result is false, the caller must reply with ESTALE. */
 bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr);
 
 #endif

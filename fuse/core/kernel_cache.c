@@ -12,8 +12,8 @@
 #include "../../src/model/object.h"
 
 #define CHECK_EVERY_MS 2u
-/* The mount waits at most this long for a thread to process a reply that lets the kernel cache something. A longer wait
- * would be useless, because the leader has stopped waiting for the mount's confirmation by then. */
+/* Before the mount confirms a revocation to the leader, it may have to wait until a thread has processed a cacheable
+ * reply. It does not wait for a reply of this age or older, because the leader has stopped waiting by then. */
 #define REPLY_AGE_MS_MAX 1200u
 /* The kernel may cache the name of a directory only after this many lookups in quick succession, during which the
  * directory has not changed. Caching rarely used names is not worth it, because a rename or removal must wait until the
@@ -125,7 +125,7 @@ static void hold_confirmations(struct mount *m, uint64_t until_ms)
 {
 	struct kernel_cache *c = &m->kernel_cache;
 
-	rfs_check(until_ms != 0); /* hold_until_ms = 0 means that confirmations are not delayed */
+	rfs_check(until_ms != 0); /* in hold_until_ms, 0 would mean "no delay" */
 	if (c->hold_until_ms < until_ms)
 		c->hold_until_ms = until_ms;
 	mount_update_confirmations(m);
@@ -152,8 +152,9 @@ static bool includes(uint64_t dropped, uint64_t object)
 	return object != 0 && (dropped == object || dropped == OBJECT_ALL);
 }
 
-/* The reply `t` lets the kernel cache `object` (an inode or a name), but its thread may not have processed it yet. Make
- * sure that the kernel stops using `object` before the mount confirms the revocation:
+/* The leader has revoked `object` (an inode or a name). The reply `t` lets the kernel cache that object, and the
+ * calling thread may not have processed the reply yet. The kernel must stop using the object before the mount confirms
+ * the revocation:
  *   - If the kernel already has the inode, expire its attributes. The kernel then ignores those of earlier replies.
  *   - For a name, or an inode that the kernel will only create from this reply, there is nothing to expire. Delay the
  *     confirmation until the reply's timeout has passed. */
@@ -238,7 +239,8 @@ static bool may_move_directory(const struct mount *m, uint64_t now_ms)
 	return now_ms < m->kernel_cache.moved_until_ms;
 }
 
-/* Whether the kernel may cache the name that `r` has looked up. It may cache only names of directories, except:
+/* Whether the kernel may cache the name that `r` has looked up. It never caches the name of a file. It may not cache
+ * the name of a directory in two cases:
  *   - With -o notify. Each lookup of the helper process that raises inotify events must reach the mount.
  *   - If the mount's certificate may not list the directory. op_opendir() learns that from the preceding lookup. */
 static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
@@ -261,11 +263,12 @@ static bool has_varying_size(struct mount *m, uint64_t ino)
 	return false;
 }
 
-/* Whether the kernel may cache these attributes. With -o acl it never may, because it would also keep an access control
- * list that it has read earlier.
+/* Whether the kernel may cache these attributes. With -o acl it never may, because it would also keep using an access
+ * control list that it has read earlier.
  *
- * A file that the mount's certificate may not write is not cached either. The kernel answers access(2) itself, so the
- * mount can refuse W_OK only by failing the GETATTR that comes first. */
+ * Nor may the kernel cache the attributes of a file that the mount's certificate cannot write. access(2) with W_OK must
+ * fail for such a file, but the kernel answers that call itself. The mount can only fail the GETATTR that comes
+ * first. */
 static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 {
 	const struct mount_options *o = m->options;
@@ -324,9 +327,9 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 
 /* ---- start and end ---- */
 
-/* After this process has taken over the mount, the kernel may still cache what the previous process gave it. The first
- * confirmation that this process sends to the leader ends the previous process's cache lease. So delay confirmations
- * until those cache entries have expired. */
+/* After a takeover, the kernel may still cache names and attributes from the previous process. That process's cache
+ * lease keeps them valid, but it ends when this process first confirms a revocation to the leader. So confirm none
+ * until the kernel's cache entries have expired. */
 void kernel_cache_start(struct mount *m)
 {
 	if (m->kernel_cache.until_ms != 0)

@@ -1,12 +1,12 @@
-/* Lets the kernel keep attributes and the names of directories for a few milliseconds, so that a system
- * call needs one request instead of two for each part of its path. The name of a file always needs a
- * request. docs/internals/leases.md has the rules and their reasons.
+/* Lets the kernel cache attributes and the names of directories for a few milliseconds. A system call then needs one
+ * request instead of two for each part of its path. The name of a file always needs a request. docs/internals/leases.md
+ * has the rules and their reasons.
  *
- * A *timed reply* has a timeout above 0. The timeout begins only when the calling thread handles the
- * reply, which may be much later. So the mount follows each timed reply through two states:
+ * A *timed reply* is a reply with a cache timeout above 0. The timeout begins only when the calling thread processes
+ * the reply, which may be much later. So the mount tracks each timed reply through two states:
  *
- *   struct timed_reply     written; the thread may not have handled it yet
- *   struct timed_object    handled; the kernel may use the object until a known time */
+ *   struct timed_reply     written; the thread may not have processed it yet
+ *   struct timed_object    processed; the kernel may use the name or the attributes until a known time */
 #ifndef RFS_FUSE_KERNEL_CACHE_H
 #define RFS_FUSE_KERNEL_CACHE_H
 
@@ -34,13 +34,13 @@ void kernel_cache_note_request(struct mount *m, pid_t tid);
  * names. */
 void kernel_cache_note_move(struct mount *m);
 
-/* Remove `object` from the kernel's cache. It is an inode, a name or OBJECT_ALL (model/object.h). If the kernel cannot
- * drop it at once, the client delays confirming revocations to the leader until the kernel's copy has expired. */
+/* Remove `object` from the kernel's cache. It is an inode, a name or OBJECT_ALL (model/object.h). The kernel cannot
+ * always drop it at once. The mount then confirms no revocation to the leader until the cache entry has expired. */
 void kernel_cache_drop(struct mount *m, uint64_t object);
 
 void kernel_cache_start(struct mount *m);
-/* Let the client confirm revocations again once the kernel's copies have expired. Call this when
- * MOUNT_TIMER_KERNEL_CACHE expires. */
+/* Call this when MOUNT_TIMER_KERNEL_CACHE expires. It checks whether the revoked names and attributes in the kernel's
+ * cache have expired. If so, the mount resumes confirming revocations to the leader. */
 void kernel_cache_check(struct mount *m);
 void kernel_cache_free(struct mount *m);
 

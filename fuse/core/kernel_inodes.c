@@ -77,9 +77,9 @@ void kernel_inodes_lose_all(struct kernel_inodes *t)
 		k->is_lost = (k->ino & VIRTUAL_BIT) == 0;
 }
 
-/* After the cluster has gone back to an older state, a directory that still exists keeps the number under which the
- * kernel knows it. Any other inode gets t->n_losses in its ALIAS_BITS, so that its number differs from those that the
- * kernel got before. */
+/* t->n_losses counts how often the cluster has gone back to an older state. Putting it into ALIAS_BITS gives a number
+ * that differs from those that the kernel got before. The exception is a directory that the kernel holds and that still
+ * exists: it keeps its old number. */
 uint64_t kernel_inodes_number(const struct kernel_inodes *t, uint64_t ino)
 {
 	if (ino <= FS_ROOT_INO)

@@ -20,8 +20,9 @@
  * itself and its symbolic links (past_dir.h). */
 #define PAST_BIT    (1ull << 62)
 #define ALIAS_SHIFT 54u
-/* In the number of an ordinary inode, these bits count how often the cluster had gone back to an older state when the
- * kernel got the inode. This keeps two files apart that have had the same number (lost_inodes.h). */
+/* A cluster that goes back to an older state, as after a restore, may reuse inode numbers. So the mount counts these
+ * events, and puts the count into these bits of each ordinary inode number that it gives to the kernel. The old and the
+ * new file then have different numbers (lost_inodes.h). */
 #define ALIAS_BITS (0xffull << ALIAS_SHIFT)
 
 static inline uint64_t without_alias(uint64_t ino)
@@ -53,7 +54,7 @@ struct kernel_inode {
 	UT_hash_handle hh;
 };
 
-/* All zeros is an empty table. It never contains the root. */
+/* The table of all inodes that the kernel holds, except the root. A zeroed struct is an empty table. */
 struct kernel_inodes {
 	struct kernel_inode *by_ino;
 	uint64_t n_losses; /* how often the cluster has gone back to an older state */
@@ -69,15 +70,16 @@ void kernel_inodes_update(struct kernel_inodes *t, const struct fs_attr *attr);
 void kernel_inodes_forget(struct kernel_inodes *t, uint64_t ino, uint64_t n_lookups);
 void kernel_inodes_free(struct kernel_inodes *t);
 
-/* Mark all inodes as lost, because the cluster has gone back to an older state and may reuse their numbers
- * (lost_inodes.h). Inodes that the kernel gets from now on have other ALIAS_BITS. */
+/* Call this when the cluster has gone back to an older state, and may reuse inode numbers (lost_inodes.h). It sets
+ * is_lost in all inodes except the virtual ones in .raft. From now on, the kernel gets numbers with other
+ * ALIAS_BITS. */
 void kernel_inodes_lose_all(struct kernel_inodes *t);
 /* Returns the number under which the kernel gets the cluster's inode `ino`. It differs from the numbers that became
  * invalid when the cluster went back to an older state. */
 uint64_t kernel_inodes_number(const struct kernel_inodes *t, uint64_t ino);
-/* Call this when a lookup has found the cluster's directory `ino` under a name for which the kernel holds the inode
- * `held`. If `held` is the same directory from before the cluster went back to an older state, it becomes valid
- * again. */
+/* Make a directory valid again that still exists after the cluster has gone back to an older state. Call this when a
+ * lookup has found the directory with the cluster's number `ino`. `held` is the inode that the kernel has under the
+ * same name. Nothing happens unless both are the same directory. */
 void kernel_inodes_find_again(struct kernel_inodes *t, uint64_t held, uint64_t ino);
 
 /* Whether the kernel holds the directory `ino`, and that inode is still valid (see is_lost). */

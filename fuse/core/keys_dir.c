@@ -28,8 +28,8 @@ void keys_dir_find_table(struct mount *m, fuse_req_t req, const struct request_a
 		request_start(m, req, &lookup);
 }
 
-/* -EINVAL also means that there are no such keys: nodes of earlier releases have no hidden directory for them, and
- * refuse its name because it contains a slash. */
+/* Nodes of earlier releases have no hidden directory for .raft/keys. They answer the lookup with -EINVAL, because the
+ * directory's name contains a slash. */
 bool keys_dir_is_empty(const struct fs_result *res)
 {
 	return res->err == -ENOENT || res->err == -EINVAL;

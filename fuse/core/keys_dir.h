@@ -14,8 +14,9 @@
 #define KEYS_DIR      (VIRTUAL_BIT | 256u)
 #define KEYS_DIR_NAME "keys"
 
-/* Look up the hidden directory in which the cluster stores the files of .raft/keys. a->op is ignored. a->done gets the
- * result, even an error. If the user of `req` may not enter .raft/keys, this replies with EACCES instead. */
+/* Look up the hidden directory in which the cluster stores the files of .raft/keys. The request uses the arguments `a`,
+ * except for a->op. a->done is called with the result, even if the lookup fails. If the user of `req` may not enter
+ * .raft/keys, this function only replies with EACCES. */
 void keys_dir_find_table(struct mount *m, fuse_req_t req, const struct request_args *a);
 /* Whether the result of keys_dir_find_table() means that the cluster stores no such keys, so .raft/keys is empty. */
 bool keys_dir_is_empty(const struct fs_result *res);

@@ -14,16 +14,16 @@
 
 #include "mount_state.h"
 
-/* Whether the kernel got the inode `ino` before the cluster went back to an older state, so that it is invalid. The
- * second function checks all inodes in `op`, which must have the kernel's numbers. */
+/* Whether the inode `ino` is invalid, because the kernel got it before the cluster went back to an older state.
+ * lost_inodes_has_op() asks the same about each inode in `op`. Both take the inode numbers that the kernel has sent. */
 bool lost_inodes_has(const struct mount *m, uint64_t ino);
 bool lost_inodes_has_op(const struct mount *m, const struct fs_op *op);
 
 /* The kernel's number for the cluster's inode `ino`. Returns 0 for the cluster's root if only a
  * subdirectory is mounted. */
 uint64_t lost_inodes_kernel_ino(const struct mount *m, uint64_t ino);
-/* Replace the cluster's inode number in `attr`, a result of `r`, by the number for the kernel. view_attr() must already
- * have converted `attr` for the mount options. */
+/* Convert attr->ino from the cluster's inode number to the number that the kernel gets. `attr` is from the result of
+ * `r`. Call view_attr() on `attr` first, which applies the mount options. */
 void lost_inodes_convert_attr(const struct request *r, struct fs_attr *attr);
 
 #endif

@@ -32,13 +32,15 @@ struct mount_options {
 	uint64_t id;            /* --id: the node that also runs in this process; 0: none */
 	bool check;             /* --check */
 	bool take_over;         /* --take-over */
-	/* The command line has --cluster, --id or -o. If not, --take-over uses the options of the old process. */
+	/* Whether the command line has --cluster, --id or -o. Without any of them, --take-over uses the options of the
+	 * old process. */
 	bool describes_mount;
 	bool foreground; /* -f */
 	bool help, version;
-	bool fake;          /* mount.raftfs -f: check options and cluster file, do not mount */
-	bool sloppy;        /* mount.raftfs -s: ignore unknown mount options */
-	const char *source; /* mount.raftfs: the device in fstab; otherwise NULL */
+	bool fake;   /* mount.raftfs -f: check options and cluster file, do not mount */
+	bool sloppy; /* mount.raftfs -s: ignore unknown mount options */
+	/* The first field of the line in fstab, as mount.raftfs gets it. It is NULL if raftfs was started directly. */
+	const char *source;
 	/* mount.raftfs -N: the file of the mount namespace to enter, or NULL. */
 	const char *mount_namespace;
 	enum log_level level;

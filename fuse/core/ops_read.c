@@ -119,9 +119,9 @@ static void mapped_done(struct request *r, const struct fs_result *res)
 		read_pages(request_take(r), r->args);
 }
 
-/* Whether this read of pages may begin a writable mapping of a locked file. The nodes allow such a mapping on only one
- * host, so they must learn of it before the kernel gets a page. Telling them with the next LOCK is not enough, because
- * the program may never lock again. */
+/* Whether this read of pages may be the first for a writable mapping of a locked file. The nodes allow such a mapping
+ * on only one host, so the mount must ask them before the kernel gets a page. It cannot wait and ask with the next
+ * LOCK, because the process may never lock the file again. */
 static bool maps_locked_file(const struct mount *m, const struct file *f)
 {
 	if (m->resumed != NULL)

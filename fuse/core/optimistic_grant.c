@@ -11,8 +11,8 @@
 #include "request.h"
 #include "../../src/base/minmax.h"
 
-/* If the file changes between the two reads, try again at once up to this many times, even for a non-blocking lock
- * request. Later tries follow a pause. */
+/* If the file changes between the LOCK_TEST and the read of the file, try again at once, up to this many times. After
+ * that, a non-blocking lock request fails, and a blocking one pauses before each try. */
 #define QUICK_TRIES  8u
 #define PAUSE_MS_MAX 100u
 
@@ -80,9 +80,9 @@ static void try_later(struct request *r)
 		request_start(r->mount, request_take(r), &a);
 }
 
-/* A blocking lock request keeps waiting after RFS_ENOQUORUM, as it does for ordinary locks. The exception is a mount
- * that serves stale reads. There the error means that this host's own copy cannot answer either, so the request
- * fails. */
+/* Handle an error of the LOCK_TEST or of the read. After RFS_ENOQUORUM, a blocking lock request keeps waiting, as it
+ * does for ordinary locks. But it fails if the mount serves stale reads, because the error then means that even this
+ * host's own copy of the files cannot answer. */
 static void handle_error(struct request *r, int code)
 {
 	if (code == RFS_ENOQUORUM && waits(r) && !r->mount->stale)
@@ -93,8 +93,8 @@ static void handle_error(struct request *r, int code)
 
 /* ---- step 2: check that the file has not changed ---- */
 
-/* Whether the file has not changed since LOCK_TEST found it unlocked. A stale read may return data from before that
- * test. So a stale result counts only if its log index is at least that of the test. */
+/* Whether the file is unchanged since LOCK_TEST found it unlocked. A read without a quorum may return data from before
+ * that test. The result of such a read counts only if its log index is at least that of the test. */
 static bool is_unchanged_since_test(const struct request *r, const struct fs_result *file)
 {
 	return file->attr.version <= r->args.lock.free_index &&
@@ -161,7 +161,8 @@ static bool may_pass(const struct request *r, const struct fs_lock *blocker, uin
 static void test_done(struct request *r, const struct fs_result *res)
 {
 	struct reader found = reader_of(res->data, res->data_len);
-	/* A stale answer may not list the latest locks of this mount, so check those here. */
+	/* Without a quorum, the answer may lack the latest locks of this mount. So also check the mount's own list for
+	 * an exclusive flock(2) lock. */
 	const bool is_locked_here = r->is_stale && !lock_op_is_of_bytes(&r->args.op) &&
 	                            locks_has_exclusive_flock(r->inode);
 	struct fs_lock blocker;

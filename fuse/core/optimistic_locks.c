@@ -230,8 +230,8 @@ bool optimistic_show_version(const struct request *r, struct fs_result *res)
 	h = find_holding(r, i);
 	if (h.lock == NULL)
 		return true;
-	/* All processes share the page cache, so it cannot show the locked version only to the lock's holder. The
-	 * holder's read of pages therefore fails while any lock is tied to an older version. */
+	/* All processes share the page cache, so it cannot hold an older version just for the lock's holder. While any
+	 * lock is tied to an older version, a holder's reads through the page cache therefore fail. */
 	if (r->args.kind == REQUEST_PAGES)
 		return false;
 	return h.lock->version == res->attr.version ||

@@ -1,15 +1,16 @@
-/* Shared locks that the cluster cannot grant, because it has no quorum, or because the mount may only
- * read the file. The mount grants them itself (optimistic_grant.h), and no writer waits for them.
- * Instead, each lock is tied to one version of the file, and its holder never reads another version
- * (Kung and Robinson, 1981).
+/* An optimistic lock is a shared lock that the mount grants itself (optimistic_grant.h). The mount does that if the
+ * cluster has no quorum, or if the mount may only read the file. No writer waits for such a lock. Instead, the lock is
+ * tied to one version of the file, and its holder never reads another version (Kung and Robinson, 1981).
  *
- * A flock(2) lock keeps a copy of a file of up to FS_READ_BYTES_MAX. Without a copy, the holder's reads
- * fail with ESTALE after a change. An fcntl(2) lock keeps none, because databases use such locks for their
- * journal too: an old database beside a new journal would give wrong answers.
+ * For a flock(2) lock, the mount keeps a copy of that version if it has at most FS_READ_BYTES_MAX. Without a copy, the
+ * holder's reads fail with ESTALE after a change. For an fcntl(2) lock, the mount keeps no copy. Databases use such a
+ * lock for their journal too, and an old database beside a new journal would give wrong answers.
  *
- * A request counts as the holder's if it uses the open file of the lock. It also does if it comes from the process that
- * took the lock or opened that file, or from a descendant. The holder cannot change the file. These functions send no
- * requests. */
+ * A request counts as the holder's in these cases:
+ *   - It uses the open file through which the lock was taken.
+ *   - It comes from the process that took the lock or opened that file, or from a descendant.
+ *
+ * The holder cannot change the file. These functions send no requests. */
 #ifndef RFS_FUSE_OPTIMISTIC_LOCKS_H
 #define RFS_FUSE_OPTIMISTIC_LOCKS_H
 

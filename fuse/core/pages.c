@@ -18,8 +18,8 @@
  * behind the delayed change. */
 #define HOLD_MS_MAX    100u
 #define PROBE_EVERY_MS 10u
-/* Reads of pages wait at most this long for a change of access rights. That is longer than the leader can delay the
- * change for the cache lease of a dead mount. */
+/* While access rights are being changed, reads of pages wait, but at most this long. The leader may delay such a change
+ * until the cache lease of a dead mount has expired, and this limit is longer than that. */
 #define PROBE_MS_MAX 1500u
 
 static void wake_up(struct mount *m)
@@ -132,9 +132,9 @@ static bool has_object(struct mount *m, uint64_t ino)
 	return client_answer_cached(m->client, &getattr, &res);
 }
 
-/* Before a change of access rights, the leader revokes all that mounts have cached, and allows no caching until it has
- * applied the change. So once the root's attributes are in the cache again, the change is applied, and reads of pages
- * can continue. */
+/* Handle the answer to probe_if_due(), which finds out when a change of access rights has been applied. The leader
+ * allows no caching from its revocation until it has applied the change. So reads of pages can continue as soon as the
+ * root's attributes are in the cache again. */
 static void on_probe_result(void *ctx, const struct fs_result *res)
 {
 	struct mount *m = mount_of_session(ctx);
@@ -151,8 +151,9 @@ static void on_probe_result(void *ctx, const struct fs_result *res)
 	wake_up(m);
 }
 
-/* While reads of pages wait for a change of access rights, poll the attributes of the cluster's root, which every
- * certificate may read. Returns the time of the next poll, or UINT64_MAX if none must be scheduled. */
+/* Reads of pages wait during a change of access rights. To learn when the change is over, poll the attributes of the
+ * cluster's root. Every certificate may read those. Returns the time of the next poll, or UINT64_MAX if no timer is
+ * needed. */
 static uint64_t probe_if_due(struct mount *m, uint64_t now)
 {
 	const struct fs_op op = {
@@ -321,9 +322,9 @@ void pages_note_written(const struct mount *m, struct inode *i, const struct fs_
 	rfs_check(p != NULL && res->err == 0);
 	if (p->version == res->value)
 		p->version = res->attr.version;
-	/* Version 0 says that the kernel has no pages, yet it has just written one back. A program dirtied that page
-	 * during the removal, so the kernel kept it. Record the oldest version, 1, so that the next poll removes the
-	 * page. */
+	/* p->version is 0, so the mount believes that it has removed all pages. Yet the kernel has just written one
+	 * back: a program dirtied that page during the removal, so the kernel kept it. Record the oldest possible
+	 * version, 1, so that the next poll removes the page. */
 	else if (p->version == 0 && m->pages.removing != i->ino)
 		p->version = 1;
 }

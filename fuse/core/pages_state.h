@@ -12,7 +12,8 @@ struct pages {
 	uint64_t version;
 	/* The file was open for reading and writing, so a mapping may change its pages. */
 	bool is_writable;
-	/* The kernel has read a page. If false, the mount only polls the size of an empty file (pages_note_empty()). */
+	/* Whether the kernel has read any page of the file. If not, the file was opened empty, and the mount only polls
+	 * its size (pages_note_empty()). */
 	bool was_read;
 	bool must_remove;
 	bool is_checking;

@@ -14,12 +14,16 @@ int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct
 /* Returns 0 if a cluster with this protocol version can have a history, and otherwise -EOPNOTSUPP. */
 int past_choice_check_version(uint32_t version, struct rfs_err *err);
 
-/* Read the cluster's answer to when_find_op() into *found. `version` is the cluster's protocol version. Returns 0 if
- * *found is the wanted history point, or 1 if the caller must continue with a search (model/exact.h).
+/* Decode `res`, the cluster's answer to when_find_op(), into *found. `version` is the cluster's protocol version. The
+ * result is one of these:
  *
- * Returns -ENOENT if the snapshot or index does not exist, and RFS_ENOTKEPT if the tree at this index was not kept.
- * Other errors of `res`, and RFS_EPROTO, are returned without a message. If res->err is RFS_ENOTKEPT, the caller should
- * send FS_OP_PAST_LIST, and pass the result to past_choice_explain(). */
+ *   0              *found is the wanted history point.
+ *   1              The caller must continue with a search (model/exact.h).
+ *   -ENOENT        The snapshot or the log index does not exist.
+ *   RFS_ENOTKEPT   The history has not kept the files as they were at this index.
+ *
+ * RFS_EPROTO and any other error in `res` are returned without a message in `err`. If res->err is RFS_ENOTKEPT, the
+ * caller gets the message by sending FS_OP_PAST_LIST, and passing the result to past_choice_explain(). */
 int past_choice_take(const struct when *w, uint32_t version, const struct fs_result *res,
                      struct past_point *found, struct rfs_err *err);
 

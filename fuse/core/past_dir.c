@@ -67,8 +67,9 @@ static void continue_with(struct request *r, struct fs_op op, request_done done)
 	request_start(r->mount, request_take(r), &next);
 }
 
-/* Returns `op` if the cluster is known to have a history. Otherwise the cluster is too old for `op`, or the client has
- * not learned its protocol version yet. Returns a STATFS then, whose reply carries that version. */
+/* Returns the first operation to send for `op`, which needs a cluster with a history. That is `op` itself if the
+ * cluster's protocol version is known to be high enough. Otherwise it is a STATFS, whose reply has the current
+ * version. */
 static struct fs_op first_op(const struct mount *m, struct fs_op op)
 {
 	return client_protocol_version(m->client) >= FS_VERSION_0_2
@@ -76,8 +77,8 @@ static struct fs_op first_op(const struct mount *m, struct fs_op op)
 	               : (struct fs_op){.kind = FS_OP_STATFS};
 }
 
-/* If `res` answers the STATFS that first_op() has sent to learn the protocol version, continue with the real operation
- * `op`, or fail the call if the cluster is too old. Returns false if `res` answers another operation. */
+/* Handle the answer to the STATFS with which first_op() has asked for the cluster's protocol version. If the cluster is
+ * too old, fail the system call. Otherwise send `op`. Returns false, and does nothing, if `r` is not that STATFS. */
 static bool continue_after_version(struct request *r, const struct fs_result *res, struct fs_op op)
 {
 	struct rfs_err why = {0};
@@ -154,8 +155,9 @@ static uint64_t base_of(const struct mount *m, uint64_t point, const char *name)
 }
 
 /* Continue a lookup in .raft/history with the history point that the cluster has found. The name may mean a moment
- * between two kept points. The lookup succeeds anyway, because it cannot know which files the caller wants. A later
- * read of a file returns its contents at that moment, or fails (model/exact.h). */
+ * between two points that the history has kept. Only some files can be shown as they were at such a moment, but the
+ * lookup succeeds, because the mount cannot know which files the caller wants. Reading any other file fails later
+ * (model/exact.h). */
 static void point_found_done(struct request *r, const struct fs_result *res)
 {
 	struct rfs_err why = {0};
@@ -237,9 +239,9 @@ static void add_point(const struct mount *m, struct buf *entries, const struct p
 	fs_dirent_put(entries, &d);
 }
 
-/* Add the cluster's answer to the listing of .raft/history. The first request lists the snapshots, and the second the
- * latest history points. The point of the present tree (PAST_PENDING) is omitted, because the history may drop it at
- * the next change. args.offset is the directory offset for the next entry. */
+/* Add the cluster's answer to the listing of .raft/history. The listing takes two requests: one for the snapshots, and
+ * then one for the latest history points. It omits the point that shows the present files (PAST_PENDING), because the
+ * next change may drop that point. args.offset is the directory offset for the next entry. */
 static void points_listed_done(struct request *r, const struct fs_result *res)
 {
 	const struct fs_op names = {.kind = FS_OP_PAST_LIST, .flags = FS_F_NAMES},

@@ -25,8 +25,8 @@ bool past_refuse_change(fuse_req_t req, uint64_t ino)
 
 /* ---- inode numbers ---- */
 
-/* Hash the log index `point` before it is used as the seed. Otherwise two nearby indexes with similar short names could
- * give the same result. */
+/* The seed is a hash of the log index `point`, and not the index itself. With seeds that differ only slightly, similar
+ * short names could get the same hash. */
 uint64_t past_base_of(uint64_t point, const char *name)
 {
 	return XXH3_64bits_withSeed(name, strlen(name), XXH3_64bits(&point, sizeof(point))) |

@@ -18,7 +18,8 @@ static inline bool past_has(const struct mount *m, uint64_t ino)
 	return (ino & PAST_BIT) != 0 || (m->at != 0 && ino != 0 && (ino & VIRTUAL_BIT) == 0);
 }
 
-/* Whether `op`, which has the kernel's inode numbers, concerns a file in the history. */
+/* Whether `op` concerns an old version of a file, or .raft/history. The inode numbers in `op` must still be those that
+ * the kernel has sent. */
 static inline bool past_has_op(const struct mount *m, const struct fs_op *op)
 {
 	return past_has(m, op->ino | op->entry.parent | op->entry.new_parent | op->create.parent);
@@ -33,8 +34,8 @@ bool past_refuse_change(fuse_req_t req, uint64_t ino);
 /* Returns the offset (base) that is added to the inode numbers below .raft/history/`name`, which shows the history
  * point `point`. It is never 0. */
 uint64_t past_base_of(uint64_t point, const char *name);
-/* Returns the kernel's number for the cluster's inode `ino` in the old tree whose numbers have the offset `base`. If
- * `base` is 0, it returns `ino`. */
+/* Convert the cluster's inode number `ino` to the number that the kernel gets for an old version of that file. `base`
+ * comes from past_base_of(). If `base` is 0, `ino` is returned unchanged. */
 uint64_t past_ino(uint64_t base, uint64_t ino);
 /* The inverse of past_ino(): the cluster's number for the kernel's inode `ino`. */
 uint64_t past_own_ino(uint64_t base, uint64_t ino);
@@ -51,8 +52,8 @@ int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op, uint64_t 
  * the set-id bits and the device number. */
 void past_convert_attr(uint64_t base, struct fs_attr *attr);
 
-/* The inode numbers of old files are derived from hashes, which can collide. Returns whether the kernel already uses
- * `ino` for a file in a different tree of .raft/history than the file that `r` has found. */
+/* Files in different trees of .raft/history can get the same inode number, because the numbers come from hashes. `ino`
+ * is the number for the file that `r` has found. Returns whether the kernel already uses it in another tree. */
 bool past_collides(const struct request *r, uint64_t ino);
 
 #endif

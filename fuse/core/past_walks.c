@@ -19,8 +19,8 @@ static size_t find_walk(const struct past_walks *all, pid_t tid, uint64_t time_h
 	return i;
 }
 
-/* Choose the entry to overwrite. Prefer one whose thread is not traversing a tree, and then the least recently used
- * one. */
+/* Returns the index in all->at that a new traversal overwrites. Slots without a running traversal are preferred. Among
+ * equal slots, the least recently used one is chosen. */
 static size_t choose_slot(const struct past_walks *all, uint64_t now_ms)
 {
 	size_t best = 0;

@@ -24,25 +24,26 @@ struct past_walk_of_thread {
 	uint64_t used_ms;
 };
 
-/* All zeros is an empty table. */
+/* For recent threads, the history point to which a name such as "2h-ago" has led. A zeroed struct is empty. */
 struct past_walks {
 	struct past_walk_of_thread at[PAST_WALKS_MAX];
 };
 
-/* If thread `tid` is traversing the tree below the name `time`, such as "2h-ago", returns the history point at which it
- * began. Otherwise returns 0, and the cluster must resolve the time. */
+/* `time` is a name in .raft/history, such as "2h-ago". If thread `tid` is traversing the tree below that name, returns
+ * the history point of that tree. Otherwise returns 0, and the cluster must resolve the time. */
 uint64_t past_walks_find(const struct past_walks *all, pid_t tid, const char *time,
                          uint64_t now_ms);
 /* Remember that the cluster has resolved the name `time`, such as "2h-ago", to the history point `point` for thread
  * `tid`. */
 void past_walks_note_found(struct past_walks *all, pid_t tid, const char *time, uint64_t point,
                            uint64_t now_ms);
-/* Record that thread `tid` is still reading the tree of the history point `point`, so that its relative time keeps
- * leading there. `listed_dir` is the directory that the thread lists, or 0 for other reads. */
+/* Record that thread `tid` is still reading the tree of the history point `point`. For this thread, a name such as
+ * "2h-ago" then keeps leading to that point. `listed_dir` is the directory that the thread lists, or 0 for other
+ * reads. */
 void past_walks_note_use(struct past_walks *all, pid_t tid, uint64_t point, uint64_t listed_dir,
                          uint64_t now_ms);
-/* Call this when thread `tid` opens the directory `dir`. If the thread began its last traversal there, it is starting a
- * new one. Then this returns true, and a relative time in the path must be resolved again. */
+/* Call this when thread `tid` opens the directory `dir`. Returns true if the thread's last traversal began at `dir`.
+ * That traversal then ends, and a name such as "2h-ago" in the path must be resolved again. */
 bool past_walks_end_at(struct past_walks *all, pid_t tid, uint64_t dir);
 
 #endif

@@ -6,8 +6,8 @@
 /* A file of up to this size is always fetched whole. That costs less than asking /proc whether the
  * caller uses pread(2). */
 #define CHEAP_BYTES 65536u
-/* If /proc hides the caller, the mount still reports the old end of a file for this long after it fetched the file
- * (needs_current()). */
+/* For this long after a file was fetched, a read at its end gets end of file, even if the file has grown. This limit
+ * applies only if /proc hides the caller; see needs_current(). */
 #define END_KEPT_MS 100u
 
 void reading_end(struct mount *m, struct reading *r)
@@ -35,11 +35,11 @@ static enum process_answer reads_at_offset(const struct read_call *c)
 	return c->mount->shell->processes->reads_at_offset(c->mount, c->tid, c->ino);
 }
 
-/* Whether this read must get the current version of the file, although its offset continues the previous read. That is
- * so for a pread(2).
+/* Whether this read must get the current version of the file, although it starts where the previous read ended. A
+ * pread(2) must.
  *
- * If /proc hides the caller, assume a pread(2), except at the end of a version that was just fetched. cat(1) must get
- * its end of file there, and not the tail of a longer version. */
+ * If /proc hides the caller, assume a pread(2). The exception is a read at the end of a version that was just fetched.
+ * cat(1) must get end of file there, and not the tail of a longer version. */
 static bool needs_current(const struct read_call *c)
 {
 	const enum process_answer answer = reads_at_offset(c);

@@ -22,8 +22,8 @@ struct reading {
 	uint64_t version; /* version of the file in `bytes`; 0: nothing is kept */
 	struct buf bytes;
 	uint64_t next; /* offset after the last read */
-	/* The value of mount->locks_seq when the file was fetched. A thread that has taken a lock since then must get
-	 * the current version. */
+	/* mount->locks_seq counts the locks that threads have taken. This is its value at the time when `bytes` was
+	 * fetched. A thread that has taken a lock since then must get the current version of the file. */
 	uint64_t locks_seq;
 	/* When the file was fetched, or 0 if an earlier raftfs process did that. */
 	uint64_t fetched_ms;
@@ -51,8 +51,9 @@ struct read_reply {
 	size_t len;
 };
 
-/* Both functions return what the caller must do next for the read(2). After READ_REPLY, *reply has the data; it is
- * valid until the next call, and may point into `res`. `file_size` is the size that the file probably has. */
+/* Both functions return the caller's next step for the read(2). Call reading_begin() first, with the size that the file
+ * probably has. Call reading_take_result() with the cluster's answer to each step. After READ_REPLY, *reply has the
+ * data. It is valid until the next call, and may point into `res`. */
 enum read_step reading_begin(const struct read_call *c, uint64_t file_size);
 enum read_step reading_take_result(const struct read_call *c, enum read_step step,
                                    const struct fs_result *res, struct read_reply *reply);

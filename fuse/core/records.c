@@ -4,7 +4,7 @@
 /* Describes a member of type int, pid_t or an enum as a field of 32 bits. */
 #define FIELD_INT(m) FIELD_(FIELD_U32, m, sizeof(uint32_t), 0, NULL)
 
-/* Lists the 15 members of the struct fs_attr `a` as the fields with numbers from 32 on. */
+/* Describes the 15 members of the struct fs_attr `a` in a table of fields. They get the field numbers 32 to 46. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `a` is the name of a member */
 #define ATTR_FIELDS(a)                                                                             \
 	[32] = FIELD(a.ino), FIELD(a.version), FIELD(a.size), FIELD(a.blocks), FIELD(a.rdev),      \

@@ -37,7 +37,8 @@ enum record_kind {
 	RECORD_PAGES = 17,        /* struct pages */
 	/* The bytes of a page as the kernel got it (clean_pages.h). `number` is its offset in the file. */
 	RECORD_CLEAN_PAGE = 18,
-	RECORD_REQUESTS = 19, /* bytes: the unanswered requests (resume.h) */
+	/* The bytes of the list of unanswered requests (resume.h). */
+	RECORD_REQUESTS = 19,
 	/* The bytes of the client's state (client/handover.h). This is always the last record. */
 	RECORD_CLIENT = 20,
 	RECORD_TIMED_REPLY = 21, /* struct timed_reply */
@@ -51,9 +52,9 @@ struct saved_bytes {
 	const uint8_t *p;
 	uint32_t len;
 	uint64_t number, parent;
-	/* Only RECORD_CLIENT uses these two: the result of commands_save(), and the lines about lost locks in
-	 * .raft/status. They are fields instead of records, because an older release ignores an unknown field but
-	 * refuses an unknown record. */
+	/* Only RECORD_CLIENT uses these two. `commands` is the output of commands_save(), and `lost_lock_lines` has the
+	 * lines about lost locks in .raft/status. They are not records of their own, because an older release refuses
+	 * an unknown record, but ignores an unknown field. */
 	struct fs_str commands, lost_lock_lines;
 };
 
@@ -64,12 +65,12 @@ struct saved_kernel_inode {
 
 struct saved_lock {
 	struct held_lock lock;
-	uint64_t handle; /* identifies the open file lock.file */
+	uint64_t handle; /* the handle of lock.file, saved in place of that pointer */
 };
 
 struct saved_optimistic_lock {
 	struct optimistic_lock lock;
-	uint64_t handle; /* identifies the open file lock.file */
+	uint64_t handle; /* the handle of lock.file, saved in place of that pointer */
 	struct fs_str copy;
 };
 

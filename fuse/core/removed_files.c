@@ -49,7 +49,7 @@ void removed_files_report(struct removed_files *l, const struct kernel_inodes *h
 {
 	uint64_t files_left = l->disks_full ? 0 : DOUBTFUL_FILES_MAX,
 	         bytes_left = DOUBTFUL_BYTES_MAX;
-	/* The loop collects the files that stay in the list at the end of the array, from this index on. */
+	/* The loop moves the files that are still in use to the end of the array. They begin at index `first`. */
 	size_t first = l->n;
 
 	for (size_t i = l->n; i-- > 0 && l->n - first < FS_IN_USE_MAX;) {
@@ -66,7 +66,8 @@ void removed_files_report(struct removed_files *l, const struct kernel_inodes *h
 			bytes_left -= f.bytes;
 		}
 		buf_put_u64(inos, f.ino);
-		rfs_check(first > i); /* this overwrites no file that the loop has yet to visit */
+		/* The loop runs backwards, so the next line overwrites only a slot that it has already read. */
+		rfs_check(first > i);
 		l->at[--first] = f;
 	}
 	l->n -= first;

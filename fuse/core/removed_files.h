@@ -21,7 +21,7 @@ struct removed_file {
 	uint64_t ino, bytes;
 };
 
-/* All zeros is an empty list. */
+/* The removed files that the nodes still keep, and that this mount may be using. A zeroed struct is an empty list. */
 struct removed_files {
 	struct removed_file *at; /* the oldest is first */
 	size_t n, cap;
@@ -37,8 +37,9 @@ size_t removed_files_add(struct removed_files *l, const struct fs_result *res);
 void removed_files_get_held(const struct removed_files *l, const struct kernel_inodes *held,
                             struct buf *inos);
 
-/* Append the removed files that are still in use to the report `inos`, and drop all others from `l`. `is_pruned` says
- * that the kernel has dropped the unused files from its cache, so that all files that it still holds are in use. */
+/* Append the inode numbers of the removed files that are still in use to `inos`. Drop all other files from `l`. Set
+ * `is_pruned` if the kernel has just dropped the unused files from its cache. Every file that the kernel still holds
+ * then counts as in use. */
 void removed_files_report(struct removed_files *l, const struct kernel_inodes *held,
                           struct inode_table *open, bool is_pruned, struct buf *inos);
 

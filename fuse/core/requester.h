@@ -16,9 +16,8 @@
 struct requester requester_of(fuse_req_t req);
 /* Returns the id of the user behind `r`. */
 uid_t requester_uid(const struct request *r);
-/* Call this when `req` locks or removes the inode `i`. The mount may not know who has opened `i` for reading. This
- * function attributes such open files to the user of `req`, so that a later UNLOCK or RELEASE for them can name a
- * user. */
+/* Call this when `req` locks or removes the inode `i`. A later UNLOCK or RELEASE should name a user, but the mount may
+ * not know who has opened `i` for reading. This function assigns each such open file to the user of `req`. */
 void requester_adopt_files(fuse_req_t req, struct inode *i);
 
 #endif

@@ -47,11 +47,11 @@ static bool has_sent_change(const struct request *r)
 	return r->is_change && r->sent != NULL;
 }
 
-/* Whether `r` must be passed to the process that takes over the mount. Requests of the kernel always are. Of the
- * requests that the mount has started itself:
- *   - Reads and unsent truncations are not. The next process starts them again when it needs them.
- *   - All other changes are.
- *   - A barrier (a request that only waits for others) is, because its end frees a closed file. */
+/* Whether `r` must be passed to the process that takes over the mount. All requests of the kernel must. A request that
+ * the mount has started itself is passed on in two cases:
+ *   - It is a change, other than a truncation that was not sent yet.
+ *   - It is a barrier, which only waits for other requests. Its end frees a closed file.
+ * The next process starts reads and unsent truncations again when it needs them. */
 static bool must_move(const struct request *r)
 {
 	if (!r->own || has_sent_change(r) || request_is_barrier(r))
@@ -243,8 +243,8 @@ void resume_requests(struct mount *m, struct fuse_session *session, struct reade
 	m->resumed = NULL;
 	rfs_check(!list.bad);
 	client_abandon_unadopted_locks(m->client);
-	/* Drop the references that were taken above. The table is in the order of insertion, so the loaded inodes are
-	 * its first `n_loaded`. */
+	/* Drop the references that have kept the loaded inodes alive. These inodes are the first `n_loaded` in the
+	 * table, because the table keeps the order of insertion. */
 	for (i = m->inodes.by_ino; n_loaded-- > 0; i = next) {
 		rfs_check(i != NULL && i->n_users > 0);
 		next = i->hh.next;

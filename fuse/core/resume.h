@@ -1,11 +1,11 @@
 /* Passes unanswered requests to the process that takes over the mount (docs/internals/handover.md).
  *
  * The new process starts each request again. It rebuilds a request of the kernel from the saved FUSE message
- * (messages.h), and a request of the mount itself from its operation.
+ * (messages.h). A request that the mount has started itself is rebuilt from its saved operation.
  *
- * If the old process had already sent a change for the request, request_start() does not send it again. It waits for
- * the result of that change, which the client has inherited. Such requests are started first, so that the other
- * requests find them in the lists of their inodes, and keep their order. */
+ * The old process may already have sent a request's change to the cluster. The new process's client inherits that
+ * change, and request_start() waits for its result instead of sending it again. Such requests are started first. The
+ * other requests for the same inode then queue behind them, so the order is kept. */
 #ifndef RFS_FUSE_RESUME_H
 #define RFS_FUSE_RESUME_H
 

@@ -1,5 +1,5 @@
-/* Saves all that the core of a mount knows, with the session of its client, so that another process
- * can continue the mount (docs/internals/handover.md). records.h describes the format. */
+/* Saves and loads a mount's state, so that another raftfs process can continue the mount (docs/internals/handover.md).
+ * The state includes the open files, the locks and the session with the cluster. records.h describes the format. */
 #ifndef RFS_FUSE_SAVED_CORE_H
 #define RFS_FUSE_SAVED_CORE_H
 

@@ -84,16 +84,16 @@ struct mount_processes {
 	/* Get the user and group with which the thread accesses files (fsuid and fsgid). If they are unknown, *who does
 	 * not change. */
 	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);
-	/* The next two pointers may be NULL. The core then assumes the result false. */
+	/* tests_writing and get_groups may be NULL, which counts as returning false. */
 
 	/* Whether the thread is in access(2) with W_OK. */
 	bool (*tests_writing)(const struct mount *m, pid_t tid);
 	/* Append the supplementary groups as an array of uint32_t. False: they are unknown. */
 	bool (*get_groups)(const struct mount *m, pid_t tid, struct buf *gids);
 
-	/* Get the process session and the name of a thread, which `raftctl log` uses to group changes. Returns false if
-	 * /proc hides the thread. If get_label is NULL, all threads count as hidden, and the next two functions are
-	 * never called. */
+	/* Get the name and the process session of a thread. The mount uses them to group changes for `raftctl log`.
+	 * Returns false if /proc hides the thread. get_label may be NULL. All threads then count as hidden, and
+	 * get_name and is_worker are never called. */
 	bool (*get_label)(const struct mount *m, pid_t tid, struct thread_label *label);
 	/* Get only the thread's name. This is cheaper than get_label(). */
 	bool (*get_name)(const struct mount *m, pid_t tid, char name[SOURCE_PROGRAM_BYTES]);

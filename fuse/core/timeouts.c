@@ -74,8 +74,8 @@ void timeouts_note_end(const struct request *r, int code)
 {
 	if (code != RFS_ENOQUORUM && code != RFS_EUNKNOWN)
 		return;
-	/* While the mount serves stale reads, it fails some requests before their timeout has passed. Such a failure
-	 * does not count as a timeout. */
+	/* While the mount serves stale reads, some requests fail before the time of -o timeout= has passed. Do not
+	 * remember such an early failure as a timeout. */
 	if (r->mount->stale && (r->args.has_default || mount_now_ms(r->mount) < r->deadline_ms))
 		return;
 	note_timeout(r, target_of(r), r->failure_is_ignored);

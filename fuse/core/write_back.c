@@ -14,7 +14,8 @@
 
 struct write_back {
 	struct buf groups;
-	size_t next, end; /* The groups from index `next` up to `end` still have to be written. */
+	/* The part of `groups` that is not written yet, as indexes of groups. `end` is excluded. */
+	size_t next, end;
 };
 
 static bool is_unchanged(const struct write_back *w, size_t group)

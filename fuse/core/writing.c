@@ -53,8 +53,9 @@ static void on_report_answered(void *ctx, const struct fs_result *res)
 	rfs_check(w->sent != NULL);
 	w->sent = NULL;
 	if (res->err == 0 && res->value > w->index) {
-		/* A process that has just taken over the mount knows no committed log index. With the index 0, its
-		 * first report has told the leader of no close(2). So report again, with the index from this answer. */
+		/* A report says that files were closed up to the log index w->index. Right after a takeover, that index
+		 * is 0, so the first report has announced no close(2). Report again, with the index from this
+		 * answer. */
 		w->has_news = w->has_news || w->index == 0;
 		w->index = res->value;
 	}

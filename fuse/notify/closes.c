@@ -6,7 +6,8 @@
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
 
-/* Identifies an awaited close(2): the file, one of its names, and the client session that has changed it. */
+/* The hash key of a file for which the mount awaits a close(2). It consists of the client session that has changed the
+ * file, the inode, and a hash of the path. */
 struct close_key {
 	uint64_t session, ino, path_hash;
 };
@@ -19,12 +20,14 @@ struct pending_close {
 	uint64_t first_index;
 	uint64_t last_index;  /* log index of the latest change */
 	uint64_t moved_index; /* log index of the latest rename */
-	/* When the mount began to delay an IN_CLOSE_WRITE that is due (CLOSES_DOUBT_MS), or 0 if it delays none. */
+	/* Since when the mount has been delaying this file's IN_CLOSE_WRITE, or 0 if it is not. CLOSES_DOUBT_MS limits
+	 * the delay. */
 	uint64_t due_ms;
 	/* The file's position, from 1, in the latest query to the leader. It is 0 if the query did not include the
 	 * file. */
 	size_t asked_as;
-	/* When the leader first reported the file as open after its latest change; 0: it has not. */
+	/* Since when the leader has been reporting the file as open, or 0 if it has not. A change of the file resets
+	 * this. */
 	uint64_t open_ms;
 	bool is_open; /* The leader's latest answer says that the file is still open for writing. */
 	/* The file has stayed open and unchanged for CLOSES_DOUBT_MS, so the mount asks about it less often. */
@@ -95,8 +98,8 @@ bool closes_add(struct closes *c, const struct closed_file *file, uint64_t sessi
 	return p != NULL;
 }
 
-/* Record the file under session 0. The leader always answers that this session has closed all files, so the event
- * becomes due with the next answer. */
+/* Track the file as if session 0 had changed it. No client has that session, so the leader always answers that the file
+ * is closed. IN_CLOSE_WRITE therefore becomes due with the next answer. */
 bool closes_add_again(struct closes *c, const struct closed_file *file)
 {
 	return find_or_add(c, file, 0, 0) != NULL;

@@ -14,11 +14,13 @@
 
 /* This long after a change, the mount first asks the leader whether the file was closed. */
 #define CLOSES_FIRST_MS 25u
-#define CLOSES_PAUSE_MS 400u /* the longest pause between two queries */
+/* The mount keeps asking the leader whether files were closed. The time between two queries doubles up to this. */
+#define CLOSES_PAUSE_MS 400u
 /* For files that stay open and unchanged, the mount asks the leader about at most this many files per second. */
 #define CLOSES_HELD_PER_S 4000u
-/* IN_CLOSE_WRITE is delayed while the writer's session has not reported its open files yet, or while this mount has not
- * received all changes that came before the close(2). This is the longest such delay. */
+/* The longest time for which the mount delays an IN_CLOSE_WRITE. It delays the event in two cases:
+ *   - The client that wrote the file has not reported its open files yet.
+ *   - This mount has not yet received all changes that came before the close(2). */
 #define CLOSES_DOUBT_MS 250u
 
 struct closes_now {
@@ -29,7 +31,8 @@ struct closes_now {
 struct closed_file {
 	uint64_t ino, parent;
 	struct fs_str path;
-	bool is_second_try; /* the event is a retry after closes_add_again() */
+	/* IN_CLOSE_WRITE could not be raised for this file before, and this is the retry (closes_add_again()). */
+	bool is_second_try;
 };
 
 struct closes {

@@ -7,9 +7,8 @@
 #include <uv.h>
 #include "../core/kernel_cache.h"
 
-/* Wait until the names that release 0.2.0 has let the kernel cache have expired. After the loop, the kernel has started
- * the timeouts of all these names. The loop only waits for this release's shorter timeout, so sleep for that of 0.2.0
- * as well. */
+/* Wait until the kernel's cache has no more names from release 0.2.0. When the loop ends, the timeout of each such name
+ * has started. But the loop waits only for this release's timeout, and that of 0.2.0 is longer. The sleep covers it. */
 static void await_expiry(struct mount *m)
 {
 	while (m->kernel_cache.hold_until_ms != 0) {

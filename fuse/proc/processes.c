@@ -177,8 +177,9 @@ static int open_newest(void)
 	return -1;
 }
 
-/* Returns the id of the newest thread, which is the last number in either file of open_newest(). The
- * file stays open, because each open(2) with O_TRUNC calls this function. */
+/* Returns the id of the newest thread, or 0 if it is unknown. That id is the last number in
+ * /proc/sys/kernel/ns_last_pid and in /proc/loadavg. The file in /proc stays open, because this function runs for each
+ * open(2) with O_TRUNC. */
 static pid_t find_newest(const struct mount *m)
 {
 	static int fd = -1;
@@ -227,8 +228,9 @@ static bool may_be_shell(pid_t pid)
 	return fnmatch("@(*sh|*sh[-. 0-9]*|busybox*)", basename(exe), FNM_EXTMATCH) == 0;
 }
 
-/* Implements mount_processes.is_worker. Reading `exe` and `stat` cannot block here (files.h), because
- * the only thread of the process waits for the mount, and is not in execve(2). */
+/* Whether the process is a forked worker; see mount_processes.is_worker. Reading `exe` and `stat` in /proc could block
+ * during execve(2) (files.h). That cannot happen here, because the process's only thread waits for the mount in another
+ * system call. */
 static bool is_worker(const struct mount *m, pid_t pid)
 {
 	char text[4096];

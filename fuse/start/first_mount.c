@@ -80,8 +80,8 @@ static void use_point(struct program *p, uint64_t index)
 	start_root_lookup(p);
 }
 
-/* Report that the past state that -o at= names cannot be found. If the request itself has failed, as with
- * RFS_ENOQUORUM, `why` has no message, and the failure is handled like that of any other request. */
+/* Report that the history does not have the moment that -o at= names. `why` has the reason. It is empty if the request
+ * itself has failed, as with RFS_ENOQUORUM. That error is handled like a failed lookup of the directory to mount. */
 static void report_no_point(struct program *p, int code, const struct rfs_err *why)
 {
 	if (why->msg[0] == '\0') {
@@ -117,10 +117,9 @@ static void on_search_result(void *ctx, const struct fs_result *res)
 		use_point(p, p->search.at);
 }
 
-/* The history has no state of all files at exactly the time or index of -o at=, only one before and one after it
- * (model/exact.h). With -o subdir=, check whether either state shows that whole directory as it was at the wanted
- * moment. Without -o subdir=, mount anyway. A later read of a file then returns its contents at that moment, or
- * fails. */
+/* Handle an -o at= that names a moment between two points that the history has kept (model/exact.h). With -o subdir=,
+ * check whether either point shows that whole directory as it was at that moment. Without -o subdir=, mount anyway.
+ * Reading a file then returns its contents at that moment, or fails if neither point has them. */
 static void start_search(struct program *p)
 {
 	const char *subdir = p->options.subdir;
@@ -245,8 +244,8 @@ static void on_rights_at_start(void *ctx, const struct own_rights *rights)
 	program_become_ready(p);
 }
 
-/* Ask the cluster what the certificate may read. If no node has answered yet, the protocol version is
- * unknown and the check is skipped, so a host that is cut off does not wait. */
+/* Ask the cluster what the host's certificate may read. The check is skipped if no node has reported its protocol
+ * version yet, so that a host that is cut off starts without waiting. */
 static void check_rights_at_start(struct program *p)
 {
 	if (!rights_can_limit(p->client) || client_protocol_version(p->client) < FS_VERSION_0_2) {
@@ -321,8 +320,9 @@ void first_mount_start(struct program *p)
 	/* This cannot fail, because options_parse() has checked the text. */
 	if (p->options.at != NULL)
 		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(), &p->when);
-	/* Mount without waiting for a quorum in two cases: with -o read=available, and if this process runs a node and
-	 * need not look up -o subdir= or -o at= first. */
+	/* Mount without waiting for a quorum in two cases:
+	 *   - -o read=available is given.
+	 *   - This process runs a node, and there is no -o subdir= or -o at= to look up first. */
 	if (p->available != NULL ||
 	    (p->node != NULL && p->options.subdir == NULL && p->options.at == NULL))
 		start_mount(p);

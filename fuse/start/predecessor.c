@@ -19,8 +19,8 @@
 #include "../../src/base/mem.h"
 #include "../../src/base/service_manager.h"
 
-/* How long the successor may take from TAKEOVER_PREPARED to TAKEOVER_PAUSE. The mount still serves
- * during that time. A successor that must start a node gets more time. */
+/* How long the new process may take from TAKEOVER_PREPARED to TAKEOVER_PAUSE. The old process keeps serving the mount
+ * during that time. The second limit applies if the new process must start a node. */
 #define PREPARED_MS           1000u
 #define PREPARED_WITH_NODE_MS 8000u
 /* How long the successor may take from TAKEOVER_STATE to TAKEOVER_TAKEN. System calls wait during that
@@ -40,8 +40,7 @@ struct candidate {
 	int channel;
 	pid_t pid;
 	int pidfd; /* refers to the new process, or is -1 */
-	/* The process has asked for the mount with TAKEOVER_PREPARE. Until it does, another process that connects
-	 * replaces it as the candidate. */
+	/* Whether this candidate has sent TAKEOVER_PREPARE. Until then, any other process that connects replaces it. */
 	bool has_asked;
 	bool stops_node;
 	uv_poll_t readable;

@@ -42,7 +42,8 @@ struct program {
 	bool runs_node;
 	char mountpoint[MOUNTPOINT_PATH_MAX];
 
-	/* The next three members let a process that takes over the mount start with the same arguments. */
+	/* A process that takes over the mount gets `args`, `directory` and `cluster_file`, so that it can start with
+	 * the same arguments. */
 	struct buf args; /* the command line; each word ends with a NUL */
 	char directory[MOUNTPOINT_PATH_MAX], cluster_file[CONFIG_PATH_MAX];
 
@@ -54,12 +55,13 @@ struct program {
 	struct rights_query rights_query;
 	struct when when; /* the parsed value of -o at= */
 	struct exact_search search;
-	struct probe *probe; /* the running check whether the new mount answers, or NULL */
+	/* Checks whether the new mount answers. It is NULL unless that check is running. */
+	struct probe *probe;
 	struct node *node;
 	struct client *client;
 	struct available *available; /* NULL without -o read=available */
 	struct mount *mount;
-	/* The unanswered request that looks up `root` or `at` before mounting, or NULL. */
+	/* Before mounting, raftfs asks the cluster for `root` and `at` below. This is the running request, or NULL. */
 	struct client_req *request;
 	uint64_t root; /* the inode to mount */
 	/* The history point that -o at= names. It is 0 without that option, and until the point is found. */
@@ -90,7 +92,8 @@ int print_error(const struct rfs_err *err, int status);
 /* Parse the command line of raftfs or mount.raftfs, and remember it. Errors: see options_parse(). */
 int program_parse_arguments(struct program *p, int argc, char **argv, struct rfs_err *err);
 int program_load_certificates(struct program *p);
-/* Start the node of --id or the embedded node, if there is one. */
+/* Start the node that runs inside this process, if there is one. There is one with --id, and without a cluster file
+ * (is_embedded). */
 int program_start_node(struct program *p);
 int program_start_client(struct program *p);
 struct mount_settings program_mount_settings(struct program *p);
@@ -101,7 +104,8 @@ int program_adopt_mount(struct program *p, int device, const struct saved_mount 
 /* Tell the waiting parent process and the service manager that the mount works. */
 void program_become_ready(struct program *p);
 
-/* Unlike the other functions, this one prints nothing, and returns 0 or a negative error code. */
+/* Load the certificate with which the mount connects to the nodes. Unlike the other functions, this one prints nothing,
+ * and returns 0 or a negative error code. */
 int program_load_client_certificate(const struct program *p, struct tls_context **tls,
                                     struct rfs_err *err);
 
@@ -119,7 +123,7 @@ void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx)
 
 /* The next three functions print why raftfs cannot mount, and call program_stop(). */
 
-/* Report that the host's certificate is revoked. If it is not, this does nothing and returns false. */
+/* If the host's certificate is revoked, report that and return true. Otherwise do nothing, and return false. */
 bool program_stop_if_revoked(struct program *p);
 /* Report that this host may read nothing in the directory of -o subdir=. */
 void program_report_closed_subdir(struct program *p);

@@ -49,8 +49,9 @@ static void on_mount_prepared(void *ctx, bool ok)
 	program_stop_node(ctx, store_and_exit, ctx);
 }
 
-/* SIGUSR1 asks for a restart. If $RAFTFS_SIGTERM_RESTARTS is set, SIGTERM does too, because systemd starts raftfs again
- * when another process has sent it SIGTERM. The systemd unit therefore uses SIGINT to really stop raftfs. */
+/* SIGUSR1 asks for a restart. SIGTERM does too if $RAFTFS_SIGTERM_RESTARTS is set, as in the systemd unit. The reason
+ * is that systemd starts raftfs again after a SIGTERM from another process. To stop raftfs for good, the unit sends
+ * SIGINT. */
 bool restart_handle_signal(struct program *p, int number)
 {
 	if (!p->ready || number == SIGINT ||

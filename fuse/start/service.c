@@ -51,9 +51,11 @@ bool service_can_store(void)
 	return standby_is_wanted() || service_manager_can_store();
 }
 
-/* Store the descriptors in the service manager. This process may die halfway, so the state must go before the
- * descriptor of /dev/fuse. The new state beside the clone that was stored earlier (service.h) is harmless. The original
- * descriptor without the new state is not: the requests that were read from it would wait for ever. */
+/* Store the descriptors in the service manager. The order matters, because this process may die halfway. The saved
+ * state is stored first, and the descriptor of /dev/fuse second:
+ *   - If only the state is replaced, the manager still has the earlier clone of /dev/fuse (service.h). That is
+ *     harmless.
+ *   - If only /dev/fuse were replaced, the requests that were read from it would never be answered. */
 static int store_in_manager(const int *fds, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
@@ -132,8 +134,8 @@ void service_close_taken(const int fds[SERVICE_FDS])
 			(void)close(fds[i]);
 }
 
-/* Ask the service manager first, even if standbys are used. The earlier process may be of release 0.2.0,
- * which has no standby. */
+/* Look for the descriptors in the service manager first, even if this process uses a standby. The previous raftfs may
+ * be of release 0.2.0, which has no standby. */
 bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
 {
 	for (size_t i = 0; i < SERVICE_FDS; i++)

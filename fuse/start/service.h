@@ -42,9 +42,9 @@ void service_discard(void);
 bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS]);
 void service_close_taken(const int fds[SERVICE_FDS]);
 
-/* Call this when the mount works, and before any function that stores it. It stores the mount's descriptors in case of
- * a crash, tells the service manager that raftfs is ready, and starts feeding the manager's watchdog. `is_continued`
- * says that this process has inherited the mount from an earlier one. */
+/* Call this once the mount works, and before service_store() or service_store_for_crash(). It stores the mount's
+ * descriptors in case of a crash. It also notifies the service manager that raftfs is ready, and starts the heartbeats
+ * for the manager's watchdog. `is_continued` says that this process has inherited the mount from an earlier one. */
 void service_become_ready(const struct standby_owner *owner, const struct mount *m,
                           bool is_continued);
 /* Whether process `pid` may take the mount over. If a service manager runs raftfs, `pid` must belong to the same

@@ -32,18 +32,21 @@
 /* The standby waits this long for systemd to start the next raftfs. After that, it executes raftfs itself, to serve the
  * mount in the interim. */
 #define NEXT_RAFTFS_MS 1000u
-/* A raftfs that the standby has started serves the mount for at most this long. It is also the time that a new raftfs
- * may take to start serving. */
-#define GIVE_UP_MS          30000u
-#define WATCHDOG_DEFAULT_MS 15000u /* the same as WatchdogSec= in raftfs@.service */
+/* Two time limits. A raftfs that the standby has started serves the mount for at most this long. And a new raftfs is
+ * killed if it does not serve this long after it has taken the descriptors. */
+#define GIVE_UP_MS 30000u
+/* The watchdog's timeout after a takeover from a release that does not pass it on. It equals WatchdogSec= in
+ * raftfs@.service. It also limits how long the standby waits for the last threads of a dying raftfs. */
+#define WATCHDOG_DEFAULT_MS 15000u
 #define WATCHDOG_OFF_MS     (UINT64_C(1) << 40)
 #define ALIVE_SIGNAL        SIGUSR2 /* raftfs sends this heartbeat to its standby every TICK_MS. */
 /* The kernel sends this signal to the standby when raftfs dies. SIGCONT was chosen because it also wakes a stopped
  * standby. */
 #define DEATH_SIGNAL SIGCONT
 
-/* The standby sets these environment variables when it executes an interim raftfs. The first lists the descriptors. The
- * second is the time at which that raftfs must give up; the next standby inherits it. */
+/* If systemd is slow to start the next raftfs, the standby executes an interim one, with these environment variables.
+ * The first lists the numbers of the inherited descriptors. The second is the time at which the interim raftfs must
+ * give up. Its own standby inherits that time. */
 #define LIST_VARIABLE     "RAFTFS_STAND_IN_FDS"
 #define DEADLINE_VARIABLE "RAFTFS_STAND_IN_UNTIL"
 
@@ -120,8 +123,9 @@ static void kill_self_after(uint64_t ms)
 
 static void (*on_standby_lost)(void);
 
-/* Send the standby a heartbeat. Returns false if the standby has ended. If it is stopped, kill it, but only after
- * several ticks: when the whole host was paused, the standby may continue a moment later than this process. */
+/* Send the standby a heartbeat. Returns false if the standby has ended. A standby that stays stopped (as by SIGSTOP)
+ * for several ticks is killed. One tick would be too few: after the whole host was suspended, the standby may continue
+ * a moment later than this process. */
 static bool check_standby(void)
 {
 	static unsigned stopped_ticks;
@@ -196,9 +200,9 @@ static bool take_signal(int number)
 	return sigtimedwait(&set, NULL, &(struct timespec){0}) == number;
 }
 
-/* Wait until raftfs has ended, and kill it if it hangs. Returns false if the main thread has ended, but another thread
- * cannot be killed. That happens to a thread in page_cache_remove() that waits for a page, because only the main thread
- * could have answered the READ of that page. */
+/* Wait until raftfs has ended, and kill it if it hangs. Returns false if only its main thread has ended, and another
+ * thread cannot be killed. For example, page_cache_remove() may wait in the kernel for a page that is being read. Only
+ * the main thread could have answered that READ. */
 static bool wait_for_end(int raftfs, const char *mountpoint)
 {
 	const uint64_t limit_ms = standby_watchdog_ms();
@@ -226,8 +230,8 @@ static bool wait_for_end(int raftfs, const char *mountpoint)
 	return true;
 }
 
-/* Send the kept descriptors to a raftfs that has connected. Returns false if none has, or if sending
- * fails. */
+/* Accept a connection from the next raftfs, and send it the mount's descriptors. Returns false if no raftfs has
+ * connected, or if sending fails. */
 static bool send_to_next_raftfs(const int *list, size_t n)
 {
 	pid_t pid;
@@ -246,7 +250,8 @@ static void exec_interim_raftfs(const char *list, char **argv)
 	log_warn("the service has not started the next raftfs yet; starting an interim raftfs");
 	(void)setenv(LIST_VARIABLE, list, true);
 	set_number(DEADLINE_VARIABLE, clock_mono_ms() + GIVE_UP_MS, false);
-	/* Do not let this raftfs notify systemd, which would mistake it for the raftfs that it has started itself. */
+	/* The interim raftfs must not notify systemd. systemd would mistake it for the raftfs that systemd has
+	 * started. */
 	(void)unsetenv("NOTIFY_SOCKET");
 	(void)subprocess_exec("/proc/self/exe", argv, environ);
 	log_error("cannot start an interim raftfs: %s", strerror(errno));
@@ -279,8 +284,8 @@ int standby_main(int argc, char **argv)
 
 static struct accept_pause listener_pause;
 
-/* A raftfs that systemd has started connects to this process. So this process is an interim raftfs, or systemd has lost
- * track of it. Save the mount and exit, as in a restart.
+/* Called when a new raftfs from systemd connects, but this process still serves the mount. That happens if the standby
+ * has started this process, or if systemd has lost track of it. Save the mount and exit, as in a restart.
  *
  * The accepted socket stays open on purpose. The new raftfs waits until the exit closes it, and then connects to the
  * standby. */
@@ -382,8 +387,8 @@ void standby_stop(void)
 
 /* ---- taking the descriptors from the standby, in the next raftfs ---- */
 
-/* Receive the kept descriptors from the standby, and store them in `list` from index LIST_KEPT on. Returns the length
- * of the list, or 0 if there is no standby. */
+/* Receive the mount's descriptors from the standby, and store them in `list` from index LIST_KEPT on. Returns the
+ * length of the list, or 0 if there is no standby. */
 static size_t receive_list(const char *mountpoint, int list[LIST_MAX])
 {
 	size_t n = LIST_KEPT;
@@ -421,6 +426,7 @@ void standby_take(const char *mountpoint, int *fds, size_t n)
 		if (i - LIST_KEPT < n)
 			fds[i - LIST_KEPT] = list[i];
 		else
-			(void)close(list[i]); /* only a later release knows this descriptor */
+			/* A later release has stored this descriptor, and this release has no use for it. */
+			(void)close(list[i]);
 	}
 }

@@ -177,8 +177,8 @@ int successor_check_options(struct program *p)
 
 /* ---- the handover ---- */
 
-/* Report the failure, and exit without cleaning up, because that could close the session of the old
- * process. A node in this process needs no clean shutdown. */
+/* Report that the takeover has failed, and exit at once. Cleaning up could close the session with the cluster, which
+ * the old process still uses. A node in this process needs no clean shutdown. */
 static noreturn void give_up(const struct program *p, const char *why)
 {
 	daemon_fail(refuse(p, why));
@@ -192,9 +192,8 @@ void successor_serve(struct program *p)
 	program_become_ready(p);
 }
 
-/* Ask the old process to prepare the handover. `channel` must be a new connection, and not that of
- * successor_find_mount(). raftfs may have forked into the background since, and the old process learns this process's
- * id from the connection. */
+/* Ask the old process to prepare the handover. The old process learns this process's id from the connection `channel`.
+ * So do not reuse the connection of successor_find_mount(): the id changes when raftfs forks into the background. */
 static int prepare_old_process(struct program *p, int channel, struct rfs_err *err)
 {
 	int fd, rc = takeover_receive(channel, TAKEOVER_OFFER, &fd, 1, ANSWER_MS, err);
@@ -264,8 +263,9 @@ static bool old_process_has_leader(const struct program *p)
 	return fresh.offer.has_leader;
 }
 
-/* Take the mount over as soon as this process has reached the leader, or if the old process cannot reach
- * it either. Connecting first keeps the pause short, and shows that the new configuration works. */
+/* Take the mount over as soon as this process has reached the leader. Connecting first shows that the new configuration
+ * works, and shortens the time for which system calls wait. If the old process cannot reach the leader either, take
+ * over without a connection. */
 static void take_over_if_connected(uv_timer_t *t)
 {
 	struct program *p = t->data;

@@ -28,8 +28,8 @@ enum takeover_kind {
 	TAKEOVER_TAKEN = 'T',
 	/* The old process may send this instead of any other message, with a text that says why it refuses. */
 	TAKEOVER_REFUSED = 'R',
-	/* This is not part of a handover. A standby sends each descriptor that it has kept in such a message
-	 * (standby.h). */
+	/* A standby (standby.h) passes the mount's descriptors to the next raftfs, one in each such message. A handover
+	 * does not use this kind. */
 	TAKEOVER_KEPT = 'K',
 };
 
@@ -40,15 +40,16 @@ enum takeover_kind {
 #define TAKEOVER_FDS 2u
 
 struct takeover_offer {
-	const uint8_t *mount; /* the result of mount_save_connection() */
-	const uint8_t *args;  /* the command line; each word ends with a NUL */
+	/* The mount's saved state without open files, locks and session, from mount_save_connection(). */
+	const uint8_t *mount;
+	const uint8_t *args; /* the command line; each word ends with a NUL */
 	uint32_t mount_len, args_len;
 	/* `directory` is the working directory in which the old process was started. */
 	char mountpoint[4096], directory[4096];
 	/* Empty if the mount has no cluster file, and uses an embedded node. */
 	char cluster_file[4096];
 	bool runs_node, has_leader;
-	uint64_t watchdog_ms; /* the result of standby_watchdog_ms() */
+	uint64_t watchdog_ms; /* the timeout of the service's watchdog (standby.h) */
 	/* The name in the mount's certificate. It is empty without TLS, for a node's certificate, and if the old
 	 * process is of release 0.2.0. */
 	char cert_name[CERT_WORD_MAX + 1];
