@@ -66,7 +66,7 @@ int ctl_confirm_and_run(struct ctl *ctl)
 	if (status == CTL_DONE)
 		status = ctl_run(ctl);
 	if (ctl_json_take_failure())
-		status = ctl_error(ctl, status != CTL_DONE ? status : CTL_NO,
+		status = ctl_error(ctl, status != CTL_DONE ? (enum ctl_exit)status : CTL_NO,
 		                   "the command has run, but its result cannot be printed as JSON, "
 		                   "because a text in it is not UTF-8");
 	if (ctl->client != NULL && ctl->shell == NULL)
