@@ -70,7 +70,11 @@ def host_stopped(night):
     host = night.places[2]
     host.kill()
     remote = night.find(night.places[0], "cannot reach node.* refused")
-    equal(remote.steps, [(None, f"raftctl doctor  # on {ip_of(host)}; if that host is off, start it")], "advice while the host is up")
+    ip = ip_of(host)
+    equal(remote.steps, [(None, f"raftctl doctor  # on {ip}; if that host is off, start it"),
+                         (f"only if the node on {ip} already runs:",  # a firewall can refuse connections, too
+                          f"nft list ruleset  # on {ip}; every firewall on the way must allow TCP port 7001")],
+          "advice while the host is up")
     night.solve(host)
 
 
