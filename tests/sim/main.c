@@ -459,7 +459,7 @@ static void run_kept_seeds(void)
 	/* Both servers had lost entries that the witness knew of, and nobody recovered one of them. */
 	run_with(549431994, "witness=1");
 	run_with(549432154, "witness=1");
-	/* The simulator expected a removed directory to be closed, although it had never left its zone. */
+	/* The simulator expected a removed directory to be closed, although it was removed in its old zone. */
 	run_with(608143, "tentative=2");
 	run_with(71181, "witness=1,fleet=1"); /* a simulated host asked only the witness */
 	run_with(72907, "witness=1"); /* the simulator missed a roster that the witness applied first */
