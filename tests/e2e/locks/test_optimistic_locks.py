@@ -8,7 +8,7 @@ import sys
 from contextlib import ExitStack, closing, contextmanager
 
 from handovers import hand_over
-from harness import Proc, check, equal, limit, slow, wait_for
+from harness import FULL, Proc, check, equal, limit, slow, wait_for
 from limited_rights import check_last_error, mount_as, restricted
 from locker import Locker
 from saved_copies import IMPATIENT, is_stale, status, wait_normal, wait_saved
@@ -112,23 +112,25 @@ def test_a_reader_gets_its_turn_between_two_writers(env):
             equal([second.answer(), reader.answer()], [None, None], "both locks")
 
 
-@limit(150)
+@limit(900 if FULL else 150)
 def test_sqlite_beside_a_busy_writer_is_never_wrong(env):
+    """Each new answer needs a commit of the writer, whose speed depends on the disk. So only progress has a deadline."""
     with restricted(env) as cluster:
         admin, web = cluster.mount("admin"), mount_as(cluster, "web", role="reader")
         create_database(admin / "web/db")
         writer = Proc("writer", [sys.executable, "-c", TRANSFERS, admin / "web/db"], env.dir / "writer.txt")
         states, errors = set(), []
 
-        def has_seen_enough():
+        def has_seen(count):
             try:
                 rows = query(web / "web/db", "select n from t")
                 equal(sum(n for n, in rows), 1200, "the sum")
                 states.add(tuple(rows))
             except sqlite3.OperationalError as error:
                 errors.append(str(error))
-            return len(states) >= (2000 if os.environ.get("E2E_FULL") else 25)
-        wait_for(has_seen_enough, 120, "different answers", every=0)
+            return len(states) >= count
+        for wanted in range(25, 1 + (2000 if FULL else 25), 25):
+            wait_for(lambda: has_seen(wanted), 120, f"{wanted} different answers", every=0)
         check(writer.running(), f"the writer has failed: {writer.said()}")
         writer.kill()
         env.note(f"{len(states)} different answers, {len(errors)} errors: {set(errors)}")
