@@ -5,7 +5,7 @@ The systems run at once, and take turns after each short slice (slices.py). The 
 The program `etcd` is the first one in PATH.
 Without arguments, this program writes the table into docs/reference/performance.md and README.md, and draws docs/latency.svg.
 With the single argument "mount", "trees" or "etcd", it measures and replaces only that group of rows.
-With other arguments, or if a measurement fails, it only prints.
+With other arguments, it only prints. If a measurement fails, it prints the others, and exits with 1.
 
 To profile a mount, keep it running:
   compare.py --serve /tmp/hosts &          prints the mounts and the id of each process
@@ -119,7 +119,7 @@ def main():
         if key_rows.curves:
             (harness.TREE / "docs/latency.svg").write_text(plot.svg(key_rows.curves))
         print("The table is in docs/reference/performance.md")
-    return 0 if rows else 1
+    return 0 if rows and not systems.problems else 1
 
 
 if __name__ == "__main__":
