@@ -93,4 +93,5 @@ release-check:
 	@scripts/stages.sh test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-recipes test-s3 test-web test-alarms \
 		test-archive-hosts test-deb 'tidy &' 'sim-fresh FRESH=1000 &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
-		'asan SIM_SEEDS=1..100' 'tsan SIM_SEEDS=1..100' known-bugs 'bench BENCH=--quick' bench-release 'bench-scale SCALE=distance'
+		'tsan SIM_SEEDS=1..100 &' 'asan-programs &' 'asan SIM_SEEDS=1..100' known-bugs 'bench BENCH=--quick' bench-release \
+		'bench-scale SCALE=distance'
