@@ -269,7 +269,7 @@ int owner_judge(int fd, uint32_t trusted, bool accepted, struct rfs_err *err)
 		rc = query_proc_net(&there, &here, &owner);
 	if (!is_established(fd))
 		return rfs_err_set(
-		        err, RFS_EIDENTITY,
+		        err, -ECONNRESET,
 		        "the program at the other end closed the connection before its "
 		        "user was checked; it may have waited too long for this process");
 	if (rc != 0)

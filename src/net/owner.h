@@ -15,8 +15,9 @@
 
 /* Check the peer of the connected TCP socket `fd`. Returns 0 if neither end has a loopback address,
  * or if the peer's socket belongs to root, to the user of this process, or to user `trusted`.
- * Otherwise RFS_EIDENTITY; also if the peer has closed its end, or if its user is unknown. The
- * message is for the peer if `accepted`, and otherwise for the user of this process.
+ * Returns -ECONNRESET if the peer has closed its end: that is no refusal, and the next attempt may
+ * work. Otherwise RFS_EIDENTITY, also if the peer's user is unknown. The message is for the peer if
+ * `accepted`, and otherwise for the user of this process.
  *
  * The peer's socket has no user before accept(2). So call this only for an accepted connection, or
  * after the server has sent something. */

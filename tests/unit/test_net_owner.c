@@ -164,14 +164,14 @@ START_TEST(test_a_server_of_another_user_is_refused)
 END_TEST
 
 /* If the process at the other end has closed its socket, the kernel reports user 0 as the owner.
- * The node must not take this for root. */
+ * The node must not take this for root, and not for a refusal either. */
 START_TEST(test_a_client_that_has_gone_is_not_taken_for_root)
 {
 	pid_t child;
 	int fd = accept_from(AF_INET, SOMEONE, &child);
 
 	end(child);
-	ck_assert_int_eq(owner_judge(fd, 0, true, &err), RFS_EIDENTITY);
+	ck_assert_int_eq(owner_judge(fd, 0, true, &err), -ECONNRESET);
 	ck_assert_msg(strstr(err.msg, "closed the connection before") != NULL, "%s", err.msg);
 }
 END_TEST
