@@ -1,6 +1,7 @@
 /* Simulates how long the disk of a node takes to write the log, and disks that are full. */
 #include <errno.h>
 #include "node.h"
+#include "witness.h"
 
 #define FULL_RETRY_US 30000u /* while the disk is full */
 
@@ -68,6 +69,8 @@ void disk_fill(struct sim_node *v, uint64_t room)
 {
 	v->full = true;
 	v->sim->totals.full++;
+	/* The node may notice it only by a failed flush, and then lacks room until it tries again. */
+	v->sim->was_server_full |= !node_is_witness(v);
 	memfs_capacity(v->disk, memfs_used(v->disk) + room);
 	place_fill(v->place, true);
 }

@@ -510,6 +510,9 @@ static void run_kept_seeds(void)
 	run_with(2000313, "sorting=1"); /* these two remove names from sorted directories */
 	run_with(2000398, "sorting=1");
 	run_with(29, "slices=1,tentative=1"); /* the simulator ended the run in the middle of an entry */
+	run_with(141566, "slices=1"); /* the simulator missed that a half-applied entry had ended a lock */
+	run_with(274209, "locks=1"); /* the simulator missed a full disk that only a flush had met */
+	run_with(1350162, "witness=1"); /* a simulated node noticed a dead connection only after 2.7 s */
 }
 
 static void run_family(const struct family *f, uint64_t from, uint64_t count)

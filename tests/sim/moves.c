@@ -8,6 +8,9 @@
 #include "host.h"
 
 #define TICK_US 20000u
+/* Once the faults are over, a node notices a dead connection after this time at the latest. A real one does so when it
+ * sends something, because the other host answers with a reset. */
+#define NOTICE_US_MAX 1000000u
 
 /* The connection that one node has opened to another. */
 struct connection {
@@ -16,6 +19,7 @@ struct connection {
 	 * that node has restarted since. */
 	uint64_t life;
 	uint64_t dial_at_us; /* when the node next tries to connect */
+	uint64_t dead_us;    /* how long the connection has been dead since the faults were over */
 };
 
 struct cluster_file {
@@ -163,14 +167,20 @@ static void dial_node(struct sim_node *v, struct sim_node *to)
 	replica_reached_node(v->replica, to->id);
 }
 
+/* Call this once in each tick while `c` is dead. */
+static bool notices_dead_connection(struct sim *s, struct connection *c)
+{
+	c->dead_us += s->calm ? TICK_US : 0;
+	return rng_permille(&s->moves->rng, 50) || c->dead_us >= NOTICE_US_MAX;
+}
+
 /* As in src/node/peer.c, a node connects to the members, and to nodes that have connected to it. It
  * notices a dead connection only after some time. */
 static void maintain_connection(struct sim_node *v, struct sim_node *to)
 {
 	struct sim *s = v->sim;
-	const struct connection *c = &s->moves->connections[v->at][to->at];
-	bool is_lost =
-	        c->is_up && !moves_is_connected(v, to->at) && rng_permille(&s->moves->rng, 50);
+	struct connection *c = &s->moves->connections[v->at][to->at];
+	bool is_lost = c->is_up && !moves_is_connected(v, to->at) && notices_dead_connection(s, c);
 	bool is_wanted = raft_conf_is_member(raft_get_conf(v->raft), to->id) ||
 	                 (to->up && moves_is_connected(to, v->at));
 

@@ -360,7 +360,7 @@ struct sim {
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
 	bool calm;     /* the faults are over */
 	bool is_forked; /* the history may have forked, so watch.h checks nothing any more */
-	bool was_server_full; /* a node with data has found its disk full */
+	bool was_server_full; /* the disk of a node with data has been full */
 	bool expires;  /* an operator has ended sessions */
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */
 	uint64_t n_faults, n_connections, next_value;

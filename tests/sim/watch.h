@@ -26,6 +26,8 @@ struct watch_entry {
 	/* digest of the state machine after this entry; 0: no node has applied the entry */
 	uint64_t digest;
 	bool changes_key; /* the entry has changed the contents of one of the keys */
+	uint64_t expired_session; /* the session that the entry ends; 0: none */
+	unsigned broken_files; /* bit i: the entry breaks the locks of the scripts' shared file i */
 	UT_hash_handle hh;
 };
 

@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "../../src/base/mem.h"
 #include "../../src/store/footprint.h"
+#include "watch.h"
 
 #define RECORD_BYTES_MIN 16u
 #define ANY_VERSION      SIZE_MAX
@@ -311,10 +312,41 @@ static struct shared_file *file_of_script(const struct script_watch *sw)
 	return &sw->sim->files->shared[sw->file];
 }
 
+void watch_files_appended(const struct raft_entry *e, struct watch_entry *k)
+{
+	struct store_cmd cmd;
+	struct fs_op op;
+
+	if ((e->kind != RAFT_ENTRY_COMMAND && e->kind != RAFT_ENTRY_TENTATIVE) ||
+	    wire_get_command(e->data, e->len, &cmd, &op, NULL) != 0)
+		return;
+	if (op.kind == FS_OP_SESSION_EXPIRE)
+		k->expired_session = op.session;
+	for (unsigned i = 0; i < SHARED_FILES && op.kind == FS_OP_LOCK_BREAK; i++)
+		if (fs_str_cmp(op.path, fs_str_of(script_file_paths[i])) == 0)
+			k->broken_files |= 1u << i;
+}
+
+/* Whether a node is in the middle of an entry that takes the script's lock away. The node may already have granted the
+ * lock to a waiter, but the reference store applies the entry only when a node has finished it. */
+static bool is_losing_lock(const struct script_watch *sw)
+{
+	const struct sim *s = sw->sim;
+	const raft_index next = store_applied(s->newest).index + 1;
+
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (v->up && replica_is_mid_entry(v->replica) && next <= s->watch->n_committed &&
+		    store_applied(v->store).index + 1 == next)
+			return s->watch->committed[next]->expired_session == sw->lock.session ||
+			       (s->watch->committed[next]->broken_files & 1u << sw->file) != 0;
+	return false;
+}
+
 static bool has_lost_lock(const struct script_watch *sw)
 {
-	return sw->lock.session != 0 && (sw->lock.n_breaks != file_of_script(sw)->n_breaks ||
-	                                 !store_session_known(sw->sim->newest, sw->lock.session));
+	return sw->lock.session != 0 &&
+	       (sw->lock.n_breaks != file_of_script(sw)->n_breaks ||
+	        !store_session_known(sw->sim->newest, sw->lock.session) || is_losing_lock(sw));
 }
 
 /* Count the script's lock as released while a lock call runs, because converting a lock may release it first. */

@@ -8,6 +8,8 @@
 #include "script.h"
 #include "../../src/model/command.h"
 
+struct watch_entry; /* watch.h */
+
 /* What the checks know about one running script. */
 struct script_watch {
 	struct sim *sim;
@@ -52,6 +54,8 @@ void watch_files_free(struct files_watch *w);
 struct fs_op watch_files_creation(enum script_file file, uint8_t bytes[SYSCALL_BYTES_MAX]);
 bool watch_files_exist(const struct sim *s);
 
+/* Call this when a leader appends `e`. Notes in `k` which locks the entry takes away. */
+void watch_files_appended(const struct raft_entry *e, struct watch_entry *k);
 /* Call this when the reference store has executed a command with the result `res`, but not for a resent duplicate. */
 void watch_files_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res);
 /* Call this when all scripts have ended. Returns a message if the cluster still has a lock, or a file that should have

@@ -5,6 +5,7 @@
 #include "../../src/base/mem.h"
 #include "editors.h"
 #include "watch.h"
+#include "watch_files.h"
 #include "witness.h"
 
 /* ---- all logs ---- */
@@ -79,6 +80,7 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 		*k = (struct watch_entry){.pos = e->pos, .before = before, .crc = crc};
 		k->appended_us = sim_true_us(v->sim);
 		k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
+		watch_files_appended(e, k);
 		HASH_ADD(hh, w->entries, pos, sizeof(k->pos), k);
 	}
 	if (k->before != before || (k->crc != crc && !node_is_witness(v)))
