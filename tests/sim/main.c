@@ -513,6 +513,7 @@ static void run_kept_seeds(void)
 	run_with(141566, "slices=1"); /* the simulator missed that a half-applied entry had ended a lock */
 	run_with(274209, "locks=1"); /* the simulator missed a full disk that only a flush had met */
 	run_with(1350162, "witness=1"); /* a simulated node noticed a dead connection only after 2.7 s */
+	run_with(409947250, "witness=1"); /* a program of an abandoned replay met a node without a port */
 }
 
 static void run_family(const struct family *f, uint64_t from, uint64_t count)
