@@ -8,7 +8,7 @@
 #include "mem.h"
 
 #ifdef __SANITIZE_ADDRESS__
-#include <sanitizer/common_interface_defs.h>
+#include <sanitizer/asan_interface.h>
 #endif
 #ifdef __SANITIZE_THREAD__
 #include <sanitizer/tsan_interface.h>
@@ -107,6 +107,10 @@ void fiber_free(struct fiber *f)
 	if (f == NULL)
 		return;
 	rfs_check(f->state == FIBER_IDLE);
+#ifdef __SANITIZE_ADDRESS__
+	/* run_functions() never returns, so the red zones of its frames would outlive the mapping. */
+	ASAN_UNPOISON_MEMORY_REGION(f->own.stack, f->own.stack_bytes);
+#endif
 #ifdef __SANITIZE_THREAD__
 	__tsan_destroy_fiber(f->own.tsan);
 #endif
