@@ -333,8 +333,8 @@ class NightByHand(Night):
     def __init__(self, env, cluster):
         self.machine = Machine(cluster)
         super().__init__(env, cluster, [self.machine])
-        for folder in (env.dir.parent, env.dir):
-            folder.chmod(0o755)
+        env.dir.parent.chmod(0o755)
+        env.dir.chmod(0o1777)  # AddressSanitizer ends a node that cannot write its reports there
         (env.dir / "bin").mkdir()
         shutil.copy(program("raftd"), env.dir / "bin")
         self.path = f"{env.dir / 'bin'}:{self.path}"

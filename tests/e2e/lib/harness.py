@@ -117,13 +117,19 @@ def sanitizer_env(directory, extra=None):
     env = dict(os.environ)
     for name in ("RAFTFS_CLUSTER", "JOURNAL_STREAM"):
         env.pop(name, None)
-    report = f"log_path={directory}/sanitizer"
+    report = f"log_path={directory}/sanitizer" if directory else "log_path=stderr"
     # AddressSanitizer keeps freed memory in a quarantine, by default 256 MiB. Tests that measure memory would see a leak.
     env["ASAN_OPTIONS"] = ":".join(filter(None, [env.get("ASAN_OPTIONS"), "detect_leaks=1", "exitcode=99", "quarantine_size_mb=16", report]))
     env["LSAN_OPTIONS"] = f"suppressions={LEAKS}:print_suppressions=0"
     env["UBSAN_OPTIONS"] = ":".join(filter(None, [env.get("UBSAN_OPTIONS"), "print_stacktrace=1", "halt_on_error=1", report]))
     env.update(extra or {})
     return env
+
+
+def reports_on_stderr():
+    """The `env` for a program whose user may not write to the test's directory. A sanitizer ends a program if it cannot
+    create its report, and AddressSanitizer writes a warning about swapcontext(3) in every node."""
+    return {name: value for name, value in sanitizer_env(None).items() if name in ("ASAN_OPTIONS", "UBSAN_OPTIONS")}
 
 
 def logs_of(directory):

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import time
 
-from harness import BIN, Mount, check, equal, errno_of, is_mounted, limit, program, run, slow, text_of, wait_for
+from harness import BIN, Mount, check, equal, errno_of, is_mounted, limit, program, run, sanitizer_reports, slow, text_of, wait_for
 from saved_copies import remembered
 
 
@@ -142,9 +142,10 @@ def test_an_ordinary_user_can_mount_and_use_an_embedded_node(env):
         script = """mount --bind "$HOME/fuse" /dev/fuse
 exec setpriv --reuid 65534 --regid 65534 --clear-groups sh -ec '
     cd; ./raftfs notes; mkdir notes/dir; echo hello >notes/dir/file; cat notes/dir/file; stat -c %u:%g notes/dir; fusermount3 -u notes'"""
-        done = run(["unshare", "--mount", "sh", "-ec", script], env.dir, env={"HOME": home, "XDG_DATA_HOME": f"{home}/data"}, cwd=home)
+        done = run(["unshare", "--mount", "sh", "-ec", script], home, env={"HOME": home, "XDG_DATA_HOME": f"{home}/data"}, cwd=home)
         equal((done.returncode, text_of(done)), (0, "hello\n65534:65534\n"), "output of the commands")
         wait_for(lambda: not is_running(f"{home}/raftfs"), 10, "raftfs to end")
+        equal(sanitizer_reports(home), [], "reports in the user's home")
 
 
 def is_running(executable):

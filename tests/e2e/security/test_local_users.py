@@ -12,7 +12,8 @@ import tempfile
 from pathlib import Path
 
 from acls import ACCESS, DEFAULT, acl
-from harness import Mount, Proc, check, equal, free_ports, limit, need_fuse, need_mappings_with_direct_io, program, run, text_of, wait_for
+from harness import (Mount, Proc, check, equal, free_ports, limit, need_fuse, need_mappings_with_direct_io, program, reports_on_stderr, run,
+                     text_of, wait_for)
 from managed import JOIN_COMMAND
 from rawpeer import fields
 from users import ANN, BEN, CAT, TEAM, as_user, let_in
@@ -239,7 +240,7 @@ def test_init_without_root_gives_the_user_the_top_directory_once(env):
 
         def start(argv, log, ready):
             host = Proc("host", ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0/fuse" /dev/fuse; exec "$@"', home, *user, *argv],
-                        env.dir / log, cwd=home)
+                        env.dir / log, env=reports_on_stderr(), cwd=home)
             wait_for(lambda: ready in host.said() or not host.running(), 30, f"the host to print {ready}")
             check(host.running(), host.said())
             return host
