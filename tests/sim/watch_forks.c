@@ -153,16 +153,22 @@ static bool reports_difference(const struct sim_node *v, const struct sim_node *
 }
 
 /* Whether two nodes with different data have no way to detect the difference. They can compare two things at the last
- * applied index of `behind`: the terms of their logs, and the checksums of their data. Both fail if the terms are equal
- * and `ahead` has forgotten that checksum. */
+ * applied index of `behind`: the terms of their logs, and the checksums of their data. Both fail if `ahead` has
+ * forgotten that checksum, and the terms are equal or `ahead` has forgotten its term too. A node forgets the terms of
+ * its last second if it crashes before it writes them (lineage_file.h), and its log no longer has these entries. */
 static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behind)
 {
 	const struct raft_pos pos = find_record(behind)->state->key.pos;
 	const struct fork_state *then = find_ancestor(find_record(ahead)->state, pos.index);
 	uint64_t digest;
 
-	return then != NULL && then->key.pos.index == pos.index && then->key.pos.term == pos.term &&
-	       !replica_find_digest(ahead->replica, pos.index, &digest);
+	if (then == NULL || then->key.pos.index != pos.index ||
+	    replica_find_digest(ahead->replica, pos.index, &digest))
+		return false;
+	return then->key.pos.term == pos.term ||
+	       (ahead->life > 1 &&
+	        lineage_compare(ahead->replica->lineage, &(struct wire_fingerprint){.pos = pos}) ==
+	                LINEAGE_UNKNOWN);
 }
 
 /* Whether `v` has reported every node whose state differs from its own, as far as the nodes can detect that. If it
