@@ -2,8 +2,8 @@
 # Run make for each stage, also after one has failed. End with the failures and a table of the results.
 # usage: scripts/stages.sh [STAGE... --] STAGE...      A stage is a target and its variables, such as 'sim SEEDS=1..100'.
 # Stages that end with & run beside the others, one by one and with a lower priority. They begin when the stages before --
-# have ended. Their place in the list is where they must have ended, and where their output appears. They must not build the
-# same files as other stages.
+# have ended. Their place in the list is where they must have ended, and where their output appears; a failure is
+# also announced at once. They must not build the same files as other stages.
 # The last line is "N passed, N failed". It counts the tests of `make test` and `make test-rest`. Every other stage counts as
 # one test, because most of them repeat those tests.
 set -u
@@ -35,6 +35,7 @@ run_background_stages() { # STAGE...
 	for stage; do
 		[[ $stage == *'&' ]] || continue
 		run "$stage" 5 >/dev/null # with 19, it would never end on a busy machine
+		[ "$status" -eq 0 ] || echo "==== make $stage has failed; its output is in $log until it appears here" >&2
 		echo "$status $seconds $cpu $log"
 	done
 }

@@ -92,6 +92,6 @@ release-check:
 	@$(MAKE) $(PARALLEL) check-programs
 	@scripts/stages.sh test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-recipes test-s3 test-web test-alarms \
-		test-archive-hosts test-deb 'tidy &' 'sim-fresh FRESH=1000 &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
+		test-archive-hosts test-deb 'sim-fresh FRESH=1000 &' 'tidy &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
 		'tsan SIM_SEEDS=1..100 &' 'asan-programs &' 'asan SIM_SEEDS=1..100' known-bugs 'bench BENCH=--quick' bench-release \
 		'bench-scale SCALE=distance'

@@ -302,6 +302,7 @@ class Ci(Repository):
         status, output = self.call("scripts/stages.sh", "a", "b &", "c F=ended &", "d")
         self.assertEqual((status, output.splitlines()[-1]), (1, "3 passed, 1 failed"), output)
         self.assertRegex(output, r"(?s)==== make b &\nthe cause\n.*\nFAILED +[0-9:]+ +[0-9:]+  b &")
+        self.assertIn("==== make b & has failed; its output is in ", output)
 
     def test_background_stages_begin_after_the_stages_before_two_hyphens(self):
         self.write("Makefile", "a:\n\t@sleep 1; touch ended\nb:\n\t@test -e ended\n")
