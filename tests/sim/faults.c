@@ -376,6 +376,8 @@ void faults_end(struct sim *s)
 		if (v->dying && v->up)
 			node_crash(v, END_POWER);
 		v->dying = false;
+		if (v->up && v->hung_until > s->last_hang_ends_us)
+			s->last_hang_ends_us = v->hung_until;
 		v->hung_until = 0;
 		memfs_heal(v->disk);
 		disk_empty(v);

@@ -515,6 +515,8 @@ static void run_kept_seeds(void)
 	run_with(1350162, "witness=1"); /* a simulated node noticed a dead connection only after 2.7 s */
 	run_with(409947250, "witness=1"); /* a program of an abandoned replay met a node without a port */
 	run_with(692808822, "witness=1"); /* the simulator expected a killed node to know its last terms */
+	run_with(404134718, "witness=1"); /* the simulator's deadline began while a disk still hung */
+	run_with(1304524, "witness=1"); /* the simulator wiped the only server that had stored an entry */
 }
 
 static void run_family(const struct family *f, uint64_t from, uint64_t count)

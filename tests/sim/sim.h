@@ -360,6 +360,7 @@ struct sim {
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
 	bool calm;     /* the faults are over */
 	bool is_forked; /* the history may have forked, so watch.h checks nothing any more */
+	uint64_t last_hang_ends_us; /* a write that hangs when the faults are over may take until then */
 	bool was_server_full; /* the disk of a node with data has been full */
 	bool expires;  /* an operator has ended sessions */
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */

@@ -278,6 +278,7 @@ static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_nod
 static bool await_reports(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
+	const uint64_t quiet_us = max_u64(all->quiet_since_us, s->last_hang_ends_us);
 
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
 		if (!v->up || v->lost)
@@ -285,7 +286,7 @@ static bool await_reports(struct sim *s)
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		if (has_reported(v))
 			continue;
-		if (s->now_us > max_u64(all->reported_us, all->quiet_since_us) + REPORT_US)
+		if (s->now_us > max_u64(all->reported_us, quiet_us) + REPORT_US)
 			sim_fail(s, "node %u has not reported a difference in time", v->at + 1);
 		return false;
 	}

@@ -85,6 +85,9 @@ bool witness_is_covered_without(const struct sim_node *v)
 	if (newest == NULL || newest->conf_now.n_voters != 3)
 		return false;
 	st = raft_get_status(newest->raft);
+	/* The witness may have entries that only `v` has stored. A power cut of the leader would then be a second failure. */
+	if (v->seen.durable != NULL && v->seen.durable->pos.index > st.durable)
+		return false;
 	return raft_term_at(newest->raft, st.durable) == term && st.conf_index <= st.commit &&
 	       newest->conf_now.n_old == 0 && raft_conf_is_voter(&newest->conf_now, newest->id);
 }

@@ -23,8 +23,8 @@ void witness_check_store(const struct sim_node *v);
 bool witness_is_full(const struct sim *s);
 void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes);
 /* Whether the cluster would keep working if node `v` lost its log. The witness cannot supply lost entries, because it
- * stores them without their data. So two things must hold: another node is the leader, and its disk has every entry of
- * earlier terms that may have reached the witness or may still reach it. */
+ * stores them without their data. So two things must hold: another node is the leader, and its disk has every entry that
+ * may have reached the witness or may still reach it. These are the entries of earlier terms, and those that `v` has stored. */
 bool witness_is_covered_without(const struct sim_node *v);
 /* Call this when the cluster is healthy at the end of a simulation. It crashes a random node during writes, and checks
  * that the others go on, even after their leader has restarted. */
