@@ -35,7 +35,7 @@ run_background_stages() { # STAGE...
 	for stage; do
 		[[ $stage == *'&' ]] || continue
 		run "$stage" 5 >/dev/null # with 19, it would never end on a busy machine
-		[ "$status" -eq 0 ] || echo "==== make $stage has failed; its output is in $log until it appears here" >&2
+		[ "$status" -eq 0 ] || echo "==== make $stage has failed; its output is in $log" >&2
 		echo "$status $seconds $cpu $log"
 	done
 }

@@ -121,7 +121,7 @@ void replay_clone_node(struct sim_node *clone, const struct sim_node *original, 
 
 	node_init(clone, s, (unsigned)s->plan.nodes);
 	clone->is_clone = true;
-	/* `past` gets this empty node in exchange, and its programs may start again while it is abandoned. */
+	/* This empty node moves to `past`. sim_abandon() can restart a program there, which needs the port of each node. */
 	node_set_port(clone, original->port);
 	take_snapshot(&past->nodes[original->at], with_memory, r);
 	exchange_nodes(clone, &past->nodes[original->at]);

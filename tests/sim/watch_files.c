@@ -327,7 +327,7 @@ void watch_files_appended(const struct raft_entry *e, struct watch_entry *k)
 			k->broken_files |= 1u << i;
 }
 
-/* Whether a node is in the middle of an entry that takes the script's lock away. The node may already have granted the
+/* Whether a node is in the middle of an entry that ends the script's lock. The node may already have granted the
  * lock to a waiter, but the reference store applies the entry only when a node has finished it. */
 static bool is_losing_lock(const struct script_watch *sw)
 {

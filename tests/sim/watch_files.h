@@ -54,7 +54,7 @@ void watch_files_free(struct files_watch *w);
 struct fs_op watch_files_creation(enum script_file file, uint8_t bytes[SYSCALL_BYTES_MAX]);
 bool watch_files_exist(const struct sim *s);
 
-/* Call this when a leader appends `e`. Notes in `k` which locks the entry takes away. */
+/* Call this when a leader appends `e`. If the entry ends a session or breaks locks, this records that in `k`. */
 void watch_files_appended(const struct raft_entry *e, struct watch_entry *k);
 /* Call this when the reference store has executed a command with the result `res`, but not for a resent duplicate. */
 void watch_files_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res);
