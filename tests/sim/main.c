@@ -517,6 +517,7 @@ static void run_kept_seeds(void)
 	run_with(692808822, "witness=1"); /* the simulator expected a killed node to know its last terms */
 	run_with(404134718, "witness=1"); /* the simulator's deadline began while a disk still hung */
 	run_with(1304524, "witness=1"); /* the simulator wiped the only server that had stored an entry */
+	run(2063700, NULL); /* a deposed leader took its successor's commits for its own rollback */
 }
 
 static void run_family(const struct family *f, uint64_t from, uint64_t count)

@@ -90,12 +90,15 @@ static bool is_behind(const struct raft_status *st, const struct node_progress *
 	return st->term < remembered->term || raft_pos_is_older(st->last, remembered->held);
 }
 
-/* Whether this leader was rolled back within its term. Only the leader commits entries of its term, so a peer
- * cannot have applied more of them than the leader's commit index covers. The end of the log proves nothing,
- * because the leader may have appended other entries since the rollback. */
-static bool has_forgotten_commits(const struct raft_status *st, struct raft_pos applied)
+/* Whether this leader was rolled back within its term, because `peer` has applied more entries of the term than it can
+ * have got from this leader. A peer that is still in the term applies only what this leader has committed. A peer in a
+ * later term may also apply the rest of this leader's log, because a later leader can commit it. */
+static bool has_forgotten_entries(const struct raft_status *st, const struct node_progress *peer)
 {
-	return st->role == RAFT_LEADER && applied.term == st->term && applied.index > st->commit;
+	const raft_index possible = peer->term > st->term ? st->last.index : st->commit;
+
+	return st->role == RAFT_LEADER && peer->held.term == st->term &&
+	       peer->held.index > possible;
 }
 
 /* Whether the leader has gone back in time as well. Suppose that a peer remembers this node with committed entry 90 of
@@ -122,7 +125,7 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
 	raise_progress(&peer->theirs, m->term, m->state.pos);
 	if (is_behind(&st, &remembered))
 		raise_progress(&peer->ours, remembered.term, remembered.held);
-	if (has_forgotten_commits(&st, peer->theirs.held))
+	if (has_forgotten_entries(&st, &peer->theirs))
 		raise_progress(&peer->ours, st.term + 1, peer->theirs.held);
 	if (peer->id == st.leader && m->term == st.term && has_leader_gone_back(rb, m))
 		raise_progress(&peer->ours, st.term + 1, (struct raft_pos){0});
