@@ -518,6 +518,8 @@ static void run_kept_seeds(void)
 	run_with(404134718, "witness=1"); /* the simulator's deadline began while a disk still hung */
 	run_with(1304524, "witness=1"); /* the simulator wiped the only server that had stored an entry */
 	run(2063700, NULL); /* a deposed leader took its successor's commits for its own rollback */
+	run(2674040, NULL); /* the simulator expected exact images from protocol version 3 */
+	run_with(879475972, "witness=1"); /* the simulator gave two successive differences one deadline */
 }
 
 static void run_family(const struct family *f, uint64_t from, uint64_t count)

@@ -44,6 +44,8 @@ struct rollback_node {
 	/* Only in simulations with the setting `fork` or `forge`: */
 	/* The node stays stopped or cut off until this time; 0: it is not absent. */
 	uint64_t away_until_us;
+	/* When await_reports() last found that the node had reported all differences from the other nodes. */
+	uint64_t reported_us;
 	const struct fork_state *state; /* the present state of the node's store */
 	/* The newest state that the node's store has ever reached. After a restart, `state` can be older than this. */
 	const struct fork_state *best;
@@ -73,8 +75,6 @@ struct sim_rollbacks {
 
 	struct fork_state *states; /* a hash table of all states that any node has had */
 	uint64_t quiet_since_us;   /* when the last fault has ended */
-	/* When await_reports() last found that the nodes had reported all differences between their states. */
-	uint64_t reported_us;
 	/* The final check is done: the nodes agree, or have reported that their states differ. */
 	bool is_judged;
 	bool is_split; /* no majority has the same state, so the simulation ends without a leader */

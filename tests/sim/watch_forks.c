@@ -13,7 +13,7 @@
 #include "rollbacks.h"
 #include "witness.h"
 
-/* After the last fault, diverging nodes must report that within this time. */
+/* Without faults, a node must report a difference within this time after it has arisen. */
 #define REPORT_US 3000000u
 
 struct fork_state {
@@ -277,21 +277,24 @@ static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_nod
  * takes too long. */
 static bool await_reports(struct sim *s)
 {
-	struct sim_rollbacks *all = s->rollbacks;
-	const uint64_t quiet_us = max_u64(all->quiet_since_us, s->last_hang_ends_us);
+	const uint64_t quiet_us = max_u64(s->rollbacks->quiet_since_us, s->last_hang_ends_us);
+	bool have_all_reported = true;
 
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
 		if (!v->up || v->lost)
 			return false;
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		if (has_reported(v))
+		struct rollback_node *n = find_record(v);
+
+		if (has_reported(v)) {
+			n->reported_us = s->now_us;
 			continue;
-		if (s->now_us > max_u64(all->reported_us, quiet_us) + REPORT_US)
+		}
+		if (s->now_us > max_u64(n->reported_us, quiet_us) + REPORT_US)
 			sim_fail(s, "node %u has not reported a difference in time", v->at + 1);
-		return false;
+		have_all_reported = false;
 	}
-	all->reported_us = s->now_us;
-	return true;
+	return have_all_reported;
 }
 
 /* Restart `v` with an empty disk, as `raftctl rebuild` does. */

@@ -91,8 +91,8 @@ static void check_restored(struct past_watch *w, const struct fs_op *op)
 	rfs_check(restore_step_next(&r, &step));
 	old = tree_find_inode(&w->entries[step.point].tree, step.old_ino);
 	now = tree_find_path(watch_past_present(w->sim), step.key);
-	/* The history was off for this file, so there is no old version to compare with. */
-	if (old->mode == PAST_OFF)
+	/* If the history was off for this file, there is no old version to compare with. */
+	if (old->mode == PAST_OFF || w->entries[step.point].is_inexact)
 		return;
 	if (now == NULL || now->attr.mode != old->attr.mode || now->attr.uid != old->attr.uid ||
 	    now->parts[COPIED_CONTENT].hash != old->parts[COPIED_CONTENT].hash ||
@@ -135,6 +135,18 @@ static void add_entry(struct past_watch *w, const struct fs_op *op)
 	w->entries[w->n_entries++] = e;
 }
 
+/* Release 0.2.0 has a fault that later releases must repeat while they run its protocol version (FEATURE_EXACT_IMAGES).
+ * Suppose that cleanup changes a file after a client's change, and that this change gets its point only later. The
+ * next change of the file then saves no image, so the point shows the later inode. */
+static void note_inexact_point(struct past_watch *w, const struct watched_entry *e)
+{
+	const raft_index pending = w->last_change.index;
+
+	if (store_version(w->sim->newest) < FS_VERSION_0_3 && e->owns_tree && !e->is_in_history &&
+	    w->n_points > 0 && w->points[w->n_points - 1].p.index != pending)
+		w->entries[pending].is_inexact = true;
+}
+
 void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
 	const raft_index index = store_applied(s->newest).index;
@@ -162,6 +174,7 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 		check_restored(s->past, cmd->op);
 	before = s->past->status;
 	watch_points_applied(s->past, cmd, res);
+	note_inexact_point(s->past, &s->past->entries[index]);
 	watch_jobs_applied(s->past, cmd, &before);
 	watch_undo_applied(s->past, cmd);
 	watch_loads_applied(s->past, cmd);

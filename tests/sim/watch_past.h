@@ -34,6 +34,8 @@ struct watched_entry {
 	uint64_t ino; /* for watch_loads.c: the inode that the entry's operation names */
 	/* The history knows this entry as a change of files. That does not mean that it keeps a point for the entry. */
 	bool is_in_history;
+	/* Protocol version 3 may show a later inode at the point of this entry: see note_inexact_point(). */
+	bool is_inexact;
 	/* For watch_loads.c: this entry has overwritten file contents, which the history was later allowed to discard
 	 * to save space. */
 	bool may_be_shed;

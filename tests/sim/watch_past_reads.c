@@ -344,8 +344,9 @@ static void check_node(struct sim_node *v, unsigned times)
 	if (watch_points_hash(v->store) != w->entries[index].points_hash)
 		sim_fail(v->sim, "node %u: its points after entry %llu differ from those of others",
 		         c.node, ull(index));
-	while (store_get_point(v->store, n, &p))
-		n++;
+	for (; store_get_point(v->store, n, &p); n++)
+		if (w->entries[p.index].is_inexact)
+			return;
 	for (; n > 0 && times > 0; times--) {
 		const size_t i = rng_below(&w->rng, n);
 
