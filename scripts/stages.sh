@@ -24,8 +24,9 @@ run() { # STAGE NICENESS
 	local TIMEFORMAT='%0R %0U %0S' words user system
 	read -ra words <<<"${1%&}"
 	log=$(mktemp -p "$logs") || exit 1
-	{ time nice -n "$2" make "${words[@]}" </dev/null 2>&1 3<&- | tee "$log"; } 2>"$log.time"
-	status=${PIPESTATUS[0]}
+	# Without the subshell, `time` would also count the background stages if they ended meanwhile.
+	(time nice -n "$2" make "${words[@]}" </dev/null 2>&1 3<&- | tee "$log"; exit "${PIPESTATUS[0]}") 2>"$log.time"
+	status=$?
 	read -r seconds user system < <(tail -1 "$log.time")
 	cpu=$((user + system))
 }
