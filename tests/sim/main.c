@@ -520,6 +520,9 @@ static void run_kept_seeds(void)
 	run(2063700, NULL); /* a deposed leader took its successor's commits for its own rollback */
 	run(2674040, NULL); /* the simulator expected exact images from protocol version 3 */
 	run_with(879475972, "witness=1"); /* the simulator gave two successive differences one deadline */
+	run_with(1671742, "witness=1"); /* the simulator left a node no time to apply its log again */
+	run_with(400003577, "witness=1"); /* the simulator kept a diverged node in a recovery */
+	run_with(595871270, "witness=1"); /* the simulator judged a fork before a lagging node had reached it */
 }
 
 static void run_family(const struct family *f, uint64_t from, uint64_t count)

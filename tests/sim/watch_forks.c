@@ -297,35 +297,60 @@ static bool await_reports(struct sim *s)
 	return have_all_reported;
 }
 
-/* Restart `v` with an empty disk, as `raftctl rebuild` does. */
-static void rebuild_node(struct sim_node *v)
+/* Count the diverged nodes. If a majority agrees, restart them with empty disks, as `raftctl rebuild` does. */
+static void rebuild_diverged_nodes(struct sim *s)
 {
-	node_crash(v, END_KILL);
-	node_wipe(v);
-	find_record(v)->best = NULL;
-	node_start(v);
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		/* A node with a new incarnation has already got a new disk. It must not diverge again, and a second
+		 * rebuild would hide that. */
+		if (!replica_is_diverged(v->replica) || v->incarnation != v->id)
+			continue;
+		s->totals.diverged++;
+		if (s->rollbacks->is_split)
+			continue;
+		node_crash(v, END_KILL);
+		node_wipe(v);
+		find_record(v)->best = NULL;
+		node_start(v);
+	}
 }
 
 /* Returns the server on which `raftctl status` would advise to run `raftctl recover`, or NULL. That advice is for a
  * cluster without a leader, in which the witness (the voter without files) has a newer log than all servers. It names
- * the server with the newest log. */
+ * the server with the newest log, among those that have not diverged. */
 static struct sim_node *find_server_to_recover(struct sim *s)
 {
-	const struct sim_node *witness = &s->nodes[SIM_WITNESS - 1], *best = s->nodes;
+	const struct sim_node *witness = &s->nodes[SIM_WITNESS - 1], *best = NULL;
 
 	if (s->plan.witness == 0 || s->plan.fork == 0 || !is_serving(witness))
 		return NULL;
 	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v)) {
 		if (node_leads(v))
 			return NULL;
-		if (raft_pos_is_older(raft_get_status(best->raft).last,
-		                      raft_get_status(v->raft).last))
+		if (is_serving(v) &&
+		    (best == NULL || raft_pos_is_older(raft_get_status(best->raft).last,
+		                                       raft_get_status(v->raft).last)))
 			best = v;
 	}
-	return raft_pos_is_older(raft_get_status(best->raft).last,
-	                         raft_get_status(witness->raft).last)
+	return best != NULL && raft_pos_is_older(raft_get_status(best->raft).last,
+	                                         raft_get_status(witness->raft).last)
 	               ? &s->nodes[best->at]
 	               : NULL;
+}
+
+/* Whether the servers that have not diverged have applied different numbers of entries. */
+static bool is_any_lagging(const struct sim *s)
+{
+	const struct sim_node *first = NULL;
+
+	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v)) {
+		if (!is_serving(v))
+			continue;
+		first = first != NULL ? first : v;
+		if (store_applied(v->store).index != store_applied(first->store).index)
+			return true;
+	}
+	return false;
 }
 
 static void trace_nodes(const struct sim *s)
@@ -356,23 +381,20 @@ void watch_forks_judge(struct sim *s)
 	if (all->is_split && has_side_of(s, has_majority))
 		sim_fail(s, "too many nodes are diverged, although a majority agrees");
 	if (!all->is_split && find_server_to_recover(s) != NULL) {
-		(void)recoveries_recover(find_server_to_recover(s), false);
+		struct sim_node *chosen = find_server_to_recover(s);
+
+		/* As doctor advises, keep no diverged node, because it might not follow. */
+		rebuild_diverged_nodes(s);
+		(void)recoveries_recover(chosen, false);
 		return;
 	}
-	/* Wait for the clients to finish: the majority must serve them before any diverged node is rebuilt. */
-	if (!all->is_split && !programs_done(s))
+	/* The majority must serve the clients before any diverged node is rebuilt. And a node that lags shows only later
+	 * whether it differs. */
+	if (!all->is_split && (!programs_done(s) || is_any_lagging(s)))
 		return;
 	all->is_judged = true;
 	s->totals.splits += all->is_split;
-	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		/* Skip healthy nodes. Also skip a node that has already got a new disk (and so a new incarnation): a
-		 * rebuilt node must not diverge again, and a second rebuild would hide that. */
-		if (!replica_is_diverged(v->replica) || v->incarnation != v->id)
-			continue;
-		s->totals.diverged++;
-		if (!all->is_split)
-			rebuild_node(v);
-	}
+	rebuild_diverged_nodes(s);
 }
 
 void watch_forks_end(struct sim *s)
