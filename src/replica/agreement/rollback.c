@@ -90,15 +90,17 @@ static bool is_behind(const struct raft_status *st, const struct node_progress *
 	return st->term < remembered->term || raft_pos_is_older(st->last, remembered->held);
 }
 
-/* Whether this leader was rolled back within its term, because `peer` has applied more entries of the term than it can
- * have got from this leader. A peer that is still in the term applies only what this leader has committed. A peer in a
- * later term may also apply the rest of this leader's log, because a later leader can commit it. */
-static bool has_forgotten_entries(const struct raft_status *st, const struct node_progress *peer)
+/* Whether this leader was rolled back within its term. All entries of the term come from this leader, so a peer's log,
+ * which ends at `last`, cannot have more of them. And while the peer is in this term, it applies only what this leader
+ * has committed. That second test still works if the leader has appended other entries since the rollback. */
+static bool has_forgotten_entries(const struct raft_status *st, const struct node_progress *peer,
+                                  struct raft_pos last)
 {
-	const raft_index possible = peer->term > st->term ? st->last.index : st->commit;
-
-	return st->role == RAFT_LEADER && peer->held.term == st->term &&
-	       peer->held.index > possible;
+	if (st->role != RAFT_LEADER)
+		return false;
+	return (last.term == st->term && last.index > st->last.index) ||
+	       (peer->term == st->term && peer->held.term == st->term &&
+	        peer->held.index > st->commit);
 }
 
 /* Whether the leader has gone back in time as well. Suppose that a peer remembers this node with committed entry 90 of
@@ -125,7 +127,7 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
 	raise_progress(&peer->theirs, m->term, m->state.pos);
 	if (is_behind(&st, &remembered))
 		raise_progress(&peer->ours, remembered.term, remembered.held);
-	if (has_forgotten_entries(&st, &peer->theirs))
+	if (has_forgotten_entries(&st, &peer->theirs, m->last))
 		raise_progress(&peer->ours, st.term + 1, peer->theirs.held);
 	if (peer->id == st.leader && m->term == st.term && has_leader_gone_back(rb, m))
 		raise_progress(&peer->ours, st.term + 1, (struct raft_pos){0});
