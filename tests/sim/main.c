@@ -524,6 +524,7 @@ static void run_kept_seeds(void)
 	run_with(400003577, "witness=1"); /* the simulator kept a diverged node in a recovery */
 	run_with(595871270, "witness=1"); /* the simulator judged a fork before a lagging node had reached it */
 	run_with(896375260, "witness=1"); /* a rolled back leader missed that a peer had more of its entries */
+	run_with(229574556, "witness=1"); /* a known limit: a learner had the newest log after a rollback */
 }
 
 static void run_family(const struct family *f, uint64_t from, uint64_t count)

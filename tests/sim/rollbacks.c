@@ -171,6 +171,15 @@ static bool roll_back_followers(struct sim *s)
 	return true;
 }
 
+/* Whether a power cut of `leader` could leave a learner with the newest log. Rolled-back nodes would then vote for
+ * nobody, which docs/internals/rare-cases.md lists as a limit. */
+static bool may_learner_get_ahead(const struct sim_node *leader)
+{
+	const struct raft_status st = raft_get_status(leader->raft);
+
+	return raft_get_conf(leader->raft)->n_learners > 0 && st.durable < st.last.index;
+}
+
 static void await_leader(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
@@ -184,7 +193,7 @@ static void await_leader(struct sim *s)
 		return;
 	sim_trace(s, "node %u: has reached the rolled-back nodes", leader->at + 1);
 	all->leader = NULL;
-	if (!all->kills_leader || s->calm)
+	if (!all->kills_leader || s->calm || may_learner_get_ahead(leader))
 		return;
 	node_crash(leader, END_POWER);
 	sim_post(s, rng_between(&all->rng, 10000, 3000000), SIM_RESTART, leader->at);
