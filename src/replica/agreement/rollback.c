@@ -90,17 +90,20 @@ static bool is_behind(const struct raft_status *st, const struct node_progress *
 	return st->term < remembered->term || raft_pos_is_older(st->last, remembered->held);
 }
 
-/* Whether this leader was rolled back within its term. All entries of the term come from this leader, so a peer's log,
- * which ends at `last`, cannot have more of them. And while the peer is in this term, it applies only what this leader
- * has committed. That second test still works if the leader has appended other entries since the rollback. */
+/* Whether this leader was rolled back within its term. All entries of the term come from this leader, so a peer cannot
+ * have more of them: neither in its log, which ends at `last`, nor among those that it has applied.
+ *
+ * That proves nothing once the leader has appended other entries since the rollback. But a peer that is still in this
+ * term also applies no more than this leader has committed. */
 static bool has_forgotten_entries(const struct raft_status *st, const struct node_progress *peer,
                                   struct raft_pos last)
 {
+	const raft_index may_apply = peer->term == st->term ? st->commit : st->last.index;
+
 	if (st->role != RAFT_LEADER)
 		return false;
 	return (last.term == st->term && last.index > st->last.index) ||
-	       (peer->term == st->term && peer->held.term == st->term &&
-	        peer->held.index > st->commit);
+	       (peer->held.term == st->term && peer->held.index > may_apply);
 }
 
 /* Whether the leader has gone back in time as well. Suppose that a peer remembers this node with committed entry 90 of
