@@ -171,13 +171,18 @@ static bool roll_back_followers(struct sim *s)
 	return true;
 }
 
-/* Whether a power cut of `leader` could leave a learner with the newest log. Rolled-back nodes would then vote for
- * nobody, which docs/internals/rare-cases.md lists as a limit. */
-static bool may_learner_get_ahead(const struct sim_node *leader)
+/* Whether a power cut of `leader` could leave a learner with the newest log, while an election needs a rolled-back
+ * node. That node would vote for nobody, which docs/internals/rare-cases.md lists as a limit. */
+static bool may_learner_block_elections(const struct sim_node *leader)
 {
 	const struct raft_status st = raft_get_status(leader->raft);
+	const struct raft_conf *conf = raft_get_conf(leader->raft);
+	unsigned n_rolled_back = 0;
 
-	return raft_get_conf(leader->raft)->n_learners > 0 && st.durable < st.last.index;
+	for (unsigned i = 0; i < conf->n_voters; i++)
+		n_rolled_back += leader->sim->rollbacks->nodes[conf->voters[i] - 1].has_gone_back;
+	return conf->n_learners > 0 && st.durable < st.last.index &&
+	       2 * n_rolled_back >= conf->n_voters;
 }
 
 static void await_leader(struct sim *s)
@@ -193,7 +198,7 @@ static void await_leader(struct sim *s)
 		return;
 	sim_trace(s, "node %u: has reached the rolled-back nodes", leader->at + 1);
 	all->leader = NULL;
-	if (!all->kills_leader || s->calm || may_learner_get_ahead(leader))
+	if (!all->kills_leader || s->calm || may_learner_block_elections(leader))
 		return;
 	node_crash(leader, END_POWER);
 	sim_post(s, rng_between(&all->rng, 10000, 3000000), SIM_RESTART, leader->at);

@@ -383,7 +383,7 @@ void watch_forks_judge(struct sim *s)
 	if (!all->is_split && find_server_to_recover(s) != NULL) {
 		struct sim_node *chosen = find_server_to_recover(s);
 
-		/* As doctor advises, keep no diverged node, because it might not follow. */
+		/* A diverged node might not follow the recovered one, so doctor lets it join again without its data. */
 		rebuild_diverged_nodes(s);
 		(void)recoveries_recover(chosen, false);
 		return;

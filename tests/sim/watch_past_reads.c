@@ -338,6 +338,7 @@ static void check_node(struct sim_node *v, unsigned times)
 	struct past_watch *w = v->sim->past;
 	const struct check c = {w, v->store, v->at + 1};
 	const raft_index index = store_applied(v->store).index;
+	raft_index last_inexact = 0;
 	struct store_point p, next;
 	size_t n = 0;
 
@@ -346,7 +347,7 @@ static void check_node(struct sim_node *v, unsigned times)
 		         c.node, ull(index));
 	for (; store_get_point(v->store, n, &p); n++)
 		if (w->entries[p.index].is_inexact)
-			return;
+			last_inexact = p.index;
 	for (; n > 0 && times > 0; times--) {
 		const size_t i = rng_below(&w->rng, n);
 
@@ -355,6 +356,8 @@ static void check_node(struct sim_node *v, unsigned times)
 			check_gone(&c, p.index);
 			continue;
 		}
+		if (p.index <= last_inexact) /* the checks below also read later points */
+			continue;
 		check_point(&c, p.index);
 		watch_times_check(w, v->store, p.index);
 		check_changes(&c, p.index, point_or_now(&c, rng_between(&w->rng, i, n)), false);
