@@ -171,8 +171,8 @@ static bool roll_back_followers(struct sim *s)
 	return true;
 }
 
-/* Whether a power cut of `leader` could leave a learner with the newest log, while an election needs a rolled-back
- * node. That node would vote for nobody, which docs/internals/rare-cases.md lists as a limit. */
+/* Whether a power cut of `leader` could block all elections. A learner may then have the newest log, and rolled-back
+ * nodes refuse every candidate with an older one. This is a known limit (docs/internals/rare-cases.md). */
 static bool may_learner_block_elections(const struct sim_node *leader)
 {
 	const struct raft_status st = raft_get_status(leader->raft);

@@ -125,8 +125,8 @@ static void await_commit(struct sim *s, raft_index after, const char *what)
 			sim_fail(s, "no leader commits after %s", what);
 }
 
-/* A restarted node first applies its log again, and joins elections after REPLAY_US at the latest. A simulated store is
- * tiny, so that can need dozens of slow flushes. */
+/* A restarted node joins elections when it has applied its log again, or after REPLAY_US at the latest. In the simulator
+ * that can take seconds, because the tiny store needs dozens of slow flushes. */
 static void await_replay(const struct sim_node *v)
 {
 	struct sim *s = v->sim;
