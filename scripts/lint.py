@@ -37,12 +37,13 @@ def language_of(path: str) -> str | None:
     return "python" if re.match(rb"#!.*\bpython", first_line) else None
 
 
-def commands_for(path: str) -> list[list[str]]:
+def commands_for(path: str, with_analyzer: bool) -> list[list[str]]:
     language = language_of(path)
     argument = f"./{path}" if path.startswith(("-", "@")) else path
     if language in COMPILER_FLAGS:
+        checks = [] if with_analyzer else ["--checks=-clang-analyzer-*"]
         return [["clang-format", "--dry-run", "--Werror", argument],
-                ["clang-tidy", "--quiet", "--config-file=.clang-tidy", "--header-filter=.*", argument,
+                ["clang-tidy", "--quiet", "--config-file=.clang-tidy", *checks, "--header-filter=.*", argument,
                  "--", *COMPILER_FLAGS[language], *DEFINES]]
     if language == "python":
         mypy = ["mypy", "--strict", "--follow-imports=silent", "--cache-dir=build/mypy", argument]
@@ -94,6 +95,7 @@ def main() -> int:
                         help="the commit whose files are exempt")
     parser.add_argument("--list", action="store_true", help="print the files that the linters check, and exit")
     parser.add_argument("--format", action="store_true", help="run clang-format on those files, and exit")
+    parser.add_argument("--analyzer", action="store_true", help="also run clang-tidy's static analyzer, which takes ten times as long")
     arguments = parser.parse_args()
     os.chdir(Path(__file__).resolve().parent.parent)
     try:
@@ -109,7 +111,7 @@ def main() -> int:
         sources = [f"./{path}" for path in files if language_of(path) in COMPILER_FLAGS]
         return subprocess.run(["clang-format", "-i", *sources], stdin=subprocess.DEVNULL).returncode if sources else 0
 
-    jobs = [(path, command) for path in files for command in commands_for(path)]
+    jobs = [(path, command) for path in files for command in commands_for(path, arguments.analyzer)]
     cache = TidyCache(Path(subprocess.check_output(["scripts/cache.sh", "clang-tidy"], text=True).removesuffix("\n")))
     faulty = set()
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

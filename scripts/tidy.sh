@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What `make tidy` checks besides `make lint`: banned calls in all files, and cppcheck for the files that the linters check.
+# What `make tidy` checks besides `make lint`: banned calls in all files, and cppcheck and clang-tidy's analyzer for the files that the linters check.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 bad=0
@@ -17,6 +17,9 @@ out=$(scripts/lint.py --list | grep -E '^(src|fuse)/.*\.c$' |
 		--include=/usr/include/utlist.h --include=/usr/include/uthash.h --template='{file}:{line}: {id}: {message}' \
 		-D_GNU_SOURCE '-DRAFTFS_VERSION="0"' --file-list=- 2>&1)
 [ -z "$out" ] || fail "cppcheck:"$'\n'"$out"
+
+# ---- clang-tidy's analyzer ----
+scripts/lint.py --analyzer || bad=1
 
 [ "$bad" -eq 0 ] && echo "tidy: nothing to complain about"
 exit "$bad"

@@ -8,7 +8,7 @@ lint:
 	@status=0; for check in tests/lint/test_*.py scripts/layers.sh scripts/check_docs.py scripts/lint.py; do \
 		$$check || status=1; done; exit $$status
 
-## tidy: make lint, and also banned calls and cppcheck
+## tidy: make lint, and also banned calls, cppcheck and clang-tidy's slow analyzer
 tidy: deps-dev lint
 	@scripts/tidy.sh
 

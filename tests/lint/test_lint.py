@@ -102,7 +102,13 @@ class Linters(Repository):
         self.move("src/base/old.c", "src/store/moved.c")
         self.write("src/store/new.c", '#include "../base/old.h"\n\nint crash(void)\n{\n\treturn divide(1, 0);\n}\n')
         self.write("tests/untyped.py", UNTYPED)
-        self.assertEqual(self.lint(), (0, "lint: 2 new files, 0 with faults\n"))
+        self.assertEqual(self.lint("--analyzer"), (0, "lint: 2 new files, 0 with faults\n"))
+
+    def test_the_analyzer_runs_only_on_request_and_takes_no_answer_of_a_run_without_it(self):
+        self.write("src/store/new.c", function("int crash(int a)", "return a / 0;"))
+        self.assertEqual(self.lint(), (0, "lint: 1 new files, 0 with faults\n"))
+        status, output = self.lint("--analyzer")
+        self.assertEqual((status, "clang-analyzer-core.DivideZero" in output), (1, True), output)
 
 
 class WarmCache(Repository):
@@ -119,7 +125,7 @@ class WarmCache(Repository):
     def expect(self, status, runs):
         """`runs`: how often clang-tidy runs."""
         self.write("../runs", "")
-        found, output = self.lint()
+        found, output = self.lint("--analyzer")
         self.assertEqual((found, len((self.base / "runs").read_text())), (status, runs), output)
 
     def test_another_clone_gets_the_same_answers_without_clang_tidy(self):
