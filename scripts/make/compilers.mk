@@ -6,7 +6,8 @@ CCACHE := $(shell command -v ccache)
 
 MODE_FLAGS_release := -O2 -g
 MODE_FLAGS_debug   := -O0 -g3
-MODE_FLAGS_asan    := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=undefined \
+# -g1 is enough for the files and lines in a report, and compiles faster. For a debugger, add EXTRA_FLAGS=-g2.
+MODE_FLAGS_asan    := -O1 -g1 -fsanitize=address,undefined -fno-sanitize-recover=undefined \
 		      -fno-omit-frame-pointer
 MODE_FLAGS_tsan    := -O1 -g -fsanitize=thread -fno-omit-frame-pointer
 MODE_FLAGS_cov     := -O0 -g --coverage
