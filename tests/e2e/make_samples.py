@@ -27,6 +27,7 @@ from releases import is_since, release  # noqa: E402
 from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded,  # noqa: E402
                              features_of_host, features_of_sample)
 from sample_files import commit_at_close, create_files, create_plain_files, create_vanishing, hold_files, pattern  # noqa: E402
+from sample_locks import PassedWriter  # noqa: E402
 from samples import (API_PORT, HOME, SAMPLES, Embedded, SampleCluster, command, compare, describe, describe_plainly,  # noqa: E402
                      describe_tree, known_fields, managed_hosts, own_home, own_network, unpack)
 from saved_copies import wait_saved  # noqa: E402
@@ -156,6 +157,8 @@ def make_cluster(version, suffix="", settings=QUOTA):
             closing.stop()
         if version not in PLAIN:
             features_of_sample(cluster).create(name, version, destroy=name == "flushed")
+        if is_since(version, "1.0.0"):
+            held.append(PassedWriter(mount / name / "passed", cluster.output))
 
     fill("flushed")
     held += hold_files(mount / "flushed", complete)
@@ -283,7 +286,7 @@ def make_init(version):
     set_clock_back()
     a.init("--cluster-name", "sample")
     b.join(a.invitation)
-    c.join(b.invitation)
+    c.join(b.invitation, *(["--listen", "0.0.0.0:7003", "--advertise", c.address] if is_since(version, "1.0.0") else []))
     web.join(a.invite(), "--mount-only")
     shown, more = {}, []
     if is_since(version, "0.3.0"):  # before the files, because an encrypted backup does not compress

@@ -90,10 +90,11 @@ static void expect_digest(struct store *s, uint64_t wanted)
 	              (unsigned long long)d.pos.index);
 }
 
-/* Counts the entries of a log that use each feature of protocol versions 4 and 5. */
+/* Counts the entries of a log that use each feature of protocol versions 4 to 6. */
 struct replayed {
 	unsigned with_job, deployments, sorting_steps;
 	unsigned with_policy, drops_of_contents, mappings, staged_restores;
+	unsigned passed_writers;
 };
 
 static bool is_staged_restore(const struct fs_op *op)
@@ -118,6 +119,7 @@ static struct replayed replay_and_compare_digests(const char *path)
 	struct engine_bytes item;
 	struct replayed n = {0};
 	unsigned compared = 0;
+	uint64_t awaited_ino = 0; /* the file for which the previous entry has made a writer wait */
 
 	for (uint8_t letter; (letter = next_item(&log, &item)) != 0;) {
 		struct fs_result res;
@@ -145,6 +147,9 @@ static struct replayed replay_and_compare_digests(const char *path)
 		        res.err == 0 && op.kind == FS_OP_PAST_DROP && op.past.images_len > 0;
 		n.mappings += res.err == 0 && op.kind == FS_OP_LOCK_MAP;
 		n.staged_restores += res.err == 0 && is_staged_restore(&op);
+		n.passed_writers += res.err == 0 && op.kind == FS_OP_LOCK && op.ino == awaited_ino;
+		awaited_ino =
+		        res.err == RFS_EWAITING && (op.flags & FS_F_LOCK_SHARED) == 0 ? op.ino : 0;
 	}
 	ck_assert_uint_gt(compared, 0);
 	store_close(s);
@@ -182,6 +187,14 @@ START_TEST(test_entries_of_protocol_version_5_do_what_they_did_in_0_4_0)
 	ck_assert_uint_gt(n.drops_of_contents, 0);
 	ck_assert_uint_gt(n.mappings, 0);
 	ck_assert_uint_gt(n.staged_restores, 0);
+}
+END_TEST
+
+START_TEST(test_entries_of_protocol_version_6_do_what_they_did_in_1_0_0)
+{
+	const struct replayed n = replay_and_compare_digests("tests/samples/1.0.0/log.xz");
+
+	ck_assert_uint_gt(n.passed_writers, 0);
 }
 END_TEST
 
@@ -286,10 +299,11 @@ int main(void)
 	Suite *s = suite_create("released_logs");
 	TCase *second = tcase_create("908e144"), *first = tcase_create("5a7681b");
 	TCase *third = tcase_create("0.2.0"), *fourth = tcase_create("0.3.0");
-	TCase *fifth = tcase_create("0.4.0");
+	TCase *fifth = tcase_create("0.4.0"), *sixth = tcase_create("1.0.0");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
+	tcase_add_test(sixth, test_entries_of_protocol_version_6_do_what_they_did_in_1_0_0);
 	tcase_add_test(fifth, test_entries_of_protocol_version_5_do_what_they_did_in_0_4_0);
 	tcase_add_test(fourth, test_entries_of_protocol_version_4_do_what_they_did_in_0_3_0);
 	tcase_add_test(third, test_entries_of_protocol_version_3_do_what_they_did_in_0_2_0);
@@ -299,6 +313,7 @@ int main(void)
 	        first,
 	        test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result);
 	tcase_add_loop_test(first, test_a_cut_or_changed_backup_of_5a7681b_is_refused, 0, 2);
+	suite_add_tcase(s, sixth);
 	suite_add_tcase(s, fifth);
 	suite_add_tcase(s, fourth);
 	suite_add_tcase(s, third);

@@ -14,7 +14,7 @@ from harness import check, equal, errno_of, wait_for
 from load import Load
 from lock_checks import try_flock
 from managed import ManagedCluster
-from releases import PROTOCOLS, is_since, programs_in, programs_of, release
+from releases import PROTOCOLS, is_since, number_of_today, programs_in, programs_of, protocol_of_today, release
 from sample_features import features_of_host
 from samples import known_fields
 
@@ -26,7 +26,7 @@ TODAY = harness.BIN
 
 def wait_newest_protocol(status):
     def switched():
-        return all(n.get("protocol_version", 0) == n.get("protocol_version_max") > OLD_PROTOCOL for n in status())
+        return all(n.get("protocol_version", 0) == n.get("protocol_version_max") == protocol_of_today() for n in status())
     wait_for(switched, 15, "all nodes to use the newest protocol version")
 
 
@@ -90,7 +90,8 @@ def upgrade_hosts_with_their_mounts(env, version):
             install(TODAY, installed)
             with programs_in(installed):
                 said = host.ctl("upgrade")
-            equal("still need the upgrade" in said, host is not c, f"whether upgrade names other hosts in {said}")
+            equal("still need the upgrade" in said, host is not c and version != number_of_today(),
+                  f"whether upgrade names other hosts in {said}")
             programs = {name: pid for name, pid in host.processes().items() if name in ("raftd", "raftfs")}
             equal(len(programs), 1 if host is web else 2, f"the number of programs on host {host.name}")
             for name, pid in programs.items():

@@ -307,7 +307,24 @@ WITNESS_COMMANDS = """
     backups on
     leave --dry-run
 """
-WITHOUT_JSON = ("backups", "leave", "extract full absent", "reconfigure")
+
+# The same since 1.0.0, on a single host.
+LOCK_COMMANDS = """
+    lock run job -- true
+    lock run job -- false
+    lock run job -- ./absent
+    lock run job --shared -- true
+    set conf one
+    snapshot create then
+    set conf two
+    diff conf
+    log -n3
+    undo conf -n
+    undo conf --touch -y
+    set conf three
+    revert conf --to then --touch -y
+"""
+WITHOUT_JSON = ("lock run", "backups", "leave", "extract full absent", "reconfigure")
 
 # Requests of etcd's API, sent in this order: the route of JSON below /v3/, the method of gRPC, and the fields.
 API_REQUESTS = (
@@ -338,6 +355,7 @@ WRONG = ("config check value", "get ../wrong", "frobnicate")  # for other rows, 
 SENTENCES = re.compile("survives|^(backup|history|warning): |^to find the cause|^last good check|^$")  # their wording may change
 
 WORD_FIELDS = ("kind", "role", "type", "mode", "state")  # JSON fields whose values are words from a fixed set
+LATER_WORD_FIELDS = ("action", "right", "fallback", "past_mode", "workload")  # the same; the lists before 1.0.0 have only their type
 
 
 def shape_of(line):
@@ -357,6 +375,8 @@ def fields_of(value, path=""):
         yield f"{path} is {value!r}"
     else:
         yield f"{path} is {'null' if value is None else type(value).__name__}"
+        if isinstance(value, str) and path.rsplit(".", 1)[-1] in LATER_WORD_FIELDS:
+            yield f"{path} is {value!r}"
 
 
 def json_values(text):
@@ -647,6 +667,29 @@ def servers_with_witness(env):
         wait_settled(witness.ctl)
         yield from host_command_results(env, witness, WITNESS_COMMANDS, place="a witness")
         yield from (f"text member list, on a server: {shape_of(line)}" for line in a.ctl("member", "list").splitlines())
+
+
+def host_with_lock_run(env):
+    """What 1.0.0 has added, on a host of `raftctl init`."""
+    if b"--advertise" not in run([program("raftd"), "--help"], env.dir).stdout:
+        return
+    with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
+        yield from host_command_results(env, cluster.host("a").init("--cluster-name", "e2e"), LOCK_COMMANDS)
+
+
+def roles_outside_the_cluster(env):
+    """The role of a node before it is added, and after it is removed."""
+    def role():
+        done = cluster.ctl("connect", cluster.address(2), "--json", code=None)
+        return done.returncode == 0 and json.loads(done.stdout)["role"]
+    with env.cluster(1) as cluster:
+        cluster.join(2)
+        yield f"json connect, before member add: .role is {wait_for(role, 10, 'node 2 to answer')!r}"
+        cluster.ctl("member", "add", 2, cluster.address(2), "--learner")
+        wait_for(lambda: role() == "follower", 10, "node 2 to follow")
+        cluster.ctl("member", "remove", 2)
+        wait_for(lambda: role() != "follower", 10, "node 2 to learn of its removal")
+        yield f"json connect, after member remove: .role is {role()!r}"
 
 
 def without_cluster(env, tree):

@@ -6,14 +6,26 @@
 """
 
 import os
+import re
 from contextlib import contextmanager
 from pathlib import Path
 
 import harness
 
 # Two releases had the number 0.1.0, so these two are named by their commits.
-RELEASES = ("5a7681b", "908e144", "0.2.0", "0.3.0", "0.4.0")
-PROTOCOLS = {"908e144": 1, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5}  # the newest version of each; the first release has its own
+RELEASES = ("5a7681b", "908e144", "0.2.0", "0.3.0", "0.4.0", "1.0.0")
+PROTOCOLS = {"908e144": 1, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "1.0.0": 6}  # the newest version of each; the first release has its own
+
+
+def protocol_of_today():
+    """The newest protocol version of today's programs: FS_VERSION_MAX in their sources."""
+    versions = dict(re.findall(r"^#define (FS_VERSION_\w+) +(\w+)", (harness.TREE / "src/model/op.h").read_text(), re.M))
+    return int(versions[versions["FS_VERSION_MAX"]].removesuffix("u"))
+
+
+def number_of_today():
+    """The version number of today's programs. Just after a release, it is still that of the release."""
+    return re.search(r"^## *([0-9][0-9.]*)", (harness.TREE / "CHANGELOG.md").read_text(), re.M)[1]
 
 
 def is_since(version, first):

@@ -1,20 +1,29 @@
 """Scripts that were written for a release keep working.
 
-released/COMMIT/ lists what the programs of a release offer, as interfaces.py describes it. Today's programs must offer all of that.
+released/COMMIT/ lists what the programs of a release offer, as interfaces.py and interface_states.py describe it.
+Today's programs must offer all of that.
 To add a release, add it to releases.py, build it in a tree of its own, and run:
 
     E2E_RECORD=tests/e2e/upgrades/released/COMMIT RAFTFS_BIN=TREE/bin python3 tests/e2e/run.py -k test_every_released
 """
 
 import os
+import time
 from pathlib import Path
 
+import interface_states
 import interfaces
-from harness import BIN, TREE, check, equal, errno_of, limit, program, run, text_of, wait_for
+from harness import BIN, TREE, check, equal, errno_of, limit, program, run, slow, text_of, wait_for
 from releases import RELEASES
 
 RELEASED = Path(__file__).with_name("released")
 RECORD = os.environ.get("E2E_RECORD")
+SETTLE_S = 15  # after this time, a release has noticed each fault of interface_states.py
+
+
+def released_lines(name, since):
+    for version in RELEASES[RELEASES.index(since):]:
+        yield from ((version, line) for line in (RELEASED / version / name).read_text().splitlines())
 
 
 def compare(name, lines, since=RELEASES[0]):
@@ -25,9 +34,27 @@ def compare(name, lines, since=RELEASES[0]):
         (Path(RECORD) / name).write_text("".join(f"{line}\n" for line in sorted(found)))
         return
     equal(sorted(path.name for path in RELEASED.iterdir()), sorted(RELEASES), f"the releases in {RELEASED}")
-    releases = [RELEASED / version for version in RELEASES[RELEASES.index(since):]]
-    lost = [f"{r.name}: {line}" for r in releases for line in (r / name).read_text().splitlines() if line not in found]
+    lost = [f"{version}: {line}" for version, line in released_lines(name, since) if line not in found]
     check(not lost, "\n  ".join(["the programs no longer offer what was released:", *lost]))
+
+
+def lines_of_state(state, observe, released):
+    """The programs need time to notice a state. So wait until they show its released lines twice in a row."""
+    def look():
+        return {f"{state}: {line}" for line in observe()}
+    if RECORD:
+        settled = time.monotonic() + SETTLE_S
+        while time.monotonic() < settled:
+            look()  # a node surveys the others only while its page is in use
+            time.sleep(0.2)
+        return look() & look() & look()
+    wanted, deadline = {line for line in released if line.startswith(f"{state}: ")}, time.monotonic() + slow(2 * SETTLE_S)
+    before, now = look(), look()
+    while lost := wanted - (before & now):
+        check(time.monotonic() < deadline, "\n  ".join(["a release has shown:", *sorted(lost), "but today:", *sorted(now - wanted)]))
+        time.sleep(0.2)
+        before, now = now, look()
+    return now
 
 
 @limit(120)
@@ -53,6 +80,23 @@ def test_every_released_output_for_jobs_deployments_and_backup_settings_is_uncha
 @limit(180)
 def test_every_released_output_of_two_servers_and_a_witness_is_unchanged(env):
     compare("witness.txt", interfaces.servers_with_witness(env), since="0.4.0")
+
+
+@limit(120)
+def test_every_released_output_of_lock_run_and_of_short_options_is_unchanged(env):
+    compare("locks.txt", interfaces.host_with_lock_run(env), since="1.0.0")
+
+
+@limit(240)
+def test_every_released_value_for_a_state_of_nodes_and_mounts_is_unchanged(env):
+    released = [] if RECORD else [line for _, line in released_lines("states.txt", "1.0.0")]
+    with interface_states.FailingCluster(env.dir / "cluster") as cluster:
+        lines = [line for state, observe in cluster.states() for line in lines_of_state(state, observe, released)]
+    compare("states.txt", lines, since="1.0.0")
+
+
+def test_every_released_role_of_a_node_outside_the_cluster_is_unchanged(env):
+    compare("roles.txt", interfaces.roles_outside_the_cluster(env), since="1.0.0")
 
 
 def test_a_mount_with_commit_close_commits_each_write_at_once(env):

@@ -380,3 +380,43 @@ def test_0_4_0_hosts_of_raftctl_init(env):
 @limit(180)
 def test_0_4_0_two_servers_and_a_witness(env):
     open_witness(env, "0.4.0/witness")
+
+
+@limit(240)
+def test_1_0_0_cluster_commits_its_last_entry(env):
+    open_cluster(env, "1.0.0/cluster", "with node 1")
+
+
+@limit(240)
+def test_1_0_0_cluster_drops_its_last_entry(env):
+    open_cluster(env, "1.0.0/cluster", "without node 1")
+
+
+@limit(60)
+def test_1_0_0_backup(env):
+    open_backup(env, "1.0.0/backup")
+
+
+@limit(120)
+def test_1_0_0_backup_with_history(env):
+    open_backup(env, "1.0.0/backup-with-history")
+
+
+@limit(120)
+def test_1_0_0_embedded_store(env):
+    open_embedded(env, "1.0.0/embedded")
+
+
+@limit(60)
+def test_1_0_0_saved_copy(env):
+    open_saved(env, "1.0.0/saved")
+
+
+@limit(120)
+def test_1_0_0_hosts_of_raftctl_init(env):
+    open_hosts(env, "1.0.0/init")
+
+
+@limit(180)
+def test_1_0_0_two_servers_and_a_witness(env):
+    open_witness(env, "1.0.0/witness")

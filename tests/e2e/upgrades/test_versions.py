@@ -1,5 +1,5 @@
 """A running cluster switches to a newer protocol version. With RAFTFS_TEST_NEXT_VERSION in their environment, nodes also support a
-version 7, which adds only a flag that does nothing. protocol_version_max = 1 in a node's cluster file makes that node behave like an
+version NEXT, which adds only a flag that does nothing. protocol_version_max = 1 in a node's cluster file makes that node behave like an
 older program."""
 
 import errno
@@ -9,13 +9,15 @@ import os
 from harness import Proc, check, equal, limit, program, text_of, wait_for
 from managed import ManagedCluster
 from rawpeer import REPLY, REQUEST, Peer, fields, frame, hello, message
+from releases import protocol_of_today
 
+NEXT = protocol_of_today() + 1
 SESSION_OPEN, PUT = 1, 12 # src/model/op.h
 FLAG_OF_VERSION_4 = 1 << 30
 
 
 def two_versions(env, **options):
-    """A cluster whose programs support versions 1 to 7. The environment variable affects only this test's process."""
+    """A cluster whose programs support versions 1 to NEXT. The environment variable affects only this test's process."""
     os.environ["RAFTFS_TEST_NEXT_VERSION"] = "1"
     return env.cluster(**options)
 
@@ -106,21 +108,21 @@ def test_a_mixed_cluster_works_and_switches_when_its_last_node_is_newer(env):
     cluster, held = mixed(env)
     with cluster:
         m = cluster.mount()
-        wait_protocols(cluster, {1: (1, 7), 2: (1, 7), 3: (1, 1)})
-        check("1 of 7" in cluster.ctl("status").stdout.decode(), "raftctl status does not show that two nodes are held back")
+        wait_protocols(cluster, {1: (1, NEXT), 2: (1, NEXT), 3: (1, 1)})
+        check(f"1 of {NEXT}" in cluster.ctl("status").stdout.decode(), "raftctl status does not show that two nodes are held back")
         lead(cluster, 3)
         use(m, "old")
         lead(cluster, 1)
         use(m, "new")
         equal(put_with_flag(cluster, FLAG_OF_VERSION_4), -errno.EOPNOTSUPP, "a change that one member does not know")
         cluster.wait_agreed()
-        equal(protocols(cluster), {1: (1, 7), 2: (1, 7), 3: (1, 1)}, "protocol versions")
+        equal(protocols(cluster), {1: (1, NEXT), 2: (1, NEXT), 3: (1, 1)}, "protocol versions")
 
         cluster.kill(3) # the cluster must not switch while a member is down
         (m / "alone").write_text("two of three")
-        equal(protocols(cluster), {1: (1, 7), 2: (1, 7)}, "protocol versions while a member is down")
+        equal(protocols(cluster), {1: (1, NEXT), 2: (1, NEXT)}, "protocol versions while a member is down")
         cluster.start(3)
-        wait_protocols(cluster, {1: (7, 7), 2: (7, 7), 3: (7, 7)})
+        wait_protocols(cluster, {1: (NEXT, NEXT), 2: (NEXT, NEXT), 3: (NEXT, NEXT)})
         use(m, "all")
         equal(put_with_flag(cluster, 1 << 31), -errno.EOPNOTSUPP, "a change that these programs do not know")
         check(not (m / "new").exists(), "a refused change was made")
@@ -133,7 +135,7 @@ def test_a_mixed_cluster_works_and_switches_when_its_last_node_is_newer(env):
 def test_an_older_node_is_refused_after_the_switch_with_both_versions_named(env):
     with two_versions(env) as cluster:
         m = cluster.mount()
-        wait_protocols(cluster, {1: (7, 7), 2: (7, 7), 3: (7, 7)})
+        wait_protocols(cluster, {1: (NEXT, NEXT), 2: (NEXT, NEXT), 3: (NEXT, NEXT)})
         m3 = (m / "before")
         m3.write_text("all")
         cluster.wait_agreed()
@@ -142,7 +144,7 @@ def test_an_older_node_is_refused_after_the_switch_with_both_versions_named(env)
         code = cluster.nodes[3].wait(10, "its refusal to start")
         said = cluster.nodes[3].said()
         check(0 < code < 99, f"exit code {code}")
-        check("protocol version 7, but this node supports at most 1" in said, f"versions are not named: {said[-1500:]}")
+        check(f"protocol version {NEXT}, but this node supports at most 1" in said, f"versions are not named: {said[-1500:]}")
         (m / "after").write_text("works")
         cluster.start(3)
         cluster.wait_agreed()
@@ -154,11 +156,11 @@ def test_a_member_that_never_started_neither_delays_the_switch_nor_joins_with_an
     with cluster:
         cluster.start(1, 2)
         cluster.wait_ready()
-        wait_protocols(cluster, {1: (7, 7), 2: (7, 7)})
+        wait_protocols(cluster, {1: (NEXT, NEXT), 2: (NEXT, NEXT)})
         start_held(cluster, 3, hold(cluster))
-        wait_for(lambda: "the connecting program 7 to 7" in cluster.nodes[3].said(), 10, "node 3 to log why it cannot connect")
-        wait_for(lambda: "the cluster uses protocol version 7, the connecting program supports 1 to 1" in cluster.nodes[1].said()
-                 or "the cluster uses protocol version 7, the connecting program supports 1 to 1" in cluster.nodes[2].said(), 10,
+        wait_for(lambda: f"the connecting program {NEXT} to {NEXT}" in cluster.nodes[3].said(), 10, "node 3 to log why it cannot connect")
+        wait_for(lambda: f"the cluster uses protocol version {NEXT}, the connecting program supports 1 to 1" in cluster.nodes[1].said()
+                 or f"the cluster uses protocol version {NEXT}, the connecting program supports 1 to 1" in cluster.nodes[2].said(), 10,
                  "another node to log why it is refused")
         m = cluster.mount()
         (m / "a").write_text("two of three")
@@ -170,9 +172,9 @@ def test_a_member_that_never_started_neither_delays_the_switch_nor_joins_with_an
 
 @limit(90)
 def test_backups_of_a_newer_cluster_are_kept_with_a_warning(env):
-    warning = "newer protocol version 7, but this raftctl supports at most 6"
+    warning = f"newer protocol version {NEXT}, but this raftctl supports at most {NEXT - 1}"
     with two_versions(env, n=1) as cluster:
-        wait_protocols(cluster, {1: (7, 7)})
+        wait_protocols(cluster, {1: (NEXT, NEXT)})
         cluster.ctl("set", "color", "blue")
         for options in [], ["--with-history"]:
             done = cluster.ctl("backup", env.dir / "kept", "--json", *options)
@@ -183,7 +185,7 @@ def test_backups_of_a_newer_cluster_are_kept_with_a_warning(env):
 
     with ManagedCluster(env.dir / "managed", quick_end=True) as cluster:
         host = cluster.host("a").init()
-        wait_for(lambda: json.loads(host.ctl("status", "--json"))["nodes"][0]["protocol_version"] == 7, 10, "protocol version 7")
+        wait_for(lambda: json.loads(host.ctl("status", "--json"))["nodes"][0]["protocol_version"] == NEXT, 10, f"protocol version {NEXT}")
         said = host.ctl("backups", "now")
         check(warning in said and "and checked" not in said, f"the daily backup printed: {said}")
         check(list(host.data.glob("backups/*.backup")), "the daily backup was not kept")

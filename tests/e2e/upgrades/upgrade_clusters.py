@@ -2,6 +2,7 @@
 
 import json
 import os
+from contextlib import closing
 
 from bystanders import install
 from etcd_api import ApiCluster
@@ -18,12 +19,14 @@ from nat import NatHosts
 from releases import PROTOCOLS, programs_in, programs_of, release
 from sample_features import features_by_hand
 from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
+from sample_locks import PassedWriter
 from samples import Embedded, compare, describe, describe_tree, known_fields, own_network
 from status_page import default_port, overview
 from witnesses import MARKER, add_witness, files_with, wait_settled
 
 FEATURED = "0.2.0"  # has the history, rights, all keys of etcd's API, and the handover
 WITH_WITNESS = "0.4.0"  # also has the witness
+WITH_PASSING_LOCKS = "1.0.0"  # a request for a lock waits only for held locks
 SHORT_LOG = "\n[log]\nkeep_entries = 20\n"
 
 
@@ -551,6 +554,11 @@ def test_nodes_of_0_4_0_with_jobs_deployments_and_sorted_keys_are_upgraded_one_b
     upgrade_nodes_and_then_the_mount(env, WITH_WITNESS)
 
 
+@limit(400)
+def test_nodes_of_1_0_0_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+    upgrade_nodes_and_then_the_mount(env, WITH_PASSING_LOCKS)
+
+
 @limit(300)
 def test_nodes_of_0_2_0_and_of_today_send_each_other_snapshots_with_history_rights_and_keys(env):
     exchange_snapshots(env, FEATURED)
@@ -567,6 +575,11 @@ def test_nodes_of_0_4_0_and_of_today_send_each_other_snapshots_with_jobs_deploym
 
 
 @limit(300)
+def test_nodes_of_1_0_0_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
+    exchange_snapshots(env, WITH_PASSING_LOCKS)
+
+
+@limit(300)
 def test_protocol_version_max_allows_the_way_back_to_0_2_0(env):
     upgrade_and_go_back(env, FEATURED)
 
@@ -579,6 +592,11 @@ def test_protocol_version_max_allows_the_way_back_to_0_3_0(env):
 @limit(300)
 def test_protocol_version_max_allows_the_way_back_to_0_4_0(env):
     upgrade_and_go_back(env, WITH_WITNESS)
+
+
+@limit(300)
+def test_protocol_version_max_allows_the_way_back_to_1_0_0(env):
+    upgrade_and_go_back(env, WITH_PASSING_LOCKS)
 
 
 @limit(120)
@@ -629,6 +647,11 @@ def test_a_mount_of_0_4_0_hands_over_its_open_files_directories_and_locks(env):
 
 
 @limit(90)
+def test_a_mount_of_1_0_0_hands_over_its_open_files_directories_and_locks(env):
+    outlast_two_handovers(env, release(WITH_PASSING_LOCKS))
+
+
+@limit(90)
 def test_a_mount_of_0_3_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(WITH_JOBS))
 
@@ -636,6 +659,26 @@ def test_a_mount_of_0_3_0_hands_over_its_changes_and_stale_reads_without_a_quoru
 @limit(90)
 def test_a_mount_of_0_4_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(WITH_WITNESS))
+
+
+@limit(90)
+def test_a_mount_of_1_0_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+    move_without_a_quorum(env, release(WITH_PASSING_LOCKS))
+
+
+@limit(120)
+def test_nodes_of_1_0_0_with_a_waiting_writer_are_upgraded_and_grant_its_lock(env):
+    with release(WITH_PASSING_LOCKS):
+        cluster = Cluster(env.dir / "cluster")
+        wait_for(lambda: protocols(cluster) == {PROTOCOLS[WITH_PASSING_LOCKS]}, 10, "the protocol version of the release")
+        mount = cluster.mount("old", "timeout=30")
+    with cluster, closing(PassedWriter(mount / "passed", output_of(cluster))) as locks:
+        for id in cluster.ids:
+            replace_node(cluster, id, kill=id == 2)
+            locks.add_reader()
+            cluster.wait_agreed()
+        wait_newest_protocol(lambda: cluster.status().values())
+        locks.grant_to_writer()
 
 
 # Hosts of `raftctl init`
@@ -649,6 +692,11 @@ def test_nodes_of_0_3_0_with_backup_settings_are_upgraded_host_by_host_and_keep_
 @limit(300)
 def test_nodes_of_0_4_0_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
     upgrade_hosts_with_their_mounts(env, WITH_WITNESS)
+
+
+@limit(300)
+def test_nodes_of_1_0_0_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
+    upgrade_hosts_with_their_mounts(env, WITH_PASSING_LOCKS)
 
 
 def upgrade_servers_and_witness(env, version, order):
@@ -703,8 +751,18 @@ def test_nodes_of_0_4_0_with_a_witness_fail_over_in_an_upgrade_that_begins_with_
 
 
 @limit(300)
+def test_nodes_of_1_0_0_with_a_witness_fail_over_in_an_upgrade_that_begins_with_the_witness(env):
+    upgrade_servers_and_witness(env, WITH_PASSING_LOCKS, "wab")
+
+
+@limit(300)
 def test_nodes_of_0_4_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
     upgrade_servers_and_witness(env, WITH_WITNESS, "abw")
+
+
+@limit(300)
+def test_nodes_of_1_0_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
+    upgrade_servers_and_witness(env, WITH_PASSING_LOCKS, "abw")
 
 
 @limit(120)
