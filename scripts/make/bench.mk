@@ -11,9 +11,9 @@ bench: all
 ## bench-release: compare the speed of writes with the last release; fails if a row is a quarter worse
 bench-release: all
 	-@scripts/deps.sh bench
-	@scripts/build-release.sh 0.4.0
+	@scripts/build-release.sh $(LAST_RELEASE)
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py \
-		--against "$${RAFTFS_RELEASES:-build/releases}/0.4.0/bin" overwrite one_writer puts_with_history
+		--against "$${RAFTFS_RELEASES:-build/releases}/$(LAST_RELEASE)/bin" overwrite one_writer puts_with_history
 
 ## bench-scale: 1,000 clients, a million files, and distant hosts (needs root); SCALE=files: only this part
 bench-scale: all

@@ -7,6 +7,7 @@
 SEEDS        ?= 1..20000
 FUZZ_SECONDS ?= 60
 SOAK_SECONDS ?= 600
+LAST_RELEASE := 1.0.0
 
 # ---- the simulator ----
 
@@ -108,7 +109,7 @@ test-s3: deps-test
 
 ## test-upgrade: build the earlier releases from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test
-	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0
+	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0 1.0.0
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
@@ -116,7 +117,7 @@ test-upgrade: deps-test
 ## test-systemd: restart, kill and freeze a mount ROUNDS=100 times under a real systemd that reads it (needs root)
 test-systemd: deps-test
 	@scripts/deps.sh deb
-	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0
+	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py
 
@@ -127,12 +128,12 @@ test-recipes: deps-test
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -j 2 \
 		recipes_rollout.py recipes_certificate.py recipes_secrets.py recipes_peers.py
 
-## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of 0.3.0 and 0.4.0
+## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of the last release
 test-last-upgrade: deps-test
-	@scripts/build-release.sh 0.3.0 0.4.0
+	@scripts/build-release.sh --quick $(LAST_RELEASE)
 	@$(MAKE) $(PARALLEL) programs
 	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -j 4 \
-		-k 'nodes_of_0_[34]_0_with|mount_of_0_[34]_0' upgrade_clusters.py
+		-k 'nodes_of_$(subst .,_,$(LAST_RELEASE))|mount_of_$(subst .,_,$(LAST_RELEASE))' upgrade_clusters.py
 
 ## heavy: programs that take long (git, fio, stress-ng, PostgreSQL, NFS; installed first), and large sizes
 heavy: deps-test
