@@ -8,7 +8,7 @@ import json
 import os
 import re
 
-from harness import errno_of, free_ports, run, slow
+from harness import errno_of, free_ports, run, slow, wait_for
 from hosts import HostCluster
 
 MOUNTS = {"strict": "timeout=1", "available": "timeout=1,read=available,patience=0.5,cache=off,saved={directory}/saved"}
@@ -74,7 +74,8 @@ class FailingCluster(HostCluster):
             curl = ["curl", "-s", "--noproxy", "*", "-w", "%{stderr}%{http_code}", f"http://127.0.0.1:{self.metrics_port}{path}"]
             return run([*self.inside(1), *curl], self.directory)
         yield from (f"route {path}: {get(path).stderr.decode()}" for path in ("/health", "/ready"))
-        overview = json.loads(get("/api/status").stdout).get("overview", {})
+        # A node surveys the others only while its page is in use.
+        overview = wait_for(lambda: json.loads(get("/api/status").stdout).get("overview"), 20, "the survey of node 1", every=0.2)
         yield f"route /api/status: level is {overview.get('level')!r}"
         yield from (f"route /api/status: health of node {node['id']} is {node['health']!r}" for node in overview.get("nodes", []))
         for line in get("/metrics").stdout.decode().splitlines():

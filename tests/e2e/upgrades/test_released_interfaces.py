@@ -45,7 +45,7 @@ def lines_of_state(state, observe, released):
     if RECORD:
         settled = time.monotonic() + SETTLE_S
         while time.monotonic() < settled:
-            look()  # a node surveys the others only while its page is in use
+            look()  # a mount notices an outage when a program reads
             time.sleep(0.2)
         return look() & look() & look()
     wanted, deadline = {line for line in released if line.startswith(f"{state}: ")}, time.monotonic() + slow(2 * SETTLE_S)
