@@ -85,5 +85,6 @@ class FailingCluster(HostCluster):
     def mount_files(self):
         for mount in self.mounts.values():
             errno_of(os.listdir, mount.path)  # a read gets a lease, or notices the outage
-            for line in re.findall(r"(?m)^(?:(?:reads|reads_without_quorum|lease): .*|stale: since|leader: none)", (mount / ".raft/status").read_text()):
+            status = (mount / ".raft/status").read_text()
+            for line in re.findall(r"(?m)^(?:(?:reads|reads_without_quorum|lease): .*|stale: since|leader: none)", status):
                 yield f".raft/status of {mount.path.name}: {line}"
