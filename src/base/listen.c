@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "local_address.h"
 
 #define BACKLOG 1024
 
@@ -40,7 +41,7 @@ static bool is_loopback(const struct addrinfo *a)
 /* ---- checking a host ---- */
 
 /* Whether no socket can be bound to `address`, whose port is 0, because this machine lacks it. */
-static bool lacks_address(const struct sockaddr *address, socklen_t size)
+static bool cannot_bind(const struct sockaddr *address, socklen_t size)
 {
 	int fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	bool lacks;
@@ -52,7 +53,12 @@ static bool lacks_address(const struct sockaddr *address, socklen_t size)
 	return lacks;
 }
 
-int listen_probe(const char *host)
+static bool lacks_address(const struct sockaddr *address, socklen_t size)
+{
+	return cannot_bind(address, size) || local_address_is_foreign(address);
+}
+
+static int probe_addresses(const char *host, bool (*is_missing)(const struct sockaddr *, socklen_t))
 {
 	struct addrinfo *found;
 	bool lacks = true;
@@ -60,9 +66,19 @@ int listen_probe(const char *host)
 	if (look_up(host, 0, 0, &found) != 0)
 		return -EHOSTUNREACH;
 	for (const struct addrinfo *a = found; a != NULL && lacks; a = a->ai_next)
-		lacks = lacks_address(a->ai_addr, a->ai_addrlen);
+		lacks = is_missing(a->ai_addr, a->ai_addrlen);
 	freeaddrinfo(found);
 	return lacks ? -EADDRNOTAVAIL : 0;
+}
+
+int listen_probe(const char *host)
+{
+	return probe_addresses(host, lacks_address);
+}
+
+int listen_probe_bind(const char *host)
+{
+	return probe_addresses(host, cannot_bind);
 }
 
 /* Only /proc shows the flags of an address without netlink. A line has the address, three more

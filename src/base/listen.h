@@ -33,6 +33,9 @@ int listen_try(const char *host, uint16_t port, struct rfs_err *err);
 /* Check that `host` is an address of this machine, or a name for one. Looking up a name blocks.
  * Errors: -EADDRNOTAVAIL, -EHOSTUNREACH (unknown host name). */
 int listen_probe(const char *host);
+/* Like listen_probe(), but only check that a socket can be bound to `host`. With ip_nonlocal_bind, that holds for any
+ * address, such as a floating one that another machine has now. */
+int listen_probe_bind(const char *host);
 /* Whether `host` is a temporary IPv6 address of this machine, which the kernel will drop (RFC 8981). */
 bool listen_is_temporary(const char *host);
 /* The host, "0.0.0.0" or "::", with which a server gets the connections that others open to `host`. */

@@ -129,7 +129,8 @@ int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_er
 	if (listen_check_name(host, &why) != 0 && has_remote_node(&n->config))
 		return rfs_err_set(err, RFS_ECONFIG, "%s: node %llu: %s", n->config.path,
 		                   ull(n->id), why.msg);
-	rc = listen_probe(host);
+	/* The node may listen on a floating address before the host gets it. */
+	rc = listen_probe_bind(host);
 	if (rc == 0)
 		return 0;
 	(void)explain_missing(n, rc, err);

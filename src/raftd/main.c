@@ -311,7 +311,7 @@ static void lookup_work(uv_work_t *work)
 {
 	struct daemon *d = work->data;
 
-	d->lookup_result = listen_probe(d->missing_host);
+	d->lookup_result = listen_probe_bind(d->missing_host);
 }
 
 static void on_looked_up(uv_work_t *work, int status)

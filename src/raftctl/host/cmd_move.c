@@ -135,10 +135,10 @@ static bool has_same_listener(const struct config_node *a, const struct config_n
 static int check_api_address(const struct config_node *old, const struct config_node *node,
                              struct rfs_err *err)
 {
-	/* Check that the port for etcd's API is free at the new address. Skip the check if this host still has the old
-	 * address, because its own running node may then be holding the port. */
+	/* Check that the port for etcd's API is free at the new address. Skip the check if this host can still bind
+	 * the old address, because its own running node may then be holding the port. */
 	if (node->api_port == 0 || strcmp(old->api_host, node->api_host) == 0 ||
-	    listen_probe(old->api_host) == 0 ||
+	    listen_probe_bind(old->api_host) == 0 ||
 	    listen_try(node->api_host, node->api_port, NULL) == 0)
 		return 0;
 	return rfs_err_set(err, -EADDRINUSE,
@@ -251,7 +251,7 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 		        "and cannot follow a move. First upgrade its host, or remove "
 		        "protocol_version_max from its cluster file",
 		        ull(before->old_node));
-	if (has_same_listener(old, &m->node) && listen_probe(config_listen_host(old)) == 0)
+	if (has_same_listener(old, &m->node) && listen_probe_bind(config_listen_host(old)) == 0)
 		return 0;
 	rc = host_check_listen(m->host, err);
 	if (rc != -EADDRINUSE || !(before->has_node || overlaps_listener(m->host, old, &m->node)))

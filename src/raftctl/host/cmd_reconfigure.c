@@ -29,6 +29,8 @@ static int choose_addresses(struct host *h, struct rfs_err *err)
 	if (host_apply_address_options(h, &node, err) != 0)
 		return err->code;
 	host_set_node(h, &node);
+	if (host_option(h, "listen") != NULL && listen_probe_bind(config_listen_host(&node)) == 0)
+		return 0; /* perhaps a floating address */
 	if (listen_probe(config_listen_host(&node)) == 0 || h->is_witness ||
 	    (api_port != NULL && strcmp(api_port, "0") == 0))
 		return 0;

@@ -195,6 +195,10 @@ int host_check_listen(const struct host *h, struct rfs_err *err)
 	struct rfs_err why = {0};
 	const int rc = listen_try(config_listen_host(&node), config_listen_port(&node), &why);
 
+	if (rc == 0 && listen_probe(config_listen_host(&node)) == -EADDRNOTAVAIL)
+		host_print_step("warning: this host does not have the address %s now. The node "
+		                "works only while it does",
+		                config_listen_host(&node));
 	if (rc == 0)
 		return 0;
 	(void)rfs_err_set(err, rc,

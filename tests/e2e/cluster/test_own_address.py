@@ -1,0 +1,37 @@
+"""Which address a host takes for its own: docs/operate/addresses.md."""
+
+import json
+
+from harness import check, equal, limit, wait_for
+from hosts import command
+from managed import ManagedCluster
+
+
+def switch_on(host, *settings):
+    command([*host.inside, "sh", "-e"], "".join(f"echo 1 > /proc/sys/net/{name}\n" for name in settings))
+
+
+def address_of(host):
+    return json.loads((host.data / "host.json").read_text())["address"]
+
+
+@limit(90)
+def test_an_address_that_can_be_bound_is_not_yet_the_hosts_own(env):
+    with ManagedCluster(env.dir, namespaces="a", quick_end=True) as cluster:
+        a = cluster.host("a")
+        switch_on(a, "ipv4/ip_nonlocal_bind", "ipv6/ip_nonlocal_bind")
+        a.init().stop()
+        for other in ("10.77.0.9", "fd00:77::9", "::ffff:10.78.0.9"):
+            a.ctl("move", other)
+            equal(address_of(a), a.address, f"the address after 'move {other}'")
+        cluster.network.ip("a", "route add local 10.76.0.0/24 dev lo", "addr add fd00:77::1/64 dev eth0 nodad")
+        for own in ("10.76.0.5:7001", "[fd00:77::1]:7001"):
+            a.ctl("move", own)
+            equal(address_of(a), own, f"the address after 'move {own}'")
+
+        check("does not have the address" in a.ctl("move", "--listen", "10.77.0.50"), "no warning about a floating address")
+        a.launch().wait_said("listens on 10.77.0.50")
+        a.wait_said("does not have the node's address")
+        wait_for(lambda: "no longer has the address" in a.ctl("doctor", code=None), 30, "doctor to miss the address")
+        cluster.network.ip("a", "addr add 10.77.0.50/24 dev eth0")
+        a.ctl("set", "key", "value", "--timeout", 30)
