@@ -83,10 +83,10 @@ int listen_probe_bind(const char *host)
 
 /* Only /proc shows the flags of an address without netlink. A line has the address, three more
  * fields, and then the flags, all in hexadecimal. */
-bool listen_is_temporary(const char *host)
+static bool has_ipv6_flag(const char *host, unsigned flag)
 {
 	char wanted[2 * sizeof(struct in6_addr) + 1], found[sizeof(wanted)], flags[16];
-	bool is_temporary = false;
+	bool has_flag = false;
 	struct in6_addr address;
 	FILE *f;
 
@@ -97,9 +97,19 @@ bool listen_is_temporary(const char *host)
 		(void)snprintf(&wanted[2 * i], 3, "%02x", address.s6_addr[i]);
 	while (fscanf(f, "%32s %*s %*s %*s %15s %*s", found, flags) == 2)
 		if (strcmp(found, wanted) == 0)
-			is_temporary = (strtoul(flags, NULL, 16) & IFA_F_TEMPORARY) != 0;
+			has_flag = (strtoul(flags, NULL, 16) & flag) != 0;
 	(void)fclose(f);
-	return is_temporary;
+	return has_flag;
+}
+
+bool listen_is_temporary(const char *host)
+{
+	return has_ipv6_flag(host, IFA_F_TEMPORARY);
+}
+
+bool listen_is_deprecated(const char *host)
+{
+	return has_ipv6_flag(host, IFA_F_DEPRECATED);
 }
 
 /* A name may have addresses of both families, and a socket at "::" accepts both. */
@@ -153,6 +163,23 @@ static in_port_t *port_in(struct sockaddr *a)
 	                                : &((struct sockaddr_in *)a)->sin_port;
 }
 
+/* Let a socket at "::" accept IPv4 too, even if the host sets bindv6only. The host's setting counts only if another
+ * program has the port for IPv4. */
+static int bind_both_families(int fd, const struct sockaddr *at, socklen_t size)
+{
+	int only = 0;
+
+	if (at->sa_family == AF_INET6)
+		(void)getsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, &(socklen_t){sizeof(only)});
+	if (only != 0) {
+		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){0}, sizeof(int));
+		if (bind(fd, at, size) == 0)
+			return 0;
+		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof(only));
+	}
+	return bind(fd, at, size);
+}
+
 /* `may_be_missing`: succeed even if this machine does not have the address yet. */
 static int listen_at(const struct sockaddr *at, socklen_t size, bool may_be_missing)
 {
@@ -165,7 +192,7 @@ static int listen_at(const struct sockaddr *at, socklen_t size, bool may_be_miss
 	/* On Linux, bind() creates the file of a Unix socket with the mode of the socket. */
 	rc = at->sa_family == AF_UNIX ? fchmod(fd, 0600)
 	                              : setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-	if (rc == 0 && bind(fd, at, size) == 0 && listen(fd, BACKLOG) == 0)
+	if (rc == 0 && bind_both_families(fd, at, size) == 0 && listen(fd, BACKLOG) == 0)
 		return fd;
 	rc = -errno;
 	(void)close(fd);

@@ -38,6 +38,8 @@ int listen_probe(const char *host);
 int listen_probe_bind(const char *host);
 /* Whether `host` is a temporary IPv6 address of this machine, which the kernel will drop (RFC 8981). */
 bool listen_is_temporary(const char *host);
+/* Whether `host` is an IPv6 address of this machine whose preferred lifetime is over (RFC 4862). */
+bool listen_is_deprecated(const char *host);
 /* The host, "0.0.0.0" or "::", with which a server gets the connections that others open to `host`. */
 const char *listen_any_host_for(const char *host);
 bool listen_is_numeric(const char *host); /* an address, and not a name */

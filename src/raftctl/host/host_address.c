@@ -2,23 +2,13 @@
 #include "host_address.h"
 
 #include <errno.h>
-#include <ifaddrs.h>
-#include <net/if.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <linux/in6.h> /* must follow netinet/in.h */
 #include <string.h>
-#include <unistd.h>
 #include "../../base/listen.h"
 #include "../../config/address_options.h"
 #include "../../config/page_address.h"
 #include "../../tls/host_files.h"
 #include "host_clone.h"
 #include "host_nat.h"
-
-/* Addresses for documentation (RFC 5737, RFC 3849). Only a default route leads to them. */
-#define FAR_IPV4 "203.0.113.1"
-#define FAR_IPV6 "2001:db8:ffff::1"
 
 #define HOST_ADDRESS_MAX 128u /* what a configuration in the log can store */
 
@@ -88,87 +78,6 @@ int host_apply_address_options(const struct host *h, struct config_node *node, s
 	return address_options_apply(given, node, err);
 }
 
-/* Returns false for a link-local address, whose text is only valid on this host, and for a temporary one. */
-static bool format_address(const struct sockaddr *a, char address[CTL_ADDRESS_BYTES])
-{
-	socklen_t size =
-	        a->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
-	char ip[NI_MAXHOST];
-
-	if (getnameinfo(a, size, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST) != 0 ||
-	    strchr(ip, '%') != NULL || listen_is_temporary(ip))
-		return false;
-	config_format_endpoint(ip, HOST_DEFAULT_PORT, address, CTL_ADDRESS_BYTES);
-	return true;
-}
-
-/* Find the source address of the route to `host`. Connecting a UDP socket sends no packet. */
-static bool find_source_address(const char *host, char address[CTL_ADDRESS_BYTES])
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM};
-	struct addrinfo *targets;
-	bool found = false;
-
-	if (getaddrinfo(host, "9", &hints, &targets) != 0)
-		return false;
-	for (const struct addrinfo *a = targets; a != NULL && !found; a = a->ai_next) {
-		struct sockaddr_storage source = {0};
-		socklen_t size = sizeof(source);
-		int fd = socket(a->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
-		if (fd < 0)
-			continue;
-		if (a->ai_family == AF_INET6) /* RFC 5014: "public" means not temporary */
-			(void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES,
-			                 &(int){IPV6_PREFER_SRC_PUBLIC}, sizeof(int));
-		found = connect(fd, a->ai_addr, a->ai_addrlen) == 0 &&
-		        getsockname(fd, (struct sockaddr *)&source, &size) == 0 &&
-		        format_address((struct sockaddr *)&source, address);
-		(void)close(fd);
-	}
-	freeaddrinfo(targets);
-	return found;
-}
-
-/* Count this host's addresses of one family, without loopback. `address` returns the last one. */
-static unsigned count_addresses(int family, char address[CTL_ADDRESS_BYTES])
-{
-	struct ifaddrs *interfaces;
-	unsigned n = 0;
-
-	if (getifaddrs(&interfaces) != 0)
-		return 0;
-	for (const struct ifaddrs *i = interfaces; i != NULL; i = i->ifa_next)
-		if (i->ifa_addr != NULL && i->ifa_addr->sa_family == family &&
-		    (i->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP &&
-		    format_address(i->ifa_addr, address))
-			n++;
-	freeifaddrs(interfaces);
-	return n;
-}
-
-int host_choose_address(const char *contact, char address[CTL_ADDRESS_BYTES], struct rfs_err *err)
-{
-	struct config_node node;
-	unsigned n;
-
-	/* The route to the cluster comes first, because the cluster may use a private network. */
-	if (contact != NULL && config_parse_endpoint(contact, node.host, &node.port) == 0 &&
-	    find_source_address(node.host, address))
-		return 0;
-	if (find_source_address(FAR_IPV4, address) || find_source_address(FAR_IPV6, address))
-		return 0;
-	n = count_addresses(AF_INET, address);
-	if (n == 0)
-		n = count_addresses(AF_INET6, address);
-	if (n == 1)
-		return 0;
-	return rfs_err_set(err, RFS_ECONFIG,
-	                   "this host has no default route, and %s. Name the address of the node "
-	                   "with --listen ADDRESS",
-	                   n == 0 ? "no network address" : "several network addresses");
-}
-
 int host_check_name(const struct host *h, struct rfs_err *err)
 {
 	const struct config_node node = host_get_node(h);
@@ -186,6 +95,9 @@ int host_check_name(const struct host *h, struct rfs_err *err)
 	if (listen_is_temporary(config_listen_host(&node)) || listen_is_temporary(node.host))
 		host_print_step("warning: the node's IPv6 address is a temporary one. The node fails "
 		                "when the kernel drops it");
+	else if (listen_is_deprecated(config_listen_host(&node)) || listen_is_deprecated(node.host))
+		host_print_step("warning: the node's IPv6 address is deprecated. The node fails if "
+		                "the kernel drops it");
 	return 0;
 }
 

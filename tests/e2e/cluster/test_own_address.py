@@ -35,3 +35,27 @@ def test_an_address_that_can_be_bound_is_not_yet_the_hosts_own(env):
         wait_for(lambda: "no longer has the address" in a.ctl("doctor", code=None), 30, "doctor to miss the address")
         cluster.network.ip("a", "addr add 10.77.0.50/24 dev eth0")
         a.ctl("set", "key", "value", "--timeout", 30)
+
+
+@limit(60)
+def test_a_bridge_for_containers_and_a_deprecated_address_come_last(env):
+    with ManagedCluster(env.dir, namespaces="a", quick_end=True) as cluster:
+        a = cluster.host("a")
+        cluster.network.ip("a", "addr flush dev eth0", "addr add fd00:77::1/64 dev eth0 nodad",
+                           "addr add fd00:66::1/64 dev eth0 nodad preferred_lft 0",
+                           "link add docker0 up type bridge", "addr add 172.17.0.1/16 dev docker0")
+        a.init().stop()
+        equal(address_of(a), "[fd00:77::1]:7001", "the address without a default route")
+        check("is deprecated" in a.ctl("move", "--listen", "fd00:66::1"), "no warning about a deprecated address")
+        cluster.network.ip("a", "route add 0.0.0.0/0 dev eth0", "route add ::/0 dev eth0")  # IPv4 borrows the address of docker0
+        a.ctl("move")
+        equal(address_of(a), "[fd00:77::1]:7001", "the address with default routes")
+
+
+@limit(60)
+def test_all_addresses_include_ipv4_in_spite_of_bindv6only(env):
+    with ManagedCluster(env.dir, namespaces="a", quick_end=True) as cluster:
+        a = cluster.host("a")
+        switch_on(a, "ipv6/bindv6only")
+        a.init("--advertise", "fd00:79::1")
+        a.ctl("--endpoint", a.address, "status")
