@@ -355,6 +355,23 @@ static int take_over_name(struct host *h, struct rfs_err *err)
 	                                                          : host_start(h, HOST_MOUNT, err);
 }
 
+static int explain_used_address(const struct host *h, struct rfs_err *err)
+{
+	struct host_view view;
+	raft_id id;
+
+	if (host_find_node(h, h->address, &id, err) == 0 &&
+	    host_view_node(h, id, &view, err) == 0 && view.runs)
+		return rfs_err_set(err, -EADDRINUSE,
+		                   "%s is the address of node %llu, which runs. Choose another "
+		                   "address, or first type 'raftctl move' on that node's host",
+		                   h->address, ull(id));
+	return rfs_err_set(err, -EADDRINUSE,
+	                   "%s is the address of another node. If this host takes its place, add "
+	                   "--replace %s",
+	                   h->address, words_quote_address(h->address).text);
+}
+
 static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 {
 	struct joining *j = ctx;
@@ -364,11 +381,7 @@ static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 		return err->code;
 	rc = host_admin(h, WIRE_ADMIN_ADD, h->id, err);
 	if (rc == -EADDRINUSE)
-		return rfs_err_set(
-		        err, rc,
-		        "%s is the address of another node. If this host takes its place, add "
-		        "--replace %s",
-		        h->address, words_quote_address(h->address).text);
+		return explain_used_address(h, err);
 	if (rc != 0)
 		return rc;
 	j->is_added = true;

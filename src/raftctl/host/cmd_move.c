@@ -251,6 +251,8 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 		        "and cannot follow a move. First upgrade its host, or remove "
 		        "protocol_version_max from its cluster file",
 		        ull(before->old_node));
+	if (host_check_address_unused(m->host, err) != 0)
+		return err->code;
 	if (has_same_listener(old, &m->node) && listen_probe_bind(config_listen_host(old)) == 0)
 		return 0;
 	rc = host_check_listen(m->host, err);
@@ -387,6 +389,15 @@ static int write_contacts(const struct host *h, const struct config_node *contac
 
 /* ---- the steps ---- */
 
+static void warn_of_listed_address(const struct move *m)
+{
+	for (size_t i = 1; i < m->config.n_nodes; i++)
+		if (config_same_address(&m->config.nodes[i], &m->node))
+			host_print_step("warning: %s was the address of node %llu. That node must "
+			                "move too",
+			                m->host->address, ull(m->config.nodes[i].id));
+}
+
 static int write_files(const struct move *m, struct rfs_err *err)
 {
 	const struct config_node *old = &m->config.nodes[0];
@@ -413,6 +424,7 @@ static int write_files(const struct move *m, struct rfs_err *err)
 	if (!config_same_address(old, &m->node))
 		host_print_step("changed the address of node %llu from %s to %s", ull(h->id),
 		                address, h->address);
+	warn_of_listed_address(m);
 	if (m->node.listen_port != 0)
 		host_print_step("node %llu listens on %s, and announces %s", ull(h->id), h->listen,
 		                h->address);

@@ -29,6 +29,9 @@ static int choose_addresses(struct host *h, struct rfs_err *err)
 	if (host_apply_address_options(h, &node, err) != 0)
 		return err->code;
 	host_set_node(h, &node);
+	if ((host_option(h, "listen") != NULL || host_option(h, "advertise") != NULL) &&
+	    host_check_address_unused(h, err) != 0)
+		return err->code;
 	if (host_option(h, "listen") != NULL && listen_probe_bind(config_listen_host(&node)) == 0)
 		return 0; /* perhaps a floating address */
 	if (listen_probe(config_listen_host(&node)) == 0 || h->is_witness ||

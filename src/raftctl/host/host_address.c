@@ -3,14 +3,18 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 #include "../../base/listen.h"
+#include "../../base/log.h"
 #include "../../config/address_options.h"
 #include "../../config/page_address.h"
 #include "../../tls/host_files.h"
+#include "../core/node_at.h"
 #include "host_clone.h"
 #include "host_nat.h"
 
 #define HOST_ADDRESS_MAX 128u /* what a configuration in the log can store */
+#define ASK_MS           2000u /* behind NAT, the host's own public address may not answer at all */
 
 /* A node with another port than the default may share its host with other nodes. So its API does
  * not get the default port either, but one at this distance from the node's port. */
@@ -121,6 +125,29 @@ int host_check_listen(const struct host *h, struct rfs_err *err)
 	if (rc == -EADDRNOTAVAIL && node.listen_port == 0 && host_option(h, "listen") != NULL)
 		host_nat_explain_listen(h, err);
 	return rc;
+}
+
+/* The list of members cannot decide this, because a host may get the old address of another one. */
+int host_check_address_unused(const struct host *h, struct rfs_err *err)
+{
+	static struct config cfg;
+	const struct config_node node = host_get_node(h);
+	char path[PATH_MAX];
+	raft_id other;
+
+	cfg = (struct config){.tls.on = true};
+	if (access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0)
+		(void)config_absolute(path, cfg.path, NULL);
+	if (config_absolute(host_data_path(h, HOST_TLS_DIR, path), cfg.tls.managed, NULL) != 0 ||
+	    config_tls_load_managed(&cfg, &(struct rfs_err){0}) != 0)
+		return 0;
+	other = ctl_find_node_at(h->ctl, &cfg, &node, ASK_MS);
+	if (other == 0 || other == h->id)
+		return host_check_interrupt(err);
+	return rfs_err_set(err, -EADDRINUSE,
+	                   "node %llu answers at %s, so this host's node cannot have that address. "
+	                   "Give --%s an address that leads to this host",
+	                   ull(other), h->address, node.listen_port != 0 ? "advertise" : "listen");
 }
 
 int host_check_unmoved(const struct host *h, struct rfs_err *err)

@@ -22,6 +22,9 @@ int host_choose_address(const char *contact, char address[CTL_ADDRESS_BYTES], st
 int host_check_name(const struct host *h, struct rfs_err *err);
 /* Check that the node will be able to listen on its address and port. */
 int host_check_listen(const struct host *h, struct rfs_err *err);
+/* Check that no other node answers at the address that this host's node announces. Needs the host's certificate, but
+ * no cluster file. Error: -EADDRINUSE. */
+int host_check_address_unused(const struct host *h, struct rfs_err *err);
 /* Check that this host is not a clone of a running machine, and that it still has the address that its node listens on.
  * A host without a node always passes. */
 int host_check_unmoved(const struct host *h, struct rfs_err *err);

@@ -172,6 +172,7 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 
 	if (host_create_mount_point(h, err) != 0 ||
 	    (!a->is_continued && create_files(a, err) != 0) ||
+	    (host_has_node(h) && setup->contact != NULL && host_check_address_unused(h, err) != 0) ||
 	    (setup->create_data != NULL && setup->create_data(h, err) != 0) ||
 	    prepare_runner(a, err) != 0 ||
 	    (host_has_node(h) && host_start(h, HOST_NODE, err) != 0) ||

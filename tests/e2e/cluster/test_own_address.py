@@ -59,3 +59,20 @@ def test_all_addresses_include_ipv4_in_spite_of_bindv6only(env):
         switch_on(a, "ipv6/bindv6only")
         a.init("--advertise", "fd00:79::1")
         a.ctl("--endpoint", a.address, "status")
+
+
+@limit(120)
+def test_the_address_of_a_running_node_is_refused(env):
+    with ManagedCluster(env.dir, namespaces="abc", quick_end=True) as cluster:
+        a, b, c = map(cluster.host, "abc")
+        cluster.network.ip("a", "addr add 10.77.0.11/24 dev eth0")
+        b.join(a.init("--listen", "0.0.0.0", "--advertise", a.address).invitation)
+        for address in (a.address, "10.77.0.11"):
+            check("node 1 answers at" in b.ctl("move", "--advertise", address, code=1), "move does not name the node")
+            said = c.fail("join", *b.invitation, "--advertise", address, code=1)
+            check("node 1 answers at" in said and "--replace" not in said, said)
+        equal(address_of(b), b.address, "the address after the refusals")
+        b.kill()
+        for path in [*b.data.glob("cluster.toml*"), *b.data.glob("host.json*")]:
+            path.unlink()
+        check("node 1 answers at" in b.ctl("reconfigure", "--advertise", a.address, code=1), "reconfigure does not name the node")
