@@ -332,6 +332,20 @@ START_TEST(test_a_data_directory_without_a_host_needs_init_or_join)
 }
 END_TEST
 
+START_TEST(test_an_address_that_leads_to_another_member_needs_move)
+{
+	set_nodes("+Lr");
+	f->answers_instead[2] = 2;
+	expect_one_problem("but node 2 answers there", "raftctl move");
+	ASSERT(!says("recovered") && !insists_on("--replace"));
+	set_nodes("+-r");
+	f->answers_instead[2] = 1;
+	run();
+	ASSERT(says("but node 1 answers there") && !says("refuse this host") &&
+	       !says("was recovered"));
+}
+END_TEST
+
 START_TEST(test_a_rolled_back_node_with_a_leader_is_a_warning)
 {
 	survey.nodes[2].status.is_rolled_back = true;
@@ -714,6 +728,7 @@ int main(void)
 	tcase_add_test(tc, test_a_diverged_node_is_saved_before_the_user_chooses_a_side);
 	tcase_add_test(tc, test_a_stale_mount_beside_a_diverged_node_promises_no_reads);
 	tcase_add_test(tc, test_a_data_directory_without_a_host_needs_init_or_join);
+	tcase_add_test(tc, test_an_address_that_leads_to_another_member_needs_move);
 	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
 	tcase_add_test(tc, test_only_whole_lines_of_the_status_of_a_mount_count);

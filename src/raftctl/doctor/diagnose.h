@@ -66,6 +66,13 @@ void diagnose_clock(struct diagnosis *d);     /* diagnose_compare.c */
 void diagnose_versions(struct diagnosis *d);  /* diagnose_compare.c */
 void diagnose_rights(struct diagnosis *d);    /* diagnose_rights.c */
 
+/* ---- diagnose_addresses.c: helpers for the other checks ---- */
+
+/* If another member answers at the address of `n`, which is a node of d->survey, report that and return true. */
+bool diagnose_wrong_address(struct diagnosis *d, const struct survey_node *n);
+/* The same for the address that this host's node announces from behind NAT. */
+bool diagnose_announced_address(struct diagnosis *d);
+
 /* ---- diagnose_data.c: helpers for the other checks ---- */
 
 /* If the node's data is damaged or lost, report that with advice, and return true. */

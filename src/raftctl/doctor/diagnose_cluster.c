@@ -64,7 +64,8 @@ static bool is_reached_by_a_node(const struct survey *s, const struct survey_nod
  * own leader. */
 static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 {
-	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record)
+	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record ||
+	    d->facts->answers_instead[n - d->survey->nodes] != 0)
 		return;
 	if (d->has_quorum && n->at.id != 0) {
 		report_only_if(d->report,
@@ -290,7 +291,7 @@ void diagnose_ports(struct diagnosis *d)
 		bool is_explained = facts_own_node(f, to->at.id) != NULL && problems_before > 0;
 		bool is_blocked = !to->reachable && view_node_runs(d->survey, to->at.id);
 
-		if (is_removed(to))
+		if (is_removed(to) || (!is_explained && diagnose_wrong_address(d, to)))
 			continue;
 		if (!has_data(to) && (is_explained || (!d->has_quorum && !is_blocked)))
 			is_complete = false;

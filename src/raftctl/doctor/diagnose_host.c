@@ -245,7 +245,7 @@ static struct reception find_reception(const struct facts *f)
 		if (facts_own_node(f, n->at.id) != NULL)
 			continue;
 		found.is_accepted |= n->reachable;
-		if (!n->reachable && n->err.code == RFS_EIDENTITY)
+		if (!n->reachable && n->err.code == RFS_EIDENTITY && f->answers_instead[i] == 0)
 			found.refusing = n;
 	}
 	return found;
@@ -365,6 +365,7 @@ void diagnose_membership(struct diagnosis *d)
 		return;
 	}
 	check_clones(d);
+	d->explains_all = d->explains_all || diagnose_announced_address(d);
 	if (d->explains_all)
 		return;
 	if (f->is_revoked && (!reception.is_accepted || reception.refusing != NULL))

@@ -210,7 +210,7 @@ static bool node_works(const struct facts *f, const struct node_facts *node)
 {
 	const struct survey_node *answer = facts_answer_of(f, node->at.id);
 
-	if (node->is_paused)
+	if (node->is_paused || (answer == NULL && node->lacks_address))
 		return false;
 	if (answer != NULL && answer->status.uptime_ms >= FACTS_STEADY_MS)
 		return true;

@@ -195,6 +195,8 @@ struct facts {
 	/* The status of all nodes. NULL if they could not be asked, and `survey_err` then says why. */
 	struct survey *survey;
 	struct rfs_err survey_err;
+	/* For each node of `survey`: the id of another member that answers at the node's address, or 0. */
+	raft_id answers_instead[SURVEY_NODES_MAX];
 	struct mount_list all_mounts; /* the mounts of all hosts, as the nodes report them */
 	struct progress_facts progress[WIRE_MEMBERS_MAX];
 	size_t n_progress;

@@ -224,6 +224,7 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 		forget_outdated_nodes(f);
 	for (size_t i = 0; i < f->n_nodes && !ctl_interrupted(); i++)
 		gather_node(f, &f->nodes[i], timeout_ms);
+	gather_wrong_addresses(f, connection, timeout_ms);
 	gather_senders(f, timeout_ms);
 	if (f->has_record && host_has_node(&f->host) && f->survey != NULL)
 		f->has_original = host_has_original(&f->host, f->survey);

@@ -28,6 +28,11 @@ void gather_own_nodes(struct facts *f);
 void gather_lock(struct node_facts *node, uint64_t timeout_ms);
 void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeout_ms);
 
+/* ---- gather_addresses.c ---- */
+
+/* Set f->answers_instead. */
+void gather_wrong_addresses(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
+
 /* ---- gather_progress.c ---- */
 
 /* Update f->progress. Call this each time the nodes have been asked for their status. Returns whether some member still

@@ -1,6 +1,7 @@
 """Which address a host takes for its own: docs/operate/addresses.md."""
 
 import json
+import re
 
 from harness import check, equal, limit, wait_for
 from hosts import command
@@ -76,3 +77,20 @@ def test_the_address_of_a_running_node_is_refused(env):
         for path in [*b.data.glob("cluster.toml*"), *b.data.glob("host.json*")]:
             path.unlink()
         check("node 1 answers at" in b.ctl("reconfigure", "--advertise", a.address, code=1), "reconfigure does not name the node")
+
+
+@limit(120)
+def test_doctor_advises_move_if_another_member_answers_at_an_address(env):
+    with ManagedCluster(env.dir, namespaces="ab", quick_end=True) as cluster:
+        a, b = cluster.grow("a", "b")
+        a.kill()
+        b.kill()
+        check("was the address of node 1" in b.ctl("move", "--advertise", a.address), "move does not warn")
+        a.launch()
+        b.launch()
+        for host in (a, b):
+            said = wait_for(lambda: re.search("(?s).*node 2 has the address .* but node 1 answers.*", host.ctl("doctor", code=None)),
+                            40, f"doctor on {host.name} to name the address")[0]
+            check("raftctl move --advertise off" in said and "recover" not in said and "leave" not in said, said)
+        b.ctl("move", "--advertise", "off")
+        wait_for(lambda: "0 problems" in a.ctl("doctor", code=None), 40, "the advice to work")
