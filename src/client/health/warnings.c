@@ -96,12 +96,24 @@ static bool put_missing_route(const struct survey *s, struct buf *out)
 const char *warnings_of_two_voters(const struct survey *s, raft_id without)
 {
 	const struct wire_status *st = view_members(s);
+	unsigned voters = 0, joining = 0;
 
-	for (size_t i = 0; st != NULL && i < st->n_members; i++)
-		if (st->members[i].is_witness && !st->members[i].learner &&
-		    st->members[i].id != without)
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		const struct wire_member *m = &st->members[i];
+
+		if (m->id == without)
+			continue;
+		if (m->is_witness && !m->learner)
 			return "only one voter has the data, because the other is a witness. Add a "
 			       "host with data";
+		voters += !m->learner;
+		joining += m->learner && m->promote;
+	}
+	if (joining > 0 && voters < 2)
+		return "once the joining node votes, the cluster will stop if either voter fails. "
+		       "Then add a third host";
+	if (joining > 0)
+		return "until the joining node votes, the cluster stops if either voter fails";
 	return "the cluster has two voters, so it stops if either one fails. Add a third host; a "
 	       "small one is enough, and as a witness it gets no data: raftctl token create --role "
 	       "witness";

@@ -170,6 +170,8 @@ def test_catching_up_shows_progress(env):
         with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as add:
             try:
                 expect(add.stdout.readline() + add.stdout.readline(), r"^node 2 is catching up: applied 0 of \d+ log entries$")
+                said = cluster.ctl("status").stdout.decode()
+                check("once the joining node votes" in said and TWO_VOTERS not in said, said)
             finally:
                 cluster.resume(2)
             expect(add.stdout.read(), "^node 2 has caught up$", TWO_VOTERS)
