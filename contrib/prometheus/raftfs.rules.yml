@@ -181,8 +181,8 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            A node lacks changes that it once had, for example because its virtual machine was rolled back. It does not
-            vote in elections until it has caught up.
+            A node lacks changes that it once had, for example because its virtual machine was rolled back. Until it has
+            caught up, it votes only if it hears from all voters.
           description: >-
             `raftctl doctor` says whether you must start other nodes so that this one can catch up.
 

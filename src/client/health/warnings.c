@@ -40,7 +40,8 @@ const char *warnings_of_node(const struct survey *s, raft_id id)
 		return "has diverged: its data differs from that of other nodes, so it serves "
 		       "nothing";
 	case NODE_ROLLED_BACK:
-		return "has gone back in time, and does not vote until it has caught up";
+		return "has gone back in time, and until it has caught up, it votes only if it "
+		       "hears from all voters";
 	case NODE_DISK_FULL: return "has a full disk";
 	case NODE_CATCHING_UP: return "is catching up";
 	case NODE_WORKS: break;

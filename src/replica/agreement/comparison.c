@@ -354,8 +354,9 @@ void comparison_reached_node(struct comparison *cm, raft_id id)
 static void begin_difference(struct comparison *cm, struct peer_record *peer, raft_index index)
 {
 	rfs_check(index != 0 && peer->differs_at == 0);
-	log_error("the data of this node and of node %llu differ after entry %llu. Perhaps virtual "
-	          "machines were rolled back. Type 'raftctl doctor'",
+	log_error("the data of this node and of node %llu differ after entry %llu, and may have "
+	          "differed before it. Perhaps virtual machines were rolled back. Type "
+	          "'raftctl doctor'",
 	          ull(peer->id), ull(index));
 	peer->theirs = peer->ours = (struct node_progress){0};
 	peer->differs_at = index;

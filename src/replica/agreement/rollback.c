@@ -147,7 +147,7 @@ static void begin_rollback(struct rollback *rb, const struct raft_status *st,
 	        "this node has gone back in time, as after the rollback of a virtual machine: node "
 	        "%llu remembers it with entry %llu and in term %llu, but it has entry %llu and "
 	        "term "
-	        "%llu. It does not vote until it has caught up",
+	        "%llu. Until it has caught up, it votes only if it hears from all voters",
 	        ull(peer->id), ull(peer->ours.held.index), ull(peer->ours.term),
 	        ull(st->last.index), ull(st->term));
 }
