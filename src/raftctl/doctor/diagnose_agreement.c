@@ -333,7 +333,7 @@ static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
 
 	report_add(d->report, is_cause ? FINDING_PROBLEM : FINDING_WARNING,
 	           "node %llu has gone back in time, for example to a snapshot of its machine. It "
-	           "does not vote until it has caught up%s",
+	           "votes only if it hears from all voters, until it has caught up%s",
 	           ull(n->at.id),
 	           has_leader ? ", which it does by itself" : ", and for that it needs a leader");
 	if (is_cause && advise_starting_others(d)) {
