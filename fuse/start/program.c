@@ -157,8 +157,7 @@ static void on_session_lost(void *ctx, uint64_t session)
 {
 	struct program *p = ctx;
 
-	log_warn("session %llu was ended by the cluster; the next change opens a new one",
-	         (unsigned long long)session);
+	(void)session; /* the client has logged the reason */
 	if (p->mount != NULL)
 		locks_lose_all(p->mount);
 }

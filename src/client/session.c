@@ -106,17 +106,16 @@ static void handle_ended_session(struct session *s, struct client_req *r)
 		req_end(r, RFS_ESESSION);
 }
 
-static void session_lost(struct session *s)
+static void session_lost(struct session *s, const char *how)
 {
 	struct client_req *r, *next;
 	uint64_t lost = s->id;
 
 	rfs_check(s->state == SESSION_OPEN);
-	log_warn("session %llu has ended, so its locks are lost; the next change opens a new "
-	         "session",
-	         (unsigned long long)lost);
-	(void)snprintf(s->core->last_error, sizeof(s->core->last_error), "session %llu has ended",
-	               (unsigned long long)lost);
+	log_warn("session %llu %s, so its locks are lost; the next change opens a new session",
+	         (unsigned long long)lost, how);
+	(void)snprintf(s->core->last_error, sizeof(s->core->last_error), "session %llu %s",
+	               (unsigned long long)lost, how);
 	rfs_check(s->core->closing == CLOSE_NOT);
 	s->state = SESSION_NONE;
 	s->id = s->requests->links->question.session = 0;
@@ -137,7 +136,7 @@ void session_give_up(struct session *s)
 
 	if (s->state != SESSION_OPEN || s->core->closing != CLOSE_NOT)
 		return;
-	session_lost(s);
+	session_lost(s, "was given up by this client");
 	HASH_ITER (hh, s->requests->by_id, r, next) {
 		if (session_is_over(s, r))
 			req_end(r, RFS_ESESSION);
@@ -161,7 +160,7 @@ bool session_is_over(const struct session *s, const struct client_req *r)
 void session_refused(struct session *s, struct client_req *r)
 {
 	if (s->state == SESSION_OPEN && r->session == s->id)
-		session_lost(s); /* also decides what happens to `r` */
+		session_lost(s, "has ended"); /* also decides what happens to `r` */
 	else
 		handle_ended_session(s, r);
 }
@@ -173,7 +172,7 @@ void session_take_keep_alive(struct session *s, const struct wire_keep_alive_rep
 	if (s->state != SESSION_OPEN || reply->session != s->id || s->core->closing != CLOSE_NOT)
 		return;
 	if (reply->expired) {
-		session_lost(s);
+		session_lost(s, "has ended");
 		return;
 	}
 	s->keep_alive_open = false;

@@ -80,6 +80,7 @@ def test_old_handles_never_reach_the_files_that_have_their_numbers_now(env):
             equal(errno_of(os.pwrite, fd, b"wrong", 0) in ("ESTALE", "ETIMEDOUT"), True, f"a write through {m.name} fails")
             reads(m / "etc/app/conf", "yesterday")
             reads(m / "new/other", "other")
+            equal(("was given up" in m.proc.said(), "ended by the cluster" in m.proc.said()), (True, False), "the log about the session")
             equal(os.stat(m / "new/other").st_ino, ino, "the inode number of the other file")
             equal(sorted(set(os.listdir(m.path)) - {".raft"}), ["etc", "new"], "the names")
             for call, *args in ((os.pread, 5, 0), (os.pwrite, b"wrong", 0), (os.fchmod, 0), (os.ftruncate, 0), (os.fstat,)):
