@@ -57,7 +57,8 @@ static void version_raised(void *ctx, uint32_t version)
 	struct node *n = ctx;
 
 	n->identity.peer_version_min = version;
-	log_info("the cluster now uses protocol version %u", version);
+	log_info("the log entries that this node has applied so far reach protocol version %u",
+	         version);
 	for (struct node_peer *p = n->peers; p != NULL; p = p->next)
 		if (p->up && net_conn_peer(p->net)->version < version)
 			net_conn_close(p->net);

@@ -309,7 +309,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	return 0;
 }
 
-static void log_membership(const struct node *n)
+static void log_membership(const struct node *n, bool is_added)
 {
 	const struct raft_conf *conf = raft_get_conf(replica_raft(n->replica));
 	const char *quote = n->address[0] == '[' ? "\"" : "";
@@ -317,10 +317,13 @@ static void log_membership(const struct node *n)
 	if (conf->n_voters == 0 && replica_is_damaged(n->replica))
 		log_info("this node starts no election until a copy has brought it the list of "
 		         "members");
+	else if (conf->n_voters == 0 && is_added)
+		log_info("this node was added again, and waits for the data from the leader");
 	else if (conf->n_voters == 0 && n->has_roster)
 		log_info("this node waits until the cluster adds it");
 	else if (conf->n_voters == 0)
-		log_info("this node waits to be added: run 'raftctl member add %llu %s%s%s'",
+		log_info("this node waits to be added: unless that is done, run 'raftctl "
+		         "member add %llu %s%s%s'",
 		         ull(n->id), quote, n->address, quote);
 	else if (!raft_conf_is_member(conf, n->id))
 		log_warn("this node (%llu) is not a member of cluster %s, according to its log",
@@ -412,7 +415,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		return rc;
 	}
 	if (!n->is_isolated) {
-		log_membership(n);
+		log_membership(n, opts->is_added);
 		own_address_log(n);
 	}
 	clone_look_for_original(n);

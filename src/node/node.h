@@ -34,6 +34,7 @@ struct node_opts {
 	bool is_witness; /* even if the cluster file does not say so */
 	/* Wait until another node adds this one to the cluster, even if `config` lists it. */
 	bool join;
+	bool is_added; /* with `join`: the cluster has added this node already */
 	/* Called when the node has failed, because the disk does not work or data is damaged. The
 	 * process must end. Before that, it may only call node_stop(). */
 	void (*on_fatal)(void *ctx, const struct rfs_err *err);

@@ -390,6 +390,7 @@ static int run(struct daemon *d, const struct config *config, const struct args 
 	        .tls = d->keeper.tls,
 	        .is_witness = a->is_witness,
 	        .join = a->join != NULL || a->rebuild,
+	        .is_added = a->rebuild,
 	        .on_fatal = on_fatal,
 	        .on_leader = on_leader,
 	        .ctx = d,

@@ -241,7 +241,9 @@ def test_a_node_with_damaged_data_is_rebuilt_with_one_command(env):
         check(segment.name in cluster.log(broken).read_text(), "the file is not named")
         cluster.nodes[broken] = Proc(f"raftd {broken}", [program("raftd"), "--cluster", cluster.toml, "--id", broken, "--rebuild"],
                                      cluster.log(broken))
-        wait_for(lambda: "waits to be added" in cluster.log(broken).read_text(), 20, "the node to start with nothing")
+        wait_for(lambda: "waits for the data" in cluster.log(broken).read_text(), 20, "the node to start with nothing")
+        check("member add" not in cluster.log(broken).read_text(), "the node asks for a step that it has done")
+        check("cluster now uses protocol" not in cluster.log(broken).read_text(), "the version of an empty store is called the cluster's")
         wait_for(lambda: broken in voters(cluster), 30, "the rebuilt node to vote again")
         cluster.wait_agreed()
         check(list(cluster.directory.glob(f"data/{broken}.damaged-*")), "the damaged data was not kept")
