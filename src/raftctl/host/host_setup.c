@@ -42,6 +42,7 @@ struct attempt {
 	bool is_continued;    /* an earlier run has also written the cluster file */
 	bool has_certificate; /* `create_keys` has succeeded */
 	bool may_be_member;   /* `add_node` has begun */
+	bool has_started_mount;
 	int listener;         /* the control socket, with --foreground */
 };
 
@@ -175,8 +176,10 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	    (host_has_node(h) && setup->contact != NULL && host_check_address_unused(h, err) != 0) ||
 	    (setup->create_data != NULL && setup->create_data(h, err) != 0) ||
 	    prepare_runner(a, err) != 0 ||
-	    (host_has_node(h) && host_start(h, HOST_NODE, err) != 0) ||
-	    host_start(h, HOST_MOUNT, err) != 0)
+	    (host_has_node(h) && host_start(h, HOST_NODE, err) != 0))
+		return err->code;
+	a->has_started_mount = !h->is_witness;
+	if (host_start(h, HOST_MOUNT, err) != 0)
 		return err->code;
 	/* Adding the node comes last, because the cluster depends on a node that votes. */
 	a->may_be_member = host_has_node(h) && setup->add_node != NULL;
@@ -253,6 +256,9 @@ static int withdraw_host(const struct attempt *a, struct rfs_err *err)
 		return rfs_err_set(err, RFS_EUNKNOWN,
 		                   "the token may already be marked as used, and then works only "
 		                   "with this host's key");
+	/* A running mount would report that its certificate is revoked. */
+	if (a->has_started_mount)
+		(void)host_control(a->host, RUNNER_STOP, HOST_MOUNT, &(struct rfs_err){0});
 	rc = host_begin_node_user(a->host, err);
 	if (rc == 0)
 		rc = a->setup->withdraw(a->host, a->setup->ctx, err);
@@ -269,6 +275,8 @@ static void undo_steps(const struct attempt *a)
 	if (a->is_continued || (a->may_be_member && !is_withdrawn)) {
 		if (h->foreground)
 			(void)host_control(h, RUNNER_REMOVE, HOST_NODE, &err);
+		else if (a->has_started_mount)
+			(void)host_control(h, RUNNER_START, HOST_MOUNT, &err);
 		host_print_step(
 		        "undid nothing, because the cluster may depend on this host. Repeat "
 		        "the command to finish it, or type: raftctl leave");

@@ -319,12 +319,31 @@ void trust_answer_renewal(struct trust *t, struct replica_client *c, const struc
 
 /* ---- a new roster ---- */
 
-static void disconnect_revoked(void *trust, const struct roster_host *h)
-{
-	const struct trust *t = trust;
+struct roster_change {
+	const struct trust *trust;
+	const struct roster *old, *next;
+};
 
-	log_info("the certificate of host %s (role %s) is revoked: closing its connections",
-	         h->name, cert_role_name(h->role));
+/* Only a host that undoes its join gives the use of its token back (roster_leave()). */
+static bool has_undone_join(const struct roster_change *c, const struct roster_host *h)
+{
+	for (const struct roster_token *t = c->old->tokens; t < c->old->tokens + c->old->n_tokens; t++)
+		for (size_t i = 0; i < c->next->n_tokens && roster_has_used(h, t); i++)
+			if (strcmp(c->next->tokens[i].hash, t->hash) == 0)
+				return roster_uses_left(&c->next->tokens[i]) > roster_uses_left(t);
+	return false;
+}
+
+static void disconnect_revoked(void *change, const struct roster_host *h)
+{
+	const struct roster_change *c = change;
+	const struct trust *t = c->trust;
+
+	if (has_undone_join(c, h))
+		log_info("host %s has undone its join: closing its connections", h->name);
+	else
+		log_info("the certificate of host %s (role %s) is revoked: closing its connections",
+		         h->name, cert_role_name(h->role));
 	t->keyring->disconnect(t->ctx, h);
 }
 
@@ -351,7 +370,8 @@ static void adopt_roster(struct trust *t, const struct roster *r, const char key
 	if (is_new) {
 		if (r->generation != old->generation)
 			log_old_certs(r);
-		roster_for_each_revoked(old, r, disconnect_revoked, t);
+		roster_for_each_revoked(old, r, disconnect_revoked,
+		                        &(struct roster_change){t, old, r});
 		t->keyring->use_roster(t->ctx, r);
 	}
 	if (use_authority_key(t, key)) {

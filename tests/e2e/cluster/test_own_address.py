@@ -94,3 +94,12 @@ def test_doctor_advises_move_if_another_member_answers_at_an_address(env):
             check("raftctl move --advertise off" in said and "recover" not in said and "leave" not in said, said)
         b.ctl("move", "--advertise", "off")
         wait_for(lambda: "0 problems" in a.ctl("doctor", code=None), 40, "the advice to work")
+
+
+@limit(90)
+def test_a_join_that_undoes_itself_logs_no_revocation(env):
+    with ManagedCluster(env.dir, namespaces="ab", quick_end=True) as cluster:
+        a, b = cluster.host("a").init(), cluster.host("b")
+        said = b.fail("join", *a.invitation, "--advertise", "10.77.0.99", "--timeout", 5, code=3)
+        a.wait_said("host b has undone its join")
+        check("revoked" not in said + a.said(), said + a.said())
