@@ -1,0 +1,219 @@
+"""A link that is slow, loses packets or drops large ones makes raftfs slow, but never stuck."""
+
+import os
+import time
+from contextlib import contextmanager
+
+from harness import FULL, Mount, Proc, check, equal, errno_of, limit, program, run, slow, text_of, wait_for
+from managed import ManagedCluster, ManagedHost
+from poor_links import PoorLink
+from saved_copies import status
+
+MB = 1000000
+WORST = {"kbit_s": 256, "delay_ms": 200, "loss": 0.03, "queue_ms": 400}
+# The longest default timeout is 30 s, for a step of a join. On the worst link, 1 MB takes at least 33 s, and usually 50.
+BULK_BYTES = 5 * MB if FULL else MB
+BULK_S = 150 * BULK_BYTES // MB
+
+
+@contextmanager
+def far_client(env):
+    """Yields a cluster, the host of its only node, a host that only mounts, and the link of that host."""
+    with ManagedCluster(env.dir, ["a", "far"], quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        far = cluster.host("far").join(a.invite("--role", "admin"), "--mount-only")
+        with PoorLink(cluster.network, "far") as link:
+            try:
+                yield cluster, a, far, link
+            finally:
+                env.note(f"{link.carried_bytes() / MB:.1f} MB have crossed the link")
+
+
+@contextmanager
+def three_nodes(env):
+    """Yields the link of the leader's host, and the two other hosts."""
+    with ManagedCluster(env.dir, "abc", quick_end=True) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        with PoorLink(cluster.network, "a") as link:
+            a.ctl("transfer", a.id)
+            wait_for(lambda: "survives 1 more" in a.ctl("status", code=None), 30, "a healthy cluster", every=0.3)
+            yield link, b, c
+
+
+@contextmanager
+def surviving_lock(host, other):
+    """A program on `host` holds a lock. At the end, the lock must still exclude a program on `other`."""
+    holder = Proc("flock", ["flock", "--no-fork", host / "lock", "sh", "-c", "echo locked; exec sleep infinity"],
+                  host.directory / "flock.log")
+    try:
+        wait_for(lambda: "locked" in holder.said(), 20, "the lock")
+        yield
+        equal(status(host).get("lost_lock"), None, "the lost lock")
+        equal(run(["flock", "-n", "-E", 42, other / "lock", "true"], host.directory).returncode, 42, "the exit code of a second flock")
+    finally:
+        holder.ask_to_end()
+
+
+def ctl_argv(host, *args):
+    return [*host.inside, program("raftctl"), "--data-dir", host.data, *args]
+
+
+def finish(env, argv, seconds, data=None):
+    """Run a program that must succeed, and return its output."""
+    began = time.monotonic()
+    done = run(argv, env.dir, seconds, data=data)
+    env.note(f"the command took {time.monotonic() - began:.1f} s")
+    check(done.returncode == 0, f"exit code {done.returncode}: {done.stderr.decode(errors='replace')}")
+    return done.stdout
+
+
+def has_saved(host, size):
+    facts = status(host)
+    return int(facts["saved_bytes"].split()[0]) >= size and "saved_filling" not in facts and "saved_lacks" not in facts
+
+
+def store_and_save(a, far, size):
+    """Store a file, and wait until the saved copy of `far` no longer needs the link. Returns the contents."""
+    data = os.urandom(size)
+    (a / "large").write_bytes(data)
+    wait_for(lambda: has_saved(far, size), 30, "the saved copy", every=0.2)
+    return data
+
+
+def check_writes_resume(env, host, began, pause_s, seconds):
+    """Write one byte again and again, until `seconds` after `began`. Writes must never stop for `pause_s`."""
+    last, longest = began, 0
+    while last < began + seconds:
+        result = errno_of((host / "small").write_text, "x")
+        longest = max(longest, time.monotonic() - last)
+        check(longest < slow(pause_s), f"no write has succeeded for {longest:.1f} s; the last result: {result}")
+        if result == "ok":
+            last = time.monotonic()
+        time.sleep(0.2)
+    env.note(f"writes stopped for {longest:.1f} s")
+
+
+# ---- links that drop some packets ----
+
+@limit(120)
+def test_a_majority_works_while_the_link_of_the_leader_drops_large_packets(env):
+    with three_nodes(env) as (link, b, c), surviving_lock(b, c):
+        link.set(packet_bytes_max=1420)
+        began, data = time.monotonic(), os.urandom(5000)
+        env.note(f"the first large write: {errno_of((b / 'certificate').write_bytes, data)}")
+        check_writes_resume(env, b, began, pause_s=10, seconds=40 if FULL else 15)
+        (b / "certificate").write_bytes(data)
+        check((c / "certificate").read_bytes() == data, "the file differs on the third host")
+
+
+@limit(120)
+def test_writes_resume_soon_after_firewalls_drop_all_open_connections(env):
+    with three_nodes(env) as (link, b, c), PoorLink(link.hosts, "b") as second_link, surviving_lock(b, c):
+        link.drop_connections()
+        second_link.drop_connections()
+        check_writes_resume(env, b, time.monotonic(), pause_s=6, seconds=15)
+
+
+# ---- slow links ----
+
+@limit(120)
+def test_small_writes_work_while_a_mount_saves_a_large_file_at_2_mbit(env):
+    def write_until_saved():
+        equal(errno_of((far / "small").write_text, "x"), "ok", "a small write")
+        return has_saved(far, 3 * MB)
+
+    with far_client(env) as (_, a, far, link):
+        link.set(kbit_s=2000, queue_ms=50)
+        (a / "large").write_bytes(os.urandom(3 * MB))
+        wait_for(write_until_saved, 45, "the saved copy", every=0.5)
+        check(link.carried_bytes() < 6 * MB, "the file has crossed the link twice")
+        check("no quorum answers" not in far.said(), "the mount has reported an outage")
+
+
+@limit(120)
+def test_cp_finishes_at_512_kbit(env):
+    with far_client(env) as (_, a, far, link):
+        data = os.urandom(MB)
+        (env.dir / "source").write_bytes(data)
+        link.set(kbit_s=512)
+        finish(env, ["cp", env.dir / "source", far / "large"], 60)
+        check((a / "large").read_bytes() == data, "the copy differs")
+
+
+@limit(120)
+def test_set_finishes_at_512_kbit(env):
+    with far_client(env) as (_, a, far, link):
+        data = os.urandom(MB)
+        link.set(kbit_s=512)
+        finish(env, ctl_argv(far, "set", "large", "-"), 60, data)
+        check((a / "large").read_bytes() == data, "the value differs")
+
+
+@limit(120)
+def test_get_finishes_at_512_kbit(env):
+    with far_client(env) as (_, a, far, link):
+        data = store_and_save(a, far, MB)
+        link.set(kbit_s=512)
+        check(finish(env, ctl_argv(far, "get", "large"), 60) == data, "the value differs")
+
+
+@limit(120)
+def test_a_given_timeout_limits_the_whole_call_although_bytes_move(env):
+    with far_client(env) as (_, a, far, link):
+        data = store_and_save(a, far, MB)
+        mount = Mount(env.dir, "impatient", ["--cluster", far.toml], "timeout=3", inside=far.inside)
+        link.set(kbit_s=512)  # 1 MB takes 16 s
+        for words in ("get", "large"), ("set", "other", "-"):
+            done = run(ctl_argv(far, *words, "--timeout", 3), env.dir, 8, data=data)
+            equal(done.returncode, 3, f"the exit code of {words[0]}, which printed {done.stderr}")
+        done = run(["dd", f"if={a / 'large'}", f"of={mount / 'copy'}", f"bs={MB}"], env.dir, 10)
+        check(done.returncode != 0 and "error writing" in text_of(done), text_of(done))
+        mount.kill()
+
+
+# ---- bulk data on the worst link ----
+
+@limit(BULK_S + 90)
+def test_a_join_with_a_snapshot_finishes_on_the_worst_link(env):
+    with far_client(env) as (cluster, a, far, link), surviving_lock(far, a):
+        store_and_save(a, far, BULK_BYTES)
+        a.ctl("set", "secret", "old")
+        a.ctl("set", "secret", "new")
+        a.ctl("destroy", "secret")  # cuts the log
+        node = cluster.hosts["node"] = ManagedHost(env.dir, "node", None)
+        node.inside = far.inside  # beside the mount that has the lock
+        link.set(**WORST)
+        node.launch("join", *a.invite())
+        node.wait_said("ready: ", BULK_S)
+        check("snapshot installed" in node.said(), "the node is ready without a snapshot")
+        equal(node.said().count("receiving it"), 1, "how often the snapshot has begun")
+
+
+@limit(BULK_S + 90)
+def test_a_saved_copy_fills_on_the_worst_link(env):
+    with far_client(env) as (_, a, far, link), surviving_lock(far, a):
+        link.set(**WORST)
+        (a / "large").write_bytes(os.urandom(BULK_BYTES))
+        wait_for(lambda: has_saved(far, BULK_BYTES), BULK_S, "the saved copy", every=1)
+
+
+@limit(BULK_S + 90)
+def test_a_deployment_finishes_on_the_worst_link(env):
+    files = {"large": os.urandom(BULK_BYTES * 8 // 10), **{f"small{n}": os.urandom(BULK_BYTES // 100) for n in range(20)}}
+    (env.dir / "source").mkdir()
+    for name, data in files.items():
+        (env.dir / "source" / name).write_bytes(data)
+    with far_client(env) as (_, a, far, link), surviving_lock(far, a):
+        link.set(**WORST)
+        finish(env, ctl_argv(far, "deploy", env.dir / "source", "app"), BULK_S)
+        check({path.name: path.read_bytes() for path in (a / "app").iterdir()} == files, "the deployed files differ")
+
+
+@limit(BULK_S + 90)
+def test_a_backup_finishes_on_the_worst_link(env):
+    with far_client(env) as (_, a, far, link), surviving_lock(far, a):
+        store_and_save(a, far, BULK_BYTES)
+        link.set(**WORST)
+        finish(env, ctl_argv(far, "backup", env.dir / "backup"), BULK_S)
+        check((env.dir / "backup").stat().st_size > BULK_BYTES, "the backup lacks the file")
+        a.ctl("check", env.dir / "backup")
