@@ -107,7 +107,7 @@ static const struct field keep_alive_reply[] = {
 #define STRUCT wire_member
 static const struct field member[] = {
 	[1] = FIELD(id), FIELD(address), FIELD(learner), FIELD(match), FIELD(up), FIELD(promote),
-	[24] = FIELD(run), FIELD(clone_at),
+	[24] = FIELD(run), FIELD(clone_at), FIELD(disk_error),
 	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new), FIELD(name), FIELD(is_full),
 	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes), FIELD(agrees), FIELD(differs),
 	[16] = FIELD(is_refused), FIELD(is_witness), FIELD(lags),
@@ -166,6 +166,7 @@ static const struct field status[] = {
 	[72] = FIELD(seen.verdict), FIELD(seen.session), FIELD(seen.lowest), FIELD(seen.seq),
 	[76] = FINGERPRINT_FIELDS(seen.state),
 	[110] = FIELD(sync_us), FIELD(others_sync_us), FIELD(is_disk_slow), FIELD(slow_handovers),
+	[114] = FIELD(lacks_cpu),
 	[80] = FIELD(backup.enabled_s), FIELD(backup.good_s), FIELD(backup.file),
 	[83] = FIELD(backup.is_encrypted), FIELD(backup.without_majority), FIELD(backup.tried_s),
 	[86] = FIELD(backup.error),
@@ -264,7 +265,7 @@ static const struct field events[] = {
 
 #define STRUCT wire_room
 static const struct field room[] = {
-	[1] = FIELD(node_id), FIELD(room), FIELD(sync_us),
+	[1] = FIELD(node_id), FIELD(room), FIELD(sync_us), FIELD(disk_error),
 };
 #undef STRUCT
 

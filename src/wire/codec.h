@@ -221,6 +221,7 @@ struct wire_member {
 	bool only_old, only_new;
 	char name[WIRE_AUTHOR_BYTES]; /* of its host in the roster; "": there is no roster */
 	bool is_full;                 /* it has reported that its disk has no room for new data */
+	int disk_error;               /* its last report was that its disk fails with this error */
 	uint64_t run; /* of the process that answers as this other member; 0: none, or not known */
 	char clone_at[WIRE_CLONE_AT_BYTES]; /* a clone of the member connects from this IP address */
 	/* With `snapshot`: the bytes sent so far, and an estimate of all bytes. */
@@ -344,7 +345,7 @@ struct wire_status {
 	/* A directory of the node or beside it with older data, which no scrub reaches; "": none. */
 	char set_aside[WIRE_TEXT_MAX];
 	char hostname[WIRE_AUTHOR_BYTES]; /* of the node's machine; "": not known */
-	bool disk_hangs;                  /* a write to the log has not returned for seconds */
+	bool disk_hangs;                  /* the disk hangs or fails (disk_health.h) */
 	/* The node has been applying one entry for WIRE_BUSY_MS or longer. A leader then sends its status to
 	 * all clients at this interval. */
 	bool is_busy;
@@ -353,6 +354,7 @@ struct wire_status {
 	/* The typical time of a sync of the log, here and on the other voters; 0: not known. */
 	uint64_t sync_us, others_sync_us;
 	bool is_disk_slow;       /* see src/replica/disk/slow_disk.h */
+	bool lacks_cpu;          /* with is_disk_slow: the syncs mostly wait for a processor */
 	uint64_t slow_handovers; /* how often it has begun a leadership transfer for that reason */
 	struct wire_backup_report backup;
 	struct wire_seen_answer seen;
@@ -574,6 +576,7 @@ struct wire_room {
 	uint32_t room; /* 1 to 3, see above */
 	/* Since FS_VERSION_0_3: how long a sync of the log takes; 0: this message does not say. */
 	uint32_t sync_us;
+	int disk_error; /* the disk fails with this error; 0: this message does not say */
 };
 
 /* With fewer free bytes than this, a disk has no room for new data (src/replica/disk/space.h). */
