@@ -99,7 +99,7 @@ static const char *explain_unready(struct node *n)
 	if (strcmp(st.role, "waiting") == 0)
 		return "waiting: this node waits to be added to a cluster";
 	if (st.disk_hangs)
-		return "disk hangs: a write to the log has not returned; type: raftctl doctor";
+		return "disk hangs: a write to the disk has failed or has not returned; type: raftctl doctor";
 	if (st.is_rolled_back)
 		return "rolled back: this node has gone back in time, and no leader is known";
 	if (st.is_witness)

@@ -343,6 +343,20 @@ enum node_health view_health_of(const struct survey *s, raft_id id)
 	                                                              : NODE_CUT_OFF;
 }
 
+int view_disk_error(const struct survey *s, raft_id id)
+{
+	const struct survey_node *own = survey_answer_of(s, id);
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable || (own != NULL && n != own))
+			continue;
+		for (size_t i = 0; i < n->status.n_members; i++)
+			if (n->status.members[i].id == id && n->status.members[i].disk_error != 0)
+				return n->status.members[i].disk_error;
+	}
+	return 0;
+}
+
 bool view_node_runs(const struct survey *s, raft_id id)
 {
 	struct view v;

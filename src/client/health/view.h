@@ -21,7 +21,7 @@ enum node_health {
 	NODE_DOWN,
 	NODE_UNREACHABLE, /* no report has reached this host, but the node may be working */
 	NODE_CUT_OFF,     /* the node runs, but has no contact with the leader */
-	NODE_DISK_HANGS,
+	NODE_DISK_HANGS,  /* or fails: see view_disk_error() */
 	/* The node's store is damaged, so it cannot lead until it has received a Raft snapshot. */
 	NODE_DAMAGED,
 	/* The node's data conflicts with that of other nodes, so it serves nothing. */
@@ -89,6 +89,9 @@ static inline unsigned node_set_count(node_set nodes)
  * survey_membership() picks one. */
 const struct wire_status *view_members(const struct survey *s);
 enum node_health view_health_of(const struct survey *s, raft_id id);
+/* Returns the error with which the disk of node `id` fails, or 0. For a node that does not answer, this is the last
+ * report that another node remembers. */
+int view_disk_error(const struct survey *s, raft_id id);
 bool view_node_runs(const struct survey *s, raft_id id);
 bool view_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVERGED */
 /* Get the health report of the node that has sent `st`. An older release sends none, so its report is built from

@@ -28,13 +28,17 @@ const char *warnings_of_node(const struct survey *s, raft_id id)
 		return "was removed from the cluster, so its list of members is out of date";
 	switch (view_health_of(s, id)) {
 	case NODE_DOWN:
+		if (view_disk_error(s, id) != 0)
+			return "is down, and has last reported a disk that fails";
 		return n == NULL || n->error == -ECONNREFUSED
 		               ? "is down"
 		               : "cannot be reached from here or from another node: it is off or "
 		                 "cut off";
 	case NODE_UNREACHABLE: return describe_unreachable(n);
 	case NODE_CUT_OFF: return "runs, but has no contact with the leader";
-	case NODE_DISK_HANGS: return "has a disk that hangs";
+	case NODE_DISK_HANGS:
+		return view_disk_error(s, id) != 0 ? "has a disk that fails"
+		                                   : "has a disk that hangs";
 	case NODE_DAMAGED: return "has a damaged store, and waits for a copy from the leader";
 	case NODE_DIVERGED:
 		return "has diverged: its data differs from that of other nodes, so it serves "

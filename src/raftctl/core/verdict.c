@@ -43,7 +43,9 @@ static void judge_disk(struct verdict *v, const struct survey *s, const struct s
 	}
 	if (n->status.is_disk_slow && !n->status.disk_hangs) {
 		ctl_put_node(&text, s, n->at.id);
-		buf_printf(&text, " has a slow disk: a sync takes %.1f ms",
+		buf_printf(&text, " %s: a sync takes %.1f ms",
+		           n->status.lacks_cpu ? "gets too little processor time"
+		                               : "has a slow disk",
 		           (double)n->status.sync_us / 1000);
 		verdict_add_warning(v, &text, true);
 	}
