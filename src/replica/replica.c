@@ -313,6 +313,7 @@ static void make_parts(struct replica *r)
 	r->roster_requests = roster_requests_new(core, r->trust, r->registrar, r->settings);
 
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
+	r->disk_health = disk_health_new(core, r->space);
 	r->slow_disk = slow_disk_new(core, r->space);
 	r->snapshots = snapshots_new(core, r->changes);
 	r->receiver = receiver_new(core, &r->store_opts, on_installed, r);
@@ -444,6 +445,7 @@ static void free_parts(struct replica *r)
 	receiver_free(r->receiver);
 	snapshots_free(r->snapshots);
 	slow_disk_free(r->slow_disk);
+	disk_health_free(r->disk_health);
 	space_free(r->space);
 
 	roster_requests_free(r->roster_requests);

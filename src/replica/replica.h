@@ -150,6 +150,7 @@ struct replica_opts {
 	bool starts_history;  /* turn the history on if the cluster has never had a file */
 	bool accepts_plain;   /* clients without TLS can connect, so no rule would bind them */
 	bool knows_peers;     /* apart from its data, the node has heard of other nodes */
+	bool trusts_idle_disk; /* for simulations: leave out the probes of disk_health.h */
 	uint64_t quota_bytes; /* limit for all files of the cluster; 0: leave it as it is */
 	/* How many bytes and entries of the log to keep for followers that are a little behind. */
 	uint64_t keep_bytes, keep_entries;

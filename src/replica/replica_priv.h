@@ -28,6 +28,7 @@
 #include "core/core.h"
 #include "disk/backups.h"
 #include "disk/compaction.h"
+#include "disk/disk_health.h"
 #include "disk/receiver.h"
 #include "disk/repair.h"
 #include "disk/scrubbing.h"
@@ -90,6 +91,7 @@ struct replica {
 	struct roster_requests *roster_requests;
 
 	struct space *space;
+	struct disk_health *disk_health;
 	struct slow_disk *slow_disk;
 	struct snapshots *snapshots;
 	struct receiver *receiver;
@@ -123,9 +125,9 @@ struct replica {
 	uint64_t mid_entry_ms; /* with was_mid_entry: when the first of these turns has ended */
 	uint64_t busy_sent_ms; /* when the leader has last sent wire_status.is_busy to all clients */
 	bool send_status; /* when the turn ends, send all clients the new leader or members */
-	bool log_stalled, was_diverged;
+	bool was_diverged;
 	uint64_t period_ms; /* when work_periodically() is due */
-	uint64_t wake_ms, slow_logged_ms;
+	uint64_t wake_ms;
 	uint64_t resume_ms; /* when an operator's suspension of this node ends; 0: not suspended */
 
 	/* status.c */

@@ -84,6 +84,7 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	peer_health_receive(r->peer_health, from, m);
 	if (m->type == FRAME_ROOM)
 		slow_disk_receive(r->slow_disk, from, m->room);
+	disk_health_receive(r->disk_health, from, m);
 	if (m->type == FRAME_COMPARISON)
 		comparison_receive(r->comparison, from, incarnation, m->comparison);
 	else if (m->type == FRAME_ROOM)

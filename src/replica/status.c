@@ -49,6 +49,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->is_refused = !m->up && sh->is_refused != NULL && sh->is_refused(sh->ctx, id);
 	m->is_witness = id == raft_conf_witness(conf);
 	m->is_full = space_is_full_at(r->space, id);
+	m->disk_error = disk_health_error_of(r->disk_health, id);
 	snapshots_get_status(r->snapshots, m);
 	runs_get_status(r->runs, m);
 	if (host != NULL)
@@ -95,7 +96,7 @@ void replica_get_health(void *replica, struct wire_health *h)
 	                          .leader_id = rs.leader,
 	                          .conf_index = rs.conf_index,
 	                          .room = space_room(r->space),
-	                          .disk_hangs = r->log_stalled,
+	                          .disk_hangs = disk_health_is_unusable(r->disk_health),
 	                          .is_damaged = replica_is_damaged(r),
 	                          .is_diverged = replica_is_diverged(r),
 	                          .is_rolled_back = comparison_is_rolled_back(r->comparison),
@@ -255,7 +256,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->durable = rs.durable;
 	st->commit = rs.commit;
 	st->earlier_commit = r->commit_marks[1];
-	st->disk_hangs = r->log_stalled;
+	st->disk_hangs = disk_health_is_unusable(r->disk_health);
 	st->is_busy = replica_is_busy(r);
 	st->applied = digest.pos.index;
 	st->is_witness = core_is_witness(r->core);

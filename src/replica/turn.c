@@ -5,11 +5,6 @@
 #include "../store/scrub.h"
 
 #define PERIOD_MS 500u
-/* The disk hangs if a write to the log takes longer than this and than two election timeouts. */
-#define STALL_MS_MIN 1500u
-/* Warn about a sync of the log that takes longer than this, at most once in SLOW_LOG_MS. */
-#define SLOW_SYNC_US 500000u
-#define SLOW_LOG_MS  1000u
 
 void replica_set_time(struct replica *r, uint64_t mono_ns, uint64_t date_ns)
 {
@@ -20,37 +15,21 @@ void replica_set_time(struct replica *r, uint64_t mono_ns, uint64_t date_ns)
 
 void replica_poll_log(struct replica *r)
 {
-	uint64_t now = core_now_ms(r->core);
 	struct wal_done done = {0};
 
 	if (core_is_inactive(r->core))
 		return;
 	core_poll_log(r->core, &done);
 	space_note_log(r->space, done.space);
-	slow_disk_note_sync(r->slow_disk, done.sync_us_max);
-	if (done.sync_us_max >= SLOW_SYNC_US && now - r->slow_logged_ms > SLOW_LOG_MS) {
-		r->slow_logged_ms = now;
-		log_warn("slow disk: a sync of the log took %llu ms (%s)",
-		         ull(done.sync_us_max / 1000), core_dir(r->core));
-	}
+	slow_disk_note_sync(r->slow_disk, &done);
+	if (!core_is_inactive(r->core))
+		disk_health_note_log(r->disk_health, &done);
 }
 
-void replica_check_log_stall(struct replica *r, uint64_t busy_ms)
+void replica_check_log_stall(struct replica *r, uint64_t stalled_ms)
 {
-	uint64_t elections = 2u * (uint64_t)r->opts.raft.election_max_ms;
-	bool stalled = busy_ms > (elections > STALL_MS_MIN ? elections : STALL_MS_MIN);
-
-	if (stalled == r->log_stalled || core_is_inactive(r->core))
-		return;
-	r->log_stalled = stalled;
-	if (stalled)
-		log_error("the disk hangs: a write to the log in %s has taken %llu ms so far. "
-		          "Until it works again, this "
-		          "node neither leads nor votes",
-		          core_dir(r->core), ull(busy_ms));
-	else
-		log_warn("the disk works again (%s)", core_dir(r->core));
-	(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_DISK, .stalled = stalled});
+	if (!core_is_inactive(r->core))
+		disk_health_work(r->disk_health, stalled_ms);
 }
 
 /* ---- proposing ---- */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 #include "../base/files.h"
 #include "../base/fsdir.h"
@@ -71,6 +72,31 @@ static int posix_size(void *ctx, int fd, uint64_t *size)
 	return 0;
 }
 
+/* Read from the device, not from the page cache. Without direct I/O, there is nothing to check. */
+static int read_from_device(int fd)
+{
+	_Alignas(4096) uint8_t block[4096];
+	int rc;
+
+	if (fcntl(fd, F_SETFL, O_DIRECT | O_NOATIME) != 0)
+		return 0;
+	rc = pread(fd, block, sizeof(block), 0) < 0 && errno != EINVAL ? -errno : 0;
+	(void)fcntl(fd, F_SETFL, 0);
+	return rc;
+}
+
+static int posix_check(void *ctx, int fd)
+{
+	struct statvfs fs;
+
+	(void)ctx;
+	/* A write of no bytes changes nothing. But it waits while the file system is frozen, and fails if ext4 has
+	 * given up after an error. */
+	if (pwrite(fd, "", 0, 0) != 0 || fstatvfs(fd, &fs) != 0)
+		return -errno;
+	return (fs.f_flag & ST_RDONLY) != 0 ? -EROFS : read_from_device(fd);
+}
+
 static int posix_rename(void *ctx, const char *from, const char *to)
 {
 	(void)ctx;
@@ -125,6 +151,7 @@ const struct file_ops file_ops_posix = {
         .start_writeback = posix_start_writeback,
         .allocate = posix_allocate,
         .size = posix_size,
+        .check = posix_check,
         .rename = posix_rename,
         .unlink = posix_unlink,
         .mkdir = posix_mkdir,

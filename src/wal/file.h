@@ -24,6 +24,9 @@ struct file_ops {
 	/* Reserve disk space, and extend the file with zeros to `size` bytes. May be NULL. */
 	int (*allocate)(void *ctx, int fd, uint64_t size);
 	int (*size)(void *ctx, int fd, uint64_t *size);
+	/* Check that the file system takes writes and that the device answers, but write nothing. The file has
+	 * 4096 bytes. If this is NULL, size() serves as the check. */
+	int (*check)(void *ctx, int fd);
 	int (*rename)(void *ctx, const char *from, const char *to);
 	int (*unlink)(void *ctx, const char *path);
 	int (*mkdir)(void *ctx, const char *path);

@@ -3,7 +3,12 @@
 #include <stdio.h>
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../base/minmax.h"
+#include "cpu_wait.h"
 #include "wal_priv.h"
+
+/* A shorter sync is never called slow, so the writer does not ask for its cause. */
+#define EXPLAINED_SYNC_US 2000u
 
 static void wal_path(const struct wal *w, const char *name, char out[WAL_PATH_BYTES_MAX])
 {
@@ -125,26 +130,42 @@ void io_start_writeback(struct wal *w, int fd, uint64_t offset, uint64_t n)
 	end_call(w);
 }
 
-void wal_note_sync(struct wal *w, uint64_t us)
+void wal_note_sync(struct wal *w, uint64_t us, uint64_t waited_us)
 {
 	(void)pthread_mutex_lock(&w->mu);
-	if (us > w->done.sync_us_max)
+	if (us > w->done.sync_us_max) {
 		w->done.sync_us_max = us;
+		w->done.cpu_wait_us = min_u64(waited_us, us);
+	}
 	histogram_add(&w->syncs, us);
 	(void)pthread_mutex_unlock(&w->mu);
 }
 
 int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err)
 {
+	const uint64_t waited_us = cpu_wait_us(w->cpu_wait_fd);
 	/* Do not measure time in a simulation (no writer thread): it must be repeatable. */
-	uint64_t began = w->threaded ? clock_mono_ns() : 0;
+	uint64_t began = w->threaded ? clock_mono_ns() : 0, us;
 	int rc;
 
 	begin_call(w);
 	rc = w->ops->fdatasync(w->ops->ctx, fd);
 	end_call(w);
-	wal_note_sync(w, w->threaded ? (clock_mono_ns() - began + 999) / 1000 : 0);
+	us = w->threaded ? (clock_mono_ns() - began + 999) / 1000 : 0;
+	wal_note_sync(w, us, us >= EXPLAINED_SYNC_US ? cpu_wait_us(w->cpu_wait_fd) - waited_us : 0);
 	return rc == 0 ? 0 : report_io_error(w, name, "fdatasync", rc, err);
+}
+
+int io_check(struct wal *w, int fd)
+{
+	uint64_t size;
+	int rc;
+
+	begin_call(w);
+	rc = w->ops->check != NULL ? w->ops->check(w->ops->ctx, fd)
+	                           : w->ops->size(w->ops->ctx, fd, &size);
+	end_call(w);
+	return rc;
 }
 
 int io_size(const struct wal *w, int fd, const char *name, uint64_t *size, struct rfs_err *err)

@@ -41,7 +41,7 @@ static struct wal *wal_new(const char *dir, const struct wal_opts *o)
 	w->threaded = o->threaded;
 	w->notify = o->notify;
 	w->notify_ctx = o->notify_ctx;
-	w->state_fd = w->spare_fd = w->read_fd = -1;
+	w->state_fd = w->spare_fd = w->read_fd = w->probe_fd = w->cpu_wait_fd = -1;
 	w->zeros = mem_zalloc(WAL_FILL_BYTES);
 	(void)pthread_mutex_init(&w->mu, NULL);
 	(void)pthread_condattr_init(&attr);
@@ -75,6 +75,7 @@ static void wal_free(struct wal *w)
 		segment_free(w, w->segments[i]);
 	io_close(w, &w->state_fd);
 	io_close(w, &w->spare_fd);
+	io_close(w, &w->probe_fd);
 	io_close(w, &w->read_fd);
 	(void)pthread_mutex_destroy(&w->mu);
 	(void)pthread_cond_destroy(&w->work);
@@ -365,20 +366,12 @@ void wal_set_commit(struct wal *w, raft_index commit)
 	(void)pthread_mutex_unlock(&w->mu);
 }
 
-void wal_rewrite_state(struct wal *w)
-{
-	(void)pthread_mutex_lock(&w->mu);
-	w->want.changed = true;
-	(void)pthread_cond_signal(&w->work);
-	(void)pthread_mutex_unlock(&w->mu);
-}
-
 void wal_poll(struct wal *w, struct wal_done *done, struct rfs_err *err)
 {
 	(void)pthread_mutex_lock(&w->mu);
 	*done = w->done;
-	w->done.log = w->done.state = false;
-	w->done.sync_us_max = 0;
+	w->done.log = w->done.state = w->done.probe = false;
+	w->done.sync_us_max = w->done.cpu_wait_us = 0;
 	if (done->error != 0 && err != NULL)
 		*err = w->err;
 	(void)pthread_mutex_unlock(&w->mu);

@@ -96,10 +96,18 @@ void wal_set_state(struct wal *w, raft_term term, raft_id vote, uint64_t epoch);
  * wal_poll() may report the last wal_set_state() as durable a second time. */
 void wal_set_commit(struct wal *w, raft_index commit);
 
-/* Write the hard state again, to measure the speed of the disk. wal_poll() reports it as above. */
-void wal_rewrite_state(struct wal *w);
-/* Count a sync that has taken `us` microseconds. Without a writer thread, the log measures none. */
-void wal_note_sync(struct wal *w, uint64_t us);
+enum wal_probe {
+	WAL_PROBE_NONE,
+	WAL_PROBE_CHECK, /* see file_ops.check; if the check fails, WAL_PROBE_WRITE follows */
+	WAL_PROBE_WRITE, /* write and sync one block of a separate file */
+};
+
+/* Queue a test of the disk. wal_poll() reports the result of each write. A failed probe does not stop the writer. */
+void wal_probe(struct wal *w, enum wal_probe kind);
+bool wal_has_queued_probe(struct wal *w);
+/* Count a sync that has taken `us` microseconds, of which the thread has waited `waited_us` for a processor. Without a
+ * writer thread, the log measures none. */
+void wal_note_sync(struct wal *w, uint64_t us, uint64_t waited_us);
 
 /* Which entries and hard state have become durable since the last wal_poll(). */
 struct wal_done {
@@ -108,9 +116,13 @@ struct wal_done {
 	struct raft_pos log_pos;
 	uint64_t state_epoch;
 	uint64_t sync_us_max; /* duration of the slowest sync since the last wal_poll() */
+	uint64_t cpu_wait_us; /* the part of that sync in which the writer waited for a processor */
 	int error;            /* negative: the writer has failed and has stopped */
 	/* -ENOSPC while the disk has no space for the next segment; otherwise 0. */
 	int space;
+	bool probe; /* whether a probe has tried to write */
+	/* Why that has failed. It is also 0 if only the creation of the probe's file lacks space, rights or descriptors. */
+	int probe_error;
 };
 
 /* Get which writes have become durable. If done->error is not 0, `err` describes the failure. */

@@ -6,6 +6,7 @@
  *   dir.c      the directory, its identity, and the hard state
  *   recover.c  reads the log in wal_open(), before the writer starts
  *   reset.c    begins a new log after a snapshot
+ *   probe.c    tests the disk while the log is idle
  *   io.c       file operations with complete error messages; writes the hard state
  *
  * A record exists once in memory. The owner, the thread that uses the log, copies it into a chunk:
@@ -114,6 +115,7 @@ struct wal {
 	struct chunk *head, *tail, *unwritten;
 	bool stop;
 	struct wanted_state want;
+	enum wal_probe wanted_probe;
 	struct segment *dead; /* segments to unlink */
 	struct segment
 	        *split;      /* a segment whose file is needed before it has records; NULL: none */
@@ -140,6 +142,8 @@ struct wal {
 	uint64_t spare_filled;
 	uint64_t batch_bytes; /* average size of the latest batches */
 	uint64_t retry_at_ms;
+	int probe_fd, cpu_wait_fd; /* -1: not open */
+	uint64_t n_probes;
 	uint8_t *zeros; /* WAL_FILL_BYTES */
 };
 
@@ -161,6 +165,7 @@ int io_write(struct wal *w, int fd, const char *name, const void *p, size_t n, u
 bool io_try_allocate(struct wal *w, int fd, uint64_t size);
 void io_start_writeback(struct wal *w, int fd, uint64_t offset, uint64_t n);
 int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err);
+int io_check(struct wal *w, int fd);
 int io_size(const struct wal *w, int fd, const char *name, uint64_t *size, struct rfs_err *err);
 int io_rename(struct wal *w, const char *from, const char *to, struct rfs_err *err);
 int io_unlink(struct wal *w, const char *name, struct rfs_err *err);
@@ -197,6 +202,10 @@ bool wal_is_no_room(int code);
 /* Put an entry into the table in memory, and remove all later entries from the table. Its record is
  * at `offset` in the newest segment, and in `chunk` unless that is NULL. */
 void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk);
+
+/* ---- probe.c ---- */
+
+void probe_disk(struct wal *w, enum wal_probe kind);
 
 /* ---- recover.c ---- */
 

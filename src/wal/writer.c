@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 #include "../base/buf.h"
 #include "../base/check.h"
 #include "../base/clock.h"
+#include "cpu_wait.h"
 #include "wal_priv.h"
 
 /* What the writer thread has taken from the queue, to write it in one round. */
@@ -15,6 +17,7 @@ struct taken {
 	struct chunk *first, *last;
 	struct segment *split;
 	struct wanted_state state;
+	enum wal_probe probe;
 	bool failed; /* an earlier write failed, so the writer writes nothing more */
 	bool stop;
 };
@@ -65,6 +68,8 @@ static struct taken take_queue(struct wal *w)
 	if (!t.failed) {
 		t.state = w->want;
 		w->want.changed = false;
+		t.probe = w->wanted_probe;
+		w->wanted_probe = WAL_PROBE_NONE;
 		t.first = w->unwritten;
 		t.split = w->split;
 		t.last = w->unwritten != NULL ? w->tail : NULL;
@@ -332,6 +337,10 @@ static bool do_round(struct wal *w)
 		rc = write_records(w, &t, &did, &err);
 	if (rc == 0 && t.split != NULL)
 		rc = make_split(w, t.split, &did, &err);
+	if (rc == 0 && t.probe != WAL_PROBE_NONE && !t.stop) {
+		did = true;
+		probe_disk(w, t.probe);
+	}
 	busy = did;
 	if (rc == 0)
 		rc = unlink_removed_segment(w, &did, &err);
@@ -354,7 +363,7 @@ static bool has_work(const struct wal *w, bool try_again)
 {
 	if (w->done.error != 0)
 		return false;
-	return w->want.changed || w->dead != NULL ||
+	return w->want.changed || w->dead != NULL || w->wanted_probe != WAL_PROBE_NONE ||
 	       ((w->unwritten != NULL || w->split != NULL) && (w->done.space == 0 || try_again));
 }
 
@@ -410,9 +419,13 @@ static void *writer_thread(void *arg)
 {
 	struct wal *w = arg;
 
+	w->cpu_wait_fd = cpu_wait_open();
 	while (wait_for_work(w))
 		(void)do_round(w);
 	write_queued(w);
+	if (w->cpu_wait_fd >= 0)
+		(void)close(w->cpu_wait_fd);
+	w->cpu_wait_fd = -1;
 	return NULL;
 }
 

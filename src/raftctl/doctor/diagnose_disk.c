@@ -1,5 +1,5 @@
 /* Checks the free space and the speed of the disks of this host's nodes, and reports other nodes
- * whose disk is full, slow or hangs. */
+ * whose disk is full or slow, fails or hangs. */
 #include <errno.h>
 #include <stdio.h>
 #include "../../base/log.h"
@@ -60,6 +60,22 @@ static const char *effect_of_slow_disk(const struct wire_status *st)
 	                              : "Writes wait for it only if a majority needs it";
 }
 
+static void report_starved_node(struct diagnosis *d, const struct survey_node *n, bool is_own)
+{
+	const double ms = (double)n->status.sync_us / 1000;
+
+	report_add(d->report, ms < SYNC_PROBLEM_MS ? FINDING_WARNING : FINDING_PROBLEM,
+	           "node %llu gets too little processor time: a sync takes %.1f ms, and most of "
+	           "that is a wait for a processor",
+	           ull(n->at.id), ms);
+	if (is_own)
+		report_step(d->report, "vmstat 1 3  # if the column id is near 0, other programs "
+		                       "keep the processors busy. Otherwise raise the node's "
+		                       "limit, such as CPUQuota= or --cpus");
+	else
+		advise_doctor_on(d, n);
+}
+
 /* If the node's own status says that its disk is slow, report that and return true. */
 static bool report_slow_node(struct diagnosis *d, const struct survey_node *n, bool is_own)
 {
@@ -67,6 +83,10 @@ static bool report_slow_node(struct diagnosis *d, const struct survey_node *n, b
 
 	if (n == NULL || !n->status.is_disk_slow)
 		return false;
+	if (n->status.lacks_cpu) {
+		report_starved_node(d, n, is_own);
+		return true;
+	}
 	if (n->status.others_sync_us != 0)
 		(void)snprintf(others, sizeof(others), ", and %.1f ms on the other voters",
 		               (double)n->status.others_sync_us / 1000);
@@ -93,12 +113,34 @@ static void check_sync_time(struct report *r, const char *dir, double ms)
 	advise_faster_disk(r);
 }
 
+/* If node `id` runs and says that its disk fails, report that and return true. */
+static bool report_failing_disk(struct diagnosis *d, raft_id id)
+{
+	const struct survey *s = d->facts->survey;
+
+	if (s == NULL || view_disk_error(s, id) == 0 || view_health_of(s, id) != NODE_DISK_HANGS)
+		return false;
+	report_add(d->report, FINDING_PROBLEM, "the disk of node %llu fails: %s", ull(id),
+	           rfs_strerror(view_disk_error(s, id)));
+	return true;
+}
+
+static void advise_kernel_log(struct diagnosis *d)
+{
+	report_step(d->report, "dmesg | tail -n 30  # shows errors of the disk");
+	d->explains_stopped_node = true;
+}
+
 static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct disk_facts *disk = &node->disk;
 	const char *dir = node->data_dir;
 	struct report *r = d->report;
 
+	if (report_failing_disk(d, node->at.id)) {
+		advise_kernel_log(d);
+		return;
+	}
 	if (disk->total_bytes != 0 && check_free_space(d, node))
 		return;
 	if (disk->code == 0 || (disk->code == -ETIMEDOUT && disk->syncs > 0)) {
@@ -110,8 +152,7 @@ static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
 	} else {
 		report_add(r, FINDING_PROBLEM, "%s: cannot write a test file: %s", dir,
 		           disk->code == -ETIMEDOUT ? "the disk hangs" : rfs_strerror(disk->code));
-		report_step(r, "dmesg | tail -n 30  # shows errors of the disk");
-		d->explains_stopped_node = true;
+		advise_kernel_log(d);
 	}
 }
 
@@ -139,6 +180,30 @@ static void check_quota(struct diagnosis *d)
 		             lacks_inodes ? 2 * q->inodes : q->inodes_max);
 }
 
+static void check_other_disk(struct diagnosis *d, const struct survey_node *n)
+{
+	const struct survey *s = d->facts->survey;
+	const enum node_health health = view_health_of(s, n->at.id);
+	const bool hangs = n->status.disk_hangs || health == NODE_DISK_HANGS;
+	const bool is_full = n->reachable ? ctl_disk_is_full(&n->status) : health == NODE_DISK_FULL;
+
+	if (report_failing_disk(d, n->at.id)) {
+		advise_doctor_on(d, n);
+	} else if (hangs || is_full) {
+		report_add(d->report, FINDING_PROBLEM, "the disk of node %llu %s", ull(n->at.id),
+		           hangs ? "hangs" : "is full");
+		advise_doctor_on(d, n);
+	} else if (health == NODE_DOWN && view_disk_error(s, n->at.id) != 0) {
+		/* A later check reports the missing node as a problem, and says how to replace it. */
+		report_add(d->report, FINDING_WARNING,
+		           "node %llu has last reported that its disk fails: %s", ull(n->at.id),
+		           rfs_strerror(view_disk_error(s, n->at.id)));
+		advise_doctor_on(d, n);
+	} else {
+		(void)report_slow_node(d, n, false);
+	}
+}
+
 void diagnose_disks(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -148,18 +213,8 @@ void diagnose_disks(struct diagnosis *d)
 	check_quota(d);
 	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
 		const struct survey_node *n = &f->survey->nodes[i];
-		const enum node_health health = view_health_of(f->survey, n->at.id);
-		const bool hangs = n->status.disk_hangs || health == NODE_DISK_HANGS;
 
-		if (n->hidden || facts_own_node(f, n->at.id) != NULL)
-			continue;
-		if (!hangs &&
-		    (n->reachable ? !ctl_disk_is_full(&n->status) : health != NODE_DISK_FULL)) {
-			(void)report_slow_node(d, n, false);
-			continue;
-		}
-		report_add(d->report, FINDING_PROBLEM, "the disk of node %llu %s", ull(n->at.id),
-		           hangs ? "hangs" : "is full");
-		advise_doctor_on(d, n);
+		if (!n->hidden && facts_own_node(f, n->at.id) == NULL)
+			check_other_disk(d, n);
 	}
 }

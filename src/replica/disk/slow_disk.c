@@ -49,7 +49,10 @@ struct slow_disk {
 	uint64_t sum_us, n_syncs; /* total time and number of the syncs since the last sample */
 	uint64_t samples[SAMPLES], n_samples;
 	uint64_t latest_us, typical_us;
-	unsigned idle_rounds;
+	/* The total time of the syncs, and its part without a processor. Both fade with each sample. */
+	uint64_t recent_us, recent_cpu_wait_us;
+	uint64_t logged_ms; /* when a single long sync was last logged */
+	unsigned idle_rounds, renewed_samples;
 	bool has_other_changed; /* another node's disk has slowed down, so measure this one */
 	/* How long a sync takes on each other node, in microseconds. */
 	struct node_report others[RAFT_MEMBERS_MAX];
@@ -93,10 +96,35 @@ static uint64_t median_of(uint64_t *us, size_t n)
 
 /* ---- measuring ---- */
 
-void slow_disk_note_sync(struct slow_disk *s, uint64_t us)
+static bool is_mostly_cpu_wait(uint64_t us, uint64_t cpu_wait_us)
 {
+	return cpu_wait_us > us / 2;
+}
+
+static bool lacks_cpu(const struct slow_disk *s)
+{
+	return is_mostly_cpu_wait(s->recent_us, s->recent_cpu_wait_us);
+}
+
+static const char *name_cause(bool is_cpu)
+{
+	return is_cpu ? "too little processor time" : "slow disk";
+}
+
+void slow_disk_note_sync(struct slow_disk *s, const struct wal_done *done)
+{
+	const uint64_t us = done->sync_us_max, now = core_now_ms(s->core);
+
 	s->sum_us += us;
 	s->n_syncs += us != 0;
+	s->recent_us += us;
+	s->recent_cpu_wait_us += done->cpu_wait_us;
+	if (us < LONG_SYNC_US || now - s->logged_ms <= ROUND_MS)
+		return;
+	s->logged_ms = now;
+	log_warn("%s: a sync of the log took %llu ms (%s)",
+	         name_cause(is_mostly_cpu_wait(us, done->cpu_wait_us)), ull(us / 1000),
+	         core_dir(s->core));
 }
 
 static void take_sample(struct slow_disk *s)
@@ -109,28 +137,14 @@ static void take_sample(struct slow_disk *s)
 	}
 	s->latest_us = s->sum_us / s->n_syncs;
 	s->sum_us = s->n_syncs = s->idle_rounds = 0;
+	s->recent_us -= s->recent_us / SAMPLES;
+	s->recent_cpu_wait_us -= s->recent_cpu_wait_us / SAMPLES;
 	s->samples[s->n_samples++ % SAMPLES] = s->latest_us;
 	if (s->latest_us >= LONG_SYNC_US)
 		s->samples[s->n_samples++ % SAMPLES] = s->latest_us;
 	for (unsigned i = 0; i < SAMPLES; i++)
 		sorted[i] = s->samples[i];
 	s->typical_us = median_of(sorted, SAMPLES);
-}
-
-/* Rewrite the term and the vote, only to have a sync to measure. An idle node does that every IDLE_ROUNDS seconds, but
- * only if it leads or its disk is slow. Every node does it each second while its own disk seems to change speed, or
- * when another node's disk has slowed down. A node with a full disk never does it, because a copy-on-write file system
- * needs free space even to overwrite data. */
-static void probe_disk(struct slow_disk *s)
-{
-	const bool matters = core_leads(s->core) || s->is_slow;
-	const bool is_due = (matters && s->idle_rounds + 1 >= IDLE_ROUNDS) ||
-	                    s->has_other_changed || is_much_slower(s->latest_us, s->typical_us) ||
-	                    is_much_slower(s->typical_us, s->latest_us);
-
-	s->has_other_changed = false;
-	if (is_due && !space_is_full_at(s->space, core_id(s->core)))
-		wal_rewrite_state(core_wal(s->core));
 }
 
 /* ---- reports ---- */
@@ -179,6 +193,37 @@ static uint64_t sync_us_without(const struct slow_disk *s, raft_id id)
 	return median_of(us, n);
 }
 
+/* ---- probing ---- */
+
+/* Whether the leader may hand over because of this node's samples, although some of them are older than its slowness. */
+static bool must_renew_samples(struct slow_disk *s)
+{
+	const raft_id leader = core_status(s->core).leader;
+
+	if (leader == 0 || !is_much_slower(sync_us_of(s, leader), reported_us(s))) {
+		s->renewed_samples = 0;
+		return false;
+	}
+	return s->renewed_samples++ < SAMPLES;
+}
+
+/* Write a block, only to have a sync to measure. An idle node does that every IDLE_ROUNDS seconds, but only if it leads
+ * other voters or its disk is slow. Every node does it each second while its own disk seems to change speed, or when
+ * another node's disk has slowed down. */
+static void probe_disk(struct slow_disk *s)
+{
+	const bool matters =
+	        (core_leads(s->core) && core_conf(s->core)->n_voters > 1) || s->is_slow;
+	const bool is_due = must_renew_samples(s) ||
+	                    (matters && s->idle_rounds + 1 >= IDLE_ROUNDS) ||
+	                    s->has_other_changed || is_much_slower(s->latest_us, s->typical_us) ||
+	                    is_much_slower(s->typical_us, s->latest_us);
+
+	s->has_other_changed = false;
+	if (is_due)
+		wal_probe(core_wal(s->core), WAL_PROBE_WRITE);
+}
+
 /* ---- judging ---- */
 
 /* Returns the lower of the median and the latest sample, so that this disk seems slow only if both are high. */
@@ -206,11 +251,12 @@ static void judge_own_disk(struct slow_disk *s)
 	s->contrary_rounds = 0;
 	s->is_slow = seems_slow;
 	if (s->is_slow)
-		log_warn("slow disk: a sync of the log takes %.1f ms (%s). To find the cause, "
+		log_warn("%s: a sync of the log takes %.1f ms (%s). To find the cause, "
 		         "type: raftctl doctor",
-		         (double)s->typical_us / 1000, core_dir(s->core));
+		         name_cause(lacks_cpu(s)), (double)s->typical_us / 1000, core_dir(s->core));
 	else
-		log_info("the disk is no longer slow: a sync of the log takes %.1f ms",
+		log_info("%s no longer slow: a sync of the log takes %.1f ms",
+		         lacks_cpu(s) ? "the node is" : "the disk is",
 		         (double)s->typical_us / 1000);
 }
 
@@ -293,9 +339,10 @@ static void hand_over(struct slow_disk *s)
 	if (to == 0 || since_ms < s->pause_ms || now - core_led_since_ms(s->core) < ROUND_MS ||
 	    core_step(s->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to}) != 0)
 		return;
-	log_warn("slow disk: a sync takes %.1f ms here and %.1f ms on node %llu: transferring the "
+	log_warn("%s: a sync takes %.1f ms here and %.1f ms on node %llu: transferring the "
 	         "leadership to that node",
-	         (double)s->typical_us / 1000, (double)sync_us_of(s, to) / 1000, ull(to));
+	         name_cause(lacks_cpu(s)), (double)s->typical_us / 1000,
+	         (double)sync_us_of(s, to) / 1000, ull(to));
 	if (s->pause_ms == 0 || since_ms > 2ull * PAUSE_MS_MAX)
 		s->pause_ms = PAUSE_MS_MIN;
 	else
@@ -316,7 +363,7 @@ void slow_disk_work(struct slow_disk *s, bool fit)
 		return;
 	probe_disk(s);
 	if (fit)
-		space_send_report(s->space, reported_us(s));
+		space_send_report(s->space, (struct wire_room){.sync_us = reported_us(s)});
 	judge_own_disk(s);
 	mark_slow_voters(s);
 	s->outpaced_rounds =
@@ -328,6 +375,7 @@ void slow_disk_work(struct slow_disk *s, bool fit)
 void slow_disk_get_status(const struct slow_disk *s, struct wire_status *st)
 {
 	st->is_disk_slow = s->is_slow;
+	st->lacks_cpu = s->is_slow && lacks_cpu(s);
 	st->sync_us = s->typical_us;
 	st->others_sync_us = sync_us_without(s, core_id(s->core));
 	st->slow_handovers = s->handovers;

@@ -2,9 +2,11 @@
  * when its own disk has it, so its disk delays every write.
  *
  * Each node measures the syncs of its log, and reports their duration to the other members each second. A node without
- * writes rewrites its term and vote from time to time, to have a sync to measure. The decision compares disks with
- * disks, so the network and the load of the event loop do not influence it. docs/operate/disks.md has the rules for
- * users. */
+ * writes probes its disk from time to time, to have a sync to measure. The decision compares syncs with syncs, so the
+ * network and the load of the event loop do not influence it.
+ *
+ * Syncs are also slow if the log's thread waits for a processor. That delays writes just as much, so the node decides
+ * the same, but names the other cause. docs/operate/disks.md has the rules for users. */
 #ifndef RFS_REPLICA_SLOW_DISK_H
 #define RFS_REPLICA_SLOW_DISK_H
 
@@ -16,8 +18,8 @@ struct space;
 struct slow_disk *slow_disk_new(struct core *core, struct space *space);
 void slow_disk_free(struct slow_disk *s);
 
-/* Record that a sync of the log has taken `us` microseconds. A value of 0 is ignored. */
-void slow_disk_note_sync(struct slow_disk *s, uint64_t us);
+/* Call this with each result of wal_poll(). */
+void slow_disk_note_sync(struct slow_disk *s, const struct wal_done *done);
 void slow_disk_receive(struct slow_disk *s, raft_id from, const struct wire_room *report);
 /* Call this in each turn of the event loop. Pass false for `fit` if this node cannot serve clients. It then does not
  * report its speed, so no leader chooses it as its successor. */

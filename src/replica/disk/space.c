@@ -55,6 +55,7 @@ struct space {
 	enum room room;
 	bool log_waits;      /* the Raft log waits for disk space */
 	bool flush_failed;   /* the disk had no room for the last flush of the state machine */
+	bool probe_failed;   /* the disk had no room for the last probe */
 	uint64_t flushed_ms; /* when the last flush ended */
 	struct node_report others[RAFT_MEMBERS_MAX]; /* the enum room of the other nodes */
 
@@ -147,7 +148,7 @@ static enum room room_now(const struct space *s)
 
 	if (s->log_waits || (s->flush_failed && store_is_full(core_store(s->core))))
 		return ROOM_NONE;
-	return s->free_bytes < want ? ROOM_SHORT : ROOM_ENOUGH;
+	return s->free_bytes < want || s->probe_failed ? ROOM_SHORT : ROOM_ENOUGH;
 }
 
 static void log_room(struct space *s, enum room was)
@@ -168,15 +169,17 @@ static void log_room(struct space *s, enum room was)
 	         s->room == ROOM_NONE ? ". The log is waiting for free space" : "");
 }
 
-void space_send_report(const struct space *s, uint32_t sync_us)
+void space_send_report(const struct space *s, struct wire_room r)
 {
-	const struct wire_room r = {core_id(s->core), s->room, sync_us};
+	const bool is_for_all = r.sync_us == 0 && r.disk_error == 0;
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	size_t n = raft_conf_members(core_conf(s->core), ids);
 
+	r.node_id = core_id(s->core);
+	r.room = s->room;
 	for (size_t i = 0; i < n; i++)
 		if (ids[i] != r.node_id &&
-		    (sync_us == 0 || core_version_of(s->core, ids[i]) >= FS_VERSION_0_3))
+		    (is_for_all || core_version_of(s->core, ids[i]) >= FS_VERSION_0_3))
 			core_send(s->core, ids[i],
 			          &(struct wire_message){.type = FRAME_ROOM, .room = &r});
 }
@@ -192,7 +195,7 @@ static void update_room(struct space *s)
 	if (s->room == was)
 		return;
 	log_room(s, was);
-	space_send_report(s, 0);
+	space_send_report(s, (struct wire_room){0});
 }
 
 void space_note_log(struct space *s, int space)
@@ -203,6 +206,11 @@ void space_note_log(struct space *s, int space)
 		return;
 	s->log_waits = waits;
 	update_room(s);
+}
+
+void space_note_probe(struct space *s, bool had_room)
+{
+	s->probe_failed = !had_room;
 }
 
 /* ---- the disks of other nodes ---- */
@@ -554,7 +562,8 @@ static void work_regularly(struct space *s)
 	propose_trim(s);
 	if (s->room == ROOM_ENOUGH)
 		return;
-	space_send_report(s, 0); /* repeat the report to the other nodes: a message may get lost */
+	/* repeat the report to the other nodes: a message may get lost */
+	space_send_report(s, (struct wire_room){0});
 	transfer_leadership(s);
 }
 

@@ -36,14 +36,18 @@ uint64_t space_hold_bytes(const struct space *s);
 int space_check_change(struct space *s, const struct wire_request *r,
                        bool (*expects_room)(void *ctx), void *ctx);
 
-/* Send a struct wire_room to the other members. One with `sync_us` goes only to those that know it. */
-void space_send_report(const struct space *s, uint32_t sync_us);
+/* Add this node's id and room to `r`, and send it to the other members. A report with further fields goes only to
+ * members from FS_VERSION_0_3 on. */
+void space_send_report(const struct space *s, struct wire_room r);
 /* Handle another node's report of how much disk space it has. */
 void space_receive_room(struct space *s, raft_id from, const struct wire_room *r);
 /* Call this for each applied change. After a deletion, disk space can be freed. */
 void space_note_applied(struct space *s, const struct fs_op *op);
 /* Record whether the log waits for disk space: `space` is wal_done.space. */
 void space_note_log(struct space *s, int space);
+/* Record whether a probe had room to overwrite its block. A copy-on-write file system or a thin volume can refuse that,
+ * although it reports free space. */
+void space_note_probe(struct space *s, bool had_room);
 
 void space_note_flush(struct space *s, bool had_room); /* a flush of the state machine has ended */
 /* Whether to flush early, because space is short, and deletions free it only after a flush. */

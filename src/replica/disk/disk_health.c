@@ -1,0 +1,127 @@
+/* Decides when to probe the disk, and whether it fails or hangs. See disk_health.h. */
+#include "disk_health.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "space.h"
+
+/* The disk hangs if a system call of the log takes longer than this and than two election timeouts. */
+#define STALL_MS_MIN 1500u
+
+struct disk_health {
+	struct core *core;
+	struct space *space;
+
+	uint64_t check_ms, sync_ms; /* when the next probe of each kind is due */
+	int probe_error;            /* of the latest written probe */
+	bool is_unusable;
+	struct node_report others[RAFT_MEMBERS_MAX]; /* the error of each failed disk, or 0 */
+};
+
+struct disk_health *disk_health_new(struct core *core, struct space *space)
+{
+	struct disk_health *h = mem_zalloc(sizeof(*h));
+
+	h->core = core;
+	h->space = space;
+	return h;
+}
+
+void disk_health_free(struct disk_health *h)
+{
+	free(h);
+}
+
+/* ---- this node's disk ---- */
+
+static bool lacks_space(const struct disk_health *h)
+{
+	return h->probe_error == -ENOSPC || h->probe_error == -EDQUOT;
+}
+
+static int own_error(const struct disk_health *h)
+{
+	return lacks_space(h) ? 0 : h->probe_error;
+}
+
+void disk_health_note_log(struct disk_health *h, const struct wal_done *done)
+{
+	if (done->probe) {
+		h->probe_error = done->probe_error;
+		space_note_probe(h->space, !lacks_space(h));
+		if (own_error(h) != 0)
+			space_send_report(h->space, (struct wire_room){.disk_error = own_error(h)});
+	}
+	if (h->probe_error == 0 && (done->probe || done->log || done->state)) {
+		h->check_ms = core_now_ms(h->core) + DISK_CHECK_MS;
+		h->sync_ms = core_now_ms(h->core) + DISK_SYNC_MS;
+	}
+}
+
+/* After an error, only a write shows that the disk works again. */
+static void probe_if_due(struct disk_health *h)
+{
+	const uint64_t now = core_now_ms(h->core);
+	const bool must_write = now >= h->sync_ms || h->probe_error != 0;
+
+	if (now < h->check_ms || core_opts(h->core)->trusts_idle_disk)
+		return;
+	h->check_ms = now + DISK_CHECK_MS;
+	wal_probe(core_wal(h->core), must_write ? WAL_PROBE_WRITE : WAL_PROBE_CHECK);
+}
+
+static void log_disk_state(const struct disk_health *h, uint64_t stalled_ms)
+{
+	static const char effect[] = "Until it works again, this node neither leads nor votes";
+
+	if (!h->is_unusable)
+		log_warn("the disk works again (%s)", core_dir(h->core));
+	else if (own_error(h) != 0)
+		log_error("the disk fails: cannot write a test file in %s: %s. %s",
+		          core_dir(h->core), rfs_strerror(own_error(h)), effect);
+	else
+		log_error("the disk hangs: a write to the log in %s has taken %llu ms so far. %s",
+		          core_dir(h->core), ull(stalled_ms), effect);
+}
+
+void disk_health_work(struct disk_health *h, uint64_t stalled_ms)
+{
+	const uint64_t elections_ms = 2ull * core_opts(h->core)->raft.election_max_ms;
+	const bool hangs = stalled_ms > max_u64(elections_ms, STALL_MS_MIN);
+	const bool is_unusable = hangs || own_error(h) != 0;
+
+	probe_if_due(h);
+	if (is_unusable == h->is_unusable)
+		return;
+	h->is_unusable = is_unusable;
+	log_disk_state(h, stalled_ms);
+	(void)core_step(h->core, (struct raft_event){.kind = RAFT_EV_DISK, .stalled = is_unusable});
+}
+
+bool disk_health_is_unusable(const struct disk_health *h)
+{
+	return h->is_unusable || own_error(h) != 0;
+}
+
+/* ---- the disks of other nodes ---- */
+
+void disk_health_receive(struct disk_health *h, raft_id from, const struct wire_message *m)
+{
+	if (m->type == FRAME_ROOM && m->room->disk_error != 0)
+		*core_find_report(h->others, from) = (struct node_report){
+		        from, (uint32_t)m->room->disk_error, core_now_ms(h->core)};
+	else if (m->type == FRAME_COMPARISON && !m->comparison->health.disk_hangs &&
+	         disk_health_error_of(h, from) != 0)
+		*core_find_report(h->others, from) = (struct node_report){0};
+}
+
+int disk_health_error_of(struct disk_health *h, raft_id id)
+{
+	const struct node_report *report = core_find_report(h->others, id);
+
+	if (id == core_id(h->core))
+		return own_error(h);
+	return report->id == id ? (int)(uint32_t)report->value : 0;
+}

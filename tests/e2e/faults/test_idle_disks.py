@@ -1,0 +1,77 @@
+"""Disks that die while nobody writes. tests/unit/test_slow_disk.c and tests/sim/admin_disks.c test the decisions in virtual time."""
+
+import json
+import os
+from contextlib import contextmanager
+
+from disks import MIB, SmallDisk
+from harness import check, equal, limit, run, wait_for
+from managed import ManagedCluster
+
+
+def status_of(host):
+    text = host.ctl("status", "--json", code=None)
+    return json.JSONDecoder().raw_decode(text, text.index("{"))[0]
+
+
+def wait_idle(host):
+    """Wait until the node has not written its log for 3 s."""
+    wal, seen = host.data / "nodes" / str(host.id) / "wal", []
+
+    def is_idle():
+        seen.append([path.stat().st_mtime_ns for path in (wal / "state", *wal.glob("log-*"))])
+        return seen[-15:] == [seen[-1]] * 15
+
+    wait_for(is_idle, 60, "an idle log", every=0.2)
+
+
+@contextmanager
+def idle_cluster(env, victim):
+    """Yields the disk of the host `victim`, the leader a, the follower b and the witness w."""
+    with SmallDisk(env.dir / "data-disk", 200 * MIB) as disk, ManagedCluster(env.dir, quick_end=True) as cluster:
+        cluster.host(victim).data = disk.path / "host"
+        a, b = cluster.grow("a", "b")
+        w = cluster.host("w").launch("join", *a.invite("--role", "witness"))
+        w.wait_said("ready:")
+        a.ctl("transfer", a.id)
+        wait_for(lambda: status_of(a)["survives_failures"] == 1, 30, "a healthy cluster", every=0.3)
+        wait_idle(cluster.host(victim))
+        try:
+            yield disk, a, b, w
+        finally:
+            disk.thaw()
+            cluster.host(victim).kill()
+
+
+def check_cause_is_named(host, warning, finding):
+    wait_for(lambda: warning in str(status_of(host)["warnings"]), 15, f"the warning '{warning}'", every=0.3)
+    equal(status_of(host)["survives_failures"], 0, "the failures that the cluster survives")
+    said = host.ctl("doctor", code=1)
+    check(finding in said, said)
+
+
+@limit(120)
+def test_an_idle_follower_reports_that_its_device_returns_errors(env):
+    with idle_cluster(env, "b") as (disk, a, b, _):
+        id, device = b.id, run(["findmnt", "-n", "-o", "SOURCE", disk.path], env.dir).stdout.decode().strip()
+        disk.command("sync", "-f", disk.path)  # so that ext4 does not notice the fault by itself
+        os.truncate(disk.image, 0)
+        disk.command("losetup", "--set-capacity", device)
+        check_cause_is_named(a, "(b) has a disk that fails", f"the disk of node {id} fails: ")
+
+
+@limit(120)
+def test_an_idle_witness_reports_that_its_disk_hangs(env):
+    with idle_cluster(env, "w") as (disk, a, _, w):
+        disk.freeze()
+        check_cause_is_named(a, "(w) has a disk that hangs", f"the disk of node {w.id} hangs")
+        disk.thaw()
+        wait_for(lambda: status_of(a)["survives_failures"] == 1, 15, "a healthy cluster", every=0.3)
+
+
+@limit(120)
+def test_the_others_remember_that_the_file_system_of_an_idle_leader_has_failed(env):
+    with idle_cluster(env, "a") as (disk, a, b, _):
+        disk.command("mount", "-o", "remount,abort", disk.path)
+        check_cause_is_named(b, "(a) is down, and has last reported a disk that fails", "has last reported that its disk fails: ")
+        b.ctl("set", "color", "blue")
