@@ -105,6 +105,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .session_timeout_ms = (uint32_t)p->session_ms,
 	        .protocol_version_max = node_version(v),
 	        .knows_peers = p->nodes > 1,
+	        .trusts_idle_disk = p->idle_disks == 0,
 	        .starts_history = p->history == SIM_HISTORY_NEW,
 	        .keep_bytes = 32u << 20,
 	        .memory_bytes = rng_permille(r, 300) ? rng_between(r, 8192, 65536) : 8u << 20,
@@ -162,7 +163,7 @@ static void begin_life(struct sim_node *v)
 	v->raft = replica_raft(v->replica);
 	v->wal = replica_wal(v->replica);
 	v->role = RAFT_FOLLOWER;
-	v->dying = v->disk_busy = v->rotten = v->disk_faulty = v->failed = false;
+	v->dying = v->disk_busy = v->rotten = v->disk_faulty = v->disk_dead = v->failed = false;
 	v->hung_until = v->wake_at_us = v->disk_since_us = 0;
 	memset(v->connected, 0, sizeof(v->connected));
 	memset(v->greeted, 0, sizeof(v->greeted));

@@ -52,6 +52,12 @@ static bool add_recovery(struct sim_plan *plan, uint64_t seed)
 	return plan->fork != 0;
 }
 
+/* Without the administrator, the probes of the disks meet the usual loads and faults. */
+static bool add_idle_disks(struct sim_plan *plan, uint64_t seed)
+{
+	return plan_set(plan, seed % 4 != 0 ? "admin=1,idle_disks=1" : "idle_disks=1");
+}
+
 static bool add_administrator(struct sim_plan *plan, uint64_t seed)
 {
 	(void)seed;
@@ -191,6 +197,7 @@ static const struct family {
         {"walkers", SIM_WALKERS_SEED, SIM_ROLLBACKS_SEED, 61, NULL},
         {"rollbacks", SIM_ROLLBACKS_SEED, 1000000000, 101, NULL},
         {"administrator", SIM_ROLLBACKS_SEED, 1000000000, 300, add_administrator},
+        {"idle-disks", SIM_ROLLBACKS_SEED, 1000000000, 60, add_idle_disks},
         {"handovers", 1, SIM_MOVES_SEED, 150, add_handovers},
         {"tentative", 1, SIM_MOVES_SEED, 200, add_tentative_entries},
         {"damage", 1, SIM_MOVES_SEED, 150, add_damage},

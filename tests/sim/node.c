@@ -101,6 +101,8 @@ void node_end_turn(struct sim_node *v)
 	/* The log's thread deletes the files that a snapshot has replaced. Only a scrub waits for that. */
 	if (s->plan.secret_bytes != 0 && !v->disk_busy && wal_has_removed_files(v->wal))
 		disk_start(v);
+	if (!v->disk_busy && wal_has_queued_probe(v->wal))
+		disk_start(v);
 	slices_check_turn(v);
 	if (replica_is_mid_entry(v->replica)) {
 		more = false; /* the checks below read the store; wake_in_time() posts the next turn */

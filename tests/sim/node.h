@@ -112,6 +112,7 @@ struct sim_node {
 	/* since the node's last start, the simulator has chosen a system call on its disk that
 	 * fails; so the node may report errors */
 	bool disk_faulty;
+	bool disk_dead; /* see disk_break() */
 	bool failed;             /* the node has reported a fatal error, so its process must end */
 	struct sim_event **held; /* events that arrived while the node was paused */
 	size_t n_held, cap_held;
@@ -158,6 +159,8 @@ void node_free(struct sim_node *v);
 /* Let the disk write, after a random time, what the node has added to its log. */
 void disk_start(struct sim_node *v);
 void disk_work(struct sim_node *v);
+/* Until the node starts again, all system calls on its disk fail, or only the syncs. */
+void disk_break(struct sim_node *v, bool only_syncs);
 void disk_fill(struct sim_node *v, uint64_t room);
 void disk_empty(struct sim_node *v);
 

@@ -108,6 +108,7 @@ struct sim_plan {
 	uint64_t clients, mounts;
 	uint64_t workstations, walkers;
 	uint64_t admin;   /* 1: see admin.h; no seed chooses this */
+	uint64_t idle_disks; /* 1: nodes probe idle disks, and with `admin` these die; no seed chooses this */
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
 	uint64_t maps;    /* 1: the same for mappers.h */
 	uint64_t locks;   /* 1: the same for lockers.h */
