@@ -12,7 +12,7 @@
 # For hog_*, it lets one program fill the history: with one file for hog_busy_*, and with short jobs for hog_jobs_*.
 # For witness_*, it adds a witness: with a full disk for witness_disk_*,
 # with forged states for witness_fork_*, and with managed certificates for witness_roster_*.
-# For admin_*, it adds the administrator. For queue_*, it compares locks with the model of Linux.
+# For admin_*, it adds the administrator, and for admin_disk_*, idle disks that die. For queue_*, it compares locks with the model of Linux.
 # For slices_*, it applies entries in slices, and for slices_slow_*, slow entries are the only fault.
 # For shares_*, it runs a reader with shared locks. For local_cache_*, it gives two mounts read=local.
 # For holder_*, it checks the deadlines of `raftctl lock run`.
@@ -56,6 +56,7 @@ list_attempts() { # NAME
 	[[ $name != absence_* ]] || search+=' --only errand_every_us --set absence=1,switch_off=0,nodes=7,run_us=15000000'
 	[[ $name != recover_* ]] || search="--seeds 4000000..$((4000000 + cap)) --only fork --set recover=1"
 	[[ $name != admin_* ]] || search="--seeds 4000000..$((4000000 + cap)) --set admin=1"
+	[[ $name != admin_disk_* ]] || search+=,idle_disks=1
 	[[ $name != past_* ]] || search+=' --only editors'
 	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only editors --set editors=3,jobs=1,burst=5,upgrade_us=0"
 	[[ $name != hog_* ]] || search+=' --only editors --set hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0,upgrade_us=0'

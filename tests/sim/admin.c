@@ -3,11 +3,11 @@
 
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/replica/disk/disk_health.h"
 #include "host.h"
 #include "rollbacks.h"
 
-#define ROUNDS     2
-#define FOREVER_US 1000000000000u
+#define ROUNDS 2
 
 /* Turn off most other workloads, because they would only cost time. Rollbacks of nodes to old disk images are turned
  * off for only half of the seeds. */
@@ -53,7 +53,7 @@ static void freeze_node(struct sim_node *v)
 		switch_off(v, MACHINE_OFF);
 	memfs_heal(v->disk);
 	if (v->hung_until > s->now_us)
-		v->hung_until = FOREVER_US;
+		v->hung_until = ADMIN_FOREVER_US;
 	for (unsigned to = 0; to < s->plan.nodes; to++)
 		if (s->blocked[v->at][to] || rollbacks_cuts_off(s, v->at, to))
 			admin_host_of(v)->cuts |= (1u << to) & ~(1u << v->at);
@@ -125,7 +125,7 @@ static void add_fault(struct sim *s, const struct sim_node *keeper)
 		switch_off(v, MACHINE_OFF);
 	} else if (kind == 9) {
 		sim_trace(s, "node %u: its disk hangs", v->at + 1);
-		v->hung_until = FOREVER_US;
+		v->hung_until = ADMIN_FOREVER_US;
 	} else if (kind < 12) {
 		sim_trace(s, "node %u: its disk is full", v->at + 1);
 		disk_fill(v, kind == 10 ? 0 : 1u << 20);
@@ -144,11 +144,11 @@ static void add_faults(struct sim *s, const struct sim_node *keeper)
 		(void)admin_write(s, rng_below(r, 700000), true);
 	}
 	(void)admin_write(s, 500000, true);
-	/* Do not let an idle disk hang: its node could not notice that, and so could not report it. */
+	/* A node notices that its idle disk hangs only if it probes the disk, and only after the next probe. */
 	FOR_EACH_NODE (s, v)
-		if (!v->disk_busy)
+		if (!v->disk_busy && s->plan.idle_disks == 0)
 			v->hung_until = 0;
-	admin_wait(s, ADMIN_SETTLE_US);
+	admin_wait(s, ADMIN_SETTLE_US + s->plan.idle_disks * DISK_CHECK_MS * 1000);
 }
 
 static struct sim_node *choose_server(struct sim *s)
@@ -172,8 +172,11 @@ void admin_run(struct sim *s)
 	s->admin = mem_zalloc(sizeof(*s->admin));
 	s->admin->rng.s = rng_next(&s->rng);
 	freeze_faults(s);
-	for (unsigned round = 0; round < ROUNDS; round++) {
-		add_faults(s, round > 0 ? choose_server(s) : NULL);
+	for (unsigned round = 0; round < ROUNDS + s->plan.idle_disks; round++) {
+		if (round >= ROUNDS)
+			admin_break_idle_disk(s);
+		else
+			add_faults(s, round > 0 ? choose_server(s) : NULL);
 		admin_check_claims(s);
 		admin_follow_advice(s);
 		admin_check_writes(s);

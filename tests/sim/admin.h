@@ -15,6 +15,7 @@
  *   admin_hosts.c     what raftctl finds out on a host
  *   admin_writes.c    writes, and the search for lost ones
  *   admin_claims.c    checks 1 to 3
+ *   admin_disks.c     disks that die while nobody writes
  *   admin_advice.c    check 4: reads doctor's report
  *   admin_commands.c  what the advised commands do */
 #ifndef RFS_SIM_ADMIN_H
@@ -28,6 +29,7 @@
  * do in reality when `raftctl init` and `raftctl join` return. */
 #define ADMIN_FIRST_FAULT_US 1000000u
 #define ADMIN_SETTLE_US      3000000u /* how long the nodes need at most to notice a fault */
+#define ADMIN_FOREVER_US     1000000000000u
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): the variable is declared here */
 #define FOR_EACH_NODE(s, v)                                                                        \
@@ -100,6 +102,9 @@ void admin_check_writes(struct sim *s);
 void admin_check_claims(struct sim *s);
 /* Returns a host on which `raftctl status` finds a fault, or NULL. */
 struct sim_node *admin_find_warning(struct sim *s);
+
+/* admin_disks.c */
+void admin_break_idle_disk(struct sim *s);
 
 /* admin_advice.c */
 void admin_follow_advice(struct sim *s);

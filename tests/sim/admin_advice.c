@@ -205,7 +205,7 @@ static bool mend_disk(struct visit *w, struct sim_node *v, const char *line)
 {
 	if (begins_with(line, "df ")) {
 		disk_empty(v);
-	} else if (v->hung_until > v->sim->now_us) {
+	} else if (v->hung_until > v->sim->now_us || v->disk_dead) {
 		admin_stop_node(v);
 		admin_start_node(v);
 	}
@@ -435,7 +435,8 @@ static void check_no_fault_is_left(struct sim *s)
 	const struct sim_node *leader = admin_find_leader(s);
 
 	FOR_EACH_NODE (s, v)
-		if (leader == NULL || !v->up || v->full || admin_host_of(v)->cuts != 0 ||
+		if (leader == NULL || !v->up || v->full || v->disk_dead ||
+		    admin_host_of(v)->cuts != 0 ||
 		    !raft_conf_is_voter(raft_get_conf(leader->raft), v->id))
 			sim_fail(s, "no host has a warning, although node %u has a fault",
 			         v->at + 1);

@@ -37,11 +37,11 @@ static void check_node_health(const struct sim_node *on, const struct survey *an
 	bool is_true = true;
 
 	if (health == NODE_WORKS)
-		is_true = v->up && !v->full && !replica_is_diverged(v->replica);
+		is_true = v->up && !v->full && !v->disk_dead && !replica_is_diverged(v->replica);
 	else if (health == NODE_DISK_FULL)
 		is_true = v->full;
 	else if (health == NODE_DISK_HANGS)
-		is_true = v->hung_until > s->now_us;
+		is_true = v->hung_until > s->now_us || v->disk_dead;
 	FOR_EACH_NODE (s, other)
 		if (health == NODE_DOWN && survey_answer_of(answers, other->id) != NULL)
 			is_true &= !is_audible(v) || !hears(other, v);

@@ -1,4 +1,4 @@
-/* Simulates how long the disk of a node takes to write the log, and disks that are full. */
+/* Simulates how long the disk of a node takes to write the log, and disks that are full or dead. */
 #include <errno.h>
 #include "node.h"
 #include "witness.h"
@@ -53,6 +53,8 @@ void disk_work(struct sim_node *v)
 		return;
 	}
 	v->disk_since_us = 0;
+	if (v->disk_dead)
+		memfs_fail(v->disk, MEMFS_FDATASYNC, 1, -EIO);
 	did = wal_work(v->wal);
 	if (v->full)
 		work_in(v, FULL_RETRY_US);
@@ -63,6 +65,13 @@ void disk_work(struct sim_node *v)
 	node_post(v, draw_us(s, 0), SIM_POLL);
 	if (did)
 		disk_start(v);
+}
+
+void disk_break(struct sim_node *v, bool only_syncs)
+{
+	v->disk_faulty = v->disk_dead = true;
+	if (!only_syncs)
+		memfs_power_off(v->disk);
 }
 
 void disk_fill(struct sim_node *v, uint64_t room)

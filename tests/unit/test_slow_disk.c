@@ -1,5 +1,6 @@
-/* Tests src/replica/disk/slow_disk.c on the nodes of the simulator, in virtual time. This file replaces the
- * simulator's disks and faults: each node's syncs take the time that a test chooses. */
+/* Tests src/replica/disk/slow_disk.c and disk_health.c on the nodes of the simulator, in virtual time. This file
+ * replaces the simulator's disks and faults: each node's syncs take the time that a test chooses. */
+#include <errno.h>
 #include "store_kit.h"
 #include "../sim/mount.h"
 #include "../sim/node.h"
@@ -13,6 +14,7 @@
 static struct sim *sim;
 static struct {
 	uint64_t min_us, max_us, busy_until_us;
+	unsigned cpu_wait_percent;
 } disks[SIM_NODES_MAX];
 static uint64_t leader_penalty_us; /* extra time for each sync on whichever node is the leader */
 static struct {
@@ -60,13 +62,15 @@ static void set_all_disks(uint64_t min_us, uint64_t max_us)
  * chosen. */
 static void run_disk(struct sim_node *v)
 {
+	const uint64_t syncs = memfs_calls(v->disk, MEMFS_FDATASYNC);
 	uint64_t us;
 
 	if (!v->up || sim->now_us <= disks[v->at].busy_until_us || !wal_work(v->wal))
 		return;
 	us = rng_between(&sim->rng, disks[v->at].min_us, disks[v->at].max_us) +
 	     (node_leads(v) ? leader_penalty_us : 0);
-	wal_note_sync(v->wal, us);
+	if (memfs_calls(v->disk, MEMFS_FDATASYNC) > syncs)
+		wal_note_sync(v->wal, us, us * disks[v->at].cpu_wait_percent / 100);
 	disks[v->at].busy_until_us = sim->now_us + us;
 	node_post(v, us, SIM_POLL);
 	node_post(v, us + 1, SIM_WAKE);
@@ -134,6 +138,7 @@ static void start(unsigned nodes, uint64_t delay_us, uint64_t pause_us, int seed
 	                              .delay_max_us = delay_us,
 	                              .disk_max_us = 1,
 	                              .job_us = 1,
+	                              .idle_disks = 1,
 	                              .session_ms = 10000,
 	                              .segment_bytes = 1u << 20,
 	                              .uncommitted_bytes = 1u << 20,
@@ -313,6 +318,67 @@ START_TEST(test_a_slow_follower_leads_only_on_request_and_not_for_long)
 }
 END_TEST
 
+START_TEST(test_a_leader_that_waits_for_a_processor_hands_over_and_names_that_cause)
+{
+	struct sim_node *slow;
+
+	start(3, 100, SECONDS, _i);
+	slow = find_leader();
+	set_disk(slow, 80 * MS, 80 * MS);
+	disks[slow->at].cpu_wait_percent = 95;
+	run_for(10 * SECONDS);
+	ck_assert(find_leader() != slow && status_of(slow).lacks_cpu);
+	disks[slow->at].cpu_wait_percent = 10;
+	run_for(10 * SECONDS);
+	ck_assert(status_of(slow).is_disk_slow && !status_of(slow).lacks_cpu);
+}
+END_TEST
+
+static uint64_t count_writes(const struct sim_node *v, uint64_t us)
+{
+	const uint64_t before = memfs_calls(v->disk, MEMFS_PWRITE);
+
+	run_for(us);
+	return memfs_calls(v->disk, MEMFS_PWRITE) - before;
+}
+
+START_TEST(test_idle_nodes_write_as_rarely_as_the_manual_says)
+{
+	uint64_t writes;
+
+	start(_i == 0 ? 3 : 1, 100, NEVER, _i);
+	run_for(60 * SECONDS);
+	writes = count_writes(follower(0), 600 * SECONDS);
+	ck_assert_uint_ge(writes, 9);
+	ck_assert_uint_le(writes, 10);
+	ck_assert_uint_le(count_writes(find_leader(), 60 * SECONDS), 20);
+}
+END_TEST
+
+START_TEST(test_a_node_survives_a_failed_probe_and_counts_again_after_a_good_one)
+{
+	static const int errors[] = {-EIO, -ENOSPC, -EDQUOT};
+	const bool is_full = errors[_i / 2] != -EIO;
+	struct wire_status leader;
+	struct sim_node *v;
+
+	start(3, 100, NEVER, _i);
+	run_for(20 * SECONDS);
+	v = follower(0);
+	memfs_fail(v->disk, _i % 2 == 0 ? MEMFS_PWRITE : MEMFS_FDATASYNC, 1, errors[_i / 2]);
+	for (unsigned i = 0; i < 650 && !memfs_fired(v->disk); i++)
+		run_for(100 * MS);
+	run_for(SECONDS);
+	leader = status_of(find_leader());
+	ck_assert(status_of(v).disk_hangs == !is_full && leader.members[v->at].is_full == is_full);
+	ck_assert_int_eq(leader.members[v->at].disk_error, is_full ? 0 : -EIO);
+	run_for(3 * SECONDS);
+	leader = status_of(find_leader());
+	ck_assert(!status_of(v).disk_hangs && !leader.members[v->at].is_full);
+	ck_assert_int_eq(leader.members[v->at].disk_error, 0);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("slow_disk");
@@ -331,6 +397,10 @@ int main(void)
 	tcase_add_loop_test(t, test_the_leader_stays_if_the_network_is_slower_than_its_disk, 0, 2);
 	tcase_add_test(t, test_handovers_become_rare_if_leading_makes_a_disk_slow);
 	tcase_add_loop_test(t, test_a_slow_follower_leads_only_on_request_and_not_for_long, 0, 12);
+	tcase_add_test(t, test_a_leader_that_waits_for_a_processor_hands_over_and_names_that_cause);
+	tcase_add_loop_test(t, test_idle_nodes_write_as_rarely_as_the_manual_says, 0, 2);
+	tcase_add_loop_test(
+	        t, test_a_node_survives_a_failed_probe_and_counts_again_after_a_good_one, 0, 6);
 	suite_add_tcase(s, t);
 	return kit_run(s);
 }

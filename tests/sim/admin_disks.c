@@ -1,0 +1,43 @@
+/* Lets a disk die in a healthy cluster in which nobody writes, and checks that raftctl names it in time. */
+#include <string.h>
+#include "../../src/client/health/warnings.h"
+#include "admin.h"
+
+/* How soon the manual promises that a node notices a dead disk: usually, and if only syncs fail. */
+#define NOTICE_US      5000000u
+#define NOTICE_SYNC_US 65000000u
+
+static void check_all_hosts_name(const struct sim_node *v, const char *cause)
+{
+	FOR_EACH_NODE (v->sim, on) {
+		const char *warning = warnings_of_node(admin_ask(on, ~0u), v->id);
+
+		if (warning == NULL || strstr(warning, cause) == NULL)
+			sim_fail(v->sim, "node %u has an idle %s, but host %u says that it %s",
+			         v->at + 1, cause, on->at + 1, warning != NULL ? warning : "works");
+	}
+}
+
+void admin_break_idle_disk(struct sim *s)
+{
+	struct rng *r = &s->admin->rng;
+	struct sim_node *v = &s->nodes[rng_below(r, s->plan.nodes)];
+	const uint64_t kind = rng_below(r, 8);
+	const bool hangs = kind >= 5, fails_only_syncs = kind == 0;
+	uint64_t life;
+
+	admin_wait(s, rng_between(r, ADMIN_SETTLE_US, 2ull * ADMIN_SETTLE_US));
+	if (!v->up)
+		return;
+	life = v->life;
+	sim_trace(s, "node %u: its idle disk %s", v->at + 1, hangs ? "hangs" : "fails");
+	if (hangs)
+		v->hung_until = ADMIN_FOREVER_US;
+	else
+		disk_break(v, fails_only_syncs);
+	admin_wait(s, fails_only_syncs ? NOTICE_SYNC_US : NOTICE_US);
+	/* A write to the log ends the node, and a restart mends the simulated disk. */
+	if (v->up && v->life == life)
+		check_all_hosts_name(v, hangs ? "disk that hangs" : "disk that fails");
+	admin_wait(s, ADMIN_SETTLE_US);
+}
