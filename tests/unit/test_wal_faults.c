@@ -278,6 +278,38 @@ START_TEST(test_a_process_that_dies_within_a_write_leaves_a_torn_tail)
 }
 END_TEST
 
+static struct wal_done run_probe(struct walkit *k, enum wal_probe kind)
+{
+	struct wal_done done;
+
+	wal_probe(k->w, kind);
+	ck_assert(wal_work(k->w));
+	wal_poll(k->w, &done, NULL);
+	ck_assert_int_eq(done.error, 0);
+	return done;
+}
+
+START_TEST(test_a_probe_blames_the_disk_only_for_a_failed_write)
+{
+	struct wal_done done;
+	struct walkit k;
+
+	walkit_init(&k, 1, 8192);
+	ck_assert_int_eq(walkit_open(&k), 0);
+	memfs_fail(k.fs, MEMFS_PWRITE, 1, -ENOSPC); /* no room for a new file */
+	ck_assert_int_eq(run_probe(&k, WAL_PROBE_WRITE).probe_error, 0);
+	ck_assert(run_probe(&k, WAL_PROBE_CHECK).probe);
+	ck_assert(!run_probe(&k, WAL_PROBE_CHECK).probe);
+	memfs_fail(k.fs, MEMFS_SIZE, 1, -EIO); /* only the check fails */
+	done = run_probe(&k, WAL_PROBE_CHECK);
+	ck_assert(done.probe && done.probe_error == 0);
+	memfs_fail(k.fs, MEMFS_FDATASYNC, 1, -EIO);
+	ck_assert_int_eq(run_probe(&k, WAL_PROBE_WRITE).probe_error, -EIO);
+	walkit_close(&k);
+	walkit_free(&k);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("wal_faults");
@@ -294,6 +326,7 @@ int main(void)
 	tcase_add_test(c, test_short_writes_are_continued);
 	tcase_add_test(c, test_interrupted_reads_and_writes_are_repeated);
 	tcase_add_test(c, test_a_process_that_dies_within_a_write_leaves_a_torn_tail);
+	tcase_add_test(c, test_a_probe_blames_the_disk_only_for_a_failed_write);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

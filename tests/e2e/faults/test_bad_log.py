@@ -204,6 +204,8 @@ def test_a_damaged_hard_state_or_identity_is_refused_and_named(env):
         cluster.stop(id)
         wal = cluster.data(id) / "wal"
         small = [wal / name for name in sorted(os.listdir(wal)) if (wal / name).stat().st_size < 1 << 20]
+        small.remove(wal / "probe")
+        (wal / "probe").write_bytes(b"x")  # has no data, so the last start must succeed
         check(small, f"no small file in {wal}: {os.listdir(wal)}")
         for path in small:
             whole = path.read_bytes()
