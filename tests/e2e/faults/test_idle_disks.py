@@ -5,7 +5,7 @@ import os
 from contextlib import contextmanager
 
 from disks import MIB, SmallDisk
-from harness import check, equal, limit, run, wait_for
+from harness import check, limit, run, wait_for
 from managed import ManagedCluster
 
 
@@ -44,8 +44,11 @@ def idle_cluster(env, victim):
 
 
 def check_cause_is_named(host, warning, finding):
-    wait_for(lambda: warning in str(status_of(host)["warnings"]), 15, f"the warning '{warning}'", every=0.3)
-    equal(status_of(host)["survives_failures"], 0, "the failures that the cluster survives")
+    def is_named():
+        status = status_of(host)
+        return warning in str(status["warnings"]) and status["survives_failures"] == 0
+
+    wait_for(is_named, 15, f"a status that promises no failover, and says '{warning}'", every=0.3)
     said = host.ctl("doctor", code=1)
     check(finding in said, said)
 
