@@ -43,6 +43,15 @@ def idle_cluster(env, victim):
             cluster.host(victim).kill()
 
 
+def break_device(disk):
+    """Shrink the loop device to nothing, so that all its reads and writes fail."""
+    device = run(["findmnt", "-n", "-o", "SOURCE", disk.path], None).stdout.decode().strip()
+    disk.command("sync", "-f", disk.path)  # so that ext4 does not notice the fault by itself
+    while disk.image.stat().st_size > 0:  # a write between the two steps extends the image again
+        os.truncate(disk.image, 0)
+        disk.command("losetup", "--set-capacity", device)
+
+
 def check_cause_is_named(host, warning, finding):
     def is_named():
         status = status_of(host)
@@ -56,10 +65,8 @@ def check_cause_is_named(host, warning, finding):
 @limit(120)
 def test_an_idle_follower_reports_that_its_device_returns_errors(env):
     with idle_cluster(env, "b") as (disk, a, b, _):
-        id, device = b.id, run(["findmnt", "-n", "-o", "SOURCE", disk.path], env.dir).stdout.decode().strip()
-        disk.command("sync", "-f", disk.path)  # so that ext4 does not notice the fault by itself
-        os.truncate(disk.image, 0)
-        disk.command("losetup", "--set-capacity", device)
+        id = b.id
+        break_device(disk)
         check_cause_is_named(a, "(b) has a disk that fails", f"the disk of node {id} fails: ")
 
 
