@@ -54,6 +54,8 @@ struct client_shell {
 	size_t (*unsent_bytes)(const struct client_conn *conn);
 	/* How long the connection has waited for the lookup of its host name. */
 	uint64_t (*lookup_ms)(const struct client_conn *conn);
+	/* Whether the other host has accepted the TCP connection. Also works during client_disconnected(). */
+	bool (*was_accepted)(const struct client_conn *conn);
 	/* End the connection. No further frames arrive. May be called several times. */
 	void (*close)(struct client_conn *conn);
 

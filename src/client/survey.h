@@ -16,6 +16,7 @@ struct survey_node {
 	struct config_node at;              /* id 0: not known yet */
 	char address[CONFIG_HOST_MAX + 16]; /* HOST:PORT of `at` */
 	bool done, reachable;               /* `done`: the node has answered or failed */
+	bool has_accepted;                  /* the node has failed after accepting the connection */
 	/* Do not show this entry: its node has another one, or is silent and not a member. */
 	bool hidden;
 	struct wire_status status; /* if `reachable` */

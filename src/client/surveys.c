@@ -87,6 +87,8 @@ static void fail_node(struct survey_node *n, const struct rfs_err *err)
 	if (n->done)
 		return;
 	n->err = *err;
+	n->has_accepted |= n->link != NULL ||
+	                   (n->conn != NULL && n->survey->all->core->shell.was_accepted(n->conn));
 	finish_node(n);
 }
 
@@ -182,6 +184,7 @@ void surveys_disconnected(struct surveys *all, const struct client_conn *conn,
 
 	if (n == NULL)
 		return;
+	n->has_accepted = all->core->shell.was_accepted(conn);
 	n->conn = NULL;
 	fail_node(n, why);
 }

@@ -68,6 +68,7 @@ struct net_conn {
 	bool queued; /* the TLS handshake must wait: see listener_may_shake() */
 
 	/* Dialling. */
+	bool was_accepted;              /* see net_conn_was_accepted() */
 	struct lookup *lookup;          /* of the host name, or NULL */
 	uint64_t dialled_ms, lookup_ms; /* when the lookup began, and how long it has taken */
 	struct host_addresses addrs;

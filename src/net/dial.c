@@ -81,6 +81,7 @@ static void dial_on_connect(uv_connect_t *req, int status)
 		dial_failed(c, status);
 		return;
 	}
+	c->was_accepted = true;
 	conn_end_lookup(c);
 	conn_start(c);
 }
@@ -123,6 +124,11 @@ static void dial_on_lookup_timer(uv_timer_t *timer)
 uint64_t net_conn_lookup_ms(const struct net_conn *c)
 {
 	return c->lookup_ms;
+}
+
+bool net_conn_was_accepted(const struct net_conn *c)
+{
+	return c->was_accepted;
 }
 
 struct net_conn *net_dial(uv_loop_t *loop, const struct net_identity *self,

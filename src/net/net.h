@@ -171,6 +171,8 @@ struct net_conn *net_dial(uv_loop_t *loop, const struct net_identity *self,
 
 /* How long the connection has waited for the lookup of its host name. */
 uint64_t net_conn_lookup_ms(const struct net_conn *c);
+/* Whether the server has accepted the TCP connection of net_dial(), even if no hello has followed. */
+bool net_conn_was_accepted(const struct net_conn *c);
 void *net_conn_ctx(const struct net_conn *c);
 void net_conn_set_ctx(struct net_conn *c, void *ctx);
 bool net_conn_is_ready(const struct net_conn *c);

@@ -178,6 +178,7 @@ static void open_client(struct sim_host *h, const struct client_opts *opts)
 	                                   .unsent_bytes = count_unsent_bytes,
 	                                   .lookup_ms = measure_lookup_ms,
 	                                   .close = tcp_close,
+	                                   .was_accepted = tcp_was_accepted,
 	                                   .stopped = exit_soon};
 
 	h->client = client_open(&shell, opts);

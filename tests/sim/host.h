@@ -91,6 +91,7 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message);
  * connection. */
 void tcp_forge(struct sim_host *h, bool to_leader, enum frame_type type, const void *message);
 void tcp_close(struct client_conn *c);
+bool tcp_was_accepted(const struct client_conn *c);
 void tcp_break_all(struct sim_host *h);
 /* Close all connections, because the host's program has ended. With `silently`, the nodes are not notified,
  * as after a power failure. */

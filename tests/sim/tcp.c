@@ -30,6 +30,7 @@ struct client_conn {
 	struct sim_node *dialed, *node;
 	uint64_t host_life, dialed_life, node_life;
 	bool forward;
+	bool was_accepted; /* by the kernel of `dialed`, even if the node is paused */
 	/* The state that the replica of `node` keeps for this client; NULL until the first frame arrives. */
 	struct replica_client *client;
 	struct stream streams[HOST_DIRECTIONS];
@@ -241,6 +242,11 @@ void tcp_close(struct client_conn *c)
 	shut_stream(c, TO_NODE);
 }
 
+bool tcp_was_accepted(const struct client_conn *c)
+{
+	return c->was_accepted;
+}
+
 void tcp_break_all(struct sim_host *h)
 {
 	for (struct client_conn *c = h->conns; c != NULL; c = c->next)
@@ -306,6 +312,7 @@ bool tcp_reaches_node(const struct sim_event *e)
 
 	if (st->ended)
 		return false;
+	c->was_accepted |= v->up && c->host->cut_until_us[TO_HOST][v->at] <= v->sim->now_us;
 	if (v->up && (!st->greeted || v->life == c->node_life))
 		return true;
 	/* A running kernel resets the connection; a machine without power does not answer. */

@@ -285,6 +285,11 @@ static uint64_t measure_lookup_ms(const struct client_conn *conn)
 	return net_conn_lookup_ms(conn->net);
 }
 
+static bool was_conn_accepted(const struct client_conn *conn)
+{
+	return net_conn_was_accepted(conn->net);
+}
+
 /* Flush before closing, because a client may send its last message and close the connection within one
  * client_turn(). */
 static void close_conn(struct client_conn *conn)
@@ -357,6 +362,7 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 	                                       .unsent_bytes = count_unsent_bytes,
 	                                       .lookup_ms = measure_lookup_ms,
 	                                       .close = close_conn,
+	                                       .was_accepted = was_conn_accepted,
 	                                       .describe_roster = renews ? describe_roster : NULL,
 	                                       .take_roster = renews ? take_roster : NULL,
 	                                       .stopped = close_handles};
