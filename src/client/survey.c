@@ -1,6 +1,7 @@
 /* Finds the members and the leader in the answers of a survey. */
 #include "survey.h"
 
+#include <errno.h>
 #include <string.h>
 
 const struct wire_member *survey_member_of(const struct wire_status *st, raft_id id)
@@ -96,6 +97,32 @@ int64_t survey_clock_offset_ms(const struct survey_node *n)
 	if (date_ms < n->asked_date_ms)
 		return -(int64_t)(n->asked_date_ms - date_ms);
 	return date_ms > n->answered_date_ms ? (int64_t)(date_ms - n->answered_date_ms) : 0;
+}
+
+enum survey_sign survey_sign_of(const struct survey_node *n)
+{
+	const int code = n->err.code;
+
+	if (n->reachable)
+		return SIGN_ANSWERS;
+	if (code == RFS_EIDENTITY || code == RFS_EVERSION || code == RFS_EBUSYLIMIT)
+		return SIGN_REJECTS;
+	if (n->has_accepted)
+		return code == -ETIMEDOUT ? SIGN_STALLS : SIGN_HANGS_UP;
+	return code == -ECONNREFUSED ? SIGN_PORT_CLOSED : SIGN_NONE;
+}
+
+const char *survey_sign_text(enum survey_sign sign)
+{
+	switch (sign) {
+	case SIGN_ANSWERS: return "answers";
+	case SIGN_REJECTS: return "runs, but cannot be asked";
+	case SIGN_STALLS: return "accepts the connection, and then does not answer";
+	case SIGN_HANGS_UP: return "accepts the connection, and then ends it";
+	case SIGN_PORT_CLOSED: return "refuses the connection";
+	case SIGN_NONE: break;
+	}
+	return "cannot be reached, so it may be off or only cut off";
 }
 
 bool survey_refused(const struct survey *s, struct rfs_err *err)

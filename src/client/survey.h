@@ -82,6 +82,20 @@ const struct survey_node *survey_answer_of(const struct survey *s, raft_id id);
  * negative: behind. A slow answer brings the result closer to 0, never further from it. */
 int64_t survey_clock_offset_ms(const struct survey_node *n);
 
+/* What this host has seen of a node. */
+enum survey_sign {
+	SIGN_ANSWERS,
+	SIGN_REJECTS, /* a node runs, but rejects this client, or this client rejects it */
+	/* The node accepts the connection, and then stays silent. Its process exists, and may work for others. */
+	SIGN_STALLS,
+	SIGN_HANGS_UP,    /* a program accepts the connection and ends it, as a proxy without a node does */
+	SIGN_PORT_CLOSED, /* the host refuses the connection */
+	SIGN_NONE,        /* the host is off, or cannot be reached */
+};
+enum survey_sign survey_sign_of(const struct survey_node *n);
+/* Returns words that can follow "node 2", such as "refuses the connection". */
+const char *survey_sign_text(enum survey_sign sign);
+
 /* Whether no node has answered, and at least one refuses this client. `err`: why. */
 bool survey_refused(const struct survey *s, struct rfs_err *err);
 

@@ -171,6 +171,7 @@ void admin_run(struct sim *s)
 	sim_run_until(s, s->plan.run_us);
 	s->admin = mem_zalloc(sizeof(*s->admin));
 	s->admin->rng.s = rng_next(&s->rng);
+	s->admin->cuts_stall = s->admin->rng.s % 4 == 0;
 	freeze_faults(s);
 	for (unsigned round = 0; round < ROUNDS + s->plan.idle_disks; round++) {
 		if (round >= ROUNDS)

@@ -7,7 +7,8 @@
  *      The same holds for a restart or a removal that raftctl does not refuse.
  *   2. If a verdict says that the cluster takes writes, a write must succeed. What it says about a node
  *      must be true. A cluster without faults gets no warning.
- *   3. `recover` must refuse if a node that it can reach is in contact with a leader.
+ *   3. `recover` must refuse if a node that it can reach is in contact with a leader, or if a
+ *      majority accepts its connections and then stalls.
  *   4. Typing only the commands that doctor prints must lead to one healthy cluster. No acknowledged write
  *      may be lost, unless doctor has named that loss in a condition.
  *
@@ -59,6 +60,7 @@ struct admin_host {
 struct sim_admin {
 	struct rng rng;
 	struct admin_host hosts[SIM_NODES_MAX];
+	bool cuts_stall; /* a cut link drops only large packets: TCP connects, but TLS stalls */
 	struct survey survey; /* the nodes' answers to the latest admin_ask() */
 	bool must_survive[ADMIN_WRITES_MAX];
 	unsigned n_writes;

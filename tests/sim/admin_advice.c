@@ -125,6 +125,13 @@ static bool has_found_nothing(struct visit *w)
 	return !w->has_acted;
 }
 
+static bool is_link_cut(struct visit *w)
+{
+	const struct sim_node *to = find_named(w->on->sim, w->finding, "node ");
+
+	return (admin_host_of(w->on)->cuts >> to->at & 1) != 0;
+}
+
 static const struct condition {
 	const char *beginning;
 	/* Evaluates the condition; NULL if it is never true in a simulation. */
@@ -143,6 +150,8 @@ static const struct condition {
         {"they elect none", has_no_leader},
         {"the port is open there", has_found_nothing},
         {"that firewall allows them", has_found_nothing},
+        {"that ping gets no answer", is_link_cut},
+        {"that node cannot be repaired", NULL},
         /* With the next three conditions, doctor advises a restart as a mere guess. No simulated fault needs such a
          * restart, so they count as false. */
         {"that names no cause", NULL},
@@ -198,6 +207,17 @@ static bool open_firewall(struct visit *w, struct sim_node *v, const char *line)
 		w->has_acted |= (from->cuts & bit) != 0;
 		from->cuts &= ~bit;
 	}
+	return true;
+}
+
+static bool lower_mtu(struct visit *w, struct sim_node *v, const char *line)
+{
+	const struct sim_node *to = find_named(v->sim, w->finding, "node ");
+
+	(void)line;
+	admin_host_of(v)->cuts &= ~(1u << to->at);
+	admin_host_of(to)->cuts &= ~(1u << v->at);
+	w->has_acted = true;
 	return true;
 }
 
@@ -298,6 +318,7 @@ static const struct command {
         {"raftctl doctor", type_doctor},
         {"nft list ruleset", open_firewall},
         {"# allow outgoing connections", open_firewall},
+        {"ip link ", lower_mtu},
         {"df ", mend_disk},
         {"dmesg ", mend_disk},
         {"systemctl ", type_systemctl},
@@ -308,6 +329,7 @@ static const struct command {
         {"raftctl extract ", NULL},
         {"raftctl cert list", NULL},
         {"journalctl ", NULL},
+        {"ping ", NULL},
         {"vmstat ", NULL},
         {"mkdir ", NULL},
         {"diff ", NULL},

@@ -54,9 +54,14 @@ static void check_recovery_refuses(struct sim_node *on)
 {
 	struct sim *s = on->sim;
 	const struct survey *answers = admin_ask(on, ~(1u << on->at));
+	unsigned stalled = 0;
 
 	if (refusal_of_recovery(answers, on->id, &(struct rfs_err){0}) != 0)
 		return;
+	for (size_t i = 0; i < answers->n; i++)
+		stalled += answers->nodes[i].has_accepted;
+	if (2 * stalled > s->plan.nodes)
+		sim_fail(s, "recover on host %u takes a silent majority for lost", on->at + 1);
 	FOR_EACH_NODE (s, v)
 		FOR_EACH_NODE (s, leader)
 			if (survey_answer_of(answers, v->id) != NULL && node_leads(leader) &&

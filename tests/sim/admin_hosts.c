@@ -91,6 +91,7 @@ const struct survey *admin_ask(struct sim_node *from, unsigned asked)
 			fetch_status(v, node_is_witness(from), &n->status);
 		else
 			(void)rfs_err_set(&n->err, rc, "%s", rfs_strerror(rc));
+		n->has_accepted = rc == -ETIMEDOUT && v->up && from->sim->admin->cuts_stall;
 		s->answered |= n->reachable;
 	}
 	survey_choose_shown(s);

@@ -20,7 +20,7 @@ static struct buf text;
 
 /* Set the answers of the nodes. `states` has one character for each node; node 1 is on this host. 'L': the
  * node leads. '+': it has data. '0': it has no data. '-': it does not answer. 'c': it is stopped, but its
- * host is up. 'r': it refuses this host. */
+ * host is up. 'r': it refuses this host. 's': it accepts the connection, and then stalls. */
 static void set_nodes(const char *states)
 {
 	const char *leader = strchr(states, 'L');
@@ -41,6 +41,7 @@ static void set_nodes(const char *states)
 		n->at.id = st.node_id = i + 1;
 		(void)snprintf(n->at.host, sizeof(n->at.host), "host%zu", i + 1);
 		n->reachable = strchr("L+0", states[i]) != NULL;
+		n->has_accepted = states[i] == 's';
 		survey.answered |= n->reachable;
 		st.last = st.commit = st.applied = states[i] == '0' ? 0 : 9;
 		if (n->reachable)
@@ -253,6 +254,26 @@ START_TEST(test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too)
 	survey.nodes[1].status.members[2].up = true;
 	expect_one_problem("cannot reach node 3", "firewall");
 	ASSERT(!says("--replace"));
+}
+END_TEST
+
+START_TEST(test_a_node_that_accepts_connections_is_not_lost)
+{
+	static const struct {
+		const char *states;
+		int refusal;
+	} rows[] = {{"+ss", -EBUSY}, {"+s-", -EBUSY}, {"+sr", -EBUSY}, {"+sc", 0}};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		set_nodes(rows[i].states);
+		ck_assert_int_eq(refusal_of_recovery(&survey, 1, &(struct rfs_err){0}),
+		                 rows[i].refusal);
+		run();
+		ASSERT(!says("raftctl recover"));
+	}
+	set_nodes("+Ls");
+	expect_one_problem("drops large packets", "ping ");
+	ASSERT(says("frozen") && !says("--replace"));
 }
 END_TEST
 
@@ -726,6 +747,7 @@ int main(void)
 	tcase_add_test(tc, test_a_removed_host_leaves_only_with_proof);
 	tcase_add_test(tc, test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too);
 	tcase_add_test(tc, test_only_the_newest_survivor_is_recovered);
+	tcase_add_test(tc, test_a_node_that_accepts_connections_is_not_lost);
 	tcase_add_test(tc, test_a_diverged_node_is_saved_before_the_user_chooses_a_side);
 	tcase_add_test(tc, test_a_stale_mount_beside_a_diverged_node_promises_no_reads);
 	tcase_add_test(tc, test_a_data_directory_without_a_host_needs_init_or_join);

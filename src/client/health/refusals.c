@@ -169,9 +169,29 @@ static bool does_majority_refuse(const struct survey *s, raft_id id)
 		if (n->hidden || n->at.id == id)
 			continue;
 		all++;
-		refusing += n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION;
+		refusing += survey_sign_of(n) == SIGN_REJECTS;
 	}
 	return 2 * refusing > all;
+}
+
+/* Find a voter that runs but does not answer, and so cannot say whether it has a leader. Returns NULL if there is
+ * none, or if so many voters are seen to be stopped that the rest is no majority without node `id`. */
+static const struct survey_node *find_stalled_voter(const struct survey *s, raft_id id)
+{
+	const struct survey_node *stalled = NULL;
+	size_t all = 1, may_run = 0;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_member *m = survey_member_of(view_members(s), n->at.id);
+
+		if (n->hidden || n->at.id == id || (m != NULL && m->learner))
+			continue;
+		all++;
+		may_run += survey_sign_of(n) != SIGN_PORT_CLOSED;
+		if (stalled == NULL && survey_sign_of(n) == SIGN_STALLS)
+			stalled = n;
+	}
+	return 2 * may_run > all ? stalled : NULL;
 }
 
 /* Whether a majority of the voters runs without node `id`. It can elect a leader, even if it has none right now. */
@@ -189,12 +209,19 @@ static bool does_majority_run(const struct view *v, raft_id id)
 
 int refusal_of_recovery(const struct survey *s, raft_id id, struct rfs_err *err)
 {
+	const struct survey_node *stalled = find_stalled_voter(s, id);
 	struct wire_health contact;
 	struct view v;
 
 	view_init(&v, s);
 	if (does_majority_run(&v, id) || does_majority_refuse(s, id))
 		return rfs_err_set(err, -EBUSY, "a majority of the voters runs without this node");
+	if (stalled != NULL)
+		return rfs_err_set(err, -EBUSY,
+		                   "node %llu accepts connections, so it runs, and may belong to a "
+		                   "working majority. Perhaps the link to it drops large packets, "
+		                   "or its process is frozen",
+		                   ull(stalled->at.id));
 	if (!refusals_find_leader_contact(s, &contact))
 		return 0;
 	if (contact.id == contact.leader_id)

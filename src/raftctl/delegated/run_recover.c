@@ -80,7 +80,8 @@ static void print_next_steps(const struct survivor_plan *p)
 		             p->removed_witness);
 }
 
-static void print_result_json(const char *dir, const struct survivor_plan *p, bool done)
+static void print_result_json(const char *dir, const struct survivor_plan *p, json_t *others,
+                              bool done)
 {
 	json_t *o =
 	        json_pack("{s:b, s:I, s:s, s:I, s:I, s:I, s:o, s:o, s:o}", "done", done, "id",
@@ -90,10 +91,35 @@ static void print_result_json(const char *dir, const struct survivor_plan *p, bo
 	                  json_ids(&p->after), "given_up", json_ids(&p->removed));
 
 	ctl_json_set_bytes(o, "data_dir", dir, strlen(dir));
+	(void)json_object_set(o, "others", others);
 	ctl_json_print(o);
 }
 
 /* ---- the other nodes ---- */
+
+/* Print what this host has seen of each other node, and add it to the JSON array `others`. */
+static void report_signs(const struct ctl *ctl, const struct survey *s, raft_id own, json_t *others)
+{
+	static const char *const names[] = {
+	        [SIGN_ANSWERS] = "answers",         [SIGN_REJECTS] = "rejects",
+	        [SIGN_STALLS] = "stalls",           [SIGN_HANGS_UP] = "hangs up",
+	        [SIGN_PORT_CLOSED] = "port closed", [SIGN_NONE] = "nothing"};
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	const size_t count = ctl_sort_nodes(s, nodes);
+
+	for (size_t i = 0; i < count; i++) {
+		const struct survey_node *n = nodes[i];
+		const enum survey_sign sign = survey_sign_of(n);
+
+		if (n->at.id == own)
+			continue;
+		(void)ctl_error(ctl, CTL_DONE, "node %" PRIu64 " %s (%s)", n->at.id,
+		                survey_sign_text(sign), n->reachable ? n->address : n->err.msg);
+		(void)json_array_append_new(others, json_pack("{s:o, s:s, s:s}", "id",
+		                                              ctl_json_id(n->at.id), "address",
+		                                              n->address, "seen", names[sign]));
+	}
+}
 
 static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
                                 const struct survivor_plan *plan)
@@ -123,20 +149,26 @@ static struct survey *ask_own_cluster(struct ctl *ask, const char *cluster)
 {
 	struct survey *s = ctl_survey(ask, ASK_MS, ASK_MS);
 
-	for (struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		n->reachable &= strcmp(n->status.cluster, cluster) == 0;
+	for (struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable || strcmp(n->status.cluster, cluster) == 0)
+			continue;
+		n->reachable = false;
+		(void)rfs_err_set(&n->err, -ENXIO, "%s: a node of another cluster answers",
+		                  n->address);
+	}
 	survey_choose_shown(s);
 	return s;
 }
 
 static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
-                             const struct survivor_plan *plan)
+                             const struct survivor_plan *plan, json_t *others)
 {
+	const bool is_forced = ctl_has_option(ctl, RECOVER_SPLIT);
 	struct survey *s = ask_own_cluster(ask, plan->cluster);
 	const uint64_t deadline_ms = clock_mono_ms() + ASK_MS;
 	struct rfs_err why = {0};
 
-	while (refusal_of_recovery(s, plan->node_id, &why) == -EAGAIN &&
+	while (!is_forced && refusal_of_recovery(s, plan->node_id, &why) == -EAGAIN &&
 	       clock_mono_ms() < deadline_ms) {
 		survey_end(s);
 		uv_sleep(AGAIN_MS);
@@ -145,10 +177,7 @@ static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
 	}
 	if (ctl_interrupted())
 		return ctl_error(ctl, CTL_NO, "interrupted; nothing was changed");
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION)
-			(void)ctl_error(ctl, CTL_DONE, "a node runs, but cannot be asked: %s",
-			                n->err.msg);
+	report_signs(ctl, s, plan->node_id, others);
 	if (why.code == 0) {
 		warn_of_newer_nodes(ctl, s, plan);
 		return CTL_DONE;
@@ -164,7 +193,8 @@ static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
 /* Refuse the recovery if a majority of the members still runs. To find that out, connect to the other members with the
  * certificate that the cluster file `file` names. `file` may be NULL. */
 static int check_majority_is_lost(struct ctl *ctl, const struct survivor *s,
-                                  const struct survivor_plan *plan, const char *file)
+                                  const struct survivor_plan *plan, const char *file,
+                                  json_t *others)
 {
 	struct ctl *ask = ctl_new_second(ctl);
 	struct rfs_err err = {0};
@@ -174,7 +204,7 @@ static int check_majority_is_lost(struct ctl *ctl, const struct survivor *s,
 	ask->args.n_endpoints = survivor_get_other_members(s, ask->args.endpoints);
 	ask->timeout_ms = ASK_MS;
 	if (ask->args.n_endpoints > 0 && ctl_open(ask, &err) == 0)
-		status = judge_other_nodes(ctl, ask, plan);
+		status = judge_other_nodes(ctl, ask, plan, others);
 	if (err.code != 0)
 		(void)ctl_error(ctl, CTL_DONE,
 		                "the other nodes were not asked whether they run: %s", err.msg);
@@ -211,7 +241,8 @@ static int choose_voters(const struct ctl *ctl, struct survivor *s, struct rfs_e
 	return survivor_find_addresses(s, err);
 }
 
-static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, const char *file)
+static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, const char *file,
+                        json_t *others)
 {
 	bool sure = ctl_has_option(ctl, RECOVER_YES);
 	struct survivor_plan plan;
@@ -220,13 +251,12 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, co
 	if (choose_voters(ctl, s, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	survivor_get_plan(s, &plan);
-	if (!ctl_has_option(ctl, RECOVER_SPLIT) &&
-	    check_majority_is_lost(ctl, s, &plan, file) != CTL_DONE)
+	if (check_majority_is_lost(ctl, s, &plan, file, others) != CTL_DONE)
 		return CTL_NO;
 	if (!ctl->args.json)
 		print_plan(dir, &plan);
 	else if (!sure)
-		print_result_json(dir, &plan, false);
+		print_result_json(dir, &plan, others, false);
 	if (!sure)
 		return ctl_error(ctl, CTL_NO,
 		                 "nothing was changed. To make this change, add --" RECOVER_YES);
@@ -236,7 +266,7 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, co
 	 * shorten the log. */
 	survivor_get_plan(s, &plan);
 	if (ctl->args.json)
-		print_result_json(dir, &plan, true);
+		print_result_json(dir, &plan, others, true);
 	else
 		print_next_steps(&plan);
 	return CTL_DONE;
@@ -255,6 +285,7 @@ int run_recover(struct ctl *ctl)
 {
 	static struct config cfg;
 	struct survivor *s;
+	json_t *others;
 	const struct config *file = NULL;
 	char path[CONFIG_PATH_MAX], dir[CONFIG_PATH_MAX];
 	struct rfs_err err = {0};
@@ -271,7 +302,10 @@ int run_recover(struct ctl *ctl)
 	if (config_absolute(ctl->args.operands[0], dir, &err) != 0 ||
 	    survivor_open(&s, dir, file, &err) != 0)
 		return ctl_error(ctl, exit_of(&err), "%s", err.msg);
-	status = recover_data(ctl, dir, s, file != NULL ? path : find_file_of_host(dir, path));
+	others = json_array();
+	status = recover_data(ctl, dir, s, file != NULL ? path : find_file_of_host(dir, path),
+	                      others);
+	json_decref(others);
 	survivor_close(s);
 	return status;
 }

@@ -81,6 +81,35 @@ static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 	advise_returning(d);
 }
 
+/* Whether a node of another host accepts connections without answering. */
+static bool does_other_stall(const struct diagnosis *d, const struct survey_node *n)
+{
+	return survey_sign_of(n) == SIGN_STALLS && facts_own_node(d->facts, n->at.id) == NULL;
+}
+
+static void report_stalled_node(struct diagnosis *d, const struct survey_node *n)
+{
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM,
+	           "this host cannot reach node %llu, although it runs: %s %s. Probably the link "
+	           "drops large packets, or the process is frozen",
+	           ull(n->at.id), n->address, survey_sign_text(SIGN_STALLS));
+	report_step(r,
+	            "raftctl doctor  # on %s; finds a frozen process, and shows whether the "
+	            "cluster works there",
+	            n->at.host);
+	report_step(r, "ping -c 3 -s 9000 %s  # sends packets of full size",
+	            words_quote_address(n->at.host).text);
+	report_only_if(r, "that ping gets no answer, but one without -s does");
+	report_step(r, "ip link  # shows the MTU. Lower it on both hosts, or correct that of the "
+	               "tunnel between them");
+	report_only_if(r, "that node cannot be repaired");
+	report_step(
+	        r, "# switch off %s, or the proxy in front of it. Then type 'raftctl doctor' again",
+	        n->at.host);
+}
+
 static void report_missing_answer(struct diagnosis *d, const struct survey_node *n)
 {
 	struct report *r = d->report;
@@ -222,7 +251,8 @@ static bool is_blocked_here(const struct facts *f)
 	     n++) {
 		if (n->hidden || facts_own_node(f, n->at.id) != NULL)
 			continue;
-		if (n->reachable || n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION ||
+		if (n->reachable || n->has_accepted || n->err.code == RFS_EIDENTITY ||
+		    n->err.code == RFS_EVERSION ||
 		    (n->at.id == f->heard_node && n->err.code == -ECONNREFUSED))
 			return false;
 	}
@@ -289,7 +319,8 @@ void diagnose_ports(struct diagnosis *d)
 	for (size_t i = 0; i < d->n_sorted; i++) {
 		const struct survey_node *to = d->sorted[i];
 		bool is_explained = facts_own_node(f, to->at.id) != NULL && problems_before > 0;
-		bool is_blocked = !to->reachable && view_node_runs(d->survey, to->at.id);
+		bool is_blocked = does_other_stall(d, to) ||
+		                  (!to->reachable && view_node_runs(d->survey, to->at.id));
 
 		if (is_removed(to) || (!is_explained && diagnose_wrong_address(d, to)))
 			continue;
@@ -297,6 +328,8 @@ void diagnose_ports(struct diagnosis *d)
 			is_complete = false;
 		else if (to->reachable)
 			check_connections_to(d, to);
+		else if (does_other_stall(d, to) && to->at.id != 0)
+			report_stalled_node(d, to);
 		else
 			report_missing_answer(d, to);
 		d->explains_no_quorum |= is_blocked;

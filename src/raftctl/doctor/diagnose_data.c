@@ -68,7 +68,8 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 		if (n->hidden || (own != 0 && n->at.id == own) || !is_voter(s, n->at.id))
 			continue;
 		v.all++;
-		v.is_any_hidden |= n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION ||
+		v.is_any_hidden |= survey_sign_of(n) == SIGN_REJECTS ||
+		                   survey_sign_of(n) == SIGN_STALLS ||
 		                   (!n->reachable && view_node_runs(s, n->at.id));
 		if (!n->reachable || n->status.last == 0 || n->status.is_diverged)
 			continue;

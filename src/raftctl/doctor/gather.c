@@ -121,7 +121,8 @@ static void take_answer(struct facts *f, const struct config_node *at, const str
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (config_same_address(&n->at, at) &&
-		    (n->reachable || n->err.code == RFS_EIDENTITY))
+		    (n->reachable || n->err.code == RFS_EIDENTITY ||
+		     survey_sign_of(n) == SIGN_STALLS))
 			*(at->is_witness ? &f->former_witness : &f->outsider) = *at;
 }
 
