@@ -35,7 +35,7 @@ extern const struct ctl_command cmd_leader, cmd_getleader, cmd_status, cmd_membe
 /* rights/ */
 extern const struct ctl_command cmd_access, cmd_group, cmd_whoami;
 /* data/ */
-extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover,
+extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover, cmd_merge,
         cmd_export, cmd_import;
 /* deploy/ */
 extern const struct ctl_command cmd_deploy;
@@ -71,7 +71,7 @@ const struct ctl_group ctl_groups[] = {
                                             &cmd_check, &cmd_export, &cmd_import)},
 
         {"Manage and repair nodes", COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild,
-                                             &cmd_reconfigure, &cmd_recover, &cmd_config)},
+                                             &cmd_reconfigure, &cmd_recover, &cmd_merge, &cmd_config)},
 
         {"Control access", COMMANDS(&cmd_cert, &cmd_access, &cmd_group, &cmd_whoami)},
 

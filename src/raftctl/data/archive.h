@@ -35,6 +35,9 @@ struct copying {
 	/* export: copy only the file with this name, into a directory that need not be empty;
 	 * NULL: all files */
 	const char *only;
+	/* Not NULL: a copy for `raftctl merge`. Export copies only the keys of this object, with all privileges, and
+	 * import does not ask the user. */
+	const json_t *chosen;
 	struct archive *archive;          /* the open tar file */
 	int write_error;                  /* export: the errno of a failed write to it */
 	json_t *first_names;              /* maps "DEVICE:INODE" to a path: see archive_link() */

@@ -133,6 +133,11 @@ static int read_ahead_take(struct read_ahead *r, struct ctl *ctl, const struct t
 
 /* ---- attributes ---- */
 
+static bool keeps_privileges(const struct copying *x)
+{
+	return x->chosen != NULL || ctl_has_option(x->ctl, "privileges");
+}
+
 static int add_xattr(void *exported, const char *name, const void *value, size_t len)
 {
 	struct exported *f = exported;
@@ -174,7 +179,7 @@ static int describe_file(struct copying *x, struct exported *f)
 	struct stat st = fs_stat_of(a);
 	int rc;
 
-	f->with_privileges = ctl_has_option(x->ctl, "privileges");
+	f->with_privileges = keeps_privileges(x);
 	if (!f->with_privileges && !S_ISDIR(a->mode))
 		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
 	f->stripped = st.st_mode != a->mode;
@@ -228,6 +233,8 @@ static int read_file(struct copying *x, const struct tree_walk *w, const struct 
 
 static int write_file(struct copying *x, const struct archive_sink *sink, struct exported *f)
 {
+	if (x->chosen != NULL && json_object_get(x->chosen, archive_key(x)) == NULL)
+		return CTL_DONE;
 	archive_link(x, f->entry);
 	if (archive_entry_hardlink(f->entry) == NULL) {
 		x->unprivileged += f->stripped;
@@ -262,7 +269,7 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 		x->skipped++;
 		return CTL_DONE;
 	}
-	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !ctl_has_option(x->ctl, "privileges")) {
+	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !keeps_privileges(x)) {
 		x->devices++;
 		return CTL_DONE;
 	}

@@ -13,6 +13,7 @@ int run_export(struct ctl *ctl);
 int run_extract(struct ctl *ctl);
 int run_import(struct ctl *ctl);
 int run_init(struct ctl *ctl);
+int run_merge(struct ctl *ctl);
 int run_recover(struct ctl *ctl);
 int run_restore(struct ctl *ctl);
 

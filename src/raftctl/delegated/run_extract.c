@@ -2,51 +2,15 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../../datadir/backup_view.h"
 #include "../keys/cmd_ls.h"
 #include "../keys/failure.h"
 #include "../keys/take_key.h"
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"
 #include "../data/archive.h"
-#include "../data/backup_input.h"
+#include "backup_reader.h"
 #include "run.h"
 #include "run_export.h"
-static void read_backup(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
-{
-	struct rfs_err err = {0};
-
-	if (backup_view_read(ctl->local_data, op, res, &err) == 0)
-		return;
-	(void)ctl_error(ctl, CTL_NO, "%s", err.msg);
-	*res = (struct fs_result){.err = -EIO};
-}
-
-/* Add all files below the directory with inode `top` and path `key` to `all`. Each entry is named by its full path. */
-static int collect_tree(struct ctl *ctl, const char *key, uint64_t top, struct ctl_dir *all)
-{
-	struct buf path = {0};
-	struct tree_walk w = {.path = &path};
-	int rc;
-
-	buf_printf(&path, "%s", key);
-	rc = tree_walk_list(&w, ctl, top, NULL);
-	if (rc == 0 && top == FS_ROOT_INO)
-		rc = ctl_add_table(ctl, &w.levels[0].dir);
-	while (w.depth > 0) {
-		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
-
-		if (e == NULL) {
-			(void)tree_walk_leave(&w);
-			continue;
-		}
-		ctl_dir_add(all, fs_str_of((const char *)path.data), &e->attr);
-		if (S_ISDIR(e->attr.mode))
-			rc = tree_walk_list(&w, ctl, e->attr.ino, NULL);
-	}
-	buf_free(&path);
-	return rc;
-}
 
 static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *attr)
 {
@@ -54,7 +18,7 @@ static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *at
 	int rc = 0;
 
 	if (S_ISDIR(attr->mode))
-		rc = collect_tree(ctl, key, attr->ino, &all);
+		rc = tree_walk_collect(ctl, key, attr->ino, &all);
 	else
 		ctl_dir_add(&all, fs_str_of(key), attr);
 	if (rc == 0)
@@ -105,16 +69,6 @@ static int extract_key(struct ctl *ctl, char *key)
 	return export_files(ctl, to, key, slash + 1);
 }
 
-static int open_backup(struct ctl *ctl, struct backup_view **view, struct rfs_err *err)
-{
-	struct backup_input in;
-
-	if (backup_input_open(&in, ctl, ctl->args.operands[0], err) != 0)
-		return err->code;
-	return backup_input_close(
-	        &in, backup_view_open(view, in.file, in.path, in.is_encrypted, err), err);
-}
-
 /* Fail if --to names an existing tar file. Unlike export, extract never replaces one. */
 static int check_target(struct ctl *ctl)
 {
@@ -133,7 +87,6 @@ int run_extract(struct ctl *ctl)
 	const bool lists = ctl_has_option(ctl, "list");
 	const bool copies = ctl_has_option(ctl, "to");
 	char key[FS_PATH_BYTES_MAX + 1];
-	struct backup_view *view = NULL;
 	struct rfs_err err = {0};
 	struct ctl *local;
 	int status;
@@ -147,19 +100,12 @@ int run_extract(struct ctl *ctl)
 		                       NULL);
 	if (copies && (status = check_target(ctl)) != CTL_DONE)
 		return status;
-	if (open_backup(ctl, &view, &err) != 0)
+	local = backup_reader_open(ctl, &err);
+	if (local == NULL)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
-	/* Read the backup through a second `struct ctl`, because in raftctl's shell the first one may be connected to a
-	 * cluster. */
-	local = ctl_new_second(ctl);
-	local->args = ctl->args;
-	local->timeout_ms = ctl->timeout_ms;
-	local->read_local = read_backup;
-	local->local_data = view;
 	status = ctl_take_folder(local, 1, key);
 	if (status == CTL_DONE)
 		status = extract_key(local, key);
-	ctl_free_second(ctl, local);
-	backup_view_close(view);
+	backup_reader_close(ctl, local);
 	return status;
 }

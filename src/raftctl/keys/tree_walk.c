@@ -50,3 +50,28 @@ void *tree_walk_leave(struct tree_walk *w)
 	}
 	return data;
 }
+
+int tree_walk_collect(struct ctl *ctl, const char *key, uint64_t top, struct ctl_dir *all)
+{
+	struct buf path = {0};
+	struct tree_walk w = {.path = &path};
+	int rc;
+
+	buf_printf(&path, "%s", key);
+	rc = tree_walk_list(&w, ctl, top, NULL);
+	if (rc == 0 && top == FS_ROOT_INO)
+		rc = ctl_add_table(ctl, &w.levels[0].dir);
+	while (w.depth > 0) {
+		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
+
+		if (e == NULL) {
+			(void)tree_walk_leave(&w);
+			continue;
+		}
+		ctl_dir_add(all, fs_str_of((const char *)path.data), &e->attr);
+		if (S_ISDIR(e->attr.mode))
+			rc = tree_walk_list(&w, ctl, e->attr.ino, NULL);
+	}
+	buf_free(&path);
+	return rc;
+}

@@ -37,4 +37,8 @@ uint64_t tree_walk_parent(const struct tree_walk *w);
  * walk. */
 void *tree_walk_leave(struct tree_walk *w);
 
+/* Add all files below the directory with inode `top` and path `key` to `all`, each directory before its files. Each
+ * entry is named by its full path. Errors: those of ctl_wait(). */
+int tree_walk_collect(struct ctl *ctl, const char *key, uint64_t top, struct ctl_dir *all);
+
 #endif

@@ -65,6 +65,7 @@ WORKS = [
     ("backup {dir}/backup", r".*: state of index \d+, digest [0-9a-f]{16}, \d+ inodes, .*\n", "file index term digest inodes bytes chunks ms"),
     ("check {dir}/backup", r"(.+\n)+", "path kind index term digest inodes"),
     ("extract {dir}/backup --to {dir}/extracted", r".*/extracted" + COUNTS, "path files directories links others bytes skipped"),
+    ("merge {dir}/backup --after 1", r"nothing to change\n", "copy remove conflicts"),
     ("restore {dir}/backup --id 1 --data-dir {dir}/restored", r"(.*\n)+", "data_dir cluster id index digest inodes"),
     ("check {dir}/restored", r"(.*\n)*.*log: good(.*\n)+", "path kind cluster id term applied digest log_first log_last"),
     ("export {dir}/tree", r".*/tree" + COUNTS, "path files directories links others bytes skipped"),
@@ -212,6 +213,8 @@ backup a b | too many
 backup a --encrypt-to nothing | nothing
 backups frob | frob
 backups off --backup-keep 3 | only 'backups on'
+merge | too few
+merge a | --after
 extract | too few
 extract a | KEY
 extract a --list --to b | either
