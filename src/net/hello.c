@@ -224,6 +224,8 @@ static void send_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		r->roster_version = roster->version;
 		r->is_unlisted = roster_find_key(roster, c->peer.key) == NULL;
 	}
+	if (r->code == 0 || r->is_unlisted)
+		r->recovery = c->self->recovery;
 	wire_put(&c->out, FRAME_HELLO_REPLY, r);
 	conn_write_out(c);
 }
@@ -369,6 +371,8 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 	if (c->tls != NULL &&
 	    c->peer.witness == 0) /* handshake.c has checked the node's certificate */
 		revocation_note_reply(c->self->revocation, r);
+	if (r->recovery.last.index != 0 && c->self->on_recovery != NULL && c->peer.witness == 0)
+		c->self->on_recovery(c->self->judge_ctx, c->to_node, &r->recovery);
 	if (revocation_reason(c->self->revocation) != NULL)
 		conn_fail(c, RFS_EIDENTITY, "%s", revocation_reason(c->self->revocation));
 	else if (r->code != 0)

@@ -67,6 +67,10 @@ struct net_identity {
 	/* The roster lacks a peer for which tls_stream_is_later_node() holds. Returns true to refuse the
 	 * peer even if it proves that it is a voter. May be NULL. */
 	bool (*on_later_node)(void *ctx, uint64_t id);
+	/* A node sends `recovery` in its answers to hellos. on_recovery gets that of the dialled node `id`, even
+	 * if that node refuses the connection. `ctx` is judge_ctx. May be NULL. */
+	struct wire_recovery recovery;
+	void (*on_recovery)(void *ctx, uint64_t id, const struct wire_recovery *recovery);
 	/* A host that joins or leaves sends `enrollment` instead of a hello. Its connection never
 	 * becomes ready; on_frame gets the answer and must close the connection. */
 	const struct wire_enrollment *enrollment;

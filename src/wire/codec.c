@@ -25,6 +25,7 @@ static const struct field hello_reply[] = {
 	[1] = FIELD(version), FIELD(cluster), FIELD(node_id), FIELD(incarnation), FIELD(code),
 	[6] = FIELD(text), FIELD(version_known), FIELD(roster_generation), FIELD(roster_version),
 	[10] = FIELD(is_unlisted), FIELD(run), FIELD(is_witness),
+	[20] = FIELD(recovery.last.index), FIELD(recovery.last.term), FIELD(recovery.applied),
 };
 #undef STRUCT
 

@@ -59,6 +59,12 @@ struct wire_hello {
 	bool is_witness; /* the sender says so; with TLS, only its certificate counts */
 };
 
+/* What a node had when `raftctl recover` was run on it. All 0: it was not recovered. */
+struct wire_recovery {
+	struct raft_pos last; /* the end of its log */
+	raft_index applied;
+};
+
 /* Answers the first message of a connection. `code` not 0: the node closes the connection. */
 struct wire_hello_reply {
 	uint32_t version;
@@ -73,6 +79,7 @@ struct wire_hello_reply {
 	bool is_unlisted;
 	uint64_t run; /* as in struct wire_hello */
 	bool is_witness; /* as in struct wire_hello */
+	struct wire_recovery recovery; /* lets a left-out node count what the sender lacks */
 };
 
 /* Identifies the state after an entry, and the way to it (src/replica/agreement/lineage.h). Index 0: no state. */
