@@ -4,6 +4,7 @@
  *   lock.h          keeps a second process out
  *   founder_ids.h   the first members of the cluster
  *   left_out.h      the voters that a recovery has removed
+ *   split_files.h   where a recovery has split the cluster
  *   migration.h     replaces the files of the first release; src/legacy/ converts them
  *   backup_report.h the results of the host's daily backups
  *   datadir.h       opens the directory for a node

@@ -16,6 +16,7 @@
 #include "migration.h"
 #include "new_epoch.h"
 #include "replay.h"
+#include "split_files.h"
 
 #define SEGMENT_BYTES     (1u << 20) /* size of the log file to add if the last one is full */
 #define LOOK_BACK_ENTRIES 1000u      /* how many log entries to search for the newest change */
@@ -303,6 +304,15 @@ static int note_left_out(const struct survivor *s, struct rfs_err *err)
 	return list.n > 0 ? left_out_write(s->dir, &list, err) : 0;
 }
 
+/* The log of a diverged node may differ from others at the same position, so its end would mislead. */
+static int note_end_of_log(const struct survivor *s, struct rfs_err *err)
+{
+	const struct wire_recovery end = {s->log.last, s->applied}, unknown = {0};
+
+	return split_files_write_recovery(s->dir, datadir_is_diverged(s->dir) ? &unknown : &end,
+	                                  err);
+}
+
 static int begin_epoch(struct survivor *s, struct rfs_err *err)
 {
 	const struct new_epoch epoch = {s->log.term + RAFT_RECOVERY_TERM_STEP, &s->next,
@@ -327,6 +337,8 @@ static int change_data(void *survivor, struct rfs_err *err)
 		rc = open_data(s, err);
 	if (rc == 0)
 		rc = begin_epoch(s, err);
+	if (rc == 0)
+		rc = note_end_of_log(s, err);
 	close_data(s);
 	return rc == 0 ? forget_lineage(s, err) : rc;
 }

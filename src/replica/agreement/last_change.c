@@ -31,6 +31,30 @@ void last_change_free(struct last_change *lc)
 	free(lc);
 }
 
+/* Returns false if the entry has no command, or one that the leader has refused. */
+static bool decode_command(const struct raft_entry *e, struct store_cmd *cmd, struct fs_op *op)
+{
+	return (e->kind == RAFT_ENTRY_COMMAND || e->kind == RAFT_ENTRY_TENTATIVE) &&
+	       wire_get_command(e->data, e->len, cmd, op, &(struct rfs_err){0}) == 0 &&
+	       !cmd->origin.is_refused;
+}
+
+static bool changes_inode(const struct fs_op *op)
+{
+	return fs_op_has(op->kind, FS_WRITES_CONTENTS) || op->kind == FS_OP_SETATTR ||
+	       op->kind == FS_OP_SETXATTR || op->kind == FS_OP_REMOVEXATTR;
+}
+
+static bool changes_path(const struct fs_op *op)
+{
+	return op->kind == FS_OP_PUT || op->kind == FS_OP_DELETE || op->kind == FS_OP_DEPLOY;
+}
+
+static bool has_steps(const struct fs_op *op)
+{
+	return op->kind == FS_OP_TXN || op->kind == FS_OP_IMPORT || op->kind == FS_OP_ETCD_CHANGE;
+}
+
 /* Returns the first key that the transaction `op` changes, or an empty string if it changes none. */
 static struct fs_str find_changed_key(const struct fs_op *op)
 {
@@ -70,18 +94,29 @@ static bool find_changed_file(struct store *s, const struct fs_op *op, struct bu
 		put_place(s, &places[n_places - 1], path);
 		return true;
 	}
-	if (fs_op_has(op->kind, FS_WRITES_CONTENTS) || op->kind == FS_OP_SETATTR ||
-	    op->kind == FS_OP_SETXATTR || op->kind == FS_OP_REMOVEXATTR) {
+	if (changes_inode(op)) {
 		(void)store_find_path(s, op->ino, path);
 		return true;
 	}
-	if (op->kind == FS_OP_PUT || op->kind == FS_OP_DELETE || op->kind == FS_OP_DEPLOY)
+	if (changes_path(op))
 		key = fs_op_path(op);
-	else if (op->kind == FS_OP_TXN || op->kind == FS_OP_IMPORT || op->kind == FS_OP_ETCD_CHANGE)
+	else if (has_steps(op))
 		key = find_changed_key(op);
 	if (key.len > 0)
 		buf_put(path, key.p, key.len);
 	return key.len > 0;
+}
+
+bool last_change_is_in_entry(const struct raft_entry *e)
+{
+	struct fs_place places[FS_OP_PLACES_MAX];
+	struct store_cmd cmd;
+	struct fs_op op;
+
+	return decode_command(e, &cmd, &op) &&
+	       (fs_op_places(&op, places) > 0 || changes_inode(&op) || changes_path(&op) ||
+	        op.kind == FS_OP_RESTORE || op.kind == FS_OP_IMPORT ||
+	        (has_steps(&op) && find_changed_key(&op).len > 0));
 }
 
 static void copy_text(char to[WIRE_TEXT_MAX], const struct buf *from)
@@ -130,9 +165,8 @@ static struct wire_change search_log(struct core *core, raft_index last)
 		    wal_read(core_wal(core), i, 1, UINT64_MAX, &e, &ignored) != 1)
 			break;
 		bytes += e.len;
-		if ((e.kind != RAFT_ENTRY_COMMAND && e.kind != RAFT_ENTRY_TENTATIVE) ||
-		    wire_get_command(e.data, e.len, &cmd, &op, &ignored) != 0 ||
-		    cmd.origin.is_refused || !find_changed_file(core_store(core), &op, &path))
+		if (!decode_command(&e, &cmd, &op) ||
+		    !find_changed_file(core_store(core), &op, &path))
 			continue;
 		if (found.date_ns == 0) {
 			describe_change(&cmd, &path, &found);

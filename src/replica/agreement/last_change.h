@@ -17,4 +17,7 @@ void last_change_free(struct last_change *lc);
  * `with_names`, set only the date of the change, and not its path or author. */
 void last_change_get_status(struct last_change *lc, bool with_names, struct wire_status *st);
 
+/* Whether the entry `e`, with its payload, asks to change a file. */
+bool last_change_is_in_entry(const struct raft_entry *e);
+
 #endif
