@@ -156,6 +156,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 		warn_if_rules_are_evadable(n);
 		check_own_address(n);
 		clone_work(n);
+		recovery_work(n);
 		api_work(n->api);
 	}
 	sleep_until(n, has_more ? 0 : replica_wake_ms(n->replica));
@@ -265,8 +266,7 @@ static void on_revocation_change(void *node)
 	else
 		log_error("%s, because node %llu was removed, replaced, or left out by 'raftctl "
 		          "recover'. It answers no requests any more, but its data is still in %s. "
-		          "To delete the data, run 'raftctl leave', and delete the directories "
-		          "that it names",
+		          "Type 'raftctl doctor' before 'raftctl leave'",
 		          why, ull(n->id), n->dir.path);
 }
 
@@ -286,6 +286,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->judge_hello = clone_check_hello;
 	self->on_later_node = on_later_node;
 	self->judge_ctx = n;
+	recovery_start(n);
 	self->answer_enrollment =
 	        n->has_roster && !self->hello.is_witness ? node_answer_enrollment : NULL;
 	self->tls = n->tls;

@@ -209,6 +209,8 @@ void replica_lost_node(struct replica *r, raft_id id);
  * rejects local reads, and takes no part in Raft. Its log cannot show this if it was down or cut off
  * during its removal. */
 void replica_set_revoked(struct replica *r, bool revoked);
+/* Whether this node knows that it is no member any more, and its log can be compared now (agreement/split.h). */
+bool replica_has_given_up(const struct replica *r);
 
 /* Add a client that has connected. `right` is the highest right that its certificate grants; `id`: see
  * struct fs_caller; `name` appears in log lines. */

@@ -125,6 +125,11 @@ void replica_set_revoked(struct replica *r, bool revoked)
 	members_set_revoked(r->members, revoked);
 }
 
+bool replica_has_given_up(const struct replica *r)
+{
+	return members_is_removed(r->members) && !core_is_mid_entry(r->core) && !core_is_diverged(r->core);
+}
+
 /* ---- addresses ---- */
 
 void replica_set_address(struct replica *r, const char *address, bool is_configured)

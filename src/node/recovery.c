@@ -1,0 +1,44 @@
+/* If `raftctl recover` has left this node out, logs how many of its changes the recovered cluster lacks, and stores
+ * that for `raftctl doctor`. The status cannot carry it, because no program of a revoked host can ask the node. */
+#include "../datadir/split_files.h"
+#include "node_priv.h"
+
+static void on_recovery(void *node, uint64_t id, const struct wire_recovery *at)
+{
+	struct node_recovery *known = &((struct node *)node)->recovery;
+
+	/* If several nodes were recovered, keep the one with the newest log, so that the report does not alternate. */
+	if (at->last.term != known->at.last.term ? at->last.term > known->at.last.term
+	                                         : at->last.index > known->at.last.index)
+		*known = (struct node_recovery){.of = id, .at = *at};
+}
+
+void recovery_start(struct node *n)
+{
+	n->identity.recovery = split_files_read_recovery(n->dir.path);
+	n->identity.on_recovery = on_recovery;
+}
+
+void recovery_work(struct node *n)
+{
+	struct node_recovery *r = &n->recovery;
+	struct raft_pos last;
+	struct rfs_err err;
+	struct split s;
+
+	if (r->of == 0 || !replica_has_given_up(n->replica))
+		return;
+	last = raft_get_status(replica_raft(n->replica)).last;
+	if (r->counted == last.index)
+		return;
+	r->counted = last.index;
+	s = split_measure(replica_wal(n->replica), last, r->of, &r->at);
+	if (split_files_write(n->dir.path, &s, &err) != 0)
+		log_warn("'raftctl doctor' will not know of the recovery: %s", err.msg);
+	if (split_has_changes(&s) && !n->dir.is_witness)
+		log_error("node %llu was recovered without this node, and lacks %s%llu of its "
+		          "changes, those after log entry %llu. 'raftctl doctor' on this host "
+		          "shows how to keep them",
+		          ull(s.recovered), s.is_partial ? "at least " : "", ull(s.changes),
+		          ull(s.common));
+}
