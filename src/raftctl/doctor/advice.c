@@ -367,6 +367,11 @@ void advise_adding_hosts(struct diagnosis *d)
 void advise_recover_command(struct diagnosis *d, const struct node_facts *node, const char *kept)
 {
 	advise_node_stop(d, node);
+	advise_recover_stopped(d, node, kept);
+}
+
+void advise_recover_stopped(struct diagnosis *d, const struct node_facts *node, const char *kept)
+{
 	report_step(d->report,
 	            "%sraftctl recover %s --cluster %s%s%s  # shows what may be lost, and the "
 	            "option that confirms it",

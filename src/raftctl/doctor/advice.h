@@ -65,6 +65,8 @@ void advise_recover(struct diagnosis *d, const struct node_facts *node, const ch
 /* Advise stopping this host's node, running `raftctl recover` on it, and starting it again. Unlike advise_recover(),
  * this adds no steps for other hosts. */
 void advise_recover_command(struct diagnosis *d, const struct node_facts *node, const char *kept);
+/* The same, if an earlier step has stopped the node. */
+void advise_recover_stopped(struct diagnosis *d, const struct node_facts *node, const char *kept);
 void advise_restore(struct diagnosis *d);
 
 #endif

@@ -258,12 +258,15 @@ static void report_revocation(struct diagnosis *d)
 		advise_new_service(d);
 		return;
 	}
+	if (d->facts->n_nodes > 0 && diagnose_split(d, d->facts->nodes))
+		return;
 	report_add(
 	        d->report, FINDING_PROBLEM,
 	        "the cluster has removed or replaced this host, or has revoked its certificate%s",
 	        host_has_node(&d->facts->host) && !d->facts->host.is_witness
 	                ? ". If 'raftctl recover' has left it out, its data "
-	                  "may have changes that the cluster lacks"
+	                  "may have changes that the cluster lacks. In that case, first let its "
+	                  "node run and reach the recovered one, and repeat this command"
 	                : "");
 	advise_returning(d);
 }
@@ -360,7 +363,8 @@ void diagnose_membership(struct diagnosis *d)
 
 		if (leader == NULL)
 			continue;
-		report_left_out_node(d, node, leader);
+		if (!split_has_changes(&node->split) || !diagnose_split(d, node))
+			report_left_out_node(d, node, leader);
 		d->explains_all = true;
 		return;
 	}

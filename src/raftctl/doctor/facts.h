@@ -9,6 +9,7 @@
 #define RFS_RAFTCTL_DOCTOR_FACTS_H
 
 #include "../../datadir/lock.h"
+#include "../../datadir/split_files.h"
 #include "../../model/access.h"
 #include "../admin/mount_list.h"
 #include "../core/survey.h"
@@ -61,6 +62,7 @@ struct node_facts {
 	bool has_temporary_address;
 	uint16_t busy_port; /* a port of the node that another program uses, or 0 */
 	bool is_paused;     /* a signal such as SIGSTOP has suspended the node's process */
+	struct split split; /* what the node has noted when a recovery has left it out */
 	struct disk_facts disk;
 	struct unit_facts unit; /* valid only if systemd runs the node */
 };

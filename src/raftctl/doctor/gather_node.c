@@ -210,6 +210,12 @@ static int probe_disk(const void *dir, void *result)
 	return 0;
 }
 
+static int probe_split(const void *dir, void *split)
+{
+	*(struct split *)split = split_files_read(dir);
+	return 0;
+}
+
 void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeout_ms)
 {
 	(void)snprintf(node->unit.name, sizeof(node->unit.name), HOST_NODE_UNIT "%llu.service",
@@ -221,6 +227,9 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 	                              listen_is_temporary(config_listen_host(&node->at));
 	gather_user(f, node);
 	gather_owners(f, node, timeout_ms);
+	if (node->lock_code == 0)
+		(void)probe_run(node->data_dir, &node->split, sizeof(node->split), timeout_ms,
+		                probe_split);
 	if (facts_answer_of(f, node->at.id) == NULL)
 		gather_addresses(node);
 	node->disk.code =

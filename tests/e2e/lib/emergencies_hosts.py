@@ -130,13 +130,14 @@ def outgoing_blocked(night):
 
 @emergency("left-out host returns")
 def left_out_hosts_return(night):
-    """Two hosts return together, with a file that the survivor lacks."""
+    """Two hosts return together, with a file that the survivor lacks. They cannot count it, as after a recovery by release 1.0.0."""
     first, *others = night.places
     first.stop()
     wait_for(lambda: errno_of((others[0] / "newer").write_text, "only here") == "ok", 20, "a write without the first host")
     for host in others:
         host.kill()
     first.ctl("recover", first.data / "nodes" / str(first.id), "--yes-i-may-lose-data")
+    (first.data / "nodes" / str(first.id) / "recovered").unlink()
     first.start()
     for host in others:
         restart(host)

@@ -1,0 +1,89 @@
+"""Emergencies around a recovery beside a working majority. backups/test_split.py runs them."""
+
+import json
+import re
+
+from harness import check, equal, errno_of, wait_for
+from night import emergency, node_dir, nothing
+
+YES, SPLIT = "--yes-i-may-lose-data", "--even-if-a-majority-runs"
+STALL, CARRY_OVER, THIS_SIDE = CAUSES = ["large packets dropped", "left-out changes, keep the recovered cluster",
+                                         "left-out changes, keep this side"]
+
+
+@emergency(STALL)
+def large_packets_dropped(night):
+    host, network = night.places[-1], night.cluster.network
+    host.stop()
+    network.nft(host.name, "add table ip hole", "add chain ip hole input { type filter hook input priority 0; }",
+                "add rule ip hole input iifname != lo ip length gt 600 drop")
+    told = host.ctl("recover", node_dir(host), YES, code=1)
+    check(told.count("accepts the connection, and then does not answer") == 2 and "nothing was changed" in told, told)
+    told = night.shell(host, f"raftctl recover {node_dir(host)} {SPLIT} --json").stdout
+    equal([other["seen"] for other in json.loads(told)["others"]], ["stalls"] * 2, "what recover has seen")
+    host.launch()
+
+    def judge(findings):
+        check(not any("raftctl recover" in line for f in findings for _, line in f.steps), f"doctor offers recover: {findings}")
+        return next((f for f in findings if re.search(night.row.says, f.text)), None)
+    night.typed += [line for _, line in night.wait_for_report(host, judge, "that the nodes stall").steps]
+    network.nft(host.name, "delete table ip hole")
+    host.wait_said("is mounted at")
+
+
+def are_logs_equal(night):
+    ends = {node["last"] for node in json.loads(night.shell(night.places[0], "raftctl status --json").stdout)["nodes"]}
+    return len(ends) == 1 and None not in ends
+
+
+def split(night):
+    """Both sides change files. Returns doctor's finding on the second host, which is left out together with the third."""
+    recovered, *others = night.places
+    for name in ("of-majority", "of-recovered", "removed"):
+        recovered.ctl("set", name, "old")
+    wait_for(lambda: are_logs_equal(night), 20, "equal logs")
+    recovered.ctl("transfer", others[0].id)
+    recovered.stop()
+    for words in (["set", "of-majority", "new"], ["set", "added", "new"], ["delete", "removed"]):
+        others[0].ctl(*words)
+    recovered.ctl("recover", node_dir(recovered), YES, SPLIT)
+    recovered.start()
+    night.files.update(dict.fromkeys(["of-majority", "of-recovered", "added"], "new"))
+    for host in others:
+        host.wait_said("lacks 3 of its changes")
+    recovered.ctl("set", "of-recovered", "new")  # an earlier request could still reach the old leader
+    finding = night.find(others[0])
+    check("lacks 3 of" in finding.text and "removed" not in finding.text, finding.text)
+    check(all(condition for condition, line in finding.steps if "leave" in line), f"doctor insists on leave: {finding}")
+    return finding
+
+
+def stopping(host):
+    return {"^# stop 'raftctl --foreground'": lambda _: host.stop()}
+
+
+@emergency(CARRY_OVER)
+def carry_changes_over(night):
+    recovered, first, second = night.places
+    night.follow(first, split(night), true="with the recovered cluster|works again", working=recovered, hands=stopping(first))
+    night.solve(second, true="with the recovered cluster:", working=recovered, hands=stopping(second))
+    equal(errno_of((recovered / "removed").stat), "ENOENT", "the file that the majority has removed")
+
+
+@emergency(THIS_SIDE)
+def keep_this_side(night):
+    recovered, first, second = night.places
+
+    def leave(line):
+        for host in (recovered, second):
+            night.type(host, line.replace("  #", f" --data-dir {host.data}  #"))
+            host.proc.wait(30)
+
+    def join(_):
+        recovered.join(night.invitation)
+        second.join(first.invite())
+
+    night.follow(first, split(night), true="with this side|works again",
+                 hands={**stopping(first), "^# stop the programs": nothing, "^raftctl leave": leave, "^raftctl join ADDRESS": join,
+                        "~/recovered": lambda line: night.type(recovered, f"HOME={night.directory}; {line}")})
+    equal(errno_of((recovered / "removed").stat), "ENOENT", "the file that the majority has removed")
