@@ -7,7 +7,8 @@
 #ifndef RFS_DATADIR_SPLIT_FILES_H
 #define RFS_DATADIR_SPLIT_FILES_H
 
-#include "../replica/agreement/split.h"
+#include "../entry/split.h"
+#include "../wire/codec.h"
 
 /* Also deletes the file "split", because the node's data is now that of the cluster. */
 int split_files_write_recovery(const char *dir, const struct wire_recovery *r, struct rfs_err *err);

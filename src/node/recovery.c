@@ -1,6 +1,7 @@
 /* If `raftctl recover` has left this node out, logs how many of its changes the recovered cluster lacks, and stores
  * that for `raftctl doctor`. The status cannot carry it, because no program of a revoked host can ask the node. */
 #include "../datadir/split_files.h"
+#include "../replica/agreement/split.h"
 #include "node_priv.h"
 
 static void on_recovery(void *node, uint64_t id, const struct wire_recovery *at)

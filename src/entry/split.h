@@ -1,0 +1,19 @@
+/* Where the log of a node that `raftctl recover` has left out parts from the log of the recovered node. */
+#ifndef RFS_ENTRY_SPLIT_H
+#define RFS_ENTRY_SPLIT_H
+
+#include "entry.h"
+
+struct split {
+	raft_id recovered; /* the recovered node; 0: no split is known */
+	raft_index common; /* the newest log entry that both sides are known to have */
+	uint64_t changes;  /* later entries of this node that change files, or try to */
+	bool is_partial; /* not all later entries were counted, because the log is compacted or very long */
+};
+
+static inline bool split_has_changes(const struct split *s)
+{
+	return s->changes > 0 || s->is_partial;
+}
+
+#endif
