@@ -69,3 +69,16 @@ struct reader reader_of(const void *p, size_t n)
 
 	return (struct reader){start, start + (p != NULL ? n : 0), false};
 }
+
+void buf_move(struct buf *b, struct buf *from)
+{
+	const struct buf old = *b;
+
+	if (old.len == 0) {
+		*b = *from;
+		*from = old;
+	} else {
+		buf_put(b, from->data, from->len);
+		buf_clear(from);
+	}
+}

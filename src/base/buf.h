@@ -25,6 +25,8 @@ static inline void buf_put_u64(struct buf *b, uint64_t v);
 /* Seven bits in each byte, the lowest first, as in protobuf. */
 static inline void buf_put_varint(struct buf *b, uint64_t v);
 void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Append the contents of `from`, and empty it. If `b` is empty, the two swap their memory. */
+void buf_move(struct buf *b, struct buf *from);
 void buf_consume(struct buf *b, size_t n); /* removes the first n bytes */
 
 /* Write and read integers in memory, in little-endian (le) or big-endian (be) order. Keys of the

@@ -17,6 +17,7 @@ static const struct field hello[] = {
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
 	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address), FIELD(version_known),
 	[13] = FIELD(client_id), FIELD(author), FIELD(run), FIELD(voter_proof), FIELD(is_witness),
+	[18] = FIELD(paces),
 };
 #undef STRUCT
 
@@ -24,7 +25,7 @@ static const struct field hello[] = {
 static const struct field hello_reply[] = {
 	[1] = FIELD(version), FIELD(cluster), FIELD(node_id), FIELD(incarnation), FIELD(code),
 	[6] = FIELD(text), FIELD(version_known), FIELD(roster_generation), FIELD(roster_version),
-	[10] = FIELD(is_unlisted), FIELD(run), FIELD(is_witness),
+	[10] = FIELD(is_unlisted), FIELD(run), FIELD(is_witness), FIELD(paces),
 	[20] = FIELD(recovery.last.index), FIELD(recovery.last.term), FIELD(recovery.applied),
 };
 #undef STRUCT
@@ -123,12 +124,23 @@ static const struct field contact[] = {
 #undef STRUCT
 static const struct fields contact_fields = FIELDS(contact, struct wire_contact);
 
-/* 13 fields. `in` is empty, or the name of a struct wire_health with a dot. */
+/* 8 fields. `in` is empty, or the name of a struct wire_link with a dot. */
+#define LINK_FIELDS(in) \
+	FIELD(in id), FIELD(in fault), FIELD(in amount), FIELD(in age_s), FIELD(in slack_ms), \
+	FIELD(in is_present), FIELD(in is_unreliable), FIELD(in is_moving)
+
+#define STRUCT wire_link
+static const struct field link_report[] = {[1] = LINK_FIELDS()};
+#undef STRUCT
+static const struct fields link_fields = FIELDS(link_report, struct wire_link);
+
+/* 14 fields. `in` is empty, or the name of a struct wire_health with a dot. */
 #define HEALTH_FIELDS(in) \
 	FIELD(in id), FIELD(in last.index), FIELD(in last.term), FIELD(in term), FIELD(in leader_id), \
 	FIELD(in conf_index), FIELD(in room), FIELD(in disk_hangs), FIELD(in is_damaged), \
 	FIELD(in is_diverged), FIELD(in is_rolled_back), FIELD(in needs_witness), \
-	FIELD_ARRAY(in contacts, in n_contacts, contact_fields)
+	FIELD_ARRAY(in contacts, in n_contacts, contact_fields), \
+	FIELD_ARRAY(in links, in n_links, link_fields)
 
 #define STRUCT wire_health
 static const struct field health[] = {[1] = HEALTH_FIELDS()};
@@ -186,6 +198,7 @@ static const struct field status[] = {
 static const struct field mount[] = {
 	[1] = FIELD(hostname), FIELD(mount_point), FIELD(version), FIELD(state), FIELD(fallback),
 	[6] = FIELD(host), FIELD(silent_ms), FIELD(session), FIELD(run),
+	[10] = LINK_FIELDS(link.),
 };
 #undef STRUCT
 const struct fields wire_mount_fields = FIELDS(mount, struct wire_mount);
@@ -430,4 +443,16 @@ void *wire_get(const struct frame *f, struct rfs_err *err)
 		return m;
 	free(m);
 	return NULL;
+}
+
+const char *wire_link_fault_name(uint32_t fault)
+{
+	switch (fault) {
+	case WIRE_LINK_GOOD: return "none";
+	case WIRE_LINK_DROPS_LARGE: return "drops large packets";
+	case WIRE_LINK_BREAKS: return "keeps breaking";
+	case WIRE_LINK_LOSES: return "loses packets";
+	case WIRE_LINK_SLOW: return "too slow";
+	default: return "unknown"; /* from a later release */
+	}
 }

@@ -57,6 +57,7 @@ struct wire_hello {
 	/* Of a node that has the key of the authority (src/tls/voter_proof.h); otherwise "". */
 	char voter_proof[WIRE_PROOF_MAX];
 	bool is_witness; /* the sender says so; with TLS, only its certificate counts */
+	bool paces;      /* the sender knows link/pacer.h, as all releases since 1.1.0 do */
 };
 
 /* What a node had when `raftctl recover` was run on it. All 0: it was not recovered. */
@@ -79,6 +80,7 @@ struct wire_hello_reply {
 	bool is_unlisted;
 	uint64_t run; /* as in struct wire_hello */
 	bool is_witness; /* as in struct wire_hello */
+	bool paces;      /* as in struct wire_hello */
 	struct wire_recovery recovery; /* lets a left-out node count what the sender lacks */
 };
 
@@ -162,6 +164,10 @@ struct wire_lease_counts {
 	uint64_t wait_us_max; /* the longest time that a change has waited before it was proposed */
 	uint64_t hits, misses; /* of the mounts' caches */
 };
+
+/* If the id of a request has this bit, later messages may pass the request and its reply on a slow link. It is part of
+ * the id, because nodes of every release return that unchanged. */
+#define WIRE_ID_BULK (1ull << 62)
 
 /* A client's request for one operation. The client chooses `id`, and the reply has the same `id`.
  * Reads have no session. `seq` and `lowest`: see struct store_cmd. */
@@ -254,6 +260,30 @@ struct wire_contact {
 	bool lags;      /* only from the leader: the node does not keep up with the log */
 };
 
+/* The faults of a link, the worst first. The numbers are part of the protocol. Each comment says what wire_link.amount
+ * counts. */
+enum wire_link_fault {
+	WIRE_LINK_GOOD = 0,
+	WIRE_LINK_DROPS_LARGE = 1,
+	WIRE_LINK_BREAKS = 2, /* breaks in a quarter of an hour, at least */
+	WIRE_LINK_LOSES = 3,  /* percent of the packets */
+	WIRE_LINK_SLOW = 4,   /* kbit/s */
+	WIRE_LINK_FAULTS
+};
+
+const char *wire_link_fault_name(uint32_t fault); /* such as "loses packets" */
+
+/* What a node or a mount has lately seen of its link to node `id` (link/quality.h). */
+struct wire_link {
+	uint64_t id;
+	uint32_t fault, amount; /* enum wire_link_fault */
+	uint32_t age_s;         /* of the fault's last sign */
+	uint32_t slack_ms;      /* see quality_slack_ms() */
+	bool is_present;        /* otherwise the fault seems to be over */
+	bool is_unreliable;     /* no failover may depend on this link */
+	bool is_moving;         /* see quality_is_moving() */
+};
+
 /* A node's report about its health. Since release 1.0.0, it is part of each comparison and status. */
 #define WIRE_CONTACTS_MAX 16u
 struct wire_health {
@@ -265,7 +295,17 @@ struct wire_health {
 	bool disk_hangs, is_damaged, is_diverged, is_rolled_back, needs_witness;
 	struct wire_contact contacts[WIRE_CONTACTS_MAX];
 	size_t n_contacts;
+	struct wire_link links[WIRE_CONTACTS_MAX]; /* since release 1.1.0; good links are left out */
+	size_t n_links;
 };
+
+static inline struct wire_link wire_find_link(const struct wire_health *h, uint64_t id)
+{
+	for (size_t i = 0; i < h->n_links; i++)
+		if (h->links[i].id == id)
+			return h->links[i];
+	return (struct wire_link){.id = id};
+}
 
 /* NULL: the node that has made the report does not hear node `id`. */
 static inline const struct wire_contact *wire_find_contact(const struct wire_health *h, uint64_t id)
@@ -407,6 +447,7 @@ struct wire_mount {
 	uint32_t state, fallback;        /* enum wire_mount_state, enum wire_mount_fallback */
 	uint64_t session;                /* 0: none */
 	uint64_t run; /* a random number that tells the mounts of clones apart; 0: not known */
+	struct wire_link link; /* its worst link to a node */
 	/* Only in a node's list of mounts: */
 	char host[WIRE_AUTHOR_BYTES]; /* the mount's name as an author */
 	uint64_t silent_ms;           /* time since the last report */

@@ -35,6 +35,12 @@ void frame_end(struct buf *b, size_t start, enum frame_type type)
 	put_le32(header + 8, frame_crc(header, header + FRAME_HEADER_BYTES, len));
 }
 
+struct frame frame_at(const uint8_t *p)
+{
+	return (struct frame){
+	        .type = get_le16(p + 4), .payload = p + FRAME_HEADER_BYTES, .len = get_le32(p)};
+}
+
 /* Errors in a frame's header are reported before its payload has arrived. Otherwise the receiver
  * could wait for a payload that never comes. */
 int frame_parse(const uint8_t *p, size_t n, struct frame *f, size_t *used, struct rfs_err *err)
@@ -59,6 +65,6 @@ int frame_parse(const uint8_t *p, size_t n, struct frame *f, size_t *used, struc
 		return rfs_err_set(err, RFS_ECORRUPT,
 		                   "frame of type %u with %u bytes has a wrong checksum",
 		                   get_le16(p + 4), len);
-	*f = (struct frame){.type = get_le16(p + 4), .payload = p + FRAME_HEADER_BYTES, .len = len};
+	*f = frame_at(p);
 	return 1;
 }

@@ -46,6 +46,11 @@ enum frame_type {
 	FRAME_MOUNT = 24,
 	FRAME_ADDRESSES = 25,
 	FRAME_COMPARISON = 26,
+	/* These four are no messages: see link/pacer.h. */
+	FRAME_PIECE = 27,
+	FRAME_MARK = 28,
+	FRAME_RECEIPT = 29,
+	FRAME_PROGRESS = 30,
 };
 
 /* Append a frame without copying its payload. frame_begin() reserves the header and returns its
@@ -64,5 +69,7 @@ struct frame {
  *   0: more bytes are needed; *used is the frame's total size, or 0 if not known yet;
  *   negative: RFS_EPROTO or RFS_ECORRUPT. */
 int frame_parse(const uint8_t *p, size_t n, struct frame *f, size_t *used, struct rfs_err *err);
+/* The frame at `p`, which this process has made. Checks nothing. */
+struct frame frame_at(const uint8_t *p);
 
 #endif

@@ -128,6 +128,10 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_COMPARISON:
 	case FRAME_REVOKE:
 	case FRAME_MOUNT:
+	case FRAME_PIECE:
+	case FRAME_MARK:
+	case FRAME_RECEIPT:
+	case FRAME_PROGRESS:
 	case FRAME_ROOM:
 	case FRAME_BACKUP: return;
 	}

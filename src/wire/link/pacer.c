@@ -1,0 +1,222 @@
+/* Cuts frames into pieces and joins them again, and exchanges marks and receipts. */
+#include "pacer.h"
+
+#include <string.h>
+#include "../../base/minmax.h"
+
+#define MARK_CONGESTED   1u
+#define MARK_PADS_ANSWER 2u
+
+#define PIECE_BYTES_MAX   (1u << 20)
+#define PADDING_BYTES_MAX 9000u /* a jumbo frame of Ethernet */
+/* So many urgent bytes may exceed a full window. Receipts renew that allowance with half of what they confirm, so
+ * urgent frames cannot take the whole link. */
+#define URGENT_BYTES_MAX 4096u
+
+void pacer_free(struct pacer *p)
+{
+	backlog_free(&p->backlog);
+	for (unsigned i = 0; i < LANES; i++)
+		buf_free(&p->incomplete[i]);
+}
+
+/* ---- marks ---- */
+
+static void put_padding(struct buf *out, size_t bytes)
+{
+	bytes = min_u64(bytes, PADDING_BYTES_MAX);
+	memset(buf_reserve(out, bytes), 0, bytes);
+	out->len += bytes;
+}
+
+static void put_mark(struct pacer *p, unsigned flags, size_t padding, struct buf *out,
+                     uint64_t now_ms)
+{
+	const size_t start = frame_begin(out);
+
+	if (p->window.is_congested)
+		flags |= MARK_CONGESTED;
+	buf_put_u8(out, (uint8_t)flags);
+	put_padding(out, padding);
+	frame_end(out, start, FRAME_MARK);
+	window_add_mark(&p->window, now_ms);
+}
+
+static void count_sent(struct pacer *p, size_t bytes, struct buf *out, uint64_t now_ms)
+{
+	p->window.sent += bytes;
+	if (window_needs_mark(&p->window))
+		put_mark(p, 0, 0, out, now_ms);
+}
+
+void pacer_probe(struct pacer *p, size_t packet_bytes, bool both_ways, struct buf *out,
+                 uint64_t now_ms)
+{
+	if (!window_may_mark(&p->window))
+		return;
+	put_mark(p, both_ways ? MARK_PADS_ANSWER : 0, packet_bytes, out, now_ms);
+	if (p->first_probe == 0)
+		p->first_probe = p->window.n_marks;
+}
+
+void pacer_report_progress(struct buf *out)
+{
+	frame_end(out, frame_begin(out), FRAME_PROGRESS);
+}
+
+/* ---- sending ---- */
+
+/* Send the next `bytes_max` of `f` at most. */
+static void send_part(struct pacer *p, struct waiting_frame *f, size_t bytes_max, struct buf *out,
+                      uint64_t now_ms)
+{
+	size_t n = f->len;
+
+	if (f->sent == 0 && (n <= bytes_max || f->lane == LANE_URGENT)) {
+		buf_put(out, f->bytes, n);
+	} else {
+		const size_t start = frame_begin(out);
+
+		n = min_u64(f->len - f->sent, min_u64(bytes_max, PIECE_BYTES_MAX));
+		buf_put_u8(out, (uint8_t)f->lane);
+		buf_put_u8(out, f->sent == 0);
+		buf_put(out, f->bytes + f->sent, n);
+		frame_end(out, start, FRAME_PIECE);
+	}
+	count_sent(p, n, out, now_ms);
+	backlog_advance(&p->backlog, f, n);
+}
+
+/* Returns the next frame that may exceed a full window, or NULL. Small requests and replies need not wait for the
+ * receipts of bulk data, but they leave half of the allowance to urgent frames. */
+static struct waiting_frame *find_hasty_frame(const struct pacer *p)
+{
+	struct waiting_frame *const *lanes = p->backlog.lanes;
+
+	if (lanes[LANE_URGENT] != NULL)
+		return p->urgent_bytes < URGENT_BYTES_MAX ? lanes[LANE_URGENT] : NULL;
+	if (lanes[LANE_BULK] == NULL || lanes[LANE_ORDERED] == NULL ||
+	    p->urgent_bytes + lanes[LANE_ORDERED]->len > URGENT_BYTES_MAX / 2)
+		return NULL;
+	return lanes[LANE_ORDERED];
+}
+
+static void send_backlog(struct pacer *p, struct buf *out, uint64_t now_ms)
+{
+	struct backlog *b = &p->backlog;
+	const bool is_congested = p->window.is_congested;
+	const size_t piece_bytes = window_piece_bytes(&p->window);
+	struct waiting_frame *hasty;
+
+	while (is_congested && (hasty = find_hasty_frame(p)) != NULL) {
+		p->urgent_bytes += hasty->len;
+		send_part(p, hasty, SIZE_MAX, out, now_ms);
+	}
+	while (b->bytes > 0 && window_room_bytes(&p->window) > 0)
+		send_part(p, is_congested ? backlog_next(b, piece_bytes) : backlog_oldest(b),
+		          piece_bytes, out, now_ms);
+}
+
+void pacer_send(struct pacer *p, struct buf *frames, struct buf *out, uint64_t now_ms)
+{
+	const size_t len = frames->len;
+
+	window_update(&p->window, backlog_is_congested(&p->backlog, now_ms), now_ms);
+	if (p->backlog.bytes == 0 && len <= window_room_bytes(&p->window)) {
+		buf_move(out, frames);
+		count_sent(p, len, out, now_ms);
+		return;
+	}
+	count_sent(p, 0, out, now_ms); /* a window that has shrunk may be full without a mark */
+	backlog_add(&p->backlog, frames, now_ms);
+	buf_clear(frames);
+	send_backlog(p, out, now_ms);
+}
+
+void pacer_drain(struct pacer *p, struct buf *out, uint64_t now_ms)
+{
+	while (p->backlog.bytes > 0)
+		send_part(p, backlog_oldest(&p->backlog), SIZE_MAX, out, now_ms);
+}
+
+/* ---- receiving ---- */
+
+static void answer_mark(struct pacer *p, const struct frame *f, struct buf *out)
+{
+	const unsigned flags = f->len > 0 ? f->payload[0] : 0;
+	const size_t start = frame_begin(out);
+
+	if ((flags & MARK_CONGESTED) != 0)
+		p->moved_bytes += p->unmarked_bytes;
+	p->unmarked_bytes = 0;
+	put_padding(out, (flags & MARK_PADS_ANSWER) != 0 ? f->len : 0);
+	frame_end(out, start, FRAME_RECEIPT);
+}
+
+static int take_receipt(struct pacer *p, uint64_t now_ms, struct rfs_err *err)
+{
+	const uint64_t before = p->window.confirmed;
+	uint64_t bytes;
+
+	window_update(&p->window, backlog_is_congested(&p->backlog, now_ms), now_ms);
+	if (!window_take_receipt(&p->window, now_ms))
+		return rfs_err_set(err, RFS_EPROTO,
+		                   "received a receipt for bytes that were not sent");
+	bytes = p->window.confirmed - before;
+	p->urgent_bytes -= min_u64(p->urgent_bytes, bytes / 2);
+	if (p->window.is_congested)
+		p->moved_bytes += bytes;
+	return 0;
+}
+
+static int take_piece(struct pacer *p, struct frame *f, struct buf *whole, struct rfs_err *err)
+{
+	struct reader r = reader_of(f->payload, f->len);
+	const unsigned lane = reader_u8(&r);
+	const bool is_first = reader_u8(&r) != 0;
+	struct buf *so_far;
+	size_t used;
+	int rc;
+
+	if (r.bad || (lane != LANE_ORDERED && lane != LANE_BULK) ||
+	    (!is_first && p->incomplete[lane].len == 0))
+		return rfs_err_set(err, RFS_EPROTO, "received a piece that belongs to no frame");
+	so_far = &p->incomplete[lane];
+	if (is_first)
+		buf_clear(so_far);
+	buf_put(so_far, r.p, reader_left(&r));
+	rc = frame_parse(so_far->data, so_far->len, f, &used, err);
+	if (rc <= 0)
+		return rc;
+	if (used != so_far->len)
+		return rfs_err_set(err, RFS_EPROTO,
+		                   "received a piece that is longer than its frame");
+	*whole = *so_far;
+	*so_far = (struct buf){0};
+	return 1;
+}
+
+int pacer_receive(struct pacer *p, struct frame *f, struct buf *whole, struct buf *out,
+                  uint64_t now_ms, struct rfs_err *err)
+{
+	p->unmarked_bytes += FRAME_HEADER_BYTES + f->len;
+	switch (f->type) {
+	case FRAME_PIECE: return take_piece(p, f, whole, err);
+	case FRAME_MARK: answer_mark(p, f, out); return 0;
+	case FRAME_RECEIPT: return take_receipt(p, now_ms, err);
+	case FRAME_PROGRESS: p->reports++; return 0;
+	default: return 1;
+	}
+}
+
+size_t pacer_incomplete_bytes(const struct pacer *p)
+{
+	return p->incomplete[LANE_ORDERED].cap + p->incomplete[LANE_BULK].cap;
+}
+
+void pacer_get_facts(const struct pacer *p, struct link_facts *facts)
+{
+	facts->is_proven = p->window.n_receipts >= p->first_probe;
+	facts->moved_bytes = p->moved_bytes;
+	facts->reports = p->reports;
+}

@@ -1,0 +1,293 @@
+/* Finds the four faults of a link: it drops large packets, keeps breaking, loses packets, or is too slow. */
+#include "quality.h"
+
+#include <errno.h>
+#include <string.h>
+#include "../../base/minmax.h"
+
+#define PRESENT_MS 20000u /* a fault counts as present for at least this time after its last sign */
+
+#define SLACK_ROUND_TRIPS 4u   /* enough to repair a lost packet twice */
+#define SLACK_BUILT_IN_MS 250u /* every time limit has so much slack anyway */
+#define STUCK_MS          1500u
+
+#define OUTAGE_MS 700u
+/* A link keeps breaking after 3 outages, or after 12 resets that a new connection has mended at once. */
+#define RESET_WEIGHT    1u
+#define OUTAGE_WEIGHT   4u
+#define BREAKING_WEIGHT 12u
+
+#define HUNG_MS         1200u
+#define HUNG_MIN        2u
+#define HUNG_PRESENT_MS 10000u
+
+#define LOSS_FADING_MS     15000.0
+#define SAMPLE_PACKETS_MAX 10.0 /* a busy moment must not outweigh the others */
+#define LOSSES_MIN         5u
+#define LOSS_PERCENT       2u
+#define HEAVY_LOSS_PERCENT 10u
+
+#define MOVING_MS     1000u
+#define SLOW_KBIT_S   4000u
+#define SLOW_SIGN_MS  400u  /* a transfer that is slow for this time gives the link slack */
+#define SLOW_FAULT_MS 3000u /* and after this time it is a fault */
+
+static bool is_within(const struct quality *q, uint64_t then_ms, uint64_t span_ms)
+{
+	return then_ms != 0 && q->sampled_ms - then_ms < span_ms;
+}
+
+static bool has_lasted(const struct quality *q, uint64_t since_ms, uint64_t span_ms)
+{
+	return since_ms != 0 && q->sampled_ms - since_ms >= span_ms;
+}
+
+static bool has_fault(const struct quality *q, enum wire_link_fault fault)
+{
+	return q->sampled_ms < q->faults[fault].until_ms;
+}
+
+static void note_fault(struct quality *q, enum wire_link_fault fault, uint64_t amount,
+                       uint64_t present_ms)
+{
+	q->faults[fault].seen_ms = q->sampled_ms;
+	q->faults[fault].until_ms = q->sampled_ms + present_ms;
+	q->faults[fault].amount = (uint32_t)amount;
+}
+
+/* ---- large packets ---- */
+
+/* A connection is accepted with small packets, and proven with large ones. Those to a frozen process hang too, but lose
+ * no packet. */
+static void look_for_hung_connections(struct quality *q)
+{
+	const struct link_facts *f = &q->facts;
+
+	if (f->is_proven) {
+		q->has_missed_packets = f->is_retransmitting;
+		q->n_hung = 0;
+		q->faults[WIRE_LINK_DROPS_LARGE].until_ms = 0;
+	}
+	if (f->is_proven || !f->is_accepted || q->has_hung)
+		return;
+	q->has_missed_packets |= f->is_retransmitting || f->has_had_gap;
+	if (q->unproven_ms == 0)
+		q->unproven_ms = q->sampled_ms;
+	q->has_hung = q->has_missed_packets &&
+	              has_lasted(q, q->unproven_ms,
+	                         HUNG_MS + 2 * quality_slack_of_distance_ms(f->round_trip_ms));
+	if (q->has_hung && ++q->n_hung >= HUNG_MIN && !has_fault(q, WIRE_LINK_LOSES))
+		note_fault(q, WIRE_LINK_DROPS_LARGE, 0,
+		           HUNG_PRESENT_MS + QUALITY_SLACKS * quality_slack_ms(q));
+}
+
+/* ---- breaks ---- */
+
+/* The fault is over when the link has worked for twice the usual time between its breaks. But a link that is
+ * seldom down helps in most failovers, so it counts again when it has worked twice as long as its outage took. */
+static void add_break(struct quality *q)
+{
+	unsigned n = 0, weight = 0;
+	uint64_t apart_ms;
+
+	memmove(q->breaks + 1, q->breaks, sizeof(q->breaks) - sizeof(q->breaks[0]));
+	q->breaks[0].ended_ms = q->sampled_ms;
+	q->breaks[0].weight = q->break_weight;
+	while (n < QUALITY_BREAKS_MAX && is_within(q, q->breaks[n].ended_ms, QUALITY_MEMORY_MS))
+		weight += q->breaks[n++].weight;
+	if (n < 2 || weight < BREAKING_WEIGHT)
+		return;
+	apart_ms = (q->sampled_ms - q->breaks[n - 1].ended_ms) / (n - 1);
+	note_fault(q, WIRE_LINK_BREAKS, n, max_u64(2 * apart_ms, PRESENT_MS));
+	q->shaky_until_ms = q->sampled_ms + max_u64(2 * (q->sampled_ms - q->worked_ms), PRESENT_MS);
+}
+
+static void look_for_breaks(struct quality *q, const struct link_facts *before)
+{
+	const struct link_facts *f = &q->facts;
+	const bool is_blocked = !f->is_accepted || f->is_retransmitting;
+
+	if (!is_blocked || f->acked_bytes != before->acked_bytes)
+		q->blocked_ms = 0;
+	if (is_blocked && q->blocked_ms == 0)
+		q->blocked_ms = q->sampled_ms;
+	if (has_lasted(q, q->blocked_ms, OUTAGE_MS + quality_slack_ms(q)))
+		q->break_weight = OUTAGE_WEIGHT;
+	if (is_blocked || !f->is_proven)
+		return;
+	if (q->break_weight != 0 && q->run != 0 && q->run == f->run)
+		add_break(q);
+	q->break_weight = 0;
+	q->run = f->run;
+	q->worked_ms = q->sampled_ms;
+}
+
+/* ---- loss ---- */
+
+static void add_packets(struct quality *q, double packets, double lost)
+{
+	const double share = packets > SAMPLE_PACKETS_MAX ? SAMPLE_PACKETS_MAX / packets : 1;
+	double percent;
+
+	q->packets += packets * share;
+	q->lost += lost * share;
+	if (lost <= 0 || packets < lost)
+		return;
+	q->n_losses = is_within(q, q->lost_ms, PRESENT_MS) ? q->n_losses + 1 : 1;
+	q->lost_ms = q->sampled_ms;
+	percent = 100 * q->lost / q->packets;
+	if (q->n_losses < LOSSES_MIN || percent < LOSS_PERCENT)
+		return;
+	note_fault(q, WIRE_LINK_LOSES, (uint64_t)percent, PRESENT_MS);
+	if (percent >= HEAVY_LOSS_PERCENT)
+		q->heavy_loss_ms = q->sampled_ms;
+}
+
+/* A loss counts when TCP has repaired it. Those of an outage do not count, nor do those of a link that is full. */
+static void look_for_loss(struct quality *q, const struct link_facts *before, uint64_t passed_ms)
+{
+	const struct link_facts *f = &q->facts;
+	const double kept = LOSS_FADING_MS / (LOSS_FADING_MS + (double)passed_ms);
+
+	q->packets *= kept;
+	q->lost *= kept;
+	if (!f->is_proven || f->acked_bytes == before->acked_bytes)
+		return;
+	/* The count of lost packets falls when one turns out to have been only late. */
+	if (q->break_weight == 0 && !quality_is_moving(q))
+		add_packets(q, f->packets - q->counted_packets,
+		            (int32_t)(f->lost_packets - q->counted_lost));
+	q->counted_packets = f->packets;
+	q->counted_lost = f->lost_packets;
+}
+
+/* ---- speed ---- */
+
+static void measure_transfer(struct quality *q, uint64_t bytes)
+{
+	uint64_t took_ms, kbit_s;
+
+	if (quality_is_moving(q)) {
+		q->transfer.bytes += bytes;
+	} else {
+		q->transfer.began_ms = q->sampled_ms;
+		q->transfer.bytes = 0;
+	}
+	q->progress_ms = q->transfer.last_ms = q->sampled_ms;
+	took_ms = q->sampled_ms - q->transfer.began_ms;
+	if (took_ms < SLOW_SIGN_MS)
+		return;
+	kbit_s = q->transfer.bytes * 8 / took_ms;
+	if (kbit_s < SLOW_KBIT_S)
+		q->slow_ms = q->sampled_ms;
+	if (kbit_s < SLOW_KBIT_S &&
+	    took_ms >= SLOW_FAULT_MS + quality_slack_ms(q) - QUALITY_SLACK_POOR_MS)
+		note_fault(q, WIRE_LINK_SLOW, kbit_s, PRESENT_MS);
+}
+
+/* ---- the interface ---- */
+
+static void change_connection(struct quality *q)
+{
+	const int code = q->facts.end_code;
+
+	q->unproven_ms = 0;
+	q->has_hung = false;
+	q->counted_packets = q->counted_lost = 0;
+	if (code == -ECONNRESET && q->break_weight == 0)
+		q->break_weight = RESET_WEIGHT;
+	if (code == RFS_EIDENTITY || code == RFS_EVERSION || code == RFS_EBUSYLIMIT)
+		q->run = 0;
+}
+
+void quality_sample(struct quality *q, const struct link_facts *facts, uint64_t now_ms)
+{
+	const bool is_same = facts->connection == q->facts.connection;
+	const struct link_facts before = is_same ? q->facts : (struct link_facts){0};
+	const uint64_t passed_ms = now_ms - q->sampled_ms;
+
+	q->facts = *facts;
+	q->sampled_ms = now_ms;
+	if (!is_same)
+		change_connection(q);
+	if (facts->moved_bytes > before.moved_bytes)
+		measure_transfer(q, facts->moved_bytes - before.moved_bytes);
+	if (facts->reports > before.reports)
+		q->progress_ms = q->slow_ms = now_ms;
+	look_for_hung_connections(q);
+	look_for_loss(q, &before, passed_ms);
+	look_for_breaks(q, &before);
+}
+
+uint32_t quality_slack_of_distance_ms(uint32_t round_trip_ms)
+{
+	const uint64_t ms = (uint64_t)SLACK_ROUND_TRIPS * round_trip_ms;
+
+	return (uint32_t)min_u64(ms - min_u64(ms, SLACK_BUILT_IN_MS), QUALITY_SLACK_MS_MAX);
+}
+
+uint32_t quality_slack_ms(const struct quality *q)
+{
+	const bool is_poor = has_fault(q, WIRE_LINK_LOSES) || is_within(q, q->slow_ms, PRESENT_MS);
+
+	return (uint32_t)max_u64(quality_slack_of_distance_ms(q->facts.round_trip_ms),
+	                         is_poor ? QUALITY_SLACK_POOR_MS : 0);
+}
+
+bool quality_is_moving(const struct quality *q)
+{
+	return is_within(q, q->transfer.last_ms, MOVING_MS + quality_slack_ms(q));
+}
+
+bool quality_is_stuck(const struct quality *q)
+{
+	const unsigned slacks = has_fault(q, WIRE_LINK_LOSES) ? 2 : 1;
+
+	return q->facts.is_accepted &&
+	       has_lasted(q, q->blocked_ms, STUCK_MS + slacks * quality_slack_ms(q));
+}
+
+static enum wire_link_fault choose_fault(const struct quality *q)
+{
+	enum wire_link_fault latest = WIRE_LINK_GOOD;
+
+	if (is_within(q, q->heavy_loss_ms, PRESENT_MS)) /* heavy loss also causes breaks */
+		return WIRE_LINK_LOSES;
+	for (enum wire_link_fault f = WIRE_LINK_GOOD + 1; f < WIRE_LINK_FAULTS; f++) {
+		if (has_fault(q, f))
+			return f;
+		if (is_within(q, q->faults[f].seen_ms, QUALITY_MEMORY_MS) &&
+		    q->faults[f].seen_ms > q->faults[latest].seen_ms)
+			latest = f;
+	}
+	return latest;
+}
+
+struct wire_link quality_report(const struct quality *q, uint64_t id)
+{
+	const enum wire_link_fault fault = choose_fault(q);
+	struct wire_link l = {.id = id,
+	                      .fault = fault,
+	                      .amount = q->faults[fault].amount,
+	                      .slack_ms = quality_slack_ms(q),
+	                      .is_present = has_fault(q, fault),
+	                      .is_moving = quality_is_moving(q)};
+
+	if (fault != WIRE_LINK_GOOD)
+		l.age_s = (uint32_t)((q->sampled_ms - q->faults[fault].seen_ms) / 1000);
+	l.is_unreliable = has_fault(q, WIRE_LINK_DROPS_LARGE) ||
+	                  (has_fault(q, WIRE_LINK_BREAKS) && q->sampled_ms < q->shaky_until_ms) ||
+	                  is_within(q, q->heavy_loss_ms, PRESENT_MS);
+	return l;
+}
+
+bool quality_is_worse(const struct wire_link *a, const struct wire_link *b)
+{
+	if (a->fault == WIRE_LINK_GOOD || b->fault == WIRE_LINK_GOOD)
+		return a->fault != WIRE_LINK_GOOD;
+	if (a->is_unreliable != b->is_unreliable)
+		return a->is_unreliable;
+	if (a->is_present != b->is_present)
+		return a->is_present;
+	return a->is_present ? a->fault < b->fault : a->age_s < b->age_s;
+}
