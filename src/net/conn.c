@@ -6,12 +6,17 @@
 #include <string.h>
 #include "../base/check.h"
 #include "../base/mem.h"
+#include "../base/minmax.h"
+#include "../wire/link/quality.h"
 #include "conn_priv.h"
+#include "tcp_facts.h"
 
 /* A buffer that becomes empty is freed if it is larger than this. There may be thousands of
  * clients, most of them idle. */
 #define BUF_KEEP_BYTES        (2u << 20)
 #define BUF_KEEP_BYTES_CLIENT 4096u
+/* A peer that sends its hello byte by byte gets this many times the limit for silence. */
+#define HELLO_TIMEOUTS_MAX 4u
 
 struct net_conn *conn_of(void *data)
 {
@@ -21,15 +26,25 @@ struct net_conn *conn_of(void *data)
 	return c;
 }
 
+int conn_fd(const struct net_conn *c)
+{
+	uv_os_fd_t fd = -1;
+
+	(void)uv_fileno((const uv_handle_t *)&c->tcp, &fd);
+	return fd;
+}
+
 /* ---- creation, errors and closing ---- */
 
 struct net_conn *conn_new(uv_loop_t *loop, const struct net_identity *self,
                           const struct net_limits *limits, const struct net_handler *handler,
                           void *ctx)
 {
+	static _Thread_local uint64_t last_number;
 	struct net_conn *c = mem_zalloc(sizeof(*c));
 
 	RFS_MAGIC_SET(c, CONN_MAGIC);
+	c->number = ++last_number;
 	c->loop = loop;
 	c->self = self;
 	c->limits = limits;
@@ -48,12 +63,25 @@ void conn_start_timeout(struct net_conn *c, uv_timer_cb on_timeout)
 	/* Update libuv's clock before starting the timer. Otherwise the time that earlier work took
 	 * would count towards the connection's timeout. */
 	uv_update_time(c->loop);
+	c->began_ms = c->heard_ms = uv_now(c->loop);
 	rfs_check(uv_timer_start(&c->timer, on_timeout, c->limits->connect_timeout_ms, 0) == 0);
+}
+
+/* When to give up a connection that is not ready. */
+static uint64_t hello_deadline_ms(const struct net_conn *c)
+{
+	struct link_facts facts = {0};
+	uint64_t limit_ms = c->limits->connect_timeout_ms;
+
+	tcp_get_facts(conn_fd(c), &facts);
+	limit_ms += QUALITY_SLACKS * quality_slack_of_distance_ms(facts.round_trip_ms);
+	return min_u64(c->heard_ms + limit_ms, c->began_ms + HELLO_TIMEOUTS_MAX * limit_ms);
 }
 
 void conn_on_timeout(uv_timer_t *timer)
 {
 	struct net_conn *c = conn_of(timer->data);
+	const uint64_t now_ms = uv_now(c->loop), deadline_ms = hello_deadline_ms(c);
 	static const char *const doing[] = {
 	        [CONN_CONNECTING] = "connecting",
 	        [CONN_HANDSHAKE] = "waiting for the TLS handshake",
@@ -62,6 +90,10 @@ void conn_on_timeout(uv_timer_t *timer)
 	};
 
 	rfs_check(c->state >= CONN_CONNECTING && c->state <= CONN_REFUSING);
+	if (now_ms < deadline_ms) {
+		rfs_check(uv_timer_start(timer, conn_on_timeout, deadline_ms - now_ms, 0) == 0);
+		return;
+	}
 	conn_fail(c, -ETIMEDOUT, "no connection within %u ms (while %s)",
 	          c->limits->connect_timeout_ms, doing[c->state]);
 }
@@ -73,7 +105,9 @@ static void conn_free(struct net_conn *c)
 	tls_stream_free(c->tls);
 	buf_free(&c->in);
 	buf_free(&c->out);
+	buf_free(&c->paced);
 	buf_free(&c->sending);
+	pacer_free(&c->pacer);
 	c->magic = 0;
 	free(c);
 }
@@ -138,7 +172,15 @@ bool conn_refuse_witness(struct net_conn *c)
 
 void net_conn_close(struct net_conn *c)
 {
-	conn_end(conn_of(c), NULL);
+	const struct backlog *b = &conn_of(c)->pacer.backlog;
+
+	/* Last words that were flushed must not be lost only because the window was full for a moment. */
+	if (c->state == CONN_READY && b->bytes > 0 && !backlog_is_congested(b, uv_now(c->loop))) {
+		pacer_drain(&c->pacer, &c->paced, uv_now(c->loop));
+		conn_write_out(c);
+		c->why = (struct rfs_err){0};
+	}
+	conn_end(c, NULL);
 }
 
 void conn_ready(struct net_conn *c)
@@ -210,13 +252,13 @@ static struct buf *encrypt_output(struct net_conn *c)
 	int rc;
 
 	if (c->tls == NULL)
-		return &c->out;
-	rc = tls_stream_seal(c->tls, &c->out, &err);
+		return &c->paced;
+	rc = tls_stream_seal(c->tls, &c->paced, &err);
 	if (rc != 0) {
 		conn_fail(c, rc, "%s", err.msg);
 		return NULL;
 	}
-	conn_clear_buf(c, &c->out);
+	conn_clear_buf(c, &c->paced);
 	return tls_stream_out(c->tls);
 }
 
@@ -236,12 +278,24 @@ static int conn_write(struct net_conn *c, struct buf *out)
 	return conn_start_write(c, out, rc > 0 ? (size_t)rc : 0);
 }
 
+static void pace_output(struct net_conn *c)
+{
+	if (c->paces)
+		pacer_send(&c->pacer, &c->out, &c->paced, uv_now(c->loop));
+	else
+		buf_move(&c->paced, &c->out);
+	if (c->paused) /* no receipts are read, and the pause may last until the output is gone */
+		pacer_drain(&c->pacer, &c->paced, uv_now(c->loop));
+	conn_clear_buf(c, &c->out);
+}
+
 void conn_write_out(struct net_conn *c)
 {
 	if (c->state == CONN_CLOSING) {
 		buf_clear(&c->out);
 		return;
 	}
+	pace_output(c);
 	if (!c->writing) {
 		struct buf *out = encrypt_output(c);
 		int rc = out != NULL && out->len > 0 ? conn_write(c, out) : 0;
@@ -255,7 +309,7 @@ void conn_write_out(struct net_conn *c)
 		conn_fail(c, -ENOBUFS,
 		          "the peer reads too slowly: %zu unsent bytes, the limit is %zu",
 		          net_conn_queued(c), c->limits->queue_bytes_max);
-	else if (c->state == CONN_REFUSING && !c->writing && c->out.len == 0)
+	else if (c->state == CONN_REFUSING && !c->writing && c->paced.len == 0)
 		conn_end(c, &c->why);
 }
 
@@ -287,7 +341,8 @@ void net_conn_flush(struct net_conn *c)
 
 size_t net_conn_queued(const struct net_conn *c)
 {
-	return c->out.len + (c->tls != NULL ? tls_stream_out(c->tls)->len : 0) +
+	return c->out.len + c->pacer.backlog.bytes + c->paced.len +
+	       (c->tls != NULL ? tls_stream_out(c->tls)->len : 0) +
 	       (c->writing ? uv_stream_get_write_queue_size((const uv_stream_t *)&c->tcp) : 0);
 }
 

@@ -1,6 +1,6 @@
 /* Declarations shared by the files of src/net. Each file uses only those after it: dial.c, listen.c,
- * receive.c, handshake.c, hello.c, intake.c, conn.c, accepted.c, addr.c. Two events go the other
- * way: on_tls_refused and on_stranger_left.
+ * receive.c, handshake.c, hello.c, intake.c, link.c, conn.c, accepted.c, addr.c. Two events go the
+ * other way: on_tls_refused and on_stranger_left.
  *
  * States of a dialled connection: LOOKUP; CONNECTING, until one of the host's addresses answers;
  * HANDSHAKE if TLS is used; HELLO; READY; CLOSING.
@@ -18,6 +18,7 @@
 #include "../base/log.h"
 #include "../base/resolver.h"
 #include "../tls/stream.h"
+#include "../wire/link/pacer.h"
 #include "net.h"
 
 #define CONN_MAGIC     0x636f6e6eu
@@ -52,12 +53,14 @@ struct net_conn {
 	void *ctx;
 	struct net_peer peer;
 	uint64_t to_node;
+	uint64_t number;    /* see link_facts.connection */
 	struct rfs_err why; /* error that has ended the connection */
 
 	/* `timer` polls the lookup, and then limits the time until on_ready. After that, it
 	 * continues reading when a pause (net_conn_pause()) ends. */
 	uv_tcp_t tcp;
 	uv_timer_t timer;
+	uint64_t began_ms, heard_ms; /* when this time began, and when bytes have last arrived */
 	unsigned handles; /* number of libuv handles that are not closed yet */
 	bool tcp_closing; /* the socket is being closed, to connect again with a new one */
 	bool was_ready;   /* on_ready was called */
@@ -102,8 +105,12 @@ struct net_conn {
 	struct buf in;
 	bool reading, paused, heard;
 
-	/* `out` collects outgoing frames. `sending` contains the data that uv_write() sends now. */
-	struct buf out, sending;
+	bool paces; /* both hellos have wire_hello.paces */
+	struct pacer pacer;
+
+	/* `out` collects outgoing frames, and `paced` has what the pacer has released. `sending` contains
+	 * the data that uv_write() sends now. */
+	struct buf out, paced, sending;
 	uv_write_t write;
 	bool writing;
 };
@@ -156,7 +163,9 @@ struct net_conn *conn_new(uv_loop_t *loop, const struct net_identity *self,
 struct net_conn *conn_of(void *data); /* checks the magic number */
 /* Give the connection connect_timeout_ms from now to become ready. */
 void conn_start_timeout(struct net_conn *c, uv_timer_cb on_timeout);
-void conn_on_timeout(uv_timer_t *timer); /* ends the connection with -ETIMEDOUT */
+/* Ends the connection with -ETIMEDOUT, unless it is only slow. */
+void conn_on_timeout(uv_timer_t *timer);
+int conn_fd(const struct net_conn *c); /* -1: there is no socket */
 /* Cancel the host name lookup of a connection, and free its addresses. */
 void conn_end_lookup(struct net_conn *c);
 /* Call on_ready after a successful hello. Only the read callback may call this function. */

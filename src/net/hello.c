@@ -64,6 +64,7 @@ static void hello_send(struct net_conn *c)
 	h.version_max = own.max;
 	h.version_known = WIRE_VERSION_MAX;
 	h.to_node = c->to_node;
+	h.paces = true;
 	if (h.client_role == 0 && c->tls == NULL && uname(&host) == 0)
 		(void)snprintf(h.author, sizeof(h.author), "%.*s", (int)sizeof(h.author) - 1,
 		               host.nodename);
@@ -304,6 +305,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	                             .incarnation = c->self->hello.incarnation,
 	                             .run = c->self->hello.run,
 	                             .is_witness = c->self->hello.is_witness,
+	                             .paces = h->paces,
 	                             .version_known = WIRE_VERSION_MAX};
 	struct net_peer *p = &c->peer;
 	struct rfs_err err = {0};
@@ -321,6 +323,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	}
 	memcpy(r.cluster, c->self->hello.cluster, sizeof(r.cluster));
 	send_hello_reply(c, &r);
+	c->paces = h->paces;
 	p->version = r.version;
 	p->wants_leader = h->forward;
 	set_peer_author(c, h);
@@ -403,6 +406,7 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		conn_fail(c, err.code, "%s", err.msg);
 	if (c->state != CONN_HELLO)
 		return;
+	c->paces = r->paces;
 	c->peer.version = r->version;
 	c->peer.id = r->node_id;
 	c->peer.incarnation = r->incarnation;

@@ -1,11 +1,11 @@
 /* Limits for incomplete frames of clients. A frame may need up to 8 MiB of memory, and there may be
  * thousands of clients. Therefore:
  *
- * - A frame must arrive within net_limits.frame_timeout_ms plus the time that it needs at
- *   64 kbit/s. So a write of 1 MiB may take more than two minutes.
+ * - A client must not be silent for net_limits.frame_timeout_ms in the middle of a frame.
  * - All incomplete frames together may use net_limits.frames_bytes_max. Above it, reading pauses on
  *   all these connections except the one with the oldest incomplete frame, so that one frame always
- *   makes progress. A connection that is not paused is then closed if it sends nothing for 2 s.
+ *   makes progress. A connection that is not paused is then closed if it sends nothing for 2 s,
+ *   or if its frame takes frame_timeout_ms longer than it would at 64 kbit/s.
  *
  * Other nodes are exempt: they are few, and must not wait for clients. Connections before their
  * hello are exempt, too: their frames are short (HELLO_BYTES_MAX) and have their own timeout. */
@@ -24,8 +24,9 @@ static bool memory_is_used_up(const struct net_listener *l)
 void intake_note(struct net_conn *c, bool took)
 {
 	struct net_listener *l = c->listener;
-	bool unfinished =
-	        c->caller == CALLER_CLIENT && c->state == CONN_READY && !c->paused && c->in.len > 0;
+	const size_t pieces_bytes = pacer_incomplete_bytes(&c->pacer);
+	bool unfinished = c->caller == CALLER_CLIENT && c->state == CONN_READY && !c->paused &&
+	                  c->in.len + pieces_bytes > 0;
 
 	if (took || !unfinished)
 		listener_forget_frame(c);
@@ -37,8 +38,8 @@ void intake_note(struct net_conn *c, bool took)
 		c->frame_ms = c->frame_read_ms;
 		DL_APPEND2(l->unfinished, c, unfinished_prev, unfinished_next);
 	}
-	l->unfinished_bytes += c->in.cap - c->counted;
-	c->counted = c->in.cap;
+	l->unfinished_bytes += c->in.cap + pieces_bytes - c->counted;
+	c->counted = c->in.cap + pieces_bytes;
 	if (memory_is_used_up(l) && l->unfinished != c) {
 		c->starved = true;
 		conn_read_off(c);
@@ -55,11 +56,14 @@ static bool has_room_for(const struct net_listener *l, const struct net_conn *c)
 static void check_frame_timeout(struct net_conn *c, uint64_t now_ms)
 {
 	uint64_t took_ms = now_ms - c->frame_ms, silent_ms = now_ms - c->frame_read_ms;
+	const size_t bytes = c->frame_bytes + pacer_incomplete_bytes(&c->pacer);
 
-	if (took_ms > c->limits->frame_timeout_ms + c->frame_bytes / FRAME_BYTES_PER_MS)
+	if (silent_ms > c->limits->frame_timeout_ms ||
+	    (memory_is_used_up(c->listener) &&
+	     took_ms > c->limits->frame_timeout_ms + bytes / FRAME_BYTES_PER_MS))
 		conn_fail(c, -ETIMEDOUT,
-		          "only %zu of %zu bytes of a frame were received within %u s", c->in.len,
-		          c->frame_bytes, (unsigned)(took_ms / 1000));
+		          "only a part of a frame was received within %u s",
+		          (unsigned)(took_ms / 1000));
 	else if (silent_ms > SILENT_MS_MAX && memory_is_used_up(c->listener))
 		conn_fail(c, RFS_EBUSYLIMIT,
 		          "the client sent no more data of an incomplete frame for %u s, and other "

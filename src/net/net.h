@@ -2,7 +2,8 @@
  *
  * A connection begins with a hello in each direction, which checks the protocol version, the
  * cluster and the node. Outgoing frames are collected in the connection. net_conn_flush() sends
- * them; call it once at the end of each turn of the loop.
+ * them; call it once at the end of each turn of the loop. On a slow link, some kinds of frames can
+ * pass others (src/wire/link/backlog.h).
  *
  * Lifetime: each connection that the program got from net_dial() or on_ready ends with one call of
  * on_close, never inside a call of a net_conn function. After on_close the pointer is invalid.
@@ -21,9 +22,11 @@
 #include "../roster/roster.h"
 #include "../wire/codec.h"
 #include "../wire/frame.h"
+#include "../wire/link/facts.h"
 
 #define NET_NAME_BYTES 300u /* longest "[host]:port" */
 
+struct backlog;
 struct net_conn;
 struct net_listener;
 struct net_peer;
@@ -134,7 +137,8 @@ struct net_traffic {
 /* Limits for a listener and its connections. The first three members also apply to dialled
  * connections. */
 struct net_limits {
-	uint32_t connect_timeout_ms; /* limit for connecting, TLS handshake and hello together */
+	/* Limit for silence while connecting, in the TLS handshake and before the hello. */
+	uint32_t connect_timeout_ms;
 	/* Limit for the bytes that wait to be sent on a connection. Above it, the connection fails
 	 * with -ENOBUFS. */
 	size_t queue_bytes_max;
@@ -148,8 +152,8 @@ struct net_limits {
 	/* Limit for accepted connections that have not sent a hello yet. Above it, new connections
 	 * wait until one of these has sent its hello, or is closed because it takes too long. */
 	unsigned strangers_max;
-	/* Limits for incomplete frames of clients: see src/net/intake.c. frame_timeout_ms: time for
-	 * one frame, plus a time that depends on its length. frames_bytes_max: memory for all
+	/* Limits for incomplete frames of clients: see src/net/intake.c. frame_timeout_ms: limit for
+	 * silence in the middle of a frame. frames_bytes_max: memory for all
 	 * incomplete frames; when it is used up, reading from most of these clients pauses. */
 	uint32_t frame_timeout_ms;
 	size_t frames_bytes_max;
@@ -196,6 +200,17 @@ void net_conn_pause(struct net_conn *c, bool paused);
 /* End the connection. on_frame is not called any more, and on_close follows in a later turn of the
  * loop. Unsent data is dropped. */
 void net_conn_close(struct net_conn *c);
+
+struct link_facts net_conn_facts(const struct net_conn *c); /* all but `end_code` */
+/* A number that rises with link_facts.moved_bytes and reports. It needs no system call. */
+uint64_t net_conn_progress(const struct net_conn *c);
+/* See pacer_probe() and pacer_report_progress(); net_conn_flush() must follow. Both do nothing if the peer's release is
+ * older than 1.1.0. */
+void net_conn_probe(struct net_conn *c, bool both_ways);
+void net_conn_report_progress(struct net_conn *c);
+struct backlog *net_conn_backlog(struct net_conn *c);
+/* End a connection whose packets do not arrive, with -ETIMEDOUT. The kernel drops its unsent data too. */
+void net_conn_give_up(struct net_conn *c);
 
 /* Listen on host:port. `host` "": all IPv4 addresses. A host name is looked up, which blocks, and
  * its first usable address is taken. `port` 0: any free port. After on_ready, accepted connections

@@ -58,9 +58,27 @@ static void reject_first_bytes(struct net_conn *c, const struct rfs_err *err)
 		conn_fail(c, err->code, "%s", err->msg);
 }
 
+/* Pass a frame through the pacer to the handler. Returns false if the pacer has consumed it. */
+static bool deliver_frame(struct net_conn *c, struct frame f, struct rfs_err *err)
+{
+	struct buf whole = {0};
+	const int rc =
+	        c->paces ? pacer_receive(&c->pacer, &f, &whole, &c->paced, uv_now(c->loop), err)
+	                 : 1;
+
+	if (rc < 0)
+		conn_fail(c, rc, "%s", err->msg);
+	else if (rc > 0)
+		c->handler->on_frame(c, &f);
+	buf_free(&whole);
+	return rc > 0;
+}
+
 static void deliver_frames(struct net_conn *c)
 {
 	size_t at = 0;
+	const size_t incomplete_before = pacer_incomplete_bytes(&c->pacer);
+	bool must_write = false;
 
 	c->frame_bytes = 0;
 	while ((c->state == CONN_HELLO || (c->state == CONN_READY && !c->paused)) &&
@@ -81,7 +99,7 @@ static void deliver_frames(struct net_conn *c)
 		else if (c->state == CONN_HELLO)
 			hello_take(c, &f);
 		else
-			c->handler->on_frame(c, &f);
+			must_write |= !deliver_frame(c, f, &err);
 		if (rc <= 0)
 			break;
 		at += used;
@@ -89,7 +107,10 @@ static void deliver_frames(struct net_conn *c)
 	buf_consume(&c->in, at);
 	if (c->in.len == 0)
 		conn_clear_buf(c, &c->in);
-	intake_note(c, at > 0);
+	if (must_write)
+		conn_write_out(c);
+	intake_note(c, incomplete_before > 0 ? pacer_incomplete_bytes(&c->pacer) < incomplete_before
+	                                     : at > 0);
 	if (c->unfinished && !uv_is_active((uv_handle_t *)&c->listener->frame_timer))
 		rfs_check(uv_timer_start(&c->listener->frame_timer, on_frame_timer, WATCH_MS,
 		                         WATCH_MS) == 0);
@@ -122,9 +143,12 @@ static void conn_take_records(struct net_conn *c, const void *p, size_t n)
 
 	if (shakes)
 		listener_spent(c, clock_thread_ns() - began_ns);
-	if (rc != 0 && rc != -EPIPE)
+	if (rc != 0 && rc != -EPIPE) {
 		/* After a TLS error, discard the frames that wait to be sent, so that only the TLS alert goes out. */
 		buf_clear(&c->out);
+		buf_clear(&c->paced);
+		c->paces = false;
+	}
 	if (tls_stream_out(c->tls)->len > 0)
 		conn_write_out(c);
 	if (c->state == CONN_HANDSHAKE && rc == 0 && tls_stream_is_ready(c->tls))
@@ -243,6 +267,7 @@ static void conn_on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 		    handshake_refused(c, b->base, (size_t)n))
 			return;
 		c->heard = true;
+		c->heard_ms = uv_now(c->loop);
 		delay_tcp_acks(c);
 		if (c->limits->traffic != NULL)
 			c->limits->traffic->received += (uint64_t)n;
@@ -296,6 +321,8 @@ void net_conn_pause(struct net_conn *c, bool paused)
 		(void)uv_timer_stop(&c->timer);
 		conn_read_off(c);
 		listener_forget_frame(c);
+		if (c->pacer.backlog.bytes > 0)
+			conn_write_out(c);
 	} else {
 		/* Resume in a later iteration of the event loop. conn_on_resume() first processes the frames that are
 		 * already buffered, and then reads from the socket again. */

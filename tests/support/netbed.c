@@ -182,7 +182,7 @@ void bed_put_frame(struct buf *b, uint32_t number, size_t n)
 	buf_put_u32(b, number);
 	memset(buf_reserve(b, n - 4), (int)(number & 0xff), n - 4);
 	b->len += n - 4;
-	frame_end(b, start, FRAME_RAFT);
+	frame_end(b, start, FRAME_EVENTS); /* a kind that never passes others */
 }
 
 /* ---- raw sockets ---- */

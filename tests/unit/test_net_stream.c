@@ -53,7 +53,7 @@ START_TEST(test_frames_leave_with_the_flush_and_arrive_in_order)
 	net_conn_flush(d->conn);
 	BED_UNTIL(a->frames == 100000);
 	ck_assert(a->in_order);
-	ck_assert_uint_eq(a->last_type, FRAME_RAFT);
+	ck_assert_uint_eq(a->last_type, FRAME_EVENTS);
 	BED_UNTIL(net_conn_queued(d->conn) == 0);
 }
 END_TEST
@@ -263,18 +263,27 @@ static int send_part(uint32_t number, size_t n)
 
 START_TEST(test_a_frame_that_does_not_end_ends_its_connection)
 {
-	struct end *a = &bed.accepted[0], *slow = &bed.accepted[1];
+	struct end *slow = &bed.accepted[0], *a = &bed.accepted[1];
+	struct buf frame = {0};
+	size_t sent = 0;
 	int fds[2];
 
-	bed.limits.frame_timeout_ms = 100;
-	fds[0] = send_part(0, 1000);
-	/* the time limit grows with the length of the frame: this one has about five seconds */
-	fds[1] = send_part(0, PART);
-	BED_UNTIL(a->closed == 1);
+	bed.limits.frame_timeout_ms = 2000;
+	bed_put_frame(&frame, 0, 1000);
+	fds[0] = raw_client();
+	raw_send(fds[0], frame.data + sent++, 1);
+	fds[1] = send_part(0, 1000);
+	/* the limit counts silence, so the older frame survives while its bytes arrive */
+	while (a->closed == 0 && sent < frame.len - 1) {
+		raw_send(fds[0], frame.data + sent++, 1);
+		uv_run(&bed.loop, UV_RUN_NOWAIT), usleep(10000);
+	}
 	ck_assert_int_eq(a->why.code, -ETIMEDOUT);
-	ck_assert_ptr_nonnull(strstr(a->why.msg, "only 1011 of 1012 bytes of a frame"));
-	raw_send(fds[1], "\0", 1);
+	ck_assert_ptr_nonnull(strstr(a->why.msg, "only a part of a frame"));
+	raw_send(fds[0], frame.data + sent, frame.len - sent);
+	buf_free(&frame);
 	BED_UNTIL(slow->frames == 1);
+	bed.limits.frame_timeout_ms = 100;
 	/* while no frame is incomplete, there is no time limit */
 	for (int i = 0; i < 30; i++)
 		uv_run(&bed.loop, UV_RUN_NOWAIT), usleep(10000);

@@ -1,0 +1,54 @@
+/* The functions of net.h that measure and probe the link of a connection. */
+#include <errno.h>
+#include "conn_priv.h"
+#include "tcp_facts.h"
+
+static bool paces_now(const struct net_conn *c)
+{
+	return c->state == CONN_READY && c->paces;
+}
+
+struct link_facts net_conn_facts(const struct net_conn *c)
+{
+	struct link_facts facts = {.connection = c->number, .run = c->peer.run};
+
+	if (c->state == CONN_CLOSING)
+		return (struct link_facts){0};
+	facts.is_accepted = c->state > CONN_CONNECTING;
+	if (facts.is_accepted)
+		tcp_get_facts(conn_fd(c), &facts);
+	if (c->state == CONN_READY)
+		pacer_get_facts(&c->pacer, &facts);
+	return facts;
+}
+
+void net_conn_probe(struct net_conn *c, bool both_ways)
+{
+	if (paces_now(c))
+		pacer_probe(&c->pacer, tcp_packet_bytes(conn_fd(c)), both_ways, &c->paced,
+		            uv_now(c->loop));
+}
+
+uint64_t net_conn_progress(const struct net_conn *c)
+{
+	return c->pacer.moved_bytes + c->pacer.reports;
+}
+
+void net_conn_report_progress(struct net_conn *c)
+{
+	if (paces_now(c))
+		pacer_report_progress(&c->paced);
+}
+
+struct backlog *net_conn_backlog(struct net_conn *c)
+{
+	return &c->pacer.backlog;
+}
+
+void net_conn_give_up(struct net_conn *c)
+{
+	const struct linger at_once = {.l_onoff = 1};
+
+	(void)setsockopt(conn_fd(c), SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+	conn_fail(c, -ETIMEDOUT, "its host has not acknowledged a packet for seconds");
+}

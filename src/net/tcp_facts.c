@@ -1,0 +1,40 @@
+/* Reads TCP_INFO. glibc's struct lacks the newer fields, and its header, which libuv includes, conflicts with that of
+ * Linux. So this file must not include libuv. */
+#include "tcp_facts.h"
+
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+/* A receiver may delay its acknowledgements by 200 ms, so a shorter mean round trip says nothing about the link. */
+#define DELAYED_ACK_US 250000u
+
+static struct tcp_info read_info(int fd)
+{
+	struct tcp_info info = {0};
+	socklen_t len = sizeof(info);
+
+	(void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len);
+	return info;
+}
+
+void tcp_get_facts(int fd, struct link_facts *facts)
+{
+	const struct tcp_info i = read_info(fd);
+	/* If this host's own firewall drops a packet, TCP probes as if the receiver had no room. */
+	const bool cannot_send =
+	        i.tcpi_probes > 0 && i.tcpi_notsent_bytes > 0 && i.tcpi_snd_wnd >= i.tcpi_snd_mss;
+	const bool has_least = i.tcpi_rtt < DELAYED_ACK_US && i.tcpi_min_rtt < i.tcpi_rtt;
+
+	facts->is_retransmitting = i.tcpi_retransmits > 0 || i.tcpi_lost > 0 || cannot_send;
+	facts->has_had_gap = i.tcpi_rcv_ooopack > 0;
+	facts->acked_bytes = i.tcpi_bytes_acked;
+	facts->packets = i.tcpi_data_segs_out;
+	facts->lost_packets = i.tcpi_total_retrans - i.tcpi_dsack_dups;
+	facts->round_trip_ms = (has_least ? i.tcpi_min_rtt : i.tcpi_rtt) / 1000;
+}
+
+size_t tcp_packet_bytes(int fd)
+{
+	return read_info(fd).tcpi_snd_mss;
+}
