@@ -28,6 +28,7 @@ struct node_forward {
 	struct node_conn *client; /* NULL: its connection has ended */
 	struct net_conn *leader;  /* NULL: its connection has ended */
 	raft_id to;
+	uint64_t progress;            /* net_conn_progress() of `leader`, as the client knows it */
 	struct net_identity identity; /* for the hello to the leader */
 	struct node_forward *prev, *next;
 };
@@ -137,6 +138,16 @@ void forward_frame(struct node_conn *c, const struct frame *fr)
 		net_conn_pause(c->net, true);
 }
 
+/* The client cannot see that its bytes are moving between this node and the leader. */
+static void pass_on_progress(struct node_forward *f)
+{
+	if (f->progress == net_conn_progress(f->leader))
+		return;
+	f->progress = net_conn_progress(f->leader);
+	net_conn_report_progress(f->client->net);
+	node_mark_conn_dirty(f->client);
+}
+
 void forwards_flush(struct node *n)
 {
 	struct node_forward *f;
@@ -145,6 +156,7 @@ void forwards_flush(struct node *n)
 		if (f->client == NULL || f->leader == NULL || !net_conn_is_ready(f->leader))
 			continue;
 		net_conn_flush(f->leader);
+		pass_on_progress(f);
 		if (net_conn_queued(f->leader) <= NODE_FORWARD_QUEUE_BYTES / 2)
 			net_conn_pause(f->client->net, false);
 		if (net_conn_queued(f->client->net) <= NODE_FORWARD_QUEUE_BYTES / 2)

@@ -154,6 +154,7 @@ struct replica_shell node_shell(struct node *n)
 	return (struct replica_shell){
 	        .ctx = n,
 	        .keyring = n->has_roster ? &node_keyring : NULL,
+	        .links = &node_links,
 	        .send = peer_send,
 	        .members_changed = peers_update,
 	        .version_of = version_of,

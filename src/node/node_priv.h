@@ -74,6 +74,7 @@ struct node_peer {
 	char api_address[WIRE_TEXT_MAX]; /* from its last hello; "": unknown */
 	struct net_conn *net;            /* NULL while waiting to connect again */
 	bool up;
+	int end_code;    /* of the last connection */
 	bool is_refused; /* the last connection has ended with a refusal */
 	int logged_error; /* last logged error of connecting; 0: connected since then */
 	uint64_t down_ms; /* since when there is no connection */
@@ -236,6 +237,9 @@ int peer_check_kind(const struct node *n, const struct net_peer *peer, struct rf
 void peer_take_hello(struct node *n, const struct net_peer *from, const struct replica_run *run);
 void peers_flush(struct node *n);
 void peers_stop(struct node *n);
+
+/* links.c */
+extern const struct replica_links node_links;
 
 /* conn.c */
 extern const struct net_handler node_accept_handler;

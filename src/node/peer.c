@@ -258,6 +258,7 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 	struct node *n = p->node;
 	bool was_up = p->up;
 
+	p->end_code = err->code;
 	p->is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION;
 	p->net = NULL;
 	p->up = false;

@@ -244,6 +244,24 @@ static void put_peers(struct node *n, const struct wire_status *st, struct buf *
 	}
 }
 
+static void put_links(const struct node *n, const struct wire_status *st, struct buf *b)
+{
+	const struct node_peer *p;
+	char labels[96];
+
+	expo_family(b, "raftfs_link_poor", "gauge",
+	            "1 while the link to the other node has this fault.");
+	DL_FOREACH (n->peers, p) {
+		const struct wire_link l = wire_find_link(&st->reports[0], p->id);
+
+		for (uint32_t fault = WIRE_LINK_GOOD + 1; fault < WIRE_LINK_FAULTS; fault++) {
+			(void)snprintf(labels, sizeof(labels), "peer=\"%llu\",cause=\"%s\"",
+			               ull(p->id), wire_link_fault_name(fault));
+			expo_sample(b, "raftfs_link_poor", labels, l.is_present && l.fault == fault);
+		}
+	}
+}
+
 static void put_connections(struct node *n, const struct replica_counts *counts, struct buf *b)
 {
 	uint64_t clients = 0, nodes = 0, plain = 0;
@@ -379,6 +397,7 @@ void report_metrics(struct node *n, struct buf *out)
 	put_mounts(n, out);
 	put_connections(n, &counts, out);
 	put_peers(n, &st, out);
+	put_links(n, &st, out);
 	put_counts(n, &counts, out);
 	put_latencies(n, &counts, out);
 	put_process(out);

@@ -5,6 +5,7 @@
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "../client/backup_status.h"
+#include "../client/health/poor_links.h"
 #include "../client/health/warnings.h"
 #include "../metrics/events.h"
 #include "web.h"
@@ -208,6 +209,7 @@ static void put_verdict(const struct survey *s, json_t *o)
 {
 	const struct tolerance t = tolerance_of_survey(s);
 	json_t *warnings = json_array();
+	struct view view;
 	struct buf text = {0};
 
 	tolerance_describe(&t, &text);
@@ -222,6 +224,12 @@ static void put_verdict(const struct survey *s, json_t *o)
 		buf_clear(&text);
 		if ((*put)(s, &text))
 			(void)json_array_append_new(warnings, json_string((const char *)text.data));
+	}
+	view_init(&view, s);
+	for (struct poor_link l = {0}; poor_links_next(&view, &l);) {
+		buf_clear(&text);
+		poor_link_describe(&l, &text);
+		(void)json_array_append_new(warnings, json_string((const char *)text.data));
 	}
 	(void)json_object_set_new(o, "partial_view", json_boolean(t.is_partial));
 	(void)json_object_set_new(o, "warnings", warnings);

@@ -26,6 +26,17 @@ void raft_election_reset_timer(struct raft *r)
 		r->elect_deadline_ms += spread;
 }
 
+void raft_set_slack(struct raft *r, uint32_t slack_ms)
+{
+	r->opts.election_min_ms = r->opts.election_min_ms - r->slack_ms + slack_ms;
+	r->opts.election_max_ms = r->opts.election_max_ms - r->slack_ms * 3 / 2 + slack_ms * 3 / 2;
+	/* Count from the leader's last message, so that a slack that rises and falls cannot put an election off. */
+	if (r->leader != 0 && r->elect_deadline_ms < r->leader_heard_ms + r->opts.election_min_ms &&
+	    slack_ms > r->slack_ms)
+		r->elect_deadline_ms += slack_ms - r->slack_ms;
+	r->slack_ms = slack_ms;
+}
+
 static void set_role(struct raft *r, enum raft_role role)
 {
 	enum raft_role was = r->role;

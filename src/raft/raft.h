@@ -429,6 +429,11 @@ void raft_step(struct raft *r, const struct raft_event *ev, struct raft_out *out
 /* Name the voters that should rather not lead, at most RAFT_MEMBERS_MAX. This has no effects of its
  * own. It only influences the default target of a transfer, and the election timeout. */
 void raft_set_slow_voters(struct raft *r, const raft_id *ids, size_t n);
+/* Let the present leadership transfer wait only until its target has the committed entries. Later ones may be lost. */
+void raft_hurry_transfer(struct raft *r);
+/* Lengthen the election timeout of raft_opts, because the links are slow. Its lower end grows by `slack_ms`, and its
+ * upper end by half as much again. A running timeout is not shortened. */
+void raft_set_slack(struct raft *r, uint32_t slack_ms);
 
 /* ---- status ---- */
 

@@ -132,12 +132,14 @@ struct raft {
 	raft_id leader;
 	uint64_t leader_heard_ms;
 	uint64_t elect_deadline_ms;
+	uint32_t slack_ms; /* the timeouts in `opts` include it: see raft_set_slack() */
 
 	/* Leader. */
 	raft_term led_term;    /* the last term in which this node was leader */
 	raft_index term_start; /* index of the first entry of this term, a no-op */
 	raft_id transfer;      /* target of a leadership transfer; 0: none */
 	uint64_t transfer_until_ms, transfer_due_ms;
+	bool transfer_hurries; /* see raft_hurry_transfer() */
 
 	raft_id slow[RAFT_MEMBERS_MAX]; /* see raft_set_slow_voters() */
 	size_t n_slow;

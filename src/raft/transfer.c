@@ -69,10 +69,16 @@ int raft_transfer_begin(struct raft *r, raft_id to)
 	if (r->transfer != 0)
 		return r->transfer == to ? 0 : -EBUSY;
 	r->transfer = to;
+	r->transfer_hurries = false;
 	r->transfer_until_ms = r->now_ms + r->opts.election_max_ms;
 	r->transfer_due_ms = r->now_ms;
 	raft_note(r, RAFT_NOTE_TRANSFER)->peer = to;
 	return 0;
+}
+
+void raft_hurry_transfer(struct raft *r)
+{
+	r->transfer_hurries = true;
 }
 
 void raft_transfer_end(struct raft *r, const char *why)
@@ -110,9 +116,9 @@ void raft_transfer_tick(struct raft *r)
 static uint64_t timeout_now_due(const struct raft *r)
 {
 	const struct raft_peer *p = r->transfer != 0 ? raft_peer_find(r, r->transfer) : NULL;
+	const raft_index needed = r->transfer_hurries ? r->commit : raft_log_last(&r->log).index;
 
-	return p != NULL && p->match == raft_log_last(&r->log).index ? r->transfer_due_ms
-	                                                             : UINT64_MAX;
+	return p != NULL && p->match >= needed ? r->transfer_due_ms : UINT64_MAX;
 }
 
 bool raft_transfer_wants_flush(const struct raft *r)

@@ -282,6 +282,9 @@ static void make_parts(struct replica *r)
 {
 	struct core *core = r->core;
 
+	r->peer_health = peer_health_new(core);
+	r->peer_links = peer_links_new(core, r->peer_health);
+
 	r->clients = clients_new(core);
 	r->events = events_new(core);
 	r->lock_waits = lock_waits_new(core);
@@ -315,8 +318,8 @@ static void make_parts(struct replica *r)
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
 	r->disk_health = disk_health_new(core, r->space);
 	r->slow_disk = slow_disk_new(core, r->space);
-	r->snapshots = snapshots_new(core, r->changes);
-	r->receiver = receiver_new(core, &r->store_opts, on_installed, r);
+	r->snapshots = snapshots_new(core, r->changes, r->peer_links);
+	r->receiver = receiver_new(core, r->peer_links, &r->store_opts, on_installed, r);
 	r->backups = backups_new(core, r->changes);
 	r->compaction = compaction_new(core, r->space, r->snapshots);
 	r->scrubbing = scrubbing_new(core, r->compaction, r->snapshots, r->receiver);
@@ -330,7 +333,6 @@ static void make_parts(struct replica *r)
 	r->lineage = lineage_new(core, lineage_file_records(r->lineage_file));
 	r->comparison = comparison_new(core, r->lineage_file, r->lineage, r->checking,
 	                               replica_get_health, r);
-	r->peer_health = peer_health_new(core);
 	r->runs = runs_new(core);
 	r->last_change = last_change_new(core);
 }
@@ -429,7 +431,6 @@ static void free_parts(struct replica *r)
 {
 	last_change_free(r->last_change);
 	runs_free(r->runs);
-	peer_health_free(r->peer_health);
 	comparison_free(r->comparison);
 	lineage_free(r->lineage);
 	lineage_file_free(r->lineage_file);
@@ -475,6 +476,9 @@ static void free_parts(struct replica *r)
 	lock_waits_free(r->lock_waits);
 	events_free(r->events);
 	clients_free(r->clients);
+
+	peer_links_free(r->peer_links);
+	peer_health_free(r->peer_health);
 }
 
 void replica_free(struct replica *r, struct store **store)

@@ -39,8 +39,10 @@
 #include "../store/store.h"
 #include "../wal/wal.h"
 #include "../wire/codec.h"
+#include "../wire/link/facts.h"
 #include "keyring.h"
 
+struct backlog;
 struct replica;
 struct replica_client;
 
@@ -72,11 +74,22 @@ struct replica_job {
 	void (*done)(struct replica_job *job);
 };
 
+/* The part of the shell that measures and uses links (src/wire/link/). `id` names the connection that this node has
+ * opened to another one. */
+struct replica_links {
+	struct link_facts (*facts)(void *ctx, raft_id id);
+	struct backlog *(*backlog)(void *ctx, raft_id id); /* NULL: there is no connection */
+	void (*probe)(void *ctx, raft_id id);              /* pacer_probe() */
+	void (*reconnect)(void *ctx, raft_id id);          /* replica_lost_node() follows later */
+	void (*report_progress)(void *ctx, void *link);    /* pacer_report_progress() to a client */
+};
+
 /* The functions that a replica calls. Messages and configurations are borrowed during the call. */
 struct replica_shell {
 	void *ctx;
 	/* NULL: the cluster does not manage its certificates. Borrowed until replica_free(). */
 	const struct replica_keyring *keyring;
+	const struct replica_links *links; /* NULL: messages never wait for a link */
 
 	/* Send a message to another node. The message may get lost. */
 	void (*send)(void *ctx, raft_id to, const struct wire_message *m);

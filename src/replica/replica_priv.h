@@ -18,6 +18,7 @@
 #include "agreement/lineage.h"
 #include "agreement/lineage_file.h"
 #include "agreement/peer_health.h"
+#include "agreement/peer_links.h"
 #include "agreement/runs.h"
 #include "clients/client.h"
 #include "clients/events.h"
@@ -61,6 +62,9 @@
 struct replica {
 	uint32_t magic;
 	struct core *core;
+
+	struct peer_health *peer_health;
+	struct peer_links *peer_links;
 
 	struct clients *clients;
 	struct events *events;
@@ -107,7 +111,6 @@ struct replica {
 	struct lineage_file *lineage_file;
 	struct lineage *lineage;
 	struct comparison *comparison;
-	struct peer_health *peer_health;
 	struct runs *runs;
 	struct last_change *last_change;
 

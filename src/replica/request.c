@@ -107,6 +107,7 @@ void replica_note_stranger(struct replica *r, raft_id id)
 
 void replica_reached_node(struct replica *r, raft_id id)
 {
+	peer_links_reached(r->peer_links, id);
 	addresses_reached(r->addresses, id);
 	comparison_reached_node(r->comparison, id);
 	if (r->trust != NULL)
@@ -681,6 +682,10 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_ENROLLMENT:
 	case FRAME_RENEWAL:
 	case FRAME_ROSTER:
+	case FRAME_PIECE:
+	case FRAME_MARK:
+	case FRAME_RECEIPT:
+	case FRAME_PROGRESS:
 	case FRAME_BACKUP_PART: break;
 	}
 	return rfs_err_set(err, RFS_EPROTO,

@@ -60,7 +60,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->match = ps.match;
 	m->lags = lags_beside_witness(conf, &ps);
 	/* A connection to a host without power stays open for seconds, so check for answers too. */
-	if (id != core_id(r->core) && !peer_health_is_recent(r->peer_health, ps.heard_ms))
+	if (id != core_id(r->core) && !peer_health_is_recent(r->peer_health, id, ps.heard_ms))
 		m->up = false;
 }
 
@@ -77,7 +77,7 @@ static struct wire_contact describe_contact(struct replica *r, raft_id id)
 	              (theirs == NULL || wire_find_contact(theirs, core_id(r->core)) != NULL);
 	if (!raft_get_peer(core_raft(r->core), id, &ps))
 		return c;
-	c.is_linked &= peer_health_is_recent(r->peer_health, ps.heard_ms);
+	c.is_linked &= peer_health_is_recent(r->peer_health, id, ps.heard_ms);
 	c.lags = ps.snapshot || (ps.match != 0 && ps.match < r->commit_marks[1]) ||
 	         lags_beside_witness(conf, &ps);
 	return c;
@@ -104,6 +104,7 @@ void replica_get_health(void *replica, struct wire_health *h)
 	                          .n_contacts = peer_health_list_heard(r->peer_health, heard)};
 	for (size_t i = 0; i < h->n_contacts; i++)
 		h->contacts[i] = describe_contact(r, heard[i]);
+	peer_links_get_health(r->peer_links, h);
 }
 
 static void fill_reports(struct replica *r, struct wire_status *st)

@@ -86,6 +86,8 @@ void replica_propose(struct replica *r)
 	end_suspension(r);
 	if (core_is_inactive(r->core))
 		return;
+	if (peer_links_work(r->peer_links))
+		clients_report_progress(r->clients);
 	/* A node that was left out may be recovered in turn. It must then lead, to make its own roster. */
 	comparison_work(r->comparison,
 	                members_is_revoked(r->members) && !trust_lists_former_voter(r->trust));
@@ -232,6 +234,7 @@ void replica_end_turn(struct replica *r)
 	wake = min_u64(wake, settings_wake_ms(r->settings));
 	wake = min_u64(wake, trimming_wake_ms(r->trimming));
 	wake = min_u64(wake, checking_wake_ms(r->checking));
+	wake = min_u64(wake, peer_links_wake_ms(r->peer_links));
 	wake = min_u64(wake, comparison_wake_ms(r->comparison));
 	wake = min_u64(wake, reads_save_commit(r->reads, false));
 	wake = min_u64(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));

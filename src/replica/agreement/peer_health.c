@@ -12,6 +12,7 @@
 struct peer {
 	raft_id id; /* 0: this slot is unused */
 	uint64_t heard_ms, reported_ms;
+	uint32_t slack_ms;
 	struct wire_health report; /* report.id is 0 until the first report arrives */
 };
 
@@ -68,10 +69,21 @@ void peer_health_forget(struct peer_health *ph, raft_id id)
 			*p = (struct peer){0};
 }
 
-bool peer_health_is_recent(const struct peer_health *ph, uint64_t heard_ms)
+void peer_health_set_slack(struct peer_health *ph, raft_id id, uint32_t slack_ms)
 {
-	return core_raft_ms(ph->core) <
-	       heard_ms + SILENT_MS + core_opts(ph->core)->raft.election_max_ms;
+	for (struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
+		if (p->id == id)
+			p->slack_ms = slack_ms;
+}
+
+bool peer_health_is_recent(const struct peer_health *ph, raft_id id, uint64_t heard_ms)
+{
+	uint64_t limit_ms = SILENT_MS + core_opts(ph->core)->raft.election_max_ms;
+
+	for (const struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
+		if (p->id == id)
+			limit_ms += p->slack_ms;
+	return core_raft_ms(ph->core) < heard_ms + limit_ms;
 }
 
 /* Before FS_VERSION_0_3, followers send each other no periodic messages. For such a pair, an open connection counts as
@@ -92,7 +104,7 @@ size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CON
 	size_t n = 0;
 
 	for (const struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
-		if (p->id != 0 && peer_health_is_recent(ph, p->heard_ms) &&
+		if (p->id != 0 && peer_health_is_recent(ph, p->id, p->heard_ms) &&
 		    !is_connected_without_comparisons(ph, p->id))
 			ids[n++] = p->id;
 	for (size_t i = 0; i < n_members && n < WIRE_CONTACTS_MAX; i++)
@@ -104,7 +116,7 @@ size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CON
 const struct wire_health *peer_health_of(const struct peer_health *ph, raft_id id)
 {
 	for (const struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
-		if (p->report.id == id && peer_health_is_recent(ph, p->reported_ms))
+		if (p->report.id == id && peer_health_is_recent(ph, id, p->reported_ms))
 			return &p->report;
 	return NULL;
 }

@@ -1,7 +1,7 @@
 /* Remembers which other nodes this node hears, and what each has last reported about its health.
  *
  * A node's status includes these reports. So a client learns about a node that it cannot reach from
- * any node that hears it (src/client/health/view.h). No decision of a node depends on them. */
+ * any node that hears it (src/client/health/view.h). A leader also chooses its successor by them (peer_links.h). */
 #ifndef RFS_REPLICA_PEER_HEALTH_H
 #define RFS_REPLICA_PEER_HEALTH_H
 
@@ -17,8 +17,11 @@ void peer_health_receive(struct peer_health *ph, raft_id from, const struct wire
 /* Call this when the connection on which node `id` has sent its messages has ended. */
 void peer_health_forget(struct peer_health *ph, raft_id id);
 
-/* Whether a node still counts as running if its last message arrived at `heard_ms`, on the clock of core_raft_ms(). */
-bool peer_health_is_recent(const struct peer_health *ph, uint64_t heard_ms);
+/* Node `id` may be silent for this much longer, because its link is poor. */
+void peer_health_set_slack(struct peer_health *ph, raft_id id, uint32_t slack_ms);
+
+/* Whether node `id` still counts as running if its last message arrived at `heard_ms`, on the clock of core_raft_ms(). */
+bool peer_health_is_recent(const struct peer_health *ph, raft_id id, uint64_t heard_ms);
 /* Get the nodes from which messages arrive. Returns their number. */
 size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CONTACTS_MAX]);
 /* Returns the last health report of node `id`, or NULL if there is no recent one. Releases before 1.0.0 send none. */

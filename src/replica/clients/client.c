@@ -311,6 +311,16 @@ void clients_send_all(struct clients *cs, const struct wire_message *m)
 		client_send(c, m);
 }
 
+void clients_report_progress(struct clients *cs)
+{
+	const struct replica_shell *sh = core_shell(cs->core);
+	struct replica_client *c;
+
+	DL_FOREACH (cs->first, c)
+		if (c->link != NULL && replica_unanswered(c) > 0)
+			sh->links->report_progress(sh->ctx, c->link);
+}
+
 unsigned clients_connected(const struct clients *cs)
 {
 	return cs->connected;

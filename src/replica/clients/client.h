@@ -84,6 +84,8 @@ void client_send_result(struct replica_client *c, uint64_t request, const struct
                         bool hint);
 
 void clients_send_all(struct clients *cs, const struct wire_message *m);
+/* Report to the clients with unanswered requests that the leader is slow, but not stuck. */
+void clients_report_progress(struct clients *cs);
 unsigned clients_connected(const struct clients *cs); /* their number */
 /* Call this before the entry `e` is applied: see changed_objects_add(). */
 void clients_note_entry(struct clients *cs, const struct raft_entry *e,

@@ -8,6 +8,8 @@
 #include "../../base/mem.h"
 #include "../../raft/clock.h"
 #include "../../store/check.h"
+#include "../../wire/link/backlog.h"
+#include "../../wire/link/quality.h"
 #include "witness.h"
 
 struct core {
@@ -305,11 +307,13 @@ void core_tick(struct core *c)
  * timeout is running, no turn may be longer than that. */
 uint64_t core_end_turn(struct core *c)
 {
-	uint64_t due = c->out.deadline_ms, wait;
+	uint64_t due = c->out.deadline_ms, longest_ms = c->opts->raft.election_max_ms, wait;
 
 	raft_clock_next_turn(&c->clock, core_now_ms(c));
 	wait = due > c->clock.turn_ms ? due - c->clock.turn_ms : 0;
-	if (wait <= c->opts->raft.election_max_ms && wait > c->clock.turn_max_ms)
+	if (c->shell.links != NULL)
+		longest_ms += 2 * QUALITY_SLACK_MS_MAX;
+	if (wait <= longest_ms && wait > c->clock.turn_max_ms)
 		wait = c->clock.turn_max_ms;
 	return core_now_ms(c) + wait;
 }
@@ -337,10 +341,32 @@ void core_send(const struct core *c, raft_id to, const struct wire_message *m)
 	c->shell.send(c->shell.ctx, to, &sent);
 }
 
+bool core_has_backlog(const struct core *c, raft_id id)
+{
+	const struct replica_links *links = c->shell.links;
+	const struct backlog *b = links != NULL ? links->backlog(c->shell.ctx, id) : NULL;
+
+	return b != NULL && b->bytes > 0;
+}
+
+/* Keep a message from waiting behind entries on a slow link. Those entries are useless unless this node still
+ * replicates to the receiver. If it does, a heartbeat names no entry, so that it can pass them. */
+static void avoid_backlog(struct core *c, struct raft_msg *m)
+{
+	struct raft_peer_status peer;
+
+	if (!raft_get_peer(c->raft, m->to, &peer) || !peer.replicating)
+		backlog_drop_appends(c->shell.links->backlog(c->shell.ctx, m->to));
+	else if (m->kind == RAFT_MSG_APPEND && m->n == 0)
+		m->pos = (struct raft_pos){0};
+}
+
 static void send_message(struct core *c, struct raft_msg m)
 {
 	struct rfs_err err = {0};
 
+	if (core_has_backlog(c, m.to))
+		avoid_backlog(c, &m);
 	if (m.kind == RAFT_MSG_APPEND && m.n > 0) {
 		ssize_t got;
 

@@ -101,6 +101,8 @@ void core_start_job(const struct core *c, struct replica_job *job, enum replica_
                     void (*work)(struct replica_job *job), void (*done)(struct replica_job *job));
 /* The protocol version of the connection to node `id`; 0: there is no connection. */
 uint32_t core_version_of(const struct core *c, raft_id id);
+/* Whether messages for node `id` wait, because the link is full. */
+bool core_has_backlog(const struct core *c, raft_id id);
 
 /* ---- status ---- */
 

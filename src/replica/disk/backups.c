@@ -17,6 +17,7 @@ struct backup {
 	uint64_t id; /* chosen by the client */
 	struct chunks *chunks;
 	uint64_t heard_ms;
+	size_t unsent_bytes; /* of the client's connection, in the last turn */
 	struct backup *prev, *next;
 };
 
@@ -187,12 +188,24 @@ void backups_handle(struct backups *bs, struct replica_client *c, const struct w
 	}
 }
 
+/* On a slow link, one chunk can take longer than SILENCE_MS. */
+static void note_progress(struct backup *b)
+{
+	const struct replica_shell *sh = core_shell(b->all->core);
+	const size_t unsent_bytes = sh->unsent_bytes(sh->ctx, b->client->link);
+
+	if (unsent_bytes < b->unsent_bytes)
+		b->heard_ms = core_now_ms(b->all->core);
+	b->unsent_bytes = unsent_bytes;
+}
+
 void backups_work(struct backups *bs)
 {
 	struct backup *b, *next;
 
 	rfs_check(!core_is_mid_entry(bs->core));
 	DL_FOREACH_SAFE (bs->first, b, next) {
+		note_progress(b);
 		if (core_now_ms(bs->core) - b->heard_ms <= SILENCE_MS) {
 			chunks_work(b->chunks);
 			continue;

@@ -39,18 +39,21 @@ struct incoming {
 
 struct receiver {
 	struct core *core;
+	const struct peer_links *links;
 	const struct store_opts *store_opts;
 	receiver_installed_fn *installed;
 	void *ctx;
 	struct incoming *in; /* NULL: none */
 };
 
-struct receiver *receiver_new(struct core *core, const struct store_opts *store_opts,
+struct receiver *receiver_new(struct core *core, const struct peer_links *links,
+                              const struct store_opts *store_opts,
                               receiver_installed_fn *installed, void *ctx)
 {
 	struct receiver *rv = mem_zalloc(sizeof(*rv));
 
 	rv->core = core;
+	rv->links = links;
 	rv->store_opts = store_opts;
 	rv->installed = installed;
 	rv->ctx = ctx;
@@ -370,6 +373,8 @@ void receiver_work(struct receiver *rv)
 		abandon(in);
 		return;
 	}
+	if (peer_links_is_receiving(rv->links, in->from))
+		in->heard_ms = core_now_ms(rv->core);
 	report_transfer(in);
 	if (!in->complete || core_store_is_held(rv->core) ||
 	    core_status(rv->core).role != RAFT_FOLLOWER)

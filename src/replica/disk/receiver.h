@@ -11,6 +11,7 @@
 #ifndef RFS_REPLICA_RECEIVER_H
 #define RFS_REPLICA_RECEIVER_H
 
+#include "../agreement/peer_links.h"
 #include "../core/core.h"
 
 struct receiver;
@@ -18,7 +19,8 @@ struct receiver;
 /* Called after a snapshot was installed. `conf`: its configuration, or NULL. */
 typedef void receiver_installed_fn(void *ctx, const struct raft_conf *conf);
 
-struct receiver *receiver_new(struct core *core, const struct store_opts *store_opts,
+struct receiver *receiver_new(struct core *core, const struct peer_links *links,
+                              const struct store_opts *store_opts,
                               receiver_installed_fn *installed, void *ctx);
 void receiver_free(struct receiver *rv); /* after the end of its job */
 

@@ -40,17 +40,20 @@ struct transfer {
 struct snapshots {
 	struct core *core;
 	const struct changes *changes;
+	const struct peer_links *links;
 	struct transfer *first;
 	/* The members that receive a snapshot from another node, and that snapshot's index. */
 	struct node_report busy[RAFT_MEMBERS_MAX];
 };
 
-struct snapshots *snapshots_new(struct core *core, const struct changes *changes)
+struct snapshots *snapshots_new(struct core *core, const struct changes *changes,
+                                const struct peer_links *links)
 {
 	struct snapshots *ss = mem_zalloc(sizeof(*ss));
 
 	ss->core = core;
 	ss->changes = changes;
+	ss->links = links;
 	return ss;
 }
 
@@ -202,6 +205,9 @@ void snapshots_start(struct snapshots *ss, raft_id to)
 
 static void continue_at(struct transfer *s, uint64_t next)
 {
+	/* On a long link, several offers are answered. The chunks for the first answer are on their way. */
+	if (s->state == SENDING)
+		return;
 	if (chunks_seek(s->chunks, next) != 0)
 		return; /* the next offer tries again */
 	if (next > 0)
@@ -274,8 +280,13 @@ void snapshots_handle_ack(struct snapshots *ss, const struct wire_snapshot_ack *
 
 static void continue_transfer(struct transfer *s)
 {
-	uint64_t now = core_now_ms(s->all->core), silent_ms = now - s->heard_ms;
+	const uint32_t slack_ms = peer_links_slack_ms(s->all->links, s->to);
+	const bool has_backlog = core_has_backlog(s->all->core, s->to);
+	uint64_t now = core_now_ms(s->all->core), silent_ms;
 
+	if (has_backlog && peer_links_is_sending(s->all->links, s->to))
+		s->heard_ms = now;
+	silent_ms = now - s->heard_ms;
 	if (silent_ms > GIVE_UP_MS) {
 		fail_transfer(s, "the receiver has been silent for too long");
 		return;
@@ -288,7 +299,7 @@ static void continue_transfer(struct transfer *s)
 	}
 	/* If chunks may be lost, offer the snapshot again: the receiver names the next chunk. */
 	if (core_version_of(s->all->core, s->to) == 0 ||
-	    (s->state == SENDING && silent_ms > SILENCE_MS))
+	    (s->state == SENDING && !has_backlog && silent_ms > SILENCE_MS + slack_ms))
 		s->state = OFFERING;
 	if (s->state == SENDING) {
 		chunks_work(s->chunks);

@@ -10,11 +10,13 @@
 #ifndef RFS_REPLICA_SNAPSHOTS_H
 #define RFS_REPLICA_SNAPSHOTS_H
 
+#include "../agreement/peer_links.h"
 #include "chunks.h"
 
 struct snapshots;
 
-struct snapshots *snapshots_new(struct core *core, const struct changes *changes);
+struct snapshots *snapshots_new(struct core *core, const struct changes *changes,
+                                const struct peer_links *links);
 void snapshots_free(struct snapshots *ss); /* after snapshots_end_all() */
 
 /* Begin to send a snapshot to node `to`, as requested by raft_out.snapshot_to. */

@@ -1,0 +1,59 @@
+/* Implements struct replica_links with the connections of peer.c and conn.c. */
+#include "node_priv.h"
+
+/* Returns NULL unless the connection to node `id` is ready. */
+static struct net_conn *conn_to(const struct node *n, raft_id id)
+{
+	const struct node_peer *p = peer_by_id(n, id);
+
+	return p != NULL && p->up ? p->net : NULL;
+}
+
+static struct link_facts get_facts(void *node, raft_id id)
+{
+	const struct node_peer *p = peer_by_id(node, id);
+	struct link_facts facts = {0};
+
+	if (p == NULL)
+		return facts;
+	if (p->net != NULL)
+		facts = net_conn_facts(p->net);
+	facts.end_code = p->end_code;
+	return facts;
+}
+
+static struct backlog *get_backlog(void *node, raft_id id)
+{
+	struct net_conn *c = conn_to(node, id);
+
+	return c != NULL ? net_conn_backlog(c) : NULL;
+}
+
+static void send_probe(void *node, raft_id id)
+{
+	net_conn_probe(conn_to(node, id), false);
+}
+
+static void close_stuck_conn(void *node, raft_id id)
+{
+	net_conn_give_up(conn_to(node, id));
+}
+
+static void report_progress(void *node, void *link)
+{
+	const struct node *n = node;
+	struct node_conn *c = link;
+
+	if (link == n->api)
+		return;
+	net_conn_report_progress(c->net);
+	node_mark_conn_dirty(c);
+}
+
+const struct replica_links node_links = {
+        .facts = get_facts,
+        .backlog = get_backlog,
+        .probe = send_probe,
+        .reconnect = close_stuck_conn,
+        .report_progress = report_progress,
+};

@@ -1,0 +1,311 @@
+/* Samples the connection to each member, and acts on the quality of the links. */
+#include "peer_links.h"
+
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "../../raft/conf.h"
+#include "../../wire/link/quality.h"
+#include "peer_health.h"
+
+#define PROBE_MS 5000u
+/* The pause between two transfers of the leadership doubles, because a slow disk may send the leadership back. */
+#define HANDOVER_PAUSE_MS  2000u
+#define HANDOVER_BYTES_MAX 16384u
+
+struct peer_link {
+	raft_id id; /* 0: this slot is unused */
+	struct quality quality;
+	uint64_t probe_ms; /* when the next probe is due */
+	uint32_t logged;   /* the present fault, according to the last log line */
+};
+
+struct peer_links {
+	struct core *core;
+	struct peer_health *health;
+	struct peer_link links[RAFT_MEMBERS_MAX];
+	uint64_t due_ms;
+	raft_id successor; /* of this leader, whose links are poor; 0: none */
+	uint64_t handover_ms, pause_ms;
+};
+
+struct peer_links *peer_links_new(struct core *core, struct peer_health *health)
+{
+	struct peer_links *pl = mem_zalloc(sizeof(*pl));
+
+	pl->core = core;
+	pl->health = health;
+	return pl;
+}
+
+void peer_links_free(struct peer_links *pl)
+{
+	free(pl);
+}
+
+/* ---- what the two ends say about a link ---- */
+
+/* Returns RAFT_MEMBERS_MAX if no slot has this id. */
+static size_t find_slot(const struct peer_links *pl, raft_id id)
+{
+	size_t i = 0;
+
+	while (i < RAFT_MEMBERS_MAX && pl->links[i].id != id)
+		i++;
+	return i;
+}
+
+static struct wire_link report_of(const struct peer_links *pl, raft_id from, raft_id to)
+{
+	const struct wire_health *theirs = peer_health_of(pl->health, from);
+	const size_t slot = find_slot(pl, to);
+
+	if (from == core_id(pl->core) && slot < RAFT_MEMBERS_MAX)
+		return quality_report(&pl->links[slot].quality, to);
+	return theirs != NULL ? wire_find_link(theirs, to) : (struct wire_link){0};
+}
+
+bool peer_links_is_sending(const struct peer_links *pl, raft_id id)
+{
+	return report_of(pl, core_id(pl->core), id).is_moving;
+}
+
+bool peer_links_is_receiving(const struct peer_links *pl, raft_id id)
+{
+	return report_of(pl, id, core_id(pl->core)).is_moving;
+}
+
+uint32_t peer_links_slack_ms(const struct peer_links *pl, raft_id id)
+{
+	const raft_id self = core_id(pl->core);
+
+	return (uint32_t)max_u64(report_of(pl, self, id).slack_ms,
+	                         min_u64(report_of(pl, id, self).slack_ms, QUALITY_SLACK_MS_MAX));
+}
+
+void peer_links_get_health(const struct peer_links *pl, struct wire_health *h)
+{
+	h->n_links = 0;
+	for (const struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++) {
+		const struct wire_link report =
+		        l->id != 0 ? quality_report(&l->quality, l->id) : (struct wire_link){0};
+
+		if (report.fault != WIRE_LINK_GOOD || report.slack_ms != 0 || report.is_moving)
+			h->links[h->n_links++] = report;
+	}
+}
+
+/* ---- one link ---- */
+
+/* Nothing passes a probe. So a link that drops large packets carries no heartbeat either, and Raft treats it as cut. */
+void peer_links_reached(struct peer_links *pl, raft_id id)
+{
+	const struct replica_shell *sh = core_shell(pl->core);
+
+	if (sh->links != NULL)
+		sh->links->probe(sh->ctx, id);
+}
+
+static void log_change(struct peer_link *l)
+{
+	const struct wire_link report = quality_report(&l->quality, l->id);
+	const uint32_t fault = report.is_present ? report.fault : WIRE_LINK_GOOD;
+
+	if (fault != l->logged && fault != WIRE_LINK_GOOD)
+		log_warn("poor link to node %llu: %s. Type 'raftctl doctor'", ull(l->id),
+		         wire_link_fault_name(fault));
+	l->logged = fault;
+}
+
+static void watch_link(struct peer_links *pl, struct peer_link *l)
+{
+	const struct replica_shell *sh = core_shell(pl->core);
+	const struct link_facts facts = sh->links->facts(sh->ctx, l->id);
+	const uint64_t now_ms = core_now_ms(pl->core);
+
+	quality_sample(&l->quality, &facts, now_ms);
+	log_change(l);
+	peer_health_set_slack(pl->health, l->id, peer_links_slack_ms(pl, l->id));
+	if (core_version_of(pl->core, l->id) == 0) {
+		l->probe_ms = now_ms + PROBE_MS;
+	} else if (quality_is_stuck(&l->quality)) {
+		sh->links->reconnect(sh->ctx, l->id);
+	} else if (now_ms >= l->probe_ms) {
+		l->probe_ms = now_ms + PROBE_MS;
+		sh->links->probe(sh->ctx, l->id);
+	}
+}
+
+static void follow_members(struct peer_links *pl)
+{
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const size_t n = raft_conf_members(core_conf(pl->core), ids);
+
+	for (struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
+		if (!raft_conf_is_member(core_conf(pl->core), l->id))
+			l->id = 0;
+	for (size_t i = 0; i < n; i++)
+		if (ids[i] != core_id(pl->core) && find_slot(pl, ids[i]) == RAFT_MEMBERS_MAX)
+			pl->links[find_slot(pl, 0)] = (struct peer_link){.id = ids[i]};
+}
+
+/* A follower waits only for its leader, so a poor link to a third node delays no failover. */
+static uint32_t choose_raft_slack_ms(const struct peer_links *pl)
+{
+	const raft_id leader = core_status(pl->core).leader;
+	uint64_t most_ms = 0;
+
+	if (leader != 0 && leader != core_id(pl->core))
+		return peer_links_slack_ms(pl, leader);
+	for (const struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
+		if (l->id != 0 && core_version_of(pl->core, l->id) != 0)
+			most_ms = max_u64(most_ms, peer_links_slack_ms(pl, l->id));
+	return (uint32_t)most_ms;
+}
+
+/* ---- the leader ---- */
+
+enum pace { PACE_STOPPED, PACE_SLOW, PACE_FREE };
+
+/* A raft_value_fn: how entries get to voter `id`. A witness that no commit waits for does not help. */
+static uint64_t pace_to(const void *ctx, raft_id id)
+{
+	const struct peer_links *pl = ctx;
+	struct raft_peer_status ps;
+
+	if (id == core_id(pl->core))
+		return PACE_FREE;
+	if (!raft_get_peer(core_raft(pl->core), id, &ps) ||
+	    !peer_health_is_recent(pl->health, id, ps.heard_ms) ||
+	    (id == raft_conf_witness(core_conf(pl->core)) &&
+	     !raft_needs_witness(core_raft(pl->core))))
+		return PACE_STOPPED;
+	return peer_links_is_sending(pl, id) ? PACE_SLOW : PACE_FREE;
+}
+
+enum grade { GRADE_POOR, GRADE_DOUBTFUL, GRADE_GOOD };
+
+struct viewpoint {
+	const struct peer_links *pl;
+	raft_id id;
+};
+
+/* A raft_value_fn: the grade of the link between a struct viewpoint and node `id`. */
+static uint64_t grade_link(const void *ctx, raft_id id)
+{
+	const struct viewpoint *from = ctx;
+	const raft_id self = core_id(from->pl->core);
+	const struct wire_health *h =
+	        peer_health_of(from->pl->health, from->id != self ? from->id : id);
+	const struct wire_contact *c =
+	        h != NULL ? wire_find_contact(h, from->id != self ? id : self) : NULL;
+	const struct wire_link there = report_of(from->pl, from->id, id);
+	const struct wire_link back = report_of(from->pl, id, from->id);
+
+	if (id == from->id)
+		return GRADE_GOOD;
+	if (c == NULL || !c->is_linked || there.is_present || back.is_present)
+		return GRADE_POOR;
+	/* Followers send each other little, so the faults of their link show later than its length. */
+	if (there.slack_ms >= QUALITY_SLACK_POOR_MS)
+		return GRADE_DOUBTFUL;
+	return there.fault == WIRE_LINK_GOOD && back.fault == WIRE_LINK_GOOD ? GRADE_GOOD
+	                                                                     : GRADE_DOUBTFUL;
+}
+
+static uint64_t grade_majority_of(const struct peer_links *pl, raft_id id)
+{
+	return raft_conf_quorum(core_conf(pl->core), grade_link, &(struct viewpoint){pl, id});
+}
+
+static bool is_better_leader(const struct peer_links *pl, raft_id id)
+{
+	const struct wire_health *h = peer_health_of(pl->health, id);
+	const raft_id self = core_id(pl->core);
+
+	if (h == NULL || h->disk_hangs || h->is_damaged || h->is_diverged || h->is_rolled_back ||
+	    h->room != WIRE_ROOM_ENOUGH || id == raft_conf_witness(core_conf(pl->core)))
+		return false;
+	return (report_of(pl, self, id).is_present || report_of(pl, id, self).is_present) &&
+	       grade_majority_of(pl, id) == GRADE_GOOD;
+}
+
+static raft_id choose_successor(const struct peer_links *pl)
+{
+	const struct raft_conf *conf = core_conf(pl->core);
+	struct raft_peer_status ps, best = {0};
+
+	if (!core_leads(pl->core) || grade_majority_of(pl, core_id(pl->core)) != GRADE_POOR)
+		return 0;
+	for (unsigned i = 0; i < conf->n_voters; i++)
+		if (is_better_leader(pl, conf->voters[i]) &&
+		    raft_get_peer(core_raft(pl->core), conf->voters[i], &ps) &&
+		    ps.match > best.match)
+			best = ps;
+	return best.id;
+}
+
+static bool must_hurry(const struct peer_links *pl)
+{
+	const raft_id self = core_id(pl->core);
+
+	return core_status(pl->core).uncommitted_bytes > HANDOVER_BYTES_MAX &&
+	       (report_of(pl, self, pl->successor).is_unreliable ||
+	        report_of(pl, pl->successor, self).is_unreliable);
+}
+
+/* A transfer stops all writes until its target has the whole log, and clients send their unanswered changes again. So
+ * it waits for a moment between two large changes. On an unreliable link that moment may never come, so the
+ * uncommitted changes are given up. */
+static bool is_good_moment(const struct peer_links *pl)
+{
+	struct raft_peer_status ps;
+
+	if (!raft_get_peer(core_raft(pl->core), pl->successor, &ps) || core_is_mid_entry(pl->core))
+		return false;
+	if (must_hurry(pl) && ps.match >= core_status(pl->core).commit)
+		return true;
+	return ps.replicating && ps.inflight_bytes <= HANDOVER_BYTES_MAX &&
+	       core_status(pl->core).uncommitted_bytes <= HANDOVER_BYTES_MAX;
+}
+
+static void hand_over(struct peer_links *pl)
+{
+	const uint64_t since_ms = core_now_ms(pl->core) - pl->handover_ms;
+	const raft_id to = pl->successor;
+
+	if (since_ms < pl->pause_ms || !is_good_moment(pl) ||
+	    core_step(pl->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to}) != 0)
+		return;
+	if (must_hurry(pl))
+		raft_hurry_transfer(core_raft(pl->core));
+	log_warn("the links of this node are poor: transferring the leadership to node %llu",
+	         ull(to));
+	pl->handover_ms += since_ms;
+	pl->pause_ms = pl->pause_ms == 0 || since_ms > QUALITY_MEMORY_MS ? HANDOVER_PAUSE_MS
+	                                                                 : 2 * pl->pause_ms;
+}
+
+/* ---- turns ---- */
+
+bool peer_links_work(struct peer_links *pl)
+{
+	if (pl->successor != 0)
+		hand_over(pl);
+	if (core_now_ms(pl->core) < peer_links_wake_ms(pl))
+		return false;
+	pl->due_ms = core_now_ms(pl->core) + QUALITY_SAMPLE_MS;
+	follow_members(pl);
+	for (struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
+		if (l->id != 0)
+			watch_link(pl, l);
+	raft_set_slack(core_raft(pl->core), choose_raft_slack_ms(pl));
+	pl->successor = choose_successor(pl);
+	return core_leads(pl->core) &&
+	       raft_conf_quorum(core_conf(pl->core), pace_to, pl) == PACE_SLOW;
+}
+
+uint64_t peer_links_wake_ms(const struct peer_links *pl)
+{
+	return core_shell(pl->core)->links != NULL ? pl->due_ms : UINT64_MAX;
+}
