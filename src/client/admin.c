@@ -16,7 +16,7 @@ struct admin_wait {
 	bool sent;            /* at least once */
 	struct link *node;    /* unless of_leader */
 	struct link *sent_to; /* the node that must answer; NULL: send the request at again_ms */
-	uint64_t again_ms, deadline_ms;
+	uint64_t again_ms, deadline_ms, timeout_ms;
 	char why[WIRE_TEXT_MAX]; /* why the last attempt failed */
 	struct buf *roster;      /* gets the roster in the answer; may be NULL */
 	client_admin_cb cb;
@@ -95,7 +95,8 @@ void admin_start(struct admins *as, const struct config_node *node, const struct
 	w->what.id = ++as->core->last_id;
 	w->cb = cb;
 	w->ctx = ctx;
-	w->deadline_ms = client_now(as->core) + min_u64(timeout_ms, CLIENT_TIMEOUT_MS_MAX);
+	w->timeout_ms = min_u64(timeout_ms, CLIENT_TIMEOUT_MS_MAX);
+	w->deadline_ms = client_now(as->core) + w->timeout_ms;
 	w->of_leader = node == NULL;
 	if (node != NULL) {
 		w->node = link_of_node(as->links, node);
@@ -123,6 +124,9 @@ void admin_work(struct admins *as)
 	struct admin_wait *w;
 
 	DL_FOREACH (as->list, w) {
+		if (w->of_leader)
+			w->deadline_ms = max_u64(w->deadline_ms,
+			                         leader_restart_ms(as->leader) + w->timeout_ms);
 		if (w->deadline_ms > client_now(as->core)) {
 			send_if_possible(w);
 			continue;

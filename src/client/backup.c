@@ -156,7 +156,7 @@ static void continue_backup(struct client_backup *b)
 
 	if (refused != 0)
 		fail_backup(b, refused, b->all->links->refusal);
-	else if (b->link != NULL && b->heard_ms + SILENT_MS <= now)
+	else if (b->link != NULL && link_give_up_at(b->link, b->heard_ms, SILENT_MS) <= now)
 		retry_backup(b, "the node has stopped sending the backup");
 	else if (b->link == NULL && b->deadline_ms <= now)
 		fail_backup(b, -ETIMEDOUT,
@@ -190,7 +190,7 @@ uint64_t backup_due(const struct client_backups *all)
 		if (b->over)
 			continue;
 		if (b->link != NULL)
-			due = min_u64(due, b->heard_ms + SILENT_MS);
+			due = min_u64(due, link_give_up_at(b->link, b->heard_ms, SILENT_MS));
 		else
 			due = min_u64(due, b->again_ms > client_now(all->core) ? b->again_ms
 			                                                       : b->deadline_ms);

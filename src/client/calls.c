@@ -178,6 +178,28 @@ bool client_leader_is_busy(const struct client *c)
 	       client_now(&c->core) - c->leader.busy_ms <= 2 * (uint64_t)WIRE_BUSY_MS;
 }
 
+uint64_t client_restart_age_ms(const struct client *c)
+{
+	const uint64_t at_ms = leader_restart_ms(&c->leader);
+
+	return at_ms != 0 ? client_now(&c->core) - at_ms : UINT64_MAX;
+}
+
+uint64_t client_slack_ms(const struct client *c)
+{
+	return links_slack_ms(&c->links);
+}
+
+bool client_is_moving(const struct client *c)
+{
+	return c->leader.target != NULL && link_is_moving(c->leader.target);
+}
+
+void client_allow_passing(struct client_req *r)
+{
+	r->is_bulk = true;
+}
+
 uint64_t client_lease_until_ms(const struct client *c)
 {
 	return c->lease.until_ms;
@@ -359,6 +381,7 @@ void client_get_info(const struct client *c, struct client_info *info)
 		info->leader = leader->id;
 		memcpy(info->leader_address, leader->address, sizeof(info->leader_address));
 	}
+	info->worst_link = links_find_worst(&c->links);
 	info->leader_seen_ms = c->leader.heard_ms == CLIENT_NEVER
 	                               ? UINT64_MAX
 	                               : client_now(&c->core) - c->leader.heard_ms;

@@ -34,6 +34,13 @@ struct client;
 struct client_req;
 struct tls_context;
 
+/* When the timeout of a request begins again. */
+enum client_timeouts {
+	TIMEOUTS_COUNT_SILENCE, /* while bytes cross a slow link, or the leader applies a long entry */
+	TIMEOUTS_SKIP_LONG_ENTRIES, /* only in the second case */
+	TIMEOUTS_STRICT,            /* never */
+};
+
 struct client_opts {
 	/* The first nodes to connect to; they name the other members. Node id 0: not known. */
 	struct config_node nodes[CONFIG_NODES_MAX];
@@ -76,8 +83,7 @@ struct client_opts {
 	 * client_info.last_error contains the reason. False: requests wait until their deadline,
 	 * because an administrator may correct the configuration. */
 	bool fails_refused;
-	/* Otherwise the timeout of a request begins again while the leader applies a long entry. */
-	bool has_strict_timeouts;
+	enum client_timeouts timeouts;
 	/* Called when the nodes have ended the client's session, for instance after it was silent
 	 * for too long. After this call, lock requests and changes that may have taken effect end
 	 * with RFS_ESESSION. Other changes are sent again in a new session. May be NULL. */
@@ -120,7 +126,7 @@ void client_close(struct client *c, void (*closed)(void *ctx), void *ctx);
  * `r` and all data in it are borrowed during the call. */
 typedef void (*client_cb)(void *ctx, const struct fs_result *r);
 
-/* Send an operation to the cluster. It ends after `timeout_ms` at the latest, unless it waits for a
+/* Send an operation to the cluster. It ends after `timeout_ms` (see client_opts.timeouts), unless it waits for a
  * lock (see client_interrupt_lock()). `op` and everything it points to are copied. Never returns
  * NULL. The returned request is valid until `cb` is called or client_cancel() returns. */
 struct client_req *client_submit(struct client *c, const struct fs_op *op, uint64_t timeout_ms,
@@ -144,6 +150,15 @@ void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
                             const struct change_source *source);
 /* Whether the leader has just reported that it applies a long entry. */
 bool client_leader_is_busy(const struct client *c);
+/* How long ago timeouts have last begun again (client_opts.timeouts); UINT64_MAX: never. */
+uint64_t client_restart_age_ms(const struct client *c);
+/* How much longer than usual the leader may be silent, because links are poor or full. */
+uint64_t client_slack_ms(const struct client *c);
+/* Whether bytes have just crossed a slow link to or from the leader, while more were waiting. */
+bool client_is_moving(const struct client *c);
+/* Let later messages pass a request that was just submitted, and its reply, if they are large and the link is slow. The
+ * reply can then be older than replies, events and revocations that have arrived before it. */
+void client_allow_passing(struct client_req *r);
 /* When the lease ends, on the clock of client_shell.exact_us; 0: there is none. */
 uint64_t client_lease_until_ms(const struct client *c);
 /* Let a request that was just submitted use the lease and fill the cache. Its reply then does not
@@ -300,6 +315,7 @@ struct client_info {
 	raft_id leader_through;   /* node that forwards messages to the leader; 0: none */
 	size_t inflight;          /* changes that have not ended yet */
 	uint64_t retries, reconnects;
+	struct wire_link worst_link;
 	bool caches; /* with a lease */
 	struct lease_counts cache;
 	struct config_node nodes[CONFIG_NODES_MAX]; /* all known nodes */

@@ -11,7 +11,7 @@
 
 static uint64_t unreachable_at(const struct link *l)
 {
-	return l->up ? link_silent_at(l) : l->down_ms + CLIENT_DIRECT_MS;
+	return l->up ? link_silent_at(l) : link_limit_at(l, l->down_ms, CLIENT_DIRECT_MS);
 }
 
 /* Choose a node that forwards messages to the leader. It must answer, and know a leader that this
@@ -78,7 +78,18 @@ static uint64_t give_up_at(const struct leader *ld)
 
 	if (f->up && f->asked_ms == CLIENT_NEVER)
 		return CLIENT_NEVER;
-	return (f->up && f->asked_ms > since_ms ? f->asked_ms : since_ms) + CLIENT_FORWARD_MS;
+	return link_give_up_at(f, f->up && f->asked_ms > since_ms ? f->asked_ms : since_ms,
+	                       CLIENT_FORWARD_MS);
+}
+
+/* The leader's direct answer may have come in the middle of a transfer, when the client could not change over. */
+static void retry_direct_link(const struct leader *ld)
+{
+	struct link *l = link_find(ld->links, ld->target->id, "", 0);
+
+	if (l != NULL && ld->target->quality.progress_ms != 0 && !link_is_moving(ld->target) &&
+	    client_now(ld->core) - l->last_asked_ms >= CLIENT_FORWARD_MS)
+		link_ask(l);
 }
 
 bool forward_work(const struct leader *ld, struct rfs_err *why)
@@ -96,6 +107,8 @@ bool forward_work(const struct leader *ld, struct rfs_err *why)
 			dial_through(ld, node);
 		return false;
 	}
+	if (ld->target == f)
+		retry_direct_link(ld);
 	if (give_up_at(ld) > client_now(ld->core))
 		return !should_keep_forward(ld);
 	(void)rfs_err_set(why, -ETIMEDOUT, "the leader does not answer within %u ms",

@@ -23,11 +23,14 @@ static uint64_t next_renewal_ms(const struct holder *h)
 	return h->renewal_sent_ms + client_get_opts(h->client)->session_timeout_ms / RENEWALS;
 }
 
+static uint64_t timeout_ms_of(const struct holder *h)
+{
+	return h->state < HOLDER_HOLDING ? h->timeout_ms : CLIENT_TIMEOUT_MS_MAX;
+}
+
 static struct client_req *submit_op(struct holder *h, struct fs_op op, client_cb cb)
 {
-	return client_submit(h->client, &op,
-	                     h->state < HOLDER_HOLDING ? h->timeout_ms : CLIENT_TIMEOUT_MS_MAX, cb,
-	                     h);
+	return client_submit(h->client, &op, timeout_ms_of(h), cb, h);
 }
 
 static void cancel_requests(struct holder *h)
@@ -39,6 +42,11 @@ static void cancel_requests(struct holder *h)
 	if (h->check != NULL)
 		client_cancel(h->check);
 	h->request = h->check = NULL;
+	for (struct holder_renewal *r = h->renewals; r < h->renewals + HOLDER_RENEWALS_MAX; r++) {
+		if (r->request != NULL)
+			client_cancel(r->request);
+		r->request = NULL;
+	}
 }
 
 static void end_with(struct holder *h, int err)
@@ -119,23 +127,24 @@ static void begin_check(struct holder *h)
 
 /* ---- renewing ---- */
 
-static void extend_deadlines(struct holder *h, uint64_t left_ms)
+static void extend_deadlines(struct holder *h, uint64_t sent_ms, uint64_t left_ms)
 {
 	struct holder_deadlines *d = &h->deadlines;
 
-	d->stop_ms = max_u64(d->stop_ms, h->renewal_sent_ms + left_ms * STOP_PERCENT / 100);
-	d->kill_ms = max_u64(d->kill_ms, h->renewal_sent_ms + left_ms * KILL_PERCENT / 100);
+	d->stop_ms = max_u64(d->stop_ms, sent_ms + left_ms * STOP_PERCENT / 100);
+	d->kill_ms = max_u64(d->kill_ms, sent_ms + left_ms * KILL_PERCENT / 100);
 }
 
-static void on_renewed(void *holder, const struct fs_result *res)
+static void on_renewed(void *renewal, const struct fs_result *res)
 {
-	struct holder *h = holder;
+	struct holder_renewal *r = renewal;
+	struct holder *h = r->holder;
 
-	h->request = NULL;
+	r->request = NULL;
 	if (res->err == -ESRCH || (res->err == 0 && res->value == 0)) {
 		end_with(h, RFS_ESESSION);
 	} else if (res->err == 0) {
-		extend_deadlines(h, res->value);
+		extend_deadlines(h, r->sent_ms, res->value);
 		if (h->state == HOLDER_CONFIRMING)
 			begin_check(h);
 	} else if (h->state == HOLDER_CONFIRMING) {
@@ -146,10 +155,15 @@ static void on_renewed(void *holder, const struct fs_result *res)
 static void begin_renewal(struct holder *h)
 {
 	const struct fs_op op = {FS_OP_ETCD_LEASE, .lease.id = ETCD_SESSION_LEASES + h->session};
+	struct holder_renewal *r = h->renewals;
 
-	h->renewal_sent_ms = now_ms(h);
+	while (r->request != NULL)
+		if (++r == h->renewals + HOLDER_RENEWALS_MAX)
+			return;
+	r->holder = h;
+	r->sent_ms = h->renewal_sent_ms = now_ms(h);
 	session_keep_alive_now(&h->client->session);
-	h->request = submit_op(h, op, on_renewed);
+	r->request = client_submit(h->client, &op, timeout_ms_of(h), on_renewed, r);
 }
 
 /* Handle the reply to the LOCK request. The reply may have been delayed, so the session may be about to expire, and the
@@ -196,9 +210,10 @@ void holder_work(struct holder *h)
 		end_with(h, RFS_ESESSION);
 		return;
 	}
-	if (h->request == NULL && now_ms(h) >= next_renewal_ms(h))
+	if (now_ms(h) >= next_renewal_ms(h))
 		begin_renewal(h);
-	if (h->check == NULL && now_ms(h) >= h->check_sent_ms + CHECK_MS)
+	if (h->check == NULL &&
+	    now_ms(h) >= h->check_sent_ms + CHECK_MS + client_slack_ms(h->client))
 		begin_check(h);
 }
 

@@ -34,6 +34,15 @@ enum holder_state {
 	HOLDER_ENDED
 };
 
+/* On a poor link, an answer can take seconds. The next renewals do not wait for it, because that would double the
+ * age of the deadlines. */
+#define HOLDER_RENEWALS_MAX 8u
+struct holder_renewal {
+	struct holder *holder;
+	struct client_req *request; /* NULL: this slot is free */
+	uint64_t sent_ms;
+};
+
 /* One lock, from the request to its release. The caller sets the members up to `timeout_ms`, and leaves the rest
  * zero. */
 struct holder {
@@ -58,7 +67,8 @@ struct holder {
 	struct holder_deadlines deadlines;
 
 	uint64_t session, owner;
-	struct client_req *request; /* the unanswered LOCK, renewal or UNLOCK, or NULL */
+	struct client_req *request; /* the unanswered LOCK or UNLOCK, or NULL */
+	struct holder_renewal renewals[HOLDER_RENEWALS_MAX];
 	/* The unanswered request that checks whether the lock and its file are still there, or NULL. */
 	struct client_req *check;
 	uint64_t renewal_sent_ms, check_sent_ms;

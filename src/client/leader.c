@@ -13,6 +13,10 @@
 #define CLIENT_ASK_DOUBT_MS 100u
 #define CLIENT_ASK_FAST_MS  2000u
 
+/* See ask_sparingly(). */
+#define CLIENT_PAUSE_ROUND_TRIPS 8u
+#define CLIENT_PAUSE_MS_MAX      2000u
+
 /* If no leader is known for this long, the client accepts a leader of an older term, because the cluster may have been
  * created anew. */
 #define CLIENT_OLD_CLAIM_MS 500u
@@ -29,7 +33,7 @@ static void ask_all_now(struct leader *ld)
 static uint64_t target_silent_at(const struct leader *ld)
 {
 	return ld->target != NULL && ld->target->n_open > 0
-	               ? ld->target->progress_ms + CLIENT_DOUBT_MS
+	               ? link_limit_at(ld->target, ld->target->progress_ms, CLIENT_DOUBT_MS)
 	               : CLIENT_NEVER;
 }
 
@@ -49,6 +53,18 @@ static uint64_t ask_interval_ms(const struct leader *ld, struct leader_need need
 	               : CLIENT_ASK_SLOW_MS;
 }
 
+/* The answers alone could fill a slow link, so a slow answer is followed by a pause. A new leader sends its status
+ * unasked, and is then asked without a pause. */
+static void ask_sparingly(const struct leader *ld, struct link *l)
+{
+	const uint64_t took_ms = l->round_trip_us / 1000;
+	const uint64_t pause_ms = min_u64(CLIENT_PAUSE_ROUND_TRIPS * took_ms, CLIENT_PAUSE_MS_MAX);
+
+	if (took_ms < CLIENT_ASK_DOUBT_MS / 2 || (l->leader_id == l->id && l != ld->target) ||
+	    client_now(ld->core) >= l->last_asked_ms + pause_ms)
+		link_ask(l);
+}
+
 void leader_work(struct leader *ld, struct leader_need need)
 {
 	uint64_t now = client_now(ld->core), next_ms = now + ask_interval_ms(ld, need);
@@ -61,8 +77,8 @@ void leader_work(struct leader *ld, struct leader_need need)
 	if (ld->ask_at_ms > now)
 		return;
 	for (size_t i = 0; i < ld->links->n; i++)
-		link_ask(ld->links->nodes[i]);
-	link_ask(&ld->links->forward);
+		ask_sparingly(ld, ld->links->nodes[i]);
+	ask_sparingly(ld, &ld->links->forward);
 	ld->ask_at_ms = next_ms;
 }
 
@@ -129,11 +145,11 @@ static void drop_target(struct leader *ld)
 }
 
 /* Whether to replace the current connection to the leader by `l`, which reaches the same leader. A
- * direct connection is better than a forwarded one, as long as it works. */
+ * direct connection is better than a forwarded one, as long as it works. But a change would begin a slow transfer again. */
 static bool is_better_link(const struct leader *ld, const struct link *l)
 {
 	return link_is_forwarded(l) ? link_silent_at(ld->target) <= client_now(ld->core)
-	                            : link_is_forwarded(ld->target);
+	                            : link_is_forwarded(ld->target) && !link_is_moving(ld->target);
 }
 
 /* Decide whether the client accepts node `l`, which says that it leads in `term`, and sends its requests there. */
@@ -240,4 +256,14 @@ void leader_take_status(struct leader *ld, struct link *l, const struct wire_sta
 	ld->links->hinted = NULL;
 	if (st->leader_id != 0)
 		follow_hint(ld, st->leader_id, st->leader_address);
+}
+
+uint64_t leader_restart_ms(const struct leader *ld)
+{
+	switch (ld->core->opts.timeouts) {
+	case TIMEOUTS_COUNT_SILENCE: return max_u64(ld->busy_ms, links_progress_ms(ld->links));
+	case TIMEOUTS_SKIP_LONG_ENTRIES: return ld->busy_ms;
+	case TIMEOUTS_STRICT: break;
+	}
+	return 0;
 }

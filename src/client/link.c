@@ -266,8 +266,11 @@ bool link_close(struct link *l, const struct rfs_err *why)
 void link_connected(struct link *l, raft_id node, uint32_t version)
 {
 	l->version = version;
-	if (l->was_up)
+	if (l->was_up) {
 		l->links->reconnects++;
+		/* If the link drops large packets, the node's status must not arrive either. */
+		l->links->core->shell.probe(l->conn);
+	}
 	l->up = l->was_up = true;
 	l->complained = l->tried = false;
 	l->refused = 0;
@@ -329,6 +332,7 @@ bool link_disconnected(struct link *l, const struct rfs_err *why)
 	}
 	links_dial_others(ls);
 	l->tried = true;
+	l->end_code = why->code;
 	l->refused = is_permanent_refusal(why->code) ? why->code : 0;
 	l->is_stranger = why->is_stranger;
 	if (l->refused != 0) {
@@ -417,8 +421,9 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 
 uint64_t link_silent_at(const struct link *l)
 {
-	return l->asked_ms != CLIENT_NEVER ? max_u64(l->asked_ms, l->heard_ms) + CLIENT_DOUBT_MS
-	                                   : CLIENT_NEVER;
+	return l->asked_ms != CLIENT_NEVER
+	               ? link_limit_at(l, max_u64(l->asked_ms, l->heard_ms), CLIENT_DOUBT_MS)
+	               : CLIENT_NEVER;
 }
 
 /* ---- the turn ---- */
@@ -427,8 +432,9 @@ uint64_t link_silent_at(const struct link *l)
  * much data, the answer can be late, so every message from the node extends this time. */
 static uint64_t status_due_at(const struct link *l)
 {
-	return l->asked_ms != CLIENT_NEVER ? max_u64(l->asked_ms, l->heard_ms) + CLIENT_SILENT_MS
-	                                   : CLIENT_NEVER;
+	return l->asked_ms != CLIENT_NEVER
+	               ? link_give_up_at(l, max_u64(l->asked_ms, l->heard_ms), CLIENT_SILENT_MS)
+	               : CLIENT_NEVER;
 }
 
 int link_work(struct link *l, struct rfs_err *err)
@@ -437,6 +443,11 @@ int link_work(struct link *l, struct rfs_err *err)
 
 	if (l->conn == NULL && next_dial_at(l) <= now)
 		link_dial(l);
+	/* Messages of the node may still arrive while none gets there. */
+	if (l->up && quality_is_stuck(&l->quality) &&
+	    l->quality.facts.connection == l->links->core->shell.facts(l->conn).connection)
+		return rfs_err_set(err, -ETIMEDOUT,
+		                   "its host has not acknowledged a packet for seconds; connecting again");
 	if (!l->up || status_due_at(l) > now)
 		return 0;
 	return rfs_err_set(err, -ETIMEDOUT, "the node has not answered for %u ms; connecting again",

@@ -2,6 +2,7 @@
 #ifndef RFS_CLIENT_LINK_H
 #define RFS_CLIENT_LINK_H
 
+#include "../wire/link/quality.h"
 #include "core.h"
 
 #define CLIENT_NAME_BYTES 300u
@@ -59,6 +60,9 @@ struct link {
 	/* If the node reports a slow disk: how much longer its syncs take than those of the other nodes. Otherwise
 	 * 0. */
 	uint64_t disk_lag_us;
+
+	struct quality quality;
+	int end_code; /* see struct link_facts */
 };
 
 struct links {
@@ -75,6 +79,7 @@ struct links {
 	 * has seen (seen.h), so that the node can check that the cluster still has them. */
 	struct wire_status_request question;
 	uint64_t reconnects;
+	uint64_t sampled_ms;  /* see links_sample() */
 	char conn_error[256]; /* why the last connection failed; "" after the leader was found */
 	char refusal[256];    /* why a node last refused this client */
 };
@@ -131,8 +136,21 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
  * request. CLIENT_NEVER: it has answered all status requests. */
 uint64_t link_silent_at(const struct link *l);
 
+/* Returns when a limit of `limit_ms` for silence ends that has begun at `since_ms`. The limit begins again while bytes
+ * move, and is longer on a poor link. */
+uint64_t link_limit_at(const struct link *l, uint64_t since_ms, uint64_t limit_ms);
+/* The same, but more patient, for a limit after which bytes must be sent again. */
+uint64_t link_give_up_at(const struct link *l, uint64_t since_ms, uint64_t limit_ms);
+bool link_is_moving(const struct link *l); /* see client_is_moving() */
+/* When bytes have last moved that other bytes wait for, on any link; 0: never. */
+uint64_t links_progress_ms(const struct links *ls);
+uint32_t links_slack_ms(const struct links *ls); /* the largest of all connected links */
+struct wire_link links_find_worst(const struct links *ls);
+
 /* ---- work in client_turn() ---- */
 
+/* Update the quality of all links, unless that was just done. Call this before checking time limits. */
+void links_sample(struct links *ls);
 /* Connect again if it is time. Returns an error if the link must be closed. */
 int link_work(struct link *l, struct rfs_err *err);
 uint64_t links_due(const struct links *ls);

@@ -85,7 +85,8 @@ void nearest_link_lost(struct nearest *n, const struct link *l)
 
 static uint64_t silent_at_ms(const struct link *l)
 {
-	return l != NULL && l->n_open > 0 ? l->progress_ms + CLIENT_DOUBT_MS : CLIENT_NEVER;
+	return l != NULL && l->n_open > 0 ? link_limit_at(l, l->progress_ms, CLIENT_DOUBT_MS)
+	                                  : CLIENT_NEVER;
 }
 
 uint64_t nearest_due(const struct nearest *n)

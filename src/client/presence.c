@@ -22,6 +22,7 @@ static void report_to_all(struct presence *p)
 	p->at_ms = client_now(p->core) + WIRE_MOUNT_REPORT_MS;
 	p->had_leader = p->leader->target != NULL;
 	p->mount.session = p->session->id;
+	p->mount.link = links_find_worst(p->links);
 	for (size_t i = 0; i < p->links->n; i++)
 		presence_report_to(p, p->links->nodes[i]);
 }

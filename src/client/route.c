@@ -56,20 +56,14 @@ static void set_timeout_error(struct requests *rs, const struct client_req *r)
 		               (unsigned long long)r->timeout_ms);
 }
 
-/* A leader that applies a long entry is no outage, so the timeouts count from its last report of that. */
-static bool waits_for_busy_leader(const struct route *rt, const struct client_req *r)
-{
-	return r->owner == REQ_OF_CALLER && !rt->core->opts.has_strict_timeouts &&
-	       rt->leader->busy_ms != 0 && rt->leader->busy_ms + r->timeout_ms > r->deadline_ms;
-}
-
 void route_expire(struct route *rt)
 {
 	while (req_due(rt->requests) <= client_now(rt->core)) {
 		struct client_req *r = rt->requests->deadlines;
+		const uint64_t restart_ms = leader_restart_ms(rt->leader);
 
-		if (waits_for_busy_leader(rt, r)) {
-			req_restart_timeout(r, rt->leader->busy_ms);
+		if (r->owner == REQ_OF_CALLER && restart_ms + r->timeout_ms > r->deadline_ms) {
+			req_restart_timeout(r, restart_ms);
 			continue;
 		}
 		if (r->owner == REQ_OF_CALLER)
@@ -144,6 +138,7 @@ static void end_if_session_is_over(struct route *rt, uint64_t id)
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply)
 {
 	struct client_req *r;
+	const uint64_t id = reply->id & ~WIRE_ID_BULK;
 	int err = reply->result.err;
 
 	if (reply->id == 0) {
@@ -151,7 +146,7 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		return;
 	}
 	rt->protocol_version = reply->protocol_version;
-	HASH_FIND(hh, rt->requests->by_id, &reply->id, sizeof(reply->id), r);
+	HASH_FIND(hh, rt->requests->by_id, &id, sizeof(id), r);
 	lease_take_reply(rt->lease, r != NULL ? r->op : NULL, reply);
 	/* Ignore the reply if the request has ended, or if this node has already answered it. */
 	if (r == NULL || (!req_clear_open(r, l) && r->waits_at != l))
@@ -175,12 +170,12 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		if (l == rt->chosen->link)
 			chosen_refused(rt->chosen, r, reply->leader_id);
 		leader_refused(rt->leader, l, reply->leader_id, reply->leader_address);
-		end_if_session_is_over(rt, reply->id);
+		end_if_session_is_over(rt, id);
 	} else if (err == RFS_EBUSYLIMIT) {
 		if (l == rt->leader->target || l == rt->chosen->link)
 			retry_busy_later(rt, r);
 		else
-			end_if_session_is_over(rt, reply->id);
+			end_if_session_is_over(rt, id);
 	} else if (err == RFS_ESESSION) {
 		if (req_is_change(r) && r->owner != REQ_CLOSES_SESSION)
 			session_refused(rt->session, r);
@@ -247,6 +242,8 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 	w.origin = origin_for(rt, r, l);
 	w.local = nearest_answers(rt->nearest, r);
 	w.min_index = w.local ? rt->nearest->index_seen : 0;
+	if (r->is_bulk && !w.local) /* no local read may be older than an earlier reply */
+		w.id |= WIRE_ID_BULK;
 	if (r->sent)
 		rt->retries++;
 	r->sent = true;

@@ -12,7 +12,10 @@
 
 static uint64_t keep_alive_period(const struct session *s)
 {
-	return max_u64(s->core->opts.session_timeout_ms / 3, 1);
+	/* A poor link can be silent for seconds, so the session must always have most of its time left. */
+	const unsigned parts = links_slack_ms(s->leader->links) > 0 ? 10 : 3;
+
+	return max_u64(s->core->opts.session_timeout_ms / parts, 1);
 }
 
 /* ---- opening ---- */
@@ -177,7 +180,8 @@ void session_take_keep_alive(struct session *s, const struct wire_keep_alive_rep
 	}
 	s->keep_alive_open = false;
 	s->keep_alive_at_ms = client_now(s->core) + keep_alive_period(s);
-	if (s->leader->target != NULL)
+	if (s->leader->target != NULL && client_now(s->core) - s->leader->target->last_asked_ms >=
+	                                         s->core->opts.session_timeout_ms / 4)
 		link_ask(s->leader->target); /* learn of new members regularly */
 }
 
@@ -199,9 +203,17 @@ static void follow_target(struct session *s)
 	s->keep_alive_at_ms = client_now(s->core);
 }
 
+static uint64_t doubt_at(const struct session *s)
+{
+	const struct link *l = s->leader->target;
+
+	return l != NULL ? link_limit_at(l, s->keep_alive_sent_ms, CLIENT_DOUBT_MS)
+	                 : s->keep_alive_sent_ms + CLIENT_DOUBT_MS;
+}
+
 bool session_in_doubt(const struct session *s)
 {
-	return s->keep_alive_open && s->keep_alive_sent_ms + CLIENT_DOUBT_MS <= client_now(s->core);
+	return s->keep_alive_open && doubt_at(s) <= client_now(s->core);
 }
 
 static void send_keep_alive(struct session *s)
@@ -257,7 +269,7 @@ uint64_t session_due(const struct session *s)
 		return CLIENT_NEVER;
 	due = s->keep_alive_at_ms;
 	if (s->keep_alive_open && !session_in_doubt(s))
-		due = min_u64(due, s->keep_alive_sent_ms + CLIENT_DOUBT_MS);
+		due = min_u64(due, doubt_at(s));
 	return due;
 }
 

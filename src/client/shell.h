@@ -12,6 +12,7 @@
 #define RFS_CLIENT_SHELL_H
 
 #include "../wire/codec.h"
+#include "../wire/link/facts.h"
 
 struct client;
 struct client_conn; /* a connection to a node; each implementation of this interface defines it */
@@ -48,14 +49,17 @@ struct client_shell {
 
 	/* Begin to connect. client_connected() follows on success, and client_disconnected() always. */
 	struct client_conn *(*dial)(void *ctx, const struct client_dial *to);
-	/* Send a message, at the latest when the next client_turn() ends. Messages arrive in order, until the
-	 * connection ends. */
+	/* Send a message, at the latest when the next client_turn() ends. Messages arrive until the connection
+	 * ends, in the order that src/wire/link/backlog.h describes. */
 	void (*send)(struct client_conn *conn, enum frame_type type, const void *message);
 	size_t (*unsent_bytes)(const struct client_conn *conn);
 	/* How long the connection has waited for the lookup of its host name. */
 	uint64_t (*lookup_ms)(const struct client_conn *conn);
 	/* Whether the other host has accepted the TCP connection. Also works during client_disconnected(). */
 	bool (*was_accepted)(const struct client_conn *conn);
+	struct link_facts (*facts)(const struct client_conn *conn); /* all but `end_code` */
+	/* Call pacer_probe() for both directions. A message must follow. */
+	void (*probe)(struct client_conn *conn);
 	/* End the connection. No further frames arrive. May be called several times. */
 	void (*close)(struct client_conn *conn);
 

@@ -31,7 +31,7 @@ struct survey {
 	struct surveys *all;
 	uint64_t id;
 	uint64_t began_ms, deadline_ms, grace_ms, timeout_ms;
-	/* The caller may set this. Slow lookups of host names then extend timeout_ms up to it. */
+	/* The caller may set this. Slow lookups of host names and poor links then extend the survey up to it. */
 	uint64_t timeout_ms_max;
 	bool answered;           /* at least one node has answered */
 	void (*done)(void *ctx); /* NULL: none, or already called */

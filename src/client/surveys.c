@@ -255,6 +255,27 @@ static void extend_for_lookups(struct survey *s)
 	}
 }
 
+/* A new connection needs four round trips until the answer. So a survey waits longer while it waits for a poor link. A
+ * node that has not accepted its connection may be as far away as the others. */
+static void extend_for_poor_links(struct survey *s)
+{
+	uint64_t slack_ms = links_slack_ms(s->all->links), ms;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->conn != NULL)
+			slack_ms =
+			        max_u64(slack_ms,
+			                quality_slack_of_distance_ms(
+			                        s->all->core->shell.facts(n->conn).round_trip_ms));
+		for (size_t i = 0; n->reachable && i < n->status.reports[0].n_links; i++)
+			slack_ms = max_u64(slack_ms, n->status.reports[0].links[i].slack_ms);
+	}
+	if (s->answered && s->grace_ms == 0)
+		return;
+	ms = min_u64(QUALITY_SLACKS * slack_ms, s->timeout_ms_max);
+	s->deadline_ms = max_u64(s->deadline_ms, s->began_ms + ms);
+}
+
 void surveys_work(struct surveys *all)
 {
 	struct survey *s;
@@ -263,6 +284,8 @@ void surveys_work(struct surveys *all)
 		void (*done)(void *ctx) = s->done;
 
 		extend_for_lookups(s);
+		if (s->pending > 0 && s->deadline_ms <= client_now(all->core))
+			extend_for_poor_links(s);
 		if (s->pending > 0 && s->deadline_ms <= client_now(all->core))
 			fail_silent_nodes(s);
 		if (s->pending > 0 || done == NULL)

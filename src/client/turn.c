@@ -254,6 +254,7 @@ void client_turn(struct client *c)
 	if (core->closing == CLOSE_SHUT)
 		return;
 	core->scheduled = false;
+	links_sample(&c->links);
 	report_revocation(c);
 	stop_work_if_revoked(c);
 	end_requests_if_refused(c);

@@ -172,12 +172,17 @@ static void start_at_some_node(struct client_watch *w)
 		skip_lost_events(w);
 }
 
+static uint64_t leave_node_at(const struct client_watch *w)
+{
+	return min_u64(link_limit_at(w->link, w->heard_ms, SILENT_MS),
+	               link_limit_at(w->link, w->led_ms, LEADERLESS_MS));
+}
+
 static void leave_failed_node(struct client_watch *w)
 {
 	uint64_t now = client_now(w->all->core);
 
-	if (w->link != NULL && (w->link->refuses_reads || now - w->heard_ms >= SILENT_MS ||
-	                        now - w->led_ms >= LEADERLESS_MS)) {
+	if (w->link != NULL && (w->link->refuses_reads || now >= leave_node_at(w))) {
 		w->avoid |= 1u << w->link->slot;
 		w->avoid_until_ms = now + AVOID_MS;
 		stop_node(w);
@@ -211,8 +216,7 @@ uint64_t watch_due(const struct client_watches *all)
 	DL_FOREACH (all->list, w) {
 		due = min_u64(due, w->deadline_ms);
 		if (w->link != NULL)
-			due = min_u64(due,
-			              min_u64(w->heard_ms + SILENT_MS, w->led_ms + LEADERLESS_MS));
+			due = min_u64(due, leave_node_at(w));
 		else if (w->refused != 0)
 			due = min_u64(due, w->refused_since_ms + LOST_MS);
 	}

@@ -64,6 +64,7 @@ static void ask_until_answered(struct asker *a, const struct config_node *node,
 		struct survey *s = survey_start(a->client, node, 1, ASK_MS, 0, NULL, NULL);
 		const struct survey_node *answer = &s->nodes[0];
 
+		s->timeout_ms_max = ADMIN_MS;
 		while (!answer->done)
 			(void)uv_run(&a->loop, UV_RUN_ONCE);
 		a->status = answer->status;

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include "../../base/log.h"
+#include "poor_links.h"
 #include "warnings.h"
 
 /* ---- whether the cluster works without one node ---- */
@@ -35,6 +36,13 @@ static int refuse(const struct view *v, raft_id id, const char *effect, struct r
 			continue;
 		buf_printf(&text, "%snode %llu %s", before, ull(n->id),
 		           warnings_of_node(v->survey, n->id));
+		before = "; ";
+	}
+	for (struct poor_link l = {0}; poor_links_next(v, &l);) {
+		if (!l.report.is_unreliable)
+			continue;
+		buf_printf(&text, "%s", before);
+		poor_link_describe(&l, &text);
 		before = "; ";
 	}
 	if (warnings_put_links(v->survey, &links))

@@ -8,7 +8,13 @@ struct abilities {
 	node_set sound;   /* nodes that could store what any leader sends */
 	node_set current; /* sound nodes that keep up with the present leader, if there is one */
 	node_set witness;
+	bool trusts_all_links; /* no node has stopped, so the question is what works right now */
 };
+
+static node_set links_of(const struct view_node *n, const struct abilities *a)
+{
+	return a->trusts_all_links ? n->links : n->links & ~n->unreliable;
+}
 
 static bool is_sound(const struct view_node *n, enum tolerance_need need)
 {
@@ -27,7 +33,7 @@ static bool is_sound(const struct view_node *n, enum tolerance_need need)
 static struct abilities find_abilities(const struct view *v, node_set stopped,
                                        enum tolerance_need need)
 {
-	struct abilities a = {0};
+	struct abilities a = {.trusts_all_links = stopped == 0};
 
 	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
 		const node_set bit = n->bit & (v->old_voters | v->new_voters) & ~stopped;
@@ -52,7 +58,7 @@ static bool is_election_certain(const struct view *v, const struct abilities *a)
 	while (remaining != before) {
 		before = remaining;
 		for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
-			if (!view_is_majority(v, n->links & remaining))
+			if (!view_is_majority(v, links_of(n, a) & remaining))
 				remaining &= ~n->bit;
 	}
 	return (remaining & ~a->witness) != 0;
@@ -77,7 +83,7 @@ bool tolerance_survives(const struct view *v, node_set stopped, enum tolerance_n
 	const struct abilities a = find_abilities(v, stopped, need);
 
 	if (v->leader != NULL && (v->leader->bit & a.current) != 0)
-		return view_is_majority(v, a.current);
+		return view_is_majority(v, a.current & links_of(v->leader, &a));
 	return is_election_certain(v, &a) && can_every_winner_commit(v, &a);
 }
 
@@ -86,7 +92,7 @@ bool tolerance_survives(const struct view *v, node_set stopped, enum tolerance_n
 static bool are_all_linked(const struct view *v, node_set nodes)
 {
 	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
-		if ((n->bit & nodes) != 0 && (n->links & nodes) != nodes)
+		if ((n->bit & nodes) != 0 && (n->links & ~n->unreliable & nodes) != nodes)
 			return false;
 	return true;
 }
@@ -217,6 +223,8 @@ struct tolerance tolerance_without(const struct survey *s, raft_id id)
 	if (!t.takes_writes)
 		return t;
 	t.failures = count_survivable_failures(&v, (unsigned)count_spare_voters(&t));
+	for (const struct view_node *n = v.nodes; n < v.nodes + v.n; n++)
+		t.has_unreliable_link |= (n->bit & voters) != 0 && (n->unreliable & voters) != 0;
 	t.is_healthy = find_voters_with(&v, NODE_WORKS) == voters && are_all_linked(&v, voters);
 	return t;
 }
@@ -260,7 +268,8 @@ void tolerance_describe(const struct tolerance *t, struct buf *out)
 	else if (!t->has_quorum)
 		buf_printf(out, ", but there is no leader");
 	else if (!t->is_partial && (!t->takes_writes || (int)t->failures < count_spare_voters(t)))
-		buf_printf(out, ", but not all of them reach each other");
+		buf_printf(out, ", but not all of them reach each other%s",
+		           t->has_unreliable_link ? " reliably" : "");
 	if (t->full > 0)
 		buf_printf(out, " (%u %s full)", t->full, t->full == 1 ? "disk is" : "disks are");
 	if (t->joint)

@@ -22,6 +22,7 @@ struct tolerance {
 	bool is_partial;   /* the view has gaps, without which the verdict might be better */
 	/* The leader has answered this host, or a node that can forward requests to the leader. */
 	bool reaches_leader;
+	bool has_unreliable_link; /* between two voters */
 	bool is_healthy; /* all voters work, and exchange messages with each other */
 };
 

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include "../../wire/link/quality.h"
 
 /* A node counts as behind if it lacks entries that were committed some seconds ago (earlier_commit). A leader of an
  * older release does not report that index. With such a leader, a node is behind if it lacks more committed entries
@@ -137,12 +138,21 @@ static bool hears(const struct view_node *n, raft_id id)
 	        n->report.leader_id == id || n->report.leader_id == n->id);
 }
 
+struct wire_link view_link_between(const struct view_node *a, const struct view_node *b)
+{
+	const struct wire_link there = wire_find_link(&a->report, b->id);
+	const struct wire_link back = wire_find_link(&b->report, a->id);
+
+	return quality_is_worse(&back, &there) ? back : there;
+}
+
 static void find_links(const struct view *v, struct view_node *n)
 {
 	n->runs = n->report.id != 0;
 	for (const struct view_node *other = v->nodes; other < v->nodes + v->n; other++) {
 		n->runs |= hears(other, n->id);
 		n->links |= other == n || are_linked(n, other) ? other->bit : 0;
+		n->unreliable |= view_link_between(n, other).is_unreliable ? other->bit : 0;
 	}
 }
 
@@ -167,6 +177,17 @@ static const struct view_node *find_leader(const struct view *v)
 
 /* ---- the health of a member ---- */
 
+/* Of two servers, the follower cannot be elected while the witness has an entry that it lacks. */
+static bool is_behind_witness(const struct view *v, const struct view_node *n, raft_index has)
+{
+	if (node_set_count(v->new_voters) != 3 || (n->bit & v->new_voters) == 0 || n == v->leader)
+		return false;
+	for (const struct view_node *w = v->nodes; w < v->nodes + v->n; w++)
+		if (w->member->is_witness && !w->member->learner && w->member->match > has)
+			return true;
+	return false;
+}
+
 static bool is_behind(const struct view *v, const struct view_node *n)
 {
 	const struct wire_status *ahead = v->members;
@@ -181,6 +202,8 @@ static bool is_behind(const struct view *v, const struct view_node *n)
 		has = n->answer->durable;
 	if (n->answer == NULL && has == 0)
 		return false;
+	if (is_behind_witness(v, n, has))
+		return true;
 	return has < ahead->earlier_commit || (ahead->earlier_commit == 0 && has < ahead->commit &&
 	                                       ahead->commit - has > LAG_ENTRIES_MAX);
 }
@@ -202,6 +225,8 @@ static enum node_health judge_silent_node(const struct view *v, const struct vie
 {
 	if (n->error == -ECONNREFUSED)
 		return NODE_DOWN;
+	if (n->unreliable != 0) /* the link explains the silence */
+		return NODE_UNREACHABLE;
 	return n->error == RFS_EIDENTITY || n->error == RFS_EVERSION ||
 	                       view_is_majority(v, ~v->reported)
 	               ? NODE_UNREACHABLE

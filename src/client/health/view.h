@@ -4,6 +4,7 @@
  *   view.h        what is known
  *   tolerance.h   whether the cluster takes writes, and how many more failures it survives
  *   warnings.h    sentences about faults
+ *   poor_links.h  links that are slow, lossy or unsteady
  *   refusals.h    whether a node may be stopped, removed or recovered
  *
  * Each answer has the node's own report, and those of the nodes that it hears (struct wire_health). So the view also
@@ -52,6 +53,7 @@ struct view_node {
 	bool is_behind; /* the node lacks entries that were committed seconds ago */
 	/* The members that are known to exchange messages with this node, and the node itself. */
 	node_set links;
+	node_set unreliable; /* the members whose link to this node has wire_link.is_unreliable */
 	enum node_health health;
 };
 
@@ -69,6 +71,8 @@ struct view {
 void view_init(struct view *v, const struct survey *s);
 /* Returns NULL if node `id` is not a member. */
 const struct view_node *view_find(const struct view *v, raft_id id);
+/* Returns the worse of the two nodes' reports about the link between them. */
+struct wire_link view_link_between(const struct view_node *a, const struct view_node *b);
 /* Whether `nodes` contains a majority of the old voters and also a majority of the new voters. */
 bool view_is_majority(const struct view *v, node_set nodes);
 /* Whether no leader can be elected because the witness has a newer log than every running voter with an intact

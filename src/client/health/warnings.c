@@ -75,7 +75,8 @@ bool warnings_put_links(const struct survey *s, struct buf *out)
 	for (const struct view_node *a = v.nodes; a < v.nodes + v.n; a++)
 		for (const struct view_node *b = a + 1; b < v.nodes + v.n; b++)
 			if (should_have_links(a) && should_have_links(b) &&
-			    ((a->bit | b->bit) & v.reported) != 0 && (a->links & b->bit) == 0)
+			    ((a->bit | b->bit) & v.reported) != 0 &&
+			    ((a->links | a->unreliable) & b->bit) == 0)
 				buf_printf(out, "%s between node %llu and node %llu",
 				           found++ == 0 ? "the link is broken" : ", and",
 				           ull(a->id), ull(b->id));

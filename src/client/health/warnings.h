@@ -14,7 +14,7 @@ const char *warnings_of_two_voters(const struct survey *s, raft_id without);
  * true. */
 typedef bool warning_fn(const struct survey *s, struct buf *out);
 
-/* Warn if two voters run, but exchange no messages. */
+/* Warn if two voters run, but exchange no messages. A link with a known fault is left to poor_links.h. */
 bool warnings_put_links(const struct survey *s, struct buf *out);
 /* Warn if new writes have fewer copies than usual, because the majority includes the witness, which stores no data.
  * Also warn if no leader can be elected, because only the witness knows of the newest entries. */

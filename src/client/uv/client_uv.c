@@ -290,6 +290,16 @@ static bool was_conn_accepted(const struct client_conn *conn)
 	return net_conn_was_accepted(conn->net);
 }
 
+static struct link_facts get_facts(const struct client_conn *conn)
+{
+	return net_conn_facts(conn->net);
+}
+
+static void send_probe(struct client_conn *conn)
+{
+	net_conn_probe(conn->net, true);
+}
+
 /* Flush before closing, because a client may send its last message and close the connection within one
  * client_turn(). */
 static void close_conn(struct client_conn *conn)
@@ -361,6 +371,8 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 	                                       .send = send_message,
 	                                       .unsent_bytes = count_unsent_bytes,
 	                                       .lookup_ms = measure_lookup_ms,
+	                                       .facts = get_facts,
+	                                       .probe = send_probe,
 	                                       .close = close_conn,
 	                                       .was_accepted = was_conn_accepted,
 	                                       .describe_roster = renews ? describe_roster : NULL,

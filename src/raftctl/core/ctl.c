@@ -202,7 +202,7 @@ int ctl_open(struct ctl *ctl, struct rfs_err *err)
 		return rfs_err_set(err, rc, "cannot create an event loop: %s", uv_strerror(rc));
 	}
 	opts.session_timeout_ms = cfg.session_timeout_ms;
-	opts.has_strict_timeouts = ctl->args.timeout_ms != 0;
+	opts.timeouts = ctl->args.timeout_ms != 0 ? TIMEOUTS_STRICT : TIMEOUTS_COUNT_SILENCE;
 	opts.tls = ctl->tls;
 	if (ctl->args.command != NULL && ctl->args.command->notices_revocation)
 		opts.tls_dir = ctl->tls_files.managed;

@@ -1,0 +1,74 @@
+/* The functions of link.h that adapt the client's time limits to its links. */
+#include "link.h"
+
+static void sample_link(struct link *l, uint64_t now_ms)
+{
+	struct link_facts facts = {0};
+
+	if (l->conn != NULL)
+		facts = l->links->core->shell.facts(l->conn);
+	facts.end_code = l->end_code;
+	quality_sample(&l->quality, &facts, now_ms);
+}
+
+void links_sample(struct links *ls)
+{
+	const uint64_t now_ms = client_now(ls->core);
+
+	/* A client has no timer for this, so it uses more of its turns than a node does. */
+	if (now_ms - ls->sampled_ms < QUALITY_SAMPLE_MS / 2)
+		return;
+	ls->sampled_ms = now_ms;
+	for (size_t i = 0; i < ls->n; i++)
+		sample_link(ls->nodes[i], now_ms);
+	sample_link(&ls->forward, now_ms);
+}
+
+uint64_t link_limit_at(const struct link *l, uint64_t since_ms, uint64_t limit_ms)
+{
+	return max_u64(since_ms, l->quality.progress_ms) + limit_ms + quality_slack_ms(&l->quality);
+}
+
+uint64_t link_give_up_at(const struct link *l, uint64_t since_ms, uint64_t limit_ms)
+{
+	return link_limit_at(l, since_ms, limit_ms) +
+	       (QUALITY_SLACKS - 1) * quality_slack_ms(&l->quality);
+}
+
+bool link_is_moving(const struct link *l)
+{
+	return l->quality.progress_ms != 0 &&
+	       link_limit_at(l, 0, CLIENT_DOUBT_MS) > client_now(l->links->core);
+}
+
+uint64_t links_progress_ms(const struct links *ls)
+{
+	uint64_t latest_ms = ls->forward.quality.progress_ms;
+
+	for (size_t i = 0; i < ls->n; i++)
+		latest_ms = max_u64(latest_ms, ls->nodes[i]->quality.progress_ms);
+	return latest_ms;
+}
+
+uint32_t links_slack_ms(const struct links *ls)
+{
+	uint64_t most_ms = 0;
+
+	for (size_t i = 0; i < ls->n; i++)
+		if (ls->nodes[i]->quality.facts.is_accepted)
+			most_ms = max_u64(most_ms, quality_slack_ms(&ls->nodes[i]->quality));
+	return (uint32_t)most_ms;
+}
+
+struct wire_link links_find_worst(const struct links *ls)
+{
+	struct wire_link worst = {0};
+
+	for (size_t i = 0; i < ls->n; i++) {
+		const struct wire_link l = quality_report(&ls->nodes[i]->quality, ls->nodes[i]->id);
+
+		if (quality_is_worse(&l, &worst))
+			worst = l;
+	}
+	return worst;
+}
