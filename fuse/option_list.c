@@ -57,6 +57,7 @@ static int parse_seconds(const char *name, const char *text, unsigned min_ms, ui
 
 static int parse_timeout(struct mount_options *o, const char *text, struct rfs_err *err)
 {
+	o->has_timeout = true;
 	return parse_seconds("timeout", text, 1, &o->timeout_ms, err);
 }
 
@@ -277,7 +278,9 @@ const struct option_row option_rows[] = {
 	 "committed when it returns.",
 	 .parse = parse_commit},
 	{WORDS("timeout=SECONDS"), OPTION_MAY_CHANGE, "10",
-	 "How long a system call waits for the cluster before it fails.", .parse = parse_timeout},
+	 "How long a system call waits for the cluster before it fails. Without this option, the time begins "
+	 "again while data crosses a slow link.",
+	 .parse = parse_timeout},
 	{WORDS("logfile=PATH"), OPTION_MAY_CHANGE, "none",
 	 "Log to this file. Otherwise there is no log without -f.", MEMBER(logfile)},
 	{WORDS("debug"), OPTION_MAY_CHANGE, "off", "Log every request that the kernel sends to the mount.",

@@ -18,6 +18,7 @@ static void send_read(struct fetch *f, struct fs_op op)
 	op.ino = f->ino;
 	f->kind = op.kind;
 	f->req = client_submit(f->client, &op, UINT64_MAX, on_fetch_result, f);
+	client_allow_passing(f->req);
 }
 
 static void set_reserved(struct fetch *f, uint64_t bytes)
@@ -147,6 +148,17 @@ static void request_data(struct fetch *f)
 		                                      .size = FS_READ_BYTES_MAX}});
 }
 
+/* An event can arrive after a fetch that has already seen its change. */
+static void request_data_unless_known(struct fetch *f)
+{
+	const struct copy_inode *old = f->known != NULL ? copy_find(f->known, f->ino) : NULL;
+	struct copy_inode *n = f->inode;
+
+	if (old != NULL && old->attr.version == n->attr.version && old->content.len == n->attr.size)
+		buf_put(&n->content, old->content.data, old->content.len);
+	request_data(f);
+}
+
 /* All data must be of one version of the file: the version that the first read returns. */
 static void receive_data(struct fetch *f, const struct fs_result *res)
 {
@@ -183,7 +195,7 @@ static void request_xattr_or_content(struct fetch *f)
 	else if (S_ISDIR(f->inode->attr.mode))
 		request_entries(f, 0);
 	else
-		request_data(f);
+		request_data_unless_known(f);
 }
 
 static void receive_xattr_names(struct fetch *f, const struct fs_result *res)

@@ -31,6 +31,7 @@ struct fetch {
 	uint64_t ino;
 	uint32_t flags;     /* for the inode: see copy_rights_flags() */
 	uint64_t old_bytes; /* size of the version that is in the copy; 0: there is none */
+	const struct copy *known; /* take the content from here if its version is current; or NULL */
 	/* Not 0: the copy has a listing of this size, so fetch only a patch with these groups. */
 	uint64_t listing_bytes;
 	const uint64_t *groups; /* borrowed; the fetch advances these two members */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "../../src/client/survey.h"
+#include "../../src/wire/link/quality.h"
 
 #define READ_EVERY_MS   200u
 #define READ_TIMEOUT_MS 10000u
@@ -40,7 +41,10 @@ static void end_survey(struct quorum_monitor *q)
 
 static void report_if_lost(struct quorum_monitor *q)
 {
-	if (q->lost || !q->surveyed || q->silent_ms < q->patience_ms + q->election_ms)
+	const uint64_t limit_ms =
+	        q->patience_ms + q->election_ms + QUALITY_SLACKS * client_slack_ms(q->client);
+
+	if (q->lost || !q->surveyed || q->silent_ms < limit_ms)
 		return;
 	q->lost = true;
 	q->cb(q->ctx, true);
@@ -80,7 +84,7 @@ static void survey_voters_if_silent(struct quorum_monitor *q)
 	uint64_t half_ms = q->patience_ms / 2;
 	struct client_info info;
 
-	if (q->lost || q->survey != NULL || q->silent_ms < half_ms)
+	if (q->lost || q->survey != NULL || q->silent_ms < half_ms + client_slack_ms(q->client))
 		return;
 	client_get_info(q->client, &info);
 	q->survey = survey_start(q->client, info.nodes, info.n_nodes, half_ms, half_ms,
@@ -141,6 +145,8 @@ static void on_quorum_tick(uv_timer_t *t)
 		q->silent_ms += passed_ms < TICK_MS_MAX ? passed_ms : TICK_MS_MAX;
 	if (client_leader_is_busy(q->client) && q->has_answered)
 		report_answer(q);
+	else if (client_is_moving(q->client))
+		quorum_note_answer(q);
 	q->waiting = true;
 	if (q->read == NULL)
 		q->read = client_submit(q->client, &op, READ_TIMEOUT_MS, on_quorum_read, q);

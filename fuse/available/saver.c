@@ -440,6 +440,7 @@ static void start_next_fetch(struct saver *s, struct fetch *f)
 	                    .ino = item->ino,
 	                    .flags = copy_rights_flags(&s->rights, item->ino),
 	                    .old_bytes = old != NULL ? copy_inode_bytes(old) : 0,
+	                    .known = s->is_full ? NULL : &s->copy,
 	                    .done = on_fetched,
 	                    .ctx = s};
 	inode_item_sort(item);

@@ -47,6 +47,7 @@ struct mount_options {
 	bool level_given; /* --log-level */
 
 	uint64_t timeout_ms; /* -o timeout=: how long a request may wait for the cluster */
+	bool has_timeout; /* the user has given it, so it also runs while bytes cross a slow link */
 	bool allow_other;
 	/* The kernel checks the modes of files (FUSE's default_permissions). */
 	bool check_permission;

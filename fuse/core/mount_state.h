@@ -77,6 +77,8 @@ struct request_args {
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
 	uid_t uid;           /* the user behind a request of the mount itself that has no `file` */
 	uint64_t timeout_ms; /* 0: that of -o timeout= */
+	bool is_bulk;        /* see client_allow_passing() */
+	uint64_t locks_seq;  /* of a read(2): mount->locks_seq when the request began */
 	uint64_t pause_ms;   /* not 0: the request only lets this time pass */
 	uint64_t past_base;  /* with op.at: see past_inodes.h */
 	struct fs_str name;  /* for request.name, if `op` has none; borrowed like those in `op` */

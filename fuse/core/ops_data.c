@@ -318,6 +318,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 	                         .data_len = (uint32_t)size},
 	               .flags = (append ? FS_F_APPEND : 0) | file_kill_suid(requester_of(req).uid)},
 	        .done = write_done,
+	        .is_bulk = fi->writepage == 0,
 	        .ino = ino,
 	        .size = size,
 	        .lock_owner = fi->lock_owner,

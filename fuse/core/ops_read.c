@@ -28,7 +28,8 @@ static void step_done(struct request *r, const struct fs_result *res);
 static struct read_call call_of(fuse_req_t req, const struct request_args *a)
 {
 	return (struct read_call){mount_of(req), &a->file->reading, fuse_req_ctx(req)->pid,
-	                          a->offset,     a->size,           a->ino};
+	                          a->offset,     a->size,           a->ino,
+	                          a->locks_seq};
 }
 
 static void take_step(fuse_req_t req, struct request_args a, enum read_step step,
@@ -44,8 +45,11 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 	else if (step == READ_WHOLE)
 		a.op = read_op(a.ino, 0, FS_READ_BYTES_MAX);
 	else
-		a.op = read_op(a.ino, a.offset, a.size);
+		a.op = read_op(a.ino, a.offset, step == READ_VERSION ? 1 : a.size);
 	a.read_step = (int)step;
+	a.locks_seq = mount_of(req)->locks_seq;
+	/* The reply to a write through the same open file must not arrive first. */
+	a.is_bulk = (a.file->flags & O_ACCMODE) == O_RDONLY;
 	a.done = step_done;
 	request_start(mount_of(req), req, &a);
 }

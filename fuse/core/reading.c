@@ -93,7 +93,7 @@ static enum read_step reply_with_new(const struct read_call *c, const struct fs_
 	    m->reading_bytes + res->data_len <= READING_TOTAL_BYTES_MAX) {
 		*r = (struct reading){.version = res->attr.version,
 		                      .next = c->offset + reply->len,
-		                      .locks_seq = m->locks_seq,
+		                      .locks_seq = c->locks_seq,
 		                      .fetched_ms = mount_now_ms(m)};
 		buf_put(&r->bytes, res->data, res->data_len);
 		m->reading_bytes += res->data_len;
@@ -114,13 +114,20 @@ enum read_step reading_begin(const struct read_call *c, uint64_t file_size)
 {
 	if (c->reading->is_outdated && continues(c) && !needs_current(c))
 		return READ_CHECK;
+	if (continues(c) && c->reading->bytes.len > CHEAP_BYTES && !c->reading->is_outdated)
+		return READ_VERSION;
 	return needs_whole(c, file_size) ? READ_WHOLE : READ_PART;
+}
+
+static bool has_kept_version(const struct read_call *c, const struct fs_result *res)
+{
+	return continues(c) && res->attr.version == c->reading->version;
 }
 
 static enum read_step take_part(const struct read_call *c, const struct fs_result *res,
                                 struct read_reply *reply)
 {
-	if (continues(c) && res->attr.version == c->reading->version)
+	if (has_kept_version(c, res))
 		return reply_with_kept(c, reply);
 	if (continues(c) ? !needs_current(c) : needs_whole(c, res->attr.size))
 		return READ_WHOLE;
@@ -157,5 +164,7 @@ enum read_step reading_take_result(const struct read_call *c, enum read_step ste
 	rfs_check(step != READ_REPLY && res->err == 0);
 	if (step == READ_CHECK)
 		return continues(c) ? reply_with_kept(c, reply) : READ_PART;
+	if (step == READ_VERSION)
+		return has_kept_version(c, res) ? reply_with_kept(c, reply) : READ_PART;
 	return step == READ_WHOLE ? take_whole(c, res, reply) : take_part(c, res, reply);
 }

@@ -36,6 +36,8 @@ struct read_call {
 	struct reading *reading;
 	pid_t tid;
 	uint64_t offset, size, ino;
+	/* mount->locks_seq when the step began. The reply to a later lock can arrive before the step's. */
+	uint64_t locks_seq;
 };
 
 enum read_step {
@@ -43,6 +45,7 @@ enum read_step {
 	READ_WHOLE, /* fetch the whole file, up to FS_READ_BYTES_MAX */
 	/* Fetch only the attributes, to check that the mount still has the right to read the file. */
 	READ_CHECK,
+	READ_VERSION, /* fetch one byte, to learn whether the kept version is still current */
 	READ_REPLY,
 };
 

@@ -351,7 +351,7 @@ static bool check_request(struct request *r, uint64_t now)
 		request_end(r, &(struct fs_result){0});
 		return true;
 	}
-	if (r->waits_in != NULL && now >= r->deadline_ms) {
+	if (r->waits_in != NULL && timeouts_is_overdue(r)) {
 		request_fail(r, RFS_ENOQUORUM);
 		return true;
 	}
@@ -541,7 +541,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 	struct fs_op with_token = *op;
 	struct change_source source;
 	struct fs_result cached;
-	int rc = now >= r->deadline_ms ? RFS_ENOQUORUM : locks_add_token(r, &with_token);
+	int rc = timeouts_is_overdue(r) ? RFS_ENOQUORUM : locks_add_token(r, &with_token);
 
 	rfs_check(r->sent == NULL && r->waits_in == NULL);
 	rfs_check(op->kind != FS_OP_NONE);
@@ -570,6 +570,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	client_allow_caching(r->sent);
+	if (r->args.is_bulk && (with_token.flags & FS_F_FENCED) == 0)
+		client_allow_passing(r->sent);
 	if (r->args.needs_leader)
 		client_ask_leader(r->sent);
 	if (r->is_change && r->uid != REQUESTER_UNKNOWN)

@@ -94,3 +94,17 @@ bool timeouts_has_answered(const struct mount *m, pid_t tid, uint64_t ino)
 	return t->pid == tid && t->target == ino && t->call_continues &&
 	       mount_now_ms(m) - t->at_ms < PERIOD_MS;
 }
+
+bool timeouts_is_overdue(struct request *r)
+{
+	const uint64_t now = mount_now_ms(r->mount), timeout_ms = r->mount->options->timeout_ms;
+	uint64_t silent_ms;
+
+	if (now < r->deadline_ms)
+		return false;
+	silent_ms = client_restart_age_ms(r->mount->client);
+	if (r->mount->stale || r->args.timeout_ms != 0 || silent_ms >= timeout_ms)
+		return true;
+	r->deadline_ms = now + timeout_ms - silent_ms;
+	return false;
+}

@@ -28,4 +28,8 @@ void timeouts_note_answer(const struct request *r, uint64_t ino);
  * `ino`. That directory may not exist any more. */
 bool timeouts_has_answered(const struct mount *m, pid_t tid, uint64_t ino);
 
+/* Whether the deadline of a request has passed that is not sent yet. Like that of a sent one, the deadline moves while
+ * the cluster is only slow. */
+bool timeouts_is_overdue(struct request *r);
+
 #endif

@@ -16,6 +16,7 @@
 #include "requester.h"
 #include "virtual_text.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 
 #define EVENTS_SHOWN 1000u /* in .raft/events */
 
@@ -220,6 +221,7 @@ static void ask_nodes(struct mount *m, fuse_req_t req, enum virtual_file which,
 {
 	const struct client_watch_opts latest = {.recent = EVENTS_SHOWN,
 	                                         .timeout_ms = VIRTUAL_WAIT_MS};
+	const uint64_t extra_ms = min_u64(client_slack_ms(m->client), VIRTUAL_SLOW_MS);
 	struct waiting_open *w = mem_alloc(sizeof(*w));
 	struct client_info info;
 
@@ -230,8 +232,8 @@ static void ask_nodes(struct mount *m, fuse_req_t req, enum virtual_file which,
 		return;
 	}
 	client_get_info(m->client, &info);
-	w->survey = survey_start(m->client, info.nodes, info.n_nodes, VIRTUAL_WAIT_MS,
-	                         VIRTUAL_GRACE_MS, on_survey_done, w);
+	w->survey = survey_start(m->client, info.nodes, info.n_nodes, VIRTUAL_WAIT_MS + extra_ms,
+	                         VIRTUAL_GRACE_MS + extra_ms, on_survey_done, w);
 }
 
 void virtual_abandon(struct mount *m)

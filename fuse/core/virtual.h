@@ -20,6 +20,7 @@
 
 #define VIRTUAL_WAIT_MS  1000u
 #define VIRTUAL_GRACE_MS 200u /* after the first node's answer, wait so long for the others */
+#define VIRTUAL_SLOW_MS  2000u /* a poor link adds at most so much to both */
 #define VIRTUAL_NAME     ".raft"
 
 #define VIRTUAL_DIR VIRTUAL_BIT

@@ -4,6 +4,7 @@
 #include <time.h>
 #include "lost_locks.h"
 #include "requester.h"
+#include "../../src/wire/link/fault_text.h"
 #include "../../src/base/log.h"
 #include "../../src/base/time_zone.h"
 #include "../../src/model/exact.h"
@@ -90,6 +91,21 @@ void virtual_put_last_error(const struct mount *m, uid_t reader, struct buf *b)
 	           time_zone_suffix(), (int)text->len, (const char *)text->data);
 }
 
+static void put_poor_link(const struct client_info *info, struct buf *b)
+{
+	const struct wire_link *l = &info->worst_link;
+
+	for (size_t i = 0; i < info->n_nodes && l->fault != WIRE_LINK_GOOD; i++) {
+		if (info->nodes[i].id != l->id)
+			continue;
+		buf_printf(b, "poor_link: the link to node %llu ", (unsigned long long)l->id);
+		fault_text_put(l, b);
+		buf_printf(b, "\npoor_link_cause: %s\npoor_link_host: %s\n",
+		           wire_link_fault_name(l->fault), info->nodes[i].host);
+		return;
+	}
+}
+
 static void put_client(const struct client_info *info, struct buf *b)
 {
 	buf_printf(b, "connected: %s\n", info->connected ? "yes" : "no");
@@ -100,6 +116,7 @@ static void put_client(const struct client_info *info, struct buf *b)
 	buf_printf(b, "session: %llu\ninflight: %zu\nretries: %llu\nreconnects: %llu\n",
 	           (unsigned long long)info->session, info->inflight,
 	           (unsigned long long)info->retries, (unsigned long long)info->reconnects);
+	put_poor_link(info, b);
 	if (info->last_error[0] != '\0') /* both names have been released */
 		buf_printf(b, "last_client_error: %s\nlast_connection_error: %s\n",
 		           info->last_error, info->last_error);

@@ -400,6 +400,8 @@ int program_start_client(struct program *p)
 	        .owner = p->config.owner,
 	        .read_local = p->options.read == READ_LOCAL,
 	        .cache_bytes = p->options.cache_bytes,
+	        .timeouts = p->options.has_timeout ? TIMEOUTS_SKIP_LONG_ENTRIES
+	                                           : TIMEOUTS_COUNT_SILENCE,
 	        .gathers = true,
 	        .prefetches = true,
 	        /* If every node refuses this host before it has mounted, raftfs exits. It keeps trying if it

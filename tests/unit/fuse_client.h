@@ -98,6 +98,23 @@ void client_allow_caching(struct client_req *r)
 	(void)r;
 }
 
+void client_allow_passing(struct client_req *r)
+{
+	(void)r;
+}
+
+uint64_t client_slack_ms(const struct client *c)
+{
+	(void)c;
+	return 0;
+}
+
+uint64_t client_restart_age_ms(const struct client *c)
+{
+	(void)c;
+	return UINT64_MAX;
+}
+
 void client_ask_leader(struct client_req *r)
 {
 	(void)r;

@@ -263,6 +263,9 @@ START_TEST(test_giving_the_default_of_the_help_changes_nothing)
 		(void)snprintf(word, sizeof(word), "%.*s=%s", (int)strcspn(row->words[0], "="),
 		               row->words[0], row->default_text);
 		ck_assert_int_eq(options_parse_list(&o, word, &err), 0);
+		/* The one exception: a given timeout also runs while data moves. */
+		ck_assert(o.has_timeout == (strcmp(word, "timeout=10") == 0));
+		o.has_timeout = false;
 		ck_assert_msg(memcmp(before, (uint8_t *)&o, sizeof(o)) == 0,
 		              "%s is not the default", word);
 	}
