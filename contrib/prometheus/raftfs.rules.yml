@@ -99,6 +99,16 @@ groups:
             `raftctl doctor` measures the disk. If the disks are fast, raise `election_timeout_ms` on every host, and
             restart the nodes one by one.
 
+      - alert: RaftfsPoorLink
+        expr: max_over_time(raftfs_link_poor[2m]) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The link between two nodes drops large packets, loses packets, keeps breaking, or is too slow.
+          description: >-
+            The labels `peer` and `cause` name the link and its fault. `raftctl doctor` shows how to examine it.
+
       - alert: RaftfsSlowDisk
         expr: histogram_quantile(0.99, rate(raftfs_fsync_seconds_bucket[5m])) > 0.05
         for: 5m

@@ -188,3 +188,14 @@ tests:
         exp_samples:
           - {labels: '{alertname="RaftfsNoWrites", job="raftfs-full"}', value: 1}
           - {labels: '{alertname="RaftfsNoFailover", job="raftfs-link"}', value: 1}
+
+  # A link that loses packets most of the time, and one that was slow for one large file.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_link_poor{job="raftfs", instance="a", peer="2", cause="loses packets"}', values: 1 1 0 1 1 1 0 1 1 1}
+      - {series: 'raftfs_link_poor{job="raftfs", instance="a", peer="3", cause="too slow"}', values: 0 0 0 0 0 0 0 1 0 0}
+    promql_expr_test:
+      - expr: count by (peer, cause) (ALERTS{alertname="RaftfsPoorLink", alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{peer="2", cause="loses packets"}', value: 1}

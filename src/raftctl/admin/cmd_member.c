@@ -127,7 +127,7 @@ static int wait_for_node(struct ctl *ctl, const struct wire_admin *added)
 
 		is_done = has_caught_up(s, added, &now);
 		survey_end(s);
-		if (now.is_snapshot || now.done > before.done)
+		if (now.is_snapshot || now.is_moving || now.done > before.done)
 			progress_ms = clock_mono_ms();
 		before = now;
 		catch_up_show(&display, added->member, &now);

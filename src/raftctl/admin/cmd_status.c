@@ -251,7 +251,9 @@ static const char details[] =
         "no writes. If this host learns nothing about some voters, the line says \"as far as this\n"
         "host can see\" (\"partial_view\"). After a warning, 'raftctl doctor' finds the cause.\n"
         "\n"
-        "Waits up to 2 s for the nodes, or as --timeout says.\n"
+        "A warning names each link that has been poor in the last 15 minutes (\"poor_links\").\n"
+        "\n"
+        "Waits up to 2 s for the nodes, longer on a poor link, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 1 the data of the nodes differs; 2 wrong\n"
         "usage or configuration; 3 no node answered; 4 permission denied.\n";
 

@@ -5,6 +5,8 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../../wire/link/fault_text.h"
+#include "../../wire/link/quality.h"
 #include "../core/output.h"
 
 #define NODE_ROWS_MAX  3u  /* the most mounts that are shown for one node */
@@ -160,6 +162,30 @@ void host_table_put(const struct survey *s, const struct mount_list *mounts, boo
 	free(t.is_shown);
 }
 
+/* Name only one link, because a poor link at a node concerns every mount. */
+static void judge_mount_links(const struct mount_list *mounts, struct verdict *v)
+{
+	const struct wire_mount *worst = NULL;
+	struct buf text = {0};
+	size_t count = 0;
+
+	for (const struct wire_mount *m = mounts->at; m < mounts->at + mounts->n; m++) {
+		if (!mount_has_poor_link(m))
+			continue;
+		if (count++ == 0 || quality_is_worse(&m->link, &worst->link))
+			worst = m;
+	}
+	if (worst == NULL)
+		return;
+	buf_printf(&text, "the link between the mount of ");
+	text_put_escaped(&text, worst->host, strlen(worst->host));
+	buf_printf(&text, " and node %llu ", (unsigned long long)worst->link.id);
+	fault_text_put(&worst->link, &text);
+	if (count > 1)
+		buf_printf(&text, "; %zu mounts in all report a poor link", count);
+	verdict_add_warning(v, &text, worst->link.is_present);
+}
+
 void host_table_judge_mounts(const struct survey *s, const struct mount_list *mounts,
                              struct verdict *v)
 {
@@ -167,6 +193,8 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 	size_t faulty = 0;
 	bool all_report = false;
 
+	if (mounts->n > 0)
+		judge_mount_links(mounts, v);
 	/* Mounts of old releases do not send their status to the nodes, so their state is unknown. That is normal
 	 * during an upgrade. It counts as a fault only from protocol version FS_VERSION_0_2 on. */
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)

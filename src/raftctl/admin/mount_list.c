@@ -6,6 +6,7 @@
 #include "../../base/fields.h"
 #include "../../base/mem.h"
 #include "../core/output.h"
+#include "../core/verdict.h"
 
 #define ANSWER_MS 2000u
 
@@ -18,6 +19,11 @@ bool mount_is_running(const struct wire_mount *m)
 bool mount_is_heard(const struct wire_mount *m)
 {
 	return mount_is_running(m) && m->silent_ms < MOUNT_HEARD_MS;
+}
+
+bool mount_has_poor_link(const struct wire_mount *m)
+{
+	return mount_is_running(m) && m->link.fault != WIRE_LINK_GOOD;
 }
 
 const char *mount_state_name(const struct wire_mount *m)
@@ -164,6 +170,7 @@ static void doubt_lost_mounts(const struct survey *s, struct mount_list *list)
 void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list *list)
 {
 	struct fetch f = {.list = list};
+	const uint64_t answer_ms = ANSWER_MS + 2 * client_slack_ms(ctl->client);
 	bool has_roster = false;
 
 	*list = (struct mount_list){0};
@@ -172,7 +179,7 @@ void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list
 			continue;
 		has_roster |= n->status.members[0].name[0] != '\0';
 		f.pending++;
-		client_list_mounts(ctl->client, &n->at, ANSWER_MS, &f.answer, on_answer, &f);
+		client_list_mounts(ctl->client, &n->at, answer_ms, &f.answer, on_answer, &f);
 	}
 	while (f.pending > 0)
 		ctl_turn(ctl, ANSWER_MS);
@@ -201,6 +208,9 @@ json_t *mount_list_json(const struct mount_list *list)
 		                  : m->fallback == WIRE_FALLBACK_NODE ? "local node"
 		                                                      : "");
 		ctl_json_set_text(o, "version", m->version);
+		(void)json_object_set_new(o, "poor_link",
+		                          mount_has_poor_link(m) ? verdict_link_json(&m->link)
+		                                                 : json_null());
 		(void)json_object_set_new(o, "last_seen_ms",
 		                          m->state != WIRE_MOUNT_UNKNOWN
 		                                  ? json_integer((json_int_t)m->silent_ms)

@@ -29,6 +29,7 @@ void mount_list_merge(struct mount_list *list, bool has_roster);
 bool mount_is_running(const struct wire_mount *m);
 /* Whether the mount is running, and has sent its status to the nodes within the last MOUNT_HEARD_MS. */
 bool mount_is_heard(const struct wire_mount *m);
+bool mount_has_poor_link(const struct wire_mount *m); /* now, or in the last quarter of an hour */
 /* Returns the mount's state as a word for the user, such as "ok", "stale" or "lost". */
 const char *mount_state_name(const struct wire_mount *m);
 json_t *mount_list_json(const struct mount_list *list);

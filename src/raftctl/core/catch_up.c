@@ -13,6 +13,15 @@
 #define TERMINAL_MS 200u
 #define FILE_MS     5000u
 
+static bool is_receiving(const struct survey *s, raft_id id)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		for (size_t i = 0; n->reachable && i < n->status.n_reports; i++)
+			if (wire_find_link(&n->status.reports[i], id).is_moving)
+				return true;
+	return false;
+}
+
 struct catch_up catch_up_of(const struct survey *s, raft_id id)
 {
 	const struct wire_status *st = view_members(s);
@@ -25,11 +34,13 @@ struct catch_up catch_up_of(const struct survey *s, raft_id id)
 		const struct wire_member *to = survey_member_of(&s->nodes[i].status, id);
 
 		if (to != NULL && to->snapshot && to->up)
-			return (struct catch_up){true, to->snapshot_sent, to->snapshot_bytes};
+			return (struct catch_up){true, to->snapshot_sent, to->snapshot_bytes,
+			                         false};
 	}
 	if (m == NULL || st->leader_id == 0)
 		return (struct catch_up){0};
-	return (struct catch_up){false, own != NULL ? own->status.applied : m->match, st->commit};
+	return (struct catch_up){false, own != NULL ? own->status.applied : m->match, st->commit,
+	                         is_receiving(s, id)};
 }
 
 const char *catch_up_describe(const struct catch_up *c, char out[CATCH_UP_TEXT_BYTES])

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include "../../base/text.h"
+#include "../../client/health/poor_links.h"
 #include "catch_up.h"
 #include "json_text.h"
 #include "output.h"
@@ -75,6 +76,31 @@ static void judge_former_members(struct verdict *v, const struct survey *s)
 			judge_member(v, s, &(struct wire_member){.id = n->at.id});
 }
 
+json_t *verdict_link_json(const struct wire_link *report)
+{
+	return json_pack("{s:s, s:b, s:b, s:I}", "cause", wire_link_fault_name(report->fault),
+	                 "present", report->is_present, "unreliable", report->is_unreliable,
+	                 "last_seen_s", (json_int_t)report->age_s);
+}
+
+static void judge_links(struct verdict *v, const struct survey *s)
+{
+	struct buf text = {0};
+	struct view view;
+
+	view_init(&view, s);
+	v->poor_links = json_array();
+	for (struct poor_link l = {0}; poor_links_next(&view, &l);) {
+		json_t *o = verdict_link_json(&l.report);
+
+		(void)json_object_set_new(
+		        o, "nodes", json_pack("[I, I]", (json_int_t)l.a->id, (json_int_t)l.b->id));
+		(void)json_array_append_new(v->poor_links, o);
+		poor_link_describe(&l, &text);
+		verdict_add_warning(v, &text, l.report.is_present);
+	}
+}
+
 bool verdict_has_two_voters(const struct survey *s)
 {
 	const struct wire_status *st = view_members(s);
@@ -104,6 +130,7 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 		judge_clone(v, s, st->members[i].id);
 	}
 	judge_former_members(v, s);
+	judge_links(v, s);
 	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++)
 		if ((*put)(s, &text))
 			verdict_add_warning(v, &text, true);
@@ -114,6 +141,7 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 void verdict_end(struct verdict *v)
 {
 	json_decref(v->warnings);
+	json_decref(v->poor_links);
 }
 
 void verdict_put_text(const struct verdict *v, struct buf *out)
@@ -149,5 +177,6 @@ void verdict_put_json(const struct verdict *v, json_t *object)
 	                          (const char *)text.data, "warnings", v->warnings));
 	(void)json_object_update_new(object, json_pack("{s:b, s:b}", "partial_view", t->is_partial,
 	                                               "reaches_leader", t->reaches_leader));
+	(void)json_object_set(object, "poor_links", v->poor_links);
 	buf_free(&text);
 }

@@ -9,6 +9,7 @@
 /* The texts in a verdict are already escaped, so they are safe to print on a terminal. */
 struct verdict {
 	struct tolerance tolerance;
+	json_t *poor_links;
 	json_t *warnings; /* an array of sentences */
 	bool needs_doctor;
 };
@@ -29,5 +30,7 @@ void verdict_put_json(const struct verdict *v, json_t *object);
 
 /* Whether the cluster will have exactly two voters once the pending membership changes are complete. */
 bool verdict_has_two_voters(const struct survey *s);
+/* The fault of a link as a new JSON object. */
+json_t *verdict_link_json(const struct wire_link *report);
 
 #endif

@@ -61,6 +61,7 @@ static const char details[] =
         "  stores        no node has found damage in its store. A damaged store that a node has\n"
         "                replaced causes a warning until you delete it\n"
         "  agreement     the data of the nodes does not differ, and none has gone back in time\n"
+        "  links         no link has been slow, lossy or unsteady in the last 15 minutes\n"
         "  ports         this host reaches all nodes, and they reach each other\n"
         "  progress      no node that is behind stands still for 2 s\n"
         "  quorum        a majority of the voters works and has a leader\n"

@@ -15,6 +15,7 @@ static const struct check {
         {"services", diagnose_services, false},
         {"stores", diagnose_stores, true},
         {"agreement", diagnose_agreement, true},
+        {"links", diagnose_links, true},
         {"ports", diagnose_ports, true},
         {"progress", diagnose_progress, true},
         {"quorum", diagnose_quorum, true},

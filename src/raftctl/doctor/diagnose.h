@@ -39,6 +39,7 @@ struct diagnosis {
 	bool explains_all;
 	bool explains_stopped_node;
 	bool explains_stopped_mount;
+	bool explains_missing_links;
 	bool explains_no_quorum;
 };
 
@@ -58,6 +59,7 @@ void diagnose_mounts(struct diagnosis *d);       /* diagnose_mount.c */
 /* These checks need the answers of the nodes in d->survey. */
 void diagnose_stores(struct diagnosis *d);    /* diagnose_data.c */
 void diagnose_agreement(struct diagnosis *d); /* diagnose_agreement.c */
+void diagnose_links(struct diagnosis *d);     /* diagnose_links.c */
 void diagnose_ports(struct diagnosis *d);     /* diagnose_cluster.c */
 void diagnose_quorum(struct diagnosis *d);    /* diagnose_cluster.c */
 void diagnose_progress(struct diagnosis *d);  /* diagnose_progress.c */

@@ -314,6 +314,10 @@ void diagnose_ports(struct diagnosis *d)
 	const size_t problems_before = d->report->n_problems;
 	bool is_complete = true;
 
+	if (d->explains_missing_links) {
+		report_add(d->report, FINDING_SKIPPED, "see the problem above");
+		return;
+	}
 	if (check_refusals(d) || check_outgoing(d))
 		return;
 	for (size_t i = 0; i < d->n_sorted; i++) {

@@ -38,7 +38,7 @@ static bool follow_member(struct facts *f, const struct wire_status *leader,
 	 * to be committed. Otherwise a growing log would hide that applying is stuck. */
 	if (n->status.applied >= n->status.commit && m->id != leader->node_id)
 		position += n->status.durable;
-	if (p->goal == UINT64_MAX || position != p->position)
+	if (p->goal == UINT64_MAX || position != p->position || c.is_moving)
 		p->moved_ms = now_ms;
 	p->position = position;
 	p->goal = goal < p->goal ? goal : p->goal;

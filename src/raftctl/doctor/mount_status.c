@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/text.h"
+#include "../../wire/codec.h"
 
 /* Find the line "KEY: VALUE" in `text`, and copy its value. If there is no such line, store "" and return false. */
 static bool get_value(const char *text, const char *key, char *value, size_t size)
@@ -55,6 +56,16 @@ static void parse_saved(struct saved_status *saved, const char *text)
 		parse_older_limit(saved, text);
 }
 
+static void parse_link(struct link_status *link, const char *text)
+{
+	(void)get_value(text, "poor_link", link->text, sizeof(link->text));
+	(void)get_value(text, "poor_link_host", link->host, sizeof(link->host));
+	link->fault = WIRE_LINK_FAULTS - 1;
+	while (link->fault != WIRE_LINK_GOOD &&
+	       !has_value(text, "poor_link_cause", wire_link_fault_name(link->fault)))
+		link->fault--;
+}
+
 void mount_status_parse(struct mount_status *st, const char *text)
 {
 	(void)get_value(text, "version", st->version, sizeof(st->version));
@@ -63,4 +74,5 @@ void mount_status_parse(struct mount_status *st, const char *text)
 	               !has_value(text, "reads", "local");
 	st->is_cut_off = st->is_stale || has_value(text, "leader", "none");
 	parse_saved(&st->saved, text);
+	parse_link(&st->poor_link, text);
 }

@@ -23,6 +23,10 @@ struct mount_status {
 		uint64_t bytes_max;
 		char dir[PATH_MAX], lacks[128], error[512];
 	} saved;
+	struct link_status {
+		uint32_t fault; /* enum wire_link_fault */
+		char text[160], host[256];
+	} poor_link;
 };
 
 /* Read the lines "KEY: VALUE" of `text`. Unknown lines are ignored. */

@@ -8,6 +8,7 @@
 #include "host_mount_point.h"
 
 #define POLL_MS           50u
+#define SLOW_POLL_MS      1000u /* each poll takes bandwidth from a slow link */
 #define TIMEOUTS_PER_STEP 3u /* a step may take this many times --timeout */
 
 static uint64_t step_deadline_ms(const struct host *h)
@@ -77,11 +78,13 @@ static int follow_catching_up(const struct host *h, struct catch_up_display *dis
 			goal = view->leader_commit;
 		if (goal != 0 && view->applied >= goal)
 			return 0;
-		if (view->progress.is_snapshot || view->applied > applied) {
+		if (view->progress.is_snapshot || view->progress.is_moving || view->applied > applied) {
 			applied = view->applied;
 			deadline_ms = step_deadline_ms(h);
 		}
 		catch_up_show(display, h->id, &view->progress);
+		if (view->progress.is_moving)
+			uv_sleep(SLOW_POLL_MS);
 	} while (pause_step(h, HOST_NODE, deadline_ms, err) == 0);
 	return err->code;
 }
