@@ -15,6 +15,7 @@
 # For admin_*, it adds the administrator, and for admin_disk_*, idle disks that die. For queue_*, it compares locks with the model of Linux.
 # For slices_*, it applies entries in slices, and for slices_slow_*, slow entries are the only fault.
 # For shares_*, it runs a reader with shared locks. For local_cache_*, it gives two mounts read=local.
+# For link_*, it moves files over poor lines, and for link_verdict_*, the administrator judges such lines.
 # For holder_*, it checks the deadlines of `raftctl lock run`.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
@@ -70,6 +71,8 @@ list_attempts() { # NAME
 	[[ $name != shares_* ]] || search+=' --set shares=1,anonymous=0'
 	[[ $name != local_cache_* ]] || search+=' --only mounts --set locals=2'
 	[[ $name != holder_* ]] || search+=' --set holds=1'
+	[[ $name != link_* ]] || search+=' --set links=2'
+	[[ $name != link_verdict_* ]] || search="--seeds 4000000..$((4000000 + cap)) --set admin=1,links=1"
 	[[ $name != slices_* ]] || search+=' --set slices=1'
 	[[ $name != slices_slow_* ]] || search="--fresh $cap:slow-entries"
 	[[ $name != witness_* ]] || search+=' --set witness=1'

@@ -31,7 +31,7 @@ void admin_adjust_plan(struct sim_plan *p, uint64_t seed)
 
 bool admin_drops_event(const struct sim *s, const struct sim_event *e)
 {
-	return s->admin != NULL && e->kind > SIM_RESTART;
+	return s->admin != NULL && e->kind > SIM_RESTART && e->kind != SIM_CALL;
 }
 
 /* ---- faults ---- */
@@ -168,17 +168,23 @@ static struct sim_node *choose_server(struct sim *s)
  * the cluster. */
 void admin_run(struct sim *s)
 {
+	const unsigned rounds = s->lines != NULL ? 1 : ROUNDS;
+
 	sim_run_until(s, s->plan.run_us);
 	s->admin = mem_zalloc(sizeof(*s->admin));
 	s->admin->rng.s = rng_next(&s->rng);
 	s->admin->cuts_stall = s->admin->rng.s % 4 == 0;
 	freeze_faults(s);
-	for (unsigned round = 0; round < ROUNDS + s->plan.idle_disks; round++) {
-		if (round >= ROUNDS)
+	for (unsigned round = 0; round < rounds + s->plan.idle_disks; round++) {
+		if (round >= rounds)
 			admin_break_idle_disk(s);
 		else
 			add_faults(s, round > 0 ? choose_server(s) : NULL);
+		if (s->lines != NULL)
+			admin_spoil_links(s);
 		admin_check_claims(s);
+		if (s->lines != NULL)
+			admin_mend_links(s);
 		admin_follow_advice(s);
 		admin_check_writes(s);
 	}

@@ -17,6 +17,7 @@
  *   admin_writes.c    writes, and the search for lost ones
  *   admin_claims.c    checks 1 to 3
  *   admin_disks.c     disks that die while nobody writes
+ *   admin_links.c     poor links (lines.h), which raftctl must name
  *   admin_advice.c    check 4: reads doctor's report
  *   admin_commands.c  what the advised commands do */
 #ifndef RFS_SIM_ADMIN_H
@@ -81,7 +82,7 @@ bool admin_drops_event(const struct sim *s, const struct sim_event *e);
 
 /* admin_hosts.c */
 /* Run the simulation for `us` microseconds. Two nodes can connect only if their link is not cut (admin_host.cuts) and
- * they accept each other's certificates. */
+ * they accept each other's certificates. In a run with lines, the time is three times as long, like the timeouts. */
 void admin_wait(struct sim *s, uint64_t us);
 /* Get the status of the nodes in the mask `asked`, as raftctl on the host of `from` would. The result is
  * valid until the next call. */
@@ -107,6 +108,16 @@ struct sim_node *admin_find_warning(struct sim *s);
 
 /* admin_disks.c */
 void admin_break_idle_disk(struct sim *s);
+
+/* admin_links.c */
+void admin_spoil_links(struct sim *s);
+void admin_mend_links(struct sim *s);
+/* Whether their lines keep the two hosts from connecting right now. */
+bool admin_lines_fail(const struct sim_node *from, const struct sim_node *to);
+/* Whether TCP connects between them, but large packets are dropped. */
+bool admin_lines_stall(const struct sim_node *from, const struct sim_node *to);
+/* Whether the line of `v` works at one moment, and not at the next. */
+bool admin_line_is_unsteady(const struct sim_node *v);
 
 /* admin_advice.c */
 void admin_follow_advice(struct sim *s);

@@ -19,7 +19,8 @@ struct claims {
 
 static bool hears(const struct sim_node *v, const struct sim_node *sender)
 {
-	return v->up && sender->up && !v->sim->blocked[sender->at][v->at];
+	return v->up && sender->up && !v->sim->blocked[sender->at][v->at] &&
+	       !admin_lines_fail(sender, v);
 }
 
 /* Whether messages of `v` can reach other nodes. The other nodes refuse a node that has lost its data. And a node sends
@@ -156,6 +157,8 @@ void admin_check_claims(struct sim *s)
 	FOR_EACH_NODE (s, v)
 		if (admin_host_of(v)->state == MACHINE_ON)
 			ask_on_host(v, &c);
+	FOR_EACH_NODE (s, v) /* such a line may bring the quorum back at any moment */
+		c.has_no_quorum &= !admin_line_is_unsteady(v);
 	if (c.has_no_quorum && admin_write(s, 500000, false))
 		sim_fail(s, "a write succeeds, although a verdict says that there is no quorum");
 	if (!c.takes_writes)

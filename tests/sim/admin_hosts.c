@@ -43,6 +43,8 @@ void admin_wait(struct sim *s, uint64_t us)
 {
 	FOR_EACH_NODE (s, v)
 		update_connections(v);
+	if (s->lines != NULL)
+		us *= 3;
 	/* Post a dummy event, so that the event queue is never empty. admin_drops_event() discards it. */
 	sim_post(s, us, SIM_OPERATE, 0);
 	sim_run_until(s, s->now_us + us);
@@ -79,7 +81,7 @@ const struct survey *admin_ask(struct sim_node *from, unsigned asked)
 	s->answered = false;
 	FOR_EACH_NODE (from->sim, v) {
 		struct survey_node *n = &s->nodes[s->n];
-		const int rc = try_to_connect(from, v);
+		const int rc = admin_lines_fail(from, v) ? -ETIMEDOUT : try_to_connect(from, v);
 
 		if ((asked >> v->at & 1) == 0)
 			continue;
@@ -91,7 +93,8 @@ const struct survey *admin_ask(struct sim_node *from, unsigned asked)
 			fetch_status(v, node_is_witness(from), &n->status);
 		else
 			(void)rfs_err_set(&n->err, rc, "%s", rfs_strerror(rc));
-		n->has_accepted = rc == -ETIMEDOUT && v->up && from->sim->admin->cuts_stall;
+		n->has_accepted = rc == -ETIMEDOUT && v->up &&
+		                  (from->sim->admin->cuts_stall || admin_lines_stall(from, v));
 		s->answered |= n->reachable;
 	}
 	survey_choose_shown(s);

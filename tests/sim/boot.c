@@ -11,6 +11,7 @@
 #include "clones.h"
 #include "node.h"
 #include "host.h"
+#include "lines.h"
 #include "moves.h"
 #include "rollbacks.h"
 #include "slices.h"
@@ -125,6 +126,19 @@ static struct replica_opts make_options(const struct sim_node *v)
 	};
 }
 
+/* The slack of poor links is made for the default timeouts, and transfers also need the default sizes. */
+static void adapt_to_lines(struct sim_node *v, struct replica_opts *o, struct replica_shell *shell)
+{
+	shell->links = &peers_links;
+	o->raft.election_min_ms = 500;
+	o->raft.election_max_ms = 1000;
+	o->raft.heartbeat_ms = 100;
+	if (v->sim->plan.links != LINKS_TRANSFERS)
+		return;
+	o->raft.append_bytes_max = o->raft.inflight_msgs_max = 0;
+	o->memory_bytes = o->raft.inflight_bytes_max = v->inflight_max = 8u << 20;
+}
+
 static void power_on(struct sim_node *v)
 {
 	if (v->end == END_KILL)
@@ -189,6 +203,8 @@ void node_start(struct sim_node *v)
 	v->inflight_max = (uint32_t)rng_between(&v->sim->rng, 100, 32768);
 	opts = make_options(v);
 	shell.ctx = v;
+	if (v->sim->lines != NULL)
+		adapt_to_lines(v, &opts, &shell);
 	if (v->sim->certs != NULL)
 		certs_adapt_shell(v, &shell);
 	if (replica_open(&v->replica, &opts, &shell, node_now_us(v) * 1000, node_date_us(v) * 1000,

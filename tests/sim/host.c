@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "lines.h"
 #include "node.h"
 #include "witness.h"
 
@@ -16,6 +17,7 @@ struct sim_host *host_new(struct sim *s, const char *kind, unsigned number, uint
 	(void)snprintf(h->name, sizeof(h->name), "%s %u", kind, number);
 	h->id = s->plan.anonymous != 0 ? 0 : access_id_of_name(fs_str_of(h->name));
 	h->right = s->plan.anonymous != 0 ? FS_RIGHT_ADMIN : FS_RIGHT_CHANGE;
+	h->line = SIM_NODES_MAX + number % LINES_OF_HOSTS;
 	s->hosts = h;
 	return h;
 }
@@ -177,6 +179,8 @@ static void open_client(struct sim_host *h, const struct client_opts *opts)
 	                                   .send = tcp_send,
 	                                   .unsent_bytes = count_unsent_bytes,
 	                                   .lookup_ms = measure_lookup_ms,
+	                                   .facts = tcp_facts,
+	                                   .probe = tcp_probe,
 	                                   .close = tcp_close,
 	                                   .was_accepted = tcp_was_accepted,
 	                                   .stopped = exit_soon};

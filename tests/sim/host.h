@@ -37,6 +37,7 @@ struct sim_host {
 	/* The host's clock is `jumped_us` ahead, and runs at `rate` permille of the simulation's speed. */
 	uint64_t jumped_us, rate;
 	uint64_t frozen_until_us;
+	unsigned line; /* see lines.h */
 	/* The host is cut off from each node until this time, in each direction. Frames are delayed and not
 	 * lost, because TCP retransmits them. */
 	uint64_t cut_until_us[HOST_DIRECTIONS][SIM_NODES_MAX];
@@ -92,6 +93,8 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message);
 void tcp_forge(struct sim_host *h, bool to_leader, enum frame_type type, const void *message);
 void tcp_close(struct client_conn *c);
 bool tcp_was_accepted(const struct client_conn *c);
+struct link_facts tcp_facts(const struct client_conn *c);
+void tcp_probe(struct client_conn *c);
 void tcp_break_all(struct sim_host *h);
 /* Close all connections, because the host's program has ended. With `silently`, the nodes are not notified,
  * as after a power failure. */
@@ -103,6 +106,8 @@ bool tcp_reaches_node(const struct sim_event *e);
 /* Deliver a host's frame to `v`. Call this between node_begin_turn() and node_end_turn(). */
 void tcp_take(struct sim_node *v, const struct sim_event *e);
 void tcp_answer(void *node, void *conn, const struct wire_message *m); /* replica_shell.answer */
+size_t tcp_unsent_bytes(void *node, void *conn);
+void tcp_report_progress(void *node, void *conn);
 /* Close all client connections of the running node `v`. */
 void tcp_drop_clients(struct sim_node *v);
 /* Reset the client connections of `v`, as the kernel does when the node's process is killed. */

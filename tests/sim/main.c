@@ -169,6 +169,23 @@ static bool add_slow_entries(struct sim_plan *plan, uint64_t seed)
 	return plan->errand_every_us + plan->rights_every_us == 0;
 }
 
+static bool add_changing_lines(struct sim_plan *plan, uint64_t seed)
+{
+	plan->witness = seed % 5 == 0;
+	return plan->errand_every_us == 0 && plan_set(plan, "links=1");
+}
+
+static bool add_transfers(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	return plan_set(plan, "links=2");
+}
+
+static bool add_lines_to_administrator(struct sim_plan *plan, uint64_t seed)
+{
+	return add_administrator(plan, seed) && plan_set(plan, "links=1");
+}
+
 #define HOG_SETTINGS "hog=1,history_bytes=65536,keep_s=2592000,long_pause=0,modes=0,secret_bytes=0"
 
 static bool add_hog(struct sim_plan *plan, uint64_t seed)
@@ -198,6 +215,9 @@ static const struct family {
         {"rollbacks", SIM_ROLLBACKS_SEED, 1000000000, 101, NULL},
         {"administrator", SIM_ROLLBACKS_SEED, 1000000000, 300, add_administrator},
         {"idle-disks", SIM_ROLLBACKS_SEED, 1000000000, 60, add_idle_disks},
+        {"links", 1, SIM_MOVES_SEED, 100, add_changing_lines},
+        {"link-transfers", 1, SIM_MOVES_SEED, 200, add_transfers},
+        {"link-verdicts", SIM_ROLLBACKS_SEED, 1000000000, 100, add_lines_to_administrator},
         {"handovers", 1, SIM_MOVES_SEED, 150, add_handovers},
         {"tentative", 1, SIM_MOVES_SEED, 200, add_tentative_entries},
         {"damage", 1, SIM_MOVES_SEED, 150, add_damage},
@@ -282,6 +302,10 @@ static const uint64_t kept_admin_seeds[] = {4000005, 4000017, 4000061, 4000167, 
                                             4002434, 4003746, 4000502, 4001156, 4005791, 4006045, 748527595, 748528244, 748529260, 748529521, 748529631, 748530536,
                                             551867945, 551868638, 551868958, 551869289, 320964260, 320965363, 379586976};
 
+/* Seeds in which a transfer over poor lines once took too long, or a lock was lost meanwhile. */
+static const uint64_t kept_transfer_seeds[] = {6,   44,   186,  188,  344,  375,  394,
+                                               569, 1177, 1488, 2761, 2924, 4642, 446858};
+
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
                                           "system calls",
@@ -348,7 +372,11 @@ static const char *const total_names[] = {"steps",
                                           "undos refused",
                                           "of these for a missing version",
                                           "returns of absent voters",
-                                          "entries that spanned turns"};
+                                          "entries that spanned turns",
+                                          "poor lines",
+                                          "pieces of frames",
+                                          "transfers over poor lines",
+                                          "poor links named"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -442,6 +470,8 @@ static void run_kept_seeds(void)
 		run(kept_rollback_seeds[i], NULL);
 	for (size_t i = 0; i < sizeof(kept_admin_seeds) / sizeof(kept_admin_seeds[0]); i++)
 		run_with(kept_admin_seeds[i], "admin=1");
+	for (size_t i = 0; i < sizeof(kept_transfer_seeds) / sizeof(kept_transfer_seeds[0]); i++)
+		run_with(kept_transfer_seeds[i], "links=2");
 	run(3968, NULL);  /* an abandoned LOCK arrived after its UNLOCK, and nobody released the lock */
 	run(5692, NULL);  /* a large job lost the contents of a tree that another job had removed */
 	run(10172, NULL); /* an older node that was just removed received the new version */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "lines.h"
 #include "moves.h"
 #include "rollbacks.h"
 #include "witness.h"
@@ -90,6 +91,17 @@ void net_reconnect(struct sim_node *from, unsigned to)
 	from->dialed[to] = ++from->sim->n_connections;
 }
 
+void net_post(const struct sim_node *from, raft_id to, const struct wire_message *m, uint64_t us)
+{
+	struct sim_event *e = sim_post(from->sim, us, SIM_MESSAGE, (unsigned)to - 1);
+
+	copy_message(from->sim, e, m);
+	e->message->from = from->id;
+	e->message->from_at = from->at;
+	e->message->incarnation = from->incarnation;
+	e->message->connection = from->dialed[to - 1];
+}
+
 void net_send(struct sim *s, const struct sim_node *from, raft_id to, const struct wire_message *m)
 {
 	unsigned copies = net_copies(s);
@@ -102,20 +114,18 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 	watch_rollbacks_sent(from, to, m);
 	if (rollbacks_cuts_off(s, from->at, (unsigned)to - 1) || (from->is_clone && from->up && replica_is_clone(from->replica)))
 		return;
+	if (s->lines != NULL) {
+		peers_put(from, to, m);
+		return;
+	}
 	while (!s->blocked[from->at][to - 1] && moves_is_connected(from, (unsigned)to - 1) &&
 	       copies-- > 0) {
 		uint64_t us = net_delay(s);
-		struct sim_event *e;
 
 		if (sim_chance(s, s->plan.slow_message))
 			us += rng_below(&s->rng, 500000);
 		if (sim_chance(s, s->plan.old_message))
 			us += rng_below(&s->rng, 5000000);
-		e = sim_post(s, us, SIM_MESSAGE, (unsigned)to - 1);
-		copy_message(s, e, m);
-		e->message->from = from->id;
-		e->message->from_at = from->at;
-		e->message->incarnation = from->incarnation;
-		e->message->connection = from->dialed[to - 1];
+		net_post(from, to, m, us);
 	}
 }

@@ -13,6 +13,7 @@
 #include "certs.h"
 #include "clones.h"
 #include "editors.h"
+#include "lines.h"
 #include "mount.h"
 #include "moves.h"
 #include "programs.h"
@@ -135,6 +136,13 @@ bool node_leads(const struct sim_node *v)
 	return node_takes_part(v) && v->role == RAFT_LEADER;
 }
 
+int node_take_packet(const struct sim_node *v, uint64_t life)
+{
+	if (!v->up)
+		return v->end == END_KILL ? -ECONNREFUSED : -ETIMEDOUT;
+	return v->life == life ? 0 : -ECONNRESET;
+}
+
 void node_propose(struct sim_node *v, const struct fs_op *op)
 {
 	node_begin_turn(v);
@@ -163,6 +171,8 @@ static uint32_t version_of(void *ctx, raft_id id)
 	const struct sim_node *v = ctx;
 	const struct sim *s = v->sim;
 
+	if (s->lines != NULL && id <= s->plan.nodes)
+		return peers_are_connected(v, id) ? node_version(&s->nodes[id - 1]) : 0;
 	if (id > s->plan.nodes || !s->nodes[id - 1].up || s->blocked[v->at][id - 1] ||
 	    !moves_is_connected(v, (unsigned)id - 1))
 		return 0;
@@ -172,13 +182,6 @@ static uint32_t version_of(void *ctx, raft_id id)
 static bool is_witness(void *ctx, raft_id id)
 {
 	return node_is_witness(&((struct sim_node *)ctx)->sim->nodes[id - 1]);
-}
-
-static size_t unsent_bytes(void *ctx, void *link)
-{
-	(void)ctx;
-	(void)link;
-	return 0;
 }
 
 /* Slow jobs are a fault too: two snapshots in tiny chunks would take half a minute. */
@@ -413,7 +416,7 @@ const struct replica_shell node_shell = {
         .version_of = version_of,
         .is_witness = is_witness,
         .answer = tcp_answer,
-        .unsent_bytes = unsent_bytes,
+        .unsent_bytes = tcp_unsent_bytes,
         .start_job = start_job,
         .store_open = open_store,
         .store_import = import_store,

@@ -138,6 +138,8 @@ void node_end_job(struct sim_node *v, struct sim_job *job);
 bool node_is_watched(const struct sim_node *v); /* by the checks of watch.h */
 bool node_takes_part(const struct sim_node *v); /* it is up and not paused */
 bool node_leads(const struct sim_node *v);      /* up, not paused, and believes to be the leader */
+/* What the node's machine does with a packet for the process `life`: see pipe_handler.check. */
+int node_take_packet(const struct sim_node *v, uint64_t life);
 void node_propose(struct sim_node *v, const struct fs_op *op);
 
 /* boot.c */

@@ -4,6 +4,7 @@
  *   plan.c      chooses the settings of a run from its seed
  *   world.c     virtual time, the queue of events, and the end of the run
  *   net.c       messages between nodes
+ *   lines.h     links with a bandwidth, which lose packets
  *   faults.c    faults of nodes, disks and network
  *   operator.c  changes the members, and replaces nodes that have lost their disks
  *   admin.h     an administrator who tests whether status and doctor tell the truth
@@ -121,6 +122,7 @@ struct sim_plan {
 	uint64_t witness; /* 1: see witness.h; no seed chooses this */
 	uint64_t full_witness; /* 1: see witness_measure_disk(); no seed chooses this */
 	uint64_t slices;       /* an enum sim_slices_mode; no seed chooses this */
+	uint64_t links;        /* an enum sim_links_mode; no seed chooses this */
 	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */
 	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
@@ -238,6 +240,7 @@ enum sim_event_kind {
 	SIM_MOVES,
 	SIM_ROLLBACKS,
 	SIM_CLONES,
+	SIM_CALL, /* sim_after() */
 };
 
 /* A message between two nodes. `wire` has its type, and a pointer to its contents in the union. */
@@ -316,6 +319,7 @@ struct sim_totals {
 	uint64_t undone, undos_refused, undo_gaps;
 	uint64_t returns; /* of voters that a majority needs */
 	uint64_t sliced;  /* entries in the middle of which a turn has ended */
+	uint64_t poor_lines, pieces, transferred, named_links;
 };
 
 struct sim {
@@ -330,6 +334,7 @@ struct sim {
 	size_t n_heap, cap_heap;
 	struct sim_node *nodes;
 	struct sim_slices *slices;
+	struct sim_lines *lines; /* NULL: messages take the same time whatever their size */
 	struct sim_host *hosts; /* a list */
 	struct sim_program *programs;
 	uint64_t key_dir; /* inode; 0: it does not exist yet */
@@ -394,6 +399,7 @@ void sim_run_until(struct sim *s, uint64_t until_us);
 void sim_abandon(struct sim *s);
 struct sim_event *sim_post(struct sim *s, uint64_t after_us, enum sim_event_kind kind,
                            unsigned who);
+void sim_after(struct sim *s, uint64_t us, void (*run)(void *ctx), void *ctx);
 void sim_event_free(struct sim_event *e);
 /* End the run as failed, with this message. */
 void sim_fail(struct sim *s, const char *fmt, ...)
@@ -404,6 +410,8 @@ void sim_trace(const struct sim *s, const char *fmt, ...) __attribute__((format(
 bool sim_chance(struct sim *s, uint64_t permille);
 /* net.c */
 void net_send(struct sim *s, const struct sim_node *from, raft_id to, const struct wire_message *m);
+/* Let a copy of `m` arrive after `us`. */
+void net_post(const struct sim_node *from, raft_id to, const struct wire_message *m, uint64_t us);
 /* Later messages of `from` to sim.nodes[to] use a new connection, which begins with a hello. */
 void net_reconnect(struct sim_node *from, unsigned to);
 /* Choose how many copies of a message arrive: 0 (it is lost), 1 or 2. */

@@ -7,6 +7,7 @@
 #include "../../src/base/mem.h"
 #include "host.h"
 #include "moves.h"
+#include "pipe.h"
 #include "users.h"
 #include "witness.h"
 
@@ -31,6 +32,7 @@ struct client_conn {
 	uint64_t host_life, dialed_life, node_life;
 	bool forward;
 	bool was_accepted; /* by the kernel of `dialed`, even if the node is paused */
+	struct pipe *pipe; /* in a run with lines, frames cross it before they enter `streams` */
 	/* The state that the replica of `node` keeps for this client; NULL until the first frame arrives. */
 	struct replica_client *client;
 	struct stream streams[HOST_DIRECTIONS];
@@ -69,6 +71,8 @@ static void shut_stream(struct client_conn *c, enum host_direction d)
 {
 	struct stream *st = &c->streams[d];
 
+	if (c->pipe != NULL)
+		pipe_end(c->pipe, 0);
 	if (!st->shut && !st->ended)
 		post_delivery(c, d);
 	st->shut = true;
@@ -114,6 +118,10 @@ static void put_frame(struct client_conn *c, enum host_direction d, enum frame_t
 		return;
 	if (st->delivered == st->bytes.len)
 		st->delivered = st->bytes.len = 0;
+	if (c->pipe != NULL) {
+		pipe_send(c->pipe, d, type, message);
+		return;
+	}
 	if (breaks && d == TO_NODE && st->latest_us < s->now_us)
 		st->latest_us = s->now_us + rng_below(&s->rng, 1500000);
 	wire_put(&st->bytes, type, message);
@@ -176,6 +184,55 @@ static void refuse_identity(void *ctx)
 	report_end(ctx, RFS_EIDENTITY, "another node has this address");
 }
 
+static int check_machines(void *conn)
+{
+	const struct client_conn *c = conn;
+
+	return c->streams[TO_HOST].ended ? -ETIMEDOUT : node_take_packet(c->dialed, c->dialed_life);
+}
+
+static void on_pipe_ready(void *conn)
+{
+	struct client_conn *c = conn;
+
+	post_delivery(c, TO_NODE);
+	host_after(c->host, CONNECT_US * 1000 / c->host->rate, time_out_hello, c);
+}
+
+static void on_pipe_frame(void *conn, unsigned from_end, const struct frame *f)
+{
+	struct client_conn *c = conn;
+
+	buf_put(&c->streams[from_end].bytes, f->payload - FRAME_HEADER_BYTES,
+	        FRAME_HEADER_BYTES + f->len);
+	post_delivery(c, from_end);
+}
+
+static void on_pipe_end(void *conn, int code)
+{
+	(void)code;
+	shut_stream(conn, TO_HOST);
+}
+
+static const struct pipe_handler pipe_handler = {check_machines, on_pipe_ready, on_pipe_frame,
+                                                 on_pipe_end};
+
+struct link_facts tcp_facts(const struct client_conn *c)
+{
+	struct link_facts facts = {.is_accepted = c->streams[TO_HOST].greeted};
+
+	if (c->pipe != NULL)
+		facts = pipe_facts(c->pipe);
+	facts.run = c->dialed_life;
+	return facts;
+}
+
+void tcp_probe(struct client_conn *c)
+{
+	if (c->pipe != NULL)
+		pipe_probe(c->pipe, true);
+}
+
 struct client_conn *tcp_dial(void *host, const struct client_dial *to)
 {
 	struct client_conn *c = mem_zalloc(sizeof(*c));
@@ -194,8 +251,11 @@ struct client_conn *tcp_dial(void *host, const struct client_dial *to)
 		host_after(h, net_delay(h->sim), v == NULL ? refuse_address : refuse_identity, c);
 		return c;
 	}
-	post_delivery(c, TO_NODE);
-	host_after(h, CONNECT_US * 1000 / h->rate, time_out_hello, c);
+	c->dialed_life = v->life;
+	if (h->sim->lines != NULL)
+		c->pipe = pipe_dial(h->sim, h->line, v->at, &pipe_handler, c);
+	else
+		on_pipe_ready(c);
 	return c;
 }
 
@@ -329,6 +389,8 @@ static struct sim_node *forwards_to(const struct sim_node *v)
 
 	if (leader == 0 || s->blocked[v->at][leader - 1] || s->blocked[leader - 1][v->at])
 		return NULL;
+	if (s->lines != NULL && leader != v->id && !peers_are_connected(v, leader))
+		return NULL;
 	return s->nodes[leader - 1].up ? &s->nodes[leader - 1] : NULL;
 }
 
@@ -435,4 +497,18 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 		shut_stream(c, TO_HOST);
 	put_frame(c, TO_HOST, m->type, m->any);
 	repeat_grant(c, m);
+}
+
+size_t tcp_unsent_bytes(void *node, void *conn)
+{
+	const struct client_conn *c = conn;
+
+	return ((struct sim_node *)node)->sim->lines != NULL ? pipe_backlog(c->pipe, TO_HOST)->bytes
+	                                                     : 0;
+}
+
+void tcp_report_progress(void *node, void *conn)
+{
+	(void)node;
+	pipe_report_progress(((struct client_conn *)conn)->pipe);
 }

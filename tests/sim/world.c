@@ -11,6 +11,7 @@
 #include "clones.h"
 #include "deployer.h"
 #include "holders.h"
+#include "lines.h"
 #include "lockers.h"
 #include "mappers.h"
 #include "sharers.h"
@@ -86,6 +87,11 @@ struct sim_event *sim_post(struct sim *s, uint64_t after_us, enum sim_event_kind
 	return e;
 }
 
+void sim_after(struct sim *s, uint64_t us, void (*run)(void *ctx), void *ctx)
+{
+	sim_post(s, us, SIM_CALL, 0)->call = (struct sim_call){NULL, run, ctx};
+}
+
 static struct sim_event *take_first(struct sim *s)
 {
 	struct sim_event *e = s->heap[0].event;
@@ -150,6 +156,7 @@ void sim_free(struct sim *s)
 	moves_free(s);
 	rollbacks_free(s);
 	clones_free(s);
+	lines_free(s);
 	watch_free(s->watch);
 	free(s->admin);
 	free(s->nodes);
@@ -188,6 +195,8 @@ static void take(struct sim *s, struct sim_event *e)
 		rollbacks_work(s);
 	else if (e->kind == SIM_CLONES)
 		clones_work(s);
+	else if (e->kind == SIM_CALL)
+		e->call.run(e->call.ctx);
 	else
 		operator_work(s);
 	sim_event_free(e);
@@ -261,7 +270,10 @@ static void begin(struct sim *s)
 	s->rng.s += s->plan.variant << 32;
 	if (s->plan.admin != 0)
 		admin_adjust_plan(&s->plan, s->seed);
+	if (s->plan.links != LINKS_NONE)
+		lines_adjust_plan(&s->plan, s->seed);
 	plan_settle(&s->plan);
+	lines_start(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++) /* before any host boots */
 		node_set_port(&s->nodes[i], (uint16_t)(i + 1));
 	mounts_start(s);
@@ -299,6 +311,10 @@ static void run(struct sim *s)
 		admin_run(s);
 		return;
 	}
+	if (s->plan.links == LINKS_TRANSFERS) {
+		transfers_run(s);
+		return;
+	}
 	while ((work = find_any_work(s, &who)) != NULL || workstations_find_work(s) != NULL) {
 		uint64_t next_us = s->heap[0].at_us;
 
@@ -316,6 +332,7 @@ static void run(struct sim *s)
 			mappers_end(s);
 			sharers_end(s);
 			slices_end(s);
+			lines_mend_all(s);
 			faults_end(s);
 			continue;
 		}

@@ -1,0 +1,267 @@
+/* Moves large files over poor lines, and checks that raftfs is slow, but never stuck.
+ *
+ * One host writes a file, reads it, and makes a backup. Meanwhile it makes small reads, and a second program on its line
+ * holds a lock. Any line may be weak. One node that the majority does not need may get an unusable line, or may return
+ * late and need a Raft snapshot. Or a firewall drops the open connections of one machine. */
+#include <errno.h>
+#include "../../src/base/minmax.h"
+#include "../../src/client/holder.h"
+#include "host.h"
+#include "lines.h"
+#include "witness.h"
+
+#define TIMEOUT_MS     10000u /* the default of raftctl and of a mount */
+#define FILE_BYTES_MAX 500000u
+#define STEP_US        (HOLDER_WORK_MS * 1000ull)
+#define SMALL_EVERY_US 500000u
+/* An operation may take MULTIPLE times what its bytes need on the slowest usable line, and SPARE_US for round trips.
+ * After a fault, it gets that time once more, and FAULT_US for the failover. */
+#define MULTIPLE 4u
+#define SPARE_US 8000000u
+#define FAULT_US 15000000u
+#define LEARN_US 3000000u
+
+enum trouble { TROUBLE_NONE, TROUBLE_LINE, TROUBLE_FIREWALL, TROUBLE_LATE_NODE, TROUBLES };
+
+struct call {
+	bool is_open;
+	uint64_t began_us;
+	int err;
+	uint64_t ino, bytes;
+};
+
+struct transfers {
+	struct sim *sim;
+	struct sim_host *mover, *locker;
+	struct holder holder;
+	uint64_t file_bytes, kbit_s;
+	uint64_t learned_us;
+	enum trouble trouble;
+	bool has_failover; /* a fault has begun that may take the leader or the connections away */
+	struct call large, small;
+};
+
+static void on_result(void *call, const struct fs_result *res)
+{
+	struct call *c = call;
+
+	*c = (struct call){false, c->began_us, res->err, res->attr.ino, res->data_len};
+}
+
+static void begin_call(struct transfers *t, struct call *c, struct fs_op op)
+{
+	const bool has_fault = t->trouble == TROUBLE_LINE || t->trouble == TROUBLE_FIREWALL;
+	const uint64_t timeout_ms = TIMEOUT_MS + (has_fault ? FAULT_US / 1000 : 0);
+
+	*c = (struct call){.is_open = true, .began_us = t->sim->now_us};
+	client_allow_passing(client_submit(t->mover->client, &op, timeout_ms, on_result, c));
+}
+
+/* ---- the checks ---- */
+
+static void check_call(const struct transfers *t, const struct call *c, uint64_t bytes,
+                       const char *what)
+{
+	const uint64_t need_us = bytes * 8000 / t->kbit_s, took_us = t->sim->now_us - c->began_us;
+	const uint64_t limit_us = SPARE_US + MULTIPLE * need_us;
+
+	if (c->err != 0)
+		sim_fail(t->sim, "%s fails: %s", what, rfs_strerror(c->err));
+	if (c->is_open && took_us > (t->has_failover ? 2 * limit_us + FAULT_US : limit_us))
+		sim_fail(t->sim, "%s has taken %llu ms, although its bytes need %llu", what,
+		         ull(took_us / 1000), ull(need_us / 1000));
+}
+
+/* A failover may take `raftctl lock run` past the time at which it stops its command, but must not end the lock.
+ * So may a packet that is lost twice, because TCP then pauses for seconds. */
+static void check_lock(const struct transfers *t)
+{
+	const uint64_t lost_us = t->sim->lines->lost_twice_us;
+	const bool is_paused = lost_us != 0 && t->sim->now_us - lost_us < SPARE_US;
+
+	if (t->holder.state == HOLDER_ENDED)
+		sim_fail(t->sim, "the lock is lost: %s", rfs_strerror(t->holder.err));
+	if (t->holder.state == HOLDER_HOLDING && !t->has_failover && !is_paused &&
+	    host_now_us(t->locker) / 1000 >= t->holder.deadlines.stop_ms)
+		sim_fail(t->sim, "the lock is not renewed in time");
+}
+
+/* The nodes learn that a link is poor from its first seconds. A lost packet in those may cost an election. */
+static void note_early_election(struct transfers *t)
+{
+	bool has_leader = false;
+
+	for (unsigned i = 0; i < t->sim->plan.nodes; i++)
+		has_leader |= node_leads(&t->sim->nodes[i]);
+	t->has_failover |= !has_leader && t->sim->now_us < t->learned_us;
+}
+
+static void run_step(struct transfers *t)
+{
+	sim_run_until(t->sim, t->sim->now_us + STEP_US);
+	note_early_election(t);
+	holder_work(&t->holder);
+	check_lock(t);
+	check_call(t, &t->small, 0, "a small read");
+	if (!t->small.is_open && t->sim->now_us - t->small.began_us >= SMALL_EVERY_US)
+		begin_call(t, &t->small, (struct fs_op){.kind = FS_OP_STATFS});
+}
+
+static void await_large(struct transfers *t, uint64_t bytes, const char *what)
+{
+	while (t->large.is_open) {
+		run_step(t);
+		check_call(t, &t->large, bytes, what);
+	}
+	t->sim->totals.transferred++;
+	sim_trace(t->sim, "%s has taken %llu ms", what,
+	          ull((t->sim->now_us - t->large.began_us) / 1000));
+}
+
+/* ---- the faults ---- */
+
+static void weaken_lines(struct transfers *t)
+{
+	struct sim_lines *ls = t->sim->lines;
+	const unsigned odds = (unsigned)rng_between(&ls->rng, 300, 1000);
+
+	t->learned_us = t->sim->now_us + LEARN_US;
+	t->kbit_s = 100000;
+	for (unsigned at = 0; at < LINES; at++) {
+		if ((at >= t->sim->plan.nodes && at != t->mover->line) ||
+		    !rng_permille(&ls->rng, odds))
+			continue;
+		line_weaken(t->sim, at);
+		t->kbit_s = min_u64(t->kbit_s, ls->at[at].kbit_s);
+	}
+}
+
+/* With a witness, the other server may lack entries that only the leader has. So there, the leader is needed. */
+static struct sim_node *choose_spare_node(struct sim *s, bool may_lead)
+{
+	for (;;) {
+		struct sim_node *v = &s->nodes[rng_below(&s->lines->rng, s->plan.nodes)];
+
+		if (node_leads(v) ? may_lead && s->plan.witness == 0
+		                  : rng_permille(&s->lines->rng, 400))
+			return v;
+	}
+}
+
+static void cause_trouble(void *transfers)
+{
+	struct transfers *t = transfers;
+	struct sim *s = t->sim;
+	struct rng *r = &s->lines->rng;
+	const unsigned at = (unsigned)rng_below(r, s->plan.nodes + 1);
+
+	t->has_failover = true;
+	if (t->trouble == TROUBLE_FIREWALL)
+		line_drop_connections(s, at < s->plan.nodes ? at : t->mover->line);
+	else
+		line_spoil(s, choose_spare_node(s, true)->at,
+		           (enum wire_link_fault)rng_between(r, 1, WIRE_LINK_FAULTS - 1));
+	/* A transfer that moves is not begun again, so it continues over a leader's slow line. */
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (node_leads(&s->nodes[i]) && s->lines->at[i].kbit_s != 0)
+			t->kbit_s = min_u64(t->kbit_s, s->lines->at[i].kbit_s);
+}
+
+/* ---- the load ---- */
+
+static struct sim_host *boot_host(struct sim *s, const char *kind)
+{
+	struct sim_host *h = host_new(s, kind, 0, 1000);
+
+	host_boot(h, &(struct client_opts){.session_timeout_ms = TIMEOUT_MS});
+	return h;
+}
+
+static void take_lock(struct transfers *t)
+{
+	begin_call(t, &t->large, (struct fs_op){FS_OP_PUT, .put.path = FS_STR("lock")});
+	await_large(t, 0, "the first write");
+	t->holder =
+	        (struct holder){t->locker->client, "lock", t->large.ino, .timeout_ms = TIMEOUT_MS};
+	(void)holder_begin(&t->holder);
+	while (t->holder.state != HOLDER_HOLDING)
+		run_step(t);
+}
+
+/* The leader's line carries a write once for each node. Its copies for slow followers also compete with the read. */
+static void write_and_read(struct transfers *t)
+{
+	static char bytes[FILE_BYTES_MAX];
+	const uint64_t all_bytes = t->file_bytes * t->sim->plan.nodes;
+
+	memset(bytes, 'x', sizeof(bytes));
+	begin_call(t, &t->large,
+	           (struct fs_op){FS_OP_PUT, .put = {.path = FS_STR("large"),
+	                                             .data = bytes,
+	                                             .data_len = (uint32_t)t->file_bytes}});
+	await_large(t, all_bytes, "the write");
+	begin_call(t, &t->large,
+	           (struct fs_op){FS_OP_READ, .ino = t->large.ino, .range.size = FILE_BYTES_MAX});
+	await_large(t, all_bytes, "the read");
+	if (t->large.bytes != t->file_bytes)
+		sim_fail(t->sim, "the read has returned %llu bytes", ull(t->large.bytes));
+}
+
+static void on_chunk(void *transfers, const void *p, size_t n, const struct rfs_err *err)
+{
+	struct transfers *t = transfers;
+
+	(void)n;
+	if (p != NULL || (err->code == -EAGAIN && t->has_failover))
+		return;
+	t->large.is_open = false;
+	t->large.err = err->code;
+}
+
+static void make_backup(struct transfers *t)
+{
+	struct client_backup *b = client_backup(t->mover->client, 0, TIMEOUT_MS, on_chunk, t);
+
+	t->large = (struct call){.is_open = true, .began_us = t->sim->now_us};
+	await_large(t, t->file_bytes, "the backup");
+	client_backup_end(b);
+}
+
+static void catch_up(struct transfers *t, struct sim_node *late)
+{
+	const struct call c = {.is_open = true, .began_us = t->sim->now_us};
+	const raft_index goal = store_applied(t->sim->newest).index;
+
+	node_start(late);
+	while (store_applied(late->store).index < goal) {
+		run_step(t);
+		check_call(t, &c, t->file_bytes, "catching up");
+	}
+}
+
+void transfers_run(struct sim *s)
+{
+	struct rng *r = &s->lines->rng;
+	struct transfers t = {.sim = s, .kbit_s = LINE_KBIT_S_MIN};
+	struct sim_node *late = NULL;
+
+	t.mover = boot_host(s, "mover");
+	t.locker = boot_host(s, "locker");
+	t.file_bytes = rng_between(r, 20000, rng_permille(r, 300) ? FILE_BYTES_MAX : 100000);
+	t.trouble = (enum trouble)rng_below(r, TROUBLES);
+	if (s->plan.nodes < 3 && t.trouble != TROUBLE_FIREWALL)
+		t.trouble = TROUBLE_NONE;
+	take_lock(&t);
+	if (t.trouble == TROUBLE_LATE_NODE)
+		node_crash(late = choose_spare_node(s, false), END_KILL);
+	else if (t.trouble != TROUBLE_NONE)
+		sim_after(s, rng_below(r, rng_permille(r, 500) ? 1000 : 5000000), cause_trouble,
+		          &t);
+	weaken_lines(&t);
+	write_and_read(&t);
+	if (late != NULL)
+		catch_up(&t, late);
+	else
+		make_backup(&t);
+	hosts_kill_all(s);
+}
