@@ -1,6 +1,8 @@
 """A link that is slow, loses packets or drops large ones makes raftfs slow, but never stuck."""
 
+import json
 import os
+import re
 import time
 from contextlib import contextmanager
 
@@ -11,9 +13,9 @@ from saved_copies import status
 
 MB = 1000000
 WORST = {"kbit_s": 256, "delay_ms": 200, "loss": 0.03, "queue_ms": 400}
-# The longest default timeout is 30 s, for a step of a join. On the worst link, 1 MB takes at least 33 s, and usually 50.
+# The longest default timeout is 30 s, for a step of a join. On the worst link, 1 MB takes at least 33 s, and usually 50 to 80.
 BULK_BYTES = 5 * MB if FULL else MB
-BULK_S = 150 * BULK_BYTES // MB
+BULK_S = 240 * BULK_BYTES // MB
 
 
 @contextmanager
@@ -93,6 +95,19 @@ def check_writes_resume(env, host, began, pause_s, seconds):
     env.note(f"writes stopped for {longest:.1f} s")
 
 
+def wait_for_cause(host, cause):
+    """Wait until status and doctor name the fault of node 1's link, and promise no failover."""
+    def is_named():
+        answer = json.loads(host.ctl("status", "--json"))
+        check(all(1 in link["nodes"] for link in answer["poor_links"]), f"status accuses a good link: {answer['warnings']}")
+        if not any(link["cause"] == cause and link["unreliable"] for link in answer["poor_links"]):
+            return False
+        check(not answer["survives_failures"], answer["verdict"])
+        return re.search(f"links +the link between node 1 and node . {cause}", host.ctl("doctor", code=None))
+
+    wait_for(is_named, 90, f"the cause '{cause}'", every=1)
+
+
 # ---- links that drop some packets ----
 
 @limit(120)
@@ -104,6 +119,25 @@ def test_a_majority_works_while_the_link_of_the_leader_drops_large_packets(env):
         check_writes_resume(env, b, began, pause_s=10, seconds=40 if FULL else 15)
         (b / "certificate").write_bytes(data)
         check((c / "certificate").read_bytes() == data, "the file differs on the third host")
+        wait_for_cause(b, "drops large packets")
+        link.set()
+        wait_for(lambda: "survives 1 more" in b.ctl("status"), 30, "a healthy cluster", every=0.5)
+        check("dropped large packets until" in b.ctl("status"), "status has forgotten the fault")
+
+
+@limit(150)
+def test_a_link_that_keeps_breaking_is_named(env):
+    with three_nodes(env) as (link, b, _):
+        link.set(down_s=3, up_s=3)
+        wait_for_cause(b, "keeps breaking")
+
+
+@limit(150)
+def test_a_leader_that_loses_packets_is_named_and_replaced(env):
+    with three_nodes(env) as (link, b, _):
+        link.set(loss=0.2)
+        wait_for_cause(b, "loses packets")
+        wait_for(lambda: b.ctl("leader", code=None).startswith(("2 ", "3 ")), 30, "another leader", every=0.5)
 
 
 @limit(120)
@@ -128,6 +162,8 @@ def test_small_writes_work_while_a_mount_saves_a_large_file_at_2_mbit(env):
         wait_for(write_until_saved, 45, "the saved copy", every=0.5)
         check(link.carried_bytes() < 6 * MB, "the file has crossed the link twice")
         check("no quorum answers" not in far.said(), "the mount has reported an outage")
+        check("too slow" in far.ctl("doctor", code=None), "doctor does not name the slow link")
+        check("the mount of far and node 1" in a.ctl("status"), "status does not name the slow link")
 
 
 @limit(120)
@@ -155,6 +191,29 @@ def test_get_finishes_at_512_kbit(env):
         data = store_and_save(a, far, MB)
         link.set(kbit_s=512)
         check(finish(env, ctl_argv(far, "get", "large"), 60) == data, "the value differs")
+
+
+def test_a_large_file_crosses_the_link_once_for_the_saved_copy_and_once_for_a_reader(env):
+    with far_client(env) as (_, a, far, link):
+        link.set(delay_ms=20)
+        data = store_and_save(a, far, MB)
+        with open(far / "large", "rb", buffering=0) as file:
+            check(b"".join(iter(lambda: file.read(131072), b"")) == data, "the file differs")
+        check(link.carried_bytes() < 2.8 * MB, "the file has crossed the link a third time")
+
+
+@limit(150)
+def test_a_join_waits_while_one_large_entry_crosses_the_link(env):
+    with far_client(env) as (cluster, a, far, link):
+        store_and_save(a, far, MB)
+        node = cluster.hosts["node"] = ManagedHost(env.dir, "node", None)
+        node.inside = far.inside
+        link.set(kbit_s=400)  # the entry takes 20 s, and a step may be silent for three timeouts
+        node.launch("join", *a.invite(), "--timeout", 5)
+        node.wait_said("is catching up", 60)
+        said = a.ctl("doctor", code=None)
+        check("no progress" not in said, said)
+        node.wait_said("ready: ", 90)
 
 
 @limit(120)
