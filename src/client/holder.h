@@ -36,7 +36,7 @@ enum holder_state {
 
 /* On a poor link, an answer can take seconds. The next renewals do not wait for it, because that would double the
  * age of the deadlines. */
-#define HOLDER_RENEWALS_MAX 8u
+#define HOLDER_RENEWALS_MAX 16u
 struct holder_renewal {
 	struct holder *holder;
 	struct client_req *request; /* NULL: this slot is free */

@@ -247,12 +247,22 @@ bool quality_is_stuck(const struct quality *q)
 	       has_lasted(q, q->blocked_ms, STUCK_MS + slacks * quality_slack_ms(q));
 }
 
+bool quality_is_unreliable(const struct quality *q)
+{
+	return has_fault(q, WIRE_LINK_DROPS_LARGE) ||
+	       (has_fault(q, WIRE_LINK_BREAKS) && q->sampled_ms < q->shaky_until_ms) ||
+	       is_within(q, q->heavy_loss_ms, PRESENT_MS);
+}
+
 static enum wire_link_fault choose_fault(const struct quality *q)
 {
 	enum wire_link_fault latest = WIRE_LINK_GOOD;
 
 	if (is_within(q, q->heavy_loss_ms, PRESENT_MS)) /* heavy loss also causes breaks */
 		return WIRE_LINK_LOSES;
+	if (has_fault(q, WIRE_LINK_SLOW) &&
+	    !quality_is_unreliable(q)) /* a full link also loses packets */
+		return WIRE_LINK_SLOW;
 	for (enum wire_link_fault f = WIRE_LINK_GOOD + 1; f < WIRE_LINK_FAULTS; f++) {
 		if (has_fault(q, f))
 			return f;
@@ -271,13 +281,11 @@ struct wire_link quality_report(const struct quality *q, uint64_t id)
 	                      .amount = q->faults[fault].amount,
 	                      .slack_ms = quality_slack_ms(q),
 	                      .is_present = has_fault(q, fault),
+	                      .is_unreliable = quality_is_unreliable(q),
 	                      .is_moving = quality_is_moving(q)};
 
 	if (fault != WIRE_LINK_GOOD)
 		l.age_s = (uint32_t)((q->sampled_ms - q->faults[fault].seen_ms) / 1000);
-	l.is_unreliable = has_fault(q, WIRE_LINK_DROPS_LARGE) ||
-	                  (has_fault(q, WIRE_LINK_BREAKS) && q->sampled_ms < q->shaky_until_ms) ||
-	                  is_within(q, q->heavy_loss_ms, PRESENT_MS);
 	return l;
 }
 

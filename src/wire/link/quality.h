@@ -66,6 +66,7 @@ uint32_t quality_slack_of_distance_ms(uint32_t round_trip_ms); /* the part that 
 bool quality_is_moving(const struct quality *q);
 /* Whether the connection has delivered nothing for so long that a new one should be tried. */
 bool quality_is_stuck(const struct quality *q);
+bool quality_is_unreliable(const struct quality *q); /* see struct wire_link */
 /* Describe the link to node `id`, with its worst present fault, or else with its latest one. */
 struct wire_link quality_report(const struct quality *q, uint64_t id);
 /* Whether `a` has a fault that matters more than that of `b`. */

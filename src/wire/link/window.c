@@ -70,14 +70,14 @@ void window_add_mark(struct window *w, uint64_t now_ms)
 	w->n_marks++;
 }
 
-/* Receipts that stay late for seconds have shrunk the window to its least size. Then the delay is not this connection's
- * doing: the route has become longer, or other programs fill the link. */
+/* Receipts that stay late for seconds have shrunk the window to its least size, so the delay is not this connection's
+ * doing. The route may have become longer. But other connections may fill the link, so only half of the delay counts. */
 static void measure_round_trip(struct window *w, uint64_t took_ms, uint64_t now_ms)
 {
 	if (w->is_first_alone || took_ms < w->round_trip_ms)
 		w->round_trip_ms = min_u64(took_ms, ROUND_TRIP_MS_MAX);
 	w->is_first_alone = false;
-	if (took_ms <= span_ms(w) * 3 / 2) {
+	if (took_ms <= span_ms(w) * 2) {
 		w->late_since_ms = 0;
 	} else if (w->late_since_ms == 0) {
 		w->late_since_ms = now_ms;
@@ -85,7 +85,8 @@ static void measure_round_trip(struct window *w, uint64_t took_ms, uint64_t now_
 	} else {
 		w->late_least_ms = min_u64(w->late_least_ms, took_ms);
 		if (now_ms - w->late_since_ms >= LATE_MS_MAX)
-			w->round_trip_ms = min_u64(w->late_least_ms, ROUND_TRIP_MS_MAX);
+			w->round_trip_ms = max_u64(
+			        w->round_trip_ms, min_u64(w->late_least_ms, ROUND_TRIP_MS_MAX) / 2);
 	}
 }
 
