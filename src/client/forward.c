@@ -34,6 +34,8 @@ static struct link *choose_forwarder(const struct leader *ld, uint64_t *due_ms)
 			continue;
 		leader = link_find(ld->links, l->leader_id, "", 0);
 		at = leader != NULL ? unreachable_at(leader) : 0;
+		if (leader != NULL && link_needs_detour(leader) && !link_has_had_fault(l))
+			at = 0;
 		if (at > now)
 			*due_ms = min_u64(*due_ms, at);
 		else if (best == NULL || l->forward_ms < best->forward_ms)
@@ -55,11 +57,11 @@ static void dial_through(const struct leader *ld, struct link *node)
 	link_dial(f);
 }
 
-/* Whether the client has no direct connection on which the leader answers. */
+/* Whether the client has no direct connection on which the leader answers reliably. */
 static bool needs_forwarding(const struct leader *ld)
 {
 	return ld->target == NULL || ld->target == &ld->links->forward ||
-	       link_silent_at(ld->target) <= client_now(ld->core);
+	       link_silent_at(ld->target) <= client_now(ld->core) || link_needs_detour(ld->target);
 }
 
 /* Whether to keep the forwarded connection: it is needed, and the leader may still answer on it. */
@@ -82,12 +84,13 @@ static uint64_t give_up_at(const struct leader *ld)
 	                       CLIENT_FORWARD_MS);
 }
 
-/* The leader's direct answer may have come in the middle of a transfer, when the client could not change over. */
+/* The leader's direct answer may have come in the middle of a transfer, or while the link was unreliable. */
 static void retry_direct_link(const struct leader *ld)
 {
 	struct link *l = link_find(ld->links, ld->target->id, "", 0);
 
-	if (l != NULL && ld->target->quality.progress_ms != 0 && !link_is_moving(ld->target) &&
+	if (l != NULL && (ld->target->quality.progress_ms != 0 || link_has_had_fault(l)) &&
+	    !link_is_moving(ld->target) &&
 	    client_now(ld->core) - l->last_asked_ms >= CLIENT_FORWARD_MS)
 		link_ask(l);
 }

@@ -148,8 +148,11 @@ static void drop_target(struct leader *ld)
  * direct connection is better than a forwarded one, as long as it works. But a change would begin a slow transfer again. */
 static bool is_better_link(const struct leader *ld, const struct link *l)
 {
-	return link_is_forwarded(l) ? link_silent_at(ld->target) <= client_now(ld->core)
-	                            : link_is_forwarded(ld->target) && !link_is_moving(ld->target);
+	if (link_is_forwarded(l))
+		return link_silent_at(ld->target) <= client_now(ld->core) ||
+		       link_needs_detour(ld->target);
+	return link_is_forwarded(ld->target) && !link_is_moving(ld->target) &&
+	       !link_needs_detour(l);
 }
 
 /* Decide whether the client accepts node `l`, which says that it leads in `term`, and sends its requests there. */

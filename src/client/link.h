@@ -142,6 +142,9 @@ uint64_t link_limit_at(const struct link *l, uint64_t since_ms, uint64_t limit_m
 /* The same, but more patient, for a limit after which bytes must be sent again. */
 uint64_t link_give_up_at(const struct link *l, uint64_t since_ms, uint64_t limit_ms);
 bool link_is_moving(const struct link *l); /* see client_is_moving() */
+bool link_has_had_fault(const struct link *l);
+/* Whether to try the way through another node, although the leader answers on the direct link `l`. */
+bool link_needs_detour(const struct link *l);
 /* When bytes have last moved that other bytes wait for, on any link; 0: never. */
 uint64_t links_progress_ms(const struct links *ls);
 uint32_t links_slack_ms(const struct links *ls); /* the largest of all connected links */

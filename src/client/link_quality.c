@@ -41,6 +41,18 @@ bool link_is_moving(const struct link *l)
 	       link_limit_at(l, 0, CLIENT_DOUBT_MS) > client_now(l->links->core);
 }
 
+bool link_has_had_fault(const struct link *l)
+{
+	return quality_report(&l->quality, l->id).fault != WIRE_LINK_GOOD;
+}
+
+/* If an earlier detour was poor too, the fault is near this host. */
+bool link_needs_detour(const struct link *l)
+{
+	return quality_is_unreliable(&l->quality) && !link_is_moving(l) &&
+	       !link_has_had_fault(&l->links->forward);
+}
+
 uint64_t links_progress_ms(const struct links *ls)
 {
 	uint64_t latest_ms = ls->forward.quality.progress_ms;
