@@ -22,7 +22,7 @@ static void advise_examining(struct report *r, uint32_t fault, const char *from,
 	else
 		report_step(r,
 		            "ping -c 60 %s  # on %s. Check the cables, switches, tunnels and "
-		            "firewalls on the way",
+		            "firewalls on the way, and whether other traffic fills the link",
 		            words_quote(to).text, from);
 }
 

@@ -19,6 +19,11 @@ static int failed_in_time(struct ctl *ctl, const char *key, int code, bool chang
 		outcome = code == RFS_ENOQUORUM ? "; nothing was changed"
 		                                : "; the change may or may not have happened: "
 		                                  "check with 'raftctl get' once the nodes answer";
+	if (ctl->args.timeout_ms != 0 && client_is_moving(ctl->client))
+		return ctl_error(ctl, CTL_NO_ANSWER,
+		                 "%s: data was still crossing a slow link after %g s%s\n"
+		                 "Without --timeout, raftctl waits as long as data moves.",
+		                 key, (double)ctl->timeout_ms / 1000, outcome);
 	return ctl_error(ctl, CTL_NO_ANSWER,
 	                 "%s: no answer from a majority of the nodes within %g s%s%s%s%s\n"
 	                 "'raftctl status' shows which nodes are up.",

@@ -140,6 +140,23 @@ def test_a_leader_that_loses_packets_is_named_and_replaced(env):
         wait_for(lambda: b.ctl("leader", code=None).startswith(("2 ", "3 ")), 30, "another leader", every=0.5)
 
 
+@limit(150)
+def test_a_mount_avoids_its_link_to_the_leader_while_that_loses_packets(env):
+    def takes_detour():
+        errno_of((far / "small").write_text, "x")
+        return "leader_through" in status(far)
+
+    with ManagedCluster(env.dir, ["a", "b", "far"], quick_end=True) as cluster:
+        a, _ = cluster.grow("a", "b")
+        far = cluster.host("far").join(a.invite("--role", "client"), "--mount-only")
+        a.ctl("transfer", a.id)
+        cluster.network.nft("a", "add chain ip e2e lossy { type filter hook input priority 0; }",
+                            "add rule ip e2e lossy ip saddr 10.77.0.3 meta length gt 60 numgen inc mod 4 == 0 drop")
+        wait_for(lambda: takes_detour() and status(far).get("poor_link_cause") == "loses packets", 60, "the detour", every=0.2)
+        cluster.network.nft("a", "flush chain ip e2e lossy")
+        wait_for(lambda: not takes_detour(), 60, "the direct way", every=0.5)
+
+
 @limit(120)
 def test_writes_resume_soon_after_firewalls_drop_all_open_connections(env):
     with three_nodes(env) as (link, b, c), PoorLink(link.hosts, "b") as second_link, surviving_lock(b, c):
@@ -225,6 +242,7 @@ def test_a_given_timeout_limits_the_whole_call_although_bytes_move(env):
         for words in ("get", "large"), ("set", "other", "-"):
             done = run(ctl_argv(far, *words, "--timeout", 3), env.dir, 8, data=data)
             equal(done.returncode, 3, f"the exit code of {words[0]}, which printed {done.stderr}")
+            check(b"slow link" in done.stderr, done.stderr)
         done = run(["dd", f"if={a / 'large'}", f"of={mount / 'copy'}", f"bs={MB}"], env.dir, 10)
         check(done.returncode != 0 and "error writing" in text_of(done), text_of(done))
         mount.kill()
