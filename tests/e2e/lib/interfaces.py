@@ -210,6 +210,7 @@ HOST_COMMANDS = """
     extract full --list
     extract full app --to extracted
     extract full absent
+    merge full --after 1 --dry-run
     check latest
     status --mounts
     leave --dry-run

@@ -32,7 +32,7 @@ def test_nodes_fail_one_after_the_other(env):
         doctor = Doctor(env, cluster.toml)
         cluster.mount()
         passed = set(re.findall(r"^ok +(\w+)", doctor.healthy(), re.M)) - {"certificates"}
-        equal(passed, {"config", "membership", "disk", "services", "stores", "agreement", "ports", "progress", "quorum", "mount",
+        equal(passed, {"config", "membership", "disk", "services", "stores", "agreement", "ports", "links", "progress", "quorum", "mount",
                        "clock", "versions"},
           "checks that passed")
         wait_survives(cluster, 1)
