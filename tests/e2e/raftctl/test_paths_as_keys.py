@@ -55,7 +55,7 @@ TAKE_KEYS = [
 ]
 TAKE_NO_KEY = """reconfigure
 init join token upgrade move leave status doctor monitor leader snapshot backups backup restore check member transfer
-    rebuild recover config cert group whoami demo cluster bench suspend shell connect getleader""".split()
+    rebuild recover merge config cert group whoami demo cluster bench suspend shell connect getleader""".split()
 
 
 def ctl(cluster, cwd, *args, code=0, env=None):
