@@ -62,13 +62,22 @@ uint64_t links_progress_ms(const struct links *ls)
 	return latest_ms;
 }
 
+/* A handshake causes no turn of the client, and so no sample. */
+static uint32_t present_slack_ms(const struct link *l)
+{
+	if (l->quality.facts.is_accepted)
+		return quality_slack_ms(&l->quality);
+	if (l->conn == NULL)
+		return 0;
+	return quality_slack_of_distance_ms(l->links->core->shell.facts(l->conn).round_trip_ms);
+}
+
 uint32_t links_slack_ms(const struct links *ls)
 {
 	uint64_t most_ms = 0;
 
 	for (size_t i = 0; i < ls->n; i++)
-		if (ls->nodes[i]->quality.facts.is_accepted)
-			most_ms = max_u64(most_ms, quality_slack_ms(&ls->nodes[i]->quality));
+		most_ms = max_u64(most_ms, present_slack_ms(ls->nodes[i]));
 	return (uint32_t)most_ms;
 }
 
