@@ -8,7 +8,8 @@
 #include "../../wire/link/quality.h"
 #include "peer_health.h"
 
-#define PROBE_MS 5000u
+#define PROBE_MS     5000u
+#define LAST_WORD_MS 20000u
 /* The pause between two transfers of the leadership doubles, because a slow disk may send the leadership back. */
 #define HANDOVER_PAUSE_MS  2000u
 #define HANDOVER_BYTES_MAX 16384u
@@ -16,8 +17,10 @@
 struct peer_link {
 	raft_id id; /* 0: this slot is unused */
 	struct quality quality;
-	uint64_t probe_ms; /* when the next probe is due */
-	uint32_t logged;   /* the present fault, according to the last log line */
+	uint64_t probe_ms;          /* when the next probe is due */
+	uint32_t logged;            /* the present fault, according to the last log line */
+	struct wire_link last_word; /* the latest report of the other end */
+	uint64_t last_word_ms;
 };
 
 struct peer_links {
@@ -83,12 +86,24 @@ uint32_t peer_links_slack_ms(const struct peer_links *pl, raft_id id)
 	                         min_u64(report_of(pl, id, self).slack_ms, QUALITY_SLACK_MS_MAX));
 }
 
+/* Perhaps only the other end has noticed the fault. While that end is silent, repeat its report. */
+static struct wire_link choose_report(const struct peer_links *pl, const struct peer_link *l)
+{
+	const struct wire_link own = quality_report(&l->quality, l->id);
+
+	if (own.is_unreliable || !l->last_word.is_unreliable ||
+	    peer_health_of(pl->health, l->id) != NULL ||
+	    core_now_ms(pl->core) - l->last_word_ms > LAST_WORD_MS)
+		return own;
+	return l->last_word;
+}
+
 void peer_links_get_health(const struct peer_links *pl, struct wire_health *h)
 {
 	h->n_links = 0;
 	for (const struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++) {
 		const struct wire_link report =
-		        l->id != 0 ? quality_report(&l->quality, l->id) : (struct wire_link){0};
+		        l->id != 0 ? choose_report(pl, l) : (struct wire_link){0};
 
 		if (report.fault != WIRE_LINK_GOOD || report.slack_ms != 0 || report.is_moving)
 			h->links[h->n_links++] = report;
@@ -117,6 +132,16 @@ static void log_change(struct peer_link *l)
 	l->logged = fault;
 }
 
+static void keep_last_word(const struct peer_links *pl, struct peer_link *l)
+{
+	if (peer_health_of(pl->health, l->id) == NULL)
+		return;
+	l->last_word = report_of(pl, l->id, core_id(pl->core));
+	l->last_word.id = l->id;
+	l->last_word.is_moving = false;
+	l->last_word_ms = core_now_ms(pl->core);
+}
+
 static void watch_link(struct peer_links *pl, struct peer_link *l)
 {
 	const struct replica_shell *sh = core_shell(pl->core);
@@ -125,6 +150,7 @@ static void watch_link(struct peer_links *pl, struct peer_link *l)
 
 	quality_sample(&l->quality, &facts, now_ms);
 	log_change(l);
+	keep_last_word(pl, l);
 	peer_health_set_slack(pl->health, l->id, peer_links_slack_ms(pl, l->id));
 	if (core_version_of(pl->core, l->id) == 0) {
 		l->probe_ms = now_ms + PROBE_MS;
@@ -206,6 +232,11 @@ static uint64_t grade_link(const void *ctx, raft_id id)
 		return GRADE_GOOD;
 	if (c == NULL || !c->is_linked || there.is_present || back.is_present)
 		return GRADE_POOR;
+	/* A node that has fallen silent on a good link may be dead, and the report about it outdated. */
+	if (id != self && !report_of(from->pl, self, id).is_present &&
+	    (core_version_of(from->pl->core, id) == 0 ||
+	     peer_health_of(from->pl->health, id) == NULL))
+		return GRADE_DOUBTFUL;
 	/* Followers send each other little, so the faults of their link show later than its length. */
 	if (there.slack_ms >= QUALITY_SLACK_POOR_MS)
 		return GRADE_DOUBTFUL;
