@@ -51,8 +51,8 @@ const char *catch_up_describe(const struct catch_up *c, char out[CATCH_UP_TEXT_B
 		(void)snprintf(out, size,
 		               c->is_snapshot ? "receiving a snapshot" : "waiting for a leader");
 	else if (!c->is_snapshot)
-		(void)snprintf(out, size, "applied %llu of %llu log entries", ull(c->done),
-		               ull(c->total));
+		(void)snprintf(out, size, "applied %llu of %llu log entries%s", ull(c->done),
+		               ull(c->total), c->is_moving ? "; more are on the way" : "");
 	else if (c->done >= c->total)
 		(void)snprintf(out, size, "received %s", ctl_size(c->done).text);
 	else
