@@ -473,6 +473,12 @@ static void run_kept_seeds(void)
 		run_with(kept_admin_seeds[i], "admin=1");
 	for (size_t i = 0; i < sizeof(kept_transfer_seeds) / sizeof(kept_transfer_seeds[0]); i++)
 		run_with(kept_transfer_seeds[i], "links=2");
+	/* A node counted as down, because only that node had noticed that its link keeps breaking. */
+	run_with(408726364, "admin=1,links=1");
+	run_with(408726757, "admin=1,links=1");
+	run_with(478835, "witness=1,links=1"); /* the simulator ignored the slack of a failover */
+	run_with(988910594, "admin=1,idle_disks=1"); /* in these two, it ignored a slow clock */
+	run_with(988910699, "admin=1,idle_disks=1");
 	run(3968, NULL);  /* an abandoned LOCK arrived after its UNLOCK, and nobody released the lock */
 	run(5692, NULL);  /* a large job lost the contents of a tree that another job had removed */
 	run(10172, NULL); /* an older node that was just removed received the new version */

@@ -3,6 +3,7 @@
 #include "witness.h"
 
 #include "../../src/base/check.h"
+#include "../../src/wire/link/quality.h"
 #include "certs.h"
 #include "watch.h"
 
@@ -118,7 +119,9 @@ static raft_index cut_power_during_writes(struct sim_node *v)
 
 static void await_commit(struct sim *s, raft_index after, const char *what)
 {
-	const uint64_t deadline_us = s->now_us + FAILOVER_US;
+	/* A line that was poor just now lengthens the election timeouts. */
+	const uint64_t slack_us = s->lines != NULL ? 2000ull * QUALITY_SLACK_POOR_MS : 0;
+	const uint64_t deadline_us = s->now_us + FAILOVER_US + slack_us;
 
 	for (; s->watch->n_committed <= after; write_and_wait(s, 50000))
 		if (s->now_us > deadline_us)
