@@ -216,6 +216,12 @@ struct viewpoint {
 	raft_id id;
 };
 
+/* A link that carries little shows no fault while other connections fill it. But its round trips then take seconds. */
+static bool is_poor_now(struct wire_link l)
+{
+	return l.is_present || l.slack_ms >= QUALITY_SLACK_MS_MAX;
+}
+
 /* A raft_value_fn: the grade of the link between a struct viewpoint and node `id`. */
 static uint64_t grade_link(const void *ctx, raft_id id)
 {
@@ -230,7 +236,7 @@ static uint64_t grade_link(const void *ctx, raft_id id)
 
 	if (id == from->id)
 		return GRADE_GOOD;
-	if (c == NULL || !c->is_linked || there.is_present || back.is_present)
+	if (c == NULL || !c->is_linked || is_poor_now(there) || is_poor_now(back))
 		return GRADE_POOR;
 	/* A node that has fallen silent on a good link may be dead, and the report about it outdated. */
 	if (id != self && !report_of(from->pl, self, id).is_present &&
@@ -257,7 +263,7 @@ static bool is_better_leader(const struct peer_links *pl, raft_id id)
 	if (h == NULL || h->disk_hangs || h->is_damaged || h->is_diverged || h->is_rolled_back ||
 	    h->room != WIRE_ROOM_ENOUGH || id == raft_conf_witness(core_conf(pl->core)))
 		return false;
-	return (report_of(pl, self, id).is_present || report_of(pl, id, self).is_present) &&
+	return (is_poor_now(report_of(pl, self, id)) || is_poor_now(report_of(pl, id, self))) &&
 	       grade_majority_of(pl, id) == GRADE_GOOD;
 }
 
