@@ -1,10 +1,13 @@
 /* Parses the lines of /proc/PID/mountinfo into a table. */
 #include "mountinfo.h"
 
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include "buf.h"
+#include "files.h"
 
 /* Decode a field in place. The kernel writes spaces and a few other bytes as octal \ooo. */
 static void unescape(char *text)
@@ -43,8 +46,11 @@ static bool read_row(FILE *f, struct mountinfo_row *row)
 	row->line = NULL;
 	rest = getline(&row->line, &size, f) > 0 ? take_fields(row->line, first, 5) : NULL;
 	rest = rest != NULL ? strstr(rest, " - ") : NULL;
-	if (rest != NULL && take_fields(rest + 3, last, 2) != NULL)
+	row->options = rest != NULL ? take_fields(rest + 3, last, 2) : NULL;
+	if (row->options != NULL) {
+		row->options[strcspn(row->options, "\n")] = '\0';
 		return true;
+	}
 	free(row->line);
 	return false;
 }
@@ -75,6 +81,23 @@ const struct mountinfo_row *mountinfo_find(const struct mountinfo *table, int id
 		if (strtol(table->rows[i].id, NULL, 10) == id)
 			return &table->rows[i];
 	return NULL;
+}
+
+const struct mountinfo_row *mountinfo_find_path(const struct mountinfo *table, const char *path)
+{
+	const int fd = open(path, O_PATH | O_CLOEXEC);
+	char name[64], text[256];
+	const char *id;
+
+	if (fd < 0)
+		return NULL;
+	/* statx(2) has the id only since Linux 5.8. */
+	(void)snprintf(name, sizeof(name), "/proc/self/fdinfo/%d", fd);
+	(void)files_read_start(name, text, sizeof(text));
+	(void)close(fd);
+	id = strstr(text, "mnt_id:");
+	return id != NULL ? mountinfo_find(table, (int)strtol(id + strlen("mnt_id:"), NULL, 10))
+	                  : NULL;
 }
 
 void mountinfo_free(struct mountinfo *table)

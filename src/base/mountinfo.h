@@ -12,6 +12,7 @@ struct mountinfo_row {
 	/* The mount point `path` shows the directory `root` of the mounted file system. */
 	char *root, *path;
 	char *type, *source;
+	char *options; /* those of the file system, with commas between them */
 };
 
 struct mountinfo {
@@ -25,6 +26,9 @@ struct mountinfo mountinfo_read(FILE *f);
 struct mountinfo mountinfo_read_own(void);
 /* Returns the row with the mount id `id`, or NULL. */
 const struct mountinfo_row *mountinfo_find(const struct mountinfo *table, int id);
+/* Returns the row of the mount that contains `path`, or NULL. `table` must be this process's. Unlike the other
+ * functions, this one looks `path` up, so it can block. */
+const struct mountinfo_row *mountinfo_find_path(const struct mountinfo *table, const char *path);
 void mountinfo_free(struct mountinfo *table);
 
 #endif

@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "../base/check.h"
 #include "../base/clock.h"
+#include "../base/file_system.h"
 #include "../base/mem.h"
 #include "../datadir/lock.h"
 #include "../net/revocation.h"
@@ -234,6 +235,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	}
 	(void)snprintf(opts.log.identity.cluster, sizeof(opts.log.identity.cluster), "%s", c->name);
 	(void)gethostname(opts.hostname, sizeof(opts.hostname) - 1);
+	file_system_get_type(n->dir.path, opts.file_system, sizeof(opts.file_system));
 	return replica_open(&n->replica, &opts, &shell, clock_mono_ns(), clock_real_ns(), err);
 }
 

@@ -147,6 +147,7 @@ struct replica_opts {
 	/* In `dir`; string constants. */
 	const char *log_name, *incarnations_name, *lineage_name;
 	char hostname[WIRE_AUTHOR_BYTES];         /* for the status; may be "" */
+	char file_system[32];                     /* for the status; may be "" */
 	uint64_t run;                             /* for the status */
 	/* If `append_bytes_max` or an option after it is 0, replica_open() chooses a value.
 	 * It also sets `incarnation`. */

@@ -244,6 +244,8 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	copy_text(st->version, sizeof(st->version), RAFTFS_VERSION);
 	copy_text(st->role, sizeof(st->role), role_name(r, rs.role));
 	copy_text(st->hostname, sizeof(st->hostname), o->hostname);
+	copy_text(st->file_system, sizeof(st->file_system), o->file_system);
+	st->disk_reserve = space_reserve_bytes(r->space);
 	st->term = rs.term;
 	st->leader_id = rs.leader;
 	if (rs.leader != 0)

@@ -187,6 +187,7 @@ static const struct field status[] = {
 	[123] = FIELD(backup.copy.error), FIELD(backup.copy.foreign), FIELD(backup.foreign),
 	[126] = FIELD(backup.lacks_age), FIELD(is_witness), FIELD(needs_witness),
 	[129] = FIELD(is_withheld), FIELD_ARRAY(reports, n_reports, health_fields), FIELD(is_busy),
+	[132] = FIELD(disk_reserve), FIELD(file_system),
 	[100] = FIELD(last_change.date_ns), FIELD(last_change.path), FIELD(last_change.author),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),

@@ -366,6 +366,8 @@ struct wire_status {
 	uint64_t conf_index; /* index of the log entry with the present configuration */
 	bool conf_joint;     /* a change of the members is in progress */
 	uint64_t store_bytes, disk_free;
+	uint64_t disk_reserve; /* with fewer free bytes, the disk counts as full; 0: not known */
+	char file_system[32];  /* the type of the data directory's file system; "": not known */
 	uint64_t date_ms; /* the time on the node's clock, since 1970; 0: not known */
 	uint32_t room;    /* free disk space, as in struct wire_room; 0: not known */
 	uint32_t election_min_ms, election_max_ms, heartbeat_ms, session_timeout_ms;
