@@ -51,6 +51,7 @@ static void stop_next(void *ctx)
 		client_close(client, stop_next, p);
 	} else if (node != NULL) {
 		p->node = NULL;
+		embedded_stop_publishing(&p->embedded);
 		if (p->is_embedded)
 			(void)unlink(p->embedded.endpoint_file);
 		node_stop(node, stop_next, p);
@@ -103,6 +104,7 @@ void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx)
 		return;
 	}
 	p->node = NULL;
+	embedded_stop_publishing(&p->embedded);
 	p->on_node_stopped = stopped;
 	p->node_stopped_ctx = ctx;
 	node_stop(node, on_node_released, p);
@@ -331,7 +333,7 @@ int program_start_node(struct program *p)
 	if (!p->is_embedded)
 		return 0;
 	p->config.nodes[0].port = node_port(p->node);
-	rc = embedded_write_endpoint(&p->embedded, p->config.nodes[0].port, &err);
+	rc = embedded_publish(&p->embedded, &p->loop, p->config.nodes[0].port, &err);
 	return rc == 0 ? 0 : print_error(&err, EXIT_MOUNT);
 }
 

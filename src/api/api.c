@@ -17,6 +17,8 @@
 
 void api_work(struct api *a)
 {
+	if (a->local_retry_ms != 0 && clock_mono_ms() >= a->local_retry_ms)
+		a->local = api_listener_open_local(a);
 	api_listener_work(a->tcp);
 	api_listener_work(a->local);
 	api_conns_set_refusal(a->conns, refusal_reason(a->opts.replica));

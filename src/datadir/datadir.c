@@ -31,7 +31,8 @@ static int remember(const struct datadir *d, const char *name, bool *is_true, st
 
 int datadir_open(struct datadir *d, struct rfs_err *err)
 {
-	int rc = fsdir_make(d->path, err);
+	/* The directory was synced before the log was created. Another sync could need disk space. */
+	int rc = d->path[0] != '\0' && datadir_has(d->path, DATADIR_LOG) ? 0 : fsdir_make(d->path, err);
 
 	if (rc == 0)
 		rc = datadir_lock_for_node(d->path, &d->lock_fd, err);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/log.h"
+#include "../base/no_room.h"
 #include "../model/repair_failure.h"
 #include "paths.h"
 
@@ -50,10 +51,10 @@ int datadir_lock_for_node(const char *dir, int *fd, struct rfs_err *err)
 		                   "data directory %s is in use by another process%s%s", dir,
 		                   got > 0 ? ", pid " : "", holder);
 	}
-	/* Write this process's pid, so that another process can name it when it finds the directory locked. The text
-	 * has a fixed length, so it replaces an older pid without using new disk space. */
+	/* Write this process's pid, so that another process can name it when it finds the directory locked. The lock
+	 * also works without it. */
 	(void)snprintf(holder, sizeof(holder), "%-*ld", PID_BYTES, (long)getpid());
-	if (pwrite(*fd, holder, strlen(holder), 0) < 0)
+	if (pwrite(*fd, holder, strlen(holder), 0) < 0 && !is_no_room(-errno))
 		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
 	return 0;
 }

@@ -91,6 +91,8 @@ struct engine_vtable {
 	void (*reclaim)(struct store_engine *e);
 	/* Stop a running reclaim() soon, and make later calls of it do nothing. */
 	void (*reclaim_stop)(struct store_engine *e);
+	/* From now on, a compaction fails rather than leave fewer free bytes on the disk. May be NULL. */
+	void (*set_untouched_bytes)(struct store_engine *e, uint64_t bytes);
 	/* Remove all overwritten and deleted values from the disk, except those that open snapshots
 	 * show, and then store `mark`. After an error, call it again later. -EAGAIN: a cursor still uses
 	 * an old file. Threads and reclaim_stop(): as for reclaim(). NULL: the database has no disk. */
@@ -210,6 +212,10 @@ void engine_drop_memory(struct store_engine *e); /* forget what is not flushed, 
  * Errors: RFS_ECORRUPT, -EBUSY (another process has the database open), -ENOSPC, -EACCES, -EIO. */
 int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
                       struct rfs_err *err);
+/* Close the database of `e`, and open it again, perhaps at another path. The records in memory remain.
+ * No other thread, snapshot or cursor may use `e`. After an error, repeat the call or close `e`. */
+int engine_rocks_reopen(struct store_engine *e, const char *dir, bool read_only,
+                        struct rfs_err *err);
 /* Open a database that is always empty, and has no snapshots. */
 struct store_engine *engine_empty_open(void);
 

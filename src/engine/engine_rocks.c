@@ -331,7 +331,14 @@ static int rocks_check_files(struct store_engine *e, struct rfs_err *err)
 
 static void rocks_reclaim_stop(struct store_engine *e)
 {
-	rocksdb_disable_manual_compaction(rocks_of(e)->db);
+	if (!rocks_of(e)->read_only)
+		rocksdb_disable_manual_compaction(rocks_of(e)->db);
+}
+
+static void rocks_set_untouched_bytes(struct store_engine *e, uint64_t bytes)
+{
+	if (!rocks_of(e)->read_only)
+		db_guard_set_untouched_bytes(rocks_of(e)->guard, bytes);
 }
 
 /* ---- snapshots and cursors ---- */
@@ -441,18 +448,28 @@ static void rocks_cursor_close(struct engine_cursor *c)
 
 /* ---- open and close ---- */
 
+static void close_database(struct engine_rocks *r)
+{
+	unpin(&r->pinned);
+	if (r->db != NULL)
+		rocksdb_close(r->db);
+	if (r->options != NULL)
+		rocksdb_options_destroy(r->options);
+	db_guard_free(r->guard);
+	r->db = NULL;
+	r->options = NULL;
+	r->guard = NULL;
+	r->read_only = true;
+}
+
 static void rocks_close(struct store_engine *e)
 {
 	struct engine_rocks *r = rocks_of(e);
 
-	unpin(&r->pinned);
-	if (r->db != NULL)
-		rocksdb_close(r->db);
+	close_database(r);
 	rocksdb_readoptions_destroy(r->read);
 	rocksdb_block_based_options_destroy(r->table);
-	rocksdb_options_destroy(r->options);
 	rocksdb_cache_destroy(r->cache);
-	db_guard_free(r->guard);
 	free(r->abort_mark);
 	free(r->dir);
 	free(r);
@@ -464,6 +481,7 @@ static const struct engine_vtable rocks_vtable = {
         .set_cache_bytes = rocks_set_cache_bytes,
         .reclaim = rocks_reclaim,
         .reclaim_stop = rocks_reclaim_stop,
+        .set_untouched_bytes = rocks_set_untouched_bytes,
         .scrub = rocks_scrub,
         .check_files = rocks_check_files,
         .snapshot_open = rocks_snapshot_open,
@@ -554,12 +572,10 @@ static void set_options(struct engine_rocks *r)
 	rocksdb_options_set_block_based_table_factory(r->options, r->table);
 }
 
-static struct engine_rocks *rocks_new(const char *dir)
+static struct engine_rocks *rocks_new(void)
 {
 	struct engine_rocks *r = mem_zalloc(sizeof(*r));
 
-	r->dir = mem_strdup(dir);
-	r->abort_mark = rocks_abort_new_mark(dir);
 	r->cache = rocksdb_cache_create_lru(ENGINE_MEMORY_DEFAULT / 8);
 	r->table = rocksdb_block_based_options_create();
 	rocksdb_block_based_options_set_block_cache(r->table, r->cache);
@@ -567,7 +583,6 @@ static struct engine_rocks *rocks_new(const char *dir)
 	rocksdb_block_based_options_set_filter_policy(
 	        r->table, rocksdb_filterpolicy_create_bloom_full(BLOOM_BITS));
 	r->read = rocksdb_readoptions_create();
-	set_options(r);
 	return r;
 }
 
@@ -645,18 +660,23 @@ static int open_database(struct engine_rocks *r, struct rfs_err *err)
 	return take_error(r, text, err);
 }
 
-int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
-                      struct rfs_err *err)
+int engine_rocks_reopen(struct store_engine *e, const char *dir, bool read_only,
+                        struct rfs_err *err)
 {
-	struct engine_rocks *r;
+	struct engine_rocks *r = rocks_of(e);
 	int rc = refuse_lost_current(dir, err);
 
+	close_database(r);
 	if (rc == 0 && !read_only)
 		rc = fsdir_make_one(dir, err);
 	if (rc != 0)
 		return rc;
-	r = rocks_new(dir);
+	free(r->dir);
+	free(r->abort_mark);
+	r->dir = mem_strdup(dir);
+	r->abort_mark = rocks_abort_new_mark(dir);
 	r->read_only = read_only;
+	set_options(r);
 	if (!read_only)
 		rocks_abort_install();
 	rc = rocks_abort_check(r->abort_mark, err);
@@ -664,12 +684,23 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 		rc = open_database(r, err);
 	if (rc == 0 && !read_only) /* a database that is only read has no compactions */
 		rc = leave_sequence_zero(r, err);
+	if (rc != 0)
+		close_database(r);
+	else if (!read_only) /* an error is reported by the next flush */
+		(void)remove_flush_files(r, NULL);
+	return rc;
+}
+
+int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
+                      struct rfs_err *err)
+{
+	struct engine_rocks *r = rocks_new();
+	const int rc = engine_rocks_reopen(&r->base, dir, read_only, err);
+
 	if (rc != 0) {
 		rocks_close(&r->base);
 		return rc;
 	}
-	if (!read_only) /* an error is reported by the next flush */
-		(void)remove_flush_files(r, NULL);
 	engine_init(&r->base, &rocks_vtable);
 	r->base.scrubbed = rocks_scrub_read_mark(dir);
 	*out = &r->base;

@@ -5,6 +5,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
+#include "../base/no_room.h"
 #include "../base/subprocess.h"
 #include "../datadir/backup_report.h"
 #include "../datadir/lock.h"
@@ -121,8 +122,11 @@ static int import_store(void *ctx, const struct store_opts *opts, struct store_i
 
 static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 {
-	store_close(old);
-	return store_switch(((struct node *)ctx)->dir.store, err);
+	const int rc = store_choose_import(((struct node *)ctx)->dir.store, err);
+
+	if (!is_no_room(rc))
+		store_close(old);
+	return rc;
 }
 
 static void read_backup_report(void *ctx, struct wire_backup_report *report)

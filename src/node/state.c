@@ -22,6 +22,13 @@ bool node_is_ready(const struct node *n)
 	       revocation_reason(n->identity.revocation) == NULL;
 }
 
+uint64_t node_disk_id(const struct node *n)
+{
+	struct statvfs st;
+
+	return statvfs(n->dir.path, &st) == 0 && st.f_fsid != 0 ? st.f_fsid : 1;
+}
+
 bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)
 {
 	const struct node *n = node;

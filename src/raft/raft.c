@@ -53,6 +53,9 @@ struct raft *raft_new(const struct raft_opts *opts, const struct raft_recovered 
 	r->term = rec->term;
 	r->vote = rec->vote;
 	raft_log_init(&r->log, rec->base, rec->entries, rec->n);
+	rfs_check(rec->n_unsynced <= rec->n);
+	r->log.durable -= rec->n_unsynced;
+	r->state_dirty = rec->is_state_unsynced;
 	last = raft_log_last(&r->log);
 	if (last.term > r->term) {
 		/* No vote in the log's last term is on disk, so this node has not voted in it. */

@@ -406,6 +406,9 @@ struct raft_recovered {
 	size_t n;
 	raft_term term;
 	raft_id vote;
+	/* The last entries may not be durable yet. The caller reports LOG_DURABLE for them, with epoch 1. */
+	size_t n_unsynced;
+	bool is_state_unsynced; /* the first step asks to write `term` and `vote` again */
 	raft_index applied;
 	/* The commit index stored on disk; 0: only applied entries are known to be committed. */
 	raft_index commit;
@@ -416,7 +419,7 @@ struct raft_recovered {
 	raft_index conf_index;
 };
 
-/* Create a node, which starts as a follower. Everything in `rec` must be durable. The first event
+/* Create a node, which starts as a follower. The first event
  * must be a TICK, which returns the first deadline; with it, the only member of a cluster starts an
  * election. Returns NULL if a CONFIG entry of the log is not a valid configuration. */
 struct raft *raft_new(const struct raft_opts *opts, const struct raft_recovered *rec,

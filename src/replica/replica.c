@@ -181,9 +181,11 @@ static int check_log(struct replica *r, struct wal_recovered *rec, struct rfs_er
 	if (rec->term < applied.term) {
 		rec->term = applied.term;
 		rec->vote = 0;
+		rec->is_state_unsynced = true;
 		wal_set_state(wal, rec->term, 0, 0);
 	}
 	rec->base = rec->last = applied;
+	rec->n_unsynced = 0;
 	return wal_reset(wal, applied, err);
 }
 
@@ -258,6 +260,7 @@ static void set_defaults(struct replica_opts *o)
 		o->check_step_bytes = CHECK_BYTES;
 	if (o->log.ops == NULL)
 		o->log.ops = &file_ops_posix;
+	o->log.opens_without_room = true;
 }
 
 static void make_core(struct replica *r, const struct replica_shell *shell)
@@ -268,6 +271,7 @@ static void make_core(struct replica *r, const struct replica_shell *shell)
 	                                    .memory_bytes = o->memory_bytes -
 	                                                    o->memory_bytes / LOG_CACHE_PART,
 	                                    .memory_bytes_max = o->memory_bytes_max,
+	                                    .opens_without_room = true,
 	                                    .events_bytes = o->events_bytes,
 	                                    .on_change = on_change,
 	                                    .on_lock = on_lock,
@@ -315,7 +319,8 @@ static void make_parts(struct replica *r)
 	}
 	r->roster_requests = roster_requests_new(core, r->trust, r->registrar, r->settings);
 
-	r->space = space_new(core, r->changes, r->sessions, &r->opts);
+	r->reclaiming = reclaiming_new(core);
+	r->space = space_new(core, r->changes, r->sessions, r->reclaiming, &r->opts);
 	r->disk_health = disk_health_new(core, r->space);
 	r->slow_disk = slow_disk_new(core, r->space);
 	r->snapshots = snapshots_new(core, r->changes, r->peer_links);
@@ -448,6 +453,7 @@ static void free_parts(struct replica *r)
 	slow_disk_free(r->slow_disk);
 	disk_health_free(r->disk_health);
 	space_free(r->space);
+	reclaiming_free(r->reclaiming);
 
 	roster_requests_free(r->roster_requests);
 	registrar_free(r->registrar);

@@ -118,7 +118,8 @@ struct replica_shell {
 	/* Begin to write a received snapshot into a new state machine: store_import_begin(). */
 	int (*store_import)(void *ctx, const struct store_opts *opts, struct store_import **out,
 	                    struct rfs_err *err);
-	/* Close `old` and replace it by the received state machine: store_switch(). */
+	/* Close `old` and replace it by the received state machine: store_choose_import(). If the disk has
+	 * no room for that, `old` stays open. */
 	int (*store_replace)(void *ctx, struct store *old, struct rfs_err *err);
 	/* Get the members that the cluster was founded with. Called at the start if the state
 	 * machine contains no configuration. If the result is empty, and the log has none either,
@@ -157,6 +158,10 @@ struct replica_opts {
 	 * When the log calls notify(), call replica_poll_log() soon. Without `threaded`, also
 	 * call wal_work(). */
 	struct wal_opts log;
+
+	/* Identifies the file system, so that the node can remember its size. 0: it remembers nothing. */
+	uint64_t disk_id;
+	bool copies_on_write; /* the file system may need space for an overwrite */
 
 	uint32_t session_timeout_ms; /* for sessions whose own timeout is not known yet */
 	uint32_t protocol_version_max;

@@ -94,6 +94,7 @@ struct replica {
 	struct registrar *registrar; /* NULL without `trust` */
 	struct roster_requests *roster_requests;
 
+	struct reclaiming *reclaiming;
 	struct space *space;
 	struct disk_health *disk_health;
 	struct slow_disk *slow_disk;

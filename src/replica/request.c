@@ -742,10 +742,10 @@ int replica_transfer(struct replica *r, raft_id to)
 
 uint64_t replica_reclaim(struct replica *r)
 {
-	return space_request_reclaim(r->space);
+	return reclaiming_request(r->reclaiming);
 }
 
 uint64_t replica_reclaims_ended(const struct replica *r)
 {
-	return space_reclaims_ended(r->space);
+	return reclaiming_count_ended(r->reclaiming);
 }

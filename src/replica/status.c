@@ -204,7 +204,7 @@ bool replica_is_busy(const struct replica *r)
 /* The leader drops whole points, so a history at its limit is somewhat smaller than the limit. */
 static void fill_history(const struct replica *r, struct wire_status *st)
 {
-	const uint64_t of_disk = space_total_bytes(r->space) / PAST_DISK_PART;
+	const uint64_t of_disk = space_stable_bytes(r->space) / PAST_DISK_PART;
 	struct past_status *h = &st->history;
 
 	*h = store_past_status(core_store(r->core));

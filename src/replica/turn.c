@@ -159,6 +159,7 @@ static bool must_check_yield(const struct replica *r)
 	const struct store *store = core_store(r->core);
 
 	return replica_is_damaged(r) || receiver_is_busy(r->receiver) ||
+	       compaction_waits_for_store(r->compaction) ||
 	       store_scrub_wanted(store) > store_scrubbed(store);
 }
 
@@ -171,6 +172,8 @@ static uint64_t use_store(struct replica *r)
 	long_reads_work(r->long_reads);
 	backups_work(r->backups);
 	scrubbing_work(r->scrubbing);
+	if (compaction_waits_for_store(r->compaction))
+		long_reads_close_readers(r->long_reads);
 	compaction_work(r->compaction);
 	send_status_to_all(r);
 	wake = must_tidy ? 0 : scrubbing_wake_ms(r->scrubbing);

@@ -6,7 +6,7 @@
  * A node that installs a snapshot does this, in this order:
  *
  *   1. store_import_begin(), store_import_chunk() for each chunk, store_import_finish()
- *   2. store_close() for its own store, store_switch(), store_open()
+ *   2. store_choose_import(), store_close() for its own store, store_open()
  *   3. wal_reset() to the snapshot's position, unless its log contains the entry at that position
  *   4. report to the leader that the snapshot is installed
  *
@@ -103,5 +103,8 @@ void store_import_abandon(struct store_import *im);
  * process crashes, the next store_open() finds either the old store or the new one, complete.
  * -ENOENT: there is no finished import. Blocks. */
 int store_switch(const char *dir, struct rfs_err *err);
+/* The first step of store_switch(), for which the old store may still be open. The next store_open()
+ * does the rest. If the disk has no room, the old store remains valid. */
+int store_choose_import(const char *dir, struct rfs_err *err);
 
 #endif

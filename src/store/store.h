@@ -100,6 +100,7 @@ struct store_opts {
 	struct store_engine *(*open_engine)(void);
 	/* Only read the store. `dir` must be the path that store_locate() has found. */
 	bool read_only;
+	bool opens_without_room; /* see store_is_unwritable() */
 	/* Open an empty store that keeps nothing, in place of the damaged one in `dir`. */
 	bool is_placeholder;
 	/* Use this engine and ignore `dir`. The caller keeps the engine: store_close() does not
@@ -378,6 +379,15 @@ struct store_flush *store_flush_begin(struct store *s);
 void store_flush_work(struct store_flush *f);
 int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_err *err);
 
+/* Whether the disk had no room to open the database for writing. Such a store answers reads, and applies
+ * entries in memory. It makes no flush, and what it has read from the disk may not be durable. */
+bool store_is_unwritable(const struct store *s);
+/* Try again to open the database for writing. Nothing else may use the store meanwhile, and no reader may
+ * be open. Returns 0 also if there is still no room. After an error, the store is not usable. Blocks. */
+int store_try_writable(struct store *s, struct rfs_err *err);
+
+/* From now on, a compaction fails rather than leave fewer free bytes on the disk. */
+void store_set_untouched_bytes(struct store *s, uint64_t bytes);
 /* Compact the database, so that the file system gets back the space of deleted records at once. For
  * a disk that is nearly full; otherwise RocksDB does this by itself over time. Compaction needs
  * some free space; without it, this returns and has freed nothing. Blocks. Thread: any, one at a

@@ -110,11 +110,10 @@ static int create_state(struct wal *w, struct rfs_err *err)
 static int create_first_segment(struct wal *w, struct rfs_err *err)
 {
 	struct segment *s = segment_new(1, w->segment_bytes, (struct raft_pos){0});
-	bool no_room;
 	int rc = io_unlink(w, WAL_SEGMENT_TMP, err); /* may exist after a crash */
 
 	if (rc == 0)
-		rc = segment_make(w, s, 0, &no_room, err);
+		rc = segment_make(w, s, 0, err);
 	segment_free(w, s);
 	return rc;
 }
@@ -188,8 +187,8 @@ int identity_read(struct wal *w, const struct wal_identity *want, struct rfs_err
 
 /* Use the newer valid copy of the hard state. If one copy is damaged, the other has everything that
  * was reported as durable: only one copy is written at a time, and both before the report. */
-static int state_choose(struct wal *w, const uint8_t *a, const uint8_t *b, bool *mended,
-                        struct rfs_err *err)
+static int state_choose(struct wal *w, const uint8_t *a, const uint8_t *b,
+                        struct wal_recovered *rec, struct rfs_err *err)
 {
 	struct wal_state_head h[2];
 	int rc[2] = {wal_state_get(a, &h[0]), wal_state_get(b, &h[1])};
@@ -208,12 +207,15 @@ static int state_choose(struct wal *w, const uint8_t *a, const uint8_t *b, bool 
 		        err, RFS_ECORRUPT,
 		        "%s/state offset %u: this hard state is from another data directory",
 		        w->dir, (unsigned)best * WAL_BLOCK_BYTES);
-	*mended = rc[0] != 0 || rc[1] != 0;
+	rec->state_mended = rc[0] != 0 || rc[1] != 0;
+	/* The second copy is written only after the first one is synced. */
+	rec->is_state_unsynced =
+	        rec->state_mended || h[0].term != h[1].term || h[0].vote != h[1].vote;
 	w->state = h[best];
 	return 0;
 }
 
-int state_read(struct wal *w, bool *mended, struct rfs_err *err)
+int state_read(struct wal *w, struct wal_recovered *rec, struct rfs_err *err)
 {
 	uint8_t both[2][WAL_HEAD_BYTES];
 	uint64_t size;
@@ -231,5 +233,5 @@ int state_read(struct wal *w, bool *mended, struct rfs_err *err)
 	if (rc == 0)
 		rc = io_read(w, w->state_fd, WAL_STATE, both[1], WAL_HEAD_BYTES, WAL_BLOCK_BYTES,
 		             err);
-	return rc == 0 ? state_choose(w, both[0], both[1], mended, err) : rc;
+	return rc == 0 ? state_choose(w, both[0], both[1], rec, err) : rc;
 }

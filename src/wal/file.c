@@ -247,5 +247,7 @@ int file_replace(const struct file_ops *f, const char *dir, const char *name, co
 		rc = f->rename(f->ctx, tmp, path);
 	if (rc == 0)
 		rc = f->sync_dir(f->ctx, dir);
+	else
+		(void)f->unlink(f->ctx, tmp);
 	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s: %s", path, rfs_strerror(rc));
 }

@@ -217,11 +217,11 @@ void io_close(struct wal *w, int *fd)
 	*fd = -1;
 }
 
-/* Set in the hard state how far the log is on disk. Not during recovery: the log that was read may
+/* Set in the hard state how far the log is on disk. Not before the repair: the log that was read may
  * be only in the page cache. */
 static void update_known_end(struct wal *w)
 {
-	if (w->current == NULL || w->batch != 0)
+	if (w->repair != NULL || !w->current->made || w->batch != 0)
 		return;
 	w->state.end_segment = w->current->seq;
 	w->state.end_offset = w->write_offset;
@@ -241,5 +241,6 @@ int state_write(struct wal *w, struct rfs_err *err)
 		if (rc == 0)
 			rc = io_sync(w, w->state_fd, WAL_STATE, err);
 	}
+	w->is_state_unsynced = rc != 0;
 	return rc;
 }

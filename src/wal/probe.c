@@ -57,7 +57,7 @@ static int write_first_block(struct wal *w)
 /* Whether this error prevents only a new file. The log's own files are open, and have their space. */
 static bool spares_open_files(int code)
 {
-	return wal_is_no_room(code) || code == -EMFILE || code == -ENFILE || code == -ENOMEM ||
+	return is_no_room(code) || code == -EMFILE || code == -ENFILE || code == -ENOMEM ||
 	       code == -EACCES || code == -EPERM;
 }
 

@@ -1,4 +1,4 @@
-/* Reads and repairs the log when it is opened, perhaps after a power failure. The algorithm and its
+/* Reads the log when it is opened, perhaps after a power failure. The algorithm and its
  * proof are in docs/internals/wal-format.md, "Recovery". Step 5 there has the conditions (a) and (c). */
 #include <errno.h>
 #include <stdio.h>
@@ -21,6 +21,7 @@ struct replay {
 	size_t cap;
 	uint64_t offset;   /* offset after the last valid record */
 	uint64_t batch;    /* where the batch with the last valid record begins; 0: none */
+	raft_index batch_index_min; /* the lowest log index in that batch */
 	uint64_t dirt_end; /* offset after the last byte that is not 0; at least `offset` */
 };
 
@@ -147,6 +148,8 @@ static void add_record(struct replay *p, const struct wal_record *r)
 
 	table_put(w, &e, p->offset, NULL);
 	w->link = r->header_crc;
+	if (r->batch != p->batch || r->pos.index < p->batch_index_min)
+		p->batch_index_min = r->pos.index;
 	p->batch = r->batch;
 	p->offset += wal_record_bytes(r->len);
 	p->rec->bytes += wal_record_bytes(r->len);
@@ -311,44 +314,33 @@ static size_t count_known(const struct wal *w, const struct wal_listing *l)
 	return n;
 }
 
-/* Delete the segments that do not belong to the log: those that a compaction has removed, and those
- * of an incomplete reset, which are listed after the first `known` ones. */
-static int unlink_unneeded_segments(struct wal *w, const struct wal_listing *l, size_t known,
-                                    struct rfs_err *err)
+/* The segments of an incomplete reset are listed after the first `known` ones. */
+static struct wal_repair *plan_repair(struct replay *p, const struct wal_listing *l, size_t known)
 {
-	char name[WAL_NAME_BYTES];
-	int rc = 0;
-
-	for (size_t i = 0; rc == 0 && i < l->n_seqs; i++) {
-		if (i < known && l->seqs[i] >= w->state.first)
-			continue;
-		wal_segment_name(l->seqs[i], name);
-		rc = io_unlink(w, name, err);
-	}
-	return rc;
-}
-
-/* Repair the log's files. All checks have passed, and wal_recover() has changed nothing yet. */
-static int repair_dir(struct replay *p, const struct wal_listing *l, size_t known)
-{
-	struct wal *w = p->w;
-	uint64_t from = p->batch != 0 ? p->batch : p->offset;
-	int rc;
+	struct wal_repair *r = mem_zalloc(sizeof(*r));
 
 	rfs_check(p->segment != NULL);
-	w->state.segment = p->segment->seq;
-	rc = state_write(w, p->err);
+	r->segment = p->segment;
+	r->last = p->w->last;
 	memset(p->data + p->offset, 0, p->dirt_end - p->offset);
-	if (rc == 0 && p->dirt_end > from)
-		rc = io_write(w, p->segment->fd, p->name, p->data + from, p->dirt_end - from, from,
-		              p->err);
-	if (rc == 0 && p->dirt_end > from)
-		rc = io_sync(w, p->segment->fd, p->name, p->err);
-	if (rc == 0)
-		rc = unlink_unneeded_segments(w, l, known, p->err);
-	if (rc == 0)
-		rc = io_unlink(w, WAL_SEGMENT_TMP, p->err);
-	return rc == 0 ? io_sync_dir(w, p->err) : rc;
+	r->tail_offset = p->batch != 0 ? p->batch : p->offset;
+	r->tail_bytes = p->dirt_end - r->tail_offset;
+	r->tail = mem_dup(p->data + r->tail_offset, r->tail_bytes);
+	r->unneeded = mem_calloc(l->n_seqs, sizeof(*r->unneeded));
+	for (size_t i = 0; i < l->n_seqs; i++)
+		if (i >= known || l->seqs[i] < p->w->state.first)
+			r->unneeded[r->n_unneeded++] = l->seqs[i];
+	return r;
+}
+
+/* Only the last batch can lack its sync, and only if it is beyond the known end. */
+static uint64_t count_unsynced(const struct replay *p)
+{
+	const struct wal_state_head *st = &p->w->state;
+
+	if (p->batch == 0 || (st->end_segment == p->segment->seq && st->end_offset == p->offset))
+		return 0;
+	return p->w->last.index - p->batch_index_min + 1;
 }
 
 static void report_recovered(struct wal *w, const struct replay *p, struct wal_recovered *rec)
@@ -366,6 +358,7 @@ static void report_recovered(struct wal *w, const struct replay *p, struct wal_r
 	rec->base = w->base;
 	rec->last = w->last;
 	rec->segments = w->n_segments;
+	rec->n_unsynced = count_unsynced(p);
 }
 
 int wal_recover(struct wal *w, const struct wal_listing *l, struct wal_recovered *rec,
@@ -380,10 +373,10 @@ int wal_recover(struct wal *w, const struct wal_listing *l, struct wal_recovered
 	for (size_t i = 0; rc == 0 && i < known.n_seqs; i++)
 		if (known.seqs[i] >= w->state.first)
 			rc = replay_segment(&p, known.seqs[i], i + 1 == known.n_seqs);
-	if (rc == 0)
-		rc = repair_dir(&p, l, known.n_seqs);
-	if (rc == 0)
+	if (rc == 0) {
+		w->repair = plan_repair(&p, l, known.n_seqs);
 		report_recovered(w, &p, rec);
+	}
 	free(p.data);
 	return rc;
 }

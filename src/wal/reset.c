@@ -11,29 +11,6 @@ static uint64_t first_segment_bytes(const struct wal *w)
 	return w->segment_bytes < WAL_FILL_BYTES ? w->segment_bytes : WAL_FILL_BYTES;
 }
 
-/* Create the first segment of the new log. Its sequence number is then written to the hard state,
- * and with that the new log replaces the old one. */
-static int create_first_segment(struct wal *w, struct segment *s, struct rfs_err *err)
-{
-	uint64_t first = w->state.first;
-	bool no_room;
-	int rc;
-
-	spare_drop(w);
-	w->state.first = s->seq;
-	rc = segment_make(w, s, 0, &no_room, err);
-	if (rc == 0)
-		return 0;
-	if (no_room) {
-		w->state.first = first;
-		return rc;
-	}
-	/* The hard state on disk may name the old log or the new one: wal_open() will see which. */
-	w->done.error = rc;
-	w->err = *err;
-	return rc;
-}
-
 /* Remove all segments of the old log. The writer thread deletes their files. */
 static void drop_segments(struct wal *w)
 {
@@ -64,31 +41,28 @@ static void replace_log(struct wal *w, struct segment *s)
 	w->batch = 0;
 	w->link = 0;
 	w->spare_refused = false;
-	w->retry_at_ms = 0;
 	w->done.log = false;
-	w->done.space = 0;
+	if (w->repair != NULL)
+		w->repair->last = s->base;
 }
 
 int wal_reset(struct wal *w, struct raft_pos pos, struct rfs_err *err)
 {
-	struct rfs_err e = {0};
-	struct segment *s;
 	int rc;
 
 	rfs_check(pos.index > 0 && pos.term <= w->term);
 	writer_stop(w); /* this also writes the hard state if that is still queued */
-	rc = w->done.error;
-	e = w->err;
-	if (rc == 0) {
-		s = segment_new(w->state.segment + 2, first_segment_bytes(w), pos);
-		rc = create_first_segment(w, s, &e);
-		if (rc == 0)
-			replace_log(w, s);
-		else
-			segment_free(w, s);
+	if (w->done.error == 0) {
+		struct segment *s = segment_new(w->state.segment + 2, first_segment_bytes(w), pos);
+
+		s->begins_log = true;
+		spare_drop(w);
+		replace_log(w, s);
+		(void)writer_do_round(w);
 	}
+	rc = w->done.error;
 	if (rc != 0 && err != NULL)
-		*err = e;
+		*err = w->err;
 	w->stop = false;
 	writer_start(w);
 	return rc;

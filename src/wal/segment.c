@@ -27,11 +27,6 @@ void segment_free(struct wal *w, struct segment *s)
 	free(s);
 }
 
-bool wal_is_no_room(int code)
-{
-	return code == -ENOSPC || code == -EDQUOT;
-}
-
 void spare_drop(struct wal *w)
 {
 	if (w->spare_fd < 0)
@@ -47,6 +42,9 @@ static int fill_with_zeros(struct wal *w, uint64_t upto, struct rfs_err *err)
 	int rc = 0;
 
 	if (w->spare_fd < 0)
+		rc = io_open(w, WAL_SEGMENT_TMP, true, &w->spare_fd, err);
+	/* The disk may have had no room to unlink the last one. */
+	if (rc == -EEXIST && (rc = io_unlink(w, WAL_SEGMENT_TMP, err)) == 0)
 		rc = io_open(w, WAL_SEGMENT_TMP, true, &w->spare_fd, err);
 	w->can_allocate = rc == 0 && io_try_allocate(w, w->spare_fd, upto);
 	if (w->can_allocate) {
@@ -95,8 +93,7 @@ static int write_segment_head(struct wal *w, const struct segment *s, uint32_t l
 	return rc == 0 ? io_sync(w, w->spare_fd, WAL_SEGMENT_TMP, err) : rc;
 }
 
-int segment_make(struct wal *w, struct segment *s, uint32_t link, bool *no_room,
-                 struct rfs_err *err)
+int segment_make(struct wal *w, struct segment *s, uint32_t link, struct rfs_err *err)
 {
 	int rc;
 
@@ -106,7 +103,10 @@ int segment_make(struct wal *w, struct segment *s, uint32_t link, bool *no_room,
 		rc = write_segment_head(w, s, link, err);
 	if (rc == 0)
 		rc = io_rename(w, WAL_SEGMENT_TMP, s->name, err);
-	*no_room = wal_is_no_room(rc);
+	if (rc == 0)
+		rc = io_sync_dir(w, err);
+	if (is_no_room(rc)) /* a second sync of the same name would prove nothing */
+		(void)io_unlink(w, s->name, NULL);
 	if (rc != 0) {
 		spare_drop(w);
 		return rc;
@@ -115,13 +115,6 @@ int segment_make(struct wal *w, struct segment *s, uint32_t link, bool *no_room,
 	w->zeros_end = w->can_allocate ? 0 : s->size;
 	w->spare_fd = -1;
 	w->spare_filled = 0;
-	rc = io_sync_dir(w, err);
-	if (rc == 0 && s->seq > w->state.segment) {
-		w->state.segment = s->seq;
-		rc = state_write(w, err);
-	}
-	if (rc != 0)
-		return rc;
 	(void)pthread_mutex_lock(&w->mu);
 	s->made = true;
 	(void)pthread_mutex_unlock(&w->mu);

@@ -68,6 +68,7 @@ static void wal_free(struct wal *w)
 {
 	struct segment *s, *next;
 
+	wal_repair_free(w);
 	drop_chunks(w);
 	LL_FOREACH_SAFE2(w->dead, s, next, next_dead)
 	segment_free(w, s);
@@ -104,11 +105,28 @@ static int open_dir(struct wal *w, const struct wal_identity *want, struct wal_r
 	if (rc == 0)
 		rc = identity_read(w, want, err);
 	if (rc == 0)
-		rc = state_read(w, &rec->state_mended, err);
+		rc = state_read(w, rec, err);
 	if (rc == 0)
 		rc = wal_recover(w, &l, rec, err);
 	free(l.seqs);
 	return rc;
+}
+
+static int repair_or_postpone(struct wal *w, bool may_postpone, struct wal_recovered *rec,
+                              struct rfs_err *err)
+{
+	struct rfs_err failure = {0};
+	const int rc = wal_repair_run(w, &failure);
+
+	if (rc == 0) {
+		rec->n_unsynced = 0;
+		rec->is_state_unsynced = false;
+	} else if (may_postpone && is_no_room(rc)) {
+		w->done.space = -ENOSPC;
+	} else {
+		return rfs_err_set(err, rc, "%s", failure.msg);
+	}
+	return 0;
 }
 
 int wal_open(struct wal **out, const char *dir, const struct wal_opts *opts,
@@ -124,6 +142,8 @@ int wal_open(struct wal **out, const char *dir, const struct wal_opts *opts,
 		return rc;
 	w = wal_new(dir, opts);
 	rc = open_dir(w, &opts->identity, rec, err);
+	if (rc == 0)
+		rc = repair_or_postpone(w, opts->opens_without_room, rec, err);
 	if (rc != 0) {
 		wal_free(w);
 		return rc;

@@ -8,8 +8,10 @@
  *
  * If a write, a sync or a rename fails, the writer stops for good: wal_poll() returns the error,
  * and the process should end. A failed sync is never retried, because the kernel may have marked
- * the lost pages as clean (LWN, "PostgreSQL's fsync() surprise"). There is one exception: if there
- * is no space for a new segment, wal_poll() reports -ENOSPC and the writer tries again.
+ * the lost pages as clean (LWN, "PostgreSQL's fsync() surprise").
+ *
+ * A full disk is no failure, whichever call reports it. wal_poll() then reports -ENOSPC. Later the
+ * writer writes again, from its own memory, everything since its last successful sync.
  *
  * Thread: call all functions from the owner's thread. */
 #ifndef RFS_WAL_WAL_H
@@ -45,6 +47,8 @@ struct wal_opts {
 	uint64_t segment_bytes;
 	uint64_t cache_bytes; /* size of the cache in memory for the newest entries */
 	bool threaded;
+	/* Open an existing log even if the disk has no room to repair it. See wal_recovered.n_unsynced. */
+	bool opens_without_room;
 	/* The writer thread calls this function when data has become durable, or a write has
 	 * failed. The function must not call any function of the log. */
 	void (*notify)(void *ctx);
@@ -65,6 +69,10 @@ struct wal_recovered {
 	/* An incomplete write at the log's end was removed. It was never reported as durable. */
 	bool torn;
 	char torn_text[160]; /* file and offset of the incomplete write */
+	/* Only with `opens_without_room`: the last entries, or the term and the vote, may exist only in
+	 * the kernel's memory. wal_poll() reports the entries with epoch 1 when they are durable. */
+	uint64_t n_unsynced;
+	bool is_state_unsynced;
 };
 
 /* Open the log in `dir`, or create it. The parent directory must exist. Checks all records. Errors:
@@ -118,7 +126,7 @@ struct wal_done {
 	uint64_t sync_us_max; /* duration of the slowest sync since the last wal_poll() */
 	uint64_t cpu_wait_us; /* the part of that sync in which the writer waited for a processor */
 	int error;            /* negative: the writer has failed and has stopped */
-	/* -ENOSPC while the disk has no space for the next segment; otherwise 0. */
+	/* -ENOSPC while the writer waits for disk space; otherwise 0. */
 	int space;
 	bool probe; /* whether a probe has tried to write */
 	/* Why that has failed. It is also 0 if only the creation of the probe's file lacks space, rights or descriptors. */
@@ -133,7 +141,7 @@ void wal_poll(struct wal *w, struct wal_done *done, struct rfs_err *err);
 uint64_t wal_stalled_ms(struct wal *w);
 
 /* Without a writer thread: do one round of its work. Returns false if there was nothing to do, or
- * only entries to write for which the disk still has no space. */
+ * only writes for which the disk still has no space. */
 bool wal_work(struct wal *w);
 /* Without a writer thread: write everything that is queued. Errors: -ENOSPC, and as wal_poll(). */
 int wal_write_queue(struct wal *w, struct rfs_err *err);
@@ -175,7 +183,8 @@ bool wal_has_removed_files(struct wal *w);
  * Queued writes are written first if that is possible. Earlier appends are not reported by
  * wal_poll() any more. The call blocks for a write of 256 KiB and a few syncs.
  *
- * Errors: -ENOSPC, -EDQUOT: nothing was removed, try again later. Others: the writer has failed. */
+ * On a full disk, the old log remains on disk until there is room, and later appends wait for that.
+ * After an error, the writer has failed. */
 int wal_reset(struct wal *w, struct raft_pos pos, struct rfs_err *err);
 
 uint64_t wal_disk_bytes(const struct wal *w);

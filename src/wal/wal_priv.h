@@ -5,6 +5,7 @@
  *   segment.c  creates segments, for the writer; puts entries into the table, for the owner
  *   dir.c      the directory, its identity, and the hard state
  *   recover.c  reads the log in wal_open(), before the writer starts
+ *   repair.c   makes durable what recover.c has read
  *   reset.c    begins a new log after a snapshot
  *   probe.c    tests the disk while the log is idle
  *   io.c       file operations with complete error messages; writes the hard state
@@ -16,6 +17,7 @@
 #define RFS_WAL_PRIV_H
 
 #include <pthread.h>
+#include "../base/no_room.h"
 #include "wal.h"
 #include "wal_format.h"
 
@@ -46,6 +48,7 @@ struct segment {
 	raft_index index_min; /* lowest log index in this segment */
 	int fd;               /* the segment's open file for the writer thread, or -1 */
 	bool made;            /* the segment's file exists; protected by `mu` */
+	bool begins_log;      /* wal_reset() has added it */
 	struct segment *next_dead;
 };
 
@@ -80,6 +83,16 @@ struct wanted_state {
 	raft_id vote;
 	uint64_t epoch;
 	raft_index commit;
+};
+
+/* What must be written before a recovered log can grow. */
+struct wal_repair {
+	struct segment *segment; /* the newest one */
+	struct raft_pos last;
+	uint8_t *tail; /* its last batch, and zeros in place of an incomplete write */
+	uint64_t tail_offset, tail_bytes;
+	uint64_t *unneeded; /* sequence numbers of segments that do not belong to the log */
+	size_t n_unneeded;
 };
 
 struct wal {
@@ -131,11 +144,14 @@ struct wal {
 	/* used only by the writer thread */
 	pthread_t thread;
 	struct wal_state_head state;
+	bool is_state_unsynced;          /* `state` must be written before anything else */
+	struct wanted_state taken_state; /* `changed`: it is not reported as durable yet */
+	struct wal_repair *repair;       /* NULL: done */
 	struct segment *current;
 	uint64_t write_offset; /* end of the written records in the segment `current` */
 	uint64_t zeros_end;    /* end of the zeros that were written ahead of these records */
 	uint64_t batch;        /* offset of the first unsynced record; 0: all are synced */
-	uint32_t link;
+	uint32_t link, batch_link; /* for the next record, and for the one at `batch` */
 	int state_fd, spare_fd; /* open files `state` and log.tmp; -1: not open */
 	bool spare_refused;     /* no disk space for the next segment: retry when it is needed */
 	bool can_allocate;      /* the last call of fallocate(2) has succeeded */
@@ -185,7 +201,7 @@ struct wal_listing {
 int dir_list(struct wal *w, struct wal_listing *out, struct rfs_err *err);
 int dir_make(struct wal *w, const struct wal_listing *l, struct rfs_err *err);
 int identity_read(struct wal *w, const struct wal_identity *want, struct rfs_err *err);
-int state_read(struct wal *w, bool *mended, struct rfs_err *err);
+int state_read(struct wal *w, struct wal_recovered *rec, struct rfs_err *err);
 
 /* ---- segment.c: creating segments ---- */
 
@@ -195,10 +211,8 @@ void segment_free(struct wal *w, struct segment *s);
  * log.tmp is removed. */
 int spare_fill(struct wal *w, uint64_t upto, struct rfs_err *err);
 void spare_drop(struct wal *w);
-/* Create the file of segment `s`. If *no_room is set, nothing has changed: try again later. */
-int segment_make(struct wal *w, struct segment *s, uint32_t link, bool *no_room,
-                 struct rfs_err *err);
-bool wal_is_no_room(int code);
+/* Create the file of segment `s`. If the disk has no room, the call can be repeated. */
+int segment_make(struct wal *w, struct segment *s, uint32_t link, struct rfs_err *err);
 /* Put an entry into the table in memory, and remove all later entries from the table. Its record is
  * at `offset` in the newest segment, and in `chunk` unless that is NULL. */
 void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk);
@@ -212,12 +226,21 @@ void probe_disk(struct wal *w, enum wal_probe kind);
 int wal_recover(struct wal *w, const struct wal_listing *l, struct wal_recovered *rec,
                 struct rfs_err *err);
 
+/* ---- repair.c ---- */
+
+/* Carry out w->repair, and free it. If the disk has no room, the call can be repeated. */
+int wal_repair_run(struct wal *w, struct rfs_err *err);
+void wal_repair_free(struct wal *w);
+
 /* ---- wal.c ---- */
 
 void drop_chunks(struct wal *w); /* empty the cache and the queue */
 
 /* ---- writer.c ---- */
 
+/* Write the queue, then delete or prepare segments. False: no progress, or an earlier write failed.
+ * Thread: the writer's, or the owner's while there is none. */
+bool writer_do_round(struct wal *w);
 void writer_start(struct wal *w);
 /* Write the queue, unless the writer has failed or the disk is full. Then end the writer thread. */
 void writer_stop(struct wal *w);

@@ -16,9 +16,9 @@
 struct taken {
 	struct chunk *first, *last;
 	struct segment *split;
-	struct wanted_state state;
 	enum wal_probe probe;
 	bool failed; /* an earlier write failed, so the writer writes nothing more */
+	bool waited; /* the last round lacked disk space */
 	bool stop;
 };
 
@@ -52,8 +52,7 @@ static void report_space(struct wal *w, int code)
 	lock(w);
 	w->done.space = code;
 	unlock(w);
-	if (code != 0)
-		notify_owner(w);
+	notify_owner(w);
 }
 
 /* ---- taking and reporting ---- */
@@ -65,8 +64,10 @@ static struct taken take_queue(struct wal *w)
 	lock(w);
 	t.failed = w->done.error != 0;
 	t.stop = w->stop;
+	t.waited = w->done.space != 0;
 	if (!t.failed) {
-		t.state = w->want;
+		if (w->want.changed)
+			w->taken_state = w->want;
 		w->want.changed = false;
 		t.probe = w->wanted_probe;
 		w->wanted_probe = WAL_PROBE_NONE;
@@ -93,12 +94,30 @@ static void report_log(struct wal *w, struct chunk *last)
 	w->done.log = true;
 	w->done.log_epoch = last->epoch;
 	w->done.log_pos = last->last;
+	w->done.space = 0;
 	unlock(w);
 	notify_owner(w);
 }
 
-static int write_state(struct wal *w, const struct wanted_state *want, struct rfs_err *err)
+static int finish_repair(struct wal *w, struct rfs_err *err)
 {
+	const struct raft_pos last = w->repair->last;
+	const int rc = wal_repair_run(w, err);
+
+	if (rc != 0)
+		return rc;
+	lock(w);
+	w->done.log = true;
+	w->done.log_epoch = 1;
+	w->done.log_pos = last;
+	unlock(w);
+	notify_owner(w);
+	return 0;
+}
+
+static int write_state(struct wal *w, bool *did, struct rfs_err *err)
+{
+	struct wanted_state *want = &w->taken_state;
 	int rc;
 
 	w->state.term = want->term;
@@ -107,6 +126,8 @@ static int write_state(struct wal *w, const struct wanted_state *want, struct rf
 	rc = state_write(w, err);
 	if (rc != 0)
 		return rc;
+	*did = true;
+	want->changed = false;
 	lock(w);
 	w->done.state = true;
 	w->done.state_epoch = want->epoch;
@@ -135,8 +156,10 @@ static int write_chunk(struct wal *w, struct chunk *c, struct rfs_err *err)
 
 	rfs_check(c->segment == w->current && c->offset == w->write_offset);
 	rfs_check(c->offset + c->len <= c->segment->size);
-	if (w->batch == 0)
+	if (w->batch == 0) {
 		w->batch = c->offset;
+		w->batch_link = w->link;
+	}
 	seal_records(w, c);
 	rc = io_write(w, c->segment->fd, c->segment->name, c->data, c->len, c->offset, err);
 	w->write_offset += c->len;
@@ -163,11 +186,11 @@ static int write_zeros_ahead(struct wal *w, struct rfs_err *err)
 	rc = io_write(w, s->fd, s->name, w->zeros, n, from, err);
 	if (rc == 0 && n > 0)
 		io_start_writeback(w, s->fd, from, n);
-	return rc;
+	return is_no_room(rc) ? 0 : rc;
 }
 
 /* Sync the written records and report them as durable. `last` is the chunk with the newest one. */
-static int sync_written(struct wal *w, struct chunk *last, struct rfs_err *err)
+static int sync_written(struct wal *w, struct chunk *last, bool *did, struct rfs_err *err)
 {
 	int rc;
 
@@ -178,71 +201,66 @@ static int sync_written(struct wal *w, struct chunk *last, struct rfs_err *err)
 		return rc;
 	w->batch_bytes = (7 * w->batch_bytes + w->write_offset - w->batch) / 8;
 	w->batch = 0;
+	*did = true;
 	report_log(w, last);
 	return write_zeros_ahead(w, err);
 }
 
-static int switch_segment(struct wal *w, struct segment *s, bool *no_room, struct rfs_err *err)
+/* After a failed write or sync, the kernel may have dropped any part of the batch. So the next round
+ * writes the whole batch again, with the same bytes. */
+static void rewind_batch(struct wal *w)
 {
-	int rc = segment_make(w, s, w->link, no_room, err);
+	if (w->batch == 0)
+		return;
+	w->write_offset = w->batch;
+	w->link = w->batch_link;
+	w->batch = 0;
+}
 
-	w->spare_refused = *no_room;
-	if (*no_room) {
-		report_space(w, -ENOSPC);
-		w->retry_at_ms = w->threaded ? clock_mono_ms() + WAL_SPACE_RETRY_MS : 0;
-		return 0;
-	}
+/* Create the file of `s`, and name it in the hard state. After a reset, `s` is the current one already. */
+static int switch_segment(struct wal *w, struct segment *s, bool *did, struct rfs_err *err)
+{
+	const int rc = segment_make(w, s, w->link, err);
+
+	w->spare_refused = is_no_room(rc);
 	if (rc != 0)
 		return rc;
-	report_space(w, 0);
-	io_close(w, &w->current->fd); /* all its records are synced */
+	*did = true;
+	if (s->begins_log)
+		w->state.first = s->seq;
+	else
+		io_close(w, &w->current->fd); /* all its records are synced */
 	w->current = s;
 	lock(w);
 	if (w->split == s)
 		w->split = NULL;
 	unlock(w);
 	w->write_offset = WAL_BLOCK_BYTES;
-	return 0;
-}
-
-/* Records may reach the segment first, or may wait for space in an earlier one. So switch_segment() ends
- * the request. */
-static int make_split(struct wal *w, struct segment *s, bool *did, struct rfs_err *err)
-{
-	bool no_room;
-	int rc;
-
-	if (s->seq != w->current->seq + 1)
-		return 0;
-	rc = switch_segment(w, s, &no_room, err);
-	*did |= !no_room;
-	return rc;
+	w->state.segment = s->seq;
+	return state_write(w, err);
 }
 
 static int write_records(struct wal *w, const struct taken *t, bool *did, struct rfs_err *err)
 {
 	struct chunk *written = NULL, *c = t->first;
-	bool no_room = false;
 	int rc = 0;
 
 	for (;; c = c->next) {
 		if (c->segment != w->current) {
-			rc = sync_written(w, written, err);
+			rc = sync_written(w, written, did, err);
 			/* A large record may have left the segment of a split empty. */
 			if (rc == 0 && c->segment->seq > w->current->seq + 1)
-				rc = switch_segment(w, t->split, &no_room, err);
-			if (rc == 0 && !no_room)
-				rc = switch_segment(w, c->segment, &no_room, err);
-			if (rc != 0 || no_room)
-				return rc;
+				rc = switch_segment(w, t->split, did, err);
+			if (rc == 0)
+				rc = switch_segment(w, c->segment, did, err);
 		}
-		rc = write_chunk(w, c, err);
+		if (rc == 0)
+			rc = write_chunk(w, c, err);
 		if (rc != 0)
 			return rc;
-		*did = true;
 		written = c;
 		if (c == t->last)
-			return sync_written(w, written, err);
+			return sync_written(w, written, did, err);
 	}
 }
 
@@ -258,12 +276,11 @@ static int unlink_removed_segment(struct wal *w, bool *did, struct rfs_err *err)
 	s = w->dead;
 	first = w->first_live;
 	unlock(w);
-	if (s == NULL)
+	if (s == NULL || w->repair != NULL || !w->current->made)
 		return 0;
-	*did = true;
 	/* First write to the hard state which segment is now the oldest. Then the files of older
 	 * segments may be deleted in any order. */
-	if (w->state.first < first) {
+	if (w->state.first < first || w->is_state_unsynced) {
 		w->state.first = first;
 		rc = state_write(w, err);
 	}
@@ -271,12 +288,15 @@ static int unlink_removed_segment(struct wal *w, bool *did, struct rfs_err *err)
 		return rc;
 	io_close(w, &s->fd);
 	rc = io_unlink(w, s->name, err);
+	if (rc != 0)
+		return rc;
+	*did = true;
 	lock(w);
 	w->dead = s->next_dead;
 	w->disk_bytes -= s->size;
 	unlock(w);
 	segment_free(w, s);
-	return rc;
+	return 0;
 }
 
 /* How much of the next segment should be filled with zeros by now. Filling begins when the current
@@ -311,7 +331,7 @@ static int fill_spare(struct wal *w, bool busy, bool *did, struct rfs_err *err)
 		upto = w->segment_bytes;
 	*did = true;
 	rc = spare_fill(w, upto, err);
-	if (!wal_is_no_room(rc))
+	if (!is_no_room(rc))
 		return rc;
 	w->spare_refused = true;
 	return 0;
@@ -319,52 +339,76 @@ static int fill_spare(struct wal *w, bool busy, bool *did, struct rfs_err *err)
 
 /* ---- rounds ---- */
 
-/* Write the queue, then delete or prepare segments. False: no work, or an earlier write failed. */
-static bool do_round(struct wal *w)
+/* Each step needs those before it to be durable. A step that lacks disk space remains for the next round. */
+static int write_in_order(struct wal *w, const struct taken *t, bool *did, struct rfs_err *err)
+{
+	int rc = w->repair != NULL ? finish_repair(w, err) : 0;
+
+	if (rc == 0 && w->taken_state.changed)
+		rc = write_state(w, did, err);
+	if (rc == 0 && w->is_state_unsynced)
+		rc = state_write(w, err);
+	if (rc == 0 && !w->current->made)
+		rc = switch_segment(w, w->current, did, err);
+	if (rc == 0 && t->first != NULL)
+		rc = write_records(w, t, did, err);
+	/* Records may have reached the segment of the split first. */
+	if (rc == 0 && t->split != NULL && t->split->seq == w->current->seq + 1)
+		rc = switch_segment(w, t->split, did, err);
+	rewind_batch(w);
+	return rc;
+}
+
+/* Returns 0 instead of the error of a full disk, and then sets *waits. */
+static int tolerate_no_room(int rc, bool *waits)
+{
+	*waits |= is_no_room(rc);
+	return is_no_room(rc) ? 0 : rc;
+}
+
+bool writer_do_round(struct wal *w)
 {
 	struct taken t = take_queue(w);
 	struct rfs_err err = {0};
-	bool did = false, busy;
-	int rc = 0;
+	bool did = false, waits = false, busy;
+	int rc;
 
 	if (t.failed)
 		return false;
-	if (t.state.changed) {
-		did = true;
-		rc = write_state(w, &t.state, &err);
-	}
-	if (rc == 0 && t.first != NULL)
-		rc = write_records(w, &t, &did, &err);
-	if (rc == 0 && t.split != NULL)
-		rc = make_split(w, t.split, &did, &err);
+	rc = tolerate_no_room(write_in_order(w, &t, &did, &err), &waits);
 	if (rc == 0 && t.probe != WAL_PROBE_NONE && !t.stop) {
 		did = true;
 		probe_disk(w, t.probe);
 	}
 	busy = did;
 	if (rc == 0)
-		rc = unlink_removed_segment(w, &did, &err);
-	if (rc == 0 && !t.stop && (busy || !did))
+		rc = tolerate_no_room(unlink_removed_segment(w, &did, &err), &waits);
+	if (rc == 0 && !waits && !t.stop && (busy || !did))
 		rc = fill_spare(w, busy, &did, &err);
+	if (waits)
+		w->retry_at_ms = w->threaded && !did ? clock_mono_ms() + WAL_SPACE_RETRY_MS : 0;
+	if (waits || t.waited)
+		report_space(w, waits && rc == 0 ? -ENOSPC : 0);
 	if (rc != 0)
 		report_failure(w, &err);
-	return did || rc != 0;
+	return did || rc != 0 || (t.waited && !waits);
 }
 
 bool wal_work(struct wal *w)
 {
 	rfs_check(!w->threaded);
-	return do_round(w);
+	return writer_do_round(w);
 }
 
-/* Whether the writer has work. Records that wait for disk space count only if `try_again`. Call
+/* Whether the writer has work. Writes that wait for disk space count only if `try_again`. Call
  * with mu locked. */
 static bool has_work(const struct wal *w, bool try_again)
 {
 	if (w->done.error != 0)
 		return false;
-	return w->want.changed || w->dead != NULL || w->wanted_probe != WAL_PROBE_NONE ||
-	       ((w->unwritten != NULL || w->split != NULL) && (w->done.space == 0 || try_again));
+	return w->want.changed || w->wanted_probe != WAL_PROBE_NONE ||
+	       ((w->unwritten != NULL || w->split != NULL || w->dead != NULL) &&
+	        (w->done.space == 0 || try_again));
 }
 
 static void deadline_after(struct timespec *at, uint64_t ms)
@@ -408,7 +452,7 @@ static void write_queued(struct wal *w)
 	bool more;
 
 	do {
-		(void)do_round(w);
+		(void)writer_do_round(w);
 		lock(w);
 		more = has_work(w, false);
 		unlock(w);
@@ -421,7 +465,7 @@ static void *writer_thread(void *arg)
 
 	w->cpu_wait_fd = cpu_wait_open();
 	while (wait_for_work(w))
-		(void)do_round(w);
+		(void)writer_do_round(w);
 	write_queued(w);
 	if (w->cpu_wait_fd >= 0)
 		(void)close(w->cpu_wait_fd);

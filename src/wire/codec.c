@@ -280,7 +280,7 @@ static const struct field events[] = {
 
 #define STRUCT wire_room
 static const struct field room[] = {
-	[1] = FIELD(node_id), FIELD(room), FIELD(sync_us), FIELD(disk_error),
+	[1] = FIELD(node_id), FIELD(room), FIELD(sync_us), FIELD(disk_error), FIELD(lacking_bytes),
 };
 #undef STRUCT
 

@@ -627,6 +627,7 @@ struct wire_room {
 	/* Since FS_VERSION_0_3: how long a sync of the log takes; 0: this message does not say. */
 	uint32_t sync_us;
 	int disk_error; /* the disk fails with this error; 0: this message does not say */
+	uint64_t lacking_bytes; /* so much must be freed for new data; 0: nothing, or not known */
 };
 
 /* With fewer free bytes than this, a disk has no room for new data (src/replica/disk/space.h). */

@@ -16,6 +16,7 @@
 # For slices_*, it applies entries in slices, and for slices_slow_*, slow entries are the only fault.
 # For shares_*, it runs a reader with shared locks. For local_cache_*, it gives two mounts read=local.
 # For link_*, it moves files over poor lines, and for link_verdict_*, the administrator judges such lines.
+# For pool_*, the disks copy on write and fill up, and for pool_size_*, they shrink.
 # For holder_*, it checks the deadlines of `raftctl lock run`.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
@@ -70,6 +71,8 @@ list_attempts() { # NAME
 	[[ $name != queue_* ]] || search+=' --set locks=1'
 	[[ $name != shares_* ]] || search+=' --set shares=1,anonymous=0'
 	[[ $name != local_cache_* ]] || search+=' --only mounts --set locals=2'
+	[[ $name != pool_* ]] || search+=' --set pool=1'
+	[[ $name != pool_size_* ]] || search="--seeds 1..$cap --only editors --set pool=2"
 	[[ $name != holder_* ]] || search+=' --set holds=1'
 	[[ $name != link_* ]] || search+=' --set links=2'
 	[[ $name != link_verdict_* ]] || search="--seeds 4000000..$((4000000 + cap)) --set admin=1,links=1"

@@ -28,7 +28,7 @@ static bool has_write(const struct sim_node *v, unsigned number)
 static bool accepts_writes(const struct sim_node *v, bool needs_room)
 {
 	return node_leads(v) && !replica_refuses_reads(v->replica) &&
-	       !(needs_room && (space_can_be_made(v->replica->space) ||
+	       !(needs_room && (space_can_be_made(v->replica->space, UINT64_MAX) ||
 	                        space_waits_for_witness(v->replica->space)));
 }
 

@@ -13,6 +13,7 @@
 #include "host.h"
 #include "lines.h"
 #include "moves.h"
+#include "pool.h"
 #include "rollbacks.h"
 #include "slices.h"
 #include "watch.h"
@@ -38,6 +39,8 @@ static void make_disk(struct sim_node *v)
 	v->disk = memfs_new(seed);
 	if (seed % 2 == 0)
 		memfs_offer_allocate(v->disk);
+	if (v->sim->plan.pool != POOL_NONE)
+		memfs_copy_on_write(v->disk);
 	v->place = place_new();
 	f = memfs_ops(v->disk);
 	rfs_check(f->mkdir(f->ctx, DIR) == 0 && f->sync_dir(f->ctx, "/") == 0);
@@ -103,6 +106,8 @@ static struct replica_opts make_options(const struct sim_node *v)
 	                             .incarnation = v->incarnation},
 	                .segment_bytes = p->segment_bytes,
 	                .cache_bytes = 16384},
+	        .disk_id = p->pool,
+	        .copies_on_write = p->pool != POOL_NONE,
 	        .session_timeout_ms = (uint32_t)p->session_ms,
 	        .protocol_version_max = node_version(v),
 	        .knows_peers = p->nodes > 1,
@@ -151,7 +156,7 @@ static void power_on(struct sim_node *v)
 }
 
 /* Handle a node that did not start. If the simulator has damaged its disk, this is correct, and the
- * operator replaces the disk. If the disk is full, the node starts again later. With any other
+ * operator replaces the disk. If a new disk is full, the node starts again later. With any other
  * reason, the run fails. */
 static void take_refusal(struct sim_node *v, const struct rfs_err *err)
 {
@@ -164,7 +169,7 @@ static void take_refusal(struct sim_node *v, const struct rfs_err *err)
 		s->totals.refused++;
 		v->broken = true;
 		operator_start(s);
-	} else if (err->code == -ENOSPC && v->full) {
+	} else if (err->code == -ENOSPC && v->full && !v->has_started) {
 		sim_post(s, 100000, SIM_RESTART, v->at);
 	} else {
 		sim_fail(s, "node %u does not start: %s", v->at + 1, err->msg);
@@ -174,6 +179,8 @@ static void take_refusal(struct sim_node *v, const struct rfs_err *err)
 static void begin_life(struct sim_node *v)
 {
 	v->life++;
+	v->has_started = true;
+	v->sim->totals.starts_without_room += v->full;
 	v->raft = replica_raft(v->replica);
 	v->wal = replica_wal(v->replica);
 	v->role = RAFT_FOLLOWER;
@@ -295,7 +302,7 @@ void node_wipe(struct sim_node *v)
 	make_disk(v);
 	v->incarnation = rng_next(&s->rng) | 0x100;
 	memset(v->met, 0, sizeof(v->met));
-	v->broken = v->rotten = v->spoiled = v->full = false;
+	v->broken = v->rotten = v->spoiled = v->full = v->has_started = false;
 	v->rot = 0;
 	v->lost = v->lost_before = true;
 	v->joins = !operator_trusts_file(s, v) || rng_permille(&s->rng, 500);

@@ -1,6 +1,7 @@
 /* Simulates how long the disk of a node takes to write the log, and disks that are full or dead. */
 #include <errno.h>
 #include "node.h"
+#include "pool.h"
 #include "witness.h"
 
 #define FULL_RETRY_US 30000u /* while the disk is full */
@@ -80,6 +81,10 @@ void disk_fill(struct sim_node *v, uint64_t room)
 	v->sim->totals.full++;
 	/* The node may notice it only by a failed flush, and then lacks room until it tries again. */
 	v->sim->was_server_full |= !node_is_witness(v);
+	if (v->sim->plan.pool != POOL_NONE && rng_permille(&v->sim->rng, 700)) {
+		memfs_snapshot(v->disk);
+		room >>= rng_below(&v->sim->rng, 6);
+	}
 	memfs_capacity(v->disk, memfs_used(v->disk) + room);
 	place_fill(v->place, true);
 }
@@ -90,6 +95,7 @@ void disk_empty(struct sim_node *v)
 		return;
 	sim_trace(v->sim, "node %u: its disk is not full any more", v->at + 1);
 	v->full = false;
+	memfs_drop_snapshots(v->disk);
 	memfs_capacity(v->disk, UINT64_MAX);
 	place_fill(v->place, false);
 	if (v->up)

@@ -19,6 +19,7 @@
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
 #include "editors.h"
+#include "pool.h"
 #include "sim.h"
 #include "slices.h"
 
@@ -127,6 +128,20 @@ static bool add_witness(struct sim_plan *plan, uint64_t seed)
 	return plan->errand_every_us + plan->fork + plan->forge == 0;
 }
 
+static bool add_filling_pool(struct sim_plan *plan, uint64_t seed)
+{
+	plan->pool = POOL_FILLS;
+	plan->witness = seed % 8 == 0 && plan->errand_every_us == 0;
+	return plan->fault_every_us != 0;
+}
+
+static bool add_shrinking_pool(struct sim_plan *plan, uint64_t seed)
+{
+	(void)seed;
+	plan->pool = POOL_SHRINKS;
+	return plan->editors != 0;
+}
+
 static bool add_full_witness(struct sim_plan *plan, uint64_t seed)
 {
 	(void)seed;
@@ -215,6 +230,8 @@ static const struct family {
         {"rollbacks", SIM_ROLLBACKS_SEED, 1000000000, 101, NULL},
         {"administrator", SIM_ROLLBACKS_SEED, 1000000000, 300, add_administrator},
         {"idle-disks", SIM_ROLLBACKS_SEED, 1000000000, 60, add_idle_disks},
+        {"full-pools", 1, SIM_MOVES_SEED, 300, add_filling_pool},
+        {"shrinking-pools", 1, SIM_MOVES_SEED, 150, add_shrinking_pool},
         {"links", 1, SIM_MOVES_SEED, 100, add_changing_lines},
         {"link-transfers", 1, SIM_MOVES_SEED, 200, add_transfers},
         {"link-verdicts", SIM_ROLLBACKS_SEED, 1000000000, 100, add_lines_to_administrator},
@@ -377,7 +394,9 @@ static const char *const total_names[] = {"steps",
                                           "poor lines",
                                           "pieces of frames",
                                           "transfers over poor lines",
-                                          "poor links named"};
+                                          "poor links named",
+                                          "starts without room",
+                                          "shrunk disks measured"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");

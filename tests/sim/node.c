@@ -16,6 +16,7 @@
 #include "lines.h"
 #include "mount.h"
 #include "moves.h"
+#include "pool.h"
 #include "programs.h"
 #include "rollbacks.h"
 #include "slices.h"
@@ -237,6 +238,8 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 	struct sim *s = v->sim;
 	uint64_t when = sim_chance(s, s->plan.install_crash) ? rng_below(&s->rng, 4) : 4;
 
+	if (v->full && s->plan.pool != POOL_NONE && rng_permille(&s->rng, 500))
+		return rfs_err_set(err, -ENOSPC, "the disk has no room to rename the store");
 	v->store = NULL;
 	v->seen.switching = true;
 	v->dying = v->dying || when < 4;
@@ -279,6 +282,8 @@ static bool disk_room(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes)
 
 	*total_bytes = 64u << 20;
 	*free_bytes = v->full || is_short ? 0 : 32u << 20;
+	if (s->plan.pool != POOL_NONE)
+		pool_measure_disk(v, total_bytes, free_bytes);
 	if (s->plan.full_witness != 0)
 		witness_measure_disk(v, total_bytes, free_bytes);
 	s->was_server_full |= *free_bytes == 0 && !node_is_witness(v);
@@ -296,7 +301,7 @@ static void failed(void *ctx, const struct rfs_err *err)
 	struct sim_node *v = ctx;
 
 	/* A damaged node stops if it has had no healthy leader for long, and clocks can jump that far. */
-	if (!v->disk_faulty && !v->dying && !v->full && !(v->spoiled && err->code == RFS_ECORRUPT))
+	if (!v->disk_faulty && !v->dying && !(v->spoiled && err->code == RFS_ECORRUPT))
 		sim_fail(v->sim,
 		         "node %u reports a fatal error, although its disk has no fault: %s",
 		         v->at + 1, err->msg);

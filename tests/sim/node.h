@@ -82,6 +82,7 @@ struct sim_node {
 	bool joins;       /* it starts without a list of members, and waits until it is added */
 	bool absent;      /* it does not start, because its host has no certificate (certs.h) */
 	bool full;
+	bool has_started; /* with this disk */
 	bool is_clone; /* see clones.h; watch.h does not check it */
 	bool is_old; /* its program supports only the first protocol version */
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "script.h"
+#include "pool.h"
 #include "sim.h"
 
 #define RIGHTS_SALT 5375804ull
@@ -295,6 +296,7 @@ void plan_settle(struct sim_plan *p)
 	settle_rollbacks(p);
 	settle_single_loads(p);
 	settle_witness(p);
+	pool_settle(p);
 	if (p->tentative > 1 && p->mounts > 0) {
 		p->mounts = 4;
 		p->clients = 3;
@@ -342,6 +344,7 @@ static const char *const names[] = {"nodes",
                                     "workstations",
                                     "walkers",
                                     "admin",
+                                    "pool",
                                     "idle_disks",
                                     "deploys",
                                     "maps",

@@ -109,6 +109,7 @@ struct sim_plan {
 	uint64_t clients, mounts;
 	uint64_t workstations, walkers;
 	uint64_t admin;   /* 1: see admin.h; no seed chooses this */
+	uint64_t pool; /* enum sim_pool: the disks copy on write; no seed chooses this */
 	uint64_t idle_disks; /* 1: nodes probe idle disks, and with `admin` these die; no seed chooses this */
 	uint64_t deploys; /* 1: deployer.h replaces the other loads; no seed chooses this */
 	uint64_t maps;    /* 1: the same for mappers.h */
@@ -320,6 +321,7 @@ struct sim_totals {
 	uint64_t returns; /* of voters that a majority needs */
 	uint64_t sliced;  /* entries in the middle of which a turn has ended */
 	uint64_t poor_lines, pieces, transferred, named_links;
+	uint64_t starts_without_room, shrunk_disks;
 };
 
 struct sim {

@@ -121,7 +121,10 @@ static void check_durable(struct sim_node *v, const struct watch_entry *e)
 		         "node %u considers entry %llu of term %llu durable, but has not written "
 		         "it to disk",
 		         v->at + 1, ull(e->pos.index), ull(e->pos.term));
-	v->seen.durable = e;
+	/* After a start without room, a node doubts entries that are on its disk. */
+	if (!watch_contains(v->seen.durable, e) || v->seen.durable == NULL ||
+	    raft_term_at(v->raft, v->seen.durable->pos.index) != v->seen.durable->pos.term)
+		v->seen.durable = e;
 }
 
 /* Check the log of a node after a restart. It must contain every entry that the node had considered
@@ -142,7 +145,8 @@ void watch_log_started(struct sim_node *v, const struct raft_status *st)
 		sim_fail(v->sim,
 		         "node %u has lost entry %llu, which was on its disk before the restart",
 		         v->at + 1, ull(durable->pos.index));
-	v->seen.durable = last;
+	if (st->durable == st->last.index || durable == NULL || durable->pos.index <= st->durable)
+		v->seen.durable = watch_entry_at(v, st->durable);
 	v->seen.commit = store_applied(v->store).index;
 	if (v->seen.commit < st->base.index) /* the store was too damaged to open */
 		v->seen.commit = st->base.index;

@@ -23,6 +23,7 @@ struct node {
 	uint8_t *dirty;  /* one byte for each sector: 1 if it was written since the last sync */
 	size_t *sectors; /* the numbers of the dirty sectors */
 	size_t n_sectors, sectors_cap;
+	uint64_t shared; /* bytes that a snapshot has too */
 };
 
 struct name {
@@ -65,6 +66,8 @@ struct memfs {
 	struct fault fail[MEMFS_ANY + 1], cut, power;
 	bool off, fired;
 	uint64_t capacity, used;
+	bool copies_on_write;
+	uint64_t kept; /* the part of `used` that only snapshots have */
 };
 
 static const char *const call_names[] = {"open",     "close", "pread",  "pwrite", "fdatasync",
@@ -92,10 +95,21 @@ static struct node *node_new(bool dir)
 	return n;
 }
 
+/* The file no longer has so many of its bytes. */
+static void node_unshare(struct memfs *fs, struct node *n, uint64_t bytes)
+{
+	if (bytes > n->shared)
+		bytes = n->shared;
+	n->shared -= bytes;
+	fs->kept += bytes;
+	fs->used += bytes;
+}
+
 static void node_put(struct memfs *fs, struct node *n)
 {
 	if (--n->refs > 0)
 		return;
+	node_unshare(fs, n, UINT64_MAX);
 	fs->used -= n->live_size;
 	free(n->live);
 	free(n->disk);
@@ -317,6 +331,19 @@ static int begin(struct memfs *fs, enum memfs_call kind)
 	return 0;
 }
 
+static bool lacks_room_for_copy(const struct memfs *fs, uint64_t bytes)
+{
+	return fs->copies_on_write && bytes > 0 && fs->used + bytes > fs->capacity;
+}
+
+/* Like begin(), for a call that changes or syncs a directory. */
+static int begin_naming(struct memfs *fs, enum memfs_call kind)
+{
+	const int rc = begin(fs, kind);
+
+	return rc == 0 && lacks_room_for_copy(fs, SECTOR) && draw(fs) % 2 == 0 ? -ENOSPC : rc;
+}
+
 static struct memfs *enter(void *ctx)
 {
 	struct memfs *fs = ctx;
@@ -356,7 +383,7 @@ static int new_fd(struct memfs *fs, struct node *n)
 static int mem_open(void *ctx, const char *path, bool create, int *fd)
 {
 	struct memfs *fs = enter(ctx);
-	int rc = begin(fs, MEMFS_OPEN);
+	int rc = create ? begin_naming(fs, MEMFS_OPEN) : begin(fs, MEMFS_OPEN);
 	struct name *e;
 
 	if (rc != 0)
@@ -419,6 +446,8 @@ static ssize_t mem_pwrite(void *ctx, int fd, const void *p, size_t n, uint64_t o
 		return leave(fs, rc != 0 ? rc : -EBADF);
 	if (reached(fs, &fs->cut, fs->calls[MEMFS_PWRITE]) && n > fs->cut.bytes)
 		n = fs->cut.bytes;
+	if (lacks_room_for_copy(fs, f->n_sectors * SECTOR + n) && draw(fs) % 2 == 0)
+		return leave(fs, -ENOSPC);
 	end = offset + n;
 	if (end > f->live_size && fs->used + (end - f->live_size) > fs->capacity) {
 		uint64_t room = fs->capacity > fs->used ? fs->capacity - fs->used : 0;
@@ -460,10 +489,14 @@ static int mem_fdatasync(void *ctx, int fd)
 
 	if (f == NULL)
 		return leave(fs, rc != 0 ? rc : -EBADF);
-	if (rc == 0)
+	if (rc == 0 && f->disk_size > 0 && lacks_room_for_copy(fs, f->n_sectors * SECTOR))
+		rc = -ENOSPC;
+	if (rc == 0) {
+		node_unshare(fs, f, f->n_sectors * SECTOR);
 		node_sync(f);
-	else if (!fs->off)
+	} else if (!fs->off) {
 		node_clean(f);
+	}
 	return leave(fs, rc);
 }
 
@@ -482,7 +515,7 @@ static int mem_size(void *ctx, int fd, uint64_t *size)
 static int mem_rename(void *ctx, const char *from, const char *to)
 {
 	struct memfs *fs = enter(ctx);
-	int rc = begin(fs, MEMFS_RENAME);
+	int rc = begin_naming(fs, MEMFS_RENAME);
 	struct name *e;
 
 	if (rc != 0)
@@ -497,7 +530,7 @@ static int mem_rename(void *ctx, const char *from, const char *to)
 static int mem_unlink(void *ctx, const char *path)
 {
 	struct memfs *fs = enter(ctx);
-	int rc = begin(fs, MEMFS_UNLINK);
+	int rc = begin_naming(fs, MEMFS_UNLINK);
 	struct name *e;
 
 	if (rc != 0)
@@ -512,7 +545,7 @@ static int mem_unlink(void *ctx, const char *path)
 static int mem_mkdir(void *ctx, const char *path)
 {
 	struct memfs *fs = enter(ctx);
-	int rc = begin(fs, MEMFS_MKDIR);
+	int rc = begin_naming(fs, MEMFS_MKDIR);
 
 	if (rc != 0)
 		return leave(fs, rc);
@@ -525,7 +558,7 @@ static int mem_mkdir(void *ctx, const char *path)
 static int mem_sync_dir(void *ctx, const char *path)
 {
 	struct memfs *fs = enter(ctx);
-	int rc = begin(fs, MEMFS_SYNC_DIR);
+	int rc = begin_naming(fs, MEMFS_SYNC_DIR);
 	size_t kept = 0;
 
 	if (rc != 0)
@@ -601,6 +634,7 @@ struct memfs *memfs_clone(const struct memfs *fs)
 	rfs_check(fs->n_changes == 0 || fs->off || fs->n_fds == 0);
 	copy->ops.allocate = fs->ops.allocate;
 	copy->capacity = fs->capacity;
+	copy->copies_on_write = fs->copies_on_write;
 	for (size_t i = 0; i < fs->live.n; i++) {
 		const struct node *from = fs->live.v[i].node;
 		struct node *n = node_new(from->dir);
@@ -760,6 +794,29 @@ void memfs_capacity(struct memfs *fs, uint64_t bytes)
 {
 	(void)enter(fs);
 	fs->capacity = bytes;
+	(void)leave(fs, 0);
+}
+
+void memfs_copy_on_write(struct memfs *fs)
+{
+	fs->copies_on_write = true;
+}
+
+void memfs_snapshot(struct memfs *fs)
+{
+	(void)enter(fs);
+	for (size_t i = 0; i < fs->disk.n; i++)
+		fs->disk.v[i].node->shared = fs->disk.v[i].node->disk_size;
+	(void)leave(fs, 0);
+}
+
+void memfs_drop_snapshots(struct memfs *fs)
+{
+	(void)enter(fs);
+	for (size_t i = 0; i < fs->disk.n; i++)
+		fs->disk.v[i].node->shared = 0;
+	fs->used -= fs->kept;
+	fs->kept = 0;
 	(void)leave(fs, 0);
 }
 

@@ -61,6 +61,12 @@ bool memfs_fired(struct memfs *fs);
 /* Set the size of the disk: all files together can have `bytes` bytes. A write beyond this limit is
  * shortened, or fails with -ENOSPC if no byte fits. UINT64_MAX: no limit. */
 void memfs_capacity(struct memfs *fs, uint64_t bytes);
+/* From now on, the disk copies on write. An overwritten sector needs new space until the next sync, and either the
+ * write or the sync reports that it is lacking. Without any space, changes of names often fail too. */
+void memfs_copy_on_write(struct memfs *fs);
+/* Make a snapshot: overwriting or deleting the present data frees nothing until memfs_drop_snapshots(). */
+void memfs_snapshot(struct memfs *fs);
+void memfs_drop_snapshots(struct memfs *fs);
 
 enum memfs_loss {
 	MEMFS_LOSE_NOTHING, /* as if only the process had ended */
@@ -79,7 +85,7 @@ void memfs_kill(struct memfs *fs);
 
 uint64_t memfs_calls(struct memfs *fs, enum memfs_call kind); /* so far */
 size_t memfs_open_files(const struct memfs *fs);
-uint64_t memfs_used(struct memfs *fs); /* bytes of all files together */
+uint64_t memfs_used(struct memfs *fs); /* bytes of all files and snapshots together */
 bool memfs_exists(struct memfs *fs, const char *path);
 bool memfs_contains(struct memfs *fs, const char *text);      /* in any file */
 uint64_t memfs_file_size(struct memfs *fs, const char *path); /* 0 if the file does not exist */

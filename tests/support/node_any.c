@@ -559,7 +559,7 @@ static void put_any_word_of_node(struct any_input *in)
 
 	if (what >= 240)
 		wire_put(&t.odd.out, FRAME_ROOM,
-		         &(struct wire_room){LIAR, any_byte(in) % 5, 0, 0});
+		         &(struct wire_room){.node_id = LIAR, .room = any_byte(in) % 5});
 	else if (what >= 200)
 		put_any_snapshot(in);
 	else

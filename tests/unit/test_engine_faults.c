@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../src/base/mem.h"
+#include "../support/flush.h"
 
 #define WAIT_TICKS 2000
 #define TICK_US    10000
@@ -27,6 +28,7 @@ static atomic_bool in_background;
 
 static enum { FAIL_WRITE, FAIL_READ, CORRUPT_READ, CORRUPT_WRITE, ABORT_IN_READ } fault;
 static bool has_corrupted_manifest;
+static bool stays_full; /* after a write has failed, all later ones fail too */
 
 static bool is_due(unsigned kind)
 {
@@ -38,6 +40,8 @@ static bool must_fail(void)
 {
 	if (!is_due(FAIL_WRITE))
 		return false;
+	if (stays_full)
+		calls_left = 1;
 	errno = fault_errno;
 	return true;
 }
@@ -379,6 +383,77 @@ START_TEST(test_a_compaction_fails)
 }
 END_TEST
 
+START_TEST(test_a_compaction_does_not_use_the_untouched_bytes)
+{
+	struct database d;
+
+	create_database(&d, 0);
+	d.e->vt->set_untouched_bytes(d.e, UINT64_MAX / 2);
+	ck_assert_int_eq(flush_next(&d), 0);
+	d.e->vt->reclaim(d.e);
+	ck_assert_uint_ge(count_tables(&d), 2);
+	ck_assert_int_eq(flush_next(&d), 0);
+	d.e->vt->set_untouched_bytes(d.e, 1);
+	check_that_it_goes_on(&d);
+	check_restart_and_remove(&d);
+}
+END_TEST
+
+/* Returns false if the store has opened for writing before the disk became full. */
+static bool open_store_until_full(struct kit *k, int nth)
+{
+	struct raft_pos durable;
+
+	calls_left = nth;
+	kit_open_opts(k, &(struct store_opts){.opens_without_room = true});
+	if (!store_is_unwritable(k->s))
+		return false;
+	ck_assert_int_eq(kit_get(k, "old"), 0);
+	ck_assert_int_eq(kit_put(k, "new", "in memory"), 0);
+	kit_commit(k);
+	store_reclaim(k->s);
+	ck_assert_int_eq(store_try_writable(k->s, &k->err), 0);
+	ck_assert(store_is_unwritable(k->s));
+	kit_verify(k);
+	calls_left = 0;
+	ck_assert_int_eq(store_try_writable(k->s, &k->err), 0);
+	ck_assert_int_eq(flush_store(k->s, &durable, &k->err), 0);
+	ck_assert_uint_eq(durable.index, k->pos.index);
+	return true;
+}
+
+/* With `_i`, the store is a received snapshot that still has to be renamed. */
+START_TEST(test_a_store_opens_and_goes_on_whenever_the_disk_becomes_full)
+{
+	struct kit k = {.time_ns = 1};
+	char top[256], received[300];
+	bool was_full = true;
+	int nth;
+
+	kit_temp_dir(top);
+	(void)snprintf(k.dir, sizeof(k.dir), "%.200s/faulty", top);
+	(void)snprintf(received, sizeof(received), "%s.new", k.dir);
+	kit_open_opts(&k, &(struct store_opts){0});
+	ck_assert_int_eq(kit_put(&k, "old", "on disk"), 0);
+	kit_commit(&k);
+	fault_errno = ENOSPC;
+	stays_full = true;
+	for (nth = 1; was_full; nth++) {
+		const uint64_t digest = kit_digest(&k);
+
+		kit_reopen_disk(&k);
+		ck_assert_uint_eq(kit_digest(&k), digest);
+		store_close(k.s);
+		ck_assert(_i == 0 || rename(k.dir, received) == 0);
+		was_full = open_store_until_full(&k, nth);
+		calls_left = 0;
+	}
+	ck_assert_int_gt(nth, 6);
+	kit_close(&k);
+	kit_remove_dir(top);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("engine_faults");
@@ -393,6 +468,9 @@ int main(void)
 	                    FAIL_READ, CORRUPT_WRITE + 1);
 	tcase_add_loop_test(tc, test_a_database_on_which_rocksdb_has_aborted_is_damaged, IN_OPEN,
 	                    OUTSIDE + 1);
+	tcase_add_test(tc, test_a_compaction_does_not_use_the_untouched_bytes);
+	tcase_add_loop_test(tc, test_a_store_opens_and_goes_on_whenever_the_disk_becomes_full, 0,
+	                    2);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
 }

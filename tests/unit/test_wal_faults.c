@@ -23,6 +23,7 @@ static void note(struct walkit *k, struct told *t)
 		t->durable = k->done.log_pos.index;
 	if (k->done.state)
 		t->term = k->done.state_epoch;
+	ck_assert_int_ne(k->done.error, -ENOSPC);
 	if (k->done.error != 0) {
 		t->error = true;
 		ck_assert(k->err.code == k->done.error && k->err.msg[0] == '/');
@@ -135,14 +136,56 @@ START_TEST(test_any_failing_call_is_reported_and_nothing_durable_is_lost)
 }
 END_TEST
 
-/* If the disk is full when the log creates a segment, the log waits for space and tries again.
- * Other calls that fail with ENOSPC are fatal errors. */
+/* Whichever call finds the disk full, the log waits for space and tries again. */
 START_TEST(test_a_single_enospc_loses_nothing)
 {
-	sweep(MEMFS_PWRITE, -ENOSPC, MEMFS_LOSE_SOME);
-	sweep(MEMFS_FDATASYNC, -ENOSPC, MEMFS_LOSE_SOME);
-	sweep(MEMFS_OPEN, -ENOSPC, MEMFS_LOSE_SOME);
-	sweep(MEMFS_RENAME, -ENOSPC, MEMFS_LOSE_SOME);
+	static const enum memfs_call calls[] = {MEMFS_PWRITE, MEMFS_FDATASYNC, MEMFS_OPEN,
+	                                        MEMFS_RENAME, MEMFS_UNLINK,    MEMFS_SYNC_DIR};
+
+	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
+		sweep(calls[i], -ENOSPC, MEMFS_LOSE_SOME);
+		sweep(calls[i], -ENOSPC, MEMFS_LOSE_ALL);
+	}
+}
+END_TEST
+
+START_TEST(test_a_log_that_opens_without_room_names_what_may_not_be_durable)
+{
+	const bool fails_state = _i == 1, fails_records = _i == 2;
+	struct walkit k;
+
+	walkit_init(&k, 1, SEGMENT);
+	ck_assert_int_eq(walkit_open(&k), 0);
+	walkit_term(&k, 1);
+	walkit_append(&k, 1, 3, 1, 1);
+	walkit_run(&k);
+	if (_i > 0)
+		memfs_fail(k.fs, MEMFS_FDATASYNC, 1, -EIO);
+	if (fails_state)
+		walkit_term(&k, 2);
+	if (fails_records)
+		walkit_append(&k, 4, 5, 1, 1);
+	walkit_close(&k);
+
+	memfs_fail(k.fs, MEMFS_PWRITE, 1, -ENOSPC);
+	ck_assert_int_eq(walkit_open(&k), -ENOSPC);
+	memfs_copy_on_write(k.fs);
+	memfs_capacity(k.fs, 0);
+	k.opts.opens_without_room = true;
+	ck_assert_int_eq(walkit_open(&k), 0);
+	ck_assert_uint_eq(k.rec.n_unsynced, fails_records ? 2 : 0);
+	ck_assert_int_eq(k.rec.is_state_unsynced, fails_state);
+	walkit_run(&k);
+	ck_assert(k.done.space == -ENOSPC && !k.done.log && walkit_all_right(&k));
+
+	memfs_capacity(k.fs, UINT64_MAX);
+	walkit_run(&k);
+	ck_assert(k.done.space == 0 && k.done.log && k.done.log_pos.index == k.rec.last.index);
+	memfs_power_off(k.fs);
+	walkit_close(&k);
+	memfs_power_on(k.fs, MEMFS_LOSE_ALL);
+	check_after(&k, &(struct told){.durable = k.rec.last.index, .term = k.rec.term}, "power cut", 1);
+	walkit_free(&k);
 }
 END_TEST
 
@@ -321,6 +364,8 @@ int main(void)
 	tcase_add_loop_test(c, test_any_failing_call_is_reported_and_nothing_durable_is_lost, 0,
 	                    MEMFS_ANY + 1);
 	tcase_add_test(c, test_a_single_enospc_loses_nothing);
+	tcase_add_loop_test(c, test_a_log_that_opens_without_room_names_what_may_not_be_durable, 0,
+	                    3);
 	tcase_add_test(c, test_after_a_failed_sync_nothing_more_is_written_or_reported);
 	tcase_add_test(c, test_data_readable_after_a_failed_sync_is_written_again_at_the_start);
 	tcase_add_test(c, test_short_writes_are_continued);

@@ -163,23 +163,24 @@ START_TEST(test_reset_while_the_thread_writes)
 }
 END_TEST
 
-START_TEST(test_reset_on_a_full_disk_changes_nothing)
+START_TEST(test_reset_on_a_full_disk_keeps_the_old_log_until_there_is_room)
 {
 	walkit_term(&k, 1);
 	walkit_append(&k, 1, 30, 1, 1);
 	walkit_run(&k);
 	memfs_capacity(k.fs, 1000);
-	ck_assert_int_eq(wal_reset(k.w, pos_of(400, 1), &k.err), -ENOSPC);
-	check_range(0, 30);
-	memfs_capacity(k.fs, UINT64_MAX);
-	walkit_append(&k, 31, 40, 1, 1);
-	walkit_run(&k);
-	ck_assert(k.done.error == 0 && k.done.log_pos.index == 40);
-	reopen();
-	check_range(0, 40);
 	reset(400, 1);
 	reopen();
-	check_range(400, 400);
+	check_range(0, 30);
+	reset(400, 1);
+	walkit_append(&k, 401, 410, 1, 2);
+	walkit_run(&k);
+	ck_assert(k.done.space == -ENOSPC && !k.done.log);
+	memfs_capacity(k.fs, UINT64_MAX);
+	walkit_run(&k);
+	ck_assert(k.done.space == 0 && k.done.log_pos.index == 410);
+	reopen();
+	check_range(400, 410);
 }
 END_TEST
 
@@ -476,7 +477,7 @@ int main(void)
 	tcase_add_test(c, test_reset_drops_queued_entries_and_keeps_the_queued_hard_state);
 	tcase_add_test(c, test_reset_may_follow_a_reset);
 	tcase_add_test(c, test_reset_while_the_thread_writes);
-	tcase_add_test(c, test_reset_on_a_full_disk_changes_nothing);
+	tcase_add_test(c, test_reset_on_a_full_disk_keeps_the_old_log_until_there_is_room);
 	tcase_add_test(c, test_reset_ends_the_wait_for_space);
 	tcase_add_test(c, test_log_size_stays_bounded_while_old_entries_are_deleted);
 	tcase_add_test(c, test_old_entries_are_deleted_although_others_were_replaced);

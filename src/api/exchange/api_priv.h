@@ -51,6 +51,7 @@ struct api {
 	struct log_limit refusals;
 
 	struct api_listener *tcp, *local; /* NULL: none */
+	uint64_t local_retry_ms; /* when to try again to create `local`; 0: never */
 	struct api_conns *conns;
 	struct MHD_Daemon *http; /* NULL until the first connection of HTTP/1 */
 	bool http_has_work; /* see api_conns_wake_http() */

@@ -9,11 +9,13 @@
 #include "../../base/listen.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../../base/no_room.h"
 #include "../../datadir/paths.h"
 #include "conns.h"
 
 #define ACCEPTS_PER_TURN 64u
 #define PAUSE_MS         20u /* without room for a connection, new ones wait in the kernel */
+#define NO_ROOM_MS 1000u /* until the next attempt to create a socket on a full disk */
 
 struct api_listener {
 	struct api *api;
@@ -116,11 +118,12 @@ struct api_listener *api_listener_open_local(struct api *a)
 	struct listen_sockets sockets;
 	struct api_listener *l;
 
-	if (fd < 0) {
+	if (fd < 0 && a->local_retry_ms == 0)
 		log_warn("cannot create the socket %s/%s for etcd's API: %s", a->opts.data_dir,
 		         DATADIR_API_SOCKET, rfs_strerror(fd));
+	a->local_retry_ms = is_no_room(fd) ? clock_mono_ms() + NO_ROOM_MS : 0;
+	if (fd < 0)
 		return NULL;
-	}
 	listen_adopt(&sockets, fd);
 	l = new_listener(a, &sockets);
 	l->path = mem_printf("%s/%s", a->opts.data_dir, DATADIR_API_SOCKET);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/no_room.h"
 #include "../../raft/clock.h"
 #include "../../store/check.h"
 #include "../../wire/link/backlog.h"
@@ -115,6 +116,8 @@ int core_start(struct core *c, const struct wal_recovered *rec, struct raft_reco
 	state->n = n;
 	state->term = rec->term;
 	state->vote = rec->vote;
+	state->n_unsynced = rec->n_unsynced;
+	state->is_state_unsynced = rec->is_state_unsynced;
 	rc = read_confs(c, entries, n, state->conf_index, err);
 	raft_clock_init(&c->clock, core_now_ms(c), c->opts->raft.heartbeat_ms);
 	if (rc == 0)
@@ -168,8 +171,10 @@ int core_replace_store(struct core *c, struct rfs_err *err)
 	rfs_check(c->store_users == 0);
 	if (rc != 0)
 		return rc;
-	c->store = NULL;
 	rc = c->shell.store_replace(c->shell.ctx, old, err);
+	if (is_no_room(rc))
+		return rc;
+	c->store = NULL;
 	c->damage.code = 0;
 	return rc == 0 ? core_open_store(c, err) : rc;
 }

@@ -44,7 +44,8 @@ void core_suspend(struct core *c, bool suspended);
 int core_open_store(struct core *c, struct rfs_err *err);
 /* At the start: use an empty state machine in place of one that is damaged and of no use. */
 int core_open_placeholder(struct core *c, struct rfs_err *err);
-/* Replace the state machine by the received snapshot. After an error, call core_fail(). */
+/* Replace the state machine by the received snapshot. If the disk has no room and there is still a store,
+ * nothing has changed. After other errors, call core_fail(). */
 int core_replace_store(struct core *c, struct rfs_err *err);
 struct store *core_store(const struct core *c); /* borrowed until core_replace_store() */
 raft_index core_applied(const struct core *c);  /* the last applied entry */

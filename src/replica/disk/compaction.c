@@ -9,6 +9,9 @@
 #define RETRY_MS 1000u /* pause after a flush that failed because the disk was full */
 /* The log is also cut between flushes, because a node needs memory for each of its entries. */
 #define CUTS_PER_FLUSH 4u
+/* Opening the store for writing blocks the node, so it is tried rarely, and only with this much free space. */
+#define OPEN_BYTES    (512u << 10)
+#define OPEN_RETRY_MS 3000u
 
 struct compaction {
 	struct replica_job job;
@@ -19,6 +22,7 @@ struct compaction {
 	struct store_flush *flush; /* NULL: none is running */
 	uint64_t bytes, entries;   /* applied since the last flush began */
 	uint64_t not_before_ms;
+	bool lacked_room; /* for the last flush */
 	raft_index cut_at; /* the applied index when the log was last cut */
 	raft_index wanted; /* a flush is due while this entry is applied and not flushed */
 };
@@ -72,6 +76,8 @@ void compaction_cut_log(struct compaction *cp, raft_index upto)
 	struct wal *wal = core_wal(cp->core);
 
 	rfs_check(upto <= store_durable(core_store(cp->core)).index);
+	if (store_is_unwritable(core_store(cp->core)))
+		return;
 	wal_cut(wal, upto);
 	if (wal_base(wal).index > core_status(cp->core).base.index)
 		(void)core_step(cp->core, (struct raft_event){.kind = RAFT_EV_LOG_CUT,
@@ -103,13 +109,15 @@ static void flush_done(struct replica_job *job)
 	core_release_store(cp->core);
 	space_note_flush(cp->space, rc != -ENOSPC);
 	if (rc == -ENOSPC) {
-		log_error("cannot write the state to disk, trying again: %s", err.msg);
+		if (!cp->lacked_room)
+			log_error("cannot write the state to disk, trying again: %s", err.msg);
 		cp->not_before_ms = core_now_ms(cp->core) + RETRY_MS;
 	} else if (rc != 0) {
 		core_fail_store(cp->core, &err);
 	} else if (!core_is_inactive(cp->core)) {
 		cut_log(cp);
 	}
+	cp->lacked_room = rc == -ENOSPC;
 }
 
 void compaction_note_applied(struct compaction *cp, size_t bytes)
@@ -141,9 +149,28 @@ static bool is_flush_due(const struct compaction *cp)
 	       space_wants_flush(cp->space);
 }
 
+bool compaction_waits_for_store(const struct compaction *cp)
+{
+	return store_is_unwritable(core_store(cp->core)) &&
+	       core_now_ms(cp->core) >= cp->not_before_ms &&
+	       space_free_bytes(cp->space) >= OPEN_BYTES;
+}
+
+static void make_store_writable(struct compaction *cp)
+{
+	struct rfs_err err = {0};
+
+	if (store_try_writable(core_store(cp->core), &err) != 0)
+		core_fail(cp->core, &err);
+	else if (store_is_unwritable(core_store(cp->core)))
+		cp->not_before_ms = core_now_ms(cp->core) + OPEN_RETRY_MS;
+}
+
 void compaction_work(struct compaction *cp)
 {
 	rfs_check(!core_is_mid_entry(cp->core));
+	if (compaction_waits_for_store(cp) && !core_store_is_held(cp->core))
+		make_store_writable(cp);
 	if (core_applied(cp->core) >
 	    cp->cut_at + core_opts(cp->core)->flush_entries / CUTS_PER_FLUSH)
 		cut_log(cp);

@@ -22,6 +22,8 @@ void compaction_reset(struct compaction *cp);
 bool compaction_flush_upto(struct compaction *cp, raft_index index);
 /* Delete the entries up to `upto` as far as wal_cut() can, whoever needs them. They must be flushed. */
 void compaction_cut_log(struct compaction *cp, raft_index upto);
+/* Whether the store was opened without room, and can be opened for writing as soon as nothing holds it. */
+bool compaction_waits_for_store(const struct compaction *cp);
 /* At the end of each turn: start a flush if enough has been applied since the last one. */
 void compaction_work(struct compaction *cp);
 

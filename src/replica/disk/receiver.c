@@ -6,6 +6,7 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/no_room.h"
 #include "../../raft/conf.h"
 #include "../../store/scrub.h"
 
@@ -126,6 +127,15 @@ static void abandon(struct incoming *in)
 	free(in);
 }
 
+/* The leader offers another snapshot later. */
+static void abandon_after_error(struct incoming *in, const struct rfs_err *err)
+{
+	log_error("snapshot of entry %llu from node %llu abandoned: %s", ull(in->pos.index),
+	          ull(in->from), err->msg);
+	ack_sender(in, WIRE_SNAPSHOT_USELESS);
+	abandon(in);
+}
+
 void receiver_free(struct receiver *rv)
 {
 	if (rv->in != NULL)
@@ -195,10 +205,7 @@ static void chunk_written(struct replica_job *job)
 		ack_sender(in, WIRE_SNAPSHOT_WANTS);
 		write_next(in);
 	} else {
-		log_error("snapshot of entry %llu from node %llu abandoned: %s", ull(in->pos.index),
-		          ull(in->from), in->err.msg);
-		ack_sender(in, WIRE_SNAPSHOT_USELESS);
-		abandon(in);
+		abandon_after_error(in, &in->err);
 	}
 }
 
@@ -380,10 +387,13 @@ void receiver_work(struct receiver *rv)
 	    core_status(rv->core).role != RAFT_FOLLOWER)
 		return;
 	rfs_check(!in->writing && in->pos.index > core_applied(rv->core));
-	if (install_snapshot(rv, in->pos, fate, &err) != 0) {
+	if (install_snapshot(rv, in->pos, fate, &err) == 0) {
+		ack_sender(in, WIRE_SNAPSHOT_INSTALLED);
+		abandon(in);
+	} else if (is_no_room(err.code) && core_store(rv->core) != NULL &&
+	           core_applied(rv->core) < in->pos.index) {
+		abandon_after_error(in, &err);
+	} else {
 		core_fail(rv->core, &err);
-		return;
 	}
-	ack_sender(in, WIRE_SNAPSHOT_INSTALLED);
-	abandon(in);
 }

@@ -148,7 +148,8 @@ void scrubbing_work(struct scrubbing *sc)
 	const raft_index wanted = store_scrub_wanted(store);
 
 	rfs_check(!core_is_mid_entry(sc->core));
-	if (sc->step == SCRUB_REWRITING || wanted <= store_scrubbed(store))
+	if (sc->step == SCRUB_REWRITING || wanted <= store_scrubbed(store) ||
+	    store_is_unwritable(store))
 		return;
 	if (sc->step == SCRUB_IDLE || wanted != sc->index) {
 		sc->step = SCRUB_CUTTING;

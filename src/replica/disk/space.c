@@ -9,14 +9,13 @@
 #include "../../raft/conf.h"
 #include "../../store/past.h"
 #include "../requests/refusals.h"
+#include "ballast.h"
+#include "disk_size.h"
 
 #define MEASURE_MS       200u        /* how often to measure the free disk space */
 #define MEASURE_BYTES    (64u << 10) /* log growth after which to measure the free space */
 #define ROOM_VALID_MS    2000u       /* how long another node's report about its disk is valid */
 #define TRANSFER_MS      2000u       /* pause between leadership transfers due to a full disk */
-#define RECLAIM_MS       60000u      /* stop freeing space this long after the last deletion */
-#define RECLAIM_PAUSE_MS 1000u       /* shortest pause between two jobs that free space */
-#define RECLAIM_PAUSES   10u         /* after freeing space for 1 s, pause this many seconds */
 #define LINGER_SHORT_MS  2000u       /* when space is short, free deleted files after this time */
 #define LOG_LINE_MS      5000u       /* pause between repeated messages about a full disk */
 #define QUIET_MS         5000u       /* clients are idle if none has sent a change for this time */
@@ -36,6 +35,9 @@
 /* The disk is tight if less than this many times the reserve is free. Then the space of deleted
  * data is freed early. */
 #define TIGHT_RESERVES 2
+/* A disk may have shrunk for good, for example by a new quota. So after a start, the reserve takes at most half of its
+ * present size, or this much. */
+#define SHRUNK_RESERVE_BYTES (64u << 20)
 
 /* How much free space a disk has. Nodes send these numbers (struct wire_room). */
 enum room {
@@ -45,10 +47,12 @@ enum room {
 };
 
 struct space {
-	struct replica_job job; /* frees the space of deleted records */
 	struct core *core;
 	struct changes *changes;
 	const struct sessions *sessions;
+	struct reclaiming *reclaiming;
+	struct disk_size *size;
+	struct ballast *ballast;
 	struct refusals refusals;
 
 	uint64_t keep_bytes, hold_bytes, reserve_bytes, total_bytes, free_bytes;
@@ -58,18 +62,15 @@ struct space {
 	bool probe_failed;   /* the disk had no room for the last probe */
 	uint64_t flushed_ms; /* when the last flush ended */
 	struct node_report others[RAFT_MEMBERS_MAX]; /* the enum room of the other nodes */
+	struct node_report lacking[RAFT_MEMBERS_MAX]; /* their wire_room.lacking_bytes */
 
 	uint64_t measured_ms;    /* when the free disk space was last measured */
 	uint64_t measured_bytes; /* core_appended_bytes() at that time */
-	uint64_t removed_ms;     /* time of the last change that added no data, like a deletion */
 	uint64_t transfer_ms;    /* when a full disk last made this node transfer the leadership */
 	uint64_t logged_ms;      /* when a message about a full disk was last printed */
 	bool trim_proposed;      /* an entry that frees data is proposed and not applied yet */
 	bool trim_applied;       /* an entry that frees data was applied in this turn */
 	uint64_t trim_ms;        /* when the last entry that frees data was proposed */
-	bool reclaiming, reclaim_requested;
-	uint64_t reclaims_ended;
-	uint64_t reclaim_began_ms, reclaim_ended_ms;
 
 	uint64_t flushed_past_bytes; /* the size of the history at the last flush */
 	uint64_t freeing_bytes_max;
@@ -80,8 +81,15 @@ struct space {
 static bool measure(struct space *s)
 {
 	const struct replica_shell *sh = core_shell(s->core);
+	uint64_t reserve;
 
-	return sh->disk_room(sh->ctx, &s->total_bytes, &s->free_bytes);
+	if (!sh->disk_room(sh->ctx, &s->total_bytes, &s->free_bytes))
+		return false;
+	disk_size_note(s->size, s->total_bytes);
+	reserve = min_u64(wire_room_reserve_bytes(disk_size_bytes(s->size)),
+	                  max_u64(s->total_bytes / 2, SHRUNK_RESERVE_BYTES));
+	s->reserve_bytes = max_u64(s->reserve_bytes, reserve);
+	return true;
 }
 
 static void set_default(uint64_t *size, uint64_t value)
@@ -91,7 +99,7 @@ static void set_default(uint64_t *size, uint64_t value)
 }
 
 struct space *space_new(struct core *core, struct changes *changes, const struct sessions *sessions,
-                        struct replica_opts *opts)
+                        struct reclaiming *reclaiming, struct replica_opts *opts)
 {
 	struct space *s = mem_zalloc(sizeof(*s));
 	uint64_t total;
@@ -99,6 +107,9 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 	s->core = core;
 	s->changes = changes;
 	s->sessions = sessions;
+	s->reclaiming = reclaiming;
+	s->size = disk_size_new(core);
+	s->ballast = ballast_new(core);
 	s->room = ROOM_ENOUGH;
 	s->flushed_past_bytes = s->freeing_bytes_max = UINT64_MAX;
 	total = measure(s) ? s->total_bytes : UINT64_MAX;
@@ -111,13 +122,13 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 	            clamp_u64(SEGMENT_BYTES_MIN, total / SEGMENT_PART, FLUSH_BYTES_MAX));
 	s->keep_bytes = min_u64(total / KEEP_PART, opts->keep_bytes);
 	s->hold_bytes = clamp_u64(SEGMENT_BYTES_MIN, total / KEEP_PART, HOLD_BYTES_MAX);
-	s->reserve_bytes = wire_room_reserve_bytes(total);
 	return s;
 }
 
 void space_free(struct space *s)
 {
-	rfs_check(!s->reclaiming);
+	ballast_free(s->ballast);
+	disk_size_free(s->size);
 	refusals_forget(&s->refusals, NULL, NULL);
 	free(s);
 }
@@ -140,15 +151,25 @@ uint64_t space_hold_bytes(const struct space *s)
 
 /* ---- this node's disk ---- */
 
-static enum room room_now(const struct space *s)
+static uint64_t own_lacking_bytes(const struct space *s)
 {
 	/* Hysteresis: there is enough space again only when 1/8 more than the reserve is free. */
 	uint64_t want =
 	        s->room == ROOM_ENOUGH ? s->reserve_bytes : s->reserve_bytes + s->reserve_bytes / 8;
 
-	if (s->log_waits || (s->flush_failed && store_is_full(core_store(s->core))))
+	return want - min_u64(want, s->free_bytes);
+}
+
+static enum room room_now(const struct space *s)
+{
+	const struct store *store = core_store(s->core);
+
+	if ((s->log_waits && !ballast_may_help(s->ballast)) ||
+	    ((s->flush_failed || store_is_unwritable(store)) && store_is_full(store)))
 		return ROOM_NONE;
-	return s->free_bytes < want || s->probe_failed ? ROOM_SHORT : ROOM_ENOUGH;
+	if (s->log_waits || s->probe_failed || store_is_unwritable(store))
+		return ROOM_SHORT;
+	return own_lacking_bytes(s) > 0 ? ROOM_SHORT : ROOM_ENOUGH;
 }
 
 static void log_room(struct space *s, enum room was)
@@ -177,6 +198,7 @@ void space_send_report(const struct space *s, struct wire_room r)
 
 	r.node_id = core_id(s->core);
 	r.room = s->room;
+	r.lacking_bytes = own_lacking_bytes(s);
 	for (size_t i = 0; i < n; i++)
 		if (ids[i] != r.node_id &&
 		    (is_for_all || core_version_of(s->core, ids[i]) >= FS_VERSION_0_3))
@@ -219,6 +241,8 @@ void space_receive_room(struct space *s, raft_id from, const struct wire_room *r
 {
 	*core_find_report(s->others, from) = (struct node_report){
 	        from, clamp_u64(ROOM_NONE, r->room, ROOM_ENOUGH), core_now_ms(s->core)};
+	*core_find_report(s->lacking, from) =
+	        (struct node_report){from, r->lacking_bytes, core_now_ms(s->core)};
 }
 
 /* The disk space of node `id`. Another node repeats its report only while it has too little. */
@@ -249,6 +273,7 @@ bool space_is_full_at(struct space *s, raft_id id)
 struct room_query {
 	struct space *space;
 	enum room least; /* a voter needs this much; ROOM_NONE: it must only be connected */
+	uint64_t freed_bytes; /* for has_room_after_freeing() */
 };
 
 static uint64_t has_room_value(const void *ctx, raft_id id)
@@ -260,14 +285,19 @@ static uint64_t has_room_value(const void *ctx, raft_id id)
 
 static bool quorum_has_room(struct space *s, enum room least)
 {
-	const struct room_query q = {s, least};
+	const struct room_query q = {s, least, 0};
 
 	return raft_conf_quorum(core_conf(s->core), has_room_value, &q) > 0;
 }
 
-uint64_t space_total_bytes(const struct space *s)
+uint64_t space_stable_bytes(const struct space *s)
 {
-	return s->total_bytes;
+	return disk_size_bytes(s->size);
+}
+
+uint64_t space_free_bytes(const struct space *s)
+{
+	return s->free_bytes;
 }
 
 uint64_t space_reserve_bytes(const struct space *s)
@@ -289,13 +319,18 @@ static bool stores_data(const struct space *s, raft_id id)
 static uint64_t has_room_after_freeing(const void *ctx, raft_id id)
 {
 	const struct room_query *q = ctx;
+	struct space *s = q->space;
+	const uint64_t lacking_bytes = id == core_id(s->core)
+	                                       ? own_lacking_bytes(s)
+	                                       : core_find_report(s->lacking, id)->value;
+	const bool is_enough = stores_data(s, id) && q->freed_bytes >= lacking_bytes;
 
-	return has_room(q->space, id, stores_data(q->space, id) ? ROOM_NONE : q->least);
+	return has_room(s, id, is_enough ? ROOM_NONE : q->least);
 }
 
-bool space_can_be_made(struct space *s)
+bool space_can_be_made(struct space *s, uint64_t freed_bytes)
 {
-	const struct room_query q = {s, ROOM_ENOUGH};
+	const struct room_query q = {s, ROOM_ENOUGH, freed_bytes};
 
 	return is_exhausted(s) &&
 	       raft_conf_quorum(core_conf(s->core), has_room_after_freeing, &q) > 0;
@@ -318,7 +353,7 @@ static bool needs_full_server(struct space *s)
 
 bool space_waits_for_witness(struct space *s)
 {
-	return is_exhausted(s) && !space_can_be_made(s);
+	return is_exhausted(s) && !space_can_be_made(s, UINT64_MAX);
 }
 
 bool space_is_needed(struct space *s)
@@ -366,7 +401,7 @@ int space_check_change(struct space *s, const struct wire_request *r,
 	return !expects_room(ctx) && refusals_add(&s->refusals, r) ? -ENOSPC : RFS_EBUSYLIMIT;
 }
 
-static raft_id voter_with_room(struct space *s)
+static raft_id voter_with_room(struct space *s, enum room least)
 {
 	const struct raft_conf *conf = core_conf(s->core);
 	struct raft_peer_status st;
@@ -376,7 +411,7 @@ static raft_id voter_with_room(struct space *s)
 
 	for (size_t i = 0; i < n; i++) {
 		if (ids[i] == core_id(s->core) || !raft_conf_stays_voter(conf, ids[i]) ||
-		    !stores_data(s, ids[i]) || !has_room(s, ids[i], ROOM_ENOUGH) ||
+		    !stores_data(s, ids[i]) || !has_room(s, ids[i], least) ||
 		    !raft_get_peer(core_raft(s->core), ids[i], &st) || st.match < match)
 			continue;
 		match = st.match;
@@ -385,15 +420,22 @@ static raft_id voter_with_room(struct space *s)
 	return best;
 }
 
+/* A leader that cannot store or apply what the others have committed answers nothing. Any room is better then. */
+static bool holds_others_up(const struct space *s)
+{
+	return s->room == ROOM_NONE && core_status(s->core).commit > core_applied(s->core);
+}
+
 static void transfer_leadership(struct space *s)
 {
+	const enum room least = holds_others_up(s) ? ROOM_SHORT : ROOM_ENOUGH;
 	uint64_t now = core_now_ms(s->core);
 	raft_id to;
 
 	if (!core_leads(s->core) || now - s->transfer_ms < TRANSFER_MS ||
-	    !quorum_has_room(s, ROOM_ENOUGH))
+	    !quorum_has_room(s, least))
 		return;
-	to = voter_with_room(s);
+	to = voter_with_room(s, least);
 	if (to == 0)
 		return;
 	s->transfer_ms = now;
@@ -472,59 +514,7 @@ void space_note_applied(struct space *s, const struct fs_op *op)
 		s->trim_applied = true;
 	}
 	if (fs_op_is_write(op->kind) && !fs_op_grows(op))
-		s->removed_ms = core_now_ms(s->core);
-}
-
-static void reclaim_work(struct replica_job *job)
-{
-	store_reclaim(core_store(((struct space *)job)->core));
-}
-
-static void reclaim_done(struct replica_job *job)
-{
-	struct space *s = (struct space *)job;
-
-	rfs_check(s->reclaiming);
-	s->reclaiming = false;
-	s->reclaims_ended++;
-	s->reclaim_ended_ms = core_now_ms(s->core);
-	core_release_store(s->core);
-}
-
-/* Whether to start the job that frees disk space. It runs repeatedly after a deletion, because the
- * first run may have had too little disk space to work in. Pauses keep it from using the disk all
- * the time. */
-static bool reclaim_is_due(const struct space *s)
-{
-	uint64_t now = core_now_ms(s->core);
-	uint64_t pause = (s->reclaim_ended_ms - s->reclaim_began_ms) * RECLAIM_PAUSES;
-
-	if (pause < RECLAIM_PAUSE_MS)
-		pause = RECLAIM_PAUSE_MS;
-	return s->removed_ms != 0 && now - s->removed_ms < pause + RECLAIM_MS && !s->reclaiming &&
-	       now - s->reclaim_ended_ms >= pause;
-}
-
-static void start_reclaim(struct space *s)
-{
-	rfs_check(!s->reclaiming);
-	s->reclaiming = true;
-	s->reclaim_requested = false;
-	s->reclaim_began_ms = core_now_ms(s->core);
-	core_hold_store(s->core);
-	core_start_job(s->core, &s->job, REPLICA_JOB_RECLAIM, reclaim_work, reclaim_done);
-}
-
-/* A job that is running already may have passed the records that were deleted last. */
-uint64_t space_request_reclaim(struct space *s)
-{
-	s->reclaim_requested = true;
-	return s->reclaims_ended + (s->reclaiming ? 2 : 1);
-}
-
-uint64_t space_reclaims_ended(const struct space *s)
-{
-	return s->reclaims_ended;
+		reclaiming_note_removal(s->reclaiming);
 }
 
 /* ---- the state machine on a full disk ---- */
@@ -541,7 +531,7 @@ bool space_wants_flush(const struct space *s)
 {
 	uint64_t now = core_now_ms(s->core);
 
-	return is_tight(s) && s->removed_ms != 0 && now - s->removed_ms < RECLAIM_MS &&
+	return is_tight(s) && reclaiming_is_promising(s->reclaiming) &&
 	       now - s->flushed_ms >= MEASURE_MS;
 }
 
@@ -557,8 +547,13 @@ static void work_regularly(struct space *s)
 	s->measured_ms = core_now_ms(s->core);
 	refusals_forget(&s->refusals, is_session_open, s->core);
 	update_room(s);
-	if ((s->reclaim_requested && !s->reclaiming) || (is_tight(s) && reclaim_is_due(s)))
-		start_reclaim(s);
+	disk_size_work(s->size);
+	if (s->log_waits)
+		ballast_release(s->ballast);
+	else if (s->room == ROOM_ENOUGH && !is_tight(s))
+		ballast_restore(s->ballast, s->reserve_bytes);
+	reclaiming_work(s->reclaiming,
+	                (struct disk_level){s->free_bytes, s->reserve_bytes, is_tight(s)});
 	propose_trim(s);
 	if (s->room == ROOM_ENOUGH)
 		return;

@@ -10,19 +10,20 @@
  * With the history, deleting a file copies it. So while space is short, the leader marks its commands with
  * store_origin.lacks_room. Only named points then get copies, in small steps.
  *
- * If other programs use up the reserve as well, the log waits before it begins a new segment, and
+ * If other programs use up the reserve as well, the log waits for space (see also ballast.h), and
  * the state machine keeps its changes in memory. Reads still work. Writing resumes when there is
  * space. */
 #ifndef RFS_REPLICA_SPACE_H
 #define RFS_REPLICA_SPACE_H
 
 #include "../requests/sessions.h"
+#include "reclaiming.h"
 
 struct space;
 
 /* Replaces sizes of 0 in `opts` by values that fit the disk. */
 struct space *space_new(struct core *core, struct changes *changes, const struct sessions *sessions,
-                        struct replica_opts *opts);
+                        struct reclaiming *reclaiming, struct replica_opts *opts);
 void space_free(struct space *s);
 
 /* How many bytes of the log to keep for followers that are a little behind, and how many more for
@@ -53,10 +54,6 @@ void space_note_flush(struct space *s, bool had_room); /* a flush of the state m
 /* Whether to flush early, because space is short, and deletions free it only after a flush. */
 bool space_wants_flush(const struct space *s);
 
-/* See replica_reclaim(). */
-uint64_t space_request_reclaim(struct space *s);
-uint64_t space_reclaims_ended(const struct space *s);
-
 /* In each turn: measure the disk, inform the other nodes, and free space. */
 void space_work(struct space *s);
 uint64_t space_wake_ms(const struct space *s);
@@ -68,15 +65,16 @@ void space_get_status(const struct space *s, struct wire_status *st);
 
 /* Whether this node's disk is nearly full, or changes are rejected while that of another voter with data is full. */
 bool space_is_needed(struct space *s);
-/* While full disks make the leader reject changes, one of these two is true. Either freeing data can give a
- * quorum room, or each quorum needs the full witness, on which that frees nothing. */
-bool space_can_be_made(struct space *s);
+/* Whether full disks make the leader reject changes, and freeing so much data would give a quorum room. */
+bool space_can_be_made(struct space *s, uint64_t freed_bytes);
+/* Whether each quorum needs the full witness, on which deleting data frees nothing. */
 bool space_waits_for_witness(struct space *s);
 
 /* How many bytes of removed files the leader may free with its next entry. */
 uint64_t space_freeing_bytes_max(const struct space *s);
 
 uint64_t space_reserve_bytes(const struct space *s);
-uint64_t space_total_bytes(const struct space *s); /* the size of the disk; 0: not known */
+uint64_t space_free_bytes(const struct space *s);
+uint64_t space_stable_bytes(const struct space *s); /* the disk's size: see disk_size.h */
 
 #endif

@@ -14,7 +14,8 @@
 #define STEP_MS             3u    /* the pause between two steps of a search for versions to drop */
 #define EXCUSED_BYTES_LEAST (32ull << 20)
 
-/* What the leader does while the disks are full. Each time counts from the moment at which they became full.
+/* What the leader does while the disks are full. Each time counts from the first change for which the history
+ * could make room.
  *
  * WHOLE_MS: until this time, the leader keeps the whole history, because a compaction fills a disk only briefly.
  *
@@ -34,6 +35,8 @@
  * KEPT_PART: a history below 1/64 of the reserve is not worth dropping. */
 #define DELAY_PART 16u
 #define KEPT_PART  64u
+/* The compaction after a drop also frees other deleted records. So a drop may free this many times its own bytes. */
+#define FREED_FACTOR 2u
 
 struct trimming {
 	struct core *core;
@@ -43,8 +46,10 @@ struct trimming {
 	uint64_t due_ms, explain_at_ms;
 	bool is_searching;
 
-	bool is_full; /* space_can_be_made() */
-	/* When `is_full` became true, and the size of the history at that time. */
+	bool is_full;       /* space_can_be_made() */
+	bool gives_way;     /* the history shrinks, because a change has needed its space */
+	uint64_t needed_ms; /* when a change last lacked space */
+	/* When one of the two became true, and the size of the history at that time. */
 	uint64_t full_since_ms, bytes_when_full;
 };
 
@@ -81,40 +86,58 @@ static bool may_propose(const struct trimming *t)
 
 /* ---- full disks ---- */
 
-/* Whether dropping the history would free enough disk space that clients should wait for it. The users' snapshots are
- * never dropped, so their bytes do not count. The answer can become false during the drop, because a snapshot grows: it
- * inherits the old records that it needs from the dropped states. */
-static bool can_make_room(const struct trimming *t)
+/* How much of a history of `bytes` can be dropped. The users' snapshots are never dropped, so their bytes do not count.
+ * They can grow during the drop, because a snapshot inherits the old records that it needs from the dropped states. */
+static uint64_t droppable_bytes(const struct trimming *t, uint64_t bytes)
 {
-	uint64_t kept_bytes = 0;
 	struct store_point p;
 
 	for (size_t i = 0; store_get_point(core_store(t->core), i, &p); i++)
-		kept_bytes += p.has_name ? p.bytes : 0;
-	return t->bytes_when_full > kept_bytes + space_reserve_bytes(t->space) / DELAY_PART;
+		bytes -= p.has_name ? min_u64(p.bytes, bytes) : 0;
+	return bytes;
+}
+
+static void restart_clock(struct trimming *t)
+{
+	t->full_since_ms = core_now_ms(t->core);
+	t->bytes_when_full = store_past_status(core_store(t->core)).bytes;
+	t->due_ms = 0;
 }
 
 static void follow_disks(struct trimming *t)
 {
-	const struct store *s = core_store(t->core);
 	const bool was_full = t->is_full;
 
-	t->is_full = may_propose(t) && space_can_be_made(t->space);
-	if (!t->is_full || was_full)
+	t->is_full = may_propose(t) && space_can_be_made(t->space, UINT64_MAX);
+	if (t->is_full && !was_full)
+		restart_clock(t);
+	if (!t->is_full || core_now_ms(t->core) - t->needed_ms >= DELAY_MS)
+		t->gives_way = false;
+}
+
+static void give_way_if_useful(struct trimming *t)
+{
+	const uint64_t bytes = droppable_bytes(t, store_past_status(core_store(t->core)).bytes);
+
+	if (bytes <= space_reserve_bytes(t->space) / KEPT_PART ||
+	    !space_can_be_made(t->space, FREED_FACTOR * bytes))
 		return;
-	t->full_since_ms = core_now_ms(t->core);
-	t->bytes_when_full = store_past_status(s).bytes;
-	t->due_ms = 0;
-	if (can_make_room(t))
-		log_warn("the disks are full: dropping old points of the history (%llu KiB) if "
-		         "this lasts",
-		         ull(t->bytes_when_full >> 10));
+	t->gives_way = true;
+	restart_clock(t);
+	log_warn("the disks are full: dropping old points of the history (%llu KiB) if this lasts",
+	         ull(t->bytes_when_full >> 10));
 }
 
 bool trimming_makes_room(struct trimming *t)
 {
 	follow_disks(t);
-	return t->is_full && core_now_ms(t->core) - t->full_since_ms < DELAY_MS && can_make_room(t);
+	if (!t->is_full)
+		return false;
+	t->needed_ms = core_now_ms(t->core);
+	if (!t->gives_way)
+		give_way_if_useful(t);
+	return core_now_ms(t->core) - t->full_since_ms < DELAY_MS &&
+	       droppable_bytes(t, t->bytes_when_full) > space_reserve_bytes(t->space) / DELAY_PART;
 }
 
 static void put_names(struct store *s, struct buf *out)
@@ -166,9 +189,9 @@ void trimming_explain_refusal(struct trimming *t)
  * full for some time. */
 static uint64_t limit_by_disks(const struct trimming *t, uint64_t wanted)
 {
-	const uint64_t of_disk = space_total_bytes(t->space) / PAST_DISK_PART,
+	const uint64_t of_disk = space_stable_bytes(t->space) / PAST_DISK_PART,
 	               usual = of_disk != 0 && of_disk < wanted ? of_disk : wanted,
-	               full_ms = t->is_full ? core_now_ms(t->core) - t->full_since_ms : 0;
+	               full_ms = t->gives_way ? core_now_ms(t->core) - t->full_since_ms : 0;
 	uint64_t kept = space_reserve_bytes(t->space) / KEPT_PART;
 
 	if (full_ms < HALF_MS && kept < t->bytes_when_full / 2)
@@ -199,7 +222,8 @@ static bool propose_drop(struct trimming *t)
 	const struct past_status st = store_past_status(s);
 	const struct retention limits = choose_limits(t, &st);
 	const bool has_work = st.is_dropping || store_past_must_shed(s, limits.now_ns),
-	           can_thin = store_version(s) >= FS_VERSION_0_4 && !t->is_full && st.n_points > 0;
+	           can_thin =
+	                   store_version(s) >= FS_VERSION_0_4 && !t->gives_way && st.n_points > 0;
 	struct drop_order order = {0};
 	struct fs_op op;
 
@@ -228,7 +252,7 @@ void trimming_work(struct trimming *t)
 	if (may_propose(t))
 		t->due_ms = now + (propose_drop(t)   ? LOST_MS
 		                   : t->is_searching ? STEP_MS
-		                   : t->is_full      ? CHECK_MS / 4
+		                   : t->gives_way    ? CHECK_MS / 4
 		                                     : CHECK_MS);
 }
 

@@ -1,8 +1,8 @@
 /* The leader drops *points* (saved states of the tree, model/past.h) from the history, so that the history stays within
  * its limits.
  *
- * If full disks make the cluster reject changes, the leader also drops points, but only if that can help. So one full
- * disk of three, or a full witness, does not shorten the history. The leader first drops half of the history, and then
+ * If a change lacks disk space, the leader also drops points, but only if that can help. So one full disk of three, a
+ * full witness, or a shortage that is much larger than the history, does not shorten it. The leader first drops half of the history, and then
  * the rest if that has not made room in time. Meanwhile, clients retry their changes instead of getting ENOSPC. */
 #ifndef RFS_REPLICA_TRIMMING_H
 #define RFS_REPLICA_TRIMMING_H
@@ -15,7 +15,7 @@ struct trimming *trimming_new(struct core *core, struct changes *changes, struct
 void trimming_free(struct trimming *t);
 void trimming_note_applied(struct trimming *t, const struct fs_op *op);
 
-/* Whether the disks are full, but shrinking the history may soon free enough space. A client should then retry its
+/* Call this for each change that lacks disk space. Returns whether shrinking the history may soon free enough space. A client should then retry its
  * change instead of getting ENOSPC. */
 bool trimming_makes_room(struct trimming *t);
 /* Call this when a change is rejected with ENOSPC. It logs a warning if only a user can free the space, because

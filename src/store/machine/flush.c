@@ -51,7 +51,7 @@ struct store_flush *store_flush_begin(struct store *s)
 {
 	struct store_flush *f = s->flusher->flush;
 
-	if (s->flusher->flushing || store_commit(s, NULL) != 0 ||
+	if (s->flusher->flushing || s->flusher->is_unwritable || store_commit(s, NULL) != 0 ||
 	    s->committed.index == s->flusher->durable.index)
 		return NULL;
 	if (f == NULL) {
@@ -108,6 +108,12 @@ int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_
 	}
 	*durable = s->flusher->durable;
 	return rc;
+}
+
+void store_set_untouched_bytes(struct store *s, uint64_t bytes)
+{
+	if (s->e->vt->set_untouched_bytes != NULL)
+		s->e->vt->set_untouched_bytes(s->e, bytes);
 }
 
 void store_reclaim(struct store *s)

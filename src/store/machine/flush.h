@@ -8,6 +8,7 @@ struct store_flusher {
 	struct raft_pos durable;   /* position of the last log entry that is flushed to disk */
 	struct store_flush *flush; /* the flush that runs or must be retried; NULL: none */
 	bool flushing;             /* a flush to disk is running */
+	bool is_unwritable;        /* see store_is_unwritable() */
 };
 
 /* Free the current flush, if there is one. Changes that it has not written stay in the engine. */

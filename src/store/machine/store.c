@@ -28,6 +28,7 @@
 #include "../sessions/lock_table.h"
 #include "../sessions/session.h"
 #include "../snapshot/store_dirs.h"
+#include "database.h"
 #include "flush.h"
 #include "membership.h"
 #include "version.h"
@@ -188,8 +189,6 @@ static int load_state(struct store *s)
 
 static int open_engine(struct store *s, const char *dir, struct rfs_err *err)
 {
-	int rc;
-
 	if (s->opts.is_placeholder) {
 		s->dir = s->opts.engine == NULL ? mem_strdup(dir) : NULL;
 		s->e = engine_empty_open();
@@ -206,11 +205,7 @@ static int open_engine(struct store *s, const char *dir, struct rfs_err *err)
 	s->dir = mem_strdup(dir);
 	if (s->opts.read_only)
 		return engine_rocks_open(&s->e, dir, true, err);
-	rc = store_place_recover(dir, err);
-	if (rc == 0)
-		rc = engine_rocks_open(&s->e, dir, false, err);
-	/* Delete an incomplete import. No process still needs it, as none had the store open. */
-	return rc == 0 ? store_place_remove(dir, STORE_IMPORT_SUFFIX, err) : rc;
+	return store_database_open(s, err);
 }
 
 static void free_store(struct store *s)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <sys/stat.h>
 #include "../../base/fsdir.h"
+#include "../../base/no_room.h"
 #include "../check.h"
 #include "../records/state.h"
 #include "../scrub.h"
@@ -111,6 +112,23 @@ static int finish_switch(const char *dir, struct rfs_err *err)
 	                      : store_place_remove(dir, "", err);
 
 	return rc == 0 ? rename_place(dir, NEW, "", err) : rc;
+}
+
+int store_choose_import(const char *dir, struct rfs_err *err)
+{
+	int rc = store_place_recover(dir, err);
+
+	if (rc != 0)
+		return rc;
+	rc = rename_place(dir, STORE_IMPORT_SUFFIX, NEW, err);
+	if (!is_no_room(rc))
+		return rc;
+	/* If only the sync has failed, take the choice back. A crash may still bring it back, complete. */
+	if (!has_mark(dir, NEW) || rename_place(dir, NEW, STORE_IMPORT_SUFFIX, NULL) == 0)
+		(void)store_place_remove(dir, STORE_IMPORT_SUFFIX, NULL);
+	if (has_mark(dir, NEW))
+		return set_error(dir, "replace", -EIO, err);
+	return rc;
 }
 
 int store_switch(const char *dir, struct rfs_err *err)

@@ -145,6 +145,13 @@ def test_the_history_gives_way_before_a_write_is_refused(env):
         disk.wait_settled()
         check(history_bytes() >= 12 * FILE_BYTES, "the history was dropped although the disk had room")
 
+        disk.leave_free(reserve // 16)
+        wait_for(lambda: cluster.status()[1]["disk_full"], 10, "a full disk")
+        equal(errno_of((m / "refused").write_bytes, b"x"), "ENOSPC", "a write that lacks much more than the history has")
+        check(history_bytes() >= 12 * FILE_BYTES, "the history was dropped in vain")
+        disk.leave_free(reserve * 3 // 2)
+        wait_for(lambda: not cluster.status()[1]["disk_full"], 10, "room on the disk")
+
         def fill_until_dropped():
             """The node also frees space in other ways, such as deleting its old log."""
             excess = disk.free() - reserve * 15 // 16
@@ -153,6 +160,7 @@ def test_the_history_gives_way_before_a_write_is_refused(env):
             if excess > 0:
                 with open(disk.path / "filler", "ab") as f:
                     os.posix_fallocate(f.fileno(), f.tell(), excess)
+            (m / "needs-room").write_bytes(b"x")
         wait_for(fill_until_dropped, 15, "the history to give way", every=0.1)
         write_files(m, "new", 2)
         wait_for(lambda: disk.free() > reserve, 10, "the space to come back")

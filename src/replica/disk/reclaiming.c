@@ -1,0 +1,126 @@
+/* See reclaiming.h. */
+#include "reclaiming.h"
+
+#include <stdlib.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+
+#define PROMISING_MS 60000u /* stop this long after the last reason to compact */
+#define PAUSE_MS     1000u  /* the shortest pause between two jobs */
+#define PAUSES       10u    /* after a job of 1 s, pause this many seconds */
+#define GAIN_PART    16u    /* a gain of this part of the reserve is a reason to compact again */
+
+struct reclaiming {
+	struct replica_job job;
+	struct core *core;
+	bool is_running, is_requested;
+	uint64_t n_ended, began_ms, ended_ms;
+	uint64_t reason_ms;       /* the time of the last reason to compact; 0: none */
+	uint64_t tried_bytes;     /* jobs were last tried with this much free space */
+	uint64_t untouched_bytes; /* compactions must leave this much free space */
+};
+
+struct reclaiming *reclaiming_new(struct core *core)
+{
+	struct reclaiming *r = mem_zalloc(sizeof(*r));
+
+	r->core = core;
+	return r;
+}
+
+void reclaiming_free(struct reclaiming *r)
+{
+	rfs_check(!r->is_running);
+	free(r);
+}
+
+/* ---- reasons to compact ---- */
+
+void reclaiming_note_removal(struct reclaiming *r)
+{
+	r->reason_ms = core_now_ms(r->core);
+}
+
+bool reclaiming_is_promising(const struct reclaiming *r)
+{
+	return r->reason_ms != 0 && core_now_ms(r->core) - r->reason_ms < PROMISING_MS;
+}
+
+/* Compactions may have lacked room when the files were deleted. The room can come hours later, for example when a
+ * snapshot of the file system expires. */
+static void watch_for_gain(struct reclaiming *r, struct disk_level disk)
+{
+	if (!disk.is_tight || r->is_running || reclaiming_is_promising(r))
+		return;
+	r->tried_bytes = min_u64(r->tried_bytes, disk.free_bytes);
+	if (disk.free_bytes - r->tried_bytes > disk.reserve_bytes / GAIN_PART)
+		r->reason_ms = core_now_ms(r->core);
+}
+
+/* A job that is running already may have passed the records that were deleted last. */
+uint64_t reclaiming_request(struct reclaiming *r)
+{
+	r->is_requested = true;
+	return r->n_ended + (r->is_running ? 2 : 1);
+}
+
+uint64_t reclaiming_count_ended(const struct reclaiming *r)
+{
+	return r->n_ended;
+}
+
+/* ---- the job ---- */
+
+static void compact_store(struct replica_job *job)
+{
+	store_reclaim(core_store(((struct reclaiming *)job)->core));
+}
+
+static void on_store_compacted(struct replica_job *job)
+{
+	struct reclaiming *r = (struct reclaiming *)job;
+
+	rfs_check(r->is_running);
+	r->is_running = false;
+	r->n_ended++;
+	r->ended_ms = core_now_ms(r->core);
+	core_release_store(r->core);
+}
+
+/* The job runs repeatedly, because the first run may have had too little space to work in. Pauses keep it from using
+ * the disk all the time. */
+static bool is_job_due(const struct reclaiming *r)
+{
+	const uint64_t now = core_now_ms(r->core);
+	const uint64_t pause_ms = max_u64((r->ended_ms - r->began_ms) * PAUSES, PAUSE_MS);
+
+	return r->reason_ms != 0 && now - r->reason_ms < pause_ms + PROMISING_MS &&
+	       now - r->ended_ms >= pause_ms;
+}
+
+/* The limit does not sink with what compactions use. It sinks only if something else has used much of the other half,
+ * because deleting files could otherwise never make room again. */
+static void limit_compactions(struct reclaiming *r, struct disk_level disk)
+{
+	const uint64_t half = min_u64(disk.free_bytes, disk.reserve_bytes) / 2;
+
+	if (half > r->untouched_bytes || disk.free_bytes < r->untouched_bytes / 4 * 3)
+		r->untouched_bytes = half;
+	store_set_untouched_bytes(core_store(r->core), r->untouched_bytes);
+}
+
+void reclaiming_work(struct reclaiming *r, struct disk_level disk)
+{
+	if (core_opts(r->core)->copies_on_write)
+		limit_compactions(r, disk);
+	watch_for_gain(r, disk);
+	if (r->is_running || !(r->is_requested || (disk.is_tight && is_job_due(r))))
+		return;
+	r->is_running = true;
+	r->is_requested = false;
+	r->began_ms = core_now_ms(r->core);
+	r->tried_bytes = disk.free_bytes;
+	core_hold_store(r->core);
+	core_start_job(r->core, &r->job, REPLICA_JOB_RECLAIM, compact_store, on_store_compacted);
+}

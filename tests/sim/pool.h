@@ -1,0 +1,21 @@
+/* Disks like those of ZFS and Btrfs. They copy on write, have snapshots, and share a pool with neighbours.
+ *
+ * These properties hold there, besides all others:
+ *   - A full disk neither ends a node (node.c), nor keeps one with a log from starting (boot.c).
+ *   - A node that starts without room calls nothing durable that a power cut can still take (watch_log.c).
+ *   - A disk that shrinks, but keeps room, costs the history no point (watch_points.c). */
+#ifndef RFS_SIM_POOL_H
+#define RFS_SIM_POOL_H
+
+#include "node.h"
+
+enum sim_pool {
+	POOL_NONE,
+	POOL_FILLS,   /* neighbours often take all of the space */
+	POOL_SHRINKS, /* they often take most of it, but leave more than the reserve */
+};
+
+void pool_settle(struct sim_plan *p);
+void pool_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes);
+
+#endif
