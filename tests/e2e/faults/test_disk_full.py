@@ -1,14 +1,12 @@
-"""Nodes whose disks of 64 MiB become full. Reads still work, writes fail at once with ENOSPC, no data is lost, and files can be
+"""Nodes whose small disks become full. Reads still work, writes fail at once with ENOSPC, no data is lost, and files can be
 removed. As soon as there is space again, writes work again."""
 
-import contextlib
 import errno
 import fcntl
 import os
-import shutil
 import time
 
-from disks import MIB, SmallDisk
+from disks import MIB, cluster_on_small_disks, small_disk
 from etcdctl import on_socket
 from harness import check, equal, errno_of, limit, wait_for
 
@@ -21,7 +19,7 @@ def content(i, size):
     return b"%d:" % i + BLOCK[at:at + size]
 
 
-def fill(m, size, most=120 * MIB):
+def fill(m, size, most):
     """Write files until ENOSPC, which must come quickly. Returns the number of files."""
     for i in range(most // size):
         began = time.monotonic()
@@ -32,7 +30,7 @@ def fill(m, size, most=120 * MIB):
             equal(errno.errorcode[e.errno], "ENOSPC", f"the error of file {i}")
             check(took < PROMPT_SECONDS, f"ENOSPC after {took:.1f} s only")
             return i
-    raise AssertionError(f"{most >> 20} MiB went into disks of 64 MiB")
+    raise AssertionError(f"{most >> 20} MiB went into disks of half that size")
 
 
 def all_there(m, first, end, size):
@@ -56,7 +54,7 @@ def keep_full(cluster, disks):
     """The first ENOSPC often comes while a flush or a compaction needs space for a moment. Take the space that comes back,
     so that only removing files makes room."""
     for disk in disks:
-        reserve = shutil.disk_usage(disk.path).total // 8
+        reserve = disk.size // 8
         disk.wait_settled()
         disk.leave_free(reserve * 3 // 4)
     wait_for(lambda: all(node["disk_full"] for node in cluster.status().values()), 10, "all disks to be full")
@@ -64,7 +62,7 @@ def keep_full(cluster, disks):
 
 def full_cycle(env, cluster, disks, size, at_least):
     m = cluster.mount()
-    n = fill(m, size)
+    n = fill(m, size, 2 * max(disk.size for disk in disks))
     env.note(f"{n} files of {size >> 10} KiB, {n * size / MIB:.1f} MiB in all, before there was no room")
     check(n * size >= at_least, f"only {n * size / MIB:.1f} MiB fit")
     keep_full(cluster, disks)
@@ -97,7 +95,7 @@ def full_cycle(env, cluster, disks, size, at_least):
 
 @limit(120)
 def test_three_nodes_on_one_full_disk(env):
-    with SmallDisk(env.dir / "cluster" / "data") as disk, env.cluster() as cluster:
+    with small_disk(env.dir / "cluster" / "data") as disk, env.cluster() as cluster:
         full_cycle(env, cluster, [disk], 8 << 10, 10 * MIB)
 
 
@@ -105,14 +103,6 @@ def test_three_nodes_on_one_full_disk(env):
 def test_each_node_on_a_full_disk_of_its_own(env):
     with cluster_on_small_disks(env) as (cluster, disks):
         full_cycle(env, cluster, disks.values(), 64 << 10, 20 * MIB)
-
-
-@contextlib.contextmanager
-def cluster_on_small_disks(env):
-    with contextlib.ExitStack() as stack:
-        disks = {id: stack.enter_context(SmallDisk(env.dir / "cluster" / "data" / str(id))) for id in (1, 2, 3)}
-        with env.cluster() as cluster:
-            yield cluster, disks
 
 
 def write_and_check(m, name, count, size=20 << 10):

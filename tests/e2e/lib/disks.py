@@ -1,12 +1,15 @@
-"""Disks for the end-to-end tests: ext4 in a file, mounted through a loop device."""
+"""Disks for the end-to-end tests: a file system in a file. E2E_FILE_SYSTEM chooses ext4, xfs, btrfs or zfs for small_disk()."""
 
+import contextlib
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
 from harness import check, wait_for
 
 MIB = 1 << 20
+NOISE = os.urandom(MIB)  # compression does not shrink it
 
 
 def mount_memory_disk(path):
@@ -20,19 +23,24 @@ def mount_memory_disk(path):
 
 
 class SmallDisk:
-    """A file system of `size` bytes, mounted at `path`, which must not exist yet. Its image is PATH.img. If the test fails,
+    """An ext4 of `size` bytes, mounted at `path`, which must not exist yet. Its image is PATH.img. If the test fails,
     the runner unmounts it, which also frees the loop device."""
 
     def __init__(self, path, size=64 * MIB):
         check(os.geteuid() == 0, "mounting a loop device needs root")
         self.path = Path(path)
         self.image = self.path.with_name(self.path.name + ".img")
+        self.filler = self.path / "filler"
         self.path.mkdir(parents=True)
         with open(self.image, "wb") as f:
             f.truncate(size)
+        self.make()
+        self.mounted, self.frozen, self.snapshots = True, False, []
+        self.size = shutil.disk_usage(self.path).total
+
+    def make(self):
         self.command("mkfs.ext4", "-q", "-F", self.image)
         self.command("mount", "-o", "loop", self.image, self.path)
-        self.mounted, self.frozen = True, False
 
     @staticmethod
     def command(*argv):
@@ -45,20 +53,29 @@ class SmallDisk:
 
     def fill(self):
         """Fill the disk with a file named `filler`, including the blocks that are reserved for root."""
-        with open(self.path / "filler", "ab", buffering=0) as f:
+        self.leave_free(2 * MIB)
+        with open(self.filler, "ab", buffering=0) as f:
             for size in (MIB, 4096, 512):
-                try:
+                with contextlib.suppress(OSError):
                     while True:
-                        f.write(bytes(size))
-                except OSError:
-                    pass
-            os.fsync(f.fileno())
+                        f.write(NOISE[:size])
+                self.sync()
+
+    def sync(self):
+        """Make the file system count all space that was taken or freed."""
+        self.command("sync", "-f", self.path)
 
     def leave_free(self, free_bytes):
         """Make `filler` so large that at most `free_bytes` are free."""
-        (self.path / "filler").unlink(missing_ok=True)
-        with open(self.path / "filler", "wb") as f:
-            os.posix_fallocate(f.fileno(), 0, max(1, self.free() - free_bytes))
+        self.filler.unlink(missing_ok=True)
+        self.sync()
+        with open(self.filler, "wb") as f:
+            self.allocate(f, max(1, self.free() - free_bytes))
+
+    def allocate(self, file, size):
+        with contextlib.suppress(OSError):  # a node may take some of the space first
+            for at in range(0, size, MIB):
+                os.posix_fallocate(file.fileno(), at, min(MIB, size - at))
 
     def wait_settled(self):
         """Wait until the nodes on this disk have flushed, and have deleted their old logs."""
@@ -66,7 +83,8 @@ class SmallDisk:
         wait_for(lambda: seen.append(self.free()) or seen[-14:] == [seen[-1]] * 14, 20, "the free space to stay the same", every=0.1)
 
     def empty(self):
-        os.unlink(self.path / "filler")
+        self.filler.unlink()
+        self.sync()
 
     def freeze(self):
         """Every write to this disk now hangs until thaw()."""
@@ -94,3 +112,91 @@ class SmallDisk:
         if kind is None:
             self.close()
         return False
+
+
+class XfsDisk(SmallDisk):
+    """XFS has no snapshots, but a copy that shares its blocks has the same effect."""
+
+    def make(self):
+        self.command("mkfs.xfs", "-q", self.image)
+        self.command("mount", "-o", "loop", self.image, self.path)
+
+    def snapshot(self):
+        """Try to make a snapshot, which a full disk may refuse. The filler is not in it."""
+        self.snapshots.append(self.path / f"snapshot{len(self.snapshots)}")
+        subprocess.run(["mkdir", self.snapshots[-1]], capture_output=True)
+        subprocess.run(["cp", "-r", "--reflink=always", self.path / "wal", self.path / "store", self.snapshots[-1]], capture_output=True)
+
+    def drop_snapshots(self):
+        while self.snapshots:
+            shutil.rmtree(self.snapshots.pop(), ignore_errors=True)
+
+
+class BtrfsDisk(SmallDisk):
+    def make(self):
+        self.command("mkfs.btrfs", "-q", self.image)
+        self.command("mount", "-o", "loop,compress=zstd:1", self.image, self.path)
+        self.command("btrfs", "subvolume", "create", self.path / "neighbour")
+        self.command("btrfs", "property", "set", self.path / "neighbour", "compression", "no")
+        self.filler = self.path / "neighbour" / "filler"
+
+    def snapshot(self):
+        name = self.path / "neighbour" / f"snapshot{len(self.snapshots)}"
+        if subprocess.run(["btrfs", "subvolume", "snapshot", "-r", self.path, name], capture_output=True).returncode == 0:
+            self.snapshots.append(name)
+
+    def drop_snapshots(self):
+        while self.snapshots:
+            self.command("btrfs", "subvolume", "delete", self.snapshots.pop())
+        for step in ("filesystem", "subvolume", "filesystem"):
+            self.command("btrfs", step, "sync", self.path)
+
+
+class ZfsDisk(SmallDisk):
+    """A dataset in a pool of its own. The filler is in another dataset, so that it shrinks this one."""
+
+    def make(self):
+        self.pool = f"raftfs-test-{os.urandom(4).hex()}"
+        self.filler = self.image.with_suffix(".pool") / "filler"
+        self.command("zpool", "create", "-o", "cachefile=none", "-O", "compression=off", "-m", self.filler.parent, self.pool, self.image)
+        self.command("zfs", "create", "-o", f"mountpoint={self.path}", "-o", "compression=lz4", f"{self.pool}/data")
+
+    def sync(self):
+        for _ in range(3):  # ZFS frees a block only in a later transaction
+            self.command("zpool", "sync", self.pool)
+
+    def allocate(self, file, size):
+        with contextlib.suppress(OSError):
+            for at in range(0, size, MIB):
+                os.write(file.fileno(), NOISE[:size - at])
+        self.sync()
+
+    def snapshot(self):
+        name = f"{self.pool}/data@{len(self.snapshots)}"
+        if subprocess.run(["zfs", "snapshot", name], capture_output=True).returncode == 0:
+            self.snapshots.append(name)
+
+    def drop_snapshots(self):
+        if self.snapshots:
+            self.command("zfs", "destroy", f"{self.pool}/data@%")
+        self.snapshots = []
+        self.sync()
+
+    def close(self):
+        super().close()
+        self.command("zpool", "destroy", self.pool)
+
+
+def small_disk(path, default="ext4"):
+    """A disk that is about as small as its file system allows."""
+    kind, mib = {"ext4": (SmallDisk, 64), "xfs": (XfsDisk, 320), "btrfs": (BtrfsDisk, 320),
+                 "zfs": (ZfsDisk, 160)}[os.environ.get("E2E_FILE_SYSTEM", default)]
+    return kind(path, mib * MIB)
+
+
+@contextlib.contextmanager
+def cluster_on_small_disks(env, default="ext4", n=3):
+    with contextlib.ExitStack() as stack:
+        disks = {id: stack.enter_context(small_disk(env.dir / "cluster" / "data" / str(id), default)) for id in range(1, n + 1)}
+        with env.cluster(n) as cluster:
+            yield cluster, disks
