@@ -29,3 +29,9 @@ bool file_system_can_snapshot(const char *type)
 			return true;
 	return file_system_is_zfs(type);
 }
+
+/* On XFS, a plain cp(1) shares the blocks of the original. */
+bool file_system_may_copy_on_write(const char *type)
+{
+	return file_system_can_snapshot(type) || strcmp(type, "xfs") == 0;
+}

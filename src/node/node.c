@@ -237,7 +237,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	(void)gethostname(opts.hostname, sizeof(opts.hostname) - 1);
 	file_system_get_type(n->dir.path, opts.file_system, sizeof(opts.file_system));
 	opts.disk_id = node_disk_id(n);
-	opts.copies_on_write = file_system_can_snapshot(opts.file_system);
+	opts.copies_on_write = file_system_may_copy_on_write(opts.file_system);
 	return replica_open(&n->replica, &opts, &shell, clock_mono_ns(), clock_real_ns(), err);
 }
 

@@ -35,8 +35,6 @@
  * KEPT_PART: a history below 1/64 of the reserve is not worth dropping. */
 #define DELAY_PART 16u
 #define KEPT_PART  64u
-/* The compaction after a drop also frees other deleted records. So a drop may free this many times its own bytes. */
-#define FREED_FACTOR 2u
 
 struct trimming {
 	struct core *core;
@@ -120,7 +118,7 @@ static void give_way_if_useful(struct trimming *t)
 	const uint64_t bytes = droppable_bytes(t, store_past_status(core_store(t->core)).bytes);
 
 	if (bytes <= space_reserve_bytes(t->space) / KEPT_PART ||
-	    !space_can_be_made(t->space, FREED_FACTOR * bytes))
+	    !space_can_be_made(t->space, bytes))
 		return;
 	t->gives_way = true;
 	restart_clock(t);

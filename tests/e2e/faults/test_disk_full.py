@@ -19,7 +19,7 @@ def content(i, size):
     return b"%d:" % i + BLOCK[at:at + size]
 
 
-def fill(m, size, most):
+def fill(m, size, most=120 * MIB):
     """Write files until ENOSPC, which must come quickly. Returns the number of files."""
     for i in range(most // size):
         began = time.monotonic()
@@ -30,7 +30,7 @@ def fill(m, size, most):
             equal(errno.errorcode[e.errno], "ENOSPC", f"the error of file {i}")
             check(took < PROMPT_SECONDS, f"ENOSPC after {took:.1f} s only")
             return i
-    raise AssertionError(f"{most >> 20} MiB went into disks of half that size")
+    raise AssertionError(f"{most >> 20} MiB went into less than 64 MiB")
 
 
 def all_there(m, first, end, size):
@@ -62,7 +62,11 @@ def keep_full(cluster, disks):
 
 def full_cycle(env, cluster, disks, size, at_least):
     m = cluster.mount()
-    n = fill(m, size, 2 * max(disk.size for disk in disks))
+    for disk in disks:
+        if disk.size > 64 * MIB:  # its file system cannot be smaller
+            disk.wait_settled()
+            disk.leave_free(disk.size // 8 + 56 * MIB)
+    n = fill(m, size)
     env.note(f"{n} files of {size >> 10} KiB, {n * size / MIB:.1f} MiB in all, before there was no room")
     check(n * size >= at_least, f"only {n * size / MIB:.1f} MiB fit")
     keep_full(cluster, disks)

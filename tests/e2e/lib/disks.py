@@ -71,6 +71,7 @@ class SmallDisk:
         self.sync()
         with open(self.filler, "wb") as f:
             self.allocate(f, max(1, self.free() - free_bytes))
+        self.sync()
 
     def allocate(self, file, size):
         with contextlib.suppress(OSError):  # a node may take some of the space first
@@ -169,7 +170,6 @@ class ZfsDisk(SmallDisk):
         with contextlib.suppress(OSError):
             for at in range(0, size, MIB):
                 os.write(file.fileno(), NOISE[:size - at])
-        self.sync()
 
     def snapshot(self):
         name = f"{self.pool}/data@{len(self.snapshots)}"

@@ -77,6 +77,22 @@ def test_nodes_start_without_any_room_and_continue_by_themselves(env):
         check_restart_without_room(cluster, disks.values())
 
 
+@limit(120)
+def test_without_any_room_reads_work_and_changes_name_the_cause(env):
+    with cluster_on_small_disks(env, "btrfs") as (cluster, disks):
+        cluster.ctl("set", "color", "blue")
+        leader = cluster.wait_leader()
+        take_all_room(disks[id] for id in sorted(disks, key=lambda id: id == leader))  # otherwise it hands over
+
+        def is_deletion_refused():
+            return b"no space left" in cluster.ctl("--timeout", 1, "delete", "x" * 200, code=None).stderr
+        wait_for(is_deletion_refused, 60, "a deletion to be refused")
+        equal(cluster.ctl("get", "color").stdout.strip(), b"blue", "a read")
+        equal((cluster.mount() / "color").read_bytes().strip(), b"blue", "a read in a new mount")
+        give_room(disks.values())
+        wait_for_writes(cluster)
+
+
 @limit(240)
 def test_deleting_files_beside_a_snapshot_spares_the_reserve_and_frees_space_later(env):
     with cluster_on_small_disks(env, "btrfs", 1) as (cluster, disks):
