@@ -126,7 +126,8 @@ class XfsDisk(SmallDisk):
         """Try to make a snapshot, which a full disk may refuse. The filler is not in it."""
         self.snapshots.append(self.path / f"snapshot{len(self.snapshots)}")
         subprocess.run(["mkdir", self.snapshots[-1]], capture_output=True)
-        subprocess.run(["cp", "-r", "--reflink=always", self.path / "wal", self.path / "store", self.snapshots[-1]], capture_output=True)
+        subprocess.run(["cp", "-r", "--reflink=always", self.path / "wal", self.path / "store", *self.path.glob("ballast-*"), self.snapshots[-1]],
+                       capture_output=True)
 
     def drop_snapshots(self):
         while self.snapshots:
