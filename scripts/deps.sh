@@ -1,7 +1,7 @@
 #!/bin/sh
 # Install the missing packages of Debian 12 or 13. On a system without apt-get, install nothing.
 #
-# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [recipes] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [bench]      (build without arguments)
+# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [recipes] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [platforms] [bench]      (build without arguments)
 #   build  for `make all`: compilers, libraries and fuse3
 #   test   also for `make test`: the check library, tools that the tests use, and ccache and mold, which build them faster
 #   heavy  also for `make heavy`: large programs that it runs on a mount
@@ -14,6 +14,7 @@
 #   arm64  also for `make test-arm64`: QEMU
 #   containers also for `make test-containers`: Podman and Compose
 #   kernels also for `make test-kernels`: QEMU
+#   platforms also for `make test-platforms`: QEMU, tools for file systems and for building OpenZFS, and Prometheus
 #   bench  also for `make bench`: etcd, a load generator for it, etcdctl, git, rsync and time
 #   lint   also for `make lint`: the linters, and the headers that the unit tests include
 #   dev    also for `make tidy`, `make cov` and `make fuzz`
@@ -25,7 +26,7 @@ BUILD="build-essential libuv1-dev libfuse3-dev fuse3
 	librocksdb-dev libisal-dev libxxhash-dev libtomlplusplus-dev uthash-dev libjansson-dev
 	libedit-dev libncurses-dev libmicrohttpd-dev libnghttp2-dev libarchive-dev libzstd-dev libssl-dev"
 TEST="acl age ccache check mold python3 sqlite3 strace rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
-	curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml"
+	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
 RECIPES="haproxy lego nginx pebble procps systemd-container"
@@ -36,6 +37,7 @@ ARCHIVE="debian-archive-keyring dpkg-dev nasm python3"
 if [ "$(uname -m)" = aarch64 ]; then CROSS=g++-x86-64-linux-gnu; else CROSS=g++-aarch64-linux-gnu; fi
 CONTAINERS="podman runc catatonit netavark aardvark-dns iptables docker-compose"
 KERNELS="qemu-system-x86 kmod xz-utils e2fsprogs"
+PLATFORMS="$KERNELS $ALARMS qemu-utils debootstrap debian-archive-keyring libelf-dev btrfs-progs xfsprogs prometheus"
 BENCH="python3 git rsync time etcd-client etcd-server golang-go golang-etcd-server-dev"
 LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
 DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"
@@ -61,11 +63,12 @@ for group in "$@"; do
 	arm64) wanted="$wanted qemu-user-static qemu-system-arm" ;;
 	containers) wanted="$wanted $CONTAINERS" ;;
 	kernels) wanted="$wanted $KERNELS" ;;
+	platforms) wanted="$wanted $PLATFORMS" ;;
 	bench) wanted="$wanted $BENCH" ;;
 	lint) wanted="$wanted $LINT" ;;
 	dev) wanted="$wanted $DEV" ;;
 	*)
-		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [recipes] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [bench]" >&2
+		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [recipes] [alarms] [deb] [archive] [cross] [arm64] [containers] [kernels] [platforms] [bench]" >&2
 		exit 2
 		;;
 	esac

@@ -1,7 +1,8 @@
 #!/bin/bash
 # Run a command as root on one of Debian's kernels, in a QEMU guest without a network device, and exit with its status.
-# usage: scripts/in-kernel.sh KERNEL COMMAND...      (after `scripts/deps.sh kernels`; amd64 only)
-# KERNEL is a series, such as 6.1, for the current package that apt knows, or the name of a package. It is cached (cache.sh).
+# usage: scripts/in-kernel.sh [--zfs] KERNEL COMMAND...      (after `scripts/deps.sh kernels`; amd64 only)
+# KERNEL is a series, such as 6.1, `default`, or the name of a package (guest-kernel.sh).
+# With --zfs, OpenZFS is loaded, and the guest has zfs and zpool (guest-zfs.sh).
 # The command starts in this tree. The guest sees the tree, /usr, /etc and /var, and keeps its changes to them in memory.
 # Its /tmp is an empty ext4.
 #
@@ -9,7 +10,12 @@
 # environment: GUEST_SECONDS (3600) limits the real time; RAFTFS_*, E2E_* and B are passed to the command
 set -euo pipefail
 cd "$(dirname "$0")/.."
-package=${1:?usage: scripts/in-kernel.sh KERNEL COMMAND...}
+zfs=
+if [ "${1:-}" = --zfs ]; then
+	shift
+	zfs=$(scripts/guest-zfs.sh "${1:-}") || exit 125
+fi
+package=${1:?usage: scripts/in-kernel.sh [--zfs] KERNEL COMMAND...}
 shift
 
 fail() {
@@ -17,42 +23,34 @@ fail() {
 	exit 125
 }
 
-if [[ $package != linux-* ]]; then
-	package=$({ apt-cache depends linux-image-amd64 "linux-image-$package-amd64" || true; } |
-		awk -v start="linux-image-$package." '$1 == "Depends:" && index($2, start) == 1 && !n++ { print $2 } END { exit !n }') ||
-		fail "apt knows no current kernel of this series. Debian 12 has 6.1 and 6.12, and Debian 13 has 6.12"
-fi
-kernel=$(scripts/cache.sh kernels)/$package
-exec 9>"$kernel.lock" # another guest may need the same kernel right now
-flock 9
-if [ ! -e "$kernel/ready" ]; then
-	rm -rf "$kernel"
-	mkdir -p "$kernel"
-	(cd "$kernel" && apt-get -qq -o Acquire::Retries=3 -o APT::Sandbox::User=root download "$package" busybox-static) ||
-		fail "cannot download $package. Type: apt-get update"
-	for deb in "$kernel"/*.deb; do
-		dpkg-deb -x "$deb" "$kernel"
-		rm "$deb"
-	done
-	[ -d "$kernel/lib/modules" ] || ln -s usr/lib "$kernel/lib"
-	depmod -b "$kernel" "${package#linux-image-}"
-	touch "$kernel/ready"
-fi
-exec 9>&-
+kernel=$(scripts/guest-kernel.sh "$package") || exit 125
+package=${kernel##*/}
 
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
 folders=(/usr /etc /var "$PWD")
 
+if [ -n "$zfs" ]; then
+	folders+=("$zfs")
+	install -Dt "$work/lib/modules/${package#linux-image-}" "$zfs"/modules/*
+	cp "$kernel"/lib/modules/*/modules.{order,builtin*} "$work"/lib/modules/*/
+	depmod -b "$work" "${package#linux-image-}"
+fi
+
+list_modules() {
+	local modprobe=(modprobe -S "${package#linux-image-}" --show-depends -a)
+	"${modprobe[@]}" -d "$kernel" virtio_pci virtio_blk 9pnet_virtio 9p crc32c_generic ext4 overlay fuse ${zfs:+loop}
+	[ -z "$zfs" ] || "${modprobe[@]}" -d "$work" zfs
+}
+
 # The initramfs has busybox, the modules that mounting needs, and the command.
 mkdir -p "$work/root/bin"
 find "$kernel" -path '*/bin/busybox' -exec cp {} "$work/root/bin/" \;
-modprobe -d "$kernel" -S "${package#linux-image-}" --show-depends -a \
-	virtio_pci virtio_blk 9pnet_virtio 9p crc32c_generic ext4 overlay fuse |
-	awk '$1 == "insmod" && !seen[$2]++ { print $2 }' | nl -n rz |
+list_modules | awk '$1 == "insmod" && !seen[$2]++ { print $2 }' | nl -n rz |
 	while read -r n file; do xz -dcf "$file" >"$work/root/$n.ko"; done
 {
 	for name in "${!RAFTFS_@}" "${!E2E_@}" ${B:+B}; do printf 'export %s=%q\n' "$name" "${!name}"; done
+	[ -z "$zfs" ] || printf 'cd %q && cp -rsf "$PWD"/sbin /usr && cp -rsf "$PWD"/lib/*-gnu /usr/lib && ' "$zfs/usr"
 	printf 'cd %q &&' "$PWD"
 	printf ' %q' "$@"
 } >"$work/root/command"
