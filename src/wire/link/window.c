@@ -74,7 +74,11 @@ void window_add_mark(struct window *w, uint64_t now_ms)
  * doing. The route may have become longer. But other connections may fill the link, so only half of the delay counts. */
 static void measure_round_trip(struct window *w, uint64_t took_ms, uint64_t now_ms)
 {
-	if (w->is_first_alone || took_ms < w->round_trip_ms)
+	/* A very late receipt shows the queues of other connections, unless no receipt was ever quicker. */
+	const bool shows_distance =
+	        w->is_first_alone && (took_ms <= ROUND_TRIP_MS_MAX || w->n_receipts == 0);
+
+	if (shows_distance || took_ms < w->round_trip_ms)
 		w->round_trip_ms = min_u64(took_ms, ROUND_TRIP_MS_MAX);
 	w->is_first_alone = false;
 	if (took_ms <= span_ms(w) * 2) {
