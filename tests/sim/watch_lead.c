@@ -185,6 +185,8 @@ void watch_lead_started(struct sim_node *v, const struct raft_status *st)
 		         "node %u voted for node %llu in term %llu, but after a restart its vote "
 		         "is for node %llu",
 		         v->at + 1, ull(vote->candidate), ull(st->term), ull(st->vote));
+	if (st->is_term_durable && v->full) /* it may send messages of this term at any time */
+		v->seen.spoken_term = st->term;
 	v->seen.term = st->term;
 	v->seen.vote = st->vote;
 	v->seen.led_term = 0;

@@ -69,14 +69,11 @@ class SmallDisk:
         """Make `filler` so large that at most `free_bytes` are free."""
         self.filler.unlink(missing_ok=True)
         self.sync()
-        with open(self.filler, "wb") as f:
-            self.allocate(f, max(1, self.free() - free_bytes))
-        self.sync()
-
-    def allocate(self, file, size):
-        with contextlib.suppress(OSError):  # a node may take some of the space first
+        size = self.free() - free_bytes
+        with open(self.filler, "wb") as f, contextlib.suppress(OSError):  # a node may take some of the space first
             for at in range(0, size, MIB):
-                os.posix_fallocate(file.fileno(), at, min(MIB, size - at))
+                os.posix_fallocate(f.fileno(), at, min(MIB, size - at))
+        self.sync()
 
     def wait_settled(self):
         """Wait until the nodes on this disk have flushed, and have deleted their old logs."""
@@ -162,15 +159,24 @@ class ZfsDisk(SmallDisk):
         self.filler = self.image.with_suffix(".pool") / "filler"
         self.command("zpool", "create", "-o", "cachefile=none", "-O", "compression=off", "-m", self.filler.parent, self.pool, self.image)
         self.command("zfs", "create", "-o", f"mountpoint={self.path}", "-o", "compression=lz4", f"{self.pool}/data")
+        self.command("zfs", "create", "-o", "mountpoint=none", f"{self.pool}/idle")
 
     def sync(self):
-        for _ in range(3):  # ZFS frees a block only in a later transaction
-            self.command("zpool", "sync", self.pool)
+        self.command("zpool", "sync", self.pool)
 
-    def allocate(self, file, size):
-        with contextlib.suppress(OSError):
-            for at in range(0, size, MIB):
-                os.write(file.fileno(), NOISE[:size - at])
+    def reserve(self, size):
+        """A reservation takes space like a file, but at once."""
+        return subprocess.run(["zfs", "set", f"reservation={size}", f"{self.pool}/idle"], capture_output=True).returncode == 0
+
+    def leave_free(self, free_bytes):
+        if self.filler.exists():
+            self.empty()
+        self.filler.touch()
+        wait_for(lambda: self.reserve(max(0, self.free() - free_bytes)), 10, "the reservation")
+
+    def empty(self):
+        check(self.reserve(0), "the reservation remains")
+        super().empty()
 
     def snapshot(self):
         name = f"{self.pool}/data@{len(self.snapshots)}"
