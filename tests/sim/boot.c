@@ -222,6 +222,8 @@ void node_start(struct sim_node *v)
 	replica_set_address(v->replica, node_address(v), true);
 	moves_node_started(v);
 	begin_life(v);
+	if (v->full && v->sim->plan.pool != POOL_NONE) /* lose what the start could not sync */
+		v->dying = sim_chance(v->sim, 300);
 	disk_start(v); /* write to disk what the node has added to its log while it recovered */
 	node_begin_turn(v);
 	node_end_turn(v);

@@ -4,11 +4,13 @@ import contextlib
 import os
 import shutil
 import subprocess
+import tempfile
 from pathlib import Path
 
 from harness import check, wait_for
 
 MIB = 1 << 20
+RECORD_BYTES = 128 << 10  # of ZFS
 NOISE = os.urandom(MIB)  # compression does not shrink it
 
 
@@ -157,7 +159,9 @@ class ZfsDisk(SmallDisk):
     def make(self):
         self.pool = f"raftfs-test-{os.urandom(4).hex()}"
         self.filler = self.image.with_suffix(".pool") / "filler"
-        self.command("zpool", "create", "-o", "cachefile=none", "-O", "compression=off", "-m", self.filler.parent, self.pool, self.image)
+        with tempfile.NamedTemporaryFile(dir="/dev/shm") as image:  # an emulated guest would spend its time in the file system below
+            image.truncate(self.image.stat().st_size)
+            self.command("zpool", "create", "-o", "cachefile=none", "-O", "compression=off", "-m", self.filler.parent, self.pool, image.name)
         self.command("zfs", "create", "-o", f"mountpoint={self.path}", "-o", "compression=lz4", f"{self.pool}/data")
         self.command("zfs", "create", "-o", "mountpoint=none", f"{self.pool}/idle")
 
@@ -173,6 +177,12 @@ class ZfsDisk(SmallDisk):
             self.empty()
         self.filler.touch()
         wait_for(lambda: self.reserve(max(0, self.free() - free_bytes)), 10, "the reservation")
+
+    def fill(self):
+        self.leave_free(RECORD_BYTES)
+        with open(self.filler, "ab", buffering=0) as f, contextlib.suppress(OSError):
+            while True:
+                f.write(NOISE[:RECORD_BYTES])
 
     def empty(self):
         check(self.reserve(0), "the reservation remains")
