@@ -1,0 +1,102 @@
+#!/bin/bash
+# Print the path of a folder with a Debian that QEMU can boot, for tests/e2e/lib/guests.py. It has no raftfs, and is cached (cache.sh).
+# usage: scripts/guest-image.sh      (after `scripts/deps.sh platforms`; needs root, and the network for the first time)
+# The folder has the files kernel, initrd and root.img.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+# shellcheck source=scripts/fresh.sh
+. scripts/fresh.sh
+
+packages=(systemd-sysv udev dbus kmod iproute2 procps fuse3 qemu-guest-agent btrfs-progs cryptsetup fdisk
+	selinux-policy-default policycoreutils docker.io containerd docker-compose podman catatonit netavark aardvark-dns iptables)
+grep -qs '^12' /etc/debian_version || packages+=(docker-cli systemd-cryptsetup)
+
+# Installing takes the most time, so its result has its own entry in the cache.
+install_system() {
+	fresh_make "$cache"
+	printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d" # start no servers on this machine
+	chmod +x "$root/usr/sbin/policy-rc.d"
+	install_packages "${packages[@]}"
+	inside apt-get clean
+	umount "$root/proc"
+	mv "$root" "$system"
+}
+
+# Without drivers for real hardware, udev has less to do.
+add_kernel() {
+	local modules=lib/modules/$release
+	(cd "$kernel" && cp -a --parents -t "$root/usr" "$modules"/modules.* "$modules"/kernel/{crypto,fs,lib,net} \
+		"$modules"/kernel/drivers/{virtio,md,block/{loop,virtio}*,char/virtio*,net/*.ko*})
+	inside depmod "$release"
+	cp "$kernel"/boot/vmlinuz-* "$image.new/kernel"
+}
+
+make_initrd() {
+	local folder=$root/initrd
+	mkdir "$folder"
+	find "$kernel" -path '*/bin/busybox' -exec cp {} "$folder" \;
+	modprobe -d "$kernel" -S "$release" --show-depends -a virtio_pci virtio_blk virtio_net virtio_console crc32c_generic ext4 fuse |
+		awk '$1 == "insmod" && !seen[$2]++ { print $2 }' | nl -n rz |
+		while read -r n file; do xz -dcf "$file" >"$folder/$n.ko"; done
+	install /dev/stdin "$folder/init" <<'END'
+#!/busybox sh
+/busybox mkdir -p /dev /proc /new && /busybox mount -t proc proc /proc && mount -t devtmpfs dev /dev
+for module in /*.ko; do insmod $module 2>/dev/null; done
+ip address add "$address" dev eth0 && ip link set eth0 up # from the kernel's command line
+mount -t ext4 /dev/vda /new && exec switch_root /new /sbin/init
+END
+	(cd "$folder" && find . | ./busybox cpio -o -H newc 2>/dev/null) >"$image.new/initrd"
+	rm -r "$folder"
+}
+
+# An emulated processor is slow, so only what every test needs starts at boot.
+configure() {
+	local units=$root/etc/systemd/system
+	rm -rf "$root"/etc/{hostname,resolv.conf,init.d/*,rc?.d/*} "$root"/usr/sbin/policy-rc.d "$root"/var/lib/dbus/machine-id "$units"/*.wants
+	: >"$root/etc/machine-id"
+	echo 127.0.0.1 localhost >"$root/etc/hosts"
+	cat >"$units/agent.service" <<'END'
+[Unit]
+Description=Runs the commands of the tests
+[Service]
+ExecStart=/bin/sh -c 'exec qemu-ga --path /dev/vport*'
+Environment=HOME=/root LANG=C.UTF-8
+SELinuxContext=unconfined_u:unconfined_r:unconfined_t:s0-s0:c0.c1023
+[Install]
+WantedBy=multi-user.target
+END
+	inside systemctl -q enable agent
+	inside systemctl -q mask qemu-guest-agent getty.target systemd-{logind,binfmt,firstboot,sysusers,update-utmp,update-utmp-runlevel} \
+		systemd-tmpfiles-clean.timer modprobe@.service {dev-hugepages,sys-kernel-{debug,tracing,config}}.mount
+	mount -t proc proc "$root/proc"
+	inside setfiles -F -m -e /proc /etc/selinux/default/contexts/files/file_contexts / # the labels for SELinux
+	umount "$root/proc"
+}
+
+make_image() {
+	rm -rf "$image.new"
+	mkdir "$image.new"
+	root=$image.new/root
+	cp -a "$system" "$root"
+	add_kernel
+	make_initrd
+	configure
+	mkfs.ext4 -q -E lazy_itable_init=0 -d "$root" "$image.new/root.img" 8G
+	fresh_remove
+	mv "$image.new" "$image"
+}
+
+kernel=$(scripts/guest-kernel.sh default)
+release=${kernel##*/linux-image-}
+cache=$(scripts/cache.sh guests)
+system=$cache/system-$(cat /etc/debian_version - <<<"${packages[*]}" | md5sum | cut -c-12)
+image=$cache/$release-$(cat /etc/debian_version scripts/guest-image.sh | md5sum | cut -c-12)
+exec 8>"$cache/lock" # another test may need the image right now
+flock 8
+if [ ! -d "$image" ]; then
+	say "making a Debian for the guests" >&2
+	trap fresh_remove EXIT
+	[ -d "$system" ] || install_system >&2
+	make_image >&2
+fi
+echo "$image"
