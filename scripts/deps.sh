@@ -37,7 +37,7 @@ ARCHIVE="debian-archive-keyring dpkg-dev nasm python3"
 if [ "$(uname -m)" = aarch64 ]; then CROSS=g++-x86-64-linux-gnu; else CROSS=g++-aarch64-linux-gnu; fi
 CONTAINERS="podman runc catatonit netavark aardvark-dns iptables docker-compose"
 KERNELS="qemu-system-x86 kmod xz-utils e2fsprogs"
-PLATFORMS="$KERNELS $ALARMS qemu-utils debootstrap debian-archive-keyring libelf-dev btrfs-progs xfsprogs prometheus"
+PLATFORMS="$KERNELS $ALARMS qemu-utils debootstrap debian-archive-keyring libelf-dev zstd btrfs-progs xfsprogs prometheus"
 BENCH="python3 git rsync time etcd-client etcd-server golang-go golang-etcd-server-dev"
 LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
 DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"

@@ -23,12 +23,24 @@ install_system() {
 }
 
 # Without drivers for real hardware, udev has less to do.
-add_kernel() {
+add_modules() {
 	local modules=lib/modules/$release
 	(cd "$kernel" && cp -a --parents -t "$root/usr" "$modules"/modules.* "$modules"/kernel/{crypto,fs,lib,net} \
 		"$modules"/kernel/drivers/{virtio,md,block/{loop,virtio}*,char/virtio*,net/*.ko*})
+	cp -r "$zfs/modules" "$root/$modules/extra"
+	(cd "$zfs" && cp -a --parents -t "$root" usr/sbin usr/lib/*-gnu usr/lib/systemd/system)
+	mkdir "$root/etc/zfs"
 	inside depmod "$release"
-	cp "$kernel"/boot/vmlinuz-* "$image.new/kernel"
+}
+
+# The kernel would need seconds to unpack itself. Documentation/arch/x86/boot.rst of Linux describes the header.
+unpack_kernel() { # FILE
+	local setup_sects payload_offset payload_length unpack=xz
+	read -r setup_sects < <(od -An -tu1 -j $((0x1f1)) -N1 "$1")
+	read -r payload_offset payload_length < <(od -An -tu4 -j $((0x248)) -N8 "$1")
+	grep -q ^CONFIG_KERNEL_XZ "$kernel"/boot/config-* || unpack=zstd
+	dd if="$1" status=none bs=1M iflag=skip_bytes,count_bytes skip=$(((setup_sects + 1) * 512 + payload_offset)) \
+		count=$((payload_length - 4)) | $unpack -d
 }
 
 make_initrd() {
@@ -49,27 +61,48 @@ END
 	rm -r "$folder"
 }
 
-# An emulated processor is slow, so only what every test needs starts at boot.
+keep_only() { # FOLDER PATTERN
+	find "$1" -regextype egrep -mindepth 1 -maxdepth 1 ! -regex "$1/($2).*" -delete
+}
+
+# An emulated processor is slow, so a boot does only what the tests need.
+shorten_boot() (
+	cd "$root"
+	rm -rf etc/{init.d/*,rc?.d/*,systemd/system/*.wants} var/log/journal
+	cd usr/lib
+	keep_only udev/rules.d '50-udev-default|.*-dm|60-persistent-storage.rules|64-btrfs.rules|99-systemd'
+	keep_only tmpfiles.d 'cryptsetup|podman|tmp'
+	keep_only systemd/system-generators 'systemd-(cryptsetup|fstab)|podman'
+	cd systemd/system
+	keep_only sysinit.target.wants 'cryptsetup|sys-fs-fuse|systemd-(journald|tmpfiles-setup.service|udev|machine-id)'
+	keep_only sockets.target.wants 'dbus|systemd-(journald|udevd)'
+	rm -rf {basic,multi-user,timers}.target.wants
+	ln -sf multi-user.target default.target
+	sed -Ei '/^(SystemCall|Restrict|Protect|MemoryDeny|LockPersonality|IPAddress|WatchdogSec)/d' systemd-{journald,udevd}.service
+	sed -i 's/udevadm trigger .*/udevadm trigger --action=add --subsystem-match=block --subsystem-match=misc/' systemd-udev-trigger.service
+)
+
 configure() {
-	local units=$root/etc/systemd/system
-	rm -rf "$root"/etc/{hostname,resolv.conf,init.d/*,rc?.d/*} "$root"/usr/sbin/policy-rc.d "$root"/var/lib/dbus/machine-id "$units"/*.wants
+	rm -f "$root"/etc/{hostname,resolv.conf} "$root"/usr/sbin/policy-rc.d "$root"/var/lib/dbus/machine-id
 	: >"$root/etc/machine-id"
 	echo 127.0.0.1 localhost >"$root/etc/hosts"
-	cat >"$units/agent.service" <<'END'
+	cat >"$root/etc/systemd/system/agent.service" <<'END'
 [Unit]
 Description=Runs the commands of the tests
 [Service]
-ExecStart=/bin/sh -c 'exec qemu-ga --path /dev/vport*'
+# The agent would log each poll to /dev/log.
+ExecStart=/bin/sh -c 'rm -f /dev/log; exec qemu-ga --path /dev/vport*'
 Environment=HOME=/root LANG=C.UTF-8
 SELinuxContext=unconfined_u:unconfined_r:unconfined_t:s0-s0:c0.c1023
 [Install]
 WantedBy=multi-user.target
 END
 	inside systemctl -q enable agent
-	inside systemctl -q mask qemu-guest-agent getty.target systemd-{logind,binfmt,firstboot,sysusers,update-utmp,update-utmp-runlevel} \
-		systemd-tmpfiles-clean.timer modprobe@.service {dev-hugepages,sys-kernel-{debug,tracing,config}}.mount
+}
+
+label_for_selinux() {
 	mount -t proc proc "$root/proc"
-	inside setfiles -F -m -e /proc /etc/selinux/default/contexts/files/file_contexts / # the labels for SELinux
+	inside setfiles -F -m -e /proc /etc/selinux/default/contexts/files/file_contexts /
 	umount "$root/proc"
 }
 
@@ -78,9 +111,13 @@ make_image() {
 	mkdir "$image.new"
 	root=$image.new/root
 	cp -a "$system" "$root"
-	add_kernel
+	unpack_kernel "$kernel"/boot/vmlinuz-* >"$image.new/kernel"
+	add_modules
 	make_initrd
+	shorten_boot
 	configure
+	rm -r "$root"/usr/share/{doc,man,locale} "$root"/var/lib/apt/lists/*
+	label_for_selinux
 	mkfs.ext4 -q -E lazy_itable_init=0 -d "$root" "$image.new/root.img" 8G
 	fresh_remove
 	mv "$image.new" "$image"
@@ -95,6 +132,7 @@ exec 8>"$cache/lock" # another test may need the image right now
 flock 8
 if [ ! -d "$image" ]; then
 	say "making a Debian for the guests" >&2
+	zfs=$(scripts/guest-zfs.sh default)
 	trap fresh_remove EXIT
 	[ -d "$system" ] || install_system >&2
 	make_image >&2

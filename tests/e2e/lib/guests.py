@@ -33,6 +33,8 @@ from harness import LIBC, TREE, Failure, Proc, check, equal, program, slow, wait
 
 TEST_IP = "10.78.0.1"
 SELINUX = "selinux=1 enforcing=1"
+FOR_EMULATION = ("mitigations=off init_on_alloc=0 norandmaps cryptomgr.notests no_timer_check tsc=reliable nowatchdog preempt=none "
+                 "rcupdate.rcu_expedited=1 rcutree.jiffies_till_first_fqs=25 rcutree.jiffies_till_next_fqs=25 transparent_hugepage=never")
 DISKS = ("root.qcow2", "second.qcow2")
 CLONE_NEWNET = 0x40000000
 
@@ -119,7 +121,7 @@ class Guest:
         def ended():
             status = self.agent.call("guest-exec-status", job)
             return status["exited"] and status
-        status = wait_for(ended, seconds, f"'{script}' in {self.name}", every=0.1)
+        status = wait_for(ended, seconds, f"'{script}' in {self.name}", every=0.2)
         output = (base64.b64decode(status.get(key, "")).decode(errors="replace") for key in ("out-data", "err-data"))
         return subprocess.CompletedProcess(script, -status["signal"] if "signal" in status else status["exitcode"], *output)
 
@@ -244,8 +246,8 @@ class Guest:
         return snapshot
 
     def _qemu_options(self):
-        kernel = ("console=ttyS0 quiet panic=-1 mitigations=off init_on_alloc=0 nokaslr norandmaps cryptomgr.notests no_timer_check "
-                  f"tsc=reliable apparmor=0 selinux=0 net.ifnames=0 systemd.hostname={self.name} address={self.ip}/24 {self.kernel_options}")
+        kernel = (f"console=ttyS0 quiet panic=-1 apparmor=0 selinux=0 {FOR_EMULATION} "
+                  f"systemd.hostname={self.name} address={self.ip}/24 {self.kernel_options}")
         # A socket with an abstract name belongs to the test's network namespace.
         options = f"""-nodefaults -display none -no-reboot -accel tcg -cpu Nehalem,+rdrand -m 2G -serial stdio -device vmgenid
             -netdev tap,id=net,ifname={self.name},script=no,downscript=no -device virtio-net,netdev=net,mac={self.mac},romfile=
