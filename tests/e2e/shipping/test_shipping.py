@@ -132,6 +132,14 @@ def test_the_units_pass_systemd_analyze_verify(env):
     equal((done.returncode, text_of(done)), (0, ""), "output of systemd-analyze verify")
 
 
+def test_no_unit_gives_up_restarting(env):
+    units = {path.name: path.read_text() for top in ("contrib", "examples") for path in (TREE / top).rglob("*.service")}
+    restarting = {name: text for name, text in units.items() if "\nRestart=" in text}
+    check("raftd@.service" in restarting, f"the units that restart: {list(restarting)}")
+    equal([name for name, text in restarting.items() if "\nStartLimitIntervalSec=0\n" not in text.split("[Service]")[0]], [],
+          "units with systemd's limit on restarts")
+
+
 def test_the_examples_are_good_cluster_files(env):
     for path in [TREE / "cluster.toml", *sorted((TREE / "examples").glob("*.toml"))]:
         done = run([program("raftctl"), "config", "check", path], env.dir)
