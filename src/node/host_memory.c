@@ -24,6 +24,29 @@ static uint64_t read_limit(const char *top, const char *cgroup, const char *name
 	return end != text ? limit : UINT64_MAX;
 }
 
+/* Returns the number behind `label` in a file, times `unit`. Returns UINT64_MAX if there is none. */
+static uint64_t read_labelled(const char *root, const char *file, const char *label, uint64_t unit)
+{
+	char *path = mem_printf("%s%s", root, file), text[4096];
+	const char *found;
+	uint64_t n;
+
+	(void)files_read_start(path, text, sizeof(text));
+	free(path);
+	found = strstr(text, label);
+	n = found != NULL ? strtoull(found + strlen(label), NULL, 10) : 0;
+	return n != 0 && n < UINT64_MAX / unit ? n * unit : UINT64_MAX;
+}
+
+/* A container cannot see the cgroups above its own, and LXC sets its limit there. lxcfs shows that limit in
+ * /proc/meminfo, but not in sysinfo(2). With cgroup v1, the kernel shows it too. */
+static uint64_t limit_from_outside(const char *root)
+{
+	return min_u64(read_labelled(root, "/proc/meminfo", "MemTotal:", 1024),
+	               read_labelled(root, "/sys/fs/cgroup/memory/memory.stat",
+	                             "hierarchical_memory_limit ", 1));
+}
+
 /* Returns the lowest limit in the files called `name` of the cgroup `path` and of its ancestors. In a container, `path`
  * may be the path on the host, while the container's own cgroup is mounted at `mount`. Then only that top directory has
  * the file. */
@@ -59,7 +82,7 @@ static uint64_t limit_of_line(const char *root, const char *line)
 uint64_t host_memory_cgroup_limit(const char *root)
 {
 	char *path = mem_printf("%s/proc/self/cgroup", root), text[8192], *rest = text;
-	uint64_t limit = UINT64_MAX;
+	uint64_t limit = limit_from_outside(root);
 
 	(void)files_read_start(path, text, sizeof(text));
 	free(path);

@@ -101,6 +101,21 @@ static const struct host {
         {500,
          {{"proc/self/cgroup", "4:memory:/path/on/the/host\n"},
           {V1 "/memory.limit_in_bytes", "500\n"}}},
+        /* LXC with lxcfs */
+        {512 << 20,
+         {{"proc/self/cgroup", "0::/system.slice\n"},
+          {V2 "/memory.max", "max\n"},
+          {"proc/meminfo", "MemTotal:         524288 kB\nMemFree:            1000 kB\n"}}},
+        /* Docker, which shows the host's /proc/meminfo */
+        {900,
+         {{"proc/self/cgroup", "0::/\n"},
+          {V2 "/memory.max", "900\n"},
+          {"proc/meminfo", "MemTotal:         524288 kB\n"}}},
+        /* cgroup v1, with a limit above the container's cgroup */
+        {800,
+         {{"proc/self/cgroup", "4:memory:/\n"},
+          {V1 "/memory.limit_in_bytes", "9223372036854771712\n"},
+          {V1 "/memory.stat", "cache 1\nhierarchical_memory_limit 800\n"}}},
 };
 
 static void make_file(const char *root, const char *name, const char *text)

@@ -1,4 +1,4 @@
-"""raftfs@.service under real systemd, which itself reads the mount. Not part of `make test`:
+"""The shipped units under real systemd, which itself reads the mount. Not part of `make test`:
 
     scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0
     /usr/bin/python3 tests/e2e/run.py -v booted_services.py
@@ -7,6 +7,7 @@ Each test boots a container with this machine's /usr. That needs root and the pa
 ROUNDS sets the number of restarts, kills and freezes (default 100).
 """
 
+import fcntl
 import os
 
 import harness
@@ -107,3 +108,31 @@ def test_doctor_brings_back_a_host_that_has_lost_etc_raftfs(env):
             machine.must(f"{ctl} {step}" + ("" if has_copies else f" --api-port {api} --metrics off"))
             machine.eventually(f"{ctl} raftctl doctor && grep blue /srv/a-b/color && echo x >/srv/a-b/new")
             check(not has_copies or machine.must("cat /etc/raftfs/*") == settings, "the settings have changed")
+
+
+def install_node(machine):
+    """Install raftd@.service without any drop-in, for a new cluster with one node."""
+    unit = (harness.TREE / "contrib/systemd/raftd@.service").read_text()
+    (machine.root / "etc/systemd/system/raftd@.service").write_text(unit.replace("@bindir@", "/opt/bin"))
+    (machine.root / "etc/raftfs/cluster.toml").write_text(harness.cluster_toml("own", {1: harness.free_ports(1)[0]}, "/var/lib/raftfs"))
+    machine.must("echo raftfs:x:900:900::/:/bin/false >>/etc/passwd; echo raftfs:x:900: >>/etc/group; systemctl daemon-reload")
+
+
+@limit(120)
+def test_a_node_starts_when_a_long_backup_has_released_its_directory(env):
+    with booted(env) as (_, machine):
+        install_node(machine)
+        machine.must("systemctl start raftd@1; systemctl stop raftd@1")
+        with open(machine.root / "var/lib/raftfs/1/LOCK") as lock:
+            fcntl.flock(lock, fcntl.LOCK_SH)
+            machine.must("systemctl start --no-block raftd@1")
+            machine.eventually("[ $(systemctl show -P NRestarts raftd@1) -gt 6 ]")
+        machine.eventually("systemctl is-active raftd@1")
+
+
+@limit(120)
+def test_the_sandbox_of_a_node_keeps_the_meminfo_of_lxcfs(env):
+    with booted(env) as (_, machine):
+        install_node(machine)
+        machine.must("echo 'MemTotal: 524288 kB' >/srv/meminfo; mount --bind /srv/meminfo /proc/meminfo; systemctl start raftd@1")
+        equal(machine.must(f"head -n1 /proc/{machine.main_pid('raftd@1')}/root/proc/meminfo"), "MemTotal: 524288 kB", "the node's view")
