@@ -102,6 +102,9 @@ static void put_state(struct node *n, const struct wire_status *st, struct buf *
 	           free_bytes);
 	expo_gauge(b, "raftfs_disk_size_bytes", "Size of the disk of the data directory.",
 	           disk_bytes);
+	expo_gauge(b, "raftfs_disk_reserve_bytes",
+	           "With less free space than this, the node treats its disk as full.",
+	           st->disk_reserve);
 	expo_gauge(b, "raftfs_disk_slow",
 	           "1 while syncs take much longer than on the other voters, or over 100 ms.",
 	           st->is_disk_slow);
