@@ -152,15 +152,21 @@ groups:
             Raise both `keep_bytes` and `keep_entries` under `[log]` on every host, because the lower limit counts. Then
             restart the nodes one by one.
 
+      # The present size says little, because a ZFS dataset shrinks as its pool fills. A repair needs room for a second
+      # store. The trend counts only after half an hour of samples.
       - alert: RaftfsDiskFillsUp
-        expr: raftfs_disk_free_bytes < 0.1 * raftfs_disk_size_bytes
+        expr: >-
+          raftfs_disk_free_bytes < 2 * raftfs_disk_reserve_bytes + raftfs_store_bytes
+          or raftfs_disk_free_bytes < clamp_min(0.1 * max_over_time(raftfs_disk_size_bytes[7d]), 64 * 1024 * 1024)
+          or (raftfs_disk_free_bytes and raftfs_disk_free_bytes offset 30m
+          and predict_linear(raftfs_disk_free_bytes[1h], 4 * 3600) < 0)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: Less than a tenth of the disk of a node is free.
+          summary: The disk of a node has little free space, or will be full within four hours at the present rate.
           description: >-
-            `du -sh /var/lib/raftfs` shows how much raftfs uses. Delete files, or enlarge the disk.
+            `du -sh /var/lib/raftfs` shows how much raftfs uses. Delete files or snapshots of the disk, or enlarge the disk.
 
       - alert: RaftfsDiskFull
         expr: raftfs_disk_room < 3

@@ -16,8 +16,8 @@ tests:
       - {series: 'raftfs_commit_seconds_bucket{job="raftfs-ill", le="+Inf"}', values: 0+9x99}
       - {series: 'raftfs_peer_lag_entries{job="raftfs-ill"}', values: 20000x99}
       - {series: 'raftfs_snapshots_needed_total{job="raftfs-ill"}', values: 0+1x99}
-      - {series: 'raftfs_disk_free_bytes{job="raftfs-ill"}', values: 9x99}
-      - {series: 'raftfs_disk_size_bytes{job="raftfs-ill"}', values: 100x99}
+      - {series: 'raftfs_disk_free_bytes{job="raftfs-ill"}', values: 9000000000x99}
+      - {series: 'raftfs_disk_size_bytes{job="raftfs-ill"}', values: 100000000000x99}
       - {series: 'raftfs_disk_room{job="raftfs-ill"}', values: 2x99}
       - {series: 'raftfs_backup_failing{job="raftfs-ill"}', values: 1x99}
       - {series: 'raftfs_backup_copy_failing{job="raftfs-ill"}', values: 1x99}
@@ -37,8 +37,8 @@ tests:
       - {series: 'raftfs_commit_seconds_bucket{job="raftfs-well", le="+Inf"}', values: 0+9x99}
       - {series: 'raftfs_peer_lag_entries{job="raftfs-well"}', values: 500x99}
       - {series: 'raftfs_snapshots_needed_total{job="raftfs-well"}', values: 3x80 4x19}
-      - {series: 'raftfs_disk_free_bytes{job="raftfs-well"}', values: 11x99}
-      - {series: 'raftfs_disk_size_bytes{job="raftfs-well"}', values: 100x99}
+      - {series: 'raftfs_disk_free_bytes{job="raftfs-well"}', values: 11000000000x99}
+      - {series: 'raftfs_disk_size_bytes{job="raftfs-well"}', values: 100000000000x99}
       - {series: 'raftfs_disk_room{job="raftfs-well"}', values: 3x99}
       - {series: 'raftfs_backup_failing{job="raftfs-well"}', values: 0x99}
       - {series: 'raftfs_backup_copy_failing{job="raftfs-well"}', values: 0x99}
@@ -199,3 +199,33 @@ tests:
         eval_time: 9m
         exp_samples:
           - {labels: '{peer="2", cause="loses packets"}', value: 1}
+
+  # ZFS datasets, whose size shrinks with the free space. Nodes of release 1.0.0 report no reserve.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_disk_free_bytes{instance="shrunk"}', values: 100e9x9 6e9x89}
+      - {series: 'raftfs_disk_size_bytes{instance="shrunk"}', values: 100e9x9 6.2e9x89}
+      - {series: 'raftfs_disk_free_bytes{instance="near-reserve"}', values: 1e9x99}
+      - {series: 'raftfs_disk_size_bytes{instance="near-reserve"}', values: 1.1e9x99}
+      - {series: 'raftfs_disk_reserve_bytes{instance="near-reserve"}', values: 5e8x99}
+      - {series: 'raftfs_store_bytes{instance="near-reserve"}', values: 1e8x99}
+      - {series: 'raftfs_disk_free_bytes{instance="began-in-full-pool"}', values: 15e6x99}
+      - {series: 'raftfs_disk_size_bytes{instance="began-in-full-pool"}', values: 16e6x99}
+      - {series: 'raftfs_disk_reserve_bytes{instance="began-in-full-pool"}', values: 2e6x99}
+      - {series: 'raftfs_store_bytes{instance="began-in-full-pool"}', values: 1e6x99}
+      - {series: 'raftfs_disk_free_bytes{instance="falls-fast"}', values: 200e9-1e9x99}
+      - {series: 'raftfs_disk_size_bytes{instance="falls-fast"}', values: 201e9-1e9x99}
+      - {series: 'raftfs_disk_free_bytes{instance="falls-slowly"}', values: 200e9-1e8x99}
+      - {series: 'raftfs_disk_size_bytes{instance="falls-slowly"}', values: 201e9-1e8x99}
+      - {series: 'raftfs_disk_reserve_bytes{instance="falls-slowly"}', values: 5e8x99}
+      - {series: 'raftfs_store_bytes{instance="falls-slowly"}', values: 1e9x99}
+      - {series: 'raftfs_disk_free_bytes{instance="just-started"}', values: _x89 100e9-1e9x10}
+      - {series: 'raftfs_disk_size_bytes{instance="just-started"}', values: _x89 200e9x10}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="RaftfsDiskFillsUp", alertstate="firing"})
+        eval_time: 99m
+        exp_samples:
+          - {labels: '{instance="shrunk"}', value: 1}
+          - {labels: '{instance="near-reserve"}', value: 1}
+          - {labels: '{instance="began-in-full-pool"}', value: 1}
+          - {labels: '{instance="falls-fast"}', value: 1}

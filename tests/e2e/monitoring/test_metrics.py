@@ -55,6 +55,11 @@ def test_prometheus_gets_counters_gauges_and_histograms(env):
         wait_for(lags, 5, "the dead node to lag in the leader's numbers")
 
 
+def test_each_range_of_the_dashboard_has_four_samples_at_the_default_interval(env):
+    ranges = {r for panel in GRAFANA["panels"] for target in panel["targets"] for r in re.findall(r"\[(.*?)\]", target["expr"])}
+    check(ranges and all(re.fullmatch(r"\d+m", r) and int(r[:-1]) >= 4 for r in ranges), f"the ranges are {ranges}")
+
+
 def test_health_and_readiness_differ_without_a_quorum(env):
     cluster, ports = observed_cluster(env)
     with cluster:
