@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include <sys/stat.h>
 #include "../../base/clock.h"
+#include "../../base/file_system.h"
 #include "../../base/log.h"
 #include "../core/confirm.h"
 #include "../core/identity.h"
@@ -34,6 +35,7 @@ struct scrubbing_node {
 	bool is_done, answers;
 	uint64_t heard_ms;
 	char address[WIRE_TEXT_MAX], set_aside[WIRE_TEXT_MAX];
+	char file_system[sizeof((struct wire_status){0}.file_system)];
 	struct wire_backup_report backup;
 };
 
@@ -54,6 +56,7 @@ static const char *const beyond_reach[] = {
         "nodes that were removed from the cluster",
         "saved copies of mounts, until their hosts are online",
         "blocks of the disks that deleted files have used",
+        "snapshots of file systems, of LVM volumes and of virtual machines",
 };
 
 /* ---- callbacks for struct destruction ---- */
@@ -118,6 +121,7 @@ static void update_nodes(struct destroy_command *d, const struct survey *s)
 		n->heard_ms = clock_mono_ms();
 		n->is_done |= answer->status.scrubbed >= d->f.scrub_index;
 		memcpy(n->set_aside, answer->status.set_aside, sizeof(n->set_aside));
+		memcpy(n->file_system, answer->status.file_system, sizeof(n->file_system));
 		n->backup = answer->status.backup;
 	}
 	d->n_nodes = n_nodes;
@@ -214,6 +218,16 @@ static void print_backups(const struct destroy_command *d)
 		text_print(stdout, "  the earlier backups in %s on this host\n", d->kept.dirs[i]);
 }
 
+static void print_file_systems(const struct destroy_command *d)
+{
+	for (const struct scrubbing_node *n = d->nodes; n < d->nodes + d->n_nodes; n++)
+		if (file_system_can_snapshot(n->file_system))
+			text_print(stdout,
+			           "Node %llu keeps its data on %s. Earlier snapshots of that file "
+			           "system still have the values: delete them.\n",
+			           ull(n->id), n->file_system);
+}
+
 static void print_report(const struct destroy_command *d)
 {
 	const struct destruction *f = &d->f;
@@ -232,6 +246,7 @@ static void print_report(const struct destroy_command *d)
 	print_other_names(stdout, f);
 	(void)printf("%zu of %zu nodes have scrubbed their disks.\n", d->n_nodes - count_missing(d),
 	             d->n_nodes);
+	print_file_systems(d);
 	(void)printf("Change a secret that has leaked. This command cannot reach:\n");
 	if (f->open_files > 0)
 		(void)printf(
@@ -272,6 +287,11 @@ static json_t *node_json(const struct scrubbing_node *n)
 		ctl_json_set_bytes(o, "set_aside", n->set_aside, strlen(n->set_aside));
 	if (n->backup.good_s != 0)
 		ctl_json_set_bytes(o, "backup", n->backup.file, strlen(n->backup.file));
+	if (n->file_system[0] != '\0') {
+		ctl_json_set_bytes(o, "file_system", n->file_system, strlen(n->file_system));
+		(void)json_object_set_new(o, "can_have_snapshots",
+		                          json_boolean(file_system_can_snapshot(n->file_system)));
+	}
 	return o;
 }
 
@@ -507,7 +527,9 @@ static const char details[] =
         "files that may be such copies, or that still exist. It cannot find other copies. It\n"
         "cannot reach backups, removed nodes, the saved copies on hosts that are off, or freed\n"
         "blocks of the disks. So change a secret that has leaked. By default, each host with a\n"
-        "node keeps daily backups for a week; the command names these hosts.\n"
+        "node keeps daily backups for a week; the command names these hosts. It cannot reach\n"
+        "snapshots of file systems, LVM volumes or virtual machines either. It names the nodes\n"
+        "whose file system can have snapshots, such as ZFS or Btrfs.\n"
         "\n"
         "A node that does not answer within --timeout scrubs its disk when it returns. Run the\n"
         "command again to confirm that. With --json: key, complete, index, files, open_files,\n"
