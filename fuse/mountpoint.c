@@ -13,7 +13,9 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../src/base/dir_summary.h"
 #include "../src/base/fsdir.h"
+#include "../src/base/log.h"
 #include "../src/base/mountinfo.h"
 #include "../src/base/subprocess.h"
 
@@ -160,6 +162,7 @@ void mountpoint_is_mounted(void)
 
 int mountpoint_prepare(const char *path, char resolved[MOUNTPOINT_PATH_MAX], struct rfs_err *err)
 {
+	char names[DIR_SUMMARY_BYTES];
 	struct stat st;
 	int rc = resolve_path(path, resolved, err);
 
@@ -174,5 +177,8 @@ int mountpoint_prepare(const char *path, char resolved[MOUNTPOINT_PATH_MAX], str
 		                   strerror(errno));
 	if (!S_ISDIR(st.st_mode))
 		return rfs_err_set(err, -ENOTDIR, "mountpoint %s is not a directory", path);
+	if (dir_summary_read(AT_FDCWD, resolved, names))
+		log_warn("the mount at %s hides local files, which are not in the cluster: %s",
+		         resolved, names);
 	return 0;
 }

@@ -14,6 +14,7 @@
 #define MOUNTPOINT_PATH_MAX 4096
 
 /* Check that raftfs can mount at `path`, and write its absolute path to `resolved`.
+ * Logs a warning if the mount would hide files.
  * Errors: -EBUSY (another raftfs is mounted there), and others. */
 int mountpoint_prepare(const char *path, char resolved[MOUNTPOINT_PATH_MAX], struct rfs_err *err);
 /* Unlock the mountpoint after mounting. Until then no other raftfs can mount there. */

@@ -1,0 +1,13 @@
+/* Names the contents of a directory in a message. */
+#ifndef RFS_BASE_DIR_SUMMARY_H
+#define RFS_BASE_DIR_SUMMARY_H
+
+#include <stdbool.h>
+
+#define DIR_SUMMARY_BYTES 512
+
+/* Write printable text such as "a, b, c and 7 more" about the directory `path`, which is relative to `dir_fd` as in
+ * openat(2). If the directory is empty or unreadable, write "" and return false. */
+bool dir_summary_read(int dir_fd, const char *path, char summary[DIR_SUMMARY_BYTES]);
+
+#endif
