@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../wire/codec.h"
 #include "../core/output.h"
 #include "age.h"
@@ -66,7 +67,9 @@ static int check_room(const struct backup_output *o, size_t n, struct rfs_err *e
 
 	if (!o->spares_disk || fstatvfs(fileno(o->file), &fs) != 0 || fs.f_blocks == 0)
 		return 0;
-	spared = SPARED_RESERVES * wire_room_reserve_bytes((uint64_t)fs.f_blocks * fs.f_frsize);
+	spared = SPARED_RESERVES *
+	         max_u64(o->node_reserve_bytes,
+	                 wire_room_reserve_bytes((uint64_t)fs.f_blocks * fs.f_frsize));
 	if ((uint64_t)fs.f_bavail * fs.f_frsize >= spared + n)
 		return 0;
 	return rfs_err_set(err, -ENOSPC,

@@ -19,6 +19,7 @@ struct backup_output {
 	/* If this is set, the backup fails when the disk gets nearly full. That leaves enough space for a node that
 	 * uses the same disk. */
 	bool spares_disk;
+	uint64_t node_reserve_bytes; /* what that node reports as its reserve; 0: not known */
 
 	/* Results: */
 	struct backup_info info;

@@ -89,4 +89,7 @@ bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *no
  * still exist. */
 void diagnose_lost_majority(struct diagnosis *d);
 
+/* diagnose_file_system.c; a part of diagnose_disks() */
+void diagnose_file_system(struct diagnosis *d, const struct node_facts *node);
+
 #endif

@@ -2,30 +2,58 @@
  * whose disk is full or slow, fails or hangs. */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include "../../base/log.h"
+#include "../../base/minmax.h"
 #include "../../client/health/view.h"
 #include "advice.h"
 
 #define SYNC_WARNING_MS 50.0
 #define SYNC_PROBLEM_MS 500.0
 
-/* A node keeps 1/RESERVE_PART of its disk free, but at most RESERVE_BYTES_MAX. These values must match
- * wire_room_reserve_bytes(). */
-#define RESERVE_PART      8u
-#define RESERVE_BYTES_MAX (512ull << 20)
+/* The size of a ZFS dataset shrinks as its pool fills, so a node that has begun in a full pool has a tiny reserve. */
+#define ZFS_AMPLE_BYTES_MIN (64u << 20)
+
+/* The disk's present size gives only an estimate, for a node that is down or too old to report its reserve. */
+static uint64_t reserve_of(const struct node_facts *node, const struct survey_node *answer)
+{
+	if (answer != NULL && answer->status.disk_reserve != 0)
+		return answer->status.disk_reserve;
+	return wire_room_reserve_bytes(node->disk.total_bytes);
+}
+
+/* With fewer free bytes, the disk is almost full. A repair or a Raft snapshot needs room for a second store. */
+static uint64_t ample_bytes_of(const struct node_facts *node, const struct survey_node *answer)
+{
+	return max_u64(2 * reserve_of(node, answer) +
+	                       (answer != NULL ? answer->status.store_bytes : 0),
+	               node->file_system.dataset[0] != '\0' ? ZFS_AMPLE_BYTES_MIN : 0);
+}
+
+static void advise_on_shared_space(struct report *r, const struct node_facts *node)
+{
+	if (node->file_system.dataset[0] != '\0')
+		report_step(r,
+		            "zfs list -o space,refreservation  # snapshots and other datasets use "
+		            "the same pool. A dataset with a refreservation keeps its room");
+	else if (strcmp(node->file_system.type, "btrfs") == 0)
+		report_step(r,
+		            "btrfs subvolume list -s %s  # deleting a file frees nothing while one "
+		            "of these snapshots has it",
+		            words_quote(node->data_dir).text);
+}
 
 /* Report the free space on the node's disk. Returns whether the disk is full. */
 static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct survey_node *n = facts_answer_of(d->facts, node->at.id);
 	const struct disk_facts *disk = &node->disk;
-	uint64_t reserve = disk->total_bytes / RESERVE_PART, free_mib = disk->free_bytes >> 20;
+	const uint64_t reserve = reserve_of(node, n), free_mib = disk->free_bytes >> 20;
 	bool is_full;
 
-	reserve = reserve < RESERVE_BYTES_MAX ? reserve : RESERVE_BYTES_MAX;
 	is_full = disk->free_bytes < reserve || disk->code == -ENOSPC || disk->code == -EDQUOT ||
 	          (n != NULL && ctl_disk_is_full(&n->status));
-	if (!is_full && disk->free_bytes >= 2 * reserve) {
+	if (!is_full && disk->free_bytes >= ample_bytes_of(node, n)) {
 		report_add(d->report, FINDING_OK, "%s: %llu MiB are free", node->data_dir,
 		           ull(free_mib));
 		return false;
@@ -37,6 +65,7 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	            "df -h --output=target,avail,iavail %s  # delete other files on this disk, or "
 	            "enlarge it. Delete nothing in this directory",
 	            words_quote(node->data_dir).text);
+	advise_on_shared_space(d->report, node);
 	d->explains_stopped_node |= is_full && node->lock.failure.code == -ENOSPC;
 	return is_full;
 }
@@ -208,8 +237,10 @@ void diagnose_disks(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
 
-	for (size_t i = 0; i < f->n_nodes; i++)
+	for (size_t i = 0; i < f->n_nodes; i++) {
 		check_own_disk(d, &f->nodes[i]);
+		diagnose_file_system(d, &f->nodes[i]);
+	}
 	check_quota(d);
 	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
 		const struct survey_node *n = &f->survey->nodes[i];

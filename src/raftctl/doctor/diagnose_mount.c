@@ -125,6 +125,17 @@ static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *
 		            words_quote(m->path).text);
 }
 
+static void check_hidden_files(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (m->hidden_files[0] == '\0')
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "%s hides local files, which are not in the cluster: %s", m->path,
+	           m->hidden_files);
+	report_step(d->report, "# stop the mount or its container, use 'chattr -i' on the mount "
+	                       "point, move the files away, and start it again");
+}
+
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	if (m->status.is_cut_off)
@@ -132,6 +143,7 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 	else
 		report_add(d->report, FINDING_OK, "%s answers", m->path);
 	check_saved_copy(d, m);
+	check_hidden_files(d, m);
 	if (strcmp(m->status.version, RAFTFS_VERSION) == 0)
 		return;
 	report_add(d->report, FINDING_WARNING,

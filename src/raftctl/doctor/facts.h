@@ -8,6 +8,7 @@
 #ifndef RFS_RAFTCTL_DOCTOR_FACTS_H
 #define RFS_RAFTCTL_DOCTOR_FACTS_H
 
+#include "../../base/dir_summary.h"
 #include "../../datadir/lock.h"
 #include "../../datadir/split_files.h"
 #include "../../model/access.h"
@@ -45,6 +46,15 @@ struct disk_facts {
 	double fastest_sync_ms;
 };
 
+/* The file system of a node's data. Each text is "" if it is not known. */
+struct file_system_facts {
+	char type[32], mount_point[PATH_MAX];
+	char dataset[256];       /* only for ZFS */
+	char unsafe_setting[32]; /* a setting with which a sync does not reach the disk */
+	/* The directory in which snapper keeps snapshots that contain the node's data. */
+	char snapper_dir[FACTS_PATH_MAX];
+};
+
 /* A node that belongs to this host. */
 struct node_facts {
 	struct config_node at;
@@ -64,6 +74,7 @@ struct node_facts {
 	bool is_paused;     /* a signal such as SIGSTOP has suspended the node's process */
 	struct split split; /* what the node has noted when a recovery has left it out */
 	struct disk_facts disk;
+	struct file_system_facts file_system;
 	struct unit_facts unit; /* valid only if systemd runs the node */
 };
 
@@ -77,6 +88,8 @@ struct mount_facts {
 	long pid;                   /* the pid of raftfs if the mount hangs; 0 if it is not known */
 	int code;                   /* the error from reading the mount's file .raft/status, or 0 */
 	struct mount_status status; /* valid only if `code` is 0 */
+	/* The files in the local directory below the mount; "": none, or not known. */
+	char hidden_files[DIR_SUMMARY_BYTES];
 };
 
 /* A mount that lacks the option nosuid or nodev. */

@@ -21,6 +21,10 @@ void gather_host(struct facts *f, const struct ctl_args *args);
 /* Ask systemd for the state of the unit whose name the caller has put into unit->name. */
 void gather_unit(struct unit_facts *unit);
 
+/* ---- gather_file_system.c ---- */
+
+void gather_file_system(struct node_facts *node, uint64_t timeout_ms);
+
 /* ---- gather_node.c ---- */
 
 void gather_own_nodes(struct facts *f);

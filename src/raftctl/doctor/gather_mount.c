@@ -7,10 +7,12 @@
 #include <mntent.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/files.h"
+#include "../../base/fsdir.h"
 #include "../../base/mem.h"
 #include "../../client/health/tolerance.h"
 #include "../core/probe.h"
@@ -75,6 +77,21 @@ static int probe_processes(const void *mount, void *result)
 	return processes != NULL ? closedir(processes) : -errno;
 }
 
+/* A private copy of the parent's mount has no mounts on it, so it shows the local directory. Only root may make one. */
+static int probe_hidden_files(const void *mount, void *names)
+{
+	char parent[PATH_MAX];
+	int copy, rc = fsdir_parent(mount, parent);
+
+	if (rc != 0)
+		return rc;
+	copy = open_tree(AT_FDCWD, parent, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+	if (copy < 0)
+		return -errno;
+	(void)dir_summary_read(copy, basename(mount), names);
+	return 0;
+}
+
 static void read_status(const struct facts *f, struct mount_facts *m, uint64_t timeout_ms)
 {
 	uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
@@ -86,6 +103,9 @@ static void read_status(const struct facts *f, struct mount_facts *m, uint64_t t
 			break;
 		uv_sleep(GATHER_AGAIN_MS);
 	}
+	if (m->code == 0)
+		(void)probe_run(m->path, m->hidden_files, sizeof(m->hidden_files), timeout_ms,
+		                probe_hidden_files);
 	if (m->code == -ETIMEDOUT &&
 	    probe_run(m->path, &m->pid, sizeof(m->pid), SEARCH_MS, probe_processes) != 0)
 		m->pid = 0;

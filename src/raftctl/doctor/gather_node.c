@@ -234,4 +234,6 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 		gather_addresses(node);
 	node->disk.code =
 	        probe_run(node->data_dir, &node->disk, sizeof(node->disk), timeout_ms, probe_disk);
+	if (node->disk.total_bytes != 0)
+		gather_file_system(node, timeout_ms);
 }

@@ -7,12 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../datadir/paths.h"
 #include "../../datadir/lock.h"
 #include "../core/output.h"
+#include "../core/survey.h"
 #include "../data/backup_order.h"
 #include "../data/backup_source.h"
 #include "host_backup_copy.h"
@@ -20,6 +22,8 @@
 #include "host_backup_policy.h"
 #include "host_clone.h"
 #include "host_cluster.h"
+
+#define SURVEY_MS 1000u
 
 struct job {
 	const struct host *host;
@@ -102,6 +106,24 @@ static int follow_policy(struct job *j, bool has_majority, struct rfs_err *err)
 	return rc;
 }
 
+/* Returns the reserve of this host's node if the backups share its file system, or else 0. The present size of that file
+ * system does not show the reserve, because a ZFS dataset shrinks as its pool fills. */
+static uint64_t ask_node_reserve(const struct job *j, struct ctl *client)
+{
+	const struct survey_node *own;
+	struct stat backups, node;
+	char dir[PATH_MAX];
+	uint64_t bytes;
+
+	if (fstat(j->dir_fd, &backups) != 0 || stat(host_node_path(j->host, dir), &node) != 0 ||
+	    backups.st_dev != node.st_dev)
+		return 0;
+	own = survey_answer_of(ctl_survey(client, SURVEY_MS, SURVEY_MS), j->host->id);
+	bytes = own != NULL ? own->status.disk_reserve : 0;
+	ctl_surveys_end(client);
+	return bytes;
+}
+
 static int write_backup(struct job *j, struct ctl *client, struct backup_name *name,
                         struct rfs_err *err)
 {
@@ -109,6 +131,7 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 	char dir[PATH_MAX], path[sizeof(j->report.file)];
 	struct backup_source from = {0};
 
+	to.node_reserve_bytes = ask_node_reserve(j, client);
 	if (choose_source(client, host_node_path(j->host, dir), &from, err) != 0 ||
 	    follow_policy(j, !from.without_majority, err) != 0)
 		return err->code;
