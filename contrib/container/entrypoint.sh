@@ -19,6 +19,8 @@ environment:
   RAFTFS_TOKEN           the token, if there is no such file
   RAFTFS_OPTIONS         more options, separated by spaces
   RAFTFS_PRINT_TOKEN=1   a new node writes a token for the next host to the log
+  RAFTFS_PERMANENT=1     for --restart always: keep the mount point immutable while the container
+                         is stopped, and set nothing up again after 'raftctl leave'
 END
 }
 

@@ -5,7 +5,8 @@
 
 x-node: &node
   image: localhost/raftfs
-  restart: unless-stopped
+  restart: always
+  environment: &environment {RAFTFS_PERMANENT: "1"}
   devices: ["/dev/fuse:/dev/fuse"]
   cap_add: [SYS_ADMIN]
   security_opt: ["apparmor=unconfined"]
@@ -24,13 +25,13 @@ services:
   node2:
     <<: *joining
     command: join node1 --name node2 --listen node2
-    environment: {RAFTFS_TOKEN_FILE: /tokens/node2}
+    environment: {<<: *environment, RAFTFS_TOKEN_FILE: /tokens/node2}
     volumes: ["node2:/var/lib/raftfs", "tokens:/tokens:ro"]
 
   node3:
     <<: *joining
     command: join node1 --name node3 --listen node3
-    environment: {RAFTFS_TOKEN_FILE: /tokens/node3}
+    environment: {<<: *environment, RAFTFS_TOKEN_FILE: /tokens/node3}
     volumes: ["node3:/var/lib/raftfs", "tokens:/tokens:ro"]
 
   # At the first start, creates a token for each other node with the certificate of node1.

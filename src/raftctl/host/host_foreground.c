@@ -22,6 +22,7 @@
 #include "host_backup_timer.h"
 #include "host_data.h"
 #include "host_mount_point.h"
+#include "host_permanent.h"
 #include "host_runner.h"
 
 #define TICK_MS     100
@@ -153,7 +154,9 @@ static void stop_children(const struct host *h)
 	stop_child(HOST_MOUNT); /* the mount needs the node to close its session */
 	if (!h->is_witness)
 		host_detach_dead_mount(h);
-	if (is_guarded)
+	if (host_keeps_mount_point_guarded(h))
+		host_guard_mount_point(h); /* a dead mount may have covered it at the start */
+	else if (is_guarded)
 		host_unguard_mount_point(h);
 	stop_child(HOST_NODE);
 }
@@ -248,7 +251,8 @@ static int finish_leaving(struct host *h, struct rfs_err *err)
 	struct host saved = *h;
 
 	if (host_load(&saved, h->data_dir, err) != 0 ||
-	    (saved.state != HOST_READY && host_delete_files(&saved, err) != 0))
+	    (saved.state != HOST_READY &&
+	     (host_note_leaving(h, err) != 0 || host_delete_files(&saved, err) != 0)))
 		return err->code;
 	host_print_step("this host has left cluster %s", h->cluster);
 	return 0;

@@ -10,7 +10,9 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 #include <linux/fs.h>
+#include "../../base/mountinfo.h"
 #include "../core/probe.h"
+#include "host_permanent.h"
 
 #define PROBE_MS 5000u
 
@@ -119,11 +121,30 @@ void host_unguard_mount_point(const struct host *h)
 	(void)set_mount_point_immutable(h, false);
 }
 
+/* Whether the mount point is in the root file system of a container that ends with this process. Nothing can write there
+ * after a stop, and an immutable directory could prevent the container's removal. */
+static bool is_private_to_container(const struct host *h)
+{
+	struct mountinfo table = mountinfo_read_own();
+	const struct mountinfo_row *root = mountinfo_find_path(&table, "/");
+	const bool is_private = getpid() == 1 && root != NULL &&
+	                        mountinfo_find_path(&table, h->mount) == root;
+
+	mountinfo_free(&table);
+	return is_private;
+}
+
+bool host_keeps_mount_point_guarded(const struct host *h)
+{
+	return !h->is_witness &&
+	       (!h->foreground || (host_is_permanent(h) && !is_private_to_container(h)));
+}
+
 int host_create_mount_point(const struct host *h, struct rfs_err *err)
 {
 	int rc = h->is_witness ? 0 : host_make_dir(h->mount, err);
 
-	if (rc == 0 && !h->foreground && !h->is_witness)
+	if (rc == 0 && host_keeps_mount_point_guarded(h))
 		host_guard_mount_point(h);
 	return rc;
 }

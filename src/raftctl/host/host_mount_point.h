@@ -5,8 +5,10 @@
 #include "host.h"
 
 int host_check_mount_point(const struct host *h, struct rfs_err *err);
-/* Create the mount point. Under systemd, also make it immutable, so that programs cannot write there while
- * nothing is mounted. */
+/* Whether the mount point stays immutable until the host leaves, so that programs cannot write there while nothing is
+ * mounted. That holds under systemd, and for a permanent host (host_permanent.h). */
+bool host_keeps_mount_point_guarded(const struct host *h);
+/* Create the mount point, and make it immutable if host_keeps_mount_point_guarded(). */
 int host_create_mount_point(const struct host *h, struct rfs_err *err);
 void host_remove_mount_point(const struct host *h);
 /* Make the mount point immutable, unless something is mounted on it. Prints a warning if that fails. */

@@ -23,6 +23,7 @@
 #include "host_lost_settings.h"
 #include "host_mount_point.h"
 #include "host_page.h"
+#include "host_permanent.h"
 #include "host_options.h"
 #include "host_runner.h"
 #include "host_wait.h"
@@ -368,6 +369,8 @@ int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *
 	if (!h->foreground && geteuid() != 0)
 		return rfs_err_set(err, -EACCES,
 		                   "only root can set up services. Use sudo, or add --foreground");
+	if (!host_wait_while_left(h))
+		return 0;
 	if (host_check_no_loss(h->data_dir, err) != 0 ||
 	    (!h->foreground && host_check_no_loss(NULL, err) != 0))
 		return err->code;
