@@ -58,7 +58,8 @@ add_tools() (
 		dpkg-deb -f ../debs/"$package"_*.deb Package Version Source Built-Using >"$root/usr/share/doc/$package/version"
 	done
 	install -D -m 0644 -t "$root/usr/share/common-licenses" /usr/share/common-licenses/{GPL-2,LGPL-2.1}
-	mkdir "$root/lib"
+	# The archive of a test may have programs that are not static, and their libraries.
+	if [ -d "$root/opt/raftfs/libraries" ]; then mv "$root/opt/raftfs/libraries" "$root/lib"; else mkdir "$root/lib"; fi
 	ln -s lib "$root/lib64"
 	find . -type f \( -name 'ld-linux*' -o -name libc.so.6 -o -name libresolv.so.2 \) -exec cp -t "$root/lib" {} +
 	find . -type f \( -path '*/bin/busybox' -o -path '*/bin/age*' \) -exec cp -t "$root/bin" {} +
