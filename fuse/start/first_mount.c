@@ -30,7 +30,10 @@ static void report_no_quorum(const struct program *p)
 	        "reached%s%s\n",
 	        p->config.name, (double)p->options.timeout_ms / 1000.0, info.n_nodes,
 	        info.last_error[0] != '\0' ? "; " : "", info.last_error);
-	if (p->options.id != 0)
+	if (p->runs_node && p->is_embedded)
+		text_print(stderr, "raftfs: the node cannot write to %s; is that disk full?\n",
+		           p->embedded.dir);
+	if (p->runs_node)
 		(void)fputs("raftfs: the node keeps running; the mount will work as soon as there "
 		            "is a quorum\n",
 		            stderr);
@@ -193,13 +196,14 @@ static void start_root_lookup(struct program *p)
 		send_request(p, op, on_root_found);
 }
 
-/* Handle a timeout of the cluster during the start. Without --id, raftfs exits. With --id, it runs a node itself, which
- * other nodes that start later may need for a quorum. So it reports the problem once, and keeps trying. */
+/* Handle a timeout of the cluster during the start. raftfs exits, unless it runs a node itself. Other nodes that start
+ * later may need that node for a quorum, or it may wait for disk space. Then raftfs reports the problem once, and
+ * keeps trying. */
 static void handle_no_quorum(struct program *p)
 {
 	if (!p->waits_for_quorum)
 		report_no_quorum(p);
-	if (p->options.id == 0) {
+	if (!p->runs_node) {
 		program_stop(p, EXIT_NO_QUORUM);
 		return;
 	}

@@ -59,8 +59,12 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 		return false;
 	}
 	report_add(d->report, is_full ? FINDING_PROBLEM : FINDING_WARNING,
-	           "%s: the disk is %s: %llu MiB are free", node->data_dir,
-	           is_full ? "full" : "almost full", ull(free_mib));
+	           "%s: the disk is %s: %llu MiB are free%s", node->data_dir,
+	           is_full ? "full" : "almost full", ull(free_mib),
+	           is_full && disk->free_bytes >= reserve + reserve / 8
+	                   ? ", but a quota or the inodes are used up, or the node must catch up, "
+	                     "and a second copy of its store does not fit"
+	                   : "");
 	report_step(d->report,
 	            "df -h --output=target,avail,iavail %s  # delete other files on this disk, or "
 	            "enlarge it. Delete nothing in this directory",

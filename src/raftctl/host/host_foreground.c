@@ -20,6 +20,7 @@
 #include "../process/supervisor.h"
 #include "host.h"
 #include "host_backup_timer.h"
+#include "host_command.h"
 #include "host_data.h"
 #include "host_mount_point.h"
 #include "host_permanent.h"
@@ -258,6 +259,17 @@ static int finish_leaving(struct host *h, struct rfs_err *err)
 	return 0;
 }
 
+/* The disk had no room for the control socket. Without it, only the host's lock keeps `leave` from taking the programs
+ * for stopped. */
+static int listen_late(const struct host *h)
+{
+	const int listener = host_control_listen(h, NULL);
+
+	if (listener >= 0)
+		host_unlock();
+	return listener;
+}
+
 int host_supervise(struct host *h, int listener, struct rfs_err *err)
 {
 	struct pollfd request = {.fd = listener, .events = POLLIN};
@@ -266,8 +278,10 @@ int host_supervise(struct host *h, int listener, struct rfs_err *err)
 	while (!ctl_interrupted()) {
 		int n = poll(&request, 1, TICK_MS);
 
-		if (n == 1 && !host_control_serve(h, listener))
+		if (n == 1 && !host_control_serve(h, request.fd))
 			return finish_leaving(h, err);
+		if (request.fd < 0)
+			request.fd = listen_late(h);
 		restart_if_ended(h, HOST_NODE);
 		restart_if_ended(h, HOST_MOUNT);
 		if (n == 0)

@@ -34,7 +34,7 @@ int host_install_services(const struct host *h, struct rfs_err *err);
 int host_children(const struct host *h, enum runner_action action, enum host_program program,
                   struct rfs_err *err);
 /* Keep the node and the mount running, until a signal arrives or the host leaves its cluster. `listener` is the socket
- * from host_control_listen(). */
+ * from host_control_listen(). If that has failed, the caller keeps the host locked. */
 int host_supervise(struct host *h, int listener, struct rfs_err *err);
 
 /* ---- host_control.c: another process, `raftctl --foreground`, runs the node and the mount ---- */

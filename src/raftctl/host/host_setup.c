@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../base/no_room.h"
 #include "../../tls/host_files.h"
 #include "../admin/cmd_token.h"
 #include "../core/survey.h"
@@ -44,6 +45,7 @@ struct attempt {
 	bool has_certificate; /* `create_keys` has succeeded */
 	bool may_be_member;   /* `add_node` has begun */
 	bool has_started_mount;
+	bool is_in_use; /* programs may have written to the mount */
 	int listener;         /* the control socket, with --foreground */
 };
 
@@ -164,6 +166,11 @@ static int prepare_runner(struct attempt *a, struct rfs_err *err)
 	if (!a->host->foreground)
 		return host_install_services(a->host, err);
 	a->listener = host_control_listen(a->host, err);
+	if (a->host->state == HOST_READY && is_no_room(a->listener)) {
+		host_print_step("warning: %s; trying again until there is room", err->msg);
+		*err = (struct rfs_err){0};
+		return 0;
+	}
 	return a->listener < 0 ? a->listener : 0;
 }
 
@@ -189,6 +196,7 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	    (setup->is_empty && geteuid() != 0 && host_take_top_directory(h, err) != 0) ||
 	    host_wait_for_fresh_mount(h, err) != 0)
 		return err->code;
+	a->is_in_use = true;
 	host_backups_set_up(h);
 	h->state = HOST_READY;
 	return host_save(h, err);
@@ -271,9 +279,10 @@ static void undo_steps(const struct attempt *a)
 {
 	const struct host *h = a->host;
 	struct rfs_err why = {0}, err = {0};
-	bool is_withdrawn = !a->is_continued && withdraw_host(a, &why) == 0;
+	const bool must_stay = a->is_continued || a->is_in_use;
+	bool is_withdrawn = !must_stay && withdraw_host(a, &why) == 0;
 
-	if (a->is_continued || (a->may_be_member && !is_withdrawn)) {
+	if (must_stay || (a->may_be_member && !is_withdrawn)) {
 		if (h->foreground)
 			(void)host_control(h, RUNNER_REMOVE, HOST_NODE, &err);
 		else if (a->has_started_mount)
@@ -343,7 +352,8 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 		return err->code;
 	host_backups_set_up(h);
 	host_copy_settings(h);
-	host_unlock();
+	if (!is_no_room(a->listener)) /* otherwise host_supervise() unlocks */
+		host_unlock();
 	host_print_page(h);
 	host_print_etcdctl(h);
 	host_print_step("this host already belongs to cluster %s; starting it %s%s", h->cluster,

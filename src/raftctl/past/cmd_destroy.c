@@ -329,7 +329,8 @@ static int report_missing_nodes(const struct destroy_command *d)
 			        d->ctl, CTL_NO, "node %llu (%s) %s", ull(d->nodes[i].id),
 			        d->nodes[i].address,
 			        d->nodes[i].answers
-			                ? "has not finished its scrub; its log shows the progress"
+			                ? "has not finished its scrub; its log shows the progress, "
+			                  "or a lack of disk space"
 			                : "does not answer; it scrubs its disk when it returns");
 	return ctl_error(d->ctl, CTL_NO,
 	                 "%s: not every node has confirmed that the values are gone. Run this "

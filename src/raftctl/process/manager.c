@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "../../base/no_room.h"
 #include "../../base/service_manager.h"
 
 #define SOCKET_NAME   "notify"
@@ -49,12 +50,26 @@ static int bind_without_name(int fd, const char *dir)
 	return address;
 }
 
+static int bind_in_memory(int fd)
+{
+	char dir[] = "/dev/shm/raftctl-XXXXXX";
+	int address;
+
+	if (mkdtemp(dir) == NULL)
+		return -ENOSPC;
+	address = bind_without_name(fd, dir);
+	(void)rmdir(dir);
+	return address;
+}
+
 int manager_open(struct manager *m, const char *dir, struct rfs_err *err)
 {
 	if (m->is_open)
 		return 0;
 	m->socket = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	m->address = m->socket >= 0 ? bind_without_name(m->socket, dir) : -errno;
+	if (is_no_room(m->address))
+		m->address = bind_in_memory(m->socket);
 	m->is_open = m->address >= 0;
 	if (m->is_open)
 		return 0;
