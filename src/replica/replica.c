@@ -135,6 +135,7 @@ static int open_store(struct replica *r, const struct wal_recovered *rec, struct
 	int rc = core_open_store(r->core, &damage);
 
 	if (rc == 0 && core_applied(r->core) >= rec->base.index) {
+		reclaiming_limit(r->reclaiming, space_level(r->space));
 		checking_begin(r->checking);
 		return 0;
 	}
@@ -324,7 +325,7 @@ static void make_parts(struct replica *r)
 	r->disk_health = disk_health_new(core, r->space);
 	r->slow_disk = slow_disk_new(core, r->space);
 	r->snapshots = snapshots_new(core, r->changes, r->peer_links);
-	r->receiver = receiver_new(core, r->peer_links, &r->store_opts, on_installed, r);
+	r->receiver = receiver_new(core, r->space, r->peer_links, &r->store_opts, on_installed, r);
 	r->backups = backups_new(core, r->changes);
 	r->compaction = compaction_new(core, r->space, r->snapshots);
 	r->scrubbing = scrubbing_new(core, r->compaction, r->snapshots, r->receiver);

@@ -109,6 +109,23 @@ static int posix_unlink(void *ctx, const char *path)
 	return unlink(path) != 0 ? -errno : 0;
 }
 
+/* ZFS reuses a block only after three transactions, which take 15 seconds in an idle pool. A sync ends no
+ * transaction, but a search for holes in a changed file does. */
+static void posix_free_space(void *ctx, const char *path)
+{
+	uint64_t size = 0;
+	int fd;
+
+	if (posix_open(ctx, path, false, &fd) != 0)
+		return;
+	(void)posix_size(ctx, fd, &size);
+	for (int transaction = 0; transaction < 3; transaction++) {
+		(void)fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, (off_t)size);
+		(void)lseek(fd, 0, SEEK_HOLE);
+	}
+	(void)close(fd);
+}
+
 static int posix_mkdir(void *ctx, const char *path)
 {
 	(void)ctx;
@@ -154,6 +171,7 @@ const struct file_ops file_ops_posix = {
         .check = posix_check,
         .rename = posix_rename,
         .unlink = posix_unlink,
+        .free_space = posix_free_space,
         .mkdir = posix_mkdir,
         .sync_dir = posix_sync_dir,
         .list = posix_list,

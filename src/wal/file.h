@@ -29,6 +29,8 @@ struct file_ops {
 	int (*check)(void *ctx, int fd);
 	int (*rename)(void *ctx, const char *from, const char *to);
 	int (*unlink)(void *ctx, const char *path);
+	/* Free the space of a file that is about to be unlinked, and wait until other files can use it. May be NULL. */
+	void (*free_space)(void *ctx, const char *path);
 	int (*mkdir)(void *ctx, const char *path);
 	int (*sync_dir)(void *ctx, const char *path);
 	/* Call `each` with every name in directory `path` except "." and "..", in any order. */

@@ -109,6 +109,8 @@ static void delete_last_file(struct replica_job *job)
 	const struct file_ops *f = core_opts(b->core)->log.ops;
 	char *path = new_path(b);
 
+	if (f->free_space != NULL)
+		f->free_space(f->ctx, path);
 	(void)f->unlink(f->ctx, path); /* a file that remains is replaced later */
 	free(path);
 }

@@ -153,7 +153,7 @@ bool compaction_waits_for_store(const struct compaction *cp)
 {
 	return store_is_unwritable(core_store(cp->core)) &&
 	       core_now_ms(cp->core) >= cp->not_before_ms &&
-	       space_free_bytes(cp->space) >= OPEN_BYTES;
+	       space_level(cp->space).free_bytes >= OPEN_BYTES;
 }
 
 static void make_store_writable(struct compaction *cp)

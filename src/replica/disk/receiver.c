@@ -6,12 +6,18 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../base/no_room.h"
 #include "../../raft/conf.h"
 #include "../../store/scrub.h"
 
 #define LOST_MS   5000u /* if the sender is silent for this long, another node may replace it */
 #define REPORT_MS 250u  /* how often to report to all members that a snapshot is arriving */
+/* After a snapshot has not fitted, the node ignores offers until 1/8 of the reserve more is free, or until a pause has
+ * ended. Each such pause is twice as long as the last. */
+#define GAIN_PART    8u
+#define PAUSE_MS_MIN 5000u
+#define PAUSE_MS_MAX 120000u
 
 struct chunk {
 	struct chunk *next;
@@ -40,20 +46,24 @@ struct incoming {
 
 struct receiver {
 	struct core *core;
+	struct space *space;
 	const struct peer_links *links;
 	const struct store_opts *store_opts;
 	receiver_installed_fn *installed;
 	void *ctx;
 	struct incoming *in; /* NULL: none */
+	uint64_t tried_bytes; /* so much was free when the last snapshot began */
+	uint64_t pause_ms, resume_ms; /* resume_ms 0: offers are welcome */
 };
 
-struct receiver *receiver_new(struct core *core, const struct peer_links *links,
+struct receiver *receiver_new(struct core *core, struct space *space, const struct peer_links *links,
                               const struct store_opts *store_opts,
                               receiver_installed_fn *installed, void *ctx)
 {
 	struct receiver *rv = mem_zalloc(sizeof(*rv));
 
 	rv->core = core;
+	rv->space = space;
 	rv->links = links;
 	rv->store_opts = store_opts;
 	rv->installed = installed;
@@ -127,11 +137,31 @@ static void abandon(struct incoming *in)
 	free(in);
 }
 
+static void pause_for_room(struct receiver *rv)
+{
+	rv->pause_ms = clamp_u64(PAUSE_MS_MIN, 2 * rv->pause_ms, PAUSE_MS_MAX);
+	rv->resume_ms = core_now_ms(rv->core) + rv->pause_ms;
+	space_note_snapshot(rv->space, false);
+}
+
+static void end_pause_if_due(struct receiver *rv)
+{
+	const struct disk_level disk = space_level(rv->space);
+
+	if (core_now_ms(rv->core) < rv->resume_ms &&
+	    disk.free_bytes <= rv->tried_bytes + disk.reserve_bytes / GAIN_PART)
+		return;
+	rv->resume_ms = 0;
+	space_note_snapshot(rv->space, true);
+}
+
 /* The leader offers another snapshot later. */
 static void abandon_after_error(struct incoming *in, const struct rfs_err *err)
 {
 	log_error("snapshot of entry %llu from node %llu abandoned: %s", ull(in->pos.index),
 	          ull(in->from), err->msg);
+	if (is_no_room(err->code))
+		pause_for_room(in->rv);
 	ack_sender(in, WIRE_SNAPSHOT_USELESS);
 	abandon(in);
 }
@@ -237,8 +267,9 @@ static void handle_offer(struct receiver *rv, const struct wire_snapshot *s)
 		send_ack(rv->core, s->from, s->pos, WIRE_SNAPSHOT_USELESS, 0, false);
 		return;
 	}
-	if (!is_from_leader(rv, s))
+	if (!is_from_leader(rv, s) || rv->resume_ms != 0)
 		return;
+	rv->tried_bytes = space_level(rv->space).free_bytes;
 	log_info("snapshot of entry %llu offered by node %llu: receiving it", ull(s->pos.index),
 	         ull(s->from));
 	rv->in = mem_zalloc(sizeof(*rv->in));
@@ -368,6 +399,8 @@ void receiver_work(struct receiver *rv)
 	struct rfs_err err = {0};
 
 	rfs_check(!core_is_mid_entry(rv->core));
+	if (rv->resume_ms != 0)
+		end_pause_if_due(rv);
 	if (in == NULL || in->abandoned)
 		return;
 	fate = fate_of(rv, in->pos);
@@ -388,6 +421,7 @@ void receiver_work(struct receiver *rv)
 		return;
 	rfs_check(!in->writing && in->pos.index > core_applied(rv->core));
 	if (install_snapshot(rv, in->pos, fate, &err) == 0) {
+		rv->pause_ms = 0;
 		ack_sender(in, WIRE_SNAPSHOT_INSTALLED);
 		abandon(in);
 	} else if (is_no_room(err.code) && core_store(rv->core) != NULL &&

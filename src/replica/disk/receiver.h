@@ -13,13 +13,14 @@
 
 #include "../agreement/peer_links.h"
 #include "../core/core.h"
+#include "space.h"
 
 struct receiver;
 
 /* Called after a snapshot was installed. `conf`: its configuration, or NULL. */
 typedef void receiver_installed_fn(void *ctx, const struct raft_conf *conf);
 
-struct receiver *receiver_new(struct core *core, const struct peer_links *links,
+struct receiver *receiver_new(struct core *core, struct space *space, const struct peer_links *links,
                               const struct store_opts *store_opts,
                               receiver_installed_fn *installed, void *ctx);
 void receiver_free(struct receiver *rv); /* after the end of its job */

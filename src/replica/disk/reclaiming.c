@@ -26,6 +26,7 @@ struct reclaiming *reclaiming_new(struct core *core)
 	struct reclaiming *r = mem_zalloc(sizeof(*r));
 
 	r->core = core;
+	r->untouched_bytes = UINT64_MAX;
 	return r;
 }
 
@@ -101,10 +102,14 @@ static bool is_job_due(const struct reclaiming *r)
 
 /* The limit does not sink with what compactions use. It sinks only if something else has used much of the other half,
  * because deleting files could otherwise never make room again. */
-static void limit_compactions(struct reclaiming *r, struct disk_level disk)
+void reclaiming_limit(struct reclaiming *r, struct disk_level disk)
 {
 	const uint64_t half = min_u64(disk.free_bytes, disk.reserve_bytes) / 2;
 
+	if (!core_opts(r->core)->copies_on_write)
+		return;
+	/* Before a restart, compactions may have used their half already. */
+	r->untouched_bytes = min_u64(r->untouched_bytes, disk.reserve_bytes / 2);
 	if (half > r->untouched_bytes || disk.free_bytes < r->untouched_bytes / 4 * 3)
 		r->untouched_bytes = half;
 	store_set_untouched_bytes(core_store(r->core), r->untouched_bytes);
@@ -112,8 +117,7 @@ static void limit_compactions(struct reclaiming *r, struct disk_level disk)
 
 void reclaiming_work(struct reclaiming *r, struct disk_level disk)
 {
-	if (core_opts(r->core)->copies_on_write)
-		limit_compactions(r, disk);
+	reclaiming_limit(r, disk);
 	watch_for_gain(r, disk);
 	if (r->is_running || !(r->is_requested || (disk.is_tight && is_job_due(r))))
 		return;

@@ -26,6 +26,8 @@ bool reclaiming_is_promising(const struct reclaiming *r);
 uint64_t reclaiming_request(struct reclaiming *r);
 uint64_t reclaiming_count_ended(const struct reclaiming *r);
 
+/* Tell the store how much space its compactions must leave. */
+void reclaiming_limit(struct reclaiming *r, struct disk_level disk);
 /* Call this after each regular measurement of the disk. */
 void reclaiming_work(struct reclaiming *r, struct disk_level disk);
 

@@ -270,7 +270,7 @@ void snapshots_handle_ack(struct snapshots *ss, const struct wire_snapshot_ack *
 		return;
 	case WIRE_SNAPSHOT_INSTALLED: finish_transfer(s); return;
 	case WIRE_SNAPSHOT_USELESS:
-		fail_transfer(s, "the receiver does not need this snapshot");
+		fail_transfer(s, "the receiver does not need this snapshot, or cannot store it");
 		return;
 	case WIRE_SNAPSHOT_BUSY: return;
 	}

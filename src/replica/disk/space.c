@@ -60,6 +60,7 @@ struct space {
 	bool log_waits;      /* the Raft log waits for disk space */
 	bool flush_failed;   /* the disk had no room for the last flush of the state machine */
 	bool probe_failed;   /* the disk had no room for the last probe */
+	bool lacks_for_snapshot; /* see space_note_snapshot() */
 	uint64_t flushed_ms; /* when the last flush ended */
 	struct node_report others[RAFT_MEMBERS_MAX]; /* the enum room of the other nodes */
 	struct node_report lacking[RAFT_MEMBERS_MAX]; /* their wire_room.lacking_bytes */
@@ -167,9 +168,18 @@ static enum room room_now(const struct space *s)
 	if ((s->log_waits && !ballast_may_help(s->ballast)) ||
 	    ((s->flush_failed || store_is_unwritable(store)) && store_is_full(store)))
 		return ROOM_NONE;
-	if (s->log_waits || s->probe_failed || store_is_unwritable(store))
+	if (s->log_waits || s->probe_failed || s->lacks_for_snapshot || store_is_unwritable(store))
 		return ROOM_SHORT;
 	return own_lacking_bytes(s) > 0 ? ROOM_SHORT : ROOM_ENOUGH;
+}
+
+/* How much the cluster must delete to give this node room. No amount is known to help if the node cannot even record
+ * the deletion, or if free bytes are not what it lacks. */
+static uint64_t bytes_to_free(const struct space *s)
+{
+	if (s->room == ROOM_NONE || (s->room == ROOM_SHORT && own_lacking_bytes(s) == 0))
+		return UINT64_MAX;
+	return own_lacking_bytes(s);
 }
 
 static void log_room(struct space *s, enum room was)
@@ -184,6 +194,12 @@ static void log_room(struct space *s, enum room was)
 	if (s->room == ROOM_SHORT && was == ROOM_NONE && now - s->logged_ms < LOG_LINE_MS)
 		return;
 	s->logged_ms = now;
+	if (own_lacking_bytes(s) == 0) {
+		log_warn("disk full: %llu MiB are free in %s, but %s", ull(s->free_bytes >> 20), core_dir(s->core),
+		         s->lacks_for_snapshot ? "a second copy of the store does not fit"
+		                               : "writes find no room. Check quotas and inodes");
+		return;
+	}
 	log_warn("disk full: %llu KiB are free in %s; the last %llu KiB are reserved for deleting "
 	         "data%s",
 	         ull(s->free_bytes >> 10), core_dir(s->core), ull(s->reserve_bytes >> 10),
@@ -198,7 +214,7 @@ void space_send_report(const struct space *s, struct wire_room r)
 
 	r.node_id = core_id(s->core);
 	r.room = s->room;
-	r.lacking_bytes = own_lacking_bytes(s);
+	r.lacking_bytes = bytes_to_free(s);
 	for (size_t i = 0; i < n; i++)
 		if (ids[i] != r.node_id &&
 		    (is_for_all || core_version_of(s->core, ids[i]) >= FS_VERSION_0_3))
@@ -228,6 +244,11 @@ void space_note_log(struct space *s, int space)
 		return;
 	s->log_waits = waits;
 	update_room(s);
+}
+
+void space_note_snapshot(struct space *s, bool has_room)
+{
+	s->lacks_for_snapshot = !has_room;
 }
 
 void space_note_probe(struct space *s, bool had_room)
@@ -295,9 +316,9 @@ uint64_t space_stable_bytes(const struct space *s)
 	return disk_size_bytes(s->size);
 }
 
-uint64_t space_free_bytes(const struct space *s)
+struct disk_level space_level(const struct space *s)
 {
-	return s->free_bytes;
+	return (struct disk_level){s->free_bytes, s->reserve_bytes, is_tight(s)};
 }
 
 uint64_t space_reserve_bytes(const struct space *s)
@@ -321,7 +342,7 @@ static uint64_t has_room_after_freeing(const void *ctx, raft_id id)
 	const struct room_query *q = ctx;
 	struct space *s = q->space;
 	const uint64_t lacking_bytes = id == core_id(s->core)
-	                                       ? own_lacking_bytes(s)
+	                                       ? bytes_to_free(s)
 	                                       : core_find_report(s->lacking, id)->value;
 	const bool is_enough = stores_data(s, id) && q->freed_bytes >= lacking_bytes;
 
@@ -557,8 +578,7 @@ static void work_regularly(struct space *s)
 		ballast_release(s->ballast);
 	else if (s->room == ROOM_ENOUGH && !is_tight(s))
 		ballast_restore(s->ballast, s->reserve_bytes);
-	reclaiming_work(s->reclaiming,
-	                (struct disk_level){s->free_bytes, s->reserve_bytes, is_tight(s)});
+	reclaiming_work(s->reclaiming, space_level(s));
 	propose_trim(s);
 	if (s->room == ROOM_ENOUGH)
 		return;

@@ -49,6 +49,8 @@ void space_note_log(struct space *s, int space);
 /* Record whether a probe had room to overwrite its block. A copy-on-write file system or a thin volume can refuse that,
  * although it reports free space. */
 void space_note_probe(struct space *s, bool had_room);
+/* Record whether a Raft snapshot fits. While it does not, the disk counts as full. */
+void space_note_snapshot(struct space *s, bool has_room);
 
 void space_note_flush(struct space *s, bool had_room); /* a flush of the state machine has ended */
 /* Whether to flush early, because space is short, and deletions free it only after a flush. */
@@ -74,7 +76,7 @@ bool space_waits_for_witness(struct space *s);
 uint64_t space_freeing_bytes_max(const struct space *s);
 
 uint64_t space_reserve_bytes(const struct space *s);
-uint64_t space_free_bytes(const struct space *s);
+struct disk_level space_level(const struct space *s);
 uint64_t space_stable_bytes(const struct space *s); /* the disk's size: see disk_size.h */
 
 #endif

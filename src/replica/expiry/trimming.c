@@ -187,9 +187,11 @@ void trimming_explain_refusal(struct trimming *t)
  * full for some time. */
 static uint64_t limit_by_disks(const struct trimming *t, uint64_t wanted)
 {
+	/* Another program may have taken more space since the history began to give way. */
+	const bool helps = t->gives_way && space_can_be_made(t->space, t->bytes_when_full);
 	const uint64_t of_disk = space_stable_bytes(t->space) / PAST_DISK_PART,
 	               usual = of_disk != 0 && of_disk < wanted ? of_disk : wanted,
-	               full_ms = t->gives_way ? core_now_ms(t->core) - t->full_since_ms : 0;
+	               full_ms = helps ? core_now_ms(t->core) - t->full_since_ms : 0;
 	uint64_t kept = space_reserve_bytes(t->space) / KEPT_PART;
 
 	if (full_ms < HALF_MS && kept < t->bytes_when_full / 2)

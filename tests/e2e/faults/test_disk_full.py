@@ -11,6 +11,7 @@ from etcdctl import on_socket
 from harness import check, equal, errno_of, limit, wait_for
 
 PROMPT_SECONDS = 1.0
+SCALE = 3 if os.environ.get("E2E_FILE_SYSTEM") == "zfs" else 1  # ZFS runs in an emulator, so it gets fewer and larger files
 BLOCK = os.urandom(256 << 10) # random, so that compression does not save space
 
 
@@ -63,7 +64,7 @@ def keep_full(cluster, disks):
 def full_cycle(env, cluster, disks, size, at_least):
     m = cluster.mount()
     for disk in disks:
-        if disk.size > 64 * MIB:  # its file system cannot be smaller
+        if disk.size > 100 * MIB:  # its file system cannot be smaller
             disk.wait_settled()
             disk.leave_free(disk.size // 8 + 56 * MIB)
     n = fill(m, size)
@@ -100,13 +101,13 @@ def full_cycle(env, cluster, disks, size, at_least):
 @limit(120)
 def test_three_nodes_on_one_full_disk(env):
     with small_disk(env.dir / "cluster" / "data") as disk, env.cluster() as cluster:
-        full_cycle(env, cluster, [disk], 8 << 10, 10 * MIB)
+        full_cycle(env, cluster, [disk], SCALE * 8 << 10, 10 * MIB)
 
 
 @limit(120)
 def test_each_node_on_a_full_disk_of_its_own(env):
     with cluster_on_small_disks(env) as (cluster, disks):
-        full_cycle(env, cluster, disks.values(), 64 << 10, 20 * MIB)
+        full_cycle(env, cluster, disks.values(), SCALE * 64 << 10, 20 * MIB)
 
 
 def write_and_check(m, name, count, size=20 << 10):

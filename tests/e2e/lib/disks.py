@@ -207,7 +207,7 @@ class ZfsDisk(SmallDisk):
 def small_disk(path, default="ext4"):
     """A disk that is about as small as its file system allows."""
     kind, mib = {"ext4": (SmallDisk, 64), "xfs": (XfsDisk, 320), "btrfs": (BtrfsDisk, 320),
-                 "zfs": (ZfsDisk, 160)}[os.environ.get("E2E_FILE_SYSTEM", default)]
+                 "zfs": (ZfsDisk, 144)}[os.environ.get("E2E_FILE_SYSTEM", default)]
     return kind(path, mib * MIB)
 
 
