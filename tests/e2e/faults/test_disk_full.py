@@ -6,12 +6,12 @@ import fcntl
 import os
 import time
 
-from disks import MIB, cluster_on_small_disks, small_disk
+from disks import IS_EMULATED, MIB, cluster_on_small_disks, small_disk
 from etcdctl import on_socket
 from harness import check, equal, errno_of, limit, wait_for
 
 PROMPT_SECONDS = 1.0
-SCALE = 3 if os.environ.get("E2E_FILE_SYSTEM") == "zfs" else 1  # ZFS runs in an emulator, so it gets fewer and larger files
+SCALE = 3 if IS_EMULATED else 1  # fewer and larger files
 BLOCK = os.urandom(256 << 10) # random, so that compression does not save space
 
 

@@ -11,6 +11,7 @@ from harness import check, wait_for
 
 MIB = 1 << 20
 RECORD_BYTES = 128 << 10  # of ZFS
+IS_EMULATED = os.environ.get("E2E_FILE_SYSTEM") == "zfs"  # ZFS runs in a guest that is ten times slower
 NOISE = os.urandom(MIB)  # compression does not shrink it
 
 

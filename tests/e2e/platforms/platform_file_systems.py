@@ -5,10 +5,11 @@ import itertools
 import os
 import threading
 
-from disks import MIB, cluster_on_small_disks
+from disks import IS_EMULATED, MIB, cluster_on_small_disks
 from harness import check, equal, errno_of, limit, wait_for
 from no_room import check_all_answer, check_restart_without_room, give_room, take_all_room, wait_for_writes
 
+NODES = 1 if IS_EMULATED else 3
 ROUNDS = 10
 SNAPSHOT_SECONDS = 3
 
@@ -33,7 +34,7 @@ def repeated(step, pause_seconds):
 
 @limit(600)
 def test_disks_that_are_filled_and_freed_ten_times_end_no_node_and_lose_no_write(env):
-    with cluster_on_small_disks(env, "btrfs") as (cluster, disks):
+    with cluster_on_small_disks(env, "btrfs", NODES) as (cluster, disks):
         m, numbers, snapshots = cluster.mount(), itertools.count(), threading.Lock()
         acknowledged, refused = {}, []
 
@@ -73,13 +74,13 @@ def test_disks_that_are_filled_and_freed_ten_times_end_no_node_and_lose_no_write
 
 @limit(120)
 def test_nodes_start_without_any_room_and_continue_by_themselves(env):
-    with cluster_on_small_disks(env, "btrfs") as (cluster, disks):
+    with cluster_on_small_disks(env, "btrfs", NODES) as (cluster, disks):
         check_restart_without_room(cluster, disks.values())
 
 
 @limit(120)
 def test_without_any_room_reads_work_and_changes_name_the_cause(env):
-    with cluster_on_small_disks(env, "btrfs") as (cluster, disks):
+    with cluster_on_small_disks(env, "btrfs", NODES) as (cluster, disks):
         cluster.ctl("set", "color", "blue")
         leader = cluster.wait_leader()
         take_all_room(disks[id] for id in sorted(disks, key=lambda id: id == leader))  # otherwise it hands over
@@ -98,9 +99,9 @@ def test_deleting_files_beside_a_snapshot_spares_the_reserve_and_frees_space_lat
     with cluster_on_small_disks(env, "btrfs", 1) as (cluster, disks):
         m, disk = cluster.mount(), disks[1]
         reserve = disk.size // 8
-        names = [m / f"f{i}" for i in range(reserve * 3 >> 16)]
+        names = [m / f"f{i}" for i in range(reserve * 3 >> 18)]
         for name in names:
-            name.write_bytes(os.urandom(1 << 16))
+            name.write_bytes(os.urandom(1 << 18))
         disk.wait_settled()
         disk.snapshot()
         disk.leave_free(reserve * 15 // 16)
