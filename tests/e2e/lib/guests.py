@@ -32,9 +32,10 @@ from pathlib import Path
 from harness import LIBC, TREE, Failure, Proc, check, equal, program, slow, wait_for
 
 TEST_IP = "10.78.0.1"
-SELINUX = "selinux=1 enforcing=1"
+SELINUX = "lsm=selinux enforcing=1"
 FOR_EMULATION = ("mitigations=off init_on_alloc=0 norandmaps cryptomgr.notests no_timer_check tsc=reliable nowatchdog preempt=none "
-                 "rcupdate.rcu_expedited=1 rcutree.jiffies_till_first_fqs=25 rcutree.jiffies_till_next_fqs=25 transparent_hugepage=never")
+                 "rcupdate.rcu_expedited=1 rcutree.jiffies_till_first_fqs=25 rcutree.jiffies_till_next_fqs=25 transparent_hugepage=never "
+                 "sysctl.kernel.sched_autogroup_enabled=1")  # or a node, with its high priority, would leave no time for commands
 DISKS = ("root.qcow2", "second.qcow2")
 CLONE_NEWNET = 0x40000000
 
@@ -246,7 +247,7 @@ class Guest:
         return snapshot
 
     def _qemu_options(self):
-        kernel = (f"console=ttyS0 quiet panic=-1 apparmor=0 selinux=0 {FOR_EMULATION} "
+        kernel = (f"console=ttyS0 quiet panic=-1 lsm=capability {FOR_EMULATION} "
                   f"systemd.hostname={self.name} address={self.ip}/24 {self.kernel_options}")
         # A socket with an abstract name belongs to the test's network namespace.
         options = f"""-nodefaults -display none -no-reboot -accel tcg -cpu Nehalem,+rdrand -m 2G -serial stdio -device vmgenid
