@@ -74,7 +74,7 @@ shorten_boot() (
 	keep_only tmpfiles.d 'cryptsetup|podman|tmp'
 	keep_only systemd/system-generators 'systemd-(cryptsetup|fstab)|podman'
 	cd systemd/system
-	keep_only sysinit.target.wants 'cryptsetup|sys-fs-fuse|systemd-(journald|tmpfiles-setup.service|udev|machine-id)'
+	keep_only sysinit.target.wants 'cryptsetup|kmod|sys-fs-fuse|systemd-(journald|tmpfiles-setup|udev|machine-id)'
 	keep_only sockets.target.wants 'dbus|systemd-(journald|udevd)'
 	rm -rf {basic,multi-user,timers}.target.wants
 	ln -sf multi-user.target default.target

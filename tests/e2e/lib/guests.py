@@ -63,7 +63,7 @@ class Channel:
     def __init__(self, name):
         self.socket, self.lock = socket.socket(socket.AF_UNIX), threading.Lock()
         wait_for(lambda: self.socket.connect_ex(f"\0{name}") == 0, 30, f"QEMU to listen on {name}")
-        self.socket.settimeout(slow(300))  # the agent answers only after the boot
+        self.socket.settimeout(slow(200))  # the agent answers only after the boot
         self.lines = self.socket.makefile("rb")
 
     def call(self, command, arguments=None):
@@ -116,8 +116,8 @@ class Guest:
 
     def run(self, script, seconds=120):
         """Run a script as root with `bash -e`. Returns a CompletedProcess with text. A background job must redirect its output."""
-        job = self.agent.call("guest-exec", {"path": "/bin/bash", "arg": ["-ec", f"umask 022; unset INVOCATION_ID JOURNAL_STREAM; {script}"],
-                                             "capture-output": True})
+        as_after_login = f"umask 022; unset INVOCATION_ID JOURNAL_STREAM; {script}"
+        job = self.agent.call("guest-exec", {"path": "/bin/bash", "arg": ["-ec", as_after_login], "capture-output": True})
 
         def ended():
             status = self.agent.call("guest-exec-status", job)
@@ -179,7 +179,10 @@ class Guest:
     def boot(self):
         """Switch the guest on. Returns when it runs commands; other services may still be starting."""
         self._start_qemu()
-        self.agent.call("guest-ping")
+        try:
+            self.agent.call("guest-ping")
+        except TimeoutError:
+            raise Failure(f"{self.name} has not booted; its console shows: {self.qemu.said()[-1500:]}") from None
 
     def power_off(self):
         """Pull the plug. The guest loses everything that its kernel has not written to the disks."""
