@@ -50,7 +50,7 @@ list_modules | awk '$1 == "insmod" && !seen[$2]++ { print $2 }' | nl -n rz |
 	while read -r n file; do xz -dcf "$file" >"$work/root/$n.ko"; done
 {
 	for name in "${!RAFTFS_@}" "${!E2E_@}" ${B:+B}; do printf 'export %s=%q\n' "$name" "${!name}"; done
-	[ -z "$zfs" ] || printf 'cd %q && cp -rsf "$PWD"/sbin /usr && cp -rsf "$PWD"/lib/*-gnu /usr/lib && ' "$zfs/usr"
+	[ -z "$zfs" ] || printf 'cp -rsf %q/sbin /usr && cp -rsf %q/lib/*-gnu /usr/lib && ' "$zfs/usr" "$zfs/usr"
 	printf 'cd %q &&' "$PWD"
 	printf ' %q' "$@"
 } >"$work/root/command"
