@@ -2,7 +2,7 @@
 
 .PHONY: sim sim-fresh mutants sim-mutants mutants-apply known-bugs asan asan-programs asan-quick tsan fuzz fuzz-run cov \
 	test-kernels test-web test-alarms test-programs test-s3 test-upgrade test-systemd test-recipes test-last-upgrade heavy \
-	exercise soak
+	test-platforms exercise soak
 
 SEEDS        ?= 1..20000
 FUZZ_SECONDS ?= 60
@@ -77,6 +77,12 @@ test-kernels: deps-test
 	@scripts/deps.sh kernels
 	@$(MAKE) $(PARALLEL) programs
 	@RAFTFS_BIN='$(abspath $(BIN))' scripts/test-kernels.sh
+
+## test-platforms: XFS, Btrfs, ZFS, virtual machines, Docker and Prometheus; PARTS='xfs btrfs zfs hosts' (needs root and the network)
+test-platforms: deps-test
+	@scripts/deps.sh platforms
+	@$(MAKE) $(PARALLEL) programs
+	@RAFTFS_BIN='$(abspath $(BIN))' scripts/test-platforms.sh $(PARTS)
 
 ## test-web: the page of a node in a real browser (installs chromium)
 test-web: deps-test
