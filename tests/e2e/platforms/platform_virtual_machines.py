@@ -5,7 +5,7 @@ import subprocess
 
 from guest_clusters import cluster_with
 from guests import Guest
-from harness import check, equal, limit, wait_for
+from harness import alone, check, equal, limit, wait_for
 
 
 def is_locked(cluster):
@@ -50,6 +50,7 @@ def make_a_host_of_the_clone(cluster, clone):
     equal((cluster.b / "color").read_text(), "blue\n", "the clone's file on another host")
 
 
+@alone
 @limit(1200)
 def test_a_machine_that_is_paused_restored_and_cloned_loses_no_write(env):
     """This is one test, because a guest needs half a minute to join."""
