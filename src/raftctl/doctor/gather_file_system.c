@@ -1,4 +1,5 @@
 /* Finds the file system of a node's data, and those of its settings that matter to the node. */
+#include <fcntl.h>
 #include <mntent.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,10 @@ static bool is_sync_disabled(char *dataset)
 	struct rfs_err err = {0};
 	int code = 0;
 
+	/* A probe has no open files. The file for the output must not get the number of a standard stream. */
+	for (int fd = 0; fd <= STDERR_FILENO; fd++)
+		if (open("/dev/null", O_RDWR | O_CLOEXEC) < 0)
+			return false;
 	return process_run(argv, value, sizeof(value), &code, &err) == 0 && code == 0 &&
 	       strcmp(value, "disabled") == 0;
 }
