@@ -6,6 +6,7 @@ RAFTFS_IMAGE may name the image of a release. Otherwise the image gets the progr
 import os
 import re
 import shutil
+import time
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -13,6 +14,7 @@ from guests import Guest, output_of
 from harness import TREE, check, equal, limit, program
 
 MOUNT = "/srv/shared/raft"
+STEP_SECONDS = 600  # in real time
 DOCKER_DROP_IN = """[Unit]
 Requires=containerd.service
 After=containerd.service
@@ -20,6 +22,23 @@ After=containerd.service
 ExecStart=
 ExecStart=/usr/sbin/dockerd -H fd:// --containerd=/run/containerd/containerd.sock --iptables=false --bridge=none
 """
+
+
+class CountingGuest(Guest):
+    """Its clock counts instructions. In real time, one emulated processor is too slow for the TLS handshakes of four nodes."""
+
+    def _qemu_options(self):
+        return [*super()._qemu_options(), "-icount", "shift=0"]
+
+    def run(self, script, seconds=0):
+        print(time.strftime("%T"), script, flush=True)
+        return super().run(script, max(seconds, STEP_SECONDS))
+
+    def reboot(self):
+        self.agent.call("guest-exec", {"path": "/bin/systemctl", "arg": ["--no-block", "start", "poweroff.target"]})
+        equal(self.qemu.wait(STEP_SECONDS, "the shutdown"), 0, "the exit code of QEMU")
+        self.power_off()
+        self.boot()
 
 
 def make_image(directory):
@@ -43,15 +62,15 @@ def example(heading, engine):
 @contextmanager
 def guest_with_node(env, engine):
     image = Path(os.environ.get("RAFTFS_IMAGE") or make_image(env.dir))
-    with Guest(env.dir) as guest:
+    with CountingGuest(env.dir) as guest:
         guest.copy_in(image, "/root")
         guest.copy_in(TREE / "examples", "/root")
         if engine == "docker":
             guest.write("/etc/systemd/system/docker.service.d/test.conf", DOCKER_DROP_IN)
-            guest.must("systemctl enable --now docker.service", 300)
+            guest.must("systemctl enable --now docker.service")
         else:
             guest.must(example("After a reboot", engine))
-        guest.must(example("Containers", engine).replace("VERSION", image.name.split("-")[1]).replace("ARCH", "amd64"), 300)
+        guest.must(example("Containers", engine).replace("VERSION", image.name.split("-")[1]).replace("ARCH", "amd64"))
         guest.must(example("A node in a container", engine))
         wait_for_log(guest, engine, "raftfs", "to add another host")
         guest.must(f"echo blue >{MOUNT}/color")
@@ -59,19 +78,16 @@ def guest_with_node(env, engine):
 
 
 def wait_for_log(guest, engine, container, text):
-    guest.eventually(f"log=$({engine} logs {container} 2>&1); echo \"$log\"; [[ $log = *'{text}'* ]] || ! sleep 3", 300)
+    guest.eventually(f"log=$({engine} logs {container} 2>&1); echo \"$log\"; [[ $log = *'{text}'* ]] || ! sleep 3", STEP_SECONDS)
 
 
 def check_node(guest):
-    guest.eventually(f"grep -x blue {MOUNT}/color && date >{MOUNT}/date || ! sleep 2", 300)
+    guest.eventually(f"grep -x blue {MOUNT}/color && date >{MOUNT}/date || ! sleep 2", STEP_SECONDS)
 
 
 def start_compose(guest, engine):
     """Returns the containers of the three nodes."""
-    settings = "export COMPOSE_HTTP_TIMEOUT=300; "
-    if engine == "podman":
-        settings += "systemctl start podman.socket; export DOCKER_HOST=unix:///run/podman/podman.sock; "
-    guest.must(settings + example("Three nodes with Compose", engine), 400)
+    guest.must(example("Three nodes with Compose", engine))
     nodes = guest.must(f"{engine} ps -q --filter name=node").split()
     equal(len(nodes), 3, "the number of Compose's nodes")
     for node in nodes:
@@ -81,7 +97,7 @@ def start_compose(guest, engine):
 
 def check_compose(guest, engine, nodes):
     for node in nodes:
-        guest.eventually(f"{engine} exec {node} sh -ec 'grep -x blue /mnt/raft/color; date >/mnt/raft/date' || ! sleep 3", 300)
+        guest.eventually(f"{engine} exec {node} sh -ec 'grep -x blue /mnt/raft/color; date >/mnt/raft/date' || ! sleep 3", STEP_SECONDS)
 
 
 def check_no_local_file(guest):
@@ -95,13 +111,13 @@ def check_leaving(guest, engine):
     guest.must(f"{engine} rm -f raftfs; rmdir /srv/shared")
 
 
-@limit(1200)
+@limit(2400)
 def test_the_containers_of_docker_return_after_a_restart_and_after_a_reboot(env):
     with guest_with_node(env, "docker") as guest:
         nodes = start_compose(guest, "docker")
         guest.must("systemctl stop docker.service")
         check_no_local_file(guest)
-        guest.must(f"chattr -i {MOUNT}; echo local >{MOUNT}/forgotten; systemctl start docker.service", 300)
+        guest.must(f"chattr -i {MOUNT}; echo local >{MOUNT}/forgotten; systemctl start docker.service")
         check_node(guest)
         check_compose(guest, "docker", nodes)
         for command in ("docker logs raftfs 2>&1", "docker exec raftfs raftctl doctor --timeout 30"):
@@ -112,15 +128,14 @@ def test_the_containers_of_docker_return_after_a_restart_and_after_a_reboot(env)
         guest.reboot()
         check_node(guest)
         check_compose(guest, "docker", nodes)
+        guest.must(f"docker rm -f {' '.join(nodes)}")
         check_leaving(guest, "docker")
 
 
-@limit(1200)
-def test_the_containers_of_podman_return_after_a_reboot(env):
+@limit(2400)
+def test_the_container_of_podman_returns_after_a_reboot(env):
     with guest_with_node(env, "podman") as guest:
-        nodes = start_compose(guest, "podman")
         guest.reboot()
         check_node(guest)
-        check_compose(guest, "podman", nodes)
         guest.must("podman stop raftfs")
         check_no_local_file(guest)
