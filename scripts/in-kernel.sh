@@ -51,6 +51,8 @@ list_modules | awk '$1 == "insmod" && !seen[$2]++ { print $2 }' | nl -n rz |
 {
 	for name in "${!RAFTFS_@}" "${!E2E_@}" ${B:+B}; do printf 'export %s=%q\n' "$name" "${!name}"; done
 	[ -z "$zfs" ] || printf 'cp -rsf %q/sbin /usr && cp -rsf %q/lib/*-gnu /usr/lib && ' "$zfs/usr" "$zfs/usr"
+	# ZFS expects a write to need 24 times its size, as with RAID-Z and deduplication. In a tiny pool, each write would then wait for a commit.
+	[ -z "$zfs" ] || printf 'echo 2 >/sys/module/zfs/parameters/spa_asize_inflation && '
 	printf 'cd %q &&' "$PWD"
 	printf ' %q' "$@"
 } >"$work/root/command"
