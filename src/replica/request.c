@@ -295,6 +295,18 @@ static bool history_makes_room(void *trimming)
 	return trimming_makes_room(trimming);
 }
 
+/* While the log cannot grow, a new session would time out and name no cause. A mount that caches keeps waiting, because
+ * it also needs the session for reads. The result has an index, because clients expect ENOSPC without one only for a
+ * change within a session. */
+static bool refuse_session_without_room(struct replica *r, struct replica_client *c, const struct wire_request *q)
+{
+	if (q->op.kind != FS_OP_SESSION_OPEN || (q->op.flags & FS_F_LEASED) != 0 ||
+	    !core_is_up_to_date(r->core) || !space_blocks_the_log(r->space))
+		return false;
+	client_reply_with(c, &(struct wire_reply){.id = q->id, .result = {.err = -ENOSPC, .index = core_applied(r->core)}});
+	return true;
+}
+
 /* Propose a client's change. Returns 0, or the reason why it was not proposed. */
 static int propose_change(struct replica *r, struct replica_client *c, const struct wire_request *q)
 {
@@ -319,6 +331,8 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		return RFS_ESESSION;
 	if (r->opts.accepts_plain && may_restrict(&q->op))
 		return -EPERM;
+	if (refuse_session_without_room(r, c, q))
+		return 0;
 	/* A change that is rejected because of full disks also keeps the session open. */
 	sessions_heard(r->sessions, q->session);
 	rc = space_check_change(r->space, q, history_makes_room, r->trimming);

@@ -377,6 +377,11 @@ bool space_waits_for_witness(struct space *s)
 	return is_exhausted(s) && !space_can_be_made(s, UINT64_MAX);
 }
 
+bool space_blocks_the_log(struct space *s)
+{
+	return !quorum_has_room(s, ROOM_SHORT) && quorum_has_room(s, ROOM_NONE);
+}
+
 bool space_is_needed(struct space *s)
 {
 	return is_tight(s) || needs_full_server(s);
@@ -408,11 +413,6 @@ int space_check_change(struct space *s, const struct wire_request *r,
 	enum room least = fs_op_grows(&r->op) ? ROOM_ENOUGH : ROOM_SHORT;
 
 	rfs_check(core_leads(s->core));
-	/* Without a session, the client's change would time out and name no cause. A mount that caches keeps
-	 * waiting, because it also needs the session for reads. */
-	if (r->op.kind == FS_OP_SESSION_OPEN && (r->op.flags & FS_F_LEASED) == 0 &&
-	    !quorum_has_room(s, ROOM_SHORT) && quorum_has_room(s, ROOM_NONE))
-		return -ENOSPC;
 	if (r->session == 0 || fs_op_has(r->op.kind, FS_URGENT) || object_op_is_claim(&r->op))
 		return 0;
 	if (refusals_has(&s->refusals, r))

@@ -69,6 +69,8 @@ void space_get_status(const struct space *s, struct wire_status *st);
 bool space_is_needed(struct space *s);
 /* Whether full disks make the leader reject changes, and freeing so much data would give a quorum room. */
 bool space_can_be_made(struct space *s, uint64_t freed_bytes);
+/* Whether a quorum is connected, but cannot store any entry. */
+bool space_blocks_the_log(struct space *s);
 /* Whether each quorum needs the full witness, on which deleting data frees nothing. */
 bool space_waits_for_witness(struct space *s);
 
