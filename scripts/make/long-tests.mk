@@ -78,11 +78,11 @@ test-kernels: deps-test
 	@$(MAKE) $(PARALLEL) programs
 	@RAFTFS_BIN='$(abspath $(BIN))' scripts/test-kernels.sh
 
-## test-platforms: XFS, Btrfs, ZFS, virtual machines, Docker and Prometheus; PARTS='xfs btrfs zfs hosts' (needs root and the network)
+## test-platforms: XFS, Btrfs, ZFS, virtual machines, Docker and Prometheus; PLATFORMS='xfs btrfs zfs hosts' (needs root and the network)
 test-platforms: deps-test
 	@scripts/deps.sh platforms
 	@$(MAKE) $(PARALLEL) programs
-	@RAFTFS_BIN='$(abspath $(BIN))' scripts/test-platforms.sh $(PARTS)
+	@RAFTFS_BIN='$(abspath $(BIN))' scripts/test-platforms.sh $(PLATFORMS)
 
 ## test-web: the page of a node in a real browser (installs chromium)
 test-web: deps-test
