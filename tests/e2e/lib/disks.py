@@ -70,7 +70,7 @@ class SmallDisk:
 
     def leave_free(self, free_bytes):
         """Make `filler` so large that at most `free_bytes` are free."""
-        self.filler.unlink(missing_ok=True)
+        self.filler.write_bytes(b"")  # after an unlink, XFS would free the space only later
         self.sync()
         size = self.free() - free_bytes
         with open(self.filler, "wb") as f, contextlib.suppress(OSError):  # a node may take some of the space first
