@@ -163,7 +163,8 @@ class ZfsDisk(SmallDisk):
         with tempfile.NamedTemporaryFile(dir="/dev/shm") as image:  # an emulated guest would spend its time in the file system below
             image.truncate(self.image.stat().st_size)
             self.command("zpool", "create", "-o", "cachefile=none", "-O", "compression=off", "-m", self.filler.parent, self.pool, image.name)
-        self.command("zfs", "create", "-o", f"mountpoint={self.path}", "-o", "compression=lz4", f"{self.pool}/data")
+        # These tests cut no power. The blocks of the intent log would take most of a tiny pool, because ZFS frees them late.
+        self.command("zfs", "create", "-o", f"mountpoint={self.path}", "-o", "compression=lz4", "-o", "sync=disabled", f"{self.pool}/data")
         self.command("zfs", "create", "-o", "mountpoint=none", f"{self.pool}/idle")
 
     def sync(self):
