@@ -34,12 +34,6 @@ class CountingGuest(Guest):
         print(time.strftime("%T"), script, flush=True)
         return super().run(script, max(seconds, STEP_SECONDS))
 
-    def reboot(self):
-        self.agent.call("guest-exec", {"path": "/bin/systemctl", "arg": ["--no-block", "start", "poweroff.target"]})
-        equal(self.qemu.wait(STEP_SECONDS, "the shutdown"), 0, "the exit code of QEMU")
-        self.power_off()
-        self.boot()
-
 
 def make_image(directory):
     top = directory / "data-image/raftfs-0-linux-amd64"
