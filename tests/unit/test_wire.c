@@ -549,7 +549,7 @@ END_TEST
 
 START_TEST(test_reports_of_disk_space_can_be_encoded_and_decoded)
 {
-	struct wire_room in = {UINT64_MAX, 3, UINT32_MAX, -EIO}, out;
+	struct wire_room in = {UINT64_MAX, 3, UINT32_MAX, -EIO, UINT64_MAX}, out;
 	struct frame f;
 
 	wire_put(&b, FRAME_ROOM, &in);
