@@ -177,6 +177,8 @@ class ZfsDisk(SmallDisk):
     def leave_free(self, free_bytes):
         if self.filler.exists():
             self.empty()
+        else:
+            self.sync()  # until then, freed blocks count as free, but cannot be used
         self.filler.touch()
         wait_for(lambda: self.reserve(max(0, self.free() - free_bytes)), 10, "the reservation")
 
