@@ -13,7 +13,7 @@ disk_tests=(test_disk_full.py platform_file_systems.py)
 run_tests() { # PART
 	case $1 in
 	hosts) "${run[@]}" -k '^(?!platform_file_systems\.)' tests/e2e/platforms/platform_*.py ;;
-	zfs) E2E_FILE_SYSTEM=zfs nice scripts/in-kernel.sh --zfs default "${run[@]}" "${disk_tests[@]}" |
+	zfs) E2E_FILE_SYSTEM=zfs nice scripts/in-kernel.sh --zfs default "${run[@]}" -j 1 "${disk_tests[@]}" |
 		sed -uE 's,^(    repeat: .*)(tests/e2e/run.py),\1scripts/in-kernel.sh --zfs default \2,' ;;
 	*) E2E_FILE_SYSTEM=$1 "${run[@]}" "${disk_tests[@]}" ;;
 	esac

@@ -67,6 +67,8 @@ def full_cycle(env, cluster, disks, size, at_least):
         if disk.size > 100 * MIB:  # its file system cannot be smaller
             disk.wait_settled()
             disk.leave_free(disk.size // 8 + 56 * MIB)
+        elif IS_EMULATED and len(disks) > 1:
+            disk.leave_free(disk.size // 8 + at_least * 3 // 2)
     n = fill(m, size)
     env.note(f"{n} files of {size >> 10} KiB, {n * size / MIB:.1f} MiB in all, before there was no room")
     check(n * size >= at_least, f"only {n * size / MIB:.1f} MiB fit")
