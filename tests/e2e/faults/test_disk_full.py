@@ -16,7 +16,7 @@ BLOCK = os.urandom(256 << 10) # random, so that compression does not save space
 
 
 def content(i, size):
-    at = i * 4093 % (len(BLOCK) - size)
+    at = i * (4093 + size * IS_EMULATED) % (len(BLOCK) - size)  # ZFS compresses neighbouring files together
     return b"%d:" % i + BLOCK[at:at + size]
 
 
