@@ -192,7 +192,8 @@ class Guest:
 
     def reboot(self):
         """Shut down cleanly, and boot."""
-        self.agent.call("guest-exec", {"path": "/bin/systemctl", "arg": ["--no-block", "--job-mode=replace-irreversibly", "start", "poweroff.target"]})
+        self.agent.call("guest-exec", {"path": "/bin/systemctl",
+                                       "arg": ["--no-block", "--job-mode=replace-irreversibly", "start", "poweroff.target"]})
         equal(self.qemu.wait(600, "the shutdown"), 0, "the exit code of QEMU")
         self.power_off()
         self.boot()

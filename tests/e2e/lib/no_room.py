@@ -18,12 +18,14 @@ def give_room(disks):
 
 
 def wait_for_writes(cluster):
-    wait_for(lambda: cluster.ctl("--timeout", 2, "set", "again", time.time(), code=None).returncode == 0, 40, "writes to work again", every=0.2)
+    wait_for(lambda: cluster.ctl("--timeout", 2, "set", "again", time.time(), code=None).returncode == 0, 40,
+             "writes to work again", every=0.2)
 
 
 def check_all_answer(cluster):
     equal([id for id in cluster.ids if not cluster.nodes[id].running()], [], "the nodes that have ended")
-    wait_for(lambda: sum(node["disk_full"] for node in cluster.status().values()) == len(cluster.ids), 20, "each node to report its full disk", every=0.1)
+    wait_for(lambda: sum(node["disk_full"] for node in cluster.status().values()) == len(cluster.ids), 20,
+             "each node to report its full disk", every=0.1)
 
 
 def check_restart_without_room(cluster, disks):
