@@ -11,6 +11,12 @@ static uint64_t first_segment_bytes(const struct wal *w)
 	return w->segment_bytes < WAL_FILL_BYTES ? w->segment_bytes : WAL_FILL_BYTES;
 }
 
+/* Before the repair, the hard state may not name the newest segment yet. */
+static uint64_t newest_file(const struct wal *w)
+{
+	return w->repair != NULL ? w->repair->segment->seq : w->state.segment;
+}
+
 /* Remove all segments of the old log. The writer thread deletes their files. */
 static void drop_segments(struct wal *w)
 {
@@ -53,7 +59,7 @@ int wal_reset(struct wal *w, struct raft_pos pos, struct rfs_err *err)
 	rfs_check(pos.index > 0 && pos.term <= w->term);
 	writer_stop(w); /* this also writes the hard state if that is still queued */
 	if (w->done.error == 0) {
-		struct segment *s = segment_new(w->state.segment + 2, first_segment_bytes(w), pos);
+		struct segment *s = segment_new(newest_file(w) + 2, first_segment_bytes(w), pos);
 
 		s->begins_log = true;
 		spare_drop(w);

@@ -184,6 +184,22 @@ START_TEST(test_reset_on_a_full_disk_keeps_the_old_log_until_there_is_room)
 }
 END_TEST
 
+START_TEST(test_reset_leaves_a_gap_after_a_segment_that_the_hard_state_does_not_name)
+{
+	walkit_term(&k, 1);
+	memfs_fail(k.fs, MEMFS_SYNC_DIR, 1, -EIO);
+	walkit_append(&k, 1, 200, 1, 1);
+	walkit_close(&k);
+	k.opts.opens_without_room = true;
+	memfs_fail(k.fs, MEMFS_SYNC_DIR, 1, -ENOSPC);
+	ck_assert_int_eq(walkit_open(&k), 0);
+	ck_assert_uint_eq(k.rec.segments, 2);
+	memfs_fail(k.fs, MEMFS_SYNC_DIR, 1, -ENOSPC);
+	reset(400, 1);
+	ck_assert(memfs_exists(k.fs, walkit_segment(4)));
+}
+END_TEST
+
 START_TEST(test_reset_ends_the_wait_for_space)
 {
 	walkit_term(&k, 1);
@@ -478,6 +494,7 @@ int main(void)
 	tcase_add_test(c, test_reset_may_follow_a_reset);
 	tcase_add_test(c, test_reset_while_the_thread_writes);
 	tcase_add_test(c, test_reset_on_a_full_disk_keeps_the_old_log_until_there_is_room);
+	tcase_add_test(c, test_reset_leaves_a_gap_after_a_segment_that_the_hard_state_does_not_name);
 	tcase_add_test(c, test_reset_ends_the_wait_for_space);
 	tcase_add_test(c, test_log_size_stays_bounded_while_old_entries_are_deleted);
 	tcase_add_test(c, test_old_entries_are_deleted_although_others_were_replaced);
