@@ -499,6 +499,7 @@ static void run_kept_seeds(void)
 	run_with(988910594, "admin=1,idle_disks=1"); /* in these two, it ignored a slow clock */
 	run_with(988910699, "admin=1,idle_disks=1");
 	run_with(426, "pool=1"); /* the simulator did not report what a reset of the log had written */
+	run(2000123, NULL); /* the same, with a new term */
 	run(1587, NULL); /* a client aborted when full disks refused its session */
 	run(3968, NULL);  /* an abandoned LOCK arrived after its UNLOCK, and nobody released the lock */
 	run(5692, NULL);  /* a large job lost the contents of a tree that another job had removed */

@@ -379,8 +379,9 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 	}
 	if (out->state_changed || out->n_append > 0 || ev->kind == RAFT_EV_LOG_CUT)
 		disk_start(v);
-	/* The reset of the log may have finished writes that had waited for room. */
-	if (ev->kind == RAFT_EV_SNAPSHOT_INSTALLED && v->sim->plan.pool != POOL_NONE)
+	/* The reset of the log may have written a new term, or what had waited for room. */
+	if (ev->kind == RAFT_EV_SNAPSHOT_INSTALLED &&
+	    (!raft_get_status(v->raft).is_term_durable || v->sim->plan.pool != POOL_NONE))
 		node_post(v, 1, SIM_POLL);
 	for (size_t i = 0; i < out->n_notices; i++)
 		take_notice(v, &out->notices[i]);
