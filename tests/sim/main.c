@@ -322,7 +322,7 @@ static const uint64_t kept_admin_seeds[] = {4000005, 4000017, 4000061, 4000167, 
 /* Seeds in which a transfer over poor lines once took too long, or a lock was lost meanwhile. */
 static const uint64_t kept_transfer_seeds[] = {6,   44,   186,  188,  344,  375,  394,
                                                569, 1177, 1488, 2761, 2924, 4642, 446858,
-                                               130, 1438, 2161, 2338, 2694, 994838};
+                                               130, 1438, 2161, 2338, 2694, 994838, 746212, 993994};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
