@@ -1,6 +1,6 @@
 #!/bin/bash
 # Run the tests in tests/e2e/platforms/, and those of full disks on each file system. The last line is the total: "N passed, N failed".
-# usage: scripts/test-platforms.sh [PART...]      (the default is all parts; `make test-platforms` installs and builds what they need)
+# usage: scripts/test-platforms.sh [PART...]      (the default is all parts; `make test-platforms` installs their packages and builds raftfs)
 #   xfs, btrfs   full disks, on this machine's kernel
 #   zfs          full disks, in a guest with OpenZFS
 #   hosts        all other tests: virtual machines, containers and Prometheus

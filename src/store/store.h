@@ -380,7 +380,7 @@ void store_flush_work(struct store_flush *f);
 int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_err *err);
 
 /* Whether the disk had no room to open the database for writing. Such a store answers reads, and applies
- * entries in memory. It makes no flush, and what it has read from the disk may not be durable. */
+ * entries in memory. It makes no flush, and the last flush of the previous process may not be durable. */
 bool store_is_unwritable(const struct store *s);
 /* Try again to open the database for writing. Nothing else may use the store meanwhile, and no reader may
  * be open. Returns 0 also if there is still no room. After an error, the store is not usable. Blocks. */

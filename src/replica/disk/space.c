@@ -174,7 +174,7 @@ static enum room room_now(const struct space *s)
 }
 
 /* How much the cluster must delete to give this node room. No amount is known to help if the node cannot even record
- * the deletion, or if free bytes are not what it lacks. */
+ * the deletion, or if its writes fail although enough bytes are free. */
 static uint64_t bytes_to_free(const struct space *s)
 {
 	if (s->room == ROOM_NONE || (s->room == ROOM_SHORT && own_lacking_bytes(s) == 0))

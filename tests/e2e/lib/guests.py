@@ -1,4 +1,4 @@
-"""Hosts with their own kernel and disks: Debian with systemd in QEMU. `make test-platforms` installs what they need.
+"""Hosts with their own kernel and disks: Debian with systemd in QEMU. `make test-platforms` installs their packages.
 
     with Guest(env.dir) as guest:       # its address is guest.ip, and the test's address is TEST_IP
         guest.install_raftfs()

@@ -29,7 +29,7 @@ def check_all_answer(cluster):
 
 
 def check_restart_without_room(cluster, disks):
-    """The nodes start, answer what they may, and continue by themselves."""
+    """The nodes start, answer local reads, and continue by themselves."""
     m = cluster.mount(options="read=local")
     cluster.ctl("set", "color", "blue")
     cluster.wait_agreed()
