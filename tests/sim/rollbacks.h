@@ -13,10 +13,12 @@
  *   recoveries.c       `raftctl recover` instead of a rollback, if `fork` and `recover` are set
  *   replay.c           gets the earlier state of a node by repeating the simulation
  *   watch_rollbacks.c  checks the votes of rolled-back nodes, and that no node raises a false alarm
- *   watch_forks.c      the checks after a fork */
+ *   watch_forks.c      the checks after a fork
+ *   fork_memory.h      what a node must remember to detect a fork */
 #ifndef RFS_SIM_ROLLBACKS_H
 #define RFS_SIM_ROLLBACKS_H
 
+#include "fork_memory.h"
 #include "node.h"
 
 struct fork_state;
@@ -51,6 +53,9 @@ struct rollback_node {
 	const struct fork_state *best;
 	/* A restart has undone applied entries, and the node has then continued on another branch of the fork. */
 	bool has_changed_side;
+	struct fork_memory *memory; /* NULL until the node starts */
+	/* That of the same node in the replayed simulation; valid only during a rollback. */
+	const struct fork_memory *replayed_memory;
 
 	/* Only in simulations with the setting `recover`: */
 	/* The node's restart counter (sim_node.life) when it last heard from the recovered node. */

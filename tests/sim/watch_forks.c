@@ -8,7 +8,7 @@
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
-#include "../../src/replica/replica_priv.h"
+#include "pipe.h"
 #include "programs.h"
 #include "rollbacks.h"
 #include "witness.h"
@@ -28,9 +28,9 @@ static struct rollback_node *find_record(const struct sim_node *v)
 	return &v->sim->rollbacks->nodes[v->at];
 }
 
-static bool can_fork(const struct sim *s)
+static bool can_fork(const struct sim_node *v)
 {
-	return s->plan.fork + s->plan.forge != 0;
+	return v->sim->plan.fork + v->sim->plan.forge != 0 && !v->is_clone;
 }
 
 /* Returns the next node after `v` that is not the witness, or NULL. Loops can begin at the first node, which is never
@@ -74,12 +74,11 @@ static void record_state(struct sim_node *v, const struct fork_state *before)
 {
 	struct sim_rollbacks *all = v->sim->rollbacks;
 	struct rollback_node *n = find_record(v);
-	struct store_digest key = {0};
+	const struct store_digest key = fork_memory_state(v);
 	struct fork_state *st;
 
 	if (node_is_witness(v))
 		return;
-	store_get_digest(v->store, &key);
 	HASH_FIND(hh, all->states, &key, sizeof(key), st);
 	if (st == NULL) {
 		st = mem_zalloc(sizeof(*st));
@@ -102,6 +101,8 @@ void watch_forks_free(struct sim_rollbacks *all)
 {
 	struct fork_state *st = all->states, *next;
 
+	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
+		free(all->nodes[i].memory);
 	HASH_CLEAR(hh, all->states);
 	for (; st != NULL; st = next) {
 		next = st->hh.next;
@@ -111,30 +112,41 @@ void watch_forks_free(struct sim_rollbacks *all)
 
 void watch_forks_started(struct sim_node *v)
 {
-	if (can_fork(v->sim))
-		record_state(v, NULL);
+	if (!can_fork(v))
+		return;
+	fork_memory_started(v);
+	record_state(v, NULL);
 }
 
 void watch_forks_applied(struct sim_node *v)
 {
-	if (can_fork(v->sim))
-		record_state(v, find_record(v)->state);
+	if (!can_fork(v))
+		return;
+	fork_memory_applied(v);
+	record_state(v, find_record(v)->state);
 }
 
 void watch_forks_installed(struct sim_node *v)
 {
-	watch_forks_started(v);
+	if (!can_fork(v))
+		return;
+	fork_memory_installed(v);
+	record_state(v, NULL);
 }
 
 void watch_forks_restored(struct sim_node *v)
 {
+	if (!can_fork(v))
+		return;
+	fork_memory_restored(v);
 	find_record(v)->best = NULL;
 	if (v->up)
-		watch_forks_started(v);
+		record_state(v, NULL);
 }
 
 void watch_forks_forged(struct sim_node *v)
 {
+	fork_memory_applied(v);
 	find_record(v)->best = NULL;
 	record_state(v, find_record(v)->state->before);
 }
@@ -152,23 +164,24 @@ static bool reports_difference(const struct sim_node *v, const struct sim_node *
 	return false;
 }
 
-/* Whether two nodes with different data have no way to detect the difference. They can compare two things at the last
- * applied index of `behind`: the terms of their logs, and the checksums of their data. Both fail if `ahead` has
- * forgotten that checksum, and the terms are equal or `ahead` has forgotten its term too. A node forgets the terms of
- * its last second if it crashes before it writes them (lineage_file.h), and its log no longer has these entries. */
+static enum recall recall_state_of(const struct sim_node *v, const struct sim_node *other)
+{
+	const struct store_digest *state = &find_record(other)->state->key;
+
+	return fork_memory_recall(v, state->pos, state->value);
+}
+
+/* Whether two nodes with different data may overlook the difference. They can compare two things at the last applied
+ * index of `behind`: the terms of their logs, and the checksums of their data. Both fail if `ahead` need not remember
+ * that checksum, and the terms are equal or `ahead` need not remember its term either. */
 static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behind)
 {
-	const struct raft_pos pos = find_record(behind)->state->key.pos;
-	const struct fork_state *then = find_ancestor(find_record(ahead)->state, pos.index);
-	uint64_t digest;
+	const enum recall recall = recall_state_of(ahead, behind);
 
-	if (then == NULL || then->key.pos.index != pos.index ||
-	    replica_find_digest(ahead->replica, pos.index, &digest))
-		return false;
-	return then->key.pos.term == pos.term ||
-	       (ahead->life > 1 &&
-	        lineage_compare(ahead->replica->lineage, &(struct wire_fingerprint){.pos = pos}) ==
-	                LINEAGE_UNKNOWN);
+	return find_record(ahead)->state->key.pos.index >
+	               find_record(behind)->state->key.pos.index &&
+	       (recall == RECALL_NOTHING || recall == RECALL_TERM) &&
+	       !reports_difference(ahead, behind);
 }
 
 /* Whether `v` has reported every node whose state differs from its own, as far as the nodes can detect that. If it
@@ -199,31 +212,20 @@ static bool shows_side(const struct sim_node *v)
 	return n->state == n->best && n->state->key.pos.index != 0 && !n->has_changed_side;
 }
 
-static raft_index find_known_difference(const struct sim_node *v, const struct sim_node *other)
-{
-	const struct lineage_records *all = lineage_file_records(v->replica->lineage_file);
-
-	for (size_t i = 0; i < all->n_peers; i++)
-		if (all->peers[i].id == other->id)
-			return all->peers[i].differs_at;
-	return 0;
-}
-
-/* Whether `v` can recognize the state of `other` as one of its own earlier states. After a Raft snapshot or a power
+/* Whether `v` must recognize the state of `other` as one of its own earlier states. After a Raft snapshot or a power
  * cut, `v` may have forgotten too much for that.
  *
  * If `v` once found that `other` differed at some log index, `v` needs a stronger proof: equal checksums of their data
  * at that index or a later one. */
 static bool remembers_state_of(const struct sim_node *v, const struct sim_node *other)
 {
-	const raft_index differs_at = find_known_difference(v, other);
-	struct wire_fingerprint state;
-	enum lineage_result result;
+	const raft_index differs_at = fork_memory_sent_difference(v, other->id);
+	const enum recall recall = recall_state_of(v, other);
 
-	lineage_get_fingerprint(other->replica->lineage, &state);
-	result = lineage_compare(v->replica->lineage, &state);
-	return differs_at == 0 ? result != LINEAGE_UNKNOWN
-	                       : result == LINEAGE_SAME && state.pos.index >= differs_at;
+	if (!reports_difference(v, other))
+		return recall != RECALL_NOTHING;
+	return recall == RECALL_DIGEST && differs_at != 0 &&
+	       find_record(other)->state->key.pos.index >= differs_at;
 }
 
 static bool can_see_agreement(const struct sim_node *a, const struct sim_node *b)
@@ -242,7 +244,7 @@ static bool has_majority(const struct sim_node *v)
 
 		/* `v` once found that `o` differed. They agree now, but neither can prove it. `v` therefore still
 		 * distrusts every node with the state of `o`, so do not expect `v` to find a majority. */
-		if (!sees_agreement && find_known_difference(v, o) != 0 &&
+		if (!sees_agreement && reports_difference(v, o) &&
 		    is_same_side(find_record(v)->state, find_record(o)->state))
 			return false;
 		n_same += shows_side(o) && sees_agreement;
@@ -265,7 +267,7 @@ static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_nod
 		unsigned n = 0;
 
 		for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
-			n += counts(o) && find_known_difference(v, o) == 0 &&
+			n += counts(o) && !reports_difference(v, o) &&
 			     (has_data_of(newest, find_record(o)->state) || is_hidden(v, o));
 		if (n > s->plan.nodes / 2)
 			return true;
@@ -369,12 +371,26 @@ static void trace_nodes(const struct sim *s)
 	}
 }
 
+/* After a line is mended, TCP may need seconds to connect again or to repeat a lost packet. */
+static bool is_any_link_recovering(const struct sim *s)
+{
+	for (unsigned from = 0; s->lines != NULL && from < s->plan.nodes; from++)
+		for (unsigned to = 0; to < s->plan.nodes; to++)
+			if (from != to &&
+			    (!peers_are_connected(&s->nodes[from], to + 1) ||
+			     pipe_facts(s->lines->peers[from][to].pipe).is_retransmitting))
+				return true;
+	return false;
+}
+
 void watch_forks_judge(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
 
 	if (s->verbose && s->now_us % REPORT_US == 0)
 		trace_nodes(s);
+	if (is_any_link_recovering(s))
+		all->quiet_since_us = s->now_us;
 	if (all->is_split || !await_reports(s) || s->now_us < all->quiet_since_us + REPORT_US)
 		return;
 	all->is_split = !has_side_of(s, is_serving);

@@ -59,6 +59,7 @@ void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wir
 		check_vote(v, &s->nodes[to - 1]);
 	if (m->type != FRAME_COMPARISON)
 		return;
+	fork_memory_sent(v, to, m->comparison);
 	check_alarms(v, m->comparison->differs_at != 0, m->comparison->is_rolled_back);
 	if (s->rollbacks != NULL && s->rollbacks->leader != NULL && s->rollbacks->leader->id == to)
 		s->rollbacks->nodes[v->at].challenge = m->comparison->challenge;
@@ -77,6 +78,7 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 		n->challenge = 0; /* the node sends a new challenge on each connection */
 	if (m->wire.type != FRAME_COMPARISON)
 		return;
+	fork_memory_received(v, m->from, m->wire.comparison);
 	recoveries_watch_received(v, m->wire.comparison);
 	n->heard |= 1u << (m->from - 1);
 	if (all->leader != NULL && all->leader->id == m->from && n->challenge != 0 &&
@@ -88,6 +90,7 @@ void watch_rollbacks_turn(struct sim_node *v)
 {
 	struct rollback_node *n = has_gone_back(v) ? &v->sim->rollbacks->nodes[v->at] : NULL;
 
+	fork_memory_turn(v);
 	check_alarms(v, replica_is_diverged(v->replica), false);
 	if (v->sim->rollbacks != NULL && v->sim->rollbacks->epoch_term != 0)
 		recoveries_watch_turn(v);

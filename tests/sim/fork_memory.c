@@ -1,0 +1,217 @@
+/* Follows the entries, starts and Raft snapshots of each node, and checks the node's comparisons against them. */
+#include "fork_memory.h"
+
+#include <string.h>
+#include "../../src/base/mem.h"
+#include "rollbacks.h"
+#include "witness.h"
+
+/* These numbers are not taken from the product's headers, so that a change there is noticed. */
+#define DIGESTS 16384u
+#define TERMS   256u
+#define SAVE_US 1300000u /* a node saves its terms once a second, with a timer of 250 ms */
+
+struct span {
+	raft_term term;
+	raft_index first, last;
+};
+
+struct terms {
+	struct span at[TERMS]; /* the oldest first */
+	size_t n;
+};
+
+/* The part of the model that ends with the node's process. */
+struct process {
+	bool compares; /* it has sent a comparison, so it has finished replaying its log */
+	/* On the node's clock: by this time, it must have begun to write fork_memory.saving. 0: no time is set. */
+	uint64_t save_by_us;
+	struct {
+		struct raft_pos pos; /* of the state in the peer's last comparison */
+		enum recall recall;
+		raft_index sent_difference;
+	} peers[SIM_NODES_MAX];
+};
+
+struct fork_memory {
+	uint64_t incarnation;
+	struct process process;
+	struct store_digest state;
+	raft_index opened; /* the applied index when the node opened its store */
+	uint64_t digests[DIGESTS];
+	struct terms applied;       /* the most that the node can remember */
+	struct terms known;         /* what it must remember now */
+	struct terms saving, saved; /* what it must remember after a crash: soon, and already */
+};
+
+static struct fork_memory *find_model(const struct sim_node *v)
+{
+	return v->sim->rollbacks != NULL && !v->is_clone ? v->sim->rollbacks->nodes[v->at].memory
+	                                                 : NULL;
+}
+
+/* ---- terms ---- */
+
+static void add_position(struct terms *t, struct raft_pos pos)
+{
+	struct span *newest = t->n > 0 ? &t->at[t->n - 1] : NULL;
+
+	if (newest != NULL && (pos.index <= newest->last || pos.term < newest->term))
+		return;
+	if (newest != NULL && pos.term == newest->term) {
+		newest->last = pos.index;
+		return;
+	}
+	if (t->n == TERMS)
+		memmove(t->at, t->at + 1, --t->n * sizeof(*t->at));
+	t->at[t->n++] = (struct span){pos.term, pos.index, pos.index};
+}
+
+/* Terms never decrease along a log, so a span also rules out positions outside of it. */
+static enum recall recall_term(const struct terms *t, raft_term oldest, struct raft_pos pos)
+{
+	for (size_t i = t->n; i-- > 0 && t->at[i].term >= oldest;) {
+		const struct span *s = &t->at[i];
+
+		if ((s->term < pos.term && s->last >= pos.index) ||
+		    (s->term > pos.term && s->first <= pos.index))
+			return RECALL_OTHER;
+		if (s->first <= pos.index && pos.index <= s->last)
+			return RECALL_TERM;
+	}
+	return RECALL_NOTHING;
+}
+
+/* ---- the events of a node ---- */
+
+void fork_memory_applied(struct sim_node *v)
+{
+	struct fork_memory *m = find_model(v);
+
+	store_get_digest(v->store, &m->state);
+	if (m->state.pos.index == 0)
+		return;
+	m->digests[m->state.pos.index % DIGESTS] = m->state.value;
+	add_position(&m->applied, m->state.pos);
+	/* A node that continues on another branch after a restart may keep the terms of the first branch. */
+	if (recall_term(&m->applied, 0, m->state.pos) == RECALL_TERM)
+		add_position(&m->known, m->state.pos);
+}
+
+void fork_memory_installed(struct sim_node *v)
+{
+	find_model(v)->opened = store_applied(v->store).index;
+	fork_memory_applied(v);
+}
+
+void fork_memory_started(struct sim_node *v)
+{
+	struct fork_memory *m = find_model(v);
+
+	if (m == NULL)
+		m = v->sim->rollbacks->nodes[v->at].memory = mem_zalloc(sizeof(*m));
+	if (v->sim->present != NULL)
+		v->sim->present->rollbacks->nodes[v->at].replayed_memory = m;
+	if (m->incarnation != v->incarnation)
+		m->applied.n = m->saved.n = 0;
+	m->incarnation = v->incarnation;
+	m->process = (struct process){0};
+	m->known = m->saved;
+	fork_memory_installed(v);
+}
+
+void fork_memory_restored(struct sim_node *v)
+{
+	struct rollback_node *n = &v->sim->rollbacks->nodes[v->at];
+
+	if (v->has_started)
+		*n->memory = *n->replayed_memory;
+	else if (n->memory != NULL)
+		n->memory->applied.n = n->memory->saved.n = 0;
+}
+
+static bool is_writing_file(const struct sim_node *v)
+{
+	for (const struct sim_job *job = v->jobs; job < v->jobs + NODE_JOBS_MAX; job++)
+		if (job->job != NULL && job->job->kind == REPLICA_JOB_WRITE)
+			return true;
+	return false;
+}
+
+/* Terms count as saved once the node has had SAVE_US with a sound disk, and the disk has finished its writes. */
+void fork_memory_turn(struct sim_node *v)
+{
+	struct fork_memory *m = find_model(v);
+
+	if (m == NULL)
+		return;
+	if (v->full || v->disk_faulty || v->dying || !m->process.compares) {
+		m->process.save_by_us = 0;
+		return;
+	}
+	if (node_now_us(v) < m->process.save_by_us || is_writing_file(v))
+		return;
+	if (m->process.save_by_us != 0)
+		m->saved = m->saving;
+	m->saving = m->known;
+	m->process.save_by_us = node_now_us(v) + SAVE_US;
+}
+
+/* ---- what a node must know ---- */
+
+struct store_digest fork_memory_state(const struct sim_node *v)
+{
+	return find_model(v)->state;
+}
+
+enum recall fork_memory_recall(const struct sim_node *v, struct raft_pos pos, uint64_t digest)
+{
+	const struct fork_memory *m = find_model(v);
+	const raft_term logged = raft_term_at(v->raft, pos.index);
+	const enum recall by_term = recall_term(&m->known, m->applied.at[0].term, pos);
+
+	if (pos.index == 0 || pos.index > m->state.pos.index || v->spoiled)
+		return RECALL_NOTHING;
+	if (by_term == RECALL_OTHER || (logged != 0 && logged != pos.term))
+		return RECALL_OTHER;
+	if (digest == 0 || node_is_witness(v) || pos.index < m->opened ||
+	    m->state.pos.index - pos.index >= DIGESTS)
+		return logged != 0 ? RECALL_TERM : by_term;
+	return m->digests[pos.index % DIGESTS] == digest ? RECALL_DIGEST : RECALL_OTHER;
+}
+
+raft_index fork_memory_sent_difference(const struct sim_node *v, raft_id to)
+{
+	return find_model(v)->process.peers[to - 1].sent_difference;
+}
+
+/* ---- checking the comparisons ---- */
+
+void fork_memory_received(const struct sim_node *v, raft_id from, const struct wire_comparison *c)
+{
+	struct fork_memory *m = find_model(v);
+
+	if (m == NULL || !m->process.compares)
+		return;
+	m->process.peers[from - 1].pos = c->state.pos;
+	m->process.peers[from - 1].recall = fork_memory_recall(v, c->state.pos, c->state.digest);
+}
+
+void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_comparison *c)
+{
+	struct fork_memory *m = find_model(v);
+	enum recall recall;
+
+	if (m == NULL || !v->up)
+		return;
+	recall = m->process.peers[to - 1].recall;
+	m->process.compares = true;
+	m->process.peers[to - 1].recall = RECALL_NOTHING;
+	m->process.peers[to - 1].sent_difference = c->differs_at;
+	if (recall == RECALL_NOTHING || c->differs_at != 0 || v->spoiled)
+		return;
+	if (recall == RECALL_OTHER || !c->confirms)
+		sim_fail(v->sim, "node %u does not notice that node %llu %s after entry %llu",
+		         v->at + 1, ull(to), recall == RECALL_OTHER ? "differs" : "agrees",
+		         ull(m->process.peers[to - 1].pos.index));
+}
