@@ -112,7 +112,9 @@ void fork_memory_started(struct sim_node *v)
 		m = v->sim->rollbacks->nodes[v->at].memory = mem_zalloc(sizeof(*m));
 	if (v->sim->present != NULL)
 		v->sim->present->rollbacks->nodes[v->at].replayed_memory = m;
-	if (m->incarnation != v->incarnation)
+	/* A new disk has no saved terms, and `raftctl recover` deletes them. */
+	if (m->incarnation != v->incarnation ||
+	    raft_has_recovery_between(m->state.pos.term, store_applied(v->store).term))
 		m->applied.n = m->saved.n = 0;
 	m->incarnation = v->incarnation;
 	m->process = (struct process){0};
