@@ -13,6 +13,7 @@
 /* The pause between two transfers of the leadership doubles, because a slow disk may send the leadership back. */
 #define HANDOVER_PAUSE_MS  2000u
 #define HANDOVER_BYTES_MAX 16384u
+#define HANDOVER_WAIT_MS   60000u /* for data that is on its way to the followers */
 
 struct peer_link {
 	raft_id id; /* 0: this slot is unused */
@@ -30,6 +31,7 @@ struct peer_links {
 	uint64_t due_ms;
 	raft_id successor; /* of this leader, whose links are poor; 0: none */
 	uint64_t handover_ms, pause_ms;
+	uint64_t wait_until_ms; /* see wait_for_followers(); 0: no wait has begun */
 };
 
 struct peer_links *peer_links_new(struct core *core, struct peer_health *health)
@@ -282,13 +284,17 @@ static raft_id choose_successor(const struct peer_links *pl)
 	return best.id;
 }
 
-static bool must_hurry(const struct peer_links *pl)
+static bool is_unreliable(const struct peer_links *pl, raft_id id)
 {
 	const raft_id self = core_id(pl->core);
 
+	return report_of(pl, self, id).is_unreliable || report_of(pl, id, self).is_unreliable;
+}
+
+static bool must_hurry(const struct peer_links *pl)
+{
 	return core_status(pl->core).uncommitted_bytes > HANDOVER_BYTES_MAX &&
-	       (report_of(pl, self, pl->successor).is_unreliable ||
-	        report_of(pl, pl->successor, self).is_unreliable);
+	       is_unreliable(pl, pl->successor);
 }
 
 /* A transfer stops all writes until its target has the whole log, and clients send their unanswered changes again. So
@@ -306,12 +312,31 @@ static bool is_good_moment(const struct peer_links *pl)
 	       core_status(pl->core).uncommitted_bytes <= HANDOVER_BYTES_MAX;
 }
 
+static bool is_sending_reliably(const struct peer_links *pl)
+{
+	for (const struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
+		if (l->id != 0 && peer_links_is_sending(pl, l->id) && !is_unreliable(pl, l->id))
+			return true;
+	return false;
+}
+
+/* The successor would send a half-received entry or Raft snapshot again from its start. And it may be no faster, because
+ * its idle links were not measured. Returns whether the handover must wait for such data. */
+static bool wait_for_followers(struct peer_links *pl)
+{
+	if (is_unreliable(pl, pl->successor) || !is_sending_reliably(pl))
+		return false;
+	if (pl->wait_until_ms == 0)
+		pl->wait_until_ms = core_now_ms(pl->core) + HANDOVER_WAIT_MS;
+	return core_now_ms(pl->core) < pl->wait_until_ms;
+}
+
 static void hand_over(struct peer_links *pl)
 {
 	const uint64_t since_ms = core_now_ms(pl->core) - pl->handover_ms;
 	const raft_id to = pl->successor;
 
-	if (since_ms < pl->pause_ms || !is_good_moment(pl) ||
+	if (since_ms < pl->pause_ms || !is_good_moment(pl) || wait_for_followers(pl) ||
 	    core_step(pl->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to}) != 0)
 		return;
 	if (must_hurry(pl))
@@ -337,6 +362,8 @@ bool peer_links_work(struct peer_links *pl)
 		if (l->id != 0)
 			watch_link(pl, l);
 	raft_set_slack(core_raft(pl->core), choose_raft_slack_ms(pl));
+	if (!is_sending_reliably(pl))
+		pl->wait_until_ms = 0;
 	pl->successor = choose_successor(pl);
 	return core_leads(pl->core) &&
 	       raft_conf_quorum(core_conf(pl->core), pace_to, pl) == PACE_SLOW;
